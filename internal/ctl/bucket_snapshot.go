@@ -186,7 +186,7 @@ func (m *made) create(ctx context.Context, b *clusterBucket, dir string) (err er
 		return err
 	}
 	st := snapshot.New(b.store, snapshot.Options{Dir: dir})
-	base, _, _, err := st.NewestSound(ctx)
+	base, _, _, err := st.NewestIntact(ctx)
 	if err != nil {
 		return err
 	}

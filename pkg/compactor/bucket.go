@@ -14,8 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// retryingStore is what the compactor asks of object storage beside what the log and the
-// snapshots ask.
+// retryingStore makes, and retries, the compactor's direct requests to object storage.
 type retryingStore struct{ store objectstore.Store }
 
 func retrying(ctx context.Context, fn func() error) error {
@@ -30,10 +29,9 @@ func (b retryingStore) page(ctx context.Context, after string) (p objectstore.Pa
 	return p, err
 }
 
-// slots lists the slots from the first one up to upTo and passes them to fn page by page,
-// each with the one that is listed after it.
+// slots lists the slots up to revision upTo, and passes them to fn a page at a time, with slot.next filled in.
 func (b retryingStore) slots(ctx context.Context, upTo record.Revision, fn func([]slot) error) error {
-	after, held := "", []slot(nil) // held: the last one listed; what follows isn't known yet
+	after, held := "", []slot(nil) // held is the previous page's last slot, whose successor isn't known yet
 	for {
 		p, err := b.page(ctx, after)
 		if err != nil {
@@ -64,7 +62,7 @@ func (b retryingStore) slots(ctx context.Context, upTo record.Revision, fn func(
 	}
 }
 
-// tail is what is listed behind a revision.
+// tail summarizes the chunks listed after a revision.
 type tail struct {
 	chunks int
 	size   int64
@@ -98,7 +96,7 @@ func (b retryingStore) tail(ctx context.Context, after record.Revision) (t tail,
 	}
 }
 
-// damagedError: a chunk can't be understood.
+// damagedError reports a chunk that can't be decoded.
 type damagedError struct {
 	key string
 	err error
@@ -107,8 +105,8 @@ type damagedError struct {
 func (e *damagedError) Error() string { return fmt.Sprintf("compactor: %q: %v", e.key, e.err) }
 func (e *damagedError) Unwrap() error { return e.err }
 
-// facts reads what a chunk says of itself: its header and its first record. A body that
-// breaks off looks like damage, so damage must be seen twice.
+// facts reads a chunk's header and first record. An interrupted download looks like damage, so it reports damage only
+// after a second attempt.
 func (b retryingStore) facts(ctx context.Context, s slot) (f facts, err error) {
 	for range 2 {
 		err = retrying(ctx, func() error {
@@ -127,7 +125,7 @@ func (b retryingStore) factsOnce(ctx context.Context, s slot) (facts, error) {
 	if err != nil {
 		return facts{}, err
 	}
-	defer o.Body.Close() // long before the end of a large one
+	defer o.Body.Close() // abandons the rest of a large chunk
 	f, err := factsOf(o, s.first, anyPlain(encryption.Keys(ctx, b.store)))
 	switch {
 	case err == nil:
@@ -141,8 +139,8 @@ func (b retryingStore) factsOnce(ctx context.Context, s slot) (facts, error) {
 	}
 }
 
-// anyPlain returns keys that refuse no plain file. A deposed Primary, or a forger, may have put one into a freed slot,
-// and the compactor must be able to remove it. No record that is read with these keys gets into a snapshot.
+// anyPlain wraps keys to accept all plain files. A deposed Primary, or a forger, may have written one to a freed slot,
+// and the compactor must be able to remove it. Records read with these keys never reach a snapshot.
 func anyPlain(keys datafile.Keys) datafile.Keys {
 	if keys == nil {
 		return nil
@@ -178,7 +176,7 @@ func factsOf(o *objectstore.Object, first record.Revision, keys datafile.Keys) (
 	return f, nil
 }
 
-// modified is when an object was last written, by the store's clock.
+// modified returns the time of an object's last write, by the store's clock.
 func (b retryingStore) modified(ctx context.Context, key string) (t time.Time, err error) {
 	err = retrying(ctx, func() error {
 		info, err := b.store.Stat(ctx, key)
@@ -188,19 +186,19 @@ func (b retryingStore) modified(ctx context.Context, key string) (t time.Time, e
 	return t, err
 }
 
-// fate is what became of a step.
-type fate uint8
+// stepResult is the outcome of a Step.
+type stepResult uint8
 
 const (
-	done      fate = iota
-	overtaken      // the object is gone, or another version is there
-	uncertain      // it may have happened, or may yet: that does no harm
+	done      stepResult = iota
+	overtaken            // the object was already deleted or replaced
+	uncertain            // the step may have taken effect, or still might, which is harmless
 )
 
-func (f fate) String() string { return [...]string{"done", "overtaken", "uncertain"}[f] }
+func (f stepResult) String() string { return [...]string{"done", "overtaken", "uncertain"}[f] }
 
-// carryOut does one step, on the version that was judged or not at all.
-func (b retryingStore) carryOut(ctx context.Context, s Step) (fate, error) {
+// execute performs one step, provided that the object still has the version that the step was planned for.
+func (b retryingStore) execute(ctx context.Context, s Step) (stepResult, error) {
 	err := retrying(ctx, func() error {
 		if s.Action != Tombstone {
 			return b.store.Delete(ctx, s.Key, objectstore.IfMatch(s.Version))

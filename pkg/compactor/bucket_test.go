@@ -19,7 +19,7 @@ func paged(s objectstore.Store, size int) objectstore.Store {
 	return fault.New(s, fault.If(fault.Ops("", "list"), fault.Hook(func(r *fault.Request) { r.Limit = size })))
 }
 
-// Every slot is met once, with the one listed behind it, however the listing is cut.
+// Every slot is visited once, with the correct successor, for any page size.
 func TestSlotsExhaustively(t *testing.T) {
 	all := []record.Revision{2, 3, 7, 8, 11}
 	for n := range len(all) + 1 {
@@ -63,16 +63,16 @@ func TestSlotsExhaustively(t *testing.T) {
 	}
 }
 
-// Each kind of answer to a step.
+// TestFates checks a step's result for each kind of response.
 func TestFates(t *testing.T) {
 	for _, action := range []Action{DeleteChunk, Tombstone, DeleteSnapshot} {
-		for kind, want := range map[error]fate{
+		for kind, want := range map[error]stepResult{
 			objectstore.ErrPreconditionFailed: overtaken, objectstore.ErrNotFound: overtaken, objectstore.ErrUnknownOutcome: uncertain, objectstore.ErrPermanent: uncertain,
 		} {
 			b := retryingStore{fault.New(memstore.New(nil), fault.Fail(kind))}
 			s := Step{Action: action, Key: objectlog.ChunkKey(1), Version: "v"}
 			s.header.Kind = 2
-			got, err := b.carryOut(t.Context(), s)
+			got, err := b.execute(t.Context(), s)
 			if got != want || (err != nil) != errors.Is(kind, objectstore.ErrPermanent) {
 				t.Errorf("%v: %v: %v, %v", action, kind, got, err)
 			}
@@ -80,7 +80,7 @@ func TestFates(t *testing.T) {
 	}
 }
 
-// A body that breaks off once looks like damage, and is none.
+// A single interrupted download must not be reported as damage.
 func TestFactsOfABrokenBody(t *testing.T) {
 	w := build(t, "RW")
 	s := slot{first: 2, info: objectstore.Info{Key: objectlog.ChunkKey(2)}}

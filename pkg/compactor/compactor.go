@@ -1,6 +1,6 @@
-// Package compactor turns the object log into snapshots and frees what they supersede.
-// Any number of compactors may work at once without harm: DESIGN.md says why. The rules
-// are in threshold.go, verified.go, gc_rules.go, rekey.go and package retention; they are pure.
+// Package compactor merges the object log into snapshots, and frees the objects that they supersede. Any number of
+// compactors can safely run at once; see DESIGN.md. The rules are pure functions in threshold.go, verified.go,
+// gc_rules.go, rekey.go and retention.go.
 package compactor
 
 import (
@@ -25,29 +25,29 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// DefaultInterval between passes. A pass with nothing to do is about ten requests.
+// DefaultInterval is the default time between passes. A pass with nothing to do makes about ten requests.
 const DefaultInterval = time.Minute
 
-// Options of a Compactor. Store, ClusterID, ID, Retention and Keep are required.
+// Options configures a Compactor. Store, ClusterID, ID, Retention and Keep are required.
 type Options struct {
 	Store      objectstore.Store
 	ClusterID  string
-	ID         string // names this process to people; a random part is added
+	ID         string // display name of this process; a random suffix is added
 	Thresholds Thresholds
-	Retention  time.Duration // how old, by the store's clock, what is freed must be
+	Retention  time.Duration // minimum age of an object before it is freed, by the store's clock
 	Keep       int           // snapshots kept, at least 2
 
-	// What is kept beyond that, for restores. Zero keeps nothing more.
+	// Additional retention for restores. Zero values retain nothing extra.
 	RestoreWindow time.Duration // how far back every moment can be restored
 	KeepDaily     int           // for how many days one snapshot a day is written and kept
 
-	// Node tells the cluster's revision without a request. If it is set, Run skips passes while little is written.
+	// Node reports the cluster's revision without a request. If it is set, Run skips passes while there are few writes.
 	Node interface{ Revision() record.Revision }
 
-	Dir    string       // for the local file of the snapshot in the making; "" = os.TempDir()
-	Logger hclog.Logger // nil = none
+	Dir    string       // for temporary snapshots; the default is os.TempDir()
+	Logger hclog.Logger // optional
 
-	Metrics         *Metrics // nil = not registered; so the others
+	Metrics         *Metrics // optional, like the two below
 	SnapshotMetrics *snapshot.Metrics
 	LogMetrics      *objectlog.Metrics
 }
@@ -64,39 +64,39 @@ type Compactor struct {
 	log       *objectlog.Log
 	snapshots *snapshot.Store
 
-	pass sync.Mutex // one at a time; over everything below
-	// known is what was learnt of snapshots by reading them. A snapshot that isn't listed
-	// any more is forgotten.
-	known map[record.Revision]knowledge
-	// tombs are the tombstones met so far, so that they aren't read in each pass. There
-	// is at most one for each term, 40 bytes each.
+	pass sync.Mutex // serializes passes, and guards the fields up to mu
+	// known caches the results of verifying the snapshots that are still listed.
+	known map[record.Revision]verification
+	// tombs caches the tombstones found so far, so that each pass doesn't read them again. There is at most one entry
+	// of 40 bytes for each term.
 	tombs map[record.Revision]objectstore.Version
-	// ages are of the snapshots that a move has brought. They are listed once, because a cluster's home gets no more.
+	// ages holds the original times of the snapshots that a move has copied here. It is loaded once, because an active
+	// cluster's bucket receives no more.
 	ages bucket.Ages
-	// surveyor knows which snapshots are under the current data key.
+	// surveyor tracks which snapshots use the current data key.
 	surveyor *keyring.RekeySurveyor
 	// pinsListed is when a pass last looked for expired pins, by the store's clock.
 	pinsListed time.Time
 
 	mu   sync.Mutex
-	last *Result // of the last pass; nil: there was none
+	last *Result // nil before the first pass
 }
 
-// knowledge of one version of a snapshot.
-type knowledge struct {
+// verification is the result of reading one version of a snapshot.
+type verification struct {
 	version objectstore.Version
 	state   state
 	err     error // why it is corrupt
 }
 
-// Result is what came of a pass.
+// Result is the result of a pass.
 type Result struct {
 	Report Report
 	Err    error
 	At     time.Time // by the local clock
 }
 
-// New makes a Compactor. Unusable options show at its first pass.
+// New returns a Compactor. Invalid options are reported by the first pass.
 func New(o Options) *Compactor {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -113,7 +113,7 @@ func New(o Options) *Compactor {
 		log:       objectlog.New(o.Store, objectlog.Options{Logger: o.Logger.Named("log"), Metrics: o.LogMetrics}),
 		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger.Named("snapshot"), Metrics: o.SnapshotMetrics, Dir: o.Dir}),
 		surveyor:  keyring.NewRekeySurveyor(o.Store),
-		known:     map[record.Revision]knowledge{}, tombs: map[record.Revision]objectstore.Version{},
+		known:     map[record.Revision]verification{}, tombs: map[record.Revision]objectstore.Version{},
 	}
 }
 
@@ -122,51 +122,49 @@ func (o *Options) check() error {
 	case o.Store == nil || o.ClusterID == "" || o.ID == "":
 		return errors.New("compactor: Store, ClusterID and ID are required")
 	case o.Retention <= 0:
-		return fmt.Errorf("compactor: Retention is %v: what writers and readers still use would be freed", o.Retention)
+		return fmt.Errorf("compactor: Retention is %v: objects that are still in use would be freed", o.Retention)
 	case o.Keep < 2:
 		return fmt.Errorf("compactor: Keep is %d: the two newest snapshots are never deleted", o.Keep)
 	}
 	return nil
 }
 
-// Last returns what came of the last pass; nil if there was none yet. It doesn't wait
-// for a pass under way.
+// Last returns the result of the last completed pass, or nil if there is none. It doesn't wait for a running pass.
 func (c *Compactor) Last() *Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.last
 }
 
-// Run makes a pass at once and then one each interval, until ctx ends; then it returns nil.
-// A pass that fails is reported and followed by the next. What time can't mend (another
-// cluster's bucket, unusable options) is returned.
+// Run makes a pass immediately and then once per interval, and returns nil when ctx is cancelled. It logs a failed pass
+// and continues, but returns permanent errors, such as invalid options or another cluster's bucket.
 func (c *Compactor) Run(ctx context.Context, interval time.Duration) error {
 	if interval <= 0 {
 		return fmt.Errorf("compactor: interval is %v, it must be above 0", interval)
 	}
-	var idle rest
+	var idle idleSkip
 	for ctx.Err() == nil {
 		if !idle.skips(ctx, &c.o, c.Last()) {
-			if _, err := c.Once(ctx); hopeless(err) {
+			if _, err := c.Once(ctx); isPermanent(err) {
 				return err
 			}
 		}
-		_ = wait.For(ctx, interval-rand.N(interval/10+1)) // so that several don't stay in step
+		_ = wait.For(ctx, interval-rand.N(interval/10+1)) // jitter keeps compactors from synchronizing
 	}
 	return nil
 }
 
-// hopeless reports errors that trying again can't mend.
-func hopeless(err error) bool {
+// isPermanent reports whether retrying after err is pointless.
+func isPermanent(err error) bool {
 	var other *registry.ClusterMismatchError
 	return errors.As(err, &other) || errors.Is(err, errOptions) || registry.Retired(err) || errors.Is(err, encryption.ErrKeyNeeded)
 }
 
 var errOptions = errors.New("unusable options")
 
-// Once takes the lock, makes one pass and gives the lock back. That another compactor has
-// the lock, or takes it meanwhile, is no error: Report.Outcome says so. An error may come
-// with a report of what was done nevertheless. Corrupt snapshots are *CorruptError.
+// Once acquires the lock, makes one pass, and releases the lock. If another compactor holds or takes the lock, that is
+// reported in Report.Outcome and not as an error. The Report may describe partial work even after an error. A corrupt
+// snapshot is reported as a *CorruptError.
 func (c *Compactor) Once(ctx context.Context) (Report, error) {
 	c.pass.Lock()
 	defer c.pass.Unlock()
@@ -176,14 +174,14 @@ func (c *Compactor) Once(ctx context.Context) (Report, error) {
 	began := time.Now()
 	p := &pass{Compactor: c, report: Report{Outcome: Done}}
 	err := c.begin(ctx, p)
-	if ctx.Err() == nil || err == nil { // a pass that was told to stop did not fail
+	if ctx.Err() == nil || err == nil { // a cancelled pass does not count as failed
 		c.note(p.report, err, time.Since(began))
 	}
 	return p.report, err
 }
 
-// begin makes the pass if there is a cluster, and it is the right one: in another's bucket
-// not even a lock is written.
+// begin checks cluster.json before it runs the pass, so that not even a lock is written to an empty bucket or another
+// cluster's.
 func (c *Compactor) begin(ctx context.Context, p *pass) error {
 	cluster, err := c.registry.Cluster(ctx)
 	if errors.Is(err, registry.ErrNotFound) {

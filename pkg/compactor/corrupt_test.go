@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A corrupt newest snapshot: the one before it is the base of the next, nothing behind that
-// one is freed, and the pass says so until the corrupt one is below two sound ones.
+// If the newest snapshot is corrupt, the previous one becomes the base, and no chunk after it is freed. Passes report
+// the damage until two intact snapshots supersede it.
 func TestCorruptNewest(t *testing.T) {
 	w := newWorld(t)
 	w.term()
@@ -35,7 +35,7 @@ func TestCorruptNewest(t *testing.T) {
 	if last := c.Last(); last.Err == nil || !strings.Contains(last.Err.Error(), "left in place") {
 		t.Errorf("got %+v", last)
 	}
-	expect(t, "chunks above 3, of which there is one sound snapshot beside the new one", keysOf(t, w.mem, "chunks/"), -1, 4, 5)
+	expect(t, "chunks above 3, of which there is one intact snapshot beside the new one", keysOf(t, w.mem, "chunks/"), -1, 4, 5)
 	expect(t, "snapshots", keysOf(t, w.mem, "snapshots/"), 3, 4, 5)
 	w.check(w.mem)
 
@@ -44,14 +44,14 @@ func TestCorruptNewest(t *testing.T) {
 	}
 	w.write(1) // 6
 	if r, err = c.Once(w.ctx()); err != nil || r.Written != 6 || r.DeletedSnapshots != 2 {
-		t.Errorf("two sound ones above it: %+v, %v", r, err)
+		t.Errorf("two intact ones above it: %+v, %v", r, err)
 	}
 	expect(t, "chunks", keysOf(t, w.mem, "chunks/"), -1, 6)
 	expect(t, "snapshots", keysOf(t, w.mem, "snapshots/"), 5, 6)
 	w.check(w.mem)
 }
 
-// The log ends where a corrupt snapshot does: its place is taken, and nothing is lost.
+// If the log ends at a corrupt snapshot, no replacement can be written under that key, but no data is lost.
 func TestCorruptAtTheEnd(t *testing.T) {
 	w := newWorld(t)
 	w.term()
@@ -62,13 +62,13 @@ func TestCorruptAtTheEnd(t *testing.T) {
 	w.corrupt(objectlog.SnapshotKey(3))
 	w.pass(2 * retention)
 	c := w.compactor(nil)
-	for range 2 { // found by the freeing part, then known to the writing part
+	for range 2 { // the first pass finds the damage while freeing; the second knows it when writing
 		r, err := c.Once(w.ctx())
 		if broken := (*CorruptError)(nil); !errors.As(err, &broken) || !r.quiet() {
 			t.Errorf("got %+v, %v", r, err)
 		}
 	}
-	if _, err := c.Once(w.ctx()); err == nil || !strings.Contains(err.Error(), "any write does that") {
+	if _, err := c.Once(w.ctx()); err == nil || !strings.Contains(err.Error(), "after the next write") {
 		t.Errorf("got %v", err)
 	}
 	expect(t, "chunks", keysOf(t, w.mem, "chunks/"), 1, 2, 3)
@@ -80,8 +80,8 @@ func TestCorruptAtTheEnd(t *testing.T) {
 	w.check(w.mem)
 }
 
-// Two corrupt newest snapshots: what is behind the sound one may have been freed because of
-// them. Nothing goes on by itself, and the error says what to do.
+// If the two newest snapshots are corrupt, chunks after the last intact one may have been freed. The compactor can't
+// proceed, and its error tells the operator what to do.
 func TestTwoCorrupt(t *testing.T) {
 	w := newWorld(t)
 	w.term()
@@ -102,7 +102,7 @@ func TestTwoCorrupt(t *testing.T) {
 	}
 	expect(t, "chunks", keysOf(t, w.mem, "chunks/"), before...)
 	expect(t, "snapshots", keysOf(t, w.mem, "snapshots/"), 2, 3, 4)
-	// Copies that have come as far as the second-newest go on.
+	// A node that has reached the second-newest snapshot can still follow the log.
 	var l loaded
 	if _, err := objectlog.New(w.mem, objectlog.Options{}).Read(w.ctx(), 3, l.take(3)); err != nil {
 		t.Errorf("a copy at 3: %v", err)
@@ -110,8 +110,7 @@ func TestTwoCorrupt(t *testing.T) {
 	w.compare(l, 3)
 }
 
-// All snapshots are corrupt, and there are too few for anything to have been freed: the
-// log from its beginning is the base.
+// If the only snapshot is corrupt, nothing can have been freed yet, so the merge starts from the first chunk.
 func TestOnlySnapshotCorrupt(t *testing.T) {
 	w := newWorld(t)
 	w.term()
@@ -128,8 +127,8 @@ func TestOnlySnapshotCorrupt(t *testing.T) {
 	w.check(w.mem)
 }
 
-// Why corrupt snapshots are left in place: with one that was second-newest gone, a copy
-// between its neighbours takes for the log what a paused Primary left in a freed slot.
+// TestDeletedByHand shows why corrupt snapshots are left in place. Without the second-newest snapshot, a reader can
+// accept a chunk that a paused Primary wrote to a freed slot.
 func TestDeletedByHand(t *testing.T) {
 	w := build(t, "RwwSw") // snapshot 3
 	w.epoch++              // its Primary was paused before its first write
@@ -143,7 +142,7 @@ func TestDeletedByHand(t *testing.T) {
 			apply(t, w.mem, s) // and then the compactor was killed
 		}
 	}
-	if w.haunt(w.mem) != 1 {
+	if w.refillFreed(w.mem) != 1 {
 		t.Fatal("slot 4 wasn't freed")
 	}
 	w.corrupt(objectlog.SnapshotKey(5))
@@ -160,14 +159,14 @@ func TestDeletedByHand(t *testing.T) {
 	}
 }
 
-// What is known of a snapshot is known of one version of it.
+// A verification applies to only one version of a snapshot.
 func TestReplacedSnapshotIsReadAgain(t *testing.T) {
 	w := newWorld(t)
 	c := w.compactor(nil)
 	w.term()
 	for range 2 {
 		w.write(1)
-		w.once(c) // 2, 3: both are known to be sound
+		w.once(c) // 2 and 3 are now known to be intact
 	}
 	w.corrupt(objectlog.SnapshotKey(3))
 	w.pass(2 * retention)
@@ -177,7 +176,7 @@ func TestReplacedSnapshotIsReadAgain(t *testing.T) {
 	}
 }
 
-// A step is of one version: what took its place meanwhile stays.
+// A step has no effect if its object has been replaced since it was planned.
 func TestStepsAreConditional(t *testing.T) {
 	w := build(t, "RWSRWS")
 	steps := planned(t, w, w.mem)
@@ -187,7 +186,7 @@ func TestStepsAreConditional(t *testing.T) {
 	for _, s := range steps {
 		v, err := w.mem.Put(w.ctx(), s.Key, []byte("other"), objectstore.Always())
 		w.must(err)
-		if what, err := (retryingStore{w.mem}).carryOut(w.ctx(), s); err != nil || what != overtaken {
+		if what, err := (retryingStore{w.mem}).execute(w.ctx(), s); err != nil || what != overtaken {
 			t.Errorf("%v: %v, %v", s, what, err)
 		}
 		if info, err := w.mem.Stat(w.ctx(), s.Key); err != nil || info.Version != v {

@@ -14,8 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// build makes a world from a script: R begins a term, w writes one revision, W a chunk of
-// two, S a snapshot. All of it is old in the end.
+// build creates a world from a script: R begins a term, w writes one revision, W writes a chunk of two, and S writes a
+// snapshot. Afterwards all objects are older than the retention.
 func build(t testing.TB, script string) *world {
 	t.Helper()
 	w := newWorld(t)
@@ -35,7 +35,7 @@ func build(t testing.TB, script string) *world {
 	return w
 }
 
-// scripts are all worlds of a length in which something can be freed.
+// scripts returns all scripts of the given length in which something can be freed.
 func scripts(length int) (all []string) {
 	for x := range pow(3, length-1) {
 		s := "R"
@@ -49,7 +49,7 @@ func scripts(length int) (all []string) {
 	return all
 }
 
-// planned is everything that a pass over the store would free.
+// planned returns the steps that a pass over s would perform.
 func planned(t testing.TB, w *world, s objectstore.Store) []Step {
 	t.Helper()
 	p := &pass{Compactor: w.compactor(func(o *Options) { o.Store = s })}
@@ -72,15 +72,15 @@ func planned(t testing.TB, w *world, s objectstore.Store) []Step {
 func apply(t testing.TB, s objectstore.Store, steps ...Step) {
 	t.Helper()
 	for _, step := range steps {
-		if _, err := (retryingStore{s}).carryOut(t.Context(), step); err != nil {
+		if _, err := (retryingStore{s}).execute(t.Context(), step); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// haunt lets the write of a Primary that was paused before its first slot land in each slot
-// that is free, if its log could have ended there.
-func (w *world) haunt(s *memstore.Store) (ghosts int) {
+// refillFreed simulates Primaries that were paused before their first write. It writes a stale chunk to each free slot
+// at which the log could once have ended.
+func (w *world) refillFreed(s *memstore.Store) (ghosts int) {
 	w.t.Helper()
 	for rev := record.Revision(1); rev <= w.end(); rev++ {
 		epoch := record.Epoch(1)
@@ -100,8 +100,8 @@ func (w *world) haunt(s *memstore.Store) (ghosts int) {
 	return ghosts
 }
 
-// TestKilledBetweenSteps: whatever part of a plan was carried out, readers and the next
-// compactor are right, and so they are if paused writers wake up in the slots it freed.
+// After any part of a plan, readers and the next compactor must behave correctly, even if paused writers refill the
+// freed slots.
 func TestKilledBetweenSteps(t *testing.T) {
 	length, plans, cuts := 7, 0, 0
 	if testing.Short() {
@@ -113,7 +113,7 @@ func TestKilledBetweenSteps(t *testing.T) {
 			w := build(t, script)
 			w.damage(damage)
 			steps := planned(t, w, w.mem)
-			w.judge(steps, damage)
+			w.checkPlan(steps, damage)
 			plans++
 			for cut := range 1 << len(steps) {
 				s := w.mem.Clone()
@@ -123,12 +123,12 @@ func TestKilledBetweenSteps(t *testing.T) {
 					}
 				}
 				w.check(s)
-				if w.haunt(s); rng.IntN(2) == 0 {
+				if w.refillFreed(s); rng.IntN(2) == 0 {
 					w.check(s)
 				}
 				cuts++
 				if rng.IntN(8) == 0 {
-					w.goOn(s, damage)
+					w.continueLog(s, damage)
 				}
 			}
 			if t.Failed() {
@@ -151,8 +151,8 @@ func (w *world) damage(which string) {
 	}
 }
 
-// judge holds a plan against what must never be in one.
-func (w *world) judge(steps []Step, damage string) {
+// checkPlan fails the test if steps contains an unsafe step.
+func (w *world) checkPlan(steps []Step, damage string) {
 	w.t.Helper()
 	revs := keysOf(w.t, w.mem, "snapshots/")
 	n := len(revs)
@@ -169,12 +169,12 @@ func (w *world) judge(steps []Step, damage string) {
 		case DeleteSnapshot:
 			fmt.Sscanf(s.Key, "snapshots/%d", &rev)
 			if rev >= second {
-				w.t.Errorf("%v, the second-newest sound snapshot is %d", s, second)
+				w.t.Errorf("%v, the second-newest intact snapshot is %d", s, second)
 			}
 		default:
 			fmt.Sscanf(s.Key, "chunks/%d", &rev)
 			if rev > second || w.history[rev-1].Epoch != epochBefore(w, rev) && s.Action == DeleteChunk {
-				w.t.Errorf("%v, the second-newest sound snapshot is %d", s, second)
+				w.t.Errorf("%v, the second-newest intact snapshot is %d", s, second)
 			}
 		}
 	}
@@ -187,8 +187,8 @@ func epochBefore(w *world, rev int) record.Epoch {
 	return w.history[rev-2].Epoch
 }
 
-// goOn lets the log go on, and the next compactor make its pass.
-func (w *world) goOn(s *memstore.Store, damage string) {
+// continueLog extends the log, and runs the next compactor's pass.
+func (w *world) continueLog(s *memstore.Store, damage string) {
 	w.t.Helper()
 	next := *w
 	next.mem, next.store, next.keys, next.chunkAt = s, s, map[string]record.KeyState{}, map[record.Revision]bool{}
@@ -207,19 +207,19 @@ func (w *world) goOn(s *memstore.Store, damage string) {
 	}
 	next.check(s)
 	next.pass(2 * retention)
-	next.haunt(s)
+	next.refillFreed(s)
 	if _, err := next.compactor(nil).Once(next.ctx()); err != nil && damage == "" {
 		next.t.Errorf("the pass after that: %v", err)
 	}
-	next.haunt(s)
+	next.refillFreed(s)
 	next.check(s)
 	if damage == "" {
 		next.verify(s)
 	}
 }
 
-// TestTwoPlans: two compactors, the one with a plan from before the log went on, carry out
-// their steps in any order, while paused writers wake up in the slots they free.
+// Two compactors, one with an outdated plan, interleave their steps in any order, while paused writers refill the freed
+// slots.
 func TestTwoPlans(t *testing.T) {
 	rng := rand.New(rand.NewPCG(2, 2))
 	length, orders := 6, 0
@@ -247,7 +247,7 @@ func TestTwoPlans(t *testing.T) {
 					j++
 				}
 				if rng.IntN(4) == 0 {
-					w.haunt(s)
+					w.refillFreed(s)
 				}
 				w.check(s)
 			}
@@ -260,7 +260,7 @@ func TestTwoPlans(t *testing.T) {
 	t.Log(orders, "orders")
 }
 
-// merges are the orders in which a things and b other things can happen; at most some.
+// merges returns interleavings of two sequences of lengths a and b, or a sample if there are many.
 func merges(rng *rand.Rand, a, b int) (all [][]bool) {
 	const most = 24
 	if a+b > 10 {

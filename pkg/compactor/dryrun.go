@@ -13,29 +13,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Plan is what a pass would do now.
+// Plan describes the work that a pass would do now.
 type Plan struct {
-	NoCluster bool              `json:"no_cluster,omitempty"` // there is no cluster.json: nothing
+	NoCluster bool              `json:"no_cluster,omitempty"` // there is no cluster.json, and so nothing to do
 	Snapshots []record.Revision `json:"snapshots"`
-	Beyond    Beyond            `json:"beyond"` // the newest of them
+	Beyond    Beyond            `json:"beyond"` // the log after the newest snapshot
 
-	// Write is the revision of the snapshot that would be written, 0: none; Because is why.
-	// More will be in it if the log goes on.
+	// Write is the revision of the snapshot that would be written, or 0, and Because is the reason. The actual snapshot
+	// ends later if the log grows.
 	Write   record.Revision `json:"write,omitempty"`
 	Because string          `json:"because,omitempty"`
 
-	// Prove are the snapshots that would be read whole first: nothing is freed unless they
-	// are sound. Steps are what would be freed then.
+	// Prove lists the snapshots that would be verified first. Steps would be performed only if they are intact.
 	Prove []record.Revision `json:"prove,omitempty"`
 	Steps []Step            `json:"steps"`
 
-	// Now is what ages were judged by: the newest time that the store is known to have
-	// written something at. A pass writes its lock and so knows better.
+	// Now is the reference time for ages: the newest modification time found in the bucket. A real pass has a more
+	// accurate time, because it writes its lock.
 	Now time.Time `json:"now"`
 }
 
-// Plan says what a pass would do now. It writes nothing, the lock included, and reads no
-// snapshot.
+// Plan performs a dry run of a pass. It writes nothing, not even the lock, and downloads no snapshot.
 func (c *Compactor) Plan(ctx context.Context) (Plan, error) {
 	c.pass.Lock()
 	defer c.pass.Unlock()
@@ -73,7 +71,7 @@ func (c *Compactor) Plan(ctx context.Context) (Plan, error) {
 	}
 	if plan.Because != "" {
 		plan.Write = base.Revision + record.Revision(plan.Beyond.Records)
-		list = append(list, classified{Listed: snapshot.Listed{Revision: plan.Write, Modified: plan.Now}, state: sound})
+		list = append(list, classified{Listed: snapshot.Listed{Revision: plan.Write, Modified: plan.Now}, state: intact})
 	}
 	return plan, c.planFreeing(ctx, &plan, list)
 }
@@ -103,8 +101,8 @@ func (c *Compactor) planFreeing(ctx context.Context, plan *Plan, list []classifi
 	return err
 }
 
-// now is a time that the store's clock has reached: that of the newest of the objects that
-// are written often, and of the snapshots.
+// now returns a lower bound for the store's time: the newest modification time among the snapshots and the frequently
+// written objects.
 func (c *Compactor) now(ctx context.Context, list []classified) (now time.Time, err error) {
 	for _, s := range list {
 		if s.Modified.After(now) {

@@ -18,23 +18,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// inFlight bounds the requests under way at once while freeing: a backlog of a million
-// chunks takes about an hour, and a bucket that serves a cluster isn't throttled by it.
+// inFlight limits the concurrent requests while freeing. It clears a backlog of a million chunks in about an hour,
+// without getting the cluster's bucket throttled.
 const inFlight = 8
 
-// freeing is the part of a pass that frees what snapshots supersede, a page of slots at a
-// time: first what is to be done, then the doing.
+// freeing is the phase of a pass that frees superseded objects. It plans and executes one page of slots at a time.
 type freeing struct {
 	*pass
 	list   []classified
 	limits limits
-	proven bool // the limits rest on snapshots that were read
+	proven bool // limits is based on verified snapshots
 	seen   int
 	bad    int
 }
 
-// free frees what two sound snapshots supersede. First it supposes that the newest
-// snapshots are sound; they are read once that would free something.
+// free frees the objects that two intact snapshots supersede. It first assumes that the newest snapshots are intact,
+// and verifies them only if there is something to free.
 func (p *pass) free(ctx context.Context) error {
 	list, err := p.list(ctx)
 	if err != nil {
@@ -42,17 +41,17 @@ func (p *pass) free(ctx context.Context) error {
 	}
 	now, err := p.bucket.modified(ctx, LockKey)
 	if err != nil {
-		return fmt.Errorf("asking for the time of the store: %w", err)
+		return fmt.Errorf("reading the store's time: %w", err)
 	}
 	f := &freeing{pass: p, list: list, limits: p.o.limits(assumed(list), now)}
 	if err := f.run(ctx); err != nil {
-		return fmt.Errorf("freeing what snapshots supersede: %w", err)
+		return fmt.Errorf("freeing superseded objects: %w", err)
 	}
-	p.complain(f.list)
+	p.reportSnapshots(f.list)
 	return f.expirePins(ctx)
 }
 
-// pinInterval is how often expired pins are looked for. They do no harm, so that is not worth a listing in each pass.
+// pinInterval is the time between checks for expired pins. They are harmless, and not worth a listing in every pass.
 const pinInterval = 10 * time.Minute
 
 func (f *freeing) expirePins(ctx context.Context) error {
@@ -81,7 +80,7 @@ func (f *freeing) run(ctx context.Context) error {
 	return f.steps(ctx, func() []Step { return f.limits.freeSnapshots(f.list) })
 }
 
-// page frees what is due of one page of slots.
+// page frees the eligible slots in one page.
 func (f *freeing) page(ctx context.Context, page []slot) error {
 	f.seen += len(page)
 	if f.due() {
@@ -97,8 +96,8 @@ func (f *freeing) page(ctx context.Context, page []slot) error {
 	return f.steps(ctx, func() []Step { return f.limits.freeChunks(page, known) })
 }
 
-// unreported leaves out the damaged chunks that the bucket's check has reported. They stay for good, and must not make
-// every later pass fail.
+// unreported filters out the damaged chunks that package scrub has already reported. They are never deleted, and must
+// not make every later pass fail.
 func (f *freeing) unreported(ctx context.Context, bad []error) []error {
 	if len(bad) == 0 {
 		return nil
@@ -110,7 +109,8 @@ func (f *freeing) unreported(ctx context.Context, bad []error) []error {
 	})
 }
 
-// steps carries out what plan says, which is asked again once the limits are proven.
+// steps executes the steps that plan returns. If the snapshots are not verified yet, it verifies them and plans again
+// first.
 func (f *freeing) steps(ctx context.Context, plan func() []Step) error {
 	steps := plan()
 	if len(steps) == 0 {
@@ -125,7 +125,7 @@ func (f *freeing) steps(ctx context.Context, plan func() []Step) error {
 	return f.do(ctx, steps)
 }
 
-// prove reads snapshots, from the newest down, until two are known to be sound.
+// prove verifies snapshots, newest first, until two are known to be intact.
 func (f *freeing) prove(ctx context.Context) error {
 	found := 0
 	for i := range slices.Backward(f.list) {
@@ -137,7 +137,7 @@ func (f *freeing) prove(ctx context.Context) error {
 			}
 			s.state = f.learn(*s, err)
 		}
-		if s.state == sound {
+		if s.state == intact {
 			found++
 		}
 		if found == 2 {
@@ -148,8 +148,8 @@ func (f *freeing) prove(ctx context.Context) error {
 	return nil
 }
 
-// read reads the facts of the slots that are worth it, by their first revision. bad are
-// those that can't be understood: they stay.
+// read returns the facts of the candidates in page, by first revision. bad has an error for each damaged chunk, which
+// is left in place.
 func (c *Compactor) read(ctx context.Context, page []slot, l *limits) (known map[record.Revision]facts, bad []error, err error) {
 	var mu sync.Mutex
 	known = map[record.Revision]facts{}
@@ -168,8 +168,8 @@ func (c *Compactor) read(ctx context.Context, page []slot, l *limits) (known map
 			case err == nil:
 				known[s.first] = f
 			case errors.As(err, &damaged):
-				bad = append(bad, fmt.Errorf("a superseded chunk was left in place, since it can't be told whether a term begins in it: %w", err))
-			case !errors.Is(err, objectstore.ErrNotFound): // freed since
+				bad = append(bad, fmt.Errorf("a superseded chunk was left in place, because it is damaged and a term may begin in it: %w", err))
+			case !errors.Is(err, objectstore.ErrNotFound): // skip a slot that was freed after the listing
 				return err
 			}
 			return nil
@@ -186,7 +186,7 @@ func (c *Compactor) read(ctx context.Context, page []slot, l *limits) (known map
 	return known, bad, nil
 }
 
-// do carries out steps, several at once: they don't depend on each other.
+// do executes steps concurrently, because they are independent.
 func (f *freeing) do(ctx context.Context, steps []Step) error {
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
@@ -196,7 +196,7 @@ func (f *freeing) do(ctx context.Context, steps []Step) error {
 			if err := ctx.Err(); err != nil {
 				return context.Cause(ctx) // the lock is lost, or another step failed
 			}
-			what, err := f.bucket.carryOut(ctx, s)
+			what, err := f.bucket.execute(ctx, s)
 			if err != nil {
 				return err
 			}
@@ -209,7 +209,7 @@ func (f *freeing) do(ctx context.Context, steps []Step) error {
 	return g.Wait()
 }
 
-func (f *freeing) count(s Step, what fate) {
+func (f *freeing) count(s Step, what stepResult) {
 	f.logger.Debug("step", "event", logevent.CompactorStep, "action", s.Action, "key", s.Key, "fate", what.String())
 	if what != done {
 		return

@@ -12,17 +12,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The rules of what may go. They are pure: everything they need is in their arguments.
-// Each step they give is right by itself, in any order and however late it is carried
-// out: see DESIGN.md.
+// These pure functions decide which objects may be freed. Each step that they return is safe by itself, in any order
+// and after any delay. See DESIGN.md.
 
-// limits are what they judge by.
+// limits holds the inputs of the rules.
 type limits struct {
-	second    record.Revision // the second-newest sound snapshot; 0: there is none
-	now       time.Time       // by the store's clock, or before
+	second    record.Revision // the second-newest intact snapshot, or 0
+	now       time.Time       // lower bound for the store's time
 	retention time.Duration
 	keep      int
-	kept      *retained // what restores need beyond that; nil: nothing
+	kept      *retained // additional retention for restores; may be nil
 }
 
 // limits returns the limits for a list of snapshots, at a time that the store's clock has reached.
@@ -34,7 +33,7 @@ func (o *Options) limits(list []classified, now time.Time) limits {
 		}
 	}
 	kept := retentionPolicy{Window: o.RestoreWindow, Days: o.KeepDaily}.Keep(usable, now)
-	return limits{second: secondSound(list), now: now, retention: o.Retention, keep: o.Keep, kept: &kept}
+	return limits{second: secondIntact(list), now: now, retention: o.Retention, keep: o.Keep, kept: &kept}
 }
 
 // freeUpTo returns the revision up to which chunks may be freed. A pass lists no slots beyond it, so the chunks that
@@ -49,36 +48,36 @@ func (l *limits) freeUpTo() record.Revision {
 // slot is a listed object under chunks/.
 type slot struct {
 	first record.Revision
-	next  record.Revision // first of the next listed object; 0: none is listed
+	next  record.Revision // first revision of the next listed object, or 0 if there is none
 	info  objectstore.Info
 }
 
-// facts are what a chunk itself says. They are of the version in info, which may be
-// newer than the listed one.
+// facts holds the information read from a chunk. It applies to the version in info, which may be newer than the listed
+// one.
 type facts struct {
 	first      record.Revision
 	info       objectstore.Info
 	header     datafile.Header
-	startsTerm bool // unless it is a tombstone
+	startsTerm bool // not set for a tombstone
 }
 
-// superseded says whether two sound snapshots hold all of the slot's revisions, and no restore needs it. A chunk
-// ends before the next slot that is listed: the slots in between, if any, are freed ones.
-// What the last one listed ends with is not known from the listing: it stays.
+// superseded reports whether two intact snapshots cover all of the slot's revisions, and no restore needs them. The
+// next listed slot gives an upper bound for the chunk's end. The last listed chunk has no such bound, and so is always
+// kept.
 func (l *limits) superseded(s slot) bool { return s.next > 0 && s.next-1 <= l.freeUpTo() }
 
-// old says whether retention has passed since modified.
+// old reports whether the retention period has passed since modified.
 func (l *limits) old(modified time.Time) bool {
 	return !l.now.IsZero() && !modified.After(l.now.Add(-l.retention))
 }
 
-// candidate says whether a slot is worth reading what freeing it takes.
+// candidate reports whether the listing suggests that a slot can be freed, so that its facts are worth reading.
 func (l *limits) candidate(s slot) bool { return l.superseded(s) && l.old(s.info.Modified) }
 
-// Action is what a step does.
+// Action is the operation that a Step performs.
 type Action string
 
-// The actions. Each is conditional on the version that was judged.
+// Each action is conditional on Step.Version.
 const (
 	DeleteChunk    Action = "delete"    // frees the slot
 	Tombstone      Action = "tombstone" // overwrites the chunk with its header, which keeps the slot taken
@@ -92,13 +91,13 @@ type Step struct {
 	Key     string              `json:"key"`
 	Size    int64               `json:"size"`
 	Version objectstore.Version `json:"-"`
-	header  datafile.Header     // of the tombstone
+	header  datafile.Header     // for the tombstone
 }
 
 func (s Step) String() string { return fmt.Sprintf("%s %s", s.Action, s.Key) }
 
-// freeChunk gives the step that frees a slot, if one is due. A chunk in which a term
-// begins is never deleted.
+// freeChunk returns the step that frees a slot, if it is eligible. A chunk in which a term begins becomes a tombstone,
+// and is never deleted.
 func (l *limits) freeChunk(s slot, f facts) (Step, bool) {
 	switch {
 	case !l.superseded(s), !l.old(f.info.Modified), f.header.Tombstone():
@@ -110,7 +109,7 @@ func (l *limits) freeChunk(s slot, f facts) (Step, bool) {
 	}
 }
 
-// freeChunks gives the steps that free slots, of those whose facts are known.
+// freeChunks applies freeChunk to the slots in page whose facts are known.
 func (l *limits) freeChunks(page []slot, known map[record.Revision]facts) (steps []Step) {
 	for _, s := range page {
 		if f, ok := known[s.first]; ok {
@@ -122,9 +121,8 @@ func (l *limits) freeChunks(page []slot, known map[record.Revision]facts) (steps
 	return steps
 }
 
-// freeSnapshots gives the steps that delete snapshots: those below the second-newest sound
-// one that are old, not among the keep newest of which no damage is known, and not kept
-// for restores. list is ascending.
+// freeSnapshots returns the steps that delete old snapshots below the second-newest intact one. It spares the l.keep
+// newest that are not known to be corrupt, and those retained for restores. list is in ascending order.
 func (l *limits) freeSnapshots(list []classified) (steps []Step) {
 	usable := 0
 	for _, s := range slices.Backward(list) {
@@ -140,7 +138,7 @@ func (l *limits) freeSnapshots(list []classified) (steps []Step) {
 	return steps
 }
 
-// freePins gives the steps that delete the pins that have expired.
+// freePins returns the steps that delete expired pins.
 func freePins(pins []bucket.Pin, now time.Time) (steps []Step) {
 	for _, p := range pins {
 		if p.Expired(now) {
@@ -150,12 +148,11 @@ func freePins(pins []bucket.Pin, now time.Time) (steps []Step) {
 	return steps
 }
 
-// startsTerm says, from a chunk alone, whether a term may begin in it. It is pure.
+// startsTerm reports whether a term may begin in a chunk, given its header and first record.
 //
-// A term's first chunk holds either records of an earlier epoch, which a starting Primary
-// found only in its own copy, or the term's first own record, the epoch start. Of
-// several chunks of earlier records all count as beginnings; that costs a tombstone, no
-// more. What is never missed is a true beginning.
+// A term's first chunk begins either with the seal, or with records of an earlier epoch that the new Primary had only
+// on its disk. If those records fill several chunks, all of them count. Such a false positive costs only a tombstone,
+// and there are no false negatives.
 func startsTerm(h *datafile.Header, first *record.Record) bool {
 	return h.Epoch > first.Epoch || string(first.Key) == record.EpochStartKey
 }

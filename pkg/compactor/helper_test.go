@@ -25,14 +25,14 @@ const (
 	retention = time.Hour
 )
 
-// world is a bucket with a history, and what must be in it. Its store's clock stands
-// still, years before the local one, unless a test moves it.
+// world is a bucket together with its expected history. The store's clock is years behind the local one, and advances
+// only when a test moves it.
 type world struct {
 	t       testing.TB
 	clock   time.Time
 	mem     *memstore.Store
-	store   objectstore.Store // what the log is written to: mem, or a test's own
-	history []record.Record   // of the log, from revision 1 on
+	store   objectstore.Store // where the log is written: mem, unless a test replaces it
+	history []record.Record   // all records, starting at revision 1
 	keys    map[string]record.KeyState
 	chunkAt map[record.Revision]bool // where chunks began
 	epoch   record.Epoch
@@ -47,7 +47,7 @@ func newWorld(t testing.TB) *world {
 	return w
 }
 
-// compacted writes cluster.json.
+// compacted sets the compaction revision in cluster.json.
 func (w *world) compacted(rev record.Revision) {
 	w.t.Helper()
 	r := registry.New(w.store, clusterID)
@@ -120,7 +120,7 @@ func (w *world) append(recs ...record.Record) {
 	w.history = append(w.history, recs...)
 }
 
-// snapshot writes one at the log's end.
+// snapshot writes a snapshot at the end of the log.
 func (w *world) snapshot() record.Revision {
 	w.t.Helper()
 	s := snapshot.New(w.mem, snapshot.Options{Dir: w.t.TempDir()})
@@ -163,7 +163,7 @@ func (w *world) once(c *Compactor) Report {
 	return r
 }
 
-// keysOf lists what is under a prefix: revisions, tombstones with a minus sign.
+// keysOf returns the revisions of the objects under prefix, negated for tombstones.
 func keysOf(t testing.TB, s objectstore.Store, prefix string) (revs []int) {
 	t.Helper()
 	err := objectstore.ListAll(t.Context(), s, prefix, "", func(o objectstore.Info) error {
@@ -189,8 +189,7 @@ type loaded struct {
 	records []record.Record
 }
 
-// load makes a copy as a node with an empty disk does: the newest sound snapshot, and the
-// chain from there.
+// load reads the history as a node with an empty disk does: the newest intact snapshot, and the chunks after it.
 func load(ctx context.Context, s objectstore.Store) (l loaded, err error) {
 	snaps := snapshot.New(s, snapshot.Options{})
 	list, err := snaps.List(ctx)
@@ -239,8 +238,8 @@ func loadSnapshot(ctx context.Context, s *snapshot.Store, rev record.Revision) (
 	}
 }
 
-// check holds what readers make of a bucket against the history: one with an empty disk,
-// and one from each position that a local copy may have.
+// check reads the bucket from an empty disk, and from every position that a node could have, and compares each result
+// with the history.
 func (w *world) check(s objectstore.Store) {
 	w.t.Helper()
 	l, err := load(w.ctx(), s)
@@ -265,7 +264,7 @@ func (w *world) check(s objectstore.Store) {
 	}
 }
 
-// compare holds a copy of what is above after against the history.
+// compare checks l against the history above revision after.
 func (w *world) compare(l loaded, after record.Revision) {
 	w.t.Helper()
 	last := map[string]record.Revision{}

@@ -18,11 +18,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
 )
 
-// childBucket names the directory that a child of TestKilled works on.
+// childBucket is the environment variable that passes the bucket's directory to a child of TestKilled.
 const childBucket = "NETSY_TEST_COMPACTOR_BUCKET"
 
-// TestKilled kills compactors, processes of their own, wherever they happen to be, while a
-// log is being written; in the end the bucket is verified whole.
+// TestKilled kills compactor processes at arbitrary points while the log is being written, and then verifies the whole
+// bucket.
 func TestKilled(t *testing.T) {
 	w := newWorld(t)
 	dir := t.TempDir()
@@ -39,7 +39,7 @@ func TestKilled(t *testing.T) {
 		defer close(killed)
 		for range testutil.Effort(25) {
 			killOne(t, dir, 1+rng.IntN(60))
-			if err := s.Delete(w.ctx(), LockKey, objectstore.Always()); err != nil { // its holder is dead: nobody need wait
+			if err := s.Delete(w.ctx(), LockKey, objectstore.Always()); err != nil { // don't wait for the dead holder's lock to go stale
 				t.Error(err)
 			}
 		}
@@ -48,7 +48,7 @@ func TestKilled(t *testing.T) {
 		select {
 		case <-killed:
 			wg.Wait()
-			w.concludes()
+			w.finish()
 			return
 		default:
 		}
@@ -63,7 +63,7 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// killOne runs a compactor and kills it once it has said so many things.
+// killOne runs a compactor, and kills it after the given number of output lines.
 func killOne(t *testing.T, dir string, lines int) {
 	cmd := exec.Command(os.Args[0], "-test.run=^TestKilledChild$")
 	cmd.Env = append(os.Environ(), childBucket+"="+dir, "TMPDIR="+t.TempDir()) // a killed child removes nothing
@@ -86,7 +86,7 @@ func killOne(t *testing.T, dir string, lines int) {
 	_ = cmd.Wait() // it was killed
 }
 
-// TestKilledChild is what each process does.
+// TestKilledChild is the body of each child process.
 func TestKilledChild(t *testing.T) {
 	dir := os.Getenv(childBucket)
 	if dir == "" {
@@ -103,8 +103,8 @@ func TestKilledChild(t *testing.T) {
 	}
 }
 
-// concludes lets one compactor end what the killed ones began, and looks at everything.
-func (w *world) concludes() {
+// finish lets one compactor complete the killed ones' work, and checks the bucket.
+func (w *world) finish() {
 	w.t.Helper()
 	r, err := w.compactor(func(o *Options) { o.Retention = 1 }).Once(w.ctx())
 	w.must(err)

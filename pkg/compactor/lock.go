@@ -14,11 +14,10 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 )
 
-// LockKey is the lock of the compactors.
+// LockKey is the key of the compactors' lock.
 const LockKey = "leader/compactor.json"
 
-// lockWaitTimeout is how long a pass waits for the lock: long enough to see that a dead
-// holder's goes stale. One that is renewed meanwhile has a live holder.
+// lockWaitTimeout is how long a pass waits for the lock. It is long enough for a dead holder's lock to go stale.
 const lockWaitTimeout = leaderlock.DefaultTimeout + 4*time.Second
 
 var (
@@ -28,13 +27,12 @@ var (
 
 func randomSuffix() string { return strings.ToLower(rand.Text()[:8]) }
 
-// quiet logs what is news of an elector's lock, and of a compactor's is routine, as such.
+// quiet demotes Info messages to Debug, because a compactor's lock changes hands in every pass.
 type quiet struct{ hclog.Logger }
 
 func (l quiet) Info(msg string, args ...any) { l.Debug(msg, args...) }
 
-// locked makes the pass while holding the lock. Work that two do is wasted, no more:
-// nothing in a pass relies on being alone.
+// locked runs the pass while holding the lock. The lock only avoids duplicate work; correctness does not depend on it.
 func (c *Compactor) locked(ctx context.Context, p *pass) error {
 	lock, err := leaderlock.New(leaderlock.Options{
 		Store: c.o.Store, Keys: encryption.Of(c.o.Store), Key: LockKey, ClusterID: c.o.ClusterID,
@@ -53,24 +51,24 @@ func (c *Compactor) locked(ctx context.Context, p *pass) error {
 		}
 		err := p.run(ctx)
 		if errors.Is(context.Cause(ctx), leaderlock.ErrLost) {
-			cancel(errLost) // else Run would compete for another pass
+			cancel(errLost) // otherwise Run would compete for another pass
 		}
 		return err
 	})
 	cause, holder := context.Cause(competing), lock.Holder().LeaderID
-	if errors.Is(cause, errLost) { // who has it now?
+	if errors.Is(cause, errLost) { // find the new holder
 		h, readErr := leaderlock.Read(ctx, c.o.Store, LockKey, c.o.ClusterID)
 		if readErr != nil {
 			return errors.Join(err, readErr)
 		}
 		holder = h.LeaderID
 	}
-	return p.settle(cause, holder, err)
+	return p.lockOutcome(cause, holder, err)
 }
 
-// settle tells what became of the lock from why competing for it ended. That another has
-// it, or had it since, is an outcome; that object storage could not be asked is an error.
-func (p *pass) settle(cause error, holder string, err error) error {
+// lockOutcome interprets the cause for which competing for the lock stopped. Losing to another compactor is recorded as
+// an Outcome. A failure of object storage is an error.
+func (p *pass) lockOutcome(cause error, holder string, err error) error {
 	switch {
 	case errors.Is(cause, errBusy) && holder != "":
 		p.report.Outcome, p.report.Holder = Busy, holder

@@ -70,8 +70,7 @@ func TestDeadHolder(t *testing.T) {
 	})
 }
 
-// Another takes the lock while a pass is held up: it stops, and what it was about to do is
-// not done.
+// If another compactor takes the lock from a stalled pass, the pass stops without performing its remaining steps.
 func TestLockLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := build(t, "RWSWSW")
@@ -99,7 +98,7 @@ func TestLockLost(t *testing.T) {
 	})
 }
 
-// Object storage can't be asked: that is an error, not another compactor.
+// An unavailable store is reported as an error, and not as Busy.
 func TestNoLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := build(t, "RWS")
@@ -117,7 +116,7 @@ func TestNoLock(t *testing.T) {
 	})
 }
 
-// A service goes on after failures, and stops when told.
+// Run continues after failed passes, and stops on cancellation.
 func TestRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := build(t, "RW")

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics of a compactor.
+// Metrics holds a compactor's Prometheus metrics.
 type Metrics struct {
 	passes      *prometheus.CounterVec
 	duration    prometheus.Histogram
@@ -22,7 +22,7 @@ type Metrics struct {
 	damaged     prometheus.Gauge
 }
 
-// NewMetrics makes the metrics and registers them, unless reg is nil.
+// NewMetrics creates the metrics, and registers them unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := promauto.With(reg)
 	name := func(n, help string) prometheus.Opts {
@@ -36,7 +36,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		passes: f.NewCounterVec(prometheus.CounterOpts(name("passes_total", "Passes, by result: done, no_cluster, busy, lock_lost, failed.")), []string{"result"}),
 		duration: f.NewHistogram(prometheus.HistogramOpts{
 			Namespace: "netsy", Subsystem: "compactor", Name: "pass_duration_seconds", Help: "Duration of successful passes.",
-			Buckets: prometheus.ExponentialBuckets(0.01, 4, 10), // 10 ms to 44 min: nothing to do to hundreds of gigabytes
+			Buckets: prometheus.ExponentialBuckets(0.01, 4, 10), // 10 ms to 44 min: from an idle pass to hundreds of gigabytes
 		}),
 		succeeded:   gauge("last_success_timestamp_seconds", "When the last successful pass ended."),
 		beyond:      gauge("log_revisions", "Revisions beyond the newest snapshot."),
@@ -48,7 +48,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		corrupt:     gauge("snapshots_corrupt", "Corrupt snapshots that two sound ones don't supersede yet."),
 		damaged:     gauge("chunks_damaged", "Damaged superseded chunks that the last pass left in place."),
 	}
-	for _, o := range []Outcome{Done, NoCluster, Busy, LockLost} { // from 0, so that the first one shows in rates
+	for _, o := range []Outcome{Done, NoCluster, Busy, LockLost} { // export zeros, so that rate() sees the first increment
 		m.passes.WithLabelValues(resultOf(Report{Outcome: o}, nil))
 	}
 	m.passes.WithLabelValues(failed)
@@ -57,7 +57,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 
 const failed = "failed"
 
-// resultOf a pass, as the metrics have it.
+// resultOf returns the value of the result label for a pass.
 func resultOf(r Report, err error) string {
 	if err != nil {
 		return failed

@@ -15,27 +15,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// pass is one pass. Each part begins with a listing of its own, so nothing that it does
-// relies on what was found before another compactor, or a reader's error, came between.
+// pass is the state of one pass. Each phase lists the snapshots again, because another compactor may have changed them,
+// or a read may have revealed damage.
 type pass struct {
 	*Compactor
-	compaction record.Revision // the compaction revision, or an older one
-	report     Report
-	problems   []error // what doesn't keep the pass from going on, but must not be passed over
-	spoken     time.Time
+	compaction   record.Revision // the compaction revision, or an older one
+	report       Report
+	problems     []error // errors that don't stop the pass, and are returned at its end
+	lastProgress time.Time
 }
 
-// rounds bounds how often a pass begins anew because another compactor was faster.
+// rounds limits the attempts to write a snapshot when another compactor is faster.
 const rounds = 3
 
-// run makes the pass. Everything that it writes is conditional on what it read.
+// run performs the pass. All its writes are conditional.
 func (p *pass) run(ctx context.Context) error {
 	var err error
 	for n := 1; ; n++ {
 		if err = p.write(ctx, p.compaction); n == rounds || !overtook(err) {
 			break
 		}
-		p.logger.Info("another compactor was faster, beginning anew", "event", logevent.CompactorOvertaken, "reason", err)
+		p.logger.Info("another compactor was faster, starting over", "event", logevent.CompactorOvertaken, "reason", err)
 	}
 	if err == nil {
 		err = p.free(ctx)
@@ -46,13 +46,13 @@ func (p *pass) run(ctx context.Context) error {
 	return errors.Join(append([]error{err}, p.problems...)...)
 }
 
-// overtook says whether an error is what a pass meets when another one frees what it reads.
+// overtook reports whether err may mean that another compactor freed an object that this pass was reading.
 func overtook(err error) bool {
 	return errors.Is(err, objectlog.ErrGap) || errors.Is(err, objectlog.ErrSuperseded) ||
 		errors.Is(err, snapshot.ErrBase) && errors.Is(err, objectstore.ErrNotFound)
 }
 
-// list lists the snapshots with what is known of them, and forgets what isn't there.
+// list lists the snapshots with their known states, and drops deleted ones from the cache.
 func (c *Compactor) list(ctx context.Context) ([]classified, error) {
 	listed, err := c.snapshots.List(ctx)
 	if err != nil {
@@ -70,7 +70,7 @@ func (c *Compactor) list(ctx context.Context) ([]classified, error) {
 }
 
 func (c *Compactor) classifySnapshots(listed []snapshot.Listed) []classified {
-	known, list := map[record.Revision]knowledge{}, make([]classified, len(listed))
+	known, list := map[record.Revision]verification{}, make([]classified, len(listed))
 	for i, l := range listed {
 		list[i] = classified{Listed: l}
 		if k, ok := c.known[l.Revision]; ok && k.version == l.Version {
@@ -81,9 +81,9 @@ func (c *Compactor) classifySnapshots(listed []snapshot.Listed) []classified {
 	return list
 }
 
-// learn notes what reading a snapshot has shown.
+// learn caches the result of reading a snapshot.
 func (p *pass) learn(s classified, err error) state {
-	k := knowledge{version: s.Version, state: sound}
+	k := verification{version: s.Version, state: intact}
 	if err != nil {
 		k.state, k.err = corrupt, &CorruptError{s.Revision, err}
 		p.logger.Error("a snapshot is corrupt; it is left in place and the one before it is used", "event", logevent.SnapshotCorrupt,
@@ -93,11 +93,11 @@ func (p *pass) learn(s classified, err error) state {
 	return k.state
 }
 
-// complain notes the corrupt snapshots, which are problems of the pass. One below two sound
-// ones matters no more: it goes when it is old.
-func (p *pass) complain(list []classified) {
+// reportSnapshots records the newest usable snapshot and the corrupt ones in the report and the metrics. It ignores a
+// corrupt snapshot that two intact ones supersede, which will be deleted in due course.
+func (p *pass) reportSnapshots(list []classified) {
 	p.report.Corrupt = nil
-	second := secondSound(list)
+	second := secondIntact(list)
 	for _, s := range list {
 		if s.state == corrupt && s.Revision > second {
 			p.report.Corrupt = append(p.report.Corrupt, s.Revision)
@@ -110,7 +110,7 @@ func (p *pass) complain(list []classified) {
 	p.metrics.newest.Set(float64(p.report.Newest))
 }
 
-// beyond measures the log behind a snapshot, and returns the facts of its last chunk, which are zero if there is none.
+// beyond measures the log after base. It also returns the facts of the last chunk, or zero if there is none.
 func (c *Compactor) beyond(ctx context.Context, base classified, now time.Time) (b Beyond, last facts, err error) {
 	t, err := c.bucket.tail(ctx, base.Revision)
 	if err != nil || t.chunks == 0 {
@@ -118,10 +118,9 @@ func (c *Compactor) beyond(ctx context.Context, base classified, now time.Time) 
 	}
 	f, err := c.bucket.facts(ctx, t.last)
 	if err != nil {
-		return Beyond{}, facts{}, fmt.Errorf("looking where the log ends: %w", err)
+		return Beyond{}, facts{}, fmt.Errorf("finding the end of the log: %w", err)
 	}
-	// A chunk has at least as many records as revisions; in one for one client write each, as
-	// many. That is near enough for a threshold.
+	// Counting records overestimates the revisions of transactions, but is close enough for a threshold.
 	end := t.last.first + record.Revision(max(f.header.RecordsCount, 1)) - 1
 	since := base.Modified
 	if base.Revision == 0 {
@@ -138,7 +137,7 @@ func (p *pass) write(ctx context.Context, compaction record.Revision) error {
 	}
 	now, err := p.bucket.modified(ctx, LockKey)
 	if err != nil {
-		return fmt.Errorf("asking for the time of the store: %w", err)
+		return fmt.Errorf("reading the store's time: %w", err)
 	}
 	base, _ := newestUsable(list)
 	b, last, err := p.beyond(ctx, base, now)
@@ -153,18 +152,18 @@ func (p *pass) write(ctx context.Context, compaction record.Revision) error {
 		return err
 	}
 	if reason == "" {
-		p.complain(list)
+		p.reportSnapshots(list)
 		return nil
 	}
 	if n := len(list); n > 0 && list[n-1].state == corrupt && last.first <= list[n-1].Revision {
-		p.complain(list) // the log ends where the corrupt one does: its place is taken
-		p.problems = append(p.problems, fmt.Errorf("no snapshot can be written in the place of %q: one is due, and can be written as soon as the log goes on: any write does that", objectlog.SnapshotKey(list[n-1].Revision)))
+		p.reportSnapshots(list) // the new snapshot would have the corrupt one's key
+		p.problems = append(p.problems, fmt.Errorf("no snapshot can be written in the place of %q: one is due, and can be written after the next write to the cluster", objectlog.SnapshotKey(list[n-1].Revision)))
 		return nil
 	}
 	return p.merge(ctx, list, compaction, reason)
 }
 
-// merge writes the snapshot at the log's end, from the newest one that is sound.
+// merge writes a snapshot at the end of the log, based on the newest intact snapshot.
 func (p *pass) merge(ctx context.Context, list []classified, compaction record.Revision, reason string) error {
 	for {
 		base, _ := newestUsable(list)
@@ -176,9 +175,9 @@ func (p *pass) merge(ctx context.Context, list []classified, compaction record.R
 			list[i].state = p.learn(base, err)
 			continue
 		}
-		p.complain(list)
+		p.reportSnapshots(list)
 		if err != nil {
-			return p.unmerged(list, base, err)
+			return p.explainMergeError(list, base, err)
 		}
 		defer draft.Close()
 		if base.Revision > 0 {
@@ -188,8 +187,8 @@ func (p *pass) merge(ctx context.Context, list []classified, compaction record.R
 	}
 }
 
-// unmerged explains why there is no snapshot, where the reason isn't obvious.
-func (p *pass) unmerged(list []classified, base classified, err error) error {
+// explainMergeError adds instructions to err if corrupt snapshots have made the merge impossible.
+func (p *pass) explainMergeError(list []classified, base classified, err error) error {
 	above := 0
 	for _, s := range list {
 		if s.Revision > base.Revision {
@@ -197,13 +196,13 @@ func (p *pass) unmerged(list []classified, base classified, err error) error {
 		}
 	}
 	if errors.Is(err, objectlog.ErrSuperseded) && above >= 2 {
-		err = fmt.Errorf("%d snapshots above %q are corrupt, and the log behind it may have been freed because of them: nodes that are up to date hold the data; "+
+		err = fmt.Errorf("%d snapshots above %q are corrupt, and the chunks after it may have been freed because of them: nodes that are up to date hold the data; "+
 			"leave the bucket as it is, keep them running, and take a copy of it (docs/compactor.md): %w", above, objectlog.SnapshotKey(base.Revision), err)
 	}
 	return err
 }
 
-// publish puts the draft into the bucket.
+// publish uploads the draft, and records the result.
 func (p *pass) publish(ctx context.Context, draft *snapshot.Draft, info snapshot.Info, reason string) error {
 	created, err := p.snapshots.Publish(ctx, draft, p.progress(logevent.SnapshotPublishing))
 	if err != nil {
@@ -225,7 +224,7 @@ func (p *pass) publish(ctx context.Context, draft *snapshot.Draft, info snapshot
 	return nil
 }
 
-// progressEvery is how often long work says how far it is.
+// progressEvery is the interval between progress messages.
 const progressEvery = 10 * time.Second
 
 func (p *pass) progress(event string) func(snapshot.Progress) {
@@ -236,14 +235,14 @@ func (p *pass) progress(event string) func(snapshot.Progress) {
 	}
 }
 
-// due says whether it is time to say how far the work is.
+// due reports whether it is time to log progress.
 func (p *pass) due() bool {
-	if p.spoken.IsZero() {
-		p.spoken = time.Now()
+	if p.lastProgress.IsZero() {
+		p.lastProgress = time.Now()
 	}
-	if time.Since(p.spoken) < progressEvery {
+	if time.Since(p.lastProgress) < progressEvery {
 		return false
 	}
-	p.spoken = time.Now()
+	p.lastProgress = time.Now()
 	return true
 }

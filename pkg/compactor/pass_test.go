@@ -22,7 +22,7 @@ func expect(t testing.TB, what string, got []int, want ...int) {
 	}
 }
 
-// The life of a bucket, pass by pass.
+// TestPasses follows a bucket through a series of passes.
 func TestPasses(t *testing.T) {
 	w := newWorld(t)
 	c := w.compactor(nil)
@@ -80,7 +80,7 @@ func TestOtherCluster(t *testing.T) {
 	}
 }
 
-// History is reduced as cluster.json says.
+// History is reduced up to the compaction revision in cluster.json.
 func TestReduces(t *testing.T) {
 	w := newWorld(t)
 	w.term()
@@ -94,7 +94,7 @@ func TestReduces(t *testing.T) {
 	w.check(w.mem)
 }
 
-// The store's clock is years behind the local one, by which everything is old.
+// Ages must use the store's clock. By the local clock, which is years ahead, every object would be old.
 func TestAgesAreTheStores(t *testing.T) {
 	w := newWorld(t)
 	c := w.compactor(func(o *Options) { o.Thresholds = Thresholds{Age: 10 * time.Minute} })
@@ -125,8 +125,8 @@ func TestAgesAreTheStores(t *testing.T) {
 	}
 }
 
-// A process that knows no snapshot reads two whole before it frees, and reads none where
-// nothing is to be freed; one that knows them reads none again.
+// A compactor verifies two snapshots before it frees anything. It doesn't read them if there is nothing to free, or if
+// it has already verified them.
 func TestReadsBeforeItFrees(t *testing.T) {
 	w := newWorld(t)
 	w.term()
@@ -191,7 +191,7 @@ func TestPlanChangesNothing(t *testing.T) {
 	}
 }
 
-// A superseded chunk that can't be understood is left and complained of; the others go.
+// A damaged superseded chunk is reported and left in place. The others are freed.
 func TestDamagedChunkStays(t *testing.T) {
 	w := newWorld(t)
 	w.term()

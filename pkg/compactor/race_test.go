@@ -25,10 +25,8 @@ var (
 	raceSeeds = flag.Uint64("race.seeds", 40, "number of seeds of TestRacing")
 )
 
-// TestRacing lets Primaries of several epochs, deposed ones that don't know it among them,
-// and two compactors that free at once what two snapshots supersede, work on one bucket,
-// while writes get lost, are answered wrongly or land much later. What writers were told
-// must be true of the history in the end.
+// TestRacing runs Primaries of several epochs, including deposed ones, and two compactors without retention on one
+// bucket. Writes are lost, get wrong responses or arrive late. Every writer's results must match the final history.
 func TestRacing(t *testing.T) {
 	first, last := uint64(1), *raceSeeds
 	if *raceSeed != 0 {
@@ -38,13 +36,13 @@ func TestRacing(t *testing.T) {
 	for seed := first; seed <= last; seed++ {
 		synctest.Test(t, func(t *testing.T) {
 			defer func() {
-				if t.Failed() { // that ends the test around it too
+				if t.Failed() { // the failure also stops the parent test
 					t.Logf("again with: go test -run TestRacing$ -race.seed=%d", seed)
 				}
 			}()
 			r := newRace(t, seed)
 			r.run()
-			r.judge()
+			r.checkResults()
 			for k, v := range r.counts {
 				total[k] += v
 			}
@@ -63,7 +61,7 @@ type race struct {
 	mem *memstore.Store
 	dir string
 
-	mu     sync.Mutex // over everything below
+	mu     sync.Mutex // guards the fields below
 	rng    *rand.Rand
 	lates  []*fault.Late
 	won    []objectlog.ChunkInfo
@@ -110,14 +108,14 @@ func (r *race) run() {
 	terms.Wait()
 	cancel()
 	others.Wait()
-	for _, late := range r.lates { // the last ones, long after everybody has gone
+	for _, late := range r.lates { // deliver the remaining writes after all writers have exited
 		for ok := true; ok; {
 			ok, _ = late.Land(r.t.Context())
 		}
 	}
 }
 
-// faulty is the bucket as one process has it: writes under prefix meet the worst.
+// faulty returns one process's view of the bucket, with random faults in the writes under prefix.
 func (r *race) faulty(ctx context.Context, wg *sync.WaitGroup, prefix string) objectstore.Store {
 	late := &fault.Late{}
 	r.mu.Lock()
@@ -126,7 +124,7 @@ func (r *race) faulty(ctx context.Context, wg *sync.WaitGroup, prefix string) ob
 	wg.Go(func() {
 		for ctx.Err() == nil {
 			r.idle(3 * time.Second)
-			_, _ = late.Land(ctx) // nobody hears of it
+			_, _ = late.Land(ctx) // the writer never learns the result
 		}
 	})
 	rng := func() *rand.Rand { return rand.New(rand.NewPCG(uint64(r.intn(1<<30)), 1)) }
@@ -140,7 +138,7 @@ func (r *race) faulty(ctx context.Context, wg *sync.WaitGroup, prefix string) ob
 	)
 }
 
-// compact makes passes, now and then with a pause in the midst of one.
+// compact runs passes, and sometimes pauses in the middle of one.
 func (r *race) compact(ctx context.Context, s objectstore.Store) {
 	paused := fault.New(s, fault.If(fault.Ops("", "put", "delete"), fault.Hook(func(*fault.Request) {
 		if r.intn(20) == 0 {
@@ -171,7 +169,7 @@ func (r *race) compact(ctx context.Context, s objectstore.Store) {
 	}
 }
 
-// term is a Primary: it reads the log, stops at a higher epoch, adopts lower ones.
+// term acts as a Primary: it reads the log, stops if it finds a higher epoch, and adopts chunks of lower epochs.
 func (r *race) term(ctx context.Context, epoch record.Epoch, s objectstore.Store) {
 	for range 20 {
 		l, err := load(ctx, s)
@@ -179,7 +177,7 @@ func (r *race) term(ctx context.Context, epoch record.Epoch, s objectstore.Store
 		switch err = errors.Join(err, readErr); {
 		case overtook(err), errors.Is(err, objectstore.ErrNotFound), objectstore.Retryable(err):
 			r.idle(time.Second)
-			continue // a compactor was here
+			continue // a compactor freed a slot
 		case err != nil:
 			r.t.Errorf("epoch %d: reading: %v", epoch, err)
 			return
@@ -202,7 +200,7 @@ func (l *loaded) upTo() record.Revision {
 	return 0
 }
 
-// keys are what the next records need to know of those before.
+// keys returns each key's state, from which its next record is derived.
 func (l *loaded) keys() map[string]record.KeyState {
 	keys := map[string]record.KeyState{}
 	for _, r := range l.records {
@@ -211,8 +209,8 @@ func (l *loaded) keys() map[string]record.KeyState {
 	return keys
 }
 
-// extend appends until something ends it, and says whether to adopt and go on. A term's
-// first record is its seal.
+// extend appends a few chunks, starting with the seal. It reports whether the term should adopt another writer's chunk
+// and continue.
 func (r *race) extend(ctx context.Context, epoch record.Epoch, l loaded, w *objectlog.Writer) (adopt bool) {
 	keys := l.keys()
 	for range 8 {
@@ -265,8 +263,8 @@ func (r *race) records(first record.Revision, epoch record.Epoch, keys map[strin
 	return recs
 }
 
-// judge holds what writers were told against the history.
-func (r *race) judge() {
+// checkResults compares the writers' results with the final history.
+func (r *race) checkResults() {
 	l, err := load(r.t.Context(), r.mem)
 	if err != nil {
 		r.t.Errorf("the bucket can't be loaded: %v", err)

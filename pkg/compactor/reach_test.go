@@ -75,7 +75,7 @@ func TestQuietClusterGetsDailySnapshot(t *testing.T) {
 	}
 }
 
-// The chunks that are kept for restores cost no requests: not to a pass, to a node that starts, or to status.
+// Chunks retained for restores add no requests to a pass, a node's startup, or status.
 func TestKeptChunksCostNoRequests(t *testing.T) {
 	requests := func(kept int) int {
 		w := newWorld(t)

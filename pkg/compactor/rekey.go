@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// snapshotDue returns why a snapshot is to be written, or "" if none is. b describes the log beyond the newest usable
-// snapshot of list, and last is its last chunk.
+// snapshotDue returns the reason to write a snapshot, or "" if there is none. b describes the log after the newest
+// usable snapshot in list, and last is its last chunk.
 func (c *Compactor) snapshotDue(ctx context.Context, list []classified, b Beyond, last facts, now time.Time) (string, error) {
 	if reason := c.o.Thresholds.due(b); reason != "" || !last.header.Encrypted() {
 		return reason, nil
@@ -37,14 +37,16 @@ func (c *Compactor) snapshotDue(ctx context.Context, list []classified, b Beyond
 	return fmt.Sprintf("objects that are not under %v can be freed only after another snapshot", key), nil
 }
 
-// promptSnapshots bounds the snapshots that are written one after the other for a new key. It is the default of Keep.
+// promptSnapshots limits the snapshots written in quick succession after a change of key. It equals the default of
+// Keep.
 const promptSnapshots = 3
 
-// rekeyDue reports whether another snapshot is needed so that the objects of older keys can go. It is pure. snapshots
-// ascend.
+// rekeyDue reports whether another snapshot is needed before the objects with older keys can be freed. snapshots is in
+// ascending order.
 //
-// Time alone doesn't free them in an idle cluster: the Keep newest snapshots stay, and so does the newest checkpoint
-// with all chunks after it. While either holds an old object, one snapshot is due in each period of checkpoints.
+// In an idle cluster, waiting is not enough: the Keep newest snapshots are always retained, and so is the newest
+// checkpoint with all chunks after it. While these include an object with an older key, one snapshot is due in each
+// checkpoint period.
 func (o *Options) rekeyDue(p keyring.RekeyProgress, snapshots []snapshot.Listed, now time.Time) bool {
 	if !p.Pending || p.Current < min(o.Keep, promptSnapshots) {
 		return p.Pending

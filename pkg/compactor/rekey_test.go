@@ -39,8 +39,7 @@ func (w *world) notUnder(key *datafile.Key) (keys []string) {
 	return keys
 }
 
-// idle makes a pass, after it has done what the Primary of an idle cluster does. It reports whether a snapshot was
-// written.
+// idle imitates the Primary of an idle cluster, runs a pass, and reports whether a snapshot was written.
 func (w *world) idle(c *Compactor, key *datafile.Key) bool {
 	w.t.Helper()
 	listed, err := snapshot.New(w.mem, snapshot.Options{}).List(w.ctx())
@@ -59,8 +58,8 @@ func (w *world) idle(c *Compactor, key *datafile.Key) bool {
 	return r.Written > 0
 }
 
-// Whatever is kept for restores, an idle cluster gets rid of its plain objects, and then of those of its first key, as
-// soon as retention allows, and with few snapshots.
+// With any retention settings, an idle cluster deletes its plain objects, and later those with its first key, as early
+// as possible and with few extra snapshots.
 func TestOldObjectsGo(t *testing.T) {
 	for _, tc := range []struct {
 		keep, daily    int
@@ -171,7 +170,7 @@ func TestWrongKeyFreesNothing(t *testing.T) {
 	}
 }
 
-// A Primary that was paused since before encryption began takes a freed slot. Its plain chunk must not stay.
+// A Primary that was paused before encryption began writes a plain chunk to a freed slot. The compactor must remove it.
 func TestPlainChunkInAFreedSlotIsFreed(t *testing.T) {
 	w, ring := newEncryptedWorld(t)
 	key := ring.Add(1)

@@ -8,25 +8,25 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Outcome is how a pass ended, if not with an error.
+// Outcome describes how a pass ended, apart from errors.
 type Outcome string
 
-// The outcomes.
+// Values of Outcome.
 const (
-	Done      Outcome = "done"       // everything that was due, which may be nothing
-	NoCluster Outcome = "no cluster" // there is no cluster.json yet: nothing was looked at
-	Busy      Outcome = "busy"       // another compactor has the lock: nothing was looked at
+	Done      Outcome = "done"       // all due work, if any, was done
+	NoCluster Outcome = "no cluster" // skipped, because there is no cluster.json yet
+	Busy      Outcome = "busy"       // skipped, because another compactor has the lock
 	LockLost  Outcome = "lock lost"  // another compactor took the lock during the pass
 )
 
-// Report is what a pass did.
+// Report summarizes a pass.
 type Report struct {
 	Outcome Outcome         `json:"outcome"`
-	Holder  string          `json:"holder,omitempty"`  // Busy: who has the lock
-	Newest  record.Revision `json:"newest"`            // the newest snapshot not known to be corrupt; 0: none
-	Beyond  int64           `json:"beyond"`            // revisions in the log beyond it, when the pass began
-	Written record.Revision `json:"written,omitempty"` // the snapshot that was written; 0: none
-	Because string          `json:"because,omitempty"` // why
+	Holder  string          `json:"holder,omitempty"`  // the other compactor, for Busy and LockLost
+	Newest  record.Revision `json:"newest"`            // the newest snapshot not known to be corrupt, or 0
+	Beyond  int64           `json:"beyond"`            // revisions after the newest snapshot when the pass began
+	Written record.Revision `json:"written,omitempty"` // the snapshot that was written, or 0
+	Because string          `json:"because,omitempty"` // the reason for writing it
 
 	Deleted          int   `json:"deleted"`    // chunks
 	Tombstones       int   `json:"tombstones"` // chunks overwritten
@@ -34,10 +34,10 @@ type Report struct {
 	DeletedPins      int   `json:"deleted_pins,omitempty"`
 	FreedBytes       int64 `json:"freed_bytes"`
 
-	Corrupt []record.Revision `json:"corrupt,omitempty"` // corrupt snapshots that two sound ones don't supersede yet
+	Corrupt []record.Revision `json:"corrupt,omitempty"` // corrupt snapshots that two intact ones don't supersede yet
 }
 
-// quiet says whether there is nothing to tell.
+// quiet reports whether the pass did nothing worth logging.
 func (r *Report) quiet() bool {
 	return r.Outcome != LockLost && r.Written == 0 && r.Deleted+r.Tombstones+r.DeletedSnapshots+r.DeletedPins == 0
 }
@@ -56,7 +56,7 @@ func (r *Report) args() []any {
 	return append(args, "deleted", r.Deleted, "tombstones", r.Tombstones, "deleted_snapshots", r.DeletedSnapshots, "freed_bytes", r.FreedBytes)
 }
 
-// String says it to people, in a sentence or two.
+// String returns a short human-readable summary.
 func (r Report) String() string {
 	switch r.Outcome {
 	case NoCluster:
@@ -83,7 +83,7 @@ func (r Report) String() string {
 	return strings.Join(parts, "; ")
 }
 
-// CorruptError: a listed snapshot is damaged. It counts for nothing, and is left in place.
+// CorruptError reports a damaged snapshot. The compactor ignores such a snapshot, and leaves it in place.
 type CorruptError struct {
 	Revision record.Revision
 	Err      error
@@ -91,7 +91,7 @@ type CorruptError struct {
 
 func (e *CorruptError) Error() string {
 	return fmt.Sprintf("compactor: snapshot %q is corrupt and was left in place; the one before it is used, and this one is deleted "+
-		"once two sound ones are above it. Don't delete it by hand: readers judge by it what may have been freed: %v", objectlog.SnapshotKey(e.Revision), e.Err)
+		"once there are two newer intact ones. Don't delete it by hand: readers need it to tell which chunks may have been freed: %v", objectlog.SnapshotKey(e.Revision), e.Err)
 }
 
 func (e *CorruptError) Unwrap() error { return e.Err }

@@ -6,14 +6,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// This file decides how far back a bucket's history reaches: which snapshots and chunks must stay, so that
-// earlier moments can be restored. The rule is pure. It only ever keeps more than a cluster needs to run, so the
-// compactor applies it on top of its own rules. pkg/compactor/DESIGN.md explains it.
-
 // day is the period of daily snapshots. Days begin at midnight UTC.
 const day = 24 * time.Hour
 
-// retentionPolicy says how far back history must reach. The zero Policy keeps nothing.
+// retentionPolicy decides which snapshots and chunks to keep so that earlier states can be restored. It only adds to
+// the objects that the compactor's other rules keep, and the zero value adds nothing. See DESIGN.md.
 type retentionPolicy struct {
 	Window time.Duration // every moment of this period before the present can be restored
 	Days   int           // the first snapshot of today and of each of this many days before is kept
@@ -25,7 +22,7 @@ type datedSnapshot struct {
 	Stored   time.Time // by the store's clock
 }
 
-// retained is what a Policy keeps.
+// retained is the set of objects that a retentionPolicy keeps.
 type retained struct {
 	Snapshots map[record.Revision]bool
 	// ChunksAfter is the revision after which every chunk must stay.
@@ -44,12 +41,12 @@ func (p retentionPolicy) Period() time.Duration {
 	return min(p.Window/checkpointsPerWindow, day)
 }
 
-// Keep applies the policy to snapshots, which ascend by revision. now is a time that the store's clock has reached.
+// Keep applies the policy to snapshots, which are in ascending order. now is a lower bound for the store's time.
 //
-// A checkpoint is the first snapshot in each quarter of the window's length. The window is restored from its base, the
-// newest checkpoint that was stored before the window began, and the chunks after that. Periods are fixed on the
-// calendar, so later snapshots never change which one is the first, and the base only moves forward. That is why a
-// deletion that was planned long ago is still right.
+// A checkpoint is the first snapshot in each Period. The window is restored from its base, the newest checkpoint stored
+// before the window began, and the chunks after it. Periods are aligned to the calendar, so later snapshots never
+// change which one is first, and the base only moves forward. So a deletion remains safe however long ago it was
+// planned.
 func (p retentionPolicy) Keep(snapshots []datedSnapshot, now time.Time) retained {
 	k := retained{Snapshots: map[record.Revision]bool{}}
 	if p.Days > 0 {

@@ -11,11 +11,11 @@ import (
 
 var midnight = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 
-// TestExhaustively tries every choice of the steps at which snapshots are written, with compactors that delete at
-// once, and with compactors that never get to it.
+// TestExhaustively tries every choice of the steps at which snapshots are written, with compactors that delete
+// immediately or never.
 //
-// After each step it supposes that everything is gone that any pass so far has not kept, and checks the promise. Any
-// subset of these deletions, in any order and however late, leaves more than that.
+// After each step it assumes that every object that any pass so far could have deleted is gone, and checks the policy's
+// guarantee. Any subset of these deletions, in any order, leaves at least as much.
 func TestExhaustively(t *testing.T) {
 	steps := 14
 	if testing.Short() {

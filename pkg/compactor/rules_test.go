@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestDueForALargeBase: the log must come to a quarter of the base, but for the age.
+// Unless the age threshold is reached, the log must be at least a quarter of the base's size.
 func TestDueForALargeBase(t *testing.T) {
 	for size := range int64(20) {
 		for base := range int64(40) {
@@ -72,8 +72,7 @@ var (
 	ruleYoung = ruleOld.Add(1)
 )
 
-// What may be in a slot. Slot i of a small world begins at revision 2i+1 and has two
-// revisions.
+// The possible contents of a slot. Slot i of a small world begins at revision 2i+1, and has two revisions.
 const (
 	gone = iota
 	tombstone
@@ -81,12 +80,12 @@ const (
 	plainYoung
 	termOld
 	termYoung
-	rewritten // old as listed, written anew before it was read
+	rewritten // old in the listing, but rewritten before it was read
 	kinds
 )
 
-// TestFreeChunksExhaustively: all worlds of four slots and three snapshots, against the
-// rule said otherwise.
+// TestFreeChunksExhaustively compares freeChunks with an independent formulation, in all worlds of four slots and three
+// snapshots.
 func TestFreeChunksExhaustively(t *testing.T) {
 	const slots = 4
 	snapshotsAt := []record.Revision{2, 5, 6, 8} // ends of chunks, and the middle of one
@@ -100,7 +99,7 @@ func TestFreeChunksExhaustively(t *testing.T) {
 			for i, st := range states {
 				list = append(list, classified{snapshot.Listed{Revision: snapshotsAt[i], Modified: ruleOld}, state(st)})
 			}
-			l := limits{second: secondSound(list), now: ruleNow, retention: retention, keep: 2}
+			l := limits{second: secondIntact(list), now: ruleNow, retention: retention, keep: 2}
 			got := map[string]Action{}
 			for _, s := range l.freeChunks(page, known) {
 				got[s.Key] = s.Action
@@ -117,12 +116,12 @@ func TestFreeChunksExhaustively(t *testing.T) {
 	t.Log(worlds, "worlds")
 }
 
-// wanted is what must happen to a slot: its two revisions are in two snapshots known to be
-// sound, something is listed behind it, and it is old.
+// wanted returns the expected action for slot i. A slot is freed if two verified snapshots cover it, a later slot is
+// listed, and it is old.
 func wanted(i int, kind []int, list []classified) Action {
 	holders := 0
 	for _, s := range list {
-		if s.state == sound && s.Revision >= record.Revision(2*i+2) {
+		if s.state == intact && s.Revision >= record.Revision(2*i+2) {
 			holders++
 		}
 	}
@@ -132,11 +131,11 @@ func wanted(i int, kind []int, list []classified) Action {
 			next = j
 		}
 	}
-	// Slots that are gone between this one and the next were freed, so two sound snapshots
-	// held them once. Only if they don't now does the listing make it look longer.
+	// Empty slots before the next listed one make this chunk look longer. That matters only if the snapshots that
+	// allowed freeing them are no longer intact.
 	atNext := 0
 	for _, s := range list {
-		if next > 0 && s.state == sound && s.Revision >= record.Revision(2*next) {
+		if next > 0 && s.state == intact && s.Revision >= record.Revision(2*next) {
 			atNext++
 		}
 	}
@@ -178,7 +177,7 @@ func smallWorld(kind []int) (page []slot, known map[record.Revision]facts) {
 	return page, known
 }
 
-// TestFreeSnapshotsExhaustively: all worlds of five snapshots.
+// TestFreeSnapshotsExhaustively tries all worlds of five snapshots.
 func TestFreeSnapshotsExhaustively(t *testing.T) {
 	const n = 5
 	for world := range pow(6, n) {
@@ -191,7 +190,7 @@ func TestFreeSnapshotsExhaustively(t *testing.T) {
 			list = append(list, classified{snapshot.Listed{Revision: record.Revision(i + 1), Modified: modified, Version: "v"}, state(d % 3)})
 		}
 		for keep := range 5 {
-			l := limits{second: secondSound(list), now: ruleNow, retention: retention, keep: keep}
+			l := limits{second: secondIntact(list), now: ruleNow, retention: retention, keep: keep}
 			var got []record.Revision
 			for _, s := range l.freeSnapshots(list) {
 				for _, j := range list {
@@ -211,7 +210,7 @@ func wantedSnapshots(list []classified, keep int) (want []record.Revision) {
 	for i, s := range list {
 		soundAbove, usableAbove := 0, 0
 		for _, o := range list[i+1:] {
-			if o.state == sound {
+			if o.state == intact {
 				soundAbove++
 			}
 			if o.state != corrupt {
@@ -232,7 +231,7 @@ func show(list []classified) (s string) {
 	return s
 }
 
-// No time is known: nothing is old. No sound snapshots: nothing is superseded.
+// Without a known time nothing is old, and without intact snapshots nothing is superseded.
 func TestLimitsAtTheirEdges(t *testing.T) {
 	page, known := smallWorld([]int{plainOld, plainOld, plainOld})
 	for _, l := range []limits{

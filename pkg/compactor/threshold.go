@@ -5,15 +5,14 @@ import (
 	"time"
 )
 
-// Thresholds say when a snapshot is due, by what the log holds beyond the newest one. A
-// zero threshold is off.
+// Thresholds determine when a snapshot is due, based on the log after the newest snapshot. Zero disables a threshold.
 type Thresholds struct {
 	Records int64         // revisions
 	Size    int64         // bytes of chunks
-	Age     time.Duration // of the newest snapshot; of the log, if there is none
+	Age     time.Duration // age of the newest snapshot, or of the log if there is none
 }
 
-// daily returns the thresholds with which a cluster that writes at all gets a snapshot every day.
+// daily caps t.Age at a day, so that a cluster with any writes gets a daily snapshot.
 func (t Thresholds) daily() Thresholds {
 	if t.Age == 0 || t.Age > day {
 		t.Age = day
@@ -21,23 +20,22 @@ func (t Thresholds) daily() Thresholds {
 	return t
 }
 
-// Beyond is what the log holds beyond the newest snapshot that isn't known to be corrupt.
+// Beyond describes the log after the newest snapshot that isn't known to be corrupt.
 type Beyond struct {
 	Records int64         `json:"records"` // revisions
 	Size    int64         `json:"bytes"`
 	Age     time.Duration `json:"age_nanos"`  // by the store's clock
-	Base    int64         `json:"base_bytes"` // of that snapshot; 0: there is none
+	Base    int64         `json:"base_bytes"` // size of that snapshot, or 0 if there is none
 }
 
-// share of the newest snapshot that the log beyond it must come to before there is another.
-// A snapshot costs what all of the state costs, to make and to load. And a reader that two
-// snapshots pass while it loads has to begin anew: two have to take longer than one load.
+// The log must reach 1/share of the newest snapshot's size before the record or size threshold triggers another. The
+// cost of a snapshot is proportional to the whole state. Also, a reader that is overtaken by two snapshots must start
+// over, so two snapshots must take longer than one load.
 const share = 4
 
 func (b *Beyond) worthIt() bool { return b.Size >= b.Base/share }
 
-// due says why a snapshot is to be written, "" if none is. It is pure. Nothing beyond the
-// newest snapshot is never a reason: there would be nothing in it.
+// due returns the reason to write a snapshot, or "" if there is none. No snapshot is due without new revisions.
 func (t Thresholds) due(b Beyond) string {
 	switch {
 	case b.Records <= 0:

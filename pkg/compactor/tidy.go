@@ -8,12 +8,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Tidy frees what the retention rules no longer keep in Options.Store, which holds a copy of a cluster's bucket. Unlike a
-// pass it writes no snapshot and takes no lock. Ages are measured against the copy's newest snapshot, so a copy that no
-// longer grows keeps what it has.
+// Tidy applies the retention rules to Options.Store, which holds a copy of a cluster's bucket. Unlike a pass, it writes
+// no snapshot and takes no lock. Ages are measured against the copy's newest snapshot, so a copy that has stopped
+// growing loses nothing.
 //
-// A bucket may refuse deletions, as one with a retention lock does. That is no error. Objects are freed from the oldest
-// on, so Tidy stops at the first chunk and at the first snapshot that is refused.
+// A refused deletion, as under a retention lock, is not an error. Objects are freed oldest first, so Tidy stops at the
+// first refused chunk and at the first refused snapshot.
 func (c *Compactor) Tidy(ctx context.Context) error {
 	c.pass.Lock()
 	defer c.pass.Unlock()
@@ -34,7 +34,8 @@ func (c *Compactor) Tidy(ctx context.Context) error {
 	snapshots := func(ctx context.Context) error {
 		return f.steps(ctx, func() []Step { return f.limits.freeSnapshots(f.list) })
 	}
-	// run doesn't get to the snapshots after a refused chunk. If it does, their deletions are simply overtaken here.
+	// f.run skips the snapshots if a chunk's deletion is refused, so try them separately. Repeating a deletion is
+	// harmless.
 	for _, free := range []func(context.Context) error{f.run, snapshots, f.expirePins} {
 		if err := free(ctx); errors.Is(err, objectstore.ErrPermanent) {
 			c.logger.Debug("the copy keeps objects that its retention no longer needs", "error", err)
@@ -42,7 +43,7 @@ func (c *Compactor) Tidy(ctx context.Context) error {
 			return fmt.Errorf("tidying %s: %w", c.o.Store, err)
 		}
 	}
-	p.complain(f.list)
+	p.reportSnapshots(f.list)
 	for _, rev := range p.report.Corrupt {
 		p.problems = append(p.problems, c.known[rev].err)
 	}

@@ -18,7 +18,7 @@ func TestTidy(t *testing.T) {
 	for name, c := range map[string]struct {
 		faults            []fault.Fault
 		window            time.Duration
-		chunks, snapshots bool // some are freed
+		chunks, snapshots bool // whether any are freed
 	}{
 		"by retention":         {nil, 0, true, true},
 		"within the window":    {nil, 24 * time.Hour, false, false},
@@ -34,7 +34,7 @@ func TestTidy(t *testing.T) {
 				w.pass(7 * time.Hour)
 			}
 			w.must(w.mem.Delete(w.ctx(), registry.ClusterKey, objectstore.Always()))
-			w.pass(1000 * time.Hour) // which no object of the copy shows
+			w.pass(1000 * time.Hour) // no object in the copy reflects this time
 			chunks, snapshots := keysOf(t, w.mem, objectlog.ChunkPrefix), keysOf(t, w.mem, objectlog.SnapshotPrefix)
 			w.must(w.compactor(func(o *Options) { o.Store, o.RestoreWindow = fault.New(w.mem, c.faults...), c.window }).Tidy(w.ctx()))
 			if now := keysOf(t, w.mem, objectlog.ChunkPrefix); slices.Equal(now, chunks) == c.chunks {

@@ -13,7 +13,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite testdata/traces.txt")
 
-// TestTraces: what passes cost. Changes in requests and their order show up in review.
+// TestTraces compares the requests of passes with a golden file, so that changes show up in code review.
 func TestTraces(t *testing.T) {
 	w := newWorld(t)
 	var trace fault.Trace
@@ -30,7 +30,7 @@ func TestTraces(t *testing.T) {
 	}
 	w.term()
 	w.write(1)
-	w.once(c) // what snapshots cost is for internal/bucket/snapshot and internal/bucket/objectlog to show
+	w.once(c) // packages snapshot and objectlog test these requests
 	w.write(1)
 	w.write(1)
 	w.once(c)

@@ -7,27 +7,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// state is what this process knows of one version of a snapshot.
+// state is the verification status of one version of a snapshot.
 type state uint8
 
 const (
 	unknown state = iota // not read by this process
-	sound                // read whole and verified by this process
+	intact               // read whole and verified by this process
 	corrupt              // read, and found damaged
 )
 
-// classified is a listed snapshot with what is known of it.
+// classified is a listed snapshot with its state.
 type classified struct {
 	snapshot.Listed
 	state state
 }
 
-// secondSound returns the second-newest snapshot known to be sound: what is at or below
-// it may be freed. 0: there is none, nothing may. It is pure; list is ascending.
-func secondSound(list []classified) record.Revision {
+// secondIntact returns the second-newest verified snapshot, up to which objects may be freed, or 0 if there is none.
+// list is in ascending order.
+func secondIntact(list []classified) record.Revision {
 	found := 0
 	for _, s := range slices.Backward(list) {
-		if s.state == sound {
+		if s.state == intact {
 			if found++; found == 2 {
 				return s.Revision
 			}
@@ -36,13 +36,12 @@ func secondSound(list []classified) record.Revision {
 	return 0
 }
 
-// assumed is list with every snapshot taken for sound that isn't known to be corrupt: what
-// a pass would do once it had read them.
+// assumed returns a copy of list in which unread snapshots count as intact, for planning before they are verified.
 func assumed(list []classified) []classified {
 	out := slices.Clone(list)
 	for i := range out {
 		if out[i].state == unknown {
-			out[i].state = sound
+			out[i].state = intact
 		}
 	}
 	return out

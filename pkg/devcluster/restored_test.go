@@ -75,7 +75,7 @@ func merge(t *testing.T, dir string, compaction record.Revision) {
 	t.Helper()
 	st := objects(t, dir)
 	snapshots := snapshot.New(st, snapshot.Options{})
-	base, _, _, err := snapshots.NewestSound(t.Context())
+	base, _, _, err := snapshots.NewestIntact(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -170,8 +170,8 @@ func TestNoReaderTakesAWrongKeyForDamage(t *testing.T) {
 		if ring != nil {
 			st = encryption.With(st, ring)
 		}
-		_, _, _, err := snapshot.New(st, snapshot.Options{}).NewestSound(t.Context())
-		for _, errs := range []map[string]error{{"NewestSound": err}, w.chunkErrors(st), w.snapshotErrors(st)} {
+		_, _, _, err := snapshot.New(st, snapshot.Options{}).NewestIntact(t.Context())
+		for _, errs := range []map[string]error{{"NewestIntact": err}, w.chunkErrors(st), w.snapshotErrors(st)} {
 			for reader, err := range errs {
 				if !errors.Is(err, datafile.ErrKey) || objectlog.Damaged(err) || !strings.Contains(err.Error(), w.key.ID().String()) {
 					t.Errorf("%s: %v", reader, err)

@@ -39,7 +39,7 @@ func FromDisk(ctx context.Context, dir, nodeID string, records DiskRecords, end 
 func (d *Draft) copyDisk(ctx context.Context, nodeID string, records DiskRecords, end record.Pos) (trimmed bool, err error) {
 	keys, last := newKeys(0), record.Pos{}
 	err = records(ctx, func(r *record.Record, purged record.Revision) error {
-		if keys.purged, keys.vague = purged, purged+1; r.Revision > end.Revision {
+		if keys.purged, keys.sparse = purged, purged+1; r.Revision > end.Revision {
 			return errBeyondEnd
 		}
 		last = r.Pos()

@@ -7,48 +7,45 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Of reading.
+// Read errors.
 var (
-	// ErrChanged: the object was replaced while it was read. Snapshots never change:
-	// somebody else writes under this key prefix.
+	// ErrChanged means that the object was replaced during the read. Netsy never overwrites a snapshot, so another
+	// program is writing under this prefix.
 	ErrChanged = errors.New("the snapshot changed while it was read")
 )
 
-// Of merging.
+// Merge errors.
 var (
-	// ErrBase: the snapshot to begin with is missing or damaged. Begin with the one
-	// before it.
-	ErrBase = errors.New("the snapshot to begin with can't be used")
-	// ErrUnreachable: the revision asked for is not in what the base and the chain hold.
-	// The error is an *UnreachableError.
+	// ErrBase means that the base snapshot is missing or damaged. The caller can try the previous one.
+	ErrBase = errors.New("the base snapshot can't be used")
+	// ErrUnreachable means that neither the base nor the chain contains the requested revision. See UnreachableError.
 	ErrUnreachable = errors.New("revision can't be reached")
-	// ErrEmpty: there is neither a base nor a chunk, so nothing to make a snapshot of.
+	// ErrEmpty means that there is no base and no chunk to merge.
 	ErrEmpty = errors.New("the object log is empty")
-	// ErrInconsistent: a record contradicts its key's record before it. It is
-	// datafile.ErrCorrupt as well, although each single file is intact.
+	// ErrInconsistent means that a record contradicts the previous record of its key. The error also wraps
+	// datafile.ErrCorrupt, although each file is intact by itself.
 	ErrInconsistent = errors.New("records contradict each other")
 )
 
-// Of publishing.
+// Publish errors.
 var (
-	// ErrConflict: another history's snapshot is there under the same revision.
+	// ErrConflict means that a snapshot of a different history already exists at the same revision.
 	ErrConflict = errors.New("a snapshot of another history is there already")
-	// ErrSplitsChunk: a chunk of the bucket goes on behind the snapshot's end. There it
-	// would cut the log in two: end it where a chunk does, or put it into another bucket.
+	// ErrSplitsChunk means that the snapshot ends inside one of the bucket's chunks, where readers could not continue.
+	// Such a snapshot can be published only in another bucket.
 	ErrSplitsChunk = errors.New("the snapshot ends within a chunk of the log")
-	// ErrOutcomeUnknown: whether the snapshot was written could not be learnt. It may
-	// land later. Doing it again is harmless.
+	// ErrOutcomeUnknown means that the snapshot may have been written, or may still arrive. It is safe to retry.
 	ErrOutcomeUnknown = errors.New("it is unknown whether the snapshot was or will be written")
-	// ErrUnverified: what is there now is not what was sent.
+	// ErrUnverified means that the stored snapshot differs from the uploaded one.
 	ErrUnverified = errors.New("the snapshot read back is not the one that was sent")
 )
 
-// UnreachableError says which revisions are the nearest that can be reached; 0: none that
-// the base and the chain would tell of.
+// UnreachableError reports a revision that a merge can't produce. Below and Above are the nearest revisions that it
+// can, or 0 if none is known.
 type UnreachableError struct {
-	To           record.Revision // what was asked for
+	To           record.Revision // the requested revision
 	Below, Above record.Revision
-	Err          error // why, never nil
+	Err          error // the cause; never nil
 }
 
 func (e *UnreachableError) Error() string {
@@ -64,5 +61,5 @@ func (e *UnreachableError) Error() string {
 	return fmt.Sprintf("snapshot: %v: %d: %v; %s", ErrUnreachable, e.To, e.Err, near)
 }
 
-// Unwrap lets errors.Is and errors.As reach the kind and the cause.
+// Unwrap exposes both ErrUnreachable and Err to errors.Is and errors.As.
 func (e *UnreachableError) Unwrap() []error { return []error{ErrUnreachable, e.Err} }

@@ -8,13 +8,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Info says what a snapshot is.
+// Info describes a snapshot.
 type Info struct {
 	Key       string
-	Last      record.Pos      // of its last record
-	Purged    record.Revision // up to where history is reduced to the state
+	Last      record.Pos      // position of the last record
+	Purged    record.Revision // up to this revision, the snapshot holds only the state and no history
 	Records   int64
-	Size      int64 // bytes of the object
+	Size      int64 // stored size in bytes
 	CreatedAt time.Time
 	Maker     string // the header's leader id
 }
@@ -28,23 +28,23 @@ func infoOf(h *datafile.Header, last record.Revision, size int64) Info {
 
 // Phases of Progress.
 const (
-	PhaseBase   = "base"   // Merge reads the snapshot to begin with
+	PhaseBase   = "base"   // Merge reads the base snapshot
 	PhaseChain  = "chain"  // Merge reads the chain
-	PhaseReduce = "reduce" // Merge writes the state that history is reduced to
-	PhaseUpload = "upload" // Publish sends
+	PhaseReduce = "reduce" // Merge writes the state at the purged revision
+	PhaseUpload = "upload" // Publish uploads
 	PhaseVerify = "verify" // Publish or Verify reads back
 )
 
-// Progress says how far an operation is. What isn't known is 0.
+// Progress describes the progress of an operation. Unknown values are 0.
 type Progress struct {
 	Phase     string
 	Records   int64
 	OfRecords int64
-	Bytes     int64 // of objects, as they are stored
+	Bytes     int64 // stored (compressed) bytes
 	OfBytes   int64
 }
 
-// progressEvery is how many records go by between two reports: some milliseconds of work.
+// progressEvery is the number of records between progress reports, which is a few milliseconds of work.
 const progressEvery = 10_000
 
 // report calls fn unless it is nil.

@@ -9,13 +9,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// keys knows of each key its newest record so far, and checks that the next fits. It is
-// what a merge's memory goes to: about 60 bytes for each key that occurs, however long the
-// key is. Keys are told apart by 128 bits of their SHA-256, by which no two have ever
-// been found equal; without pointers in it, the map costs the garbage collector nothing.
+// keys tracks each key's newest record, and checks that the next record is consistent with it. It dominates a merge's
+// memory, at about 60 bytes per key of any length. Keys are identified by the first 128 bits of their SHA-256, which
+// makes accidental collisions negligible. The map then has no pointers for the garbage collector to scan.
 type keys struct {
-	purged record.Revision // at or below it each key occurs once
-	vague  record.Revision // at or below it a key's record before may have been left out
+	purged record.Revision // up to this revision, each key occurs only once
+	sparse record.Revision // up to this revision, a record's predecessor may be missing
 	known  map[keyID]keyState
 }
 
@@ -37,10 +36,10 @@ func idOf(key []byte) keyID {
 	return keyID(sum[:len(keyID{})])
 }
 
-// newest returns where the newest record of key is.
+// newest returns the position of key's newest record.
 func (k *keys) newest(key []byte) record.Place { return k.known[idOf(key)].Place }
 
-// follow takes the next record, or says why it can't be (ErrInconsistent).
+// follow records r as its key's newest record, or returns ErrInconsistent.
 func (k *keys) follow(r *record.Record) error {
 	id := idOf(r.Key)
 	before, known := k.known[id]
@@ -51,27 +50,26 @@ func (k *keys) follow(r *record.Record) error {
 	return nil
 }
 
-// vagueUpTo returns the last revision of the snapshot at end whose records may lack their predecessors. A snapshot that
-// doesn't say how far it is reduced may lack any. One that was rebuilt from a node's disk may lack those that the
-// compaction revision replaced, because nodes trim them.
-func vagueUpTo(end, purged record.Revision) record.Revision {
+// sparseUpTo returns the last revision, in the snapshot at end, whose records may lack their predecessors. If the
+// header doesn't give a purged revision, any record may. A snapshot made from a node's disk may lack the records that
+// the compaction revision replaced, because nodes trim them.
+func sparseUpTo(end, purged record.Revision) record.Revision {
 	if purged == 0 {
 		return end
 	}
 	return min(purged+1, end)
 }
 
-// check compares a record with its key's record before it. Records without an epoch are
-// other writers', who may count otherwise; only that a state has each key once holds for
-// them as well.
+// check compares a record with its key's previous record. Records without an epoch come from other programs, which may
+// count versions differently, so they are checked only for duplicate keys in the state.
 func (k *keys) check(r *record.Record, before keyState, known bool) error {
 	switch {
 	case r.Revision <= k.purged:
 		if known {
 			return fmt.Errorf("it is in the state at %d already, with revision %v", k.purged, before.Place)
 		}
-	case r.Epoch == 0: // another writer's
-	case !known && r.Revision <= k.vague:
+	case r.Epoch == 0: // written by another program
+	case !known && r.Revision <= k.sparse:
 	case !known || before.deleted:
 		return checkFirst(r)
 	default:
@@ -85,7 +83,7 @@ var (
 	errNotCreated   = errors.New("it was not there, but is not created")
 )
 
-// checkFirst checks the first record of a key's life.
+// checkFirst checks a record whose key does not currently exist.
 func checkFirst(r *record.Record) error {
 	switch {
 	case r.Deleted:
@@ -96,7 +94,7 @@ func checkFirst(r *record.Record) error {
 	return nil
 }
 
-// checkNext checks a record of a key that lived before it.
+// checkNext checks a record whose key already exists.
 func checkNext(r *record.Record, before *keyState) error {
 	version := before.version + 1
 	if r.Deleted {

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestKeysFollow changes each field of what a Primary would have written next.
+// TestKeysFollow corrupts each field of a valid next record.
 func TestKeysFollow(t *testing.T) {
 	h := newHistory(1).put("a", "1").put("a", "2").del("a").put("a", "3").put("a", "4")
 	for n := range h.recs {
@@ -32,7 +32,7 @@ func TestKeysFollow(t *testing.T) {
 			if name == "" && err != nil || name != "" && (!errors.Is(err, ErrInconsistent) || !errors.Is(err, datafile.ErrCorrupt)) {
 				t.Errorf("record %d, %q changed: %v", n, name, err)
 			}
-			r.Epoch = 0 // other writers may count otherwise
+			r.Epoch = 0 // other programs may count versions differently
 			if k := newKeys(0); k.follow(&r) != nil {
 				t.Errorf("record %d, %q changed, without an epoch: refused", n, name)
 			}

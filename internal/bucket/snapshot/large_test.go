@@ -25,11 +25,11 @@ var (
 	largeDir     = flag.String("large.dir", "", "directory for the bucket and the drafts; default: the test's own")
 )
 
-// TestLarge measures what a merge, its publication and a reading of the result take:
+// TestLarge measures the time and memory needed to merge, publish and read a large snapshot:
 //
 //	go test ./internal/bucket/snapshot -run TestLarge -large -v -timeout 30m
 //
-// Memory is the peak of what is resident (VmHWM), the runtime's own included.
+// Memory is the peak resident size (VmHWM), including the runtime.
 func TestLarge(t *testing.T) {
 	if !*large {
 		t.Skip("-large")
@@ -63,7 +63,7 @@ func TestLarge(t *testing.T) {
 	})
 }
 
-// measure runs fn and logs its time and the peak of memory within it.
+// measure runs fn, and logs its duration and peak memory.
 func measure(t *testing.T, what string, fn func() error) {
 	debug.FreeOSMemory()
 	if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil { // resets the peak
@@ -97,7 +97,7 @@ func makeLarge(t *testing.T, st objectstore.Store, s *Store) (end record.Revisio
 	value := make([]byte, 1024)
 	copy(value, strings.Repeat(`{"kind":"Pod","apiVersion":"v1","metadata":{"namespace":"default"}}`, 20))
 	make1 := func(rev record.Revision, key int) record.Record {
-		for i := range 256 { // what doesn't repeat
+		for i := range 256 { // the incompressible part
 			value[700+i] = byte(rng.Uint32())
 		}
 		versions[key]++

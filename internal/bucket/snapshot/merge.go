@@ -13,28 +13,26 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// MergeOptions say what a merge is of.
+// MergeOptions selects the inputs of a merge.
 type MergeOptions struct {
-	Base record.Revision // the snapshot to begin with; 0: none, the chain from its beginning
-	To   record.Revision // the last revision of the result; 0: the chain's end
-	// Compaction is the revision below which history may go: the result is reduced up to
-	// the one before it, or up to what the base is, and always less than To.
+	Base record.Revision // the base snapshot, or 0 to read the chain from its start
+	To   record.Revision // the last revision of the result, or 0 for the end of the chain
+	// Compaction is the revision below which history may be dropped. The result is reduced up to Compaction-1, but at
+	// least as far as the base, and never as far as To.
 	Compaction record.Revision
-	LeaderID   string         // for the header: who makes it
+	LeaderID   string         // the writer's id, for the header
 	Progress   func(Progress) // called from Merge's goroutine; may be nil
 }
 
-// Merge makes the snapshot at o.To from the one at o.Base and the chain behind it, as a
-// Draft, which the caller closes. Its memory is bounded by the number of keys; on disk it
-// takes what the state before reduction takes, lightly compressed, and the draft.
+// Merge builds the snapshot at o.To from the snapshot at o.Base and the chunks after it. The caller must close the
+// returned Draft. Memory use is proportional to the number of keys. The disk must hold the draft, and a lightly
+// compressed copy of the records that are being reduced.
 //
-// A result that ends within a chunk is for another bucket: in this one, Publish refuses it.
+// A result that ends inside a chunk can be published only in another bucket. To may be below Base if it is above the
+// base's purged revision; no chunks are read in that case.
 //
-// To may also be below Base, as long as it is above what Base is reduced to: then the
-// chain isn't needed.
-//
-// Errors: ErrBase (with its cause), *UnreachableError, ErrEmpty, datafile.ErrCorrupt,
-// *objectlog.ChainError, object storage's, the local disk's.
+// Merge returns ErrBase, *UnreachableError, ErrEmpty, datafile.ErrCorrupt, *objectlog.ChainError, or an error from
+// object storage or the local disk.
 func (s *Store) Merge(ctx context.Context, log *objectlog.Log, o MergeOptions) (d *Draft, info Info, err error) {
 	began := time.Now()
 	defer func() { s.metrics.took("merge", began, err) }()
@@ -49,7 +47,7 @@ func (s *Store) Merge(ctx context.Context, log *objectlog.Log, o MergeOptions) (
 	return d, info, nil
 }
 
-// merge is one Merge.
+// merge is the state of one call of Merge.
 type merge struct {
 	store *Store
 	log   *objectlog.Log
@@ -60,10 +58,10 @@ type merge struct {
 	reducer *reducer
 	base    datafile.Header
 	at      tip
-	bytes   int64 // of the chunks read
+	bytes   int64 // total size of the chunks read
 }
 
-// errReached ends the reading of the chain at To.
+// errReached stops the reading of the chain at To.
 var errReached = errors.New("the revision asked for is reached")
 
 func (m *merge) run(ctx context.Context) (Info, error) {
@@ -92,15 +90,15 @@ func (m *merge) read(ctx context.Context) error {
 	return m.readChain(ctx)
 }
 
-// begin begins with a base that is reduced to purged. For vague, see vagueUpTo.
-func (m *merge) begin(purged, vague record.Revision) {
+// begin sets up the reducer for a base that is reduced up to purged. For sparse, see sparseUpTo.
+func (m *merge) begin(purged, sparse record.Revision) {
 	m.spool.seen = func(n int64) { report(m.o.Progress, Progress{Phase: PhaseReduce, Records: n, OfRecords: m.spool.n}) }
 	m.reducer = newReducer(purged, m.o.Compaction, m.o.To, m.spool, m.draft.Write)
-	m.reducer.keys.vague = vague
+	m.reducer.keys.sparse = sparse
 }
 
-// readBase takes the base's records up to To. It reads to the end in any case: only there
-// shows that nothing is missing.
+// readBase merges the base's records up to To. It always reads the whole file, because only the footer proves that no
+// record is missing.
 func (m *merge) readBase(ctx context.Context) error {
 	r, err := m.store.Open(ctx, m.o.Base)
 	if err != nil {
@@ -110,7 +108,7 @@ func (m *merge) readBase(ctx context.Context) error {
 	if m.o.To > 0 && m.o.To <= m.base.Purged {
 		err = &UnreachableError{To: m.o.To, Above: m.base.Purged + 1, Err: fmt.Errorf("the snapshot at %d holds the state at %d and what came after it", m.o.Base, m.base.Purged)}
 	} else {
-		m.begin(m.base.Purged, vagueUpTo(m.o.Base, m.base.Purged))
+		m.begin(m.base.Purged, sparseUpTo(m.o.Base, m.base.Purged))
 		err = m.takeBase(r)
 	}
 	return errors.Join(err, r.Close())
@@ -145,14 +143,14 @@ func (m *merge) readChain(ctx context.Context) error {
 	return nil
 }
 
-// takeChunk takes a chunk's records up to To.
+// takeChunk merges a chunk's records up to To.
 func (m *merge) takeChunk(c objectlog.Chunk) error {
 	for i := range c.Records {
 		rec := &c.Records[i]
 		if m.o.To > 0 && rec.Revision > m.o.To {
 			return errReached
 		}
-		if err := m.at.goesOn(rec, c.Info.Key); err != nil {
+		if err := m.at.checkNext(rec, c.Info.Key); err != nil {
 			return err
 		}
 		if err := m.take(rec); err != nil {
@@ -172,7 +170,7 @@ func (m *merge) take(r *record.Record) error {
 	return m.reducer.add(r)
 }
 
-// reached says whether To was.
+// reached returns an error unless the merge has reached To.
 func (m *merge) reached() error {
 	last := m.at.last.Revision
 	switch {
@@ -188,7 +186,7 @@ func (m *merge) reached() error {
 	return nil
 }
 
-// baseFailed tells what is wrong with the base from what is wrong with its reading.
+// baseFailed wraps err in ErrBase if the base is damaged or missing, as opposed to temporarily unreadable.
 func baseFailed(base record.Revision, err error) error {
 	if objectlog.Damaged(err) || errors.Is(err, objectstore.ErrNotFound) {
 		return fmt.Errorf("snapshot: %w: revision %d: %w", ErrBase, base, err)

@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// merged merges and returns what the snapshot is when it is read back from a bucket.
+// merged runs a merge, and returns the result as read back from a bucket.
 func merged(t testing.TB, st objectstore.Store, o MergeOptions) (snap, Info, error) {
 	t.Helper()
 	s := smallRanges(t, st, 1000)
@@ -35,7 +35,7 @@ func merged(t testing.TB, st objectstore.Store, o MergeOptions) (snap, Info, err
 	return snap{h.Purged, recs}, info, nil
 }
 
-// upTo is a random revision below n.
+// upTo returns a random revision below n.
 func upTo(rng *rand.Rand, n record.Revision) record.Revision {
 	return record.Revision(rng.Int64N(int64(n)))
 }
@@ -59,8 +59,8 @@ func randomHistory(rng *rand.Rand, n int) *history {
 	return h
 }
 
-// TestMergeRandomly follows a log with snapshots made from each other, as compactors do,
-// and to random points, against the model of rule_test.go.
+// TestMergeRandomly builds each snapshot from the previous one, as a compactor does, and also merges to random
+// revisions. It compares the results with the model in rule_test.go.
 func TestMergeRandomly(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 7))
@@ -88,7 +88,7 @@ func TestMergeRandomly(t *testing.T) {
 			if err != nil || info.Last.Revision != end {
 				t.Fatalf("seed %d: %+v: %+v: %v", seed, o, info, err)
 			}
-			// To a point within it, too.
+			// Also merge to a revision inside the snapshot.
 			if point := purged + 1 + upTo(rng, end-purged); point < end {
 				only := memstore.New(nil) // no chunks are needed for that
 				plantSnapshot(t, only, s.purged, s.recs)
@@ -103,13 +103,13 @@ func TestMergeRandomly(t *testing.T) {
 			}
 			st = st.Clone()
 			plantSnapshot(t, st, s.purged, s.recs)
-			free(t, st, base) // two snapshots have it
+			free(t, st, base) // two snapshots cover it
 			base = end
 		}
 	}
 }
 
-// TestMergeOfOneEqualsAnothers: equal inputs give equal contents, whoever merges.
+// Merging is deterministic: equal inputs give equal contents.
 func TestMergeOfOneEqualsAnothers(t *testing.T) {
 	st, h := memstore.New(nil), randomHistory(rand.New(rand.NewPCG(1, 1)), 100)
 	h.chunks(t, st, 0, 7)
@@ -165,7 +165,7 @@ func TestUnreachable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	foreign := h.recs[4:20] // no word on what is left out
+	foreign := h.recs[4:20] // omits history without declaring a purged revision
 	for name, c := range map[string]struct {
 		st           objectstore.Store
 		o            MergeOptions
@@ -207,7 +207,7 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
-// TestMergeRefuses what doesn't belong together.
+// TestMergeRefuses checks that inconsistent inputs are rejected.
 func TestMergeRefuses(t *testing.T) {
 	h := longHistory(30)
 	base := bytesOf(t, draftOf(t, 0, h.recs[:20]))
@@ -265,7 +265,7 @@ func TestMergeRefuses(t *testing.T) {
 	}
 }
 
-// TestMergeToAPointReadsTheWholeBase: what is missing from the state shows at the end only.
+// Missing records can be detected only at the end of the base.
 func TestMergeToAPointReadsTheWholeBase(t *testing.T) {
 	h := longHistory(5000) // several blocks of zstd
 	base := bytesOf(t, draftOf(t, 0, h.recs))
@@ -278,8 +278,7 @@ func TestMergeToAPointReadsTheWholeBase(t *testing.T) {
 	}
 }
 
-// TestMergeToAPointTrustsNoFreedSlot: the reading stops at the revision asked for, but not
-// before it has looked whether what it read could be trusted.
+// A merge that stops early must still check that the slots it read cannot have been freed.
 func TestMergeToAPointTrustsNoFreedSlot(t *testing.T) {
 	for _, to := range []record.Revision{25, 27} { // the end of a chunk, and within one
 		inner, h := memstore.New(nil), longHistory(30)
@@ -300,7 +299,7 @@ func TestMergeToAPointTrustsNoFreedSlot(t *testing.T) {
 	}
 }
 
-// TestMergeReadsOnce: no byte of the bucket is downloaded twice.
+// No byte of the bucket is downloaded twice.
 func TestMergeReadsOnce(t *testing.T) {
 	inner, h := memstore.New(nil), longHistory(200)
 	plantSnapshot(t, inner, 0, h.recs[:100])
@@ -337,7 +336,7 @@ func TestMergeProgress(t *testing.T) {
 	}
 }
 
-// TestMergeEndsWithItsContext, wherever it is.
+// Cancellation stops a merge at any point.
 func TestMergeEndsWithItsContext(t *testing.T) {
 	inner, h := memstore.New(nil), longHistory(200)
 	plantSnapshot(t, inner, 0, h.recs[:100])

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics of snapshots.
+// Metrics holds the Prometheus metrics for snapshots.
 type Metrics struct {
 	readBytes      prometheus.Counter
 	readRecords    prometheus.Counter
@@ -18,7 +18,7 @@ type Metrics struct {
 	durations      *prometheus.HistogramVec
 }
 
-// NewMetrics makes the metrics and registers them, unless reg is nil.
+// NewMetrics creates the metrics, and registers them unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := promauto.With(reg)
 	counter := func(name, help string) prometheus.CounterOpts {
@@ -38,7 +38,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 }
 
-// took notes how long an operation took that began then, if it succeeded.
+// took records the duration of a successful operation.
 func (m *Metrics) took(op string, began time.Time, err error) {
 	if err == nil {
 		m.durations.WithLabelValues(op).Observe(time.Since(began).Seconds())

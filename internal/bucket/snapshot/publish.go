@@ -15,14 +15,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// Publish puts the finished draft under its key, unless a snapshot is there already, and
-// reads back and verifies all of what is there then. created says whether it is ours. It
-// is called again after any error: that does no harm.
+// Publish uploads a finished draft unless its key already exists, and then reads back and verifies the whole stored
+// snapshot. created reports whether that snapshot is ours. Publish is safe to retry.
 //
-// One that is there already is accepted if it is sound and its last record has the
-// draft's position: then both are of one history, though they may be reduced to different
-// revisions. Else ErrConflict. progress may be nil; it may be called from another
-// goroutine, by one at a time.
+// An existing snapshot is accepted if it is intact and ends at the draft's position, which implies the same history,
+// although it may be reduced to a different revision. A different position is an ErrConflict.
+//
+// progress may be nil. It may be called from another goroutine, but never concurrently.
 func (s *Store) Publish(ctx context.Context, d *Draft, progress func(Progress)) (created bool, err error) {
 	began := time.Now()
 	defer func() { s.metrics.took("publish", began, err) }()
@@ -35,8 +34,8 @@ func (s *Store) Publish(ctx context.Context, d *Draft, progress func(Progress)) 
 	return s.PublishAs(ctx, d, d.info.Key, progress)
 }
 
-// PublishAs is Publish under any key. Outside snapshots/ a snapshot may end within a chunk, because no node reads on
-// from there.
+// PublishAs is like Publish, but takes any key, and doesn't check where the snapshot ends. Outside snapshots/ it may
+// end inside a chunk, because no node continues the log from there.
 func (s *Store) PublishAs(ctx context.Context, d *Draft, key string, progress func(Progress)) (created bool, err error) {
 	body, header, err := s.storedForm(ctx, d)
 	if err != nil {
@@ -84,8 +83,7 @@ func (s *Store) storedForm(ctx context.Context, d *Draft) (*io.SectionReader, da
 	return io.NewSectionReader(e, 0, e.Size()), e.Header(), nil
 }
 
-// checkEnd refuses a snapshot that ends within a chunk. Merge makes one when it is told
-// to end there, for another bucket.
+// checkEnd rejects a snapshot that ends inside a chunk. Merge can produce one for use in another bucket.
 func (s *Store) checkEnd(ctx context.Context, info Info) error {
 	split, err := objectlog.New(s.store, objectlog.Options{Logger: s.logger}).Splits(ctx, info.Last.Revision)
 	if err == nil && split {
@@ -97,10 +95,10 @@ func (s *Store) checkEnd(ctx context.Context, info Info) error {
 	return nil
 }
 
-// upload returns without an error once an object is under the draft's key: ours if won, else
-// ours or one that was there before. Sending the same bytes again is harmless: only the first lands.
+// upload returns nil once key exists. If won is true, the object is ours; otherwise it may also be another writer's.
+// Resending is harmless, because only the first write can succeed.
 func (s *Store) upload(ctx context.Context, key string, body *uploading) (won bool, err error) {
-	var doubt error // of an earlier attempt, which may still land
+	var doubt error // set if an earlier attempt may still take effect
 	for n := 1; ; n++ {
 		_, err := s.store.PutStream(ctx, key, body, body.Size(), objectstore.IfAbsent())
 		if err == nil || errors.Is(err, objectstore.ErrPreconditionFailed) {
@@ -143,10 +141,9 @@ func uploadFailed(key string, err, doubt error) error {
 	return fmt.Errorf("snapshot: writing %q: %w", key, err)
 }
 
-// checkPublished says whether what was found, sound, under the key of what was sent is it,
-// or may stand for it. It is pure. won: the store said that it took what was sent, and
-// nothing else can be there. Contents are compared by their checksums; two writers' headers
-// differ in their times.
+// checkPublished reports whether the verified snapshot that was found is the one that was sent. It returns an error
+// unless it is that one or an equivalent. If won is true, the store has confirmed our write, so only our snapshot is
+// acceptable. Contents are compared by checksum, and different writers' headers differ in their timestamps.
 func checkPublished(won bool, sent, found sum) (ours bool, err error) {
 	switch {
 	case sameHeader(&sent.header, &found.header) && sent.footer == found.footer:
@@ -173,7 +170,7 @@ type uploading struct {
 	progress func(Progress)
 }
 
-// uploadStep is how many bytes go by between two reports.
+// uploadStep is the number of bytes between progress reports.
 const uploadStep = 4 << 20
 
 func (u *uploading) Read(p []byte) (int, error) {

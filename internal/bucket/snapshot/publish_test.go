@@ -18,7 +18,7 @@ import (
 
 var puts = fault.Puts(objectlog.SnapshotPrefix)
 
-// damaged lets a store keep something else than it was sent.
+// damaged returns a fault that alters the bytes before they are stored.
 func damaged(change func(b []byte) []byte) fault.Fault {
 	return func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 		changed := *r
@@ -32,8 +32,7 @@ func flip(b []byte) []byte {
 	return b
 }
 
-// TestPublishSettlesOutcomes: whatever becomes of the PUT, Publish knows in the end what
-// is there.
+// However the PUT fails, Publish finds out which snapshot is stored.
 func TestPublishSettlesOutcomes(t *testing.T) {
 	h := longHistory(50)
 	older := newHistory(2)
@@ -42,8 +41,8 @@ func TestPublishSettlesOutcomes(t *testing.T) {
 	other.recs = append(older.recs[:49:49], record.Record{Revision: 50, Epoch: 2, Key: []byte("k"), Created: true, CreateRevision: 50, Version: 1})
 	late := &fault.Late{}
 	for name, c := range map[string]struct {
-		there   []record.Record // before
-		damage  bool            // of what is there
+		there   []record.Record // the existing snapshot
+		damage  bool            // corrupt the existing snapshot
 		fault   fault.Fault
 		created bool
 		want    error
@@ -134,7 +133,7 @@ func TestJudgePublished(t *testing.T) {
 	for name, c := range map[string]struct {
 		found sum
 		ours  bool
-		want  error // unless won: then anything but ours is ErrUnverified
+		want  error // if won, any snapshot but ours gives ErrUnverified instead
 	}{
 		"same":        {change(func(s *sum) { s.header.CreatedAt = at.UTC() }), true, nil},
 		"other time":  {change(func(s *sum) { s.header.CreatedAt = at.Add(1) }), false, nil},
@@ -152,7 +151,7 @@ func TestJudgePublished(t *testing.T) {
 	}
 }
 
-// TestPublishSplitsNoChunk: a snapshot that ends within a chunk would hide the rest of it.
+// A snapshot that ends inside a chunk would hide the rest of that chunk.
 func TestPublishSplitsNoChunk(t *testing.T) {
 	st, h := memstore.New(nil), longHistory(30)
 	h.chunks(t, st, 0, 10)

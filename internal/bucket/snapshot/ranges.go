@@ -11,32 +11,30 @@ import (
 )
 
 const (
-	// rangeSize is the size of one range of a snapshot: large enough that a request's
-	// latency is lost in it.
+	// rangeSize is the size of one range request. It is large enough to make the request's latency negligible.
 	rangeSize = 8 << 20
-	// rangesAhead bounds the ranges that are on their way or waiting, and with rangeSize the
-	// memory of one Reader: 64 MiB. Eight connections fill the links of most machines.
+	// rangesAhead limits the ranges that are in flight or buffered, and so a Reader's memory to 64 MiB. Eight
+	// connections saturate most machines' links.
 	rangesAhead = 8
 )
 
-// ranges downloads an object in parallel ranges and is its bytes, in order. Read belongs
-// to one goroutine. Each range is downloaded whole before it is read: no connection ever
-// waits for the reader.
+// ranges is an io.Reader that downloads an object with parallel range requests. Read is not safe for concurrent use.
+// Each range is buffered completely, so no connection waits for the reader.
 type ranges struct {
 	ctx   context.Context
 	store *Store
 	key   string
-	info  objectstore.Info // of the first range; the others must agree
-	size  int64            // of one range
+	info  objectstore.Info // from the first response; the others must match
+	size  int64            // bytes per range
 
 	queue   chan *part // in order; closed after the last
 	free    chan []byte
-	present *part
+	current *part
 	rest    []byte
-	read    atomic.Int64 // bytes passed on
+	read    atomic.Int64 // bytes returned by Read
 }
 
-// part is one range on its way.
+// part is the download of one range.
 type part struct {
 	offset int64
 	done   chan struct{} // closed when body and err are set
@@ -44,22 +42,22 @@ type part struct {
 	err    error
 }
 
-// openRanges downloads the first range, and the others in goroutines of wg, which end
-// when all is downloaded or ctx ends.
+// openRanges downloads the first range, and starts goroutines in wg for the others. They exit when the download is
+// complete or ctx is cancelled.
 func (s *Store) openRanges(ctx context.Context, wg *sync.WaitGroup, key string) (*ranges, error) {
 	r := &ranges{ctx: ctx, store: s, key: key, size: s.rangeSize, queue: make(chan *part, rangesAhead-1), free: make(chan []byte, rangesAhead)}
 	first := &part{}
 	if err := s.retry(ctx, "get", func() error { return r.download(first) }); err != nil {
 		return nil, err
 	}
-	r.present, r.rest = first, first.body
-	wg.Go(func() { r.ahead(wg) })
+	r.current, r.rest = first, first.body
+	wg.Go(func() { r.prefetch(wg) })
 	return r, nil
 }
 
-// ahead starts the downloads, in order. A part takes its place in the queue before its
-// download begins: with the one that is waited for, no more are under way than rangesAhead.
-func (r *ranges) ahead(wg *sync.WaitGroup) {
+// prefetch starts the downloads in order. Each part is queued before its download begins, so at most rangesAhead are in
+// flight, including the one that the reader waits for.
+func (r *ranges) prefetch(wg *sync.WaitGroup) {
 	defer close(r.queue)
 	for offset := r.size; offset < r.info.Size; offset += r.size {
 		p := &part{offset: offset, done: make(chan struct{})}
@@ -75,7 +73,7 @@ func (r *ranges) ahead(wg *sync.WaitGroup) {
 	}
 }
 
-// download gets one range. The first one settles what the object is.
+// download fetches one range. The first range determines the object's version and size.
 func (r *ranges) download(p *part) error {
 	o, err := r.store.store.GetRange(r.ctx, r.key, p.offset, r.size)
 	if err != nil {
@@ -100,7 +98,7 @@ func (r *ranges) download(p *part) error {
 	return nil
 }
 
-// buffer takes one that was read, or makes one.
+// buffer returns a buffer of n bytes, reusing a free one if possible.
 func (r *ranges) buffer(n int64) []byte {
 	select {
 	case b := <-r.free:
@@ -124,18 +122,18 @@ func (r *ranges) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// next waits for the next range and gives back the one before.
+// next recycles the current range's buffer, and waits for the next range.
 func (r *ranges) next() error {
-	if r.present != nil {
+	if r.current != nil {
 		select {
-		case r.free <- r.present.body:
+		case r.free <- r.current.body:
 		default:
 		}
-		r.present = nil
+		r.current = nil
 	}
 	p, ok := <-r.queue
 	if !ok {
-		if read := r.read.Load(); read < r.info.Size { // ctx ended
+		if read := r.read.Load(); read < r.info.Size { // ctx was cancelled
 			return fmt.Errorf("downloading stopped after %d bytes of %d: %w", read, r.info.Size, context.Cause(r.ctx))
 		}
 		return io.EOF
@@ -144,6 +142,6 @@ func (r *ranges) next() error {
 	if p.err != nil {
 		return p.err
 	}
-	r.present, r.rest = p, p.body
+	r.current, r.rest = p, p.body
 	return nil
 }

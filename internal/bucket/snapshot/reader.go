@@ -13,17 +13,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What is decoded ahead of Reader.Next, which is little against what is downloaded ahead. A batch ends with whichever
-// comes first.
+// Limits on the records decoded ahead of Reader.Next. They are small compared with the download buffers. A batch ends
+// at whichever limit it reaches first.
 const (
 	batchRecords = 1024
 	batchBytes   = 1 << 20
 	batchesAhead = 16
 )
 
-// Reader is the records of one snapshot, as a stream: downloaded in parallel ranges,
-// decoded in another goroutine than the one that calls Next. It is not safe for
-// concurrent use. Close it.
+// Reader streams the records of one snapshot. It downloads ranges in parallel, and decodes in a background goroutine.
+// It is not safe for concurrent use, and must be closed.
 type Reader struct {
 	key    string
 	rev    record.Revision
@@ -38,17 +37,17 @@ type Reader struct {
 	batch   []record.Record
 	count   int64
 	last    record.Pos
-	err     error // sticky; comes behind batch
+	err     error // sticky; returned once batch is exhausted
 }
 
-// batch is records, and what came behind the last of them.
+// batch holds decoded records, and any error that followed the last of them.
 type batch struct {
 	records []record.Record
 	err     error
 }
 
-// Open begins to read the snapshot at rev; its header is verified. ctx is for all of the
-// reading: the Reader's goroutines end when it does, when all is read, and by Close.
+// Open starts reading the snapshot at rev, and verifies its header. ctx applies to the whole read. The Reader's
+// goroutines exit at the end of the snapshot, on cancellation, or on Close.
 func (s *Store) Open(ctx context.Context, rev record.Revision) (*Reader, error) {
 	return s.open(ctx, rev, batchesAhead, (*Reader).fill)
 }
@@ -71,7 +70,7 @@ func (r *Reader) begin(s *Store) (err error) {
 	return r.readHeader(r.ranges, encryption.Keys(r.ctx, s.store))
 }
 
-// readHeader begins to decode the snapshot's bytes. Without an error, r.file must be closed.
+// readHeader starts decoding src. On success, the caller must close r.file.
 func (r *Reader) readHeader(src io.Reader, keys datafile.Keys) (err error) {
 	if r.file, err = datafile.NewReaderWithKeys(src, keys); err != nil {
 		return r.explain(err)
@@ -84,12 +83,11 @@ func (r *Reader) readHeader(src io.Reader, keys datafile.Keys) (err error) {
 	return nil
 }
 
-// Header is the snapshot's verified header.
+// Header returns the snapshot's verified header.
 func (r *Reader) Header() datafile.Header { return r.header }
 
-// Next returns the next record, whose key and value are its own memory. io.EOF means that
-// the whole snapshot was read, is sound, and ends with the revision that its key says:
-// only then may one rely on what it left out.
+// Next returns the next record, which the caller may keep. io.EOF means that the whole snapshot is intact, and ends at
+// the revision in its name. Only then can the caller be sure that no record is missing.
 func (r *Reader) Next() (record.Record, error) {
 	if err := r.await(); err != nil {
 		return record.Record{}, err
@@ -100,7 +98,7 @@ func (r *Reader) Next() (record.Record, error) {
 	return rec, nil
 }
 
-// await waits until r.batch has a record, or returns why none will come.
+// await waits until r.batch has a record, or returns the error that ended the stream.
 func (r *Reader) await() error {
 	for len(r.batch) == 0 {
 		if r.err != nil {
@@ -115,19 +113,17 @@ func (r *Reader) await() error {
 	return nil
 }
 
-// stopped is why there are no batches any more although none said so.
+// stopped returns the error for a decoder that was cancelled before it reached the end.
 func (r *Reader) stopped() error {
 	return fmt.Errorf("snapshot: reading %q: %w", r.key, context.Cause(r.ctx))
 }
 
-// Progress says how far the reading is: bytes that were decoded, records that were
-// returned. Phase is empty.
+// Progress returns the bytes decoded and the records returned so far. Phase is empty.
 func (r *Reader) Progress() Progress {
 	return Progress{Records: r.count, OfRecords: r.header.RecordsCount, Bytes: r.ranges.read.Load(), OfBytes: r.ranges.info.Size}
 }
 
-// Close ends the reading and waits for its goroutines. Next fails from now on. It may be
-// called more than once.
+// Close stops the Reader, and waits for its goroutines. Later calls of Next fail. Close is idempotent.
 func (r *Reader) Close() error {
 	r.cancel()
 	r.wg.Wait()
@@ -138,7 +134,7 @@ func (r *Reader) Close() error {
 	return nil
 }
 
-// decode decodes to the end, ahead of Next.
+// decode sends batches to Next until the snapshot ends or an error occurs.
 func (r *Reader) decode(fill func(*Reader) batch) {
 	defer close(r.batches)
 	defer r.file.Close()
@@ -176,7 +172,7 @@ func (r *Reader) fill() (b batch) {
 	return b
 }
 
-// ended checks at the end that the snapshot is the one that its key says.
+// ended wraps the decoder's final error. At io.EOF it checks that the last revision matches the snapshot's name.
 func (r *Reader) ended(err error) error {
 	switch {
 	case err != io.EOF:

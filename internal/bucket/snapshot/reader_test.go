@@ -68,8 +68,7 @@ func TestBatchesEndWithRecordsOrBytes(t *testing.T) {
 	}
 }
 
-// TestDownloadsAreParallelAndBounded holds the downloads behind the first, and lets them go
-// one by one.
+// TestDownloadsAreParallelAndBounded blocks all downloads but the first, and releases them one by one.
 func TestDownloadsAreParallelAndBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner, h := memstore.New(nil), longHistory(1000)
@@ -132,7 +131,7 @@ func TestDamageIsFound(t *testing.T) {
 		if _, verr := s.Verify(t.Context(), 60, nil); (verr == nil) != (err == nil) {
 			t.Fatalf("reading says %v, Verify %v", err, verr)
 		}
-		// A few bits of a zstd frame mean nothing: then everything is there.
+		// A few bits of a zstd frame are unused, so flipping them loses nothing.
 		if err == nil && len(recs) != 60 || err != nil && !objectlog.Damaged(err) {
 			t.Fatalf("byte %d of %d: %d records, %v", at, len(file), len(recs), err)
 		}
@@ -167,7 +166,7 @@ func TestObjectsUnderWrongKeys(t *testing.T) {
 
 func ranged(r *fault.Request) bool { return r.Op == "get" && r.Ranged && r.Offset > 0 }
 
-// TestUnavailableInTheMiddle: ranges are asked for again, each by itself.
+// Failed ranges are retried individually.
 func TestUnavailableInTheMiddle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner, h := memstore.New(nil), longHistory(300)
@@ -191,7 +190,7 @@ func TestUnavailableInTheMiddle(t *testing.T) {
 	})
 }
 
-// TestReplacedInTheMiddle: two versions are never read as one.
+// A Reader never mixes two versions of an object.
 func TestReplacedInTheMiddle(t *testing.T) {
 	inner, h := memstore.New(nil), longHistory(300)
 	plantSnapshot(t, inner, 0, h.recs)
@@ -206,8 +205,7 @@ func TestReplacedInTheMiddle(t *testing.T) {
 	}
 }
 
-// TestReadersEnd: by Close and with their context, wherever they are: waiting for a
-// download, for the consumer, or at the end.
+// Close and cancellation stop a Reader in every state: waiting for a download, waiting for the consumer, or finished.
 func TestReadersEnd(t *testing.T) {
 	inner, h := memstore.New(nil), longHistory(9000)
 	plantSnapshot(t, inner, 0, h.recs)
@@ -217,7 +215,7 @@ func TestReadersEnd(t *testing.T) {
 	}{{true, 0}, {false, 0}, {false, 1}, {false, 5000}, {false, 9000}} {
 		for _, closed := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%+v, closed %t", c, closed), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { // which fails if a goroutine is left
+				synctest.Test(t, func(t *testing.T) { // fails if a goroutine leaks
 					st := fault.New(inner)
 					if c.hold {
 						st.Inject(fault.Nth(ranged, 10, 1_000_000, fault.Hold(make(chan struct{}))))
@@ -233,7 +231,7 @@ func TestReadersEnd(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					synctest.Wait() // it is as far ahead as it goes
+					synctest.Wait() // let the read-ahead fill up
 					endReader(t, r, closed, cancel)
 				})
 			})
@@ -264,13 +262,13 @@ func endReader(t *testing.T, r *Reader, closed bool, cancel context.CancelCauseF
 func TestNewestSound(t *testing.T) {
 	st, h := memstore.New(nil), longHistory(9)
 	s := testStore(t, st)
-	if _, _, ok, err := s.NewestSound(t.Context()); ok || err != nil {
+	if _, _, ok, err := s.NewestIntact(t.Context()); ok || err != nil {
 		t.Error(ok, err)
 	}
 	plantSnapshot(t, st, 0, h.recs[:5])
 	plantSnapshot(t, st, 4, h.recs[:7:7][4:])
 	plant(t, st, objectlog.SnapshotKey(9), []byte("not a snapshot"))
-	found, header, ok, err := s.NewestSound(t.Context())
+	found, header, ok, err := s.NewestIntact(t.Context())
 	if err != nil || !ok || found.Revision != 7 || header.Purged != 4 {
 		t.Errorf("%+v %+v %t %v", found, header, ok, err)
 	}

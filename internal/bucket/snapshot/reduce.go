@@ -42,7 +42,7 @@ func (d *Draft) Reduced(dir string, more []record.Record) (*Draft, error) {
 	return d.reduced(dir, more, math.MaxInt64)
 }
 
-// reduced is Reduced for the history before a compaction revision.
+// reduced is like Reduced, but drops only the history before the compaction revision.
 func (d *Draft) reduced(dir string, more []record.Record, compaction record.Revision) (*Draft, error) {
 	out, err := NewDraft(dir)
 	if err != nil {
@@ -62,7 +62,7 @@ func (d *Draft) reduceInto(out *Draft, spool spool, more []record.Record, compac
 		last = more[len(more)-1].Revision
 	}
 	r := newReducer(d.info.Purged, compaction, last, spool, out.Write)
-	r.keys.vague = d.info.Last.Revision // a copy of a node's disk may lack records that its newer ones replaced
+	r.keys.sparse = d.info.Last.Revision // a copy of a node's disk may lack records that its newer ones replaced
 	if err := d.Each(r.add); err != nil {
 		return err
 	}

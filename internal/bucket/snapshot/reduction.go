@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Reduction makes the draft that Merge would make, from records that the caller reads. Close it.
+// Reduction builds the same draft as Merge, from records that the caller supplies. The caller must close it.
 type Reduction struct {
 	o       MergeOptions
 	draft   *Draft
@@ -26,13 +26,13 @@ func NewReduction(dir string, purged record.Revision, o MergeOptions) (*Reductio
 	r := &Reduction{o: o, draft: d, spool: &diskSpool{dir: dir}}
 	r.spool.seen = func(n int64) { report(o.Progress, Progress{Phase: PhaseReduce, Records: n, OfRecords: r.spool.n}) }
 	r.reducer = newReducer(purged, o.Compaction, o.To, r.spool, d.Write)
-	r.reducer.keys.vague = vagueUpTo(o.Base, purged)
+	r.reducer.keys.sparse = sparseUpTo(o.Base, purged)
 	return r, nil
 }
 
-// Write takes the next record of the base or of the chain, and doesn't keep it.
+// Write adds the next record of the base or the chain. It does not retain rec.
 func (r *Reduction) Write(rec *record.Record) error {
-	own := *rec // the reducer holds the records of one revision back
+	own := *rec // the reducer buffers the records of one revision
 	own.Key, own.Value = bytes.Clone(rec.Key), bytes.Clone(rec.Value)
 	return r.reducer.add(&own)
 }

@@ -4,57 +4,54 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The rule of what a snapshot holds. It is pure.
+// A snapshot that is reduced up to revision P holds the state at P, followed by every record above P. The state is the
+// newest record at or below P of each key that is not deleted.
 //
-// A snapshot that is reduced up to P holds the state at P, which is each living key's
-// newest record at or below P, and above P every record. A merge goes through the records
-// in order and can tell what stays of those at or below P only when it meets the first one
-// above it. Which revision P is may also show only then: it is below the last revision.
+// A merge sees the records in order, so it knows which ones form the state only when it reaches the first record above
+// P. It may not know P itself before then, because P must be below the last revision.
 
-// purgedBy is the revision up to which a snapshot that ends at last is reduced: everything
-// before the compaction revision, which stays readable itself, and never less than the base
-// was. The last revision's records are always there, so that their epoch is.
+// purgedBy returns P for a snapshot that ends at last. P is just below the compaction revision, which must stay
+// readable, but never below the base's P. The last revision is never reduced, so that its epoch is preserved.
 func purgedBy(base, compaction, last record.Revision) record.Revision {
 	return max(base, min(compaction-1, last-1), 0)
 }
 
-// isState says whether a record at or below P belongs to the state at P, given where the
-// newest record of its key at or below P is.
+// isState reports whether r belongs to the state at P. newest is the position of its key's newest record at or below P.
 func isState(r *record.Record, newest record.Place) bool { return !r.Deleted && r.Place() == newest }
 
-// reducer applies the rule to a history given in order.
+// reducer reduces a history whose records are added in order.
 type reducer struct {
-	purged record.Revision            // P, once settled
-	bound  record.Revision            // P if the history goes on above it
-	base   record.Revision            // what the base was reduced to: P is at least that
-	keys   *keys                      // of the records spooled or emitted so far
-	spool  spool                      // those at or below P, until they can be judged
-	emit   func(*record.Record) error // takes what stays, in order
-	held   []record.Record            // of one revision: at or below P only if another follows
-	done   bool                       // P is settled: everything else stays
+	purged record.Revision            // P, once done is set
+	bound  record.Revision            // P, if the history continues beyond it
+	base   record.Revision            // the base's P, which is a lower bound
+	keys   *keys                      // covers the records spooled or emitted so far
+	spool  spool                      // records at or below P, until the state is known
+	emit   func(*record.Record) error // receives the output, in order
+	held   []record.Record            // the latest revision, which is reduced only if another follows
+	done   bool                       // the state has been emitted; later records pass through
 }
 
-// spool keeps records for a second look.
+// spool stores records for a second pass.
 type spool interface {
 	add(*record.Record) error
-	each(func(*record.Record) error) error // in order; the records last for the call only
+	each(func(*record.Record) error) error // in order; a record is valid only during the call
 }
 
-// newReducer begins with a base reduced to base (0: none, or whole) and a limit: records
-// above it are certainly not wanted, 0: there is no limit.
+// newReducer returns a reducer for a history that is already reduced up to base, which may be 0. limit is the last
+// revision that will be added, or 0 if it is unknown.
 func newReducer(base, compaction, limit record.Revision, s spool, emit func(*record.Record) error) *reducer {
 	r := &reducer{base: base, keys: newKeys(base), spool: s, emit: emit}
 	r.bound = max(compaction-1, 0)
 	if limit > 0 {
 		r.bound = purgedBy(base, compaction, limit)
 	}
-	if r.bound <= base { // nothing more is reduced: what the base holds stays
+	if r.bound <= base { // there is nothing more to reduce
 		r.purged, r.done = base, true
 	}
 	return r
 }
 
-// add takes the next record, which it may keep.
+// add processes the next record. It may retain the record's key and value.
 func (r *reducer) add(rec *record.Record) error {
 	switch {
 	case r.done:
@@ -63,7 +60,7 @@ func (r *reducer) add(rec *record.Record) error {
 		if err := r.release(); err != nil {
 			return err
 		}
-		if err := r.settle(r.bound); err != nil {
+		if err := r.emitState(r.bound); err != nil {
 			return err
 		}
 		return r.pass(rec)
@@ -85,7 +82,7 @@ func (r *reducer) end() (record.Revision, error) {
 	if len(r.held) > 0 {
 		last = r.held[0].Revision
 	}
-	if err := r.settle(purgedBy(r.base, r.bound+1, last)); err != nil {
+	if err := r.emitState(purgedBy(r.base, r.bound+1, last)); err != nil {
 		return 0, err
 	}
 	for i := range r.held {
@@ -96,7 +93,7 @@ func (r *reducer) end() (record.Revision, error) {
 	return r.purged, nil
 }
 
-// release spools what was held: something follows it.
+// release moves the held records to the spool, once a later revision has arrived.
 func (r *reducer) release() error {
 	for i := range r.held {
 		if err := r.keys.follow(&r.held[i]); err != nil {
@@ -110,8 +107,8 @@ func (r *reducer) release() error {
 	return nil
 }
 
-// settle emits the state at purged: all that was spooled is at or below it.
-func (r *reducer) settle(purged record.Revision) error {
+// emitState fixes P at purged, and emits the spooled records that form the state.
+func (r *reducer) emitState(purged record.Revision) error {
 	r.purged, r.done = purged, true
 	return r.spool.each(func(rec *record.Record) error {
 		if !isState(rec, r.keys.newest(rec.Key)) {

@@ -36,7 +36,7 @@ type snap struct {
 	recs   []record.Record
 }
 
-// reduce merges a base and the records of full behind it, up to to.
+// reduce merges base with the later records of full, up to revision to.
 func reduce(base snap, behind record.Revision, full []record.Record, to, compaction, limit record.Revision) (out snap, err error) {
 	r := newReducer(base.purged, compaction, limit, &memSpool{}, func(rec *record.Record) error {
 		out.recs = append(out.recs, *rec)
@@ -54,7 +54,7 @@ func reduce(base snap, behind record.Revision, full []record.Record, to, compact
 	return out, err
 }
 
-// stateAt is what a store shows at rev after loading recs, said the slow way.
+// stateAt is a naive model of a store's state at rev after loading recs.
 func stateAt(recs []record.Record, rev record.Revision) map[string]record.Place {
 	state := map[string]record.Place{}
 	for i := range recs {
@@ -73,7 +73,7 @@ func same(a, b record.Record) bool {
 	return a.Place() == b.Place() && a.Deleted == b.Deleted && bytes.Equal(a.Key, b.Key)
 }
 
-// since are the records above rev.
+// since returns the records above rev.
 func since(recs []record.Record, rev record.Revision) []record.Record {
 	i := slices.IndexFunc(recs, func(r record.Record) bool { return r.Revision > rev })
 	if i < 0 {
@@ -82,7 +82,7 @@ func since(recs []record.Record, rev record.Revision) []record.Record {
 	return recs[i:]
 }
 
-// checkReduced holds a snapshot at to against the full history.
+// checkReduced compares a snapshot that ends at revision to with the full history.
 func checkReduced(s snap, full []record.Record, to, purged record.Revision) error {
 	if s.purged != purged {
 		return fmt.Errorf("reduced up to %d, want %d", s.purged, purged)
@@ -93,7 +93,7 @@ func checkReduced(s snap, full []record.Record, to, purged record.Revision) erro
 			upTo = append(upTo, r)
 		}
 	}
-	// At P it is the state and nothing else: each key once, no tombstone.
+	// Up to P the snapshot holds exactly the state: each key once, and no tombstones.
 	want := stateAt(upTo, purged)
 	got := map[string]record.Place{}
 	for i := range s.recs {
@@ -107,7 +107,7 @@ func checkReduced(s snap, full []record.Record, to, purged record.Revision) erro
 	if purged > 0 && !maps.Equal(got, want) {
 		return fmt.Errorf("%s: the state at %d is %v, want %v", brief(s.recs), purged, got, want)
 	}
-	// Above it are the same events, and so the same states.
+	// Above P it holds the same events as the history, and so the same states.
 	if got, want := since(s.recs, purged), since(upTo, purged); !slices.EqualFunc(got, want, same) {
 		return fmt.Errorf("events above %d:%s, want%s", purged, brief(got), brief(want))
 	}
@@ -127,13 +127,13 @@ func histories(n int, fn func(*history)) {
 		func(h *history, rev record.Revision) bool { h.add(rev, 0, "b", nil, false); return true },
 		func(h *history, rev record.Revision) bool { return h.gone(rev, 0, "a") },
 		func(h *history, rev record.Revision) bool { return h.gone(rev, 0, "b") },
-		func(h *history, rev record.Revision) bool { // both, one of them away
+		func(h *history, rev record.Revision) bool { // changes both keys, and deletes one
 			return h.gone(rev, 0, "a") && h.add(rev, 1, "b", nil, false) != nil
 		},
 		func(h *history, rev record.Revision) bool { // twice within one revision
 			return h.add(rev, 0, "a", nil, false).add(rev, 1, "a", nil, false) != nil
 		},
-		func(h *history, rev record.Revision) bool { // away and back within one revision
+		func(h *history, rev record.Revision) bool { // deleted and recreated within one revision
 			return h.gone(rev, 0, "b") && h.add(rev, 1, "b", nil, false) != nil
 		},
 	}
@@ -157,7 +157,7 @@ func histories(n int, fn func(*history)) {
 	walk(nil)
 }
 
-// gone deletes a key that is there.
+// gone deletes key, and reports whether it existed.
 func (h *history) gone(rev record.Revision, sub int32, key string) bool {
 	if _, ok := h.keys[key]; !ok {
 		return false
@@ -166,7 +166,7 @@ func (h *history) gone(rev record.Revision, sub int32, key string) bool {
 	return true
 }
 
-// wantPurged is the revision to reduce to, as docs/data-files.md and the compactor have it.
+// wantPurged computes P as docs/data-files.md specifies it.
 func wantPurged(base, compaction, last record.Revision) record.Revision {
 	p := compaction - 1
 	if p > last-1 {
@@ -188,7 +188,7 @@ func TestReduceExhaustively(t *testing.T) {
 	merges := 0
 	histories(*ruleRevisions, func(h *history) {
 		full, end := h.recs, h.last()
-		// In one step, by end and compaction revision. Each is held against the history.
+		// Merge in one step, for each end and compaction revision, and compare with the history.
 		var once [8][10]snap
 		for to := record.Revision(1); to <= end; to++ {
 			for c := range end + 2 {
@@ -202,7 +202,7 @@ func TestReduceExhaustively(t *testing.T) {
 				once[to][c] = s
 			}
 		}
-		// In two, each with each: the same as in one.
+		// Every merge in two steps must give the same result.
 		for baseEnd := record.Revision(1); baseEnd <= end; baseEnd++ {
 			for baseC := range baseEnd + 2 {
 				base := once[baseEnd][baseC]

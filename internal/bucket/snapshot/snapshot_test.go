@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// history makes records as a Primary does: it knows what each key is.
+// history generates records with consistent revisions and versions, as a Primary does.
 type history struct {
 	epoch record.Epoch
 	recs  []record.Record
@@ -122,7 +122,7 @@ func bytesOf(t testing.TB, d *Draft) []byte {
 	return b.Bytes()
 }
 
-// plantSnapshot puts a snapshot without asking.
+// plantSnapshot stores a snapshot without Publish's checks.
 func plantSnapshot(t testing.TB, st objectstore.Store, purged record.Revision, recs []record.Record) {
 	t.Helper()
 	d := draftOf(t, purged, recs)
@@ -174,7 +174,7 @@ func TestMergePublishRead(t *testing.T) {
 	if info.Purged != 5 || info.Last != (record.Pos{Epoch: 1, Revision: 7}) || info.Records != 4 {
 		t.Errorf("%+v", info)
 	}
-	for _, want := range []bool{true, true} { // again, it is ours still
+	for _, want := range []bool{true, true} { // a second Publish still recognizes our snapshot
 		if created, err := s.Publish(t.Context(), d, nil); err != nil || created != want {
 			t.Fatal(created, err)
 		}

@@ -15,19 +15,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// diskSpool keeps records in a local file without a name, compressed lightly: it is written
-// once and read once, by this process. The records' own checksums tell if it is damaged.
-// The file is made with the first record.
+// diskSpool stores records in an unlinked temporary file, which is created on first use. The file is written and read
+// only once, so it uses fast compression. The records' own checksums detect damage.
 type diskSpool struct {
 	dir  string
 	file *os.File
 	out  *s2.Writer
 	buf  []byte
 	n    int64
-	seen func(n int64) // told how far each is; may be nil
+	seen func(n int64) // optional; receives the number of records read back so far
 }
 
-// spoolBlock is what is compressed, written and read at a time.
+// spoolBlock is the block size for compression and I/O.
 const spoolBlock = 1 << 20
 
 func (s *diskSpool) add(r *record.Record) (err error) {
@@ -37,7 +36,7 @@ func (s *diskSpool) add(r *record.Record) (err error) {
 		}
 		s.out = s2.NewWriter(s.file, s2.WriterConcurrency(1), s2.WriterBlockSize(spoolBlock))
 	}
-	// The record goes behind room for its length, which is known after it.
+	// Leave room for the length prefix, which is known only after encoding.
 	const room = 10
 	s.buf = datafile.AppendRecord(append(s.buf[:0], make([]byte, room)...), r)
 	size := uint64(len(s.buf) - room)
@@ -108,7 +107,7 @@ func readUvarint(r io.ByteReader) (v uint64, err error) {
 			return v, nil
 		}
 	}
-	return 0, errors.New("a length that nobody wrote")
+	return 0, errors.New("invalid record length")
 }
 
 // close removes the file. It may be called more than once.

@@ -1,6 +1,5 @@
-// Package snapshot reads, makes and publishes snapshots: the objects that stand for the
-// chain of chunks up to a revision. DESIGN.md has the reasons; the rule of what a snapshot
-// holds is in rule.go.
+// Package snapshot reads, builds and publishes snapshots, which replace the chain of chunks up to a revision. See
+// DESIGN.md for the reasoning, and rule.go for a snapshot's contents.
 package snapshot
 
 import (
@@ -18,8 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Store is the snapshots of one bucket. It holds no state of its own and is safe for
-// concurrent use.
+// Store gives access to the snapshots of one bucket. It is stateless and safe for concurrent use.
 type Store struct {
 	store   objectstore.Store
 	logger  hclog.Logger
@@ -27,17 +25,17 @@ type Store struct {
 	dir     string
 	key     func(record.Revision) string
 
-	rangeSize int64 // of one download; tests make it small
+	rangeSize int64 // tests use small ranges
 }
 
-// Options of a Store. The zero value works.
+// Options configures a Store. The zero value is valid.
 type Options struct {
-	Logger  hclog.Logger // nil = none
-	Metrics *Metrics     // nil = not registered
-	Dir     string       // for the local files of Merge; "" = os.TempDir()
+	Logger  hclog.Logger // optional
+	Metrics *Metrics     // optional
+	Dir     string       // for Merge's temporary files; the default is os.TempDir()
 }
 
-// New makes a Store over the objects in st.
+// New returns a Store backed by st.
 func New(st objectstore.Store, o Options) *Store {
 	s := &Store{store: st, logger: o.Logger, metrics: o.Metrics, dir: o.Dir, key: objectlog.SnapshotKey, rangeSize: rangeSize}
 	if s.logger == nil {
@@ -49,24 +47,24 @@ func New(st objectstore.Store, o Options) *Store {
 	return s
 }
 
-// At returns a Store whose Open, Header and Verify read the object under key. It is for a snapshot that lies outside
-// snapshots/, as a pin does.
+// At returns a Store whose Open, Header and Verify read the object at key. It is for snapshots outside snapshots/, such
+// as pins.
 func (s *Store) At(key string) *Store {
 	at := *s
 	at.key = func(record.Revision) string { return key }
 	return &at
 }
 
-// Listed is a snapshot as a listing shows it. Nothing says yet that it is sound.
+// Listed is a snapshot's entry in a listing. Its contents have not been verified.
 type Listed struct {
-	Revision record.Revision // its last
+	Revision record.Revision // the last revision
 	Size     int64           // bytes
 	Modified time.Time       // by the store's clock
 	Version  objectstore.Version
 }
 
-// List returns all snapshots, ascending by revision. An object with a name that Netsy
-// doesn't make is an error (objectlog.ErrForeignKey): its message says what to do.
+// List returns all snapshots in ascending order. It returns objectlog.ErrForeignKey if it finds an object with a name
+// that Netsy never creates.
 func (s *Store) List(ctx context.Context) (all []Listed, err error) {
 	var listed objectlog.Snapshots
 	err = s.retry(ctx, "list", func() (err error) {
@@ -83,8 +81,8 @@ func (s *Store) List(ctx context.Context) (all []Listed, err error) {
 	return all, err
 }
 
-// Header reads the header of the snapshot at rev with one small range read. The rest may
-// still be damaged. The header of an encrypted snapshot is authenticated, which takes its key.
+// Header reads the header of the snapshot at rev with one small range read. The rest may still be damaged. An encrypted
+// snapshot's header is authenticated, which requires its data key.
 func (s *Store) Header(ctx context.Context, rev record.Revision) (h datafile.Header, err error) {
 	key := s.key(rev)
 	err = s.retry(ctx, "get", func() error {
@@ -94,10 +92,10 @@ func (s *Store) Header(ctx context.Context, rev record.Revision) (h datafile.Hea
 	return h, err
 }
 
-// NewestSound returns the newest snapshot whose header is sound; ok is false if there is
-// none. Damaged ones are counted and logged, and passed over: whoever goes on from an
-// older one needs the chunks behind it, and finds out if they are gone.
-func (s *Store) NewestSound(ctx context.Context) (found Listed, h datafile.Header, ok bool, err error) {
+// NewestIntact returns the newest snapshot with a valid header; ok is false if there is none. It logs, counts and skips
+// damaged ones. That is safe because a caller that starts from an older snapshot must read the chunks after it, and
+// notices if they are gone.
+func (s *Store) NewestIntact(ctx context.Context) (found Listed, h datafile.Header, ok bool, err error) {
 	all, err := s.List(ctx)
 	if err != nil {
 		return Listed{}, datafile.Header{}, false, err
@@ -110,14 +108,14 @@ func (s *Store) NewestSound(ctx context.Context) (found Listed, h datafile.Heade
 		case objectlog.Damaged(err):
 			s.metrics.damaged.Inc()
 			s.logger.Error("a snapshot is damaged, looking for an older one", "event", logevent.SnapshotDamaged, "revision", all[i].Revision, "error", err)
-		case !errors.Is(err, objectstore.ErrNotFound): // deleted since: as if it had not been listed
+		case !errors.Is(err, objectstore.ErrNotFound): // skip a snapshot that was deleted after the listing
 			return Listed{}, datafile.Header{}, false, err
 		}
 	}
 	return Listed{}, datafile.Header{}, false, nil
 }
 
-// retry does a request again that found object storage unavailable.
+// retry calls retry.Do, and logs and counts each retry.
 func (s *Store) retry(ctx context.Context, op string, fn func() error) error {
 	return retry.Do(ctx, retry.Attempts, func(attempt int, err error) {
 		s.metrics.retries.WithLabelValues(op).Inc()

@@ -12,9 +12,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Verify reads all of the snapshot at rev. Without an error it is sound. Errors that mean
-// damage are datafile.ErrCorrupt, objectlog.ErrMisplaced or, of another format,
-// datafile.ErrUnsupported; others are object storage's, or datafile.ErrKey. progress may be nil.
+// Verify reads the whole snapshot at rev, and returns nil if it is intact. Damage is reported as datafile.ErrCorrupt or
+// objectlog.ErrMisplaced, and an unknown format as datafile.ErrUnsupported. Any other error is datafile.ErrKey or comes
+// from object storage. progress may be nil.
 func (s *Store) Verify(ctx context.Context, rev record.Revision, progress func(Progress)) (Info, error) {
 	info, _, err := s.verify(ctx, rev, progress)
 	return info, err
@@ -40,7 +40,7 @@ func (s *Store) verify(ctx context.Context, rev record.Revision, progress func(P
 	return infoOf(&r.header, rev, r.ranges.info.Size), sum, nil
 }
 
-// sum identifies contents: two snapshots with equal sums hold the same.
+// sum identifies a snapshot's contents.
 type sum struct {
 	header datafile.Header
 	footer datafile.Footer

@@ -1,6 +1,6 @@
 // Package trust makes the bucket the root of trust between a cluster's processes, so that they need no CA. Each process
-// makes a key in memory and writes its self-signed certificate to trust/{role}/{name}. The others accept the keys that
-// they find there. DESIGN.md explains why that is enough.
+// generates a key in memory, and writes its self-signed certificate to trust/{role}/{name}. The others accept the keys
+// that they find there. DESIGN.md explains why that is enough.
 package trust
 
 import (
@@ -24,33 +24,34 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Prefix begins the keys of all certificates.
+// Prefix is the key prefix of all certificates.
 const Prefix = "trust/"
 
 // Key returns the key of id's certificate.
 func Key(id identity.Identity) string { return Prefix + string(id.Role) + "/" + id.Name }
 
 const (
-	// refreshPause is the least time between two listings, however many unknown certificates are presented.
+	// refreshPause is the minimum time between listings, however many unknown certificates are presented.
 	refreshPause = time.Second
 
-	// requestTimeout bounds a refresh, and with it the wait of a handshake for a bucket that doesn't answer.
+	// requestTimeout limits a refresh, and so how long a handshake waits for an unresponsive bucket.
 	requestTimeout = 5 * time.Second
 
-	// maxStats is how many objects are looked at one by one. Providers charge about as much for one listing.
+	// maxStats is the number of objects up to which a poll uses Stat instead of List. One listing costs about as much
+	// as that many Stats.
 	maxStats = 12
 
 	parallelReads  = 64       // so that the certificates of recently killed machines add no round trip to a handshake
 	maxCertificate = 16 << 10 // ours have about 700 bytes
 )
 
-// entry is one object below Prefix. It is never changed, only replaced.
+// entry is one object under Prefix. Entries are immutable.
 type entry struct {
 	objectstore.Info
-	cert *x509.Certificate // nil: the object is no certificate of the identity that its key names
+	cert *x509.Certificate // nil unless the object is a valid certificate for the identity in its key
 	mac  mac
 
-	// listed ends when the object no longer has cert's public key, or cert expires.
+	// listed is cancelled when the object no longer has cert's public key, or cert expires.
 	listed context.Context
 	revoke context.CancelFunc
 }
@@ -59,7 +60,7 @@ func (e *entry) hasKeyOf(cert *x509.Certificate) bool {
 	return e != nil && e.cert != nil && cert != nil && bytes.Equal(e.cert.RawSubjectPublicKeyInfo, cert.RawSubjectPublicKeyInfo)
 }
 
-// admits is the rule of who is trusted. NotBefore plays no part, so that a clock that is behind locks nobody out.
+// admits reports whether e makes cert trusted. It ignores NotBefore, so that a slow clock can't lock out a peer.
 func (e *entry) admits(cert *x509.Certificate, now time.Time) bool {
 	return e.hasKeyOf(cert) && !now.After(e.cert.NotAfter) && e.listed.Err() == nil
 }
@@ -67,14 +68,14 @@ func (e *entry) admits(cert *x509.Certificate, now time.Time) bool {
 // directory is a process's copy of the objects below Prefix. It implements identity.Directory.
 type directory struct {
 	store     objectstore.Store
-	keys      Keyring // nil: the cluster doesn't encrypt
+	keys      Keyring // nil if the cluster doesn't encrypt
 	clusterID string
 	log       hclog.Logger
 
 	// turn is held during each request that changes entries, so that an old answer never replaces a newer one. It is a
 	// channel because its holder sleeps, and it guards lastRefresh and lastErr.
 	turn        chan struct{}
-	refreshes   atomic.Int64 // how many have begun
+	refreshes   atomic.Int64 // number of refreshes started
 	lastRefresh time.Time    // when the last one began
 	lastErr     error
 
@@ -88,13 +89,14 @@ func newDirectory(store objectstore.Store, keys Keyring, clusterID string, log h
 	}
 }
 
-// Admit implements identity.Directory. A known certificate costs no request, so it works while the bucket doesn't.
+// Admit implements identity.Directory. A known certificate needs no request, so it is accepted even during a bucket
+// outage.
 func (d *directory) Admit(id identity.Identity, cert *x509.Certificate) (context.Context, error) {
 	key := Key(id)
 	if e := d.entry(key); e.admits(cert, time.Now()) && d.checkMAC(context.Background(), e) == nil {
 		return e.listed, nil
 	}
-	err := d.refresh(context.Background()) // crypto/tls has no context to give; requestTimeout bounds the wait
+	err := d.refresh(context.Background()) // crypto/tls provides no context; requestTimeout limits the wait
 	switch e := d.entry(key); {
 	case e.admits(cert, time.Now()):
 		if err := d.checkMAC(context.Background(), e); err != nil {
@@ -123,7 +125,7 @@ func (d *directory) all() map[string]*entry {
 	return maps.Clone(d.entries)
 }
 
-// refresh returns when a listing that began after the call has ended. Callers that wait at the same time share one.
+// refresh waits for a listing that starts after the call. Concurrent callers share one listing.
 func (d *directory) refresh(ctx context.Context) error {
 	before := d.refreshes.Load()
 	d.turn <- struct{}{}
@@ -188,8 +190,8 @@ func (d *directory) read(ctx context.Context, o objectstore.Info) error {
 	return nil
 }
 
-// parseEntry returns the certificate in an object. Permissions are given by the object's key, so the certificate must
-// name the role and the name that the key does.
+// parseEntry returns the certificate in an object. Bucket permissions apply to object keys, so the certificate's role
+// and name must match key.
 func parseEntry(clusterID, key string, b []byte) (*x509.Certificate, error) {
 	block, _ := pem.Decode(b)
 	if block == nil || block.Type != "CERTIFICATE" {
@@ -209,7 +211,8 @@ func parseEntry(clusterID, key string, b []byte) (*x509.Certificate, error) {
 	return cert, nil
 }
 
-// set replaces the entry of a key, or removes it if next is nil. Connections stay open only if the public key stays.
+// set replaces the entry for key, or removes it if next is nil. Connections stay open only if the public key is
+// unchanged.
 func (d *directory) set(key string, next *entry) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -230,7 +233,7 @@ func (d *directory) set(key string, next *entry) {
 	d.entries[key] = next
 }
 
-// poll notices deleted, replaced and expired certificates. It leaves new ones until somebody presents them.
+// poll detects deleted, replaced and expired certificates. New ones are loaded when a peer presents them.
 func (d *directory) poll(ctx context.Context) {
 	if d.changed(ctx) {
 		_ = d.refresh(ctx) // the known certificates stay valid, and the next poll tries again
@@ -243,7 +246,7 @@ func (d *directory) poll(ctx context.Context) {
 	d.disconnectUnproven(ctx)
 }
 
-// changed reports whether a listing is needed to keep the certificates that are trusted now up to date.
+// changed reports whether a trusted certificate may have changed, so that a listing is needed.
 func (d *directory) changed(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

@@ -54,7 +54,7 @@ func TestConnections(t *testing.T) {
 				a := f.published(identity.RolePeer, "a")
 				watch := f.serve(a, shared)
 
-				// These know the server's certificate, as everybody does who can read the bucket.
+				// These outsiders can read the bucket, and so know the server's certificate.
 				for _, outsider := range []*Member{f.unpublished("demo", identity.RolePeer, "reader"), f.unpublished("demo", identity.RolePeer, "a")} {
 					if _, err := watch(outsider); status.Code(err) != codes.Unavailable {
 						f.Errorf("%s, which isn't published: %v", outsider.Source.Identity(), err)

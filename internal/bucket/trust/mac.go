@@ -9,7 +9,7 @@ import (
 
 // Keyring authenticates certificates in an encrypted cluster, in which writing the bucket must not be enough to join.
 type Keyring interface {
-	// MAC authenticates msg with the present data key. keyID is empty if the process has no key.
+	// MAC authenticates msg with the current data key. keyID is empty if the process has no key.
 	MAC(msg []byte) (keyID string, mac []byte)
 	// VerifyMAC checks a result of MAC, which another process may have made with an earlier or a later key.
 	VerifyMAC(ctx context.Context, keyID string, msg, mac []byte) error
@@ -17,7 +17,7 @@ type Keyring interface {
 	Encrypting() bool
 }
 
-// mac proves that a holder of the keyring has published a certificate. The zero value is no proof.
+// mac proves that a holder of the keyring published a certificate. The zero value means that there is no MAC.
 type mac struct{ keyID, sum string }
 
 const (
@@ -27,12 +27,13 @@ const (
 
 var errNoMAC = errors.New("the cluster is encrypted, and the certificate was published without a master key")
 
-// macMessage is what a MAC covers. The certificate names the cluster, the role and the process.
+// macMessage returns the bytes that a MAC covers. The certificate includes the cluster, the role and the process's
+// name.
 func macMessage(cert *x509.Certificate) []byte {
 	return append([]byte("netsy trust certificate\n"), cert.Raw...)
 }
 
-// encode returns the PEM block that follows the certificate, or nothing.
+// encode returns the PEM block that follows the certificate, or nil for the zero mac.
 func (m mac) encode() []byte {
 	if m == (mac{}) {
 		return nil
@@ -40,7 +41,7 @@ func (m mac) encode() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: macBlock, Headers: map[string]string{macKeyHeader: m.keyID}, Bytes: []byte(m.sum)})
 }
 
-// parseMAC returns the MAC in an object, or none.
+// parseMAC returns the MAC in an object, or the zero mac.
 func parseMAC(object []byte) mac {
 	_, rest := pem.Decode(object)
 	block, _ := pem.Decode(rest)
@@ -59,7 +60,7 @@ func (d *directory) macOf(cert *x509.Certificate) mac {
 	return mac{keyID, string(sum)}
 }
 
-// checkMAC returns an error if the cluster requires a MAC and the entry, which has a certificate, lacks a right one.
+// checkMAC returns an error if the cluster requires a MAC and e lacks a valid one. e.cert must not be nil.
 func (d *directory) checkMAC(ctx context.Context, e *entry) error {
 	switch {
 	case d.keys == nil || !d.keys.Encrypting():

@@ -29,34 +29,35 @@ const (
 	// from a clock that is further off than this.
 	AdminValidity = 15 * time.Minute
 
-	// serverValidity is longer than any process runs. A server's key ends with its process.
+	// serverValidity exceeds the lifetime of any process. That is safe because a server's private key exists only in
+	// its memory.
 	serverValidity = 100 * 365 * 24 * time.Hour
 
-	// leaveTimeout keeps a bucket that doesn't answer from holding up a process that stops.
+	// leaveTimeout keeps an unresponsive bucket from delaying shutdown.
 	leaveTimeout = 2 * time.Second
 )
 
-// Errors of Run.
+// Errors returned by Run.
 var (
 	ErrRevoked  = errors.New("this process was revoked")
 	ErrReplaced = errors.New("another process has taken this one's name")
 )
 
-// Member is one process's part in trust through the bucket: its key, its certificate in the bucket, and its copy of the
-// others' certificates. Its methods, except Sweep, must not be called concurrently; its Source may be used from anywhere.
+// Member manages one process's private key, its published certificate, and its cache of the other processes'
+// certificates. Except for Sweep, its methods must not be called concurrently. Source is safe for concurrent use.
 type Member struct {
 	Source *identity.Source
 
 	dir *directory
 	key string
-	own registration // zero: it is no registered node
+	own registration // zero unless the process is a registered node
 
 	published   time.Time         // when Publish last succeeded
-	overwritten *x509.Certificate // the last rival that this process has replaced; nil: none
+	overwritten *x509.Certificate // the last rival certificate that this process overwrote, if any
 }
 
-// New makes a key for id. It sends no request: the Source recognises others at once, and they accept it after Publish.
-// Unless keys is nil, certificates carry its MAC.
+// New generates a key for id, without making a request. Source can verify other processes immediately, and they accept
+// it after Publish. If keys is not nil, published certificates carry a MAC.
 func New(store objectstore.Store, keys Keyring, id identity.Identity, o identity.Options) (*Member, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -69,8 +70,7 @@ func New(store objectstore.Store, keys Keyring, id identity.Identity, o identity
 	return &Member{Source: source, dir: dir, key: Key(id)}, nil
 }
 
-// Publish writes the certificate into the bucket, in the place of any earlier one with the same name. It may be called
-// again after any error.
+// Publish writes the certificate to the bucket, replacing any earlier one with the same name. It is safe to retry.
 func (m *Member) Publish(ctx context.Context) error {
 	m.dir.turn <- struct{}{}
 	defer func() { <-m.dir.turn }()
@@ -89,8 +89,8 @@ func (m *Member) Publish(ctx context.Context) error {
 	return nil
 }
 
-// Leave deletes the certificate from the bucket, unless another has replaced it. If that fails, the certificate stays
-// behind and does no harm, because its key ends with the process.
+// Leave deletes the certificate from the bucket, unless it has been replaced. A failure is harmless, because the
+// private key disappears with the process.
 func (m *Member) Leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
@@ -115,8 +115,8 @@ func (m *Member) deleteVersion(ctx context.Context, o objectstore.Info) error {
 	return m.dir.store.Delete(ctx, o.Key, objectstore.IfMatch(o.Version))
 }
 
-// Tidy deletes the certificates that admins left behind when they were killed. It is called after Publish, because the
-// time of this process's own object tells the store's clock.
+// Tidy deletes the certificates left by killed admin processes. Call it after Publish, because it takes the store's
+// current time from this process's own object.
 func (m *Member) Tidy(ctx context.Context) error {
 	stale, err := m.listStale(ctx, identity.RoleAdmin, AdminValidity)
 	for _, o := range stale {
@@ -130,7 +130,7 @@ func (m *Member) Tidy(ctx context.Context) error {
 // listStale returns the objects of a role that were written more than age before its newest one.
 func (m *Member) listStale(ctx context.Context, role identity.Role, age time.Duration) ([]objectstore.Info, error) {
 	prefix := Key(identity.Identity{Role: role})
-	page, err := m.dir.store.List(ctx, prefix, "", 0) // what lies beyond one page is left to the next call
+	page, err := m.dir.store.List(ctx, prefix, "", 0) // further pages are left for the next call
 	if err != nil {
 		return nil, err
 	}
@@ -143,9 +143,9 @@ func (m *Member) listStale(ctx context.Context, role identity.Role, age time.Dur
 	}), nil
 }
 
-// Run follows the bucket's certificates until ctx ends, and then returns nil. It is called after Publish. It returns
-// ErrRevoked or ErrReplaced when the others no longer accept this process. epoch returns the latest epoch that the process
-// knows of, or 0.
+// Run polls the bucket's certificates until ctx is cancelled, and then returns nil. Call it after Publish. It returns
+// ErrRevoked or ErrReplaced when the other processes no longer accept this one. epoch returns the latest epoch that the
+// process knows of, or 0.
 func (m *Member) Run(ctx context.Context, epoch func() record.Epoch) error {
 	if err := m.reclaim(ctx); err != nil {
 		m.dir.log.Debug("this process's certificate is left to the first poll", "key", m.key, "error", err)
@@ -163,7 +163,7 @@ func (m *Member) Run(ctx context.Context, epoch func() record.Epoch) error {
 	return nil
 }
 
-// keepPublished acts on what the last poll found under this process's own key.
+// keepPublished renews or restores this process's certificate, depending on the last poll.
 func (m *Member) keepPublished(ctx context.Context, epoch record.Epoch) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -181,12 +181,13 @@ func (m *Member) keepPublished(ctx context.Context, epoch record.Epoch) error {
 		}
 		return m.Publish(ctx)
 	}
-	return m.answerLoss(ctx, found, epoch)
+	return m.handleLoss(ctx, found, epoch)
 }
 
-// answerLoss publishes the certificate again, or says why the process must end. found is in its place, and may be nil.
-func (m *Member) answerLoss(ctx context.Context, found *entry, epoch record.Epoch) error {
-	s, written, err := m.standing(ctx)
+// handleLoss handles a certificate that was deleted or overwritten. It publishes it again, or returns the reason why
+// the process must exit. found is the object now stored under its key, or nil.
+func (m *Member) handleLoss(ctx context.Context, found *entry, epoch record.Epoch) error {
+	s, written, err := m.registrationState(ctx)
 	if err != nil {
 		return err
 	}
@@ -203,8 +204,8 @@ func (m *Member) answerLoss(ctx context.Context, found *entry, epoch record.Epoc
 			return fmt.Errorf("%w: %s was deleted from %s. To let it in again, start it again; to keep it out, take away its access to the bucket",
 				ErrRevoked, m.key, m.dir.store)
 		}
-	// An older rival may be a dead predecessor in an old copy of the bucket. If it lives, it finds its certificate replaced
-	// and publishes it again, so that the next poll here finds a rival once more.
+	// An older rival may be a dead predecessor from an old copy of the bucket, so it is overwritten once. If it is
+	// alive, it publishes its certificate again, and our next poll finds the same rival.
 	case rival && (s == noNode || s == displaced) && later(found.cert, m.Source.Certificate()),
 		rival && s == displaced && found.hasKeyOf(m.overwritten):
 		return m.errReplaced()
@@ -233,8 +234,8 @@ func (m *Member) bucketLostData(ctx context.Context, epoch record.Epoch) (bool, 
 	return c.Epoch < epoch, err
 }
 
-// later orders two certificates by when they were made. Two live processes with one name agree on the order, so exactly
-// one of them gives way.
+// later reports whether a was created after b, and breaks ties by public key. Two live processes with the same name
+// agree on the order, so exactly one of them exits.
 func later(a, b *x509.Certificate) bool {
 	if !a.NotBefore.Equal(b.NotBefore) {
 		return a.NotBefore.After(b.NotBefore)

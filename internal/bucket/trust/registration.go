@@ -11,31 +11,31 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// A node's certificate follows its registration. Only the registration is written conditionally, so it alone can decide
-// among processes with one name.
+// When several processes have the same node id, the registration decides which keeps its certificate, because only the
+// registration is written conditionally.
 
-// registration is how a node recognises its own document in nodes/.
+// registration holds the fields by which a node recognizes its own document in nodes/.
 type registration struct {
 	incarnation, peerURL string
 	written              time.Time // the document's time when the certificate was last known to be in place
 }
 
-// standing is what nodes/ says of a process.
-type standing int
+// registrationState describes a process's document in nodes/.
+type registrationState int
 
 const (
-	noNode       standing = iota // it is an elector or an admin
-	registered                   // as it was when its certificate was last in place
-	deregistered                 // now or a short while ago, so the other nodes may have deleted its certificate
-	displaced                    // another process is registered under its name
+	noNode       registrationState = iota // the process is an elector or an admin
+	registered                            // unchanged since the certificate was last known to be in place
+	deregistered                          // now or a short while ago, so the other nodes may have deleted its certificate
+	displaced                             // another process is registered under its name
 )
 
-// returnWindow is for how long a node that has registered again counts as deregistered. A few polls would do, but the
-// store's clock may be this far from ours.
+// returnWindow is how long a node still counts as deregistered after it has registered again. A few polls would be
+// enough, but the store's clock may differ from ours by this much.
 const returnWindow = 15 * time.Minute
 
-// standingOf compares a node's own registration with the document under its name, which is nil if there is none.
-func standingOf(own registration, found *registry.Node, now time.Time) standing {
+// registrationStateOf compares a node's own registration with the document under its name, which may be nil.
+func registrationStateOf(own registration, found *registry.Node, now time.Time) registrationState {
 	switch {
 	case found == nil || found.Gone:
 		return deregistered
@@ -56,8 +56,8 @@ func (m *Member) readNode(ctx context.Context, name string) (*registry.Node, err
 	return &n, err
 }
 
-// standing returns the process's standing, and the time of the document that says so.
-func (m *Member) standing(ctx context.Context) (_ standing, written time.Time, err error) {
+// registrationState reads the process's registration, and returns its state and modification time.
+func (m *Member) registrationState(ctx context.Context) (_ registrationState, written time.Time, err error) {
 	if m.own.incarnation == "" {
 		return noNode, written, nil
 	}
@@ -65,20 +65,20 @@ func (m *Member) standing(ctx context.Context) (_ standing, written time.Time, e
 	if found != nil {
 		written = found.Modified
 	}
-	return standingOf(m.own, found, time.Now()), written, err
+	return registrationStateOf(m.own, found, time.Now()), written, err
 }
 
-// Registered tells the Member of a node how that node has registered. It is called between Publish and Run.
+// Registered records the registration of the Member's node. Call it between Publish and Run.
 func (m *Member) Registered(incarnation, peerURL string) {
 	m.own = registration{incarnation: incarnation, peerURL: peerURL}
 }
 
-// reclaim publishes the certificate of a node that has just registered again, if the object has changed since Publish.
-// A namesake that lost the registration may have replaced it, and during a long start it may have been swept.
+// reclaim republishes a newly registered node's certificate if the object has changed since Publish. A duplicate
+// process that lost the registration may have overwritten it, or it may have been swept during a slow startup.
 func (m *Member) reclaim(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	s, written, err := m.standing(ctx)
+	s, written, err := m.registrationState(ctx)
 	if err != nil || s == noNode || s == displaced {
 		return err
 	}
@@ -93,8 +93,9 @@ func (m *Member) reclaim(ctx context.Context) error {
 	return err
 }
 
-// OwnsName reports whether a process that stops may delete the objects under its name. A node may not while another
-// process is registered there, which would take the loss of its certificate for a revocation. ctx may have ended.
+// OwnsName reports whether a stopping process may delete the objects under its name. It returns false if another node
+// is registered under that name, because that node would treat the deletion as a revocation. ctx may already be
+// cancelled.
 func (m *Member) OwnsName(ctx context.Context) bool {
 	id := m.Source.Identity()
 	if id.Role != identity.RolePeer {
@@ -103,5 +104,5 @@ func (m *Member) OwnsName(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
 	found, err := m.readNode(ctx, id.Name)
-	return err == nil && standingOf(m.own, found, time.Now()) != displaced
+	return err == nil && registrationStateOf(m.own, found, time.Now()) != displaced
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// register registers a node at an address, which also names its disk. The result does so again, as a running node does.
+// register registers a node, using address as its incarnation too. The returned function renews the registration, as a
+// running node does.
 func (f *fixture) register(m *Member, address string) (again func()) {
 	reg, urls := registry.New(f.store, "demo"), []string{address}
 	n := registry.Node{NodeID: m.Source.Identity().Name, Incarnation: address, StartCount: 1, PeerURLs: urls, ClientURLs: urls}
@@ -30,7 +31,7 @@ func (f *fixture) deregister(name string) {
 	f.must(reg.Deregister(f.Context(), n))
 }
 
-// Whichever twin has the newer certificate, and whichever publishes last, the registered one stays.
+// Of two nodes with the same id, the registered one survives, whichever has the newer certificate or publishes last.
 func TestTwins(t *testing.T) {
 	for i := range 8 {
 		winnerIsNewer, loserPublishesLate, loserRuns := i&1 != 0, i&2 != 0, i&4 != 0
@@ -66,7 +67,7 @@ func TestTwins(t *testing.T) {
 	}
 }
 
-// A node that was taken for dead comes back, and can still be revoked afterwards.
+// A node that was presumed dead can return, and can still be revoked afterwards.
 func TestSweptNodeIsNotRevoked(t *testing.T) {
 	for _, registersFirst := range []bool{false, true} {
 		inBubble(t, func(f *fixture) {

@@ -17,21 +17,22 @@ import (
 )
 
 const (
-	// sweepAfter is how long the certificate of a node without a registration stays. A live node that reaches the
-	// bucket registers sooner.
+	// sweepAfter is the grace period for the certificate of an unregistered node. A live node that can reach the bucket
+	// registers sooner.
 	sweepAfter = time.Minute
 	sweepEvery = 30 * time.Second
 
 	peerPrefix = Prefix + string(identity.RolePeer) + "/"
 )
 
-// abandoned is the rule for deleting a node's certificate. node is nil if it has no document. All times are the store's.
+// abandoned reports whether a node's certificate may be deleted. node is nil if it has no document. All times are by
+// the store's clock.
 func abandoned(published time.Time, node *registry.Node, now time.Time) bool {
 	return now.Sub(published) > sweepAfter && (node == nil || node.Gone && now.Sub(node.Modified) > sweepAfter)
 }
 
-// Sweep deletes the certificates that killed processes of this one's role have left behind. A server calls it after
-// Publish, beside Run. isMember reports whether the elector lists a node.
+// Sweep deletes the certificates left by killed processes of the same role. A server calls it after Publish,
+// concurrently with Run. isMember reports whether the elector lists a node.
 func (m *Member) Sweep(ctx context.Context, isMember func(name string) bool) {
 	if m.isElector() {
 		m.sweepElectors(ctx)
@@ -40,7 +41,8 @@ func (m *Member) Sweep(ctx context.Context, isMember func(name string) bool) {
 	}
 }
 
-// sweepNodes runs until ctx ends. While all certificates are of members, it makes no request after its first listing.
+// sweepNodes runs until ctx is cancelled. After its first listing, it makes no request as long as all known
+// certificates belong to members.
 func (m *Member) sweepNodes(ctx context.Context, isMember func(name string) bool) {
 	suspect := func(key string) bool {
 		name, ofNode := strings.CutPrefix(key, peerPrefix)
@@ -51,7 +53,7 @@ func (m *Member) sweepNodes(ctx context.Context, isMember func(name string) bool
 		if due || slices.ContainsFunc(slices.Collect(maps.Keys(m.dir.all())), suspect) {
 			found, err := m.sweep(ctx, suspect, &clock)
 			if due = found || err != nil; err != nil {
-				m.dir.log.Debug("the certificates of dead nodes stay for now", "error", err)
+				m.dir.log.Debug("failed to delete the certificates of dead nodes", "error", err)
 			}
 		}
 		if wait.For(ctx, sweepEvery) != nil {
@@ -94,7 +96,7 @@ func (m *Member) deleteIfAbandoned(ctx context.Context, o objectstore.Info, now 
 	return nil
 }
 
-// storeClock is a time that the store's clock has certainly reached, whatever this machine's clock says.
+// storeClock tracks a lower bound for the store's time, independently of this machine's wall clock.
 type storeClock struct{ newest, seenAt time.Time }
 
 func (c *storeClock) saw(modified time.Time) {

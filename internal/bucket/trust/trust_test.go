@@ -23,7 +23,7 @@ import (
 
 const epoch = 3
 
-// fixture is the bucket of a cluster at that epoch.
+// fixture is a cluster's bucket.
 type fixture struct {
 	*testing.T
 	store    *fault.Store
@@ -119,7 +119,7 @@ func TestOnlyListedKeysAreAdmitted(t *testing.T) {
 		f.refused(a, f.unpublished("demo", identity.RolePeer, "b"), "has another key")
 		f.refused(a, f.unpublished("demo", identity.RoleAdmin, "b"), "there is no trust/admin/b")
 
-		// Who may write only below one role's prefix can't become another role, name or cluster there.
+		// Write access to one role's prefix doesn't allow impersonating another role, name or cluster.
 		peer, foreign := f.unpublished("demo", identity.RolePeer, "e"), f.unpublished("other", identity.RolePeer, "f")
 		for _, key := range []string{"trust/elector/e", "trust/peer/other", "trust/compactor/e", "trust/peer/e.crt"} {
 			f.put(key, peer.Source.Certificate())
@@ -156,7 +156,7 @@ func TestUnknownKeysCostOneReadASecond(t *testing.T) {
 			})
 		}
 		time.Sleep(seconds * time.Second / 2)
-		f.admitted(a, f.published(identity.RolePeer, "b")) // a real peer gets in all the same, by one put and one get
+		f.admitted(a, f.published(identity.RolePeer, "b")) // a real peer is still admitted, with one put and one get
 		wg.Wait()
 		if got := f.requests.Load() - before; got > seconds+2+2 {
 			f.Errorf("%d requests in %d s", got, seconds)
@@ -176,7 +176,7 @@ func TestRestartWithANewKey(t *testing.T) {
 		}
 		f.refused(a, old, "has another key")
 
-		// If the old process lives after all, it alone gives way, and leaves the new certificate where it is.
+		// If the old process is still alive, only it exits, and it leaves the new certificate in place.
 		oldEnded, newEnded := f.run(old), f.run(restarted)
 		passPolls(2)
 		if len(newEnded) > 0 || len(oldEnded) == 0 || !errors.Is(<-oldEnded, ErrReplaced) {
@@ -196,7 +196,7 @@ func TestRevocation(t *testing.T) {
 		f.run(a)
 		ended := f.run(b)
 		f.delete("trust/peer/b")
-		f.delete("trust/elector/e") // a has read it, but never met its owner
+		f.delete("trust/elector/e") // a has read this certificate, but has never connected to its owner
 		passPolls(1)
 		if listed.Err() == nil {
 			f.Error("its connections stay open")

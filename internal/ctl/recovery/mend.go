@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// DiskOf returns the disk of a node that has answered, for scrub.Checker.Mend. It is compared with the disks of all nodes.
+// DiskOf returns the disk of a node that has answered, for scrub.Checker.Repair. It is compared with the disks of all nodes.
 func DiskOf(dialer clusterview.Dialer, node clusterview.Asked, all []clusterview.Asked) scrub.Disk {
 	logged := node.Answer.Copy.GetLogged()
 	return scrub.Disk{

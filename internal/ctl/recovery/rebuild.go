@@ -109,7 +109,7 @@ func (r *Rebuilder) readLog(ctx context.Context) (s logState, err error) {
 	if err != nil {
 		return s, fmt.Errorf("recovery: listing chunks: %w", err)
 	}
-	newest, header, _, err := snapshot.New(r.Store, snapshot.Options{}).NewestSound(ctx)
+	newest, header, _, err := snapshot.New(r.Store, snapshot.Options{}).NewestIntact(ctx)
 	if err != nil {
 		return s, fmt.Errorf("recovery: %w", err)
 	}

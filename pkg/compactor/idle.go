@@ -1,0 +1,46 @@
+package compactor
+
+import (
+	"context"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// maxIdle is the longest time for which passes are skipped.
+	maxIdle = 30 * time.Minute
+	// rekeyTime is how long no pass is skipped after a change of the data key, which takes several snapshots.
+	rekeyTime = 10 * time.Minute
+	// largeRevision is the assumed size of a revision that the compactor has not seen.
+	largeRevision = 1 << 20
+)
+
+// idleSkip lets a compactor inside a node skip passes that would find nothing to do. Every node has a compactor, and a
+// pass a minute from each would be a quarter of a small cluster's bill.
+type idleSkip struct {
+	revision   record.Revision // the cluster's revision when the last pass began
+	key        datafile.KeyID
+	keyChanged time.Time
+}
+
+// skips reports whether the pass that is due can be skipped.
+func (r *idleSkip) skips(ctx context.Context, o *Options, last *Result) bool {
+	if o.Node == nil {
+		return false
+	}
+	if key, err := encryption.WriteKey(ctx, o.Store, 1); err == nil && key.ID() != r.key {
+		r.key, r.keyChanged = key.ID(), time.Now()
+	}
+	revision := o.Node.Revision()
+	if last != nil && last.Err == nil && last.Report.Outcome == Done && time.Since(r.keyChanged) >= rekeyTime {
+		since, written := time.Since(last.At), int64(revision-r.revision)
+		if since < min(maxIdle, o.Retention) && o.Thresholds.due(Beyond{Records: written, Size: written * largeRevision, Age: since}) == "" {
+			return true
+		}
+	}
+	r.revision = revision
+	return false
+}
