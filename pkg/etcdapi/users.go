@@ -18,15 +18,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Logins are the settings of passwords and tokens, as etcd's --bcrypt-cost and --auth-token-ttl. Zero means the default.
+// Logins holds the equivalents of etcd's --bcrypt-cost and --auth-token-ttl. Zero means the default.
 type Logins struct {
 	BcryptCost int
-	TokenTTL   time.Duration // how long after its last use a token ends; whole seconds
+	TokenTTL   time.Duration // time from a token's last use to its expiry, in whole seconds
 }
 
 func (l Logins) tokenTTL() time.Duration { return cmp.Or(l.TokenTTL, auth.TokenTTL) }
 
-// authServer serves etcd's Auth, in profile etcd. What is read comes from a current state, what changes is the Primary's.
+// authServer serves etcd's Auth service, in the etcd profile. Reads are linearizable, and changes go to the Primary.
 type authServer struct{ *Server }
 
 func (s *authServer) change(ctx context.Context, rpc string, r *pb.InternalRaftRequest) (*pb.ResponseHeader, error) {
@@ -44,7 +44,7 @@ func (s *authServer) change(ctx context.Context, rpc string, r *pb.InternalRaftR
 	return s.header(rev), nil
 }
 
-// log says who has changed what.
+// log records a change of users or roles, and the caller who made it.
 func (s *authServer) log(ctx context.Context, rpc string, r *pb.InternalRaftRequest) {
 	by := accessTo(s.o.Backend.Store().Snapshot(), s.caller(ctx)).User()
 	if id, ok := identity.FromContext(ctx); ok && by == "" {
@@ -83,7 +83,7 @@ func (s *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (*
 	return &pb.AuthStatusResponse{Header: h, Enabled: sn.Auth().Enabled(), AuthRevision: sn.Auth().Revision()}, nil
 }
 
-// Authenticate gives out a token.
+// Authenticate checks a password and issues a token.
 func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	sn, h, err := s.read(ctx, "Authenticate")
 	if err != nil {
@@ -92,7 +92,7 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	if err := sn.Auth().CheckPassword(r.Name, r.Password); err != nil {
 		return nil, err
 	}
-	if !sn.Auth().CanSign() { // users were imported; the change is Netsy's own, whoever asks
+	if !sn.Auth().CanSign() { // imported users have no signing secret yet, so create one as a trusted caller
 		if _, err := s.AuthEnable(auth.WithCaller(ctx, auth.Trusted), &pb.AuthEnableRequest{}); err != nil {
 			return nil, err
 		}
@@ -101,7 +101,7 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	return &pb.AuthenticateResponse{Header: h, Token: sn.Auth().TokenFor(r.Name, time.Now(), s.o.Logins.tokenTTL())}, nil
 }
 
-// UserAdd makes a user. The password goes no further than to this node.
+// UserAdd creates a user. The plaintext password never leaves this node.
 func (s *authServer) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (*pb.AuthUserAddResponse, error) {
 	hashed := &pb.AuthUserAddRequest{Name: r.Name, Options: r.Options}
 	if !auth.NoPassword(r.Options) {
@@ -114,7 +114,7 @@ func (s *authServer) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (*pb
 	return answered(&pb.AuthUserAddResponse{Header: h}, err)
 }
 
-// UserChangePassword changes a password; without one, nobody can log in as the user.
+// UserChangePassword changes a password. An empty one disables password login for the user.
 func (s *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChangePasswordRequest) (*pb.AuthUserChangePasswordResponse, error) {
 	hashed := &pb.AuthUserChangePasswordRequest{Name: r.Name, HashedPassword: r.HashedPassword}
 	if r.Password != "" {
@@ -127,13 +127,13 @@ func (s *authServer) UserChangePassword(ctx context.Context, r *pb.AuthUserChang
 	return answered(&pb.AuthUserChangePasswordResponse{Header: h}, err)
 }
 
-// hash is as etcd's: bcrypt, in base64.
+// hash hashes a password as etcd does: with bcrypt, encoded in base64.
 func (l Logins) hash(password string) (string, error) {
 	b, err := bcrypt.GenerateFromPassword([]byte(password), cmp.Or(l.BcryptCost, bcrypt.DefaultCost))
 	return base64.StdEncoding.EncodeToString(b), err
 }
 
-// UserGet is for who may manage users, and for the user.
+// UserGet returns a user's roles. The caller must be that user, or have root access.
 func (s *authServer) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (*pb.AuthUserGetResponse, error) {
 	sn, h, err := s.read(ctx, "UserGet")
 	if err != nil {
@@ -179,10 +179,10 @@ func (s *authServer) RoleAdd(ctx context.Context, r *pb.AuthRoleAddRequest) (*pb
 	return answered(&pb.AuthRoleAddResponse{Header: h}, err)
 }
 
-// everything is what etcd says that the role root permits.
+// everything is the permission that etcd reports for the root role.
 var everything = []*authpb.Permission{{PermType: authpb.READWRITE, Key: []byte{}, RangeEnd: []byte{0}}}
 
-// RoleGet is for who may manage users, and for users with the role.
+// RoleGet returns a role's permissions. The caller must have that role, or root access.
 func (s *authServer) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthRoleGetResponse, error) {
 	sn, h, err := s.read(ctx, "RoleGet")
 	if err != nil {

@@ -24,13 +24,14 @@ type WatchOptions struct {
 	// Hub returns the node's hub, nil while there is none yet.
 	Hub    func() *watch.Hub
 	Leader LeaderView
-	// Users returns the users by whom watches are judged, current: as of some moment after the call. nil: everybody may watch everything.
+	// Users returns the auth state against which watches are authorized. If current is set, the state should be up to
+	// date as of the call. If Users is nil, all watches are allowed.
 	Users  func(ctx context.Context, current bool) *auth.State
 	Logger hclog.Logger
 }
 
-// WatchServer serves etcd's Watch. What is sent, and in which order, is the hub's
-// business; here it meets gRPC.
+// WatchServer serves etcd's Watch service. It only connects gRPC to the hub, which decides the responses and their
+// order.
 type WatchServer struct {
 	pb.UnimplementedWatchServer
 	o       WatchOptions
@@ -47,20 +48,17 @@ func NewWatchServer(o WatchOptions) *WatchServer {
 	return &WatchServer{o: o}
 }
 
-// Wait returns when nothing of any stream runs any more. Close the hub and stop the
-// gRPC server first.
+// Wait blocks until the goroutines of all streams have exited. Close the hub and stop the gRPC server first.
 func (s *WatchServer) Wait() { s.running.Wait() }
 
-// errStarting refuses streams of a node that has no hub yet. Clients ask again.
+// errStarting refuses a stream on a node that has no hub yet. Clients retry it.
 var errStarting = status.Error(codes.Unavailable, "netsy: the node is starting")
 
-// Watch serves one stream until its client leaves, the leader is lost (if the client
-// asked to be told), or the hub closes. It returns without waiting for its own
-// goroutines: the sender may be held up by a client that doesn't read, and only the
-// return lets gRPC wake it.
+// Watch serves one stream until the client disconnects, the hub closes, or a leader that the client requires is lost.
+// It returns without waiting for its goroutines: the sender may be blocked on a client that doesn't read, and gRPC
+// unblocks it only after the handler returns.
 func (s *WatchServer) Watch(g pb.Watch_WatchServer) error {
-	// Before the question of a leader: to "no leader" clients end their watches, a
-	// node that is starting they simply ask again.
+	// Check this before the leader, because clients end their watches on "no leader" but retry on errStarting.
 	hub := s.o.Hub()
 	if hub == nil {
 		return errStarting
@@ -73,7 +71,7 @@ func (s *WatchServer) Watch(g pb.Watch_WatchServer) error {
 	defer cancel()
 	stream := hub.NewStream()
 	watched := s.watchedBy(ctx)
-	ended := make(chan error, 2) // room for both, so that neither waits for us
+	ended := make(chan error, 2) // buffered, so that neither goroutine blocks after we return
 	s.running.Go(func() {
 		defer stream.Close()
 		ended <- send(ctx, g, stream, watched)
@@ -86,7 +84,7 @@ func (s *WatchServer) Watch(g pb.Watch_WatchServer) error {
 	select {
 	case err := <-ended:
 		return s.toStatus(g.Context(), err)
-	case <-stream.Ended(): // the sender may be held up, and can't say so
+	case <-stream.Ended(): // the sender may be blocked, and unable to report it
 		select {
 		case err := <-ended:
 			return s.toStatus(g.Context(), err)
@@ -100,13 +98,12 @@ func (s *WatchServer) Watch(g pb.Watch_WatchServer) error {
 	}
 }
 
-// refusalPause holds back the refusal of a watch: kube-apiserver opens it again at once,
-// hundreds of times over, and pauses for nothing but this.
+// refusalPause delays the refusal of a watch. kube-apiserver reopens its hundreds of watches immediately, so this is
+// its only backoff.
 const refusalPause = 500 * time.Millisecond
 
-// leader refuses clients that require a leader while there is none; for those that
-// are served, the channel is closed when it is lost. It is nil, which never
-// happens, for clients that don't require one.
+// leader handles a client that requires a leader: it returns an error if there is none, and otherwise a channel that is
+// closed when the leader is lost. For other clients it returns a nil channel.
 func (s *WatchServer) leader(ctx context.Context) (<-chan struct{}, error) {
 	if !requiresLeader(ctx) {
 		return nil, nil
@@ -117,7 +114,7 @@ func (s *WatchServer) leader(ctx context.Context) (<-chan struct{}, error) {
 		_ = wait.For(ctx, refusalPause)
 		return nil, rpctypes.ErrGRPCNoLeader
 	default:
-		return lost, nil // there is one, or it may be back before anybody minds
+		return lost, nil // there is a leader, or its grace period has not ended
 	}
 }
 
@@ -137,8 +134,8 @@ func send(ctx context.Context, g pb.Watch_WatchServer, stream *watch.Stream, wat
 	}
 }
 
-// receive takes requests until the client closes its side, which doesn't end the
-// watches: it returns nil then.
+// receive handles requests until the client closes its side of the stream. It then returns nil, because that doesn't
+// end the watches.
 func receive(ctx context.Context, g pb.Watch_WatchServer, stream *watch.Stream, watched *watched) error {
 	for {
 		req, err := g.Recv()
@@ -154,13 +151,13 @@ func receive(ctx context.Context, g pb.Watch_WatchServer, stream *watch.Stream, 
 	}
 }
 
-// handle passes a request on. Unknown and empty ones are ignored, as by etcd.
+// handle passes a request to the stream. Like etcd, it ignores unknown and empty requests.
 func handle(ctx context.Context, stream *watch.Stream, req *pb.WatchRequest, watched *watched) error {
 	switch r := req.RequestUnion.(type) {
 	case *pb.WatchRequest_CreateRequest:
 		if r.CreateRequest != nil {
 			if err := watched.mayCreate(ctx, r.CreateRequest); err != nil {
-				return stream.Refuse(ctx, err.Error()) // with its code, by which clients know it
+				return stream.Refuse(ctx, err.Error()) // the text includes the gRPC code, which clients match on
 			}
 			return stream.CreateFor(ctx, watched.holder(ctx), r.CreateRequest)
 		}
@@ -176,14 +173,14 @@ func handle(ctx context.Context, stream *watch.Stream, req *pb.WatchRequest, wat
 	return nil
 }
 
-// toStatus makes err what the client is to see: Unavailable for everything that a
-// new stream may cure, since that alone makes clients open one and resume.
+// toStatus converts err to the gRPC error for the client. Any error that a new stream might fix becomes Unavailable,
+// the only code on which clients reconnect and resume.
 func (s *WatchServer) toStatus(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return rpctypes.ErrGRPCWatchCanceled
 	}
 	if st, ok := status.FromError(err); ok {
-		return st.Err() // gRPC's own, or the reason that the hub was closed with
+		return st.Err() // from gRPC, or the error passed to Hub.Close
 	}
 	if errors.Is(err, watch.ErrClosed) {
 		return rpctypes.ErrGRPCStopped

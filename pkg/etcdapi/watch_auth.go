@@ -13,16 +13,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// watched checks a watch stream against its user's permissions; it is nil for a caller who may read everything.
-// etcd checks a watch only when it is made. Here each event is checked, too.
+// watched authorizes a watch stream. It is nil for a caller that may read all keys. etcd checks permissions only when a
+// watch is created, but Netsy also checks each event.
 type watched struct {
 	users  func(ctx context.Context, current bool) *auth.State
 	caller *auth.Caller
-	opened time.Time // the token must have been valid then: a stream has no way to bring a newer one
+	opened time.Time // the token is validated as of this time, because a stream can't present a new one
 
-	// Of the one goroutine that calls mayRead.
+	// Owned by the goroutine that calls mayRead.
 	authorized *auth.State
-	access     auth.Access // by judged
+	access     auth.Access // computed from authorized
 }
 
 func (s *WatchServer) watchedBy(ctx context.Context) *watched {
@@ -33,7 +33,7 @@ func (s *WatchServer) watchedBy(ctx context.Context) *watched {
 	return &watched{users: s.o.Users, caller: caller, opened: time.Now()}
 }
 
-// holder names whose share of the node's watches a watch counts against: its user's, or else its certificate's.
+// holder returns the name whose share of the watch limit a watch counts against: the user, or else the certificate.
 func (w *watched) holder(ctx context.Context) string {
 	if w != nil {
 		if user := w.users(ctx, false).Access(w.caller, w.opened).User(); user != "" {
@@ -53,12 +53,12 @@ func (w *watched) mayCreate(ctx context.Context, r *pb.WatchCreateRequest) error
 	}
 	key := r.Key
 	if len(key) == 0 {
-		key = []byte{0} // all keys begin there
+		key = []byte{0} // the smallest key
 	}
 	if w.users(ctx, false).Access(w.caller, w.opened).Read(key, r.RangeEnd) == nil {
 		return nil
 	}
-	return w.users(ctx, true).Access(w.caller, w.opened).Read(key, r.RangeEnd) // nobody is refused by a state that is out of date
+	return w.users(ctx, true).Access(w.caller, w.opened).Read(key, r.RangeEnd) // recheck, so that a stale state never causes a refusal
 }
 
 // mayRead returns nil if the user may still read the keys of all events.
@@ -77,5 +77,6 @@ func (w *watched) mayRead(ctx context.Context, events []*mvccpb.Event) error {
 	return nil
 }
 
-// errAuthorizeAgain has clients open the stream again, and each of its watches where it was: then each is judged by itself.
+// errAuthorizeAgain makes the client reopen the stream and resume its watches, each of which is then authorized
+// separately.
 var errAuthorizeAgain = status.Error(codes.Unavailable, "netsy: the user's permissions have changed")

@@ -45,7 +45,7 @@ func (l *fakeLeader) Lost() <-chan struct{} { return l.lost }
 
 func (l *fakeLeader) lose() { close(l.lost) }
 
-// rigBackend has what a stream needs until its first request.
+// rigBackend implements just enough of Backend to open a stream.
 type rigBackend struct {
 	Backend
 	rig *watchRig
@@ -168,7 +168,7 @@ func TestWatchThroughGRPC(t *testing.T) {
 	}
 	must(t, r.store.Compact(t.Context(), 3))
 	w := r.open(rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
-	must(t, w.Send(&pb.WatchRequest{})) // nothing asked
+	must(t, w.Send(&pb.WatchRequest{})) // an empty request is ignored
 	w.create(&pb.WatchCreateRequest{Key: []byte("/"), RangeEnd: []byte("0"), StartRevision: 2})
 	w.create(&pb.WatchCreateRequest{Key: []byte("/a"), StartRevision: 3, PrevKv: true})
 	w.expect("0@5 created=true canceled=false compact=0", "0@5 created=false canceled=true compact=3",
@@ -204,7 +204,7 @@ func TestWatchNeedsALeaderOnlyIfAsked(t *testing.T) {
 	lax.expect("0@2 created=false canceled=false compact=0 a=1()")
 }
 
-// The holder of a lock learns by this that its node can't renew the lease, and etcd's client goes on with another node.
+// This error tells a lock holder that its node can't renew the lease, so that etcd's client switches to another node.
 func TestKeepAliveNeedsALeaderOnlyIfAsked(t *testing.T) {
 	r := newWatchRig(t, watch.Options{})
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -266,14 +266,14 @@ func TestStuckClient(t *testing.T) {
 		w.next()
 	}
 	value := strings.Repeat("x", 64<<10)
-	for i := range 60 { // 4 MB: beyond every buffer on the way
+	for i := range 60 { // 4 MB, more than all buffers together
 		r.put("a", value)
 		if got := quick.next(); !strings.HasPrefix(got, fmt.Sprintf("0@%d ", i+2)) {
 			t.Fatalf("got %.20s", got)
 		}
 	}
 	rev := int64(1)
-	for range 10 { // it gets everything once it reads
+	for range 10 { // the stuck client gets every event once it reads
 		resp, err := stuck.Recv()
 		must(t, err)
 		for _, e := range resp.Events {
@@ -283,13 +283,13 @@ func TestStuckClient(t *testing.T) {
 		}
 	}
 	r.hub.Close(nil)
-	r.server.Wait() // though the server still sends to the one that never reads
+	r.server.Wait() // returns although a send to the dead client was blocked
 	if _, err := quick.Recv(); status.Code(err) != codes.Unavailable {
 		t.Errorf("got %v", err)
 	}
 }
 
-// Many clients share the same events; under -race this shows that nobody changes them.
+// Many clients share the same events. With -race this shows that the events are never modified.
 func TestManyStreamsShareEvents(t *testing.T) {
 	r := newWatchRig(t, watch.Options{RingEvents: 3, QueueEvents: 4})
 	const n, writes = 8, 50

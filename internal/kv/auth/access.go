@@ -13,30 +13,30 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Right is what a certificate allows by itself, without any user. The numbers travel between nodes.
+// Right is the access that a certificate grants by itself, without a user. The values are part of the peer protocol.
 type Right int32
 
 const (
 	Nothing      Right = 0
-	Keys         Right = 1 // and all else that isn't kept for Root
+	Keys         Right = 1 // all keys, and every call that doesn't require Root
 	Everything   Right = 2
-	UntilEnabled Right = 3 // Everything while users aren't in force, then Nothing: etcd's own rule
+	UntilEnabled Right = 3 // Everything while Auth is off, then Nothing, as in etcd
 	firstUnknown Right = 4
 )
 
-// Caller holds what the receiving node knows about the sender of a request. The state that answers the request decides
-// which user that is, and what the user may do.
+// Caller holds the credentials of a request's sender. The State against which the request runs resolves them to a user
+// and permissions.
 type Caller struct {
-	Token string // as Authenticate gave it out; empty: there is none
-	Name  string // of a user, by the common name of a certificate
+	Token string // from Authenticate; may be empty
+	Name  string // user name from the certificate's common name
 	Right Right
 }
 
 // Nameless is the Name of a caller whose certificate has no common name.
 const Nameless = "\x00"
 
-// Trusted is the caller of a request that needs no further check: Netsy's own, or that of a client whose certificate has
-// already been found to allow it.
+// Trusted is the caller for requests that need no further checks: internal requests, and those already authorized by
+// the client's certificate.
 var Trusted = &Caller{Right: Everything}
 
 // anonymous stands in for a missing caller. Like a client without credentials, it has no rights once Auth is on.
@@ -44,7 +44,7 @@ var anonymous = &Caller{Right: UntilEnabled}
 
 type callerKey struct{}
 
-// WithCaller returns a context for requests of c.
+// WithCaller returns a context that carries c.
 func WithCaller(ctx context.Context, c *Caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, c)
 }
@@ -56,22 +56,22 @@ func CallerOf(ctx context.Context) *Caller {
 }
 
 // ErrOff refuses a certificate that could only name a user, while Auth is off.
-var ErrOff = status.Error(codes.PermissionDenied, "netsy: the certificate carries no Netsy identity, and etcd's Auth is off, by which its common name could be a user")
+var ErrOff = status.Error(codes.PermissionDenied, "netsy: the certificate carries no Netsy identity, and etcd's Auth is off, so its common name can't identify a user")
 
 // ErrForRoot refuses an administrative call by a certificate that only allows the use of keys.
-var ErrForRoot = status.Error(codes.PermissionDenied, "netsy: this is for certificates of role admin, and for users with the role root")
+var ErrForRoot = status.Error(codes.PermissionDenied, "netsy: this requires a certificate with role admin, or a user with the role root")
 
-// Access is what a caller may do by one state. Its errors are etcd's.
+// Access is a caller's permissions in one State. Its methods return etcd's errors.
 type Access struct {
 	state *State
-	user  *authpb.User // nil: right counts
+	user  *authpb.User // if nil, right applies
 	right Right
-	err   error // of every request
+	err   error // if set, every check fails with it
 
 	unknown bool // user is only the common name of a certificate: there is no such user
 }
 
-// Access returns what c may do at a time.
+// Access returns c's permissions at the given time.
 func (s *State) Access(c *Caller, now time.Time) Access {
 	a := Access{state: s, right: c.Right}
 	switch {
@@ -96,7 +96,7 @@ func (s *State) Access(c *Caller, now time.Time) Access {
 		a.err = rpctypes.ErrGRPCUserEmpty
 	case s.users[c.Name] != nil && c.Name != Nameless:
 		a.user = s.users[c.Name]
-	case c.Right == UntilEnabled: // etcd treats a common name that is no user's as a user without roles
+	case c.Right == UntilEnabled: // etcd treats an unknown common name as a user without roles
 		a.user, a.unknown = &authpb.User{Name: []byte(c.Name)}, true
 	default:
 		a.err = rpctypes.ErrGRPCPermissionDenied
@@ -107,10 +107,10 @@ func (s *State) Access(c *Caller, now time.Time) Access {
 // Roleless returns the access of a user who has no roles.
 func Roleless() Access { return Access{user: &authpb.User{}} }
 
-// Some returns nil if the caller is a user, or may do something without being one.
+// Some returns nil if the caller is a user, or has rights from its certificate.
 func (a Access) Some() error { return a.err }
 
-// Root returns nil if the caller may do what is kept for Root.
+// Root returns nil if the caller has root access.
 func (a Access) Root() error {
 	switch {
 	case a.err != nil:
@@ -132,7 +132,7 @@ func (a Access) isRoot() bool { return a.user != nil && slices.Contains(a.user.R
 // All reports whether the caller may use all keys.
 func (a Access) All() bool { return a.err == nil && (a.user == nil || a.isRoot()) }
 
-// User returns the name of the user who the caller is; empty: none.
+// User returns the caller's user name, or "" if the caller is not a user.
 func (a Access) User() string {
 	if a.user == nil {
 		return ""
@@ -149,7 +149,7 @@ func (a Access) Has(role string) bool { return a.user != nil && slices.Contains(
 // Read returns nil if the caller may read a key, or the range that a request's key and range_end select.
 func (a Access) Read(key, end []byte) error { return a.use(authpb.READ, key, end) }
 
-// Write is Read for puts and deletes.
+// Write is like Read, but checks write permission.
 func (a Access) Write(key, end []byte) error { return a.use(authpb.WRITE, key, end) }
 
 func (a Access) use(how authpb.Permission_Type, key, end []byte) error {
@@ -159,8 +159,8 @@ func (a Access) use(how authpb.Permission_Type, key, end []byte) error {
 	return rpctypes.ErrGRPCPermissionDenied
 }
 
-// covers reports whether the user's permissions together leave nothing out from key to end. Beginning at key, it goes
-// on from where the permission ends that leads furthest.
+// covers reports whether the user's permissions together cover the range from key to end. Starting at key, it
+// repeatedly advances to the furthest end of any permission that contains the current position.
 func (a Access) covers(how authpb.Permission_Type, key, end []byte) bool {
 	for at := key; ; {
 		next, open, ok := a.reach(how, at)
@@ -176,7 +176,8 @@ func (a Access) covers(how authpb.Permission_Type, key, end []byte) bool {
 	}
 }
 
-// reach finds how far permissions that hold at a key lead: up to next, which is beyond at, or to the end of all keys.
+// reach returns the furthest end of the permissions that contain at. open is set if one has no upper bound, and ok is
+// false if none contains at.
 func (a Access) reach(how authpb.Permission_Type, at []byte) (next []byte, open, ok bool) {
 	for _, role := range a.user.Roles {
 		r := a.state.roles[role]
@@ -194,7 +195,7 @@ func (a Access) reach(how authpb.Permission_Type, at []byte) (next []byte, open,
 			case len(end) == 0 && !bytes.Equal(p.Key, at):
 				continue
 			case len(end) == 0:
-				end = append(slices.Clone(at), 0) // the next key there can be
+				end = append(slices.Clone(at), 0) // the immediate successor of at
 			}
 			if bytes.Compare(end, at) > 0 && bytes.Compare(end, next) > 0 {
 				next, ok = end, true
@@ -204,7 +205,7 @@ func (a Access) reach(how authpb.Permission_Type, at []byte) (next []byte, open,
 	return next, false, ok
 }
 
-// isOpen reports whether a range_end stands for the end of all keys.
+// isOpen reports whether a range_end means no upper bound.
 func isOpen(end []byte) bool { return len(end) == 1 && end[0] == 0 }
 
 // validRange reports whether a permission can be given on a range.

@@ -16,7 +16,7 @@ import (
 
 var now = time.Unix(1_800_000_000, 0)
 
-// with returns what a user may do who has one role for each list of permissions.
+// with returns the access of a user who has one role for each list of permissions.
 func with(roles ...[]*authpb.Permission) Access {
 	s, u := New(), &authpb.User{Name: []byte("u")}
 	for i, p := range roles {
@@ -28,8 +28,8 @@ func with(roles ...[]*authpb.Permission) Access {
 	return s.Access(&Caller{Name: "u"}, now)
 }
 
-// TestCovers goes through all pairs of permissions on some ranges, and all requests. By definition a request is covered if each key is
-// that can be the first one left out: the request's own, and each at which a permission ends.
+// TestCovers checks all requests against all pairs of permissions on a set of ranges. A request is covered if every key
+// at which a gap could start is covered: its first key, and the end of each permission within it.
 func TestCovers(t *testing.T) {
 	names := [][]byte{{0}, []byte("a"), []byte("a\x00"), []byte("aa"), []byte("b"), []byte("b\x00"), {0xff}}
 	ends := append([][]byte{nil}, names...)
@@ -79,7 +79,7 @@ func TestCovers(t *testing.T) {
 	t.Logf("%d requests", n)
 }
 
-// TestPermissionTypes: what may be read can't be written, and the other way round.
+// Read permission doesn't imply write permission, or vice versa.
 func TestPermissionTypes(t *testing.T) {
 	for how, want := range map[authpb.Permission_Type][2]bool{authpb.READ: {true, false}, authpb.WRITE: {false, true}, authpb.READWRITE: {true, true}, 7: {}} {
 		a := with([]*authpb.Permission{{PermType: how, Key: []byte("k")}})
@@ -89,7 +89,7 @@ func TestPermissionTypes(t *testing.T) {
 	}
 }
 
-// TestWhoMay goes through all callers there can be, while users are in force and while they aren't.
+// TestWhoMay checks every kind of caller, with Auth on and off.
 func TestWhoMay(t *testing.T) {
 	on := New()
 	on.head = head{Enabled: true, Revision: 9, Secret: []byte("secret")}
@@ -145,8 +145,8 @@ func TestWhoMay(t *testing.T) {
 	}
 }
 
-// TestRequests: each part of a request needs its permission, also where it wouldn't be carried out. The user may read r and rw, write w
-// and rw; lease 1 has key rw, and lease 2 has x as well.
+// Every part of a request needs permission, even in a branch that would not run. The user may read r and rw, and write
+// w and rw. Lease 1 has the key rw, and lease 2 also has x.
 func TestRequests(t *testing.T) {
 	a := with([]*authpb.Permission{
 		{PermType: authpb.READ, Key: []byte("r")}, {PermType: authpb.WRITE, Key: []byte("w")}, {PermType: authpb.READWRITE, Key: []byte("rw")},
@@ -203,7 +203,7 @@ func TestRequests(t *testing.T) {
 	}
 }
 
-// leases have their keys in order, and count how often somebody goes through them.
+// leases is a fake Leases with sorted keys, which counts the iterations over them.
 type leases struct {
 	keys  map[int64][]string
 	walks int

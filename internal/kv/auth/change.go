@@ -17,14 +17,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// change is what a request makes of a state: records, without their place in the history.
+// change collects the records that a request writes to a State. They have no revision yet.
 type change struct {
 	*State
 	records []record.Record
 }
 
-// Change returns what a request changes, of which there is exactly one in r. Nothing may be changed by it; then there are no
-// records. The errors are etcd's. secret is a new one, for AuthEnable.
+// Change returns the records that apply the single request in r, or none if it changes nothing. It fails with etcd's
+// errors. secret is a fresh signing secret, used by AuthEnable.
 func (s *State) Change(r *pb.InternalRaftRequest, secret []byte) ([]record.Record, error) {
 	c := &change{State: s}
 	var err error
@@ -55,7 +55,7 @@ func (s *State) Change(r *pb.InternalRaftRequest, secret []byte) ([]record.Recor
 	case r.AuthRoleRevokePermission != nil:
 		err = c.revokePermission(r.AuthRoleRevokePermission)
 	default:
-		err = status.Error(codes.Unimplemented, "netsy: this version doesn't know the change of users and roles")
+		err = status.Error(codes.Unimplemented, "netsy: this version doesn't support the requested change of users and roles")
 	}
 	if err != nil || len(c.records) == 0 {
 		return nil, err
@@ -63,7 +63,7 @@ func (s *State) Change(r *pb.InternalRaftRequest, secret []byte) ([]record.Recor
 	return c.end(s.head), nil
 }
 
-// end adds the record that counts the change.
+// end appends the head record with the next auth revision, and returns all records.
 func (c *change) end(h head) []record.Record {
 	h.Revision = c.head.Revision + 1
 	c.setHead(h)
@@ -73,7 +73,7 @@ func (c *change) end(h head) []record.Record {
 func (c *change) setHead(h head) {
 	value, err := json.Marshal(h)
 	if err != nil {
-		panic(err) // of a bool, a number and bytes
+		panic(err) // can't fail for a bool, a number and bytes
 	}
 	c.put(record.AuthKey, value)
 }
@@ -102,7 +102,8 @@ func (c *change) putRole(r *authpb.Role) error {
 	return err
 }
 
-// enable is no change of users or roles, so etcd doesn't count it. An import of etcd's has no secret.
+// enable turns Auth on. As in etcd, that doesn't increment the auth revision. It also sets the secret after an import
+// from etcd, which has none.
 func (c *change) enable(secret []byte) ([]record.Record, error) {
 	switch root := c.users[Root]; {
 	case c.head.Enabled && len(c.head.Secret) > 0:
@@ -218,7 +219,7 @@ func (c *change) addRole(name string) error {
 	return c.putRole(&authpb.Role{Name: []byte(name)})
 }
 
-// deleteRole takes the role away from all users, and its quota, too.
+// deleteRole deletes a role and its quota, and revokes it from all users.
 func (c *change) deleteRole(name string) error {
 	switch {
 	case c.head.Enabled && name == Root:
@@ -268,14 +269,14 @@ func (c *change) revokePermission(r *pb.AuthRoleRevokePermissionRequest) error {
 	return c.putRole(&authpb.Role{Name: role.Name, KeyPermission: left})
 }
 
-// others returns the role's permissions but that on the given range.
+// others returns the role's permissions except the one on the given range.
 func others(r *authpb.Role, key, end []byte) []*authpb.Permission {
 	return slices.DeleteFunc(slices.Clone(r.KeyPermission), func(p *authpb.Permission) bool {
 		return bytes.Equal(p.Key, key) && bytes.Equal(p.RangeEnd, end)
 	})
 }
 
-// About names the user and the role that a request is about, if it is about any.
+// About returns the user and the role that a request refers to. Either may be empty.
 func About(r *pb.InternalRaftRequest) (user, role string) {
 	user = r.AuthUserAdd.GetName() + r.AuthUserDelete.GetName() + r.AuthUserChangePassword.GetName() + r.AuthUserGrantRole.GetUser() + r.AuthUserRevokeRole.GetName()
 	role = r.AuthUserGrantRole.GetRole() + r.AuthUserRevokeRole.GetRole() + r.AuthRoleAdd.GetName() + r.AuthRoleDelete.GetRole() +

@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Import returns the records, all of revision at, of users and roles as another etcd keeps them: by name, as authpb has them. There is no secret
-// to sign tokens with; the first who authenticates has one made.
+// Import converts etcd's users and roles, given as encoded authpb messages by name, to records at revision at. They
+// include no signing secret; the first login creates one.
 func Import(at record.Revision, enabled bool, revision uint64, users, roles map[string][]byte) ([]record.Record, error) {
 	c := &change{State: New()}
 	for name, b := range users {

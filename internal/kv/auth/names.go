@@ -26,8 +26,8 @@ func checkName(name string) error {
 	return nil
 }
 
-// Check refuses a caller whose token or name can't be anybody's, whether or not users are in force. A caller that passes
-// can be sent to another node.
+// Check refuses a malformed token or name, whether or not Auth is on. A caller that passes can be forwarded to another
+// node.
 func (c *Caller) Check() error {
 	if len(c.Token) > maxTokenBytes || !utf8.ValidString(c.Token) {
 		return rpctypes.ErrGRPCInvalidAuthToken

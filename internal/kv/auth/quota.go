@@ -14,25 +14,25 @@ import (
 
 const quotasPrefix = record.AuthPrefix + "quotas/"
 
-// Quota bounds what a tenant may take: the users of a role, and the keys that it may write. 0 stands for no bound.
+// Quota limits a tenant, which consists of a role's users and the keys that the role may write. 0 means unlimited.
 type Quota struct {
-	Bytes  int64 `json:"bytes,omitempty"`  // of the keys and their present values
-	Writes int64 `json:"writes,omitempty"` // a second
+	Bytes  int64 `json:"bytes,omitempty"`  // total size of the keys and their current values
+	Writes int64 `json:"writes,omitempty"` // per second
 }
 
 // Quotas returns the names of the roles that have a quota, in order.
 func (s *State) Quotas() []string { return sortedKeys(s.quotas) }
 
-// Quota returns a role's.
+// Quota returns a role's quota.
 func (s *State) Quota(role string) Quota { return s.quotas[role] }
 
-// SetQuota returns what giving a role a quota changes, as Change does. The zero Quota takes it away.
+// SetQuota returns the records that set a role's quota, like Change. The zero Quota removes it.
 func (s *State) SetQuota(role string, q Quota) ([]record.Record, error) {
 	switch {
 	case q.Bytes < 0 || q.Writes < 0:
 		return nil, status.Error(codes.InvalidArgument, "netsy: a quota can't be negative")
 	case role == Root:
-		return nil, status.Error(codes.InvalidArgument, "netsy: the role root has no quota: whoever has it may do everything")
+		return nil, status.Error(codes.InvalidArgument, "netsy: the role root has no quota: its users are unrestricted")
 	case s.roles[role] == nil:
 		return nil, rpctypes.ErrGRPCRoleNotFound
 	case s.quotas[role] == q:
@@ -59,7 +59,7 @@ func (a Access) Bounded() []string {
 	return slices.DeleteFunc(slices.Clone(a.user.Roles), func(role string) bool { return a.state.quotas[role] == Quota{} })
 }
 
-// Range is what a request's key and range_end select when there is a range_end. Without an End it is all from Key on.
+// Range is the key range [Key, End). An empty End means no upper bound.
 type Range struct{ Key, End string }
 
 // Contains reports whether a key is in the range.
@@ -67,14 +67,14 @@ func (r Range) Contains(key []byte) bool {
 	return string(key) >= r.Key && (r.End == "" || string(key) < r.End)
 }
 
-// Written returns the keys that a role may write, as ranges in order that have no key in common.
+// Written returns the keys that a role may write, as sorted, disjoint ranges.
 func (s *State) Written(role string) []Range {
 	var all []Range
 	r := s.roles[role]
 	if r == nil {
 		return nil
 	}
-	for _, p := range r.KeyPermission { // in order of their keys
+	for _, p := range r.KeyPermission { // sorted by key
 		if p.PermType == authpb.READ {
 			continue
 		}
@@ -83,7 +83,7 @@ func (s *State) Written(role string) []Range {
 		case isOpen(p.RangeEnd):
 			r.End = ""
 		case r.End == "":
-			r.End = r.Key + "\x00" // the key alone
+			r.End = r.Key + "\x00" // a single key
 		}
 		if n := len(all); n > 0 && (all[n-1].End == "" || r.Key <= all[n-1].End) {
 			if last := &all[n-1]; last.End != "" && (r.End == "" || r.End > last.End) {

@@ -67,7 +67,7 @@ func TestQuota(t *testing.T) {
 	}
 }
 
-// TestWritten: the ranges of a role are in order, have no key in common, and are what its users may write.
+// A role's ranges are sorted and disjoint, and cover exactly the keys that its users may write.
 func TestWritten(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		key := rapid.SampledFrom([]string{"", "a", "a\x00", "b", "bb", "c"})
@@ -100,7 +100,7 @@ func TestWritten(t *testing.T) {
 	}
 }
 
-// TestQuotaIsStored: a state made of the records has the same quotas.
+// A state that is rebuilt from the records has the same quotas.
 func TestQuotaIsStored(t *testing.T) {
 	s, copied := New(), New()
 	recs, err := do(t, s, roleAdd("a"))

@@ -14,30 +14,30 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A token that is in use lives on. Its own end is signed and can't change, so a record holds the later one, where all
-// nodes see it, also after a restart.
+// A token stays valid while it is in use. Its signed expiry time can't change, so the extended time is stored in a
+// record, which all nodes see and which survives restarts.
 const (
-	// tokensPrefix, followed by a token without its signature, is the key of such a record. The value is the token's
-	// end in Unix seconds, in decimal.
+	// tokensPrefix, followed by a token without its signature, is the key of such a record. The value is the expiry
+	// time in decimal Unix seconds.
 	tokensPrefix = record.AuthPrefix + "tokens/"
 
-	// RenewAfter is how long after it was made or renewed a token is renewed by its next use. A client that logs in
-	// for each job causes no write.
+	// RenewAfter is the time since a token's issue or last renewal after which its next use renews it. So a client that
+	// logs in for each short job causes no writes.
 	RenewAfter = 10 * time.Minute
 
 	// maxRenewed bounds the renewed tokens of one user, since each change of users copies them all.
 	maxRenewed = 10_000
-	// maxPruned bounds the records of ended tokens that one renewal deletes.
+	// maxPruned limits the records of expired tokens that one renewal deletes.
 	maxPruned = 1000
 )
 
 var errTooManyTokens = status.Errorf(codes.ResourceExhausted, "netsy: the user has %d renewed tokens already", maxRenewed)
 
-// Renewal returns the request that renews a token, and the name of the token's user. The request is nil if the token
-// isn't good, or was made or renewed less than RenewAfter ago.
+// Renewal returns the request that renews a token, and the name of the token's user. The request is nil if the token is
+// invalid, or was issued or renewed less than RenewAfter ago.
 func (s *State) Renewal(token string, now time.Time) (r *pb.InternalRaftRequest, user string) {
 	t, ok := parseToken(token)
-	if !ok || !t.renewalDue(s.end(t), now) || !s.head.Enabled || s.owner(token, now) == nil {
+	if !ok || !t.renewalDue(s.expiry(t), now) || !s.head.Enabled || s.owner(token, now) == nil {
 		return nil, ""
 	}
 	return &pb.InternalRaftRequest{Authenticate: &pb.InternalAuthenticateRequest{SimpleToken: token}}, t.user
@@ -47,17 +47,18 @@ func (t token) renewalDue(end int64, now time.Time) bool {
 	return end <= now.Add(t.ttl-t.renewAfter()).Unix()
 }
 
-// renewAfter is RenewAfter, in proportion to the token's own lifetime. It is at least the second in which ends are counted.
+// renewAfter returns RenewAfter scaled to the token's lifetime. It is at least a second, the resolution of expiry
+// times.
 func (t token) renewAfter() time.Duration { return max(t.ttl/(TokenTTL/RenewAfter), time.Second) }
 
-// RenewalInterval returns how long after it was made or renewed a token is renewed by its next use.
+// RenewalInterval returns the time since a token's issue or last renewal after which its next use renews it.
 func RenewalInterval(token string) time.Duration {
 	t, _ := parseToken(token)
 	return t.renewAfter()
 }
 
-// Renew returns the records that make a token good for its lifetime from now on, and that delete those of tokens that have
-// ended. There are none if Renewal has no request for it: another node may have asked first.
+// Renew returns the records that extend a token to its full lifetime, and that prune expired tokens. It returns none if
+// no renewal is due, for example because another node asked first.
 func (s *State) Renew(token string, now time.Time) ([]record.Record, error) {
 	if r, _ := s.Renewal(token, now); r == nil {
 		return nil, nil
@@ -86,8 +87,8 @@ func (s *State) Renew(token string, now time.Time) ([]record.Record, error) {
 	return c.records, nil
 }
 
-// end returns when a token ends, in Unix seconds.
-func (s *State) end(t token) int64 { return max(t.until, s.renewed[t.id]) }
+// expiry returns when a token expires, in Unix seconds.
+func (s *State) expiry(t token) int64 { return max(t.until, s.renewed[t.id]) }
 
 func (s *State) applyRenewal(id string, r *record.Record) (err error) {
 	if r.Deleted {

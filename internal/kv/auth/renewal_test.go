@@ -18,7 +18,7 @@ func withJoe(t *testing.T) *State {
 	return s
 }
 
-// use does what a node and the Primary do for a call with the token. It returns how many records were written.
+// use simulates a call with the token, including its renewal. It returns the number of records written.
 func use(t *testing.T, s *State, token string, at time.Time) int {
 	t.Helper()
 	r, _ := s.Renewal(token, at)

@@ -6,14 +6,14 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// Leases knows the keys of each lease.
+// Leases provides the keys attached to each lease.
 type Leases interface {
 	Held(id int64) iter.Seq[string]
-	// Bounds returns two keys; no key of the lease is before the first or after the last.
+	// Bounds returns an inclusive range that contains all keys of the lease.
 	Bounds(id int64) (first, last string)
 }
 
-// Put returns nil if the caller may do what r says. To attach a lease, the caller must be allowed to write every key of
+// Put returns nil if the caller may execute r. To attach a lease, the caller must be allowed to write every key of
 // that lease, because they expire together.
 func (a Access) Put(r *pb.PutRequest, leases Leases) error {
 	if a.All() {
@@ -31,7 +31,7 @@ func (a Access) Put(r *pb.PutRequest, leases Leases) error {
 	return nil
 }
 
-// Delete is Put for a DeleteRangeRequest.
+// Delete returns nil if the caller may execute r.
 func (a Access) Delete(r *pb.DeleteRangeRequest) error {
 	if err := a.Write(r.Key, r.RangeEnd); err != nil || !r.PrevKv {
 		return err
@@ -39,7 +39,8 @@ func (a Access) Delete(r *pb.DeleteRangeRequest) error {
 	return a.Read(r.Key, r.RangeEnd)
 }
 
-// Txn is Put for a transaction, with all that may come of it: who may not do something learns nothing of the compares.
+// Txn returns nil if the caller may execute every branch of r. Checking all branches keeps a refusal from revealing the
+// result of the compares.
 func (a Access) Txn(r *pb.TxnRequest, leases Leases) error {
 	if a.All() {
 		return nil
@@ -47,7 +48,7 @@ func (a Access) Txn(r *pb.TxnRequest, leases Leases) error {
 	return a.txn(r, leases, map[int64]bool{})
 }
 
-// txn checks each lease once, and notes it in allowed: that check may go through all keys of the lease.
+// txn records checked leases in allowed and skips them later, because each check may visit all keys of the lease.
 func (a Access) txn(r *pb.TxnRequest, leases Leases, allowed map[int64]bool) error {
 	for _, c := range r.Compare {
 		if err := a.Read(c.Key, c.RangeEnd); err != nil {
@@ -73,27 +74,28 @@ func (a Access) operation(op *pb.RequestOp, leases Leases, allowed map[int64]boo
 		if allowed[put.Lease] {
 			put.Lease = 0
 		}
-		allowed[put.Lease] = true // or else the transaction is refused right now
+		allowed[put.Lease] = true // if this check fails, the whole transaction is refused
 		return a.Put(&put, leases)
 	case *pb.RequestOp_RequestDeleteRange:
 		return a.Delete(o.RequestDeleteRange)
 	case *pb.RequestOp_RequestTxn:
 		return a.txn(o.RequestTxn, leases, allowed)
 	}
-	return a.Root() // a later etcd's
+	return a.Root() // an unknown operation from a later etcd version
 }
 
-// Lease returns nil if the caller may end or keep a lease: write all its keys.
+// Lease returns nil if the caller may revoke or renew a lease, which requires write permission on all its keys.
 func (a Access) Lease(id int64, leases Leases) error { return a.each(id, leases, a.Write) }
 
-// LeaseKeys returns nil if the caller may know all keys of a lease.
+// LeaseKeys returns nil if the caller may read all keys of a lease.
 func (a Access) LeaseKeys(id int64, leases Leases) error { return a.each(id, leases, a.Read) }
 
 func (a Access) each(id int64, leases Leases, may func(key, end []byte) error) error {
 	if a.err != nil || a.All() || id == 0 {
 		return a.err
 	}
-	// All writes wait for this check, and a lease may have a million keys. A tenant's are usually within one prefix.
+	// All writes wait for this check, and a lease may have a million keys. They usually share a prefix, so try their
+	// bounds first.
 	if first, last := leases.Bounds(id); may([]byte(first), []byte(last+"\x00")) == nil {
 		return nil
 	}

@@ -1,6 +1,5 @@
-// Package auth says who may use which keys, by the rules of etcd's Auth: there are users, who have roles, which have
-// permissions on keys. It is pure: what it knows comes from records of the history, and what it changes are such
-// records. See DESIGN.md.
+// Package auth implements etcd's access control: users have roles, and roles have permissions on key ranges. It does no
+// I/O. Its state is built from records of the history, and its changes are returned as such records. See DESIGN.md.
 package auth
 
 import (
@@ -25,15 +24,15 @@ const (
 	rolesPrefix = record.AuthPrefix + "roles/"
 )
 
-// State is all users and roles at one revision. Whoever makes it may Apply records to it; after that it is read only, and
+// State holds all users and roles at one revision. Its creator may Apply records to it. After that it is read-only, and
 // safe for concurrent use.
 type State struct {
 	head    head
-	users   map[string]*authpb.User // never changed, but replaced
+	users   map[string]*authpb.User // values are replaced, never modified
 	roles   map[string]*authpb.Role
 	quotas  map[string]Quota           // by role
-	renewed map[string]int64           // the later ends of tokens, by their ids
-	rows    map[string]record.KeyState // of the records, by their keys
+	renewed map[string]int64           // extended expiry times, by token id
+	rows    map[string]record.KeyState // revisions and version of each auth record, by key
 }
 
 // head is the value of record.AuthKey.
@@ -43,7 +42,7 @@ type head struct {
 	Secret   []byte `json:"secret,omitempty"` // signs tokens
 }
 
-// New returns the state before any record.
+// New returns an empty State.
 func New() *State {
 	return &State{
 		head: head{Revision: 1}, users: map[string]*authpb.User{}, roles: map[string]*authpb.Role{},
@@ -59,12 +58,12 @@ func (s *State) Clone() *State {
 	}
 }
 
-// Concerns reports whether a record is one of a State.
+// Concerns reports whether key belongs to an auth record.
 func Concerns(key []byte) bool {
 	return string(key) == record.AuthKey || bytes.HasPrefix(key, []byte(record.AuthPrefix))
 }
 
-// Apply takes in the next record of the history. It keeps nothing of it.
+// Apply applies the next auth record of the history. It doesn't retain r.
 func (s *State) Apply(r *record.Record) error {
 	key := string(r.Key)
 	if r.Deleted {
@@ -111,13 +110,13 @@ func apply[T etcdmsg.Message](to map[string]T, name string, r *record.Record, v 
 	return nil
 }
 
-// Recorded reports whether anything of users and roles was ever written.
+// Recorded reports whether any auth record has ever been written.
 func (s *State) Recorded() bool { return s.rows[record.AuthKey].Version > 0 }
 
-// Enabled reports whether users and roles are in force.
+// Enabled reports whether Auth is on.
 func (s *State) Enabled() bool { return s.head.Enabled }
 
-// Revision is etcd's auth_revision.
+// Revision returns etcd's auth_revision.
 func (s *State) Revision() uint64 { return s.head.Revision }
 
 // Count returns how many users and roles there are.
@@ -131,7 +130,7 @@ func (s *State) Roles() []string { return sortedKeys(s.roles) }
 
 func sortedKeys[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }
 
-// User returns a user, who must not be changed, or nil.
+// User returns the named user, or nil. The result must not be modified.
 func (s *State) User(name string) *authpb.User { return s.users[name] }
 
 // Role returns a role, which must not be changed, or nil.

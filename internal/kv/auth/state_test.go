@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// do changes s as a Primary does, at the next revision, and returns what the change made.
+// do applies a request to s at the next revision, as a Primary does, and returns its records.
 func do(t interface{ Fatal(...any) }, s *State, r *pb.InternalRaftRequest) ([]record.Record, error) {
 	recs, err := s.Change(r, []byte("secret"))
 	last := record.Revision(0)
@@ -66,7 +66,7 @@ func forbid(role, key, end string) *request {
 
 var enable, disable = &request{AuthEnable: &pb.AuthEnableRequest{}}, &request{AuthDisable: &pb.AuthDisableRequest{}}
 
-// TestChanges has etcd's answers, and what each change does to its auth_revision.
+// TestChanges checks that each change has etcd's result and etcd's effect on auth_revision.
 func TestChanges(t *testing.T) {
 	s := New()
 	for i, c := range []struct {
@@ -80,7 +80,7 @@ func TestChanges(t *testing.T) {
 		{userAdd("root"), nil, 1},
 		{userAdd("root"), rpctypes.ErrGRPCUserAlreadyExist, 0},
 		{enable, rpctypes.ErrGRPCRootRoleNotExist, 0},
-		{grant("root", "root"), nil, 1}, // there needn't be such a role
+		{grant("root", "root"), nil, 1}, // the root role need not exist
 		{grant("root", "root"), nil, 0},
 		{grant("root", "r"), rpctypes.ErrGRPCRoleNotFound, 0},
 		{grant("joe", "r"), rpctypes.ErrGRPCUserNotFound, 0},
@@ -131,8 +131,8 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestReplay: a state is the same whether it was there as the records were made, read all of them, or only each key's last one; and the
-// records go on from one another as the history needs it.
+// The state is the same whether it was updated live, replayed from all records, or built from each key's last record.
+// Each record must also refer correctly to its predecessor.
 func TestReplay(t *testing.T) {
 	names := rapid.SampledFrom([]string{"root", "a", "b"})
 	keys := rapid.SampledFrom([]string{"k", "l", "m"})
@@ -185,7 +185,7 @@ func TestApplyRefuses(t *testing.T) {
 	}
 }
 
-// TestTokens: a token is good for its time, and as long as its user is the same and users are in force.
+// A token is valid until it expires, its user is deleted or gets a new password, or Auth is turned off.
 func TestTokens(t *testing.T) {
 	s := New()
 	for _, r := range []*request{userAdd("root"), grant("root", "root"), userAdd("joe"), enable} {

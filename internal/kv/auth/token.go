@@ -16,19 +16,19 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// TokenTTL is how long a token is good for after it was made or renewed, unless it says otherwise.
+// TokenTTL is the default lifetime of a token after its issue or renewal.
 const TokenTTL = time.Hour
 
 // SecretBytes is the length of the secret that signs tokens.
 const SecretBytes = 32
 
-// errNoPassword is worded, and has the code, as in etcd.
+// errNoPassword has the same code and message as in etcd.
 var errNoPassword = status.Error(codes.Unknown, "auth: authentication failed, password was given for no password user")
 
-// CanSign reports whether there is a secret: etcd has none that an import could take over.
+// CanSign reports whether there is a signing secret. A state imported from etcd has none at first.
 func (s *State) CanSign() bool { return len(s.head.Secret) > 0 }
 
-// NoPassword reports whether a user is known by certificates alone.
+// NoPassword reports whether a user can authenticate only with a certificate.
 func NoPassword(o *authpb.UserAddOptions) bool { return o != nil && o.NoPassword }
 
 // CheckPassword returns nil if a password is the user's. It takes some 50 ms of processor time, by design.
@@ -47,8 +47,8 @@ func (s *State) CheckPassword(user, password string) error {
 	return nil
 }
 
-// Token makes a token for a user who has a password. It is the user's name, when it ends, and a signature, which also
-// depends on the user's password: so it ends with that, and with the user.
+// Token issues a token for a user who has a password. It consists of the user's name, the expiry time and a signature.
+// The signature covers the password hash, so changing the password or deleting the user invalidates the token.
 func (s *State) Token(user string, now time.Time) string { return s.TokenFor(user, now, TokenTTL) }
 
 // TokenFor makes a token with a lifetime of ttl, which is whole seconds. A lifetime other than TokenTTL is a fourth,
@@ -62,13 +62,13 @@ func (s *State) TokenFor(user string, now time.Time, ttl time.Duration) string {
 	return text
 }
 
-// token is what Token encodes.
+// token is a parsed token.
 type token struct {
 	user      string
 	until     int64
 	ttl       time.Duration
 	signature []byte
-	id        string // the text before the signature, which is no secret
+	id        string // the text before the signature; not secret
 }
 
 func parseToken(text string) (t token, ok bool) {
@@ -86,14 +86,14 @@ func parseToken(text string) (t token, ok bool) {
 	name, err1 := decode(parts[0])
 	until, err2 := strconv.ParseInt(parts[1], 10, 64)
 	signature, err3 := decode(parts[2])
-	id := encode(name) + "." + strconv.FormatInt(until, 10) // however the client has spelled it
+	id := encode(name) + "." + strconv.FormatInt(until, 10) // canonical, however the client encoded it
 	return token{string(name), until, ttl, signature, id}, err1 == nil && err2 == nil && err3 == nil
 }
 
-// owner returns whose token it is, or nil if it isn't good.
+// owner returns the token's user, or nil if the token is invalid or expired.
 func (s *State) owner(text string, now time.Time) *authpb.User {
 	t, ok := parseToken(text)
-	if !ok || now.Unix() >= s.end(t) {
+	if !ok || now.Unix() >= s.expiry(t) {
 		return nil
 	}
 	u := s.users[t.user]

@@ -9,8 +9,8 @@ import (
 
 // The frames of kube-apiserver's optional storage compression, as KEP-6264 specifies them for Kubernetes 1.38.
 var (
-	storedMagic   = []byte("\x00k8s\x00") // the object follows as it is
-	deflatedMagic = []byte("\x00k8s\x01") // its length follows as a varint, and then a raw DEFLATE stream
+	storedMagic   = []byte("\x00k8s\x00") // followed by the uncompressed object
+	deflatedMagic = []byte("\x00k8s\x01") // followed by the object's length as a varint, and a raw DEFLATE stream
 )
 
 // maxInflated is the largest length that a frame's three-byte varint can declare.

@@ -22,7 +22,7 @@ func WithoutOwners(value []byte) []byte {
 // reclaimPolicyField matches no text inside a JSON string, where quotes are escaped.
 var reclaimPolicyField = regexp.MustCompile(`("persistentVolumeReclaimPolicy"\s*:\s*)"\w*"`)
 
-// Retained returns a PersistentVolume for which Reclaimed is true with the reclaim policy Retain.
+// Retained sets the reclaim policy of a PersistentVolume to Retain. Reclaimed must be true for the volume.
 func Retained(value []byte) []byte {
 	if EncodingOf(value) == Protobuf {
 		return withField(value, fieldSpec, body(value).field(fieldSpec).with(volumeReclaimPolicy, []byte("Retain")))
@@ -34,7 +34,7 @@ func Retained(value []byte) []byte {
 func NodePortsKey(prefix string) string { return prefix + "/ranges/servicenodeports" }
 
 // ReservePorts returns the value of NodePortsKey with the ports marked as used, or nil if it can't read the value. It
-// skips ports outside the bitmap's range, which kube-apiserver gives to nobody.
+// skips ports outside the bitmap's range, which kube-apiserver never allocates.
 func ReservePorts(value []byte, ports []int) []byte {
 	if EncodingOf(value) != Protobuf {
 		return nil
@@ -52,7 +52,7 @@ func ReservePorts(value []byte, ports []int) []byte {
 	return withField(value, allocationData, used.Bytes())
 }
 
-// withField returns a value in which one field of the object has another content.
+// withField returns value with the content of one of the object's fields replaced.
 func withField(value []byte, field protowire.Number, content []byte) []byte {
 	return slices.Concat(protobufMagic, envelope(value).with(unknownRaw, body(value).with(field, content)))
 }

@@ -11,11 +11,11 @@ const (
 	Uninstalled  = "uninstalled" // with --keep-history
 )
 
-// Helm is what Helm has noted in an object's labels and annotations.
+// Helm is the Helm metadata in an object's labels and annotations.
 type Helm struct {
-	Release string // that installed the object, as NAMESPACE/NAME
+	Release string // the release that installed the object, as NAMESPACE/NAME
 	Hook    bool
-	Status  string // of a release's record
+	Status  string // set only on a release's record
 }
 
 func helmOf(label, annotation func(name string) string) (h Helm) {

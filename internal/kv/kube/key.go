@@ -15,11 +15,11 @@ import (
 // DefaultPrefix is the default of kube-apiserver's --etcd-prefix.
 const DefaultPrefix = "/registry"
 
-// Key is the meaning of one of Kubernetes' keys.
+// Key is a parsed Kubernetes storage key.
 type Key struct {
-	Prefix    string // kube-apiserver's --etcd-prefix, without a slash at the end
+	Prefix    string // kube-apiserver's --etcd-prefix, without a trailing slash
 	Group     string // empty for built-in resources, whose keys don't name their group
-	Resource  string // as kubectl calls it: "nodes", although the key says "minions"
+	Resource  string // as kubectl calls it: "nodes", although the key has "minions"
 	Namespace string // empty for objects that belong to no namespace
 	Name      string
 }
@@ -57,7 +57,7 @@ func ParseKey(key string) (Key, bool) {
 	return Key{}, false
 }
 
-// ParseKeyUnder parses a key of a kube-apiserver whose --etcd-prefix is prefix, without a slash at the end.
+// ParseKeyUnder parses a key of a kube-apiserver whose --etcd-prefix is prefix, without a trailing slash.
 func ParseKeyUnder(prefix, key string) (Key, bool) {
 	if len(key) <= len(prefix) || key[len(prefix)] != '/' || key[:len(prefix)] != prefix {
 		return Key{}, false

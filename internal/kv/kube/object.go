@@ -50,7 +50,7 @@ func Recognize(key string, value []byte) (Key, bool) {
 		return Key{}, false
 	}
 	builtIn, ok := ParseKey(key)
-	if ok && encoding == Protobuf { // custom resources never are
+	if ok && encoding == Protobuf { // custom resources are never stored as protobuf
 		return builtIn, true
 	}
 	// A group has a dot, which no resource and no namespace has. It is the third or fourth segment from the end.
@@ -86,7 +86,7 @@ type Object struct {
 	Owners     []Owner
 	Finalizers []string
 	Generation int64  // counts the changes of the spec; 0 for kinds that don't count them
-	Account    string // of a token Secret: the name of its ServiceAccount
+	Account    string // for a token Secret, the name of its ServiceAccount
 	Helm       Helm
 
 	managers []manager
@@ -142,9 +142,9 @@ func (o *Object) HasController() bool {
 	return slices.ContainsFunc(o.Owners, func(owner Owner) bool { return owner.Controller })
 }
 
-// Writer returns the field manager that wrote the object last, such as "kubectl-edit", or "" if the object names none.
-// Managers' times are in whole seconds. Among those of the same second, Writer prefers one that previous, the version
-// before this one, doesn't have yet, and then the manager of the status if the spec is unchanged. previous may be nil.
+// Writer returns the field manager that wrote the object last, such as "kubectl-edit", or "" if there is none.
+// Managers' times are in whole seconds. To break a tie, Writer prefers an entry that is new since the previous version
+// of the object, and then the status manager if the spec is unchanged. previous may be nil.
 func (o *Object) Writer(previous *Object) string {
 	likelihood := func(m manager) int {
 		switch {
@@ -174,7 +174,7 @@ func (o *Object) ManagedAt() (at time.Time) {
 	return at
 }
 
-// AsJSON returns an object that is stored as JSON or CBOR in JSON, and nil for any other value.
+// AsJSON converts an object stored as JSON or CBOR to JSON. It returns nil for any other value.
 func AsJSON(value []byte) []byte {
 	switch value = Decompress(value); EncodingOf(value) {
 	case JSON:

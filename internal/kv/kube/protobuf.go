@@ -31,7 +31,7 @@ const (
 	volumeClaimRef, referenceUID                                             = 4, 4         // PersistentVolumeSpec, ObjectReference
 )
 
-// message is an encoded protobuf message. A malformed one ends where it stops making sense.
+// message is an encoded protobuf message. Parsing stops silently at the first malformed field.
 type message []byte
 
 // all yields the content of each occurrence of a field: the bytes of a string or message, or the encoding of a number.

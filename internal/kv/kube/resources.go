@@ -1,6 +1,6 @@
 package kube
 
-// storedAs maps the names that keys keep for historical reasons to the names of their resources.
+// storedAs maps the legacy resource names in keys to the current names.
 var storedAs = map[string]string{
 	"controllers":       "replicationcontrollers",
 	"ingress":           "ingresses",
@@ -8,7 +8,7 @@ var storedAs = map[string]string{
 	"podsecuritypolicy": "podsecuritypolicies",
 }
 
-// builtIn lists the resources whose keys name no group, and says whether their objects belong to a namespace.
+// builtIn maps each resource whose keys have no group to whether it is namespaced.
 var builtIn = map[string]bool{
 	"compositepodgroups":       true,
 	"configmaps":               true,

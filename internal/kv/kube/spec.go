@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// ServiceAddresses returns what a Service has to itself in its cluster, as "address 10.96.0.7" and "node port 30080".
+// ServiceAddresses returns the cluster IPs and node ports allocated to a Service, as "address 10.96.0.7" and "node port
+// 30080".
 func ServiceAddresses(value []byte) (all []string) {
 	ips, ports := serviceAddresses(value)
 	for _, ip := range ips {

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// BenchmarkMicroRenew: one operation keeps one lease alive, of as many as there are, each with a key.
+// BenchmarkMicroRenew measures renewing one of many leases, each of which has one key.
 func BenchmarkMicroRenew(b *testing.B) {
 	for _, leases := range []int{1_000, 10_000, 100_000} {
 		b.Run(fmt.Sprintf("leases=%d", leases), func(b *testing.B) {

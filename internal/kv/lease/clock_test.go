@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The clock never gains on real time, keeps up with it between proofs that come in time, and counts no more than its
-// lead of any longer gap, such as a pause of the process.
+// The clock never runs ahead of real time, and matches it while proofs are on time. A longer gap, such as a pause of
+// the process, advances it by at most lead.
 func TestClock(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := time.Unix(0, 0)
@@ -30,7 +30,7 @@ func TestClock(t *testing.T) {
 	})
 }
 
-// An outage of a minute, from the third second on, takes at most maxUnproven from a lease of 8 s.
+// A one-minute outage that starts in the third second costs an 8 s lease at most maxUnproven.
 func TestLeasesWaitForAnOutage(t *testing.T) {
 	for name, fail := range map[string]func(back time.Time) error{
 		"proofs fail": func(time.Time) error { return errors.New("object storage is unavailable") },

@@ -24,69 +24,70 @@ import (
 
 var (
 	// ErrTooManyLeases means that too many leases have no key.
-	ErrTooManyLeases = errors.New("lease: too many leases without keys; wait until some have run out")
-	// ErrLeaseExists means that the id asked for is another lease's.
+	ErrTooManyLeases = errors.New("lease: too many leases without keys; wait until some have expired")
+	// ErrLeaseExists means that the requested id is already in use.
 	ErrLeaseExists = errors.New("lease: exists already")
 )
 
 const (
-	// maxIdle bounds the leases without keys that one user has, and those that have no record either, which no
-	// quota counts: about 20 MB, a hundred thousand times what Kubernetes has.
+	// maxIdle limits the keyless leases of each user. It also limits keyless leases without a record, which no quota
+	// counts. This many take about 20 MB, and are far more than Kubernetes needs.
 	maxIdle = 100_000
 
 	// maxInFlight bounds the leases that are ended at once: enough to fill
 	// one group commit, few enough to leave the queue to clients.
 	maxInFlight = 64
 
-	// sweepSize bounds the leases that one pass takes on, and so how long it holds
-	// the lock.
+	// sweepSize limits the leases that one pass handles, and so how long it holds the lock.
 	sweepSize = 1024
 
-	// maxKeyBytes bounds the keys that go at one revision, as MaxKeys does.
+	// maxKeyBytes limits the total size of the keys that one revision deletes.
 	maxKeyBytes = 8 << 20
 
 	// retryDelay is the time between attempts on a lease that couldn't be ended.
 	retryDelay = time.Second
 )
 
-// MaxKeys bounds the keys that go at one revision. A lease with more ends in several. Only tests change it.
+// MaxKeys limits the number of keys that one revision deletes. A lease with more keys ends over several revisions. Only
+// tests change it.
 var MaxKeys = 50_000
 
-// ExpireFunc ends a lease that has run out, with its keys, as an ordinary committed write, and calls End
-// for it. nil means that it is gone, or was renewed meanwhile.
+// ExpireFunc deletes an expired lease and its keys with an ordinary committed write, by calling End. It returns nil if
+// the lease is gone, or was renewed meanwhile.
 type ExpireFunc func(ctx context.Context, lease int64) error
 
-// Expirer knows the leases of one term and ends those that have run out. It exists only while its node is the
-// active Primary, and follows the tentative state: the sequencer tells it of each write as it is evaluated. What is never
-// committed ends the term, and the Expirer with it. All methods may be called concurrently; none but Run waits for
-// anything.
+// Expirer tracks the leases of one term and ends those that expire. It exists only while its node is the active
+// Primary. It follows the tentative state, because the sequencer reports each write as it is evaluated. If a write
+// fails to commit, the term ends and the Expirer is discarded.
+//
+// All methods are safe for concurrent use, and only Run blocks.
 type Expirer struct {
 	expire  ExpireFunc
 	prove   func(context.Context) error // see WithProof; may be nil
 	logger  hclog.Logger
 	metrics *Metrics
-	wake    chan struct{} // something may be due earlier than Run expects
+	wake    chan struct{} // signals that a lease may be due earlier than Run expects
 
 	mu         sync.Mutex
 	clock      clock
 	table      *table
-	recorded   bool                // each lease without a key has a record
-	serial     int64               // of the last id made here
-	unreadable map[string]struct{} // keys with a lease that isn't known and can't be ours
+	recorded   bool                // see Record
+	serial     int64               // serial number of the last id issued
+	unreadable map[string]struct{} // keys whose lease id is unknown and not in Netsy's format
 }
 
 // Option configures an Expirer.
 type Option func(*Expirer)
 
-// WithLogger makes the Expirer log what it has to repeat.
+// WithLogger sets the logger for failed expiries.
 func WithLogger(l hclog.Logger) Option { return func(e *Expirer) { e.logger = l } }
 
-// WithMetrics makes the Expirer count in m.
+// WithMetrics sets the Expirer's metrics.
 func WithMetrics(m *Metrics) Option { return func(e *Expirer) { e.metrics = m } }
 
-// NewExpirer makes the Expirer of a term that started at start: a value of
-// time.Now in this process, not before anything that an earlier Primary granted or renewed.
-// Later is safe. Restore the leases and Attach the keys there are, then Run it.
+// NewExpirer returns the Expirer of a term. start must come from time.Now in this process, and must not precede any
+// grant or renewal by an earlier Primary; a later time is safe. Call Restore for the existing leases and Attach for
+// their keys, and then Run.
 func NewExpirer(start time.Time, expire ExpireFunc, opts ...Option) *Expirer {
 	e := &Expirer{
 		expire: expire, clock: clock{lead: forever, proven: start}, serial: rand.Int64N(serials),
@@ -102,7 +103,8 @@ func NewExpirer(start time.Time, expire ExpireFunc, opts ...Option) *Expirer {
 // now reads the clock. The caller holds mu.
 func (e *Expirer) now() time.Duration { return e.clock.at(time.Now()) }
 
-// Grant makes a lease of ttl seconds, at least MinTTL, whose id says its terms, and returns its id and TTL. It has no record.
+// Grant creates a lease without a record, and returns its id and TTL. The TTL is ttl seconds but at least MinTTL, and
+// is encoded in the id.
 func (e *Expirer) Grant(ttl int64) (id, granted int64, err error) {
 	if ttl > MaxTTL {
 		return 0, 0, fmt.Errorf("%w: %d s, at most %d s are possible", ErrLeaseTTLTooLarge, ttl, MaxTTL)
@@ -120,8 +122,9 @@ func (e *Expirer) Grant(ttl int64) (id, granted int64, err error) {
 	return id, ttl, nil
 }
 
-// Prepare returns the id and the TTL of a lease that is to be recorded. id 0: any. owner is the user against whose
-// share the lease counts; empty: somebody who may write all keys, and whom only the quota bounds.
+// Prepare validates the grant of a lease with a record, and returns its id and TTL. It chooses an id if id is 0. The
+// lease counts against owner's share. owner is empty for a caller that may write all keys, whose leases are limited
+// only by the quota.
 func (e *Expirer) Prepare(id, ttl int64, owner string) (newID, granted int64, err error) {
 	if ttl > maxRecordedTTL {
 		return 0, 0, fmt.Errorf("%w: %d s, at most %d s are possible", ErrLeaseTTLTooLarge, ttl, int64(maxRecordedTTL))
@@ -139,7 +142,7 @@ func (e *Expirer) Prepare(id, ttl int64, owner string) (newID, granted int64, er
 	return id, max(ttl, MinTTL), nil
 }
 
-// Granted takes in a lease whose record has revision at. owner is as for Prepare.
+// Granted adds a lease whose record was written at revision at. owner is as for Prepare.
 func (e *Expirer) Granted(id, ttl int64, at record.Revision, owner string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -148,7 +151,7 @@ func (e *Expirer) Granted(id, ttl int64, at record.Revision, owner string) {
 	e.changed()
 }
 
-// Disown frees the share of a user who was deleted. The leases last as long as they would have.
+// Disown frees the share of a deleted user. The user's leases keep their expiry times.
 func (e *Expirer) Disown(owner string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -159,8 +162,8 @@ func (e *Expirer) Disown(owner string) {
 	}
 }
 
-// Restore takes in a lease that is recorded as the term begins: it has its whole TTL again. A TTL of 0 means that an
-// earlier Primary has begun to end it.
+// Restore adds a recorded lease at the start of the term, with its full TTL. A TTL of 0 means that an earlier Primary
+// has begun to end it.
 func (e *Expirer) Restore(l record.Lease) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -168,7 +171,7 @@ func (e *Expirer) Restore(l record.Lease) {
 	e.changed()
 }
 
-// Record says that from now on a lease has a record, or a key that holds it, or it isn't one.
+// Record switches to recorded leases. From then on, an id is valid only if it has a record or a key is attached to it.
 func (e *Expirer) Record() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -182,8 +185,8 @@ func (e *Expirer) Recorded() bool {
 	return e.recorded
 }
 
-// Renew gives a lease its whole TTL again, in memory only, and returns that and the revision of its record. One that
-// has run out can be renewed until End is called for it, and never afterwards.
+// Renew resets a lease to its full TTL, in memory only, and returns the TTL and the revision of the lease's record. An
+// expired lease can still be renewed until End is called for it.
 func (e *Expirer) Renew(id int64) (ttl int64, at record.Revision, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -195,7 +198,7 @@ func (e *Expirer) Renew(id int64) (ttl int64, at record.Revision, err error) {
 	return int64(l.ttl / time.Second), l.at, nil
 }
 
-// Held yields the keys of a lease, in no order. The loop must not call e.
+// Held yields the keys of a lease, in unspecified order. The loop body must not call e's methods.
 func (e *Expirer) Held(id int64) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		e.mu.Lock()
@@ -206,7 +209,7 @@ func (e *Expirer) Held(id int64) iter.Seq[string] {
 	}
 }
 
-// Bounds returns two keys; no key of the lease is before the first or after the last.
+// Bounds returns an inclusive range that contains all keys of the lease.
 func (e *Expirer) Bounds(id int64) (first, last string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -216,13 +219,13 @@ func (e *Expirer) Bounds(id int64) (first, last string) {
 	return "", ""
 }
 
-// Status is what a lease is at a moment.
+// Status describes the current state of a lease.
 type Status struct {
 	TTL, Remaining time.Duration
-	Keys           []string // in order
+	Keys           []string // sorted
 }
 
-// Status describes a lease, with its keys if they are wanted.
+// Status describes a lease, including its keys if keys is set.
 func (e *Expirer) Status(id int64, keys bool) (Status, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -244,7 +247,7 @@ func (e *Expirer) Len() int {
 	return len(e.table.leases)
 }
 
-// All lists the leases, the one that ends first before the others.
+// All returns the ids of all leases, ordered by expiry time.
 func (e *Expirer) All() []int64 {
 	type row struct {
 		id  int64
@@ -264,19 +267,19 @@ func (e *Expirer) All() []int64 {
 	return ids
 }
 
-// Part is what goes of a lease at one revision: all of it, unless it has very many keys.
+// Part is the portion of a lease that one revision deletes. That is the whole lease unless it has very many keys.
 type Part struct {
 	Lease record.Lease
-	Keys  []string // in order
-	Last  bool     // nothing of the lease is left afterwards
+	Keys  []string // sorted
+	Last  bool     // this part ends the lease
 }
 
-// End ends a lease, or the next part of one, by calling write, which returns the revision that it made. write may make
-// the part smaller, and must not call e. If expired is set, End does so only if the lease has run out. ErrLeaseNotFound
-// means that the lease isn't there, or has been renewed.
+// End ends a lease, or its next part, by calling write, which returns the revision that it created. write may shrink
+// the part, and must not call e's methods. If expired is set, End acts only if the lease has expired. It returns
+// ErrLeaseNotFound if the lease doesn't exist or has been renewed.
 //
-// The decision and the write are one step, so a renewal either comes before it, and prevents an expiry, or comes after
-// it, and fails. If write fails, nothing has changed.
+// The check and the write are atomic, so a renewal either comes first and prevents the expiry, or comes second and
+// fails. If write fails, nothing has changed.
 func (e *Expirer) End(id int64, expired bool, write func(*Part) (record.Revision, error)) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -293,16 +296,16 @@ func (e *Expirer) End(id int64, expired bool, write func(*Part) (record.Revision
 	case part.Last:
 		e.table.drop(l)
 	case !l.ending():
-		e.table.beginEnding(l, rev, e.now()+retryDelay) // Run takes over if the caller doesn't go on
+		e.table.beginEnding(l, rev, e.now()+retryDelay) // Run takes over if the caller doesn't continue
 	}
 	e.changed()
 	return nil
 }
 
-// nextID returns an id that no lease has, and that says ttl; a lease with a record says 0.
+// nextID returns an unused id that encodes ttl, which is 0 for a lease with a record.
 //
-// Each term counts on from a random serial number. Nothing that the cluster stores could serve instead, since a restore
-// takes all of it back, while the holders of later leases live on. Neither could the clock, which may be wrong.
+// Each term counts up from a random serial number. A stored counter would not work, because a restore rolls it back
+// while clients still hold later ids. Neither would the clock, which may be wrong.
 func (e *Expirer) nextID(ttl int64) int64 {
 	for {
 		e.serial = (e.serial + 1) % serials
@@ -312,13 +315,13 @@ func (e *Expirer) nextID(ttl int64) int64 {
 	}
 }
 
-// Valid returns nil if a key may be given lease id now, else ErrLeaseNotFound.
+// Valid returns ErrLeaseNotFound unless a key may be attached to the lease now.
 func (e *Expirer) Valid(id int64) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch l := e.table.leases[id]; {
 	case l != nil && !l.ending():
-		return nil // it may have run out; then the key goes with it
+		return nil // if the lease has already expired, the key is deleted with it
 	case l != nil, e.recorded:
 		return fmt.Errorf("%w: %016x", ErrLeaseNotFound, id)
 	}
@@ -326,25 +329,26 @@ func (e *Expirer) Valid(id int64) error {
 	if err != nil {
 		return err
 	}
-	// It was granted in an earlier term, or here and has run out: then it has by this rule, too.
+	// The lease is from an earlier term, or from this term but expired and forgotten. This check also rejects the
+	// latter.
 	if end := endsAt(false, 0, old.TTL()); over(end, e.now()) {
 		return fmt.Errorf("%w: %s ran out", ErrLeaseNotFound, old)
 	}
 	return nil
 }
 
-// Attach takes on a key as it is at the start of the term.
+// Attach registers an existing key and its lease at the start of the term.
 func (e *Expirer) Attach(key []byte, lease int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.holds(key, lease)
+	e.setLease(key, lease)
 	e.changed()
 }
 
-// Observe takes note of changes as they are evaluated.
+// Observe updates the leases' keys from the events of an evaluated write.
 func (e *Expirer) Observe(events []*mvccpb.Event) {
-	if !slices.ContainsFunc(events, concerns) {
-		return // nearly all writes of some, and no lock for them
+	if !slices.ContainsFunc(events, affectsLease) {
+		return // the common case takes no lock
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -353,19 +357,19 @@ func (e *Expirer) Observe(events []*mvccpb.Event) {
 		if ev.Type == mvccpb.DELETE {
 			lease = 0
 		}
-		e.holds(ev.Kv.Key, lease)
+		e.setLease(ev.Kv.Key, lease)
 	}
 	e.changed()
 }
 
-// concerns reports whether a key has or had a lease; one whose previous state isn't known may have had one.
-func concerns(ev *mvccpb.Event) bool {
+// affectsLease reports whether an event's key has or had a lease. A deleted key without PrevKv may have had one.
+func affectsLease(ev *mvccpb.Event) bool {
 	return ev.Kv.Lease != 0 || ev.PrevKv != nil && ev.PrevKv.Lease != 0 || ev.PrevKv == nil && ev.Type == mvccpb.DELETE
 }
 
-// holds notes which lease key holds, 0 for none. A key whose lease isn't known, and can't be one of
-// ours (it was imported), is only counted: nobody knows when it should end.
-func (e *Expirer) holds(key []byte, lease int64) {
+// setLease records the lease of key, or 0 for none. An imported key may have a lease id that is unknown and not in
+// Netsy's format. Such a key is only counted, because its TTL is unknown.
+func (e *Expirer) setLease(key []byte, lease int64) {
 	if record.IsReserved(key) {
 		return
 	}
@@ -382,7 +386,7 @@ func (e *Expirer) holds(key []byte, lease int64) {
 	}
 }
 
-// changed publishes the counts and lets Run look again.
+// changed updates the metrics and wakes Run.
 func (e *Expirer) changed() {
 	e.metrics.leases.Set(float64(len(e.table.leases)))
 	e.metrics.keys.Set(float64(len(e.table.keys)))
@@ -397,8 +401,7 @@ func (e *Expirer) wakeRun() {
 	}
 }
 
-// Run ends leases as they run out, until ctx ends. It is called
-// once, after what there is was restored and attached.
+// Run ends leases as they expire, until ctx is done. Call it once, after all calls to Restore and Attach.
 func (e *Expirer) Run(ctx context.Context) {
 	if e.prove != nil {
 		var wg sync.WaitGroup
@@ -419,8 +422,8 @@ func (e *Expirer) Run(ctx context.Context) {
 	}
 }
 
-// untilNext returns how long Run may rest, and what may end the rest early. After
-// a failure nothing may: the next attempt would fail as well.
+// untilNext returns how long Run may sleep, and a channel that wakes it early. After a failure the channel is nil,
+// because an immediate retry would fail too.
 func (e *Expirer) untilNext(failed bool) (time.Duration, <-chan struct{}) {
 	if failed {
 		return retryDelay, nil
@@ -434,8 +437,7 @@ func (e *Expirer) untilNext(failed bool) (time.Duration, <-chan struct{}) {
 	return at - e.now(), e.wake
 }
 
-// sweep ends what is due, as much as one pass takes on. failed says that some
-// of it is still there because of an error.
+// sweep ends up to sweepSize expired leases, and reports whether any of them failed.
 func (e *Expirer) sweep(ctx context.Context) (failed bool) {
 	e.mu.Lock()
 	due := e.table.expired(e.now(), retryDelay, sweepSize)
@@ -456,7 +458,7 @@ func (e *Expirer) sweep(ctx context.Context) (failed bool) {
 	}
 	err := g.Wait()
 	if err != nil && ctx.Err() == nil {
-		e.logger.Warn("leases that have run out could not be ended, will try again", "event", logevent.LeaseExpiryFailed, "leases", failures.Load(), "in", retryDelay, "error", err)
+		e.logger.Warn("could not delete expired leases; will retry", "event", logevent.LeaseExpiryFailed, "leases", failures.Load(), "in", retryDelay, "error", err)
 	}
 	return err != nil
 }
@@ -472,5 +474,5 @@ func (e *Expirer) expireOne(ctx context.Context, id int64) error {
 	return nil
 }
 
-// Expired counts keys that went with their lease.
+// Expired counts keys that were deleted because their lease expired.
 func (e *Expirer) Expired(keys int) { e.metrics.expired.Add(float64(keys)) }

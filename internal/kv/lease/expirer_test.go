@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// primary stands for the sequencer: it holds keys and deletes on request.
+// primary is a fake sequencer that holds keys and deletes them on request.
 type primary struct {
 	t       *testing.T
 	e       *Expirer
@@ -85,7 +85,7 @@ func endPart(e *Expirer, id int64, expired bool) (part Part, err error) {
 	return part, err
 }
 
-// nextPart returns what would go with a lease, by a write that fails.
+// nextPart returns the next part of a lease without ending it, by failing the write.
 func nextPart(e *Expirer, id int64, expired bool) (part Part, err error) {
 	failed := errors.New("the disk fails")
 	err = e.End(id, expired, func(p *Part) (record.Revision, error) {
@@ -316,7 +316,7 @@ func TestLargeLease(t *testing.T) {
 	})
 }
 
-// Few long keys end a part as many short ones do.
+// A part is limited by the size of its keys as well as by their number.
 func TestLongKeys(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := term(t, map[string]int64{})
@@ -331,7 +331,7 @@ func TestLongKeys(t *testing.T) {
 	})
 }
 
-// The event of a deletion ends the hold, whatever else it says.
+// A delete event detaches the key, whatever its lease fields are.
 func TestDeletionsDetach(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := term(t, map[string]int64{})
@@ -394,8 +394,7 @@ func TestRunStopsWhileDeleting(t *testing.T) {
 	})
 }
 
-// A lease with a record lasts for its whole TTL from each renewal on, with keys or without, and ends by being
-// ended.
+// A recorded lease lasts its full TTL after each renewal, with or without keys, and is removed only by End.
 func TestRecordedLeases(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := term(t, map[string]int64{})
@@ -448,8 +447,8 @@ func TestRecordedLeases(t *testing.T) {
 	})
 }
 
-// The next Primary gives each recorded lease its whole TTL again. Once leases have records, an id without one is
-// valid for keys that hold it, and no others: what was revoked doesn't come back.
+// The next Primary resets each recorded lease to its full TTL. Once leases are recorded, an id without a record is
+// valid only while keys are attached to it, so a revoked lease never comes back.
 func TestRestoredLeases(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		old := term(t, map[string]int64{})
@@ -488,7 +487,7 @@ func TestConcerns(t *testing.T) {
 		{mvccpb.Event{Type: mvccpb.DELETE, Kv: kv(0), PrevKv: kv(1)}, true},
 		{mvccpb.Event{Type: mvccpb.DELETE, Kv: kv(0)}, true},
 	} {
-		if got := concerns(&c.ev); got != c.want {
+		if got := affectsLease(&c.ev); got != c.want {
 			t.Errorf("%v: %v", &c.ev, got)
 		}
 	}
@@ -508,7 +507,7 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-// Once a part of a lease has gone, nothing brings it back, and the rest goes too, though nobody asks for it again.
+// Once part of a lease has been deleted, the lease can't be revived, and the rest is deleted without another request.
 func TestEndingIsFinal(t *testing.T) {
 	defer func(n int) { MaxKeys = n }(MaxKeys)
 	MaxKeys = 1

@@ -1,5 +1,5 @@
 // Package lease gives keys a time to live. The Primary deletes the keys of a lease
-// that has run out. See DESIGN.md.
+// that has expired. See DESIGN.md.
 package lease
 
 import (
@@ -9,11 +9,10 @@ import (
 )
 
 var (
-	// ErrLeaseNotFound means that the id is none that this package makes, or that
-	// its lease has run out. Both are final.
+	// ErrLeaseNotFound means that the id is invalid, or that its lease has expired. Both are permanent.
 	ErrLeaseNotFound = errors.New("lease: not found")
 
-	// ErrLeaseTTLTooLarge means that the TTL asked for is above MaxTTL.
+	// ErrLeaseTTLTooLarge means that the requested TTL is above MaxTTL.
 	ErrLeaseTTLTooLarge = errors.New("lease: TTL is too large")
 )
 
@@ -29,9 +28,9 @@ const (
 
 func seconds(ttl int64) time.Duration { return time.Duration(ttl) * time.Second }
 
-// An id is a positive int64: 24 bits of TTL in seconds, between the upper 31 and the lower 8 bits of a serial number.
-// A Minter, like the Primaries of earlier versions, makes the upper bits the seconds since the start of 2024 (UTC),
-// which is where their names come from. Nothing is ever decided by them.
+// An id is a positive int64 with 24 bits of TTL in seconds, between the upper 31 and the lower 8 bits of a serial
+// number. A Minter, like the Primaries of earlier versions, sets the upper bits to the seconds since the start of 2024
+// (UTC), hence the names below. No decision depends on that time.
 const (
 	sequenceBits = 8
 	ttlBits      = 24
@@ -39,13 +38,13 @@ const (
 
 	maxSecond = 1<<secondBits - 1
 
-	// serials is how many serial numbers there are: the upper bits are never 0.
+	// serials is the number of valid serial numbers, whose upper bits are never 0.
 	serials = maxSecond << sequenceBits
 )
 
 var idEpoch = time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// ID identifies a lease and carries its terms.
+// ID identifies a lease and encodes its TTL.
 type ID int64
 
 // makeID makes the id of a lease granted at second (since idEpoch, above 0).
@@ -53,8 +52,8 @@ func makeID(second, ttl int64, sequence uint8) ID {
 	return ID(second<<(ttlBits+sequenceBits) | ttl<<sequenceBits | int64(sequence))
 }
 
-// Parse checks that id may come from this package. The error is ErrLeaseNotFound:
-// no other lease exists.
+// Parse checks that id has this package's format. Otherwise it returns ErrLeaseNotFound, because no such lease can
+// exist.
 func Parse(id int64) (ID, error) {
 	l := ID(id)
 	switch {
@@ -71,7 +70,7 @@ func Parse(id int64) (ID, error) {
 // TTL returns the lease's time to live.
 func (l ID) TTL() time.Duration { return time.Duration(l.seconds()) * time.Second }
 
-// GrantedAt returns the upper bits as a time: for an id of a Minter, when the lease was taken over.
+// GrantedAt interprets the upper bits as a time. For an id from a Minter, that is when the lease was imported.
 func (l ID) GrantedAt() time.Time { return idEpoch.Add(time.Duration(l.second()) * time.Second) }
 
 func (l ID) String() string { return fmt.Sprintf("%016x", int64(l)) }
@@ -79,8 +78,7 @@ func (l ID) String() string { return fmt.Sprintf("%016x", int64(l)) }
 func (l ID) second() int64  { return int64(l) >> (ttlBits + sequenceBits) }
 func (l ID) seconds() int64 { return int64(l) >> sequenceBits & MaxTTL }
 
-// secondAt returns now as an id writes it, within what an id can hold: a clock
-// that is off costs readability, not correctness.
+// secondAt converts now to an id's upper bits, clamped to their range. A wrong clock only makes GrantedAt wrong.
 func secondAt(now time.Time) int64 {
 	return min(max(now.Unix()-idEpoch.Unix(), 1), maxSecond)
 }

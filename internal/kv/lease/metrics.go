@@ -5,7 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics of the leases of a term.
+// Metrics holds the Prometheus metrics of a term's leases.
 type Metrics struct {
 	granted    prometheus.Counter
 	leases     prometheus.Gauge
@@ -29,7 +29,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		granted:    counter("granted_total", "Leases granted."),
 		leases:     gauge("leases", "Leases that have keys or may still get some."),
 		keys:       gauge("lease_keys", "Keys that hold a lease."),
-		unreadable: gauge("lease_unreadable_keys", "Keys whose lease id is none of Netsy's; they never expire."),
+		unreadable: gauge("lease_unreadable_keys", "Keys whose lease id is not in Netsy's format; they never expire."),
 		expired:    counter("expired_keys_total", "Keys whose lease ran out."),
 		failures:   counter("expire_failures_total", "Failed attempts to delete an expired key."),
 	}

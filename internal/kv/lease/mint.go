@@ -5,21 +5,19 @@ import (
 	"time"
 )
 
-// ErrNoIDs means that a Minter has made all ids that there are before its start: 22
-// million a day since 2024.
+// ErrNoIDs means that a Minter has run out of ids. It has 22 million for each day since the start of 2024.
 var ErrNoIDs = errors.New("lease: no ids are left")
 
-// Minter makes ids for leases that were granted elsewhere and are taken over, all before
-// the first Primary. It counts down from now. It isn't safe for concurrent use.
+// Minter creates ids for imported leases, before the cluster has its first Primary. It counts down from the current
+// time. It is not safe for concurrent use.
 type Minter struct{ next int64 }
 
-// NewMinter makes a Minter whose first id says that it was granted at now.
+// NewMinter returns a Minter whose first id has now as its grant time.
 func NewMinter(now time.Time) *Minter {
 	return &Minter{next: secondAt(now)<<sequenceBits | (1<<sequenceBits - 1)}
 }
 
-// Mint makes an id with a TTL of at least ttl seconds, and at least MinTTL; above MaxTTL
-// it is ErrLeaseTTLTooLarge.
+// Mint returns an id with a TTL of ttl seconds, but at least MinTTL. It returns ErrLeaseTTLTooLarge above MaxTTL.
 func (m *Minter) Mint(ttl int64) (int64, error) {
 	if ttl > MaxTTL {
 		return 0, ErrLeaseTTLTooLarge

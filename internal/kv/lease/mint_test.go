@@ -31,7 +31,7 @@ func TestMint(t *testing.T) {
 }
 
 func TestMintEnds(t *testing.T) {
-	m := NewMinter(idEpoch.Add(-time.Hour)) // a clock that is off
+	m := NewMinter(idEpoch.Add(-time.Hour)) // a wrong clock
 	for range 256 {
 		if _, err := m.Mint(MaxTTL); err != nil {
 			t.Fatal(err)

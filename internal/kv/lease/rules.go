@@ -5,10 +5,9 @@ import "time"
 // All times here are readings of the Expirer's clock, counted from the
 // start of the term. No wall clock is ever compared with another.
 
-// endsAt is when a lease ends: ttl after its grant if this process granted it in
-// this term. Of any other, only the TTL is known, and that it was granted before
-// the term began: counted from there it can't end too early. So a change of
-// Primary may lengthen a lease, and never shortens it.
+// endsAt returns when a lease expires. For a lease granted in this term, that is ttl after the grant. Any other lease
+// was granted at an unknown time before the term, so its TTL counts from the start of the term. A change of Primary may
+// therefore extend a lease, but never shortens it.
 func endsAt(grantedHere bool, grantedAt, ttl time.Duration) time.Duration {
 	if grantedHere {
 		return grantedAt + ttl
@@ -16,5 +15,5 @@ func endsAt(grantedHere bool, grantedAt, ttl time.Duration) time.Duration {
 	return ttl
 }
 
-// over says whether a lease that ends at end has run out at now.
+// over reports whether a lease that expires at end has expired at now.
 func over(end, now time.Duration) bool { return now >= end }

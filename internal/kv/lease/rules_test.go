@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// A lease is followed through terms, each with its own clock: granted in one, then
-// known to those after it only by its id. It must never end before grant + TTL of
-// real time, and in the term that granted it, it must end exactly then.
+// A lease is granted in one term, and later terms, each with its own clock, know only its id. It must never expire
+// before grant + TTL in real time, and must expire exactly then in the term that granted it.
 func TestNoChangeOfPrimaryShortensALease(t *testing.T) {
 	const n = 6
 	for granted := time.Duration(0); granted < n; granted++ {
@@ -33,8 +32,7 @@ func TestNoChangeOfPrimaryShortensALease(t *testing.T) {
 	}
 }
 
-// What was granted here is forgotten when it is over and has no keys; the rule for
-// unknown leases must then say that it is over.
+// An expired lease without keys is forgotten, so the rule for unknown leases must also consider it expired.
 func TestForgettingIsConsistent(t *testing.T) {
 	for granted := time.Duration(0); granted < 6; granted++ {
 		for ttl := time.Duration(1); ttl < 6; ttl++ {

@@ -10,40 +10,40 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// table knows the leases of a term, the keys that hold them, and which ends next.
-// Times are counted from the start of the term. It is not safe for concurrent use.
+// table holds a term's leases, their keys and their expiry schedule. Times are relative to the start of the term. It is
+// not safe for concurrent use.
 type table struct {
 	leases map[int64]*entry
 	keys   map[string]*entry // the lease that each key holds
 	due    schedule          // every entry, by its next deadline
-	idle   int               // entries without keys
-	shares *limit.Pool       // those of them that have an owner
+	idle   int               // number of entries without keys
+	shares *limit.Pool       // entries without keys, counted by owner
 }
 
-// entry is a lease that has a record or keys, or was granted here and may still get some.
+// entry is a lease that has a record or keys, or was granted in this term and may still get keys.
 type entry struct {
 	id   int64
-	ttl  time.Duration       // 0: see ending
-	at   record.Revision     // of its record; 0: it has none, and its id says its terms
+	ttl  time.Duration       // 0 once the lease is ending
+	at   record.Revision     // revision of the record; 0 if there is none, and the id encodes the TTL
 	here bool                // granted by this process in this term
 	end  time.Duration       // when the lease ends
-	due  time.Duration       // when to look at it: at its end, later if deleting its keys takes long
+	due  time.Duration       // next check: at end, or later while deleting its keys is retried
 	keys map[string]struct{} // nil if there are none
-	pos  int                 // in the schedule
+	pos  int                 // index in the schedule
 
-	created     record.Revision // of its record's first version
-	owner       string          // the user who was granted it in this term; may be empty
-	first, last string          // of all keys that it has held since it last had none
+	created     record.Revision // create revision of the record
+	owner       string          // the user to whom this term granted it; may be empty
+	first, last string          // bounds of all keys attached since the lease was last empty
 }
 
-// ending reports whether some keys have gone with the lease already. Then all will.
+// ending reports whether the lease has been partly deleted, which is irreversible.
 func (e *entry) ending() bool { return e.ttl == 0 }
 
 func newTable() *table {
 	return &table{leases: map[int64]*entry{}, keys: map[string]*entry{}, shares: limit.NewPool(maxIdle)}
 }
 
-// countIdle counts e as a lease without keys if n is 1, and no longer if n is -1.
+// countIdle adds e to the counts of keyless leases if n is 1, and removes it if n is -1.
 func (t *table) countIdle(e *entry, n int) {
 	t.idle += n
 	if e.owner != "" {
@@ -60,7 +60,7 @@ func (t *table) setOwner(e *entry, owner string) {
 	e.owner = owner
 }
 
-// add takes in a lease that was granted at now, or before this term.
+// add inserts a lease that was granted at now if here is set, and otherwise before this term.
 func (t *table) add(id int64, ttl time.Duration, at record.Revision, here bool, now time.Duration) *entry {
 	end := endsAt(here, now, ttl)
 	e := &entry{id: id, ttl: ttl, created: at, at: at, here: here, end: end, due: end}
@@ -70,21 +70,21 @@ func (t *table) add(id int64, ttl time.Duration, at record.Revision, here bool, 
 	return e
 }
 
-// renew lets e last for its whole TTL from now on.
+// renew resets e to its full TTL.
 func (t *table) renew(e *entry, now time.Duration) {
 	e.here, e.end, e.due = true, now+e.ttl, now+e.ttl
 	heap.Fix(&t.due, e.pos)
 }
 
-// beginEnding notes that the first of several parts of e went at revision at, where its record got a TTL of 0. The
-// rest is due at the given time.
+// beginEnding records that revision at deleted the first part of e, and set its record's TTL to 0. The rest is due at
+// the given time.
 func (t *table) beginEnding(e *entry, at record.Revision, due time.Duration) {
 	e.created, e.at = cmp.Or(e.created, at), at
 	e.ttl, e.end, e.due = 0, 0, due
 	heap.Fix(&t.due, e.pos)
 }
 
-// attach notes that key holds a lease now, and no other. One that isn't known is of an earlier term, and says its terms.
+// attach moves key to the lease id. An unknown lease is from an earlier term, and gets its TTL from the id.
 func (t *table) attach(key string, id int64, now time.Duration) {
 	e := t.leases[id]
 	if e != nil && t.keys[key] == e {
@@ -103,7 +103,7 @@ func (t *table) attach(key string, id int64, now time.Duration) {
 	t.keys[key] = e
 }
 
-// detach notes that key holds no lease.
+// detach removes key from its lease, if it has one.
 func (t *table) detach(key string, now time.Duration) {
 	e := t.keys[key]
 	if e == nil {
@@ -121,7 +121,7 @@ func (t *table) detach(key string, now time.Duration) {
 	}
 }
 
-// drop forgets e and what its keys hold.
+// drop removes e and detaches its keys.
 func (t *table) drop(e *entry) {
 	for key := range e.keys {
 		delete(t.keys, key)
@@ -133,7 +133,7 @@ func (t *table) drop(e *entry) {
 	heap.Remove(&t.due, e.pos)
 }
 
-// next returns when there is something to do; ok is false if nothing ever is.
+// next returns the earliest due time, or false if the table is empty.
 func (t *table) next() (at time.Duration, ok bool) {
 	if len(t.due) == 0 {
 		return 0, false
@@ -141,8 +141,8 @@ func (t *table) next() (at time.Duration, ok bool) {
 	return t.due[0].due, true
 }
 
-// expired returns up to limit leases that have run out, and puts them off by retry: what is still there then is
-// returned again. Leases without keys and without a record that have run out are forgotten.
+// expired returns up to limit expired leases, and reschedules them after retry in case they still exist then. It drops
+// expired leases that have neither keys nor a record.
 func (t *table) expired(now, retry time.Duration, limit int) (ids []int64) {
 	for len(t.due) > 0 && over(t.due[0].due, now) && len(ids) < limit {
 		e := t.due[0]
@@ -157,7 +157,8 @@ func (t *table) expired(now, retry time.Duration, limit int) (ids []int64) {
 	return ids
 }
 
-// held returns up to limit keys of e with about as many bytes as fit, in order, and whether that is all.
+// held returns up to limit keys of e, of about the given total size, in sorted order. all reports whether e has no
+// others.
 func (e *entry) held(limit, bytes int) (keys []string, all bool) {
 	for key := range e.keys {
 		if len(keys) == limit || bytes <= 0 {

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The table must agree with a model that keeps everything and looks at all of it.
+// The table must agree with a naive model that keeps and scans every lease.
 func TestTable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := model{t: t, table: newTable(), leases: map[int64]*modelLease{}, holds: map[string]int64{}}
@@ -52,7 +52,7 @@ func (m *model) grant(t *rapid.T) {
 	m.leases[int64(id)] = &modelLease{ttl: id.TTL(), end: m.now + id.TTL(), recorded: recorded, here: true}
 }
 
-// known draws a lease that the table has; 0: there is none.
+// known draws the id of a lease in the table, or 0 if it is empty.
 func (m *model) known(t *rapid.T) int64 {
 	ids := slices.Sorted(maps.Keys(m.table.leases))
 	if len(ids) == 0 {
@@ -102,7 +102,7 @@ func (m *model) pass(t *rapid.T) {
 
 func (m *model) expire(t *rapid.T) {
 	const retry = time.Nanosecond
-	m.now++ // so that nothing is put off
+	m.now++ // so that rescheduled leases are due again
 	limit, due := rapid.IntRange(1, 4).Draw(t, "limit"), 0
 	for id := range m.table.leases {
 		if l := m.leases[id]; l.end <= m.now && (l.recorded || m.held(id) > 0) {

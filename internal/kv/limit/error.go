@@ -10,19 +10,19 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// Error refuses a request that goes beyond a limit. Nothing was changed.
+// Error reports that a request exceeds a limit. Nothing was changed.
 type Error struct {
 	Cause  string
 	Advice string
-	// Parts, if there are any, replace Advice. They are ranges that can each be deleted at once, from the beginning of a
-	// range that can't.
+	// Parts, if not empty, replaces Advice. It splits the beginning of an oversized delete into ranges that are small
+	// enough.
 	Parts []Range
 }
 
-// Range is the keys from Key up to End, which is not included.
+// Range is the key range [Key, End).
 type Range struct{ Key, End string }
 
-// maxAdvice keeps the text below the size at which it is cut when it is forwarded.
+// maxAdvice keeps the message short enough not to be truncated when it is forwarded.
 const maxAdvice = 3000
 
 // Error begins with etcd's text for a request that is too large, which some clients look for.
@@ -30,17 +30,17 @@ func (e *Error) Error() string {
 	return "etcdserver: request is too large: " + e.Cause + "; " + e.advice()
 }
 
-// GRPCStatus returns what the client gets.
+// GRPCStatus returns the status that is sent to the client.
 func (e *Error) GRPCStatus() *status.Status { return status.New(codes.InvalidArgument, e.Error()) }
 
-// advice gives the arguments of each delete, and no whole command. Only the client knows by which endpoint and as which
-// user it came, and a pasted etcdctl without those would delete the keys of whichever cluster its shell names.
+// advice returns the arguments of each delete rather than a whole command. Only the client knows its endpoint and user,
+// and a pasted etcdctl command without them could delete keys in the wrong cluster.
 func (e *Error) advice() string {
 	var steps []string
 	size := 0
 	for _, p := range e.Parts {
 		step := text.Command("del", "--", p.Key, p.End)
-		if strings.Contains(p.Key+p.End, "\x00") { // no argument can hold it
+		if strings.Contains(p.Key+p.End, "\x00") { // a command-line argument can't contain NUL
 			step = fmt.Sprintf("the keys from %+q up to %+q", p.Key, p.End)
 		}
 		if size += len(step) + len(separator); size > maxAdvice {

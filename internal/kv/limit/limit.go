@@ -1,5 +1,5 @@
-// Package limit holds the limits on what one request may write, read and answer, and says how much a record counts
-// for. A request beyond a limit is refused before anything has changed. docs/etcd-compatibility.md states the limits
+// Package limit defines how much one request may write, read and return, and how records count towards those limits. A
+// request that exceeds a limit is refused before anything has changed. docs/etcd-compatibility.md documents the limits
 // for users.
 package limit
 
@@ -22,7 +22,7 @@ const (
 	Chunk = 32 << 20
 )
 
-// Request is more than any request may have, unless the operator has raised the limit.
+// Request is an upper bound for the size of a request, unless the operator has raised the limit.
 const Request = 2 << 20
 
 // The highest limits that an operator may set.
@@ -35,7 +35,7 @@ const (
 
 // Reading is how much one request may read.
 type Reading struct {
-	Keys   int64 // keys that the ranges and compares of a transaction go through
+	Keys   int64 // keys visited by the ranges and compares of a transaction
 	Values int64 // bytes of the values that are compared, sorted by, overwritten, or read from the history
 	Answer int64 // bytes of the keys and values in the answer, as KeyValueSize counts them
 }
@@ -43,35 +43,36 @@ type Reading struct {
 // ForRange returns the limits of a plain range: its answer may be as large as a gRPC message can be.
 func ForRange() Reading { return Reading{Values: 2000 << 20, Answer: 2000 << 20} }
 
-// ForReadOnlyTxn returns the limits of a transaction without puts and deletes. It holds up nobody, but its answer is
-// encoded into one buffer.
+// ForReadOnlyTxn returns the limits of a transaction without puts and deletes. It blocks no other request, but its
+// response is encoded into one buffer.
 func ForReadOnlyTxn() Reading { return Reading{Keys: 5_000_000, Values: 256 << 20, Answer: 256 << 20} }
 
 // ForWrite returns the limits of a request that writes. All other writes wait for it, and its answer must fit into the
 // message that takes it to a replica.
 func ForWrite() Reading { return Reading{Keys: 500_000, Values: 256 << 20, Answer: 60 << 20} }
 
-// What the other fields take at most beside key and value, with tags and lengths, in a data file or a message.
+// Upper bounds for the encoded size of all fields other than key and value, including tags and lengths, in a data file
+// or a message.
 const (
 	tombstoneOverhead = 108
 	putOverhead       = 136
 	keyValueOverhead  = 50
 )
 
-// PutSize returns what the record of a put counts for.
+// PutSize returns an upper bound for the encoded size of a put record.
 func PutSize(key, value int64) int64 { return key + value + putOverhead }
 
-// TombstoneSize returns what the record of a delete counts for.
+// TombstoneSize returns an upper bound for the encoded size of a tombstone.
 func TombstoneSize(key int64) int64 { return key + tombstoneOverhead }
 
-// KeyValueSize returns what a key with its value counts for in an answer.
+// KeyValueSize returns an upper bound for the encoded size of a KeyValue in a response.
 func KeyValueSize(key, value int64) int64 { return key + value + keyValueOverhead }
 
 // RecordSize returns an upper bound of the encoded size of a record that the sequencer made. A packed deletion counts
 // for all its tombstones, since that is how chunks and older replicas get it.
 func RecordSize(r *record.Record) int64 {
 	if rangedel.Packed(r) {
-		if d, err := rangedel.Open(r.Value); err == nil { // whoever unpacks a damaged one reports it
+		if d, err := rangedel.Open(r.Value); err == nil { // damage is reported when the record is unpacked
 			return int64(d.KeyBytes() + d.Len*tombstoneOverhead)
 		}
 	}

@@ -58,12 +58,12 @@ func TestPackedDeletionCountsForItsTombstones(t *testing.T) {
 	}
 }
 
-// TestLimitsFitTogether holds the limits against those of the formats and of gRPC.
+// TestLimitsFitTogether checks the limits against those of the file formats and of gRPC.
 func TestLimitsFitTogether(t *testing.T) {
 	if max(Chunk, Revision) > datafile.MaxChunkSize/2 {
 		t.Error("a chunk may be too large to be read")
 	}
-	if events := int64(Replaced + 2*Revision); max(events, ForRange().Answer) > math.MaxInt32 { // keys come twice in events
+	if events := int64(Replaced + 2*Revision); max(events, ForRange().Answer) > math.MaxInt32 { // each event has its key twice
 		t.Error("a response may be too large for gRPC")
 	}
 }

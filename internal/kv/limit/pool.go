@@ -1,16 +1,14 @@
 package limit
 
-// This file divides something that is limited, such as watches, among those who ask for it, so that none of them
-// can shut the others out.
-
-// Pool counts how much each holder has taken. It is not safe for concurrent use.
+// Pool shares a limited resource, such as watches, among holders so that none can starve the others. It is not safe for
+// concurrent use.
 type Pool struct {
 	most  int
 	total int
 	held  map[string]int
 }
 
-// NewPool returns a pool of which one holder can take at most most.
+// NewPool returns a pool with the given limit for a single holder.
 func NewPool(most int) *Pool { return &Pool{most: most, held: map[string]int{}} }
 
 // Fits reports whether holder may take n more.
@@ -24,7 +22,7 @@ func (p *Pool) Add(holder string, n int) {
 	}
 }
 
-// fair reports whether one holder may have held while all together have total. The pool has twice most, and a holder
-// must leave as much of it free as it has itself: the first greedy one gets most, the second half as much, and so on.
-// A hundredth of most is guaranteed to every holder, however many are greedy.
+// fair reports whether one holder may have held units while total are in use. The pool's capacity is 2*most, and a
+// holder must leave as much free as it holds. So the first greedy holder gets most, the second most/2, and so on. Every
+// holder is guaranteed most/100.
 func fair(held, total, most int) bool { return held <= most/100 || held <= 2*most-total }

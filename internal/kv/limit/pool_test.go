@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// takeAll takes one at a time until the pool refuses, and returns how many that were.
+// takeAll takes one unit at a time until the pool refuses, and returns the number taken.
 func takeAll(p *Pool, holder string) (n int) {
 	for ; p.Fits(holder, 1); n++ {
 		p.Add(holder, 1)

@@ -2,7 +2,7 @@ package quota
 
 import "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 
-// Message is u for other processes; nil: there is no quota.
+// Message converts u to its protobuf message, or to nil if there is no quota.
 func (u Use) Message() *peerpb.QuotaUse {
 	if u.Limit == 0 {
 		return nil
@@ -10,7 +10,7 @@ func (u Use) Message() *peerpb.QuotaUse {
 	return &peerpb.QuotaUse{InUse: u.InUse, Limit: u.Limit, Wanted: u.Wanted}
 }
 
-// Of returns what a message says.
+// Of converts a protobuf message to a Use.
 func Of(m *peerpb.QuotaUse) Use {
 	return Use{InUse: m.GetInUse(), Limit: m.GetLimit(), Wanted: m.GetWanted()}
 }

@@ -15,16 +15,16 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/auth"
 )
 
-// Tenants are the roles with a quota: how much their keys take, and how fast their users write. One goroutine tells of
-// changes, the one that evaluates writes; any may ask.
+// Tenants tracks the storage and the write rate of each role that has a quota. Only the goroutine that evaluates writes
+// may call Update and Grown. The other methods are safe for concurrent use.
 type Tenants struct {
 	now atomic.Pointer[tenants]
 
 	mu      sync.Mutex
-	waiting int // writes of all tenants
+	waiting int // number of waiting writes, across all tenants
 }
 
-// tenants never changes, but for the numbers in it.
+// tenants is immutable, except for its meters.
 type tenants struct {
 	roles map[string]*tenant
 	spans []span // by Key
@@ -36,23 +36,24 @@ type tenant struct {
 	*meter
 }
 
-// meter goes on while a role's quota changes.
+// meter holds a role's usage. It survives changes to the role's quota.
 type meter struct {
-	bytes   atomic.Int64 // a part of them until counted
+	bytes   atomic.Int64 // incomplete until counted is set
 	counted atomic.Bool
 	writes  *rate.Limiter
 	waiting int // guarded by Tenants.mu
 }
 
-// span is keys that a tenant may write.
+// span is a key range that a tenant may write.
 type span struct {
 	auth.Range
 	of *tenant
-	// furthest is the end of this span, or of one before it that ends later.
+	// furthest is the highest end among this span and those before it.
 	furthest string
 }
 
-// Update takes in the users and roles of a state, in which size says what a range takes. later has that counted.
+// Update adopts the roles and quotas of s. size returns the bytes stored in a range at the revision of s. For each role
+// with new ranges, Update passes later a function that counts their size.
 func (t *Tenants) Update(s *auth.State, size func(auth.Range) int64, later func(count func())) {
 	was := t.now.Load()
 	if len(s.Quotas()) == 0 {
@@ -64,11 +65,11 @@ func (t *Tenants) Update(s *auth.State, size func(auth.Range) int64, later func(
 		x := &tenant{quota: s.Quota(role), written: s.Written(role)}
 		if old := was.role(role); old != nil && slices.Equal(old.written, x.written) {
 			x.meter = old.meter
-			limit, burst := speed(x.quota)
+			limit, burst := rateLimit(x.quota)
 			x.writes.SetLimit(limit)
 			x.writes.SetBurst(burst)
 		} else {
-			m := &meter{writes: rate.NewLimiter(speed(x.quota))}
+			m := &meter{writes: rate.NewLimiter(rateLimit(x.quota))}
 			x.meter = m
 			later(func() {
 				for _, r := range x.written {
@@ -85,25 +86,26 @@ func (t *Tenants) Update(s *auth.State, size func(auth.Range) int64, later func(
 	slices.SortFunc(now.spans, func(a, b span) int { return cmp.Compare(a.Key, b.Key) })
 	for i := range now.spans {
 		s := &now.spans[i]
-		if s.furthest = s.End; i > 0 && ends(now.spans[i-1].furthest, s.End) > 0 {
+		if s.furthest = s.End; i > 0 && compareEnds(now.spans[i-1].furthest, s.End) > 0 {
 			s.furthest = now.spans[i-1].furthest
 		}
 	}
 	t.now.Store(now)
 }
 
-// saving is for how long a tenant may save up writes: so short that they don't hold others up.
-const saving = 100 * time.Millisecond
+// burstWindow is the period for which a tenant may save up unused writes. It is short so that a burst doesn't delay
+// other tenants.
+const burstWindow = 100 * time.Millisecond
 
-func speed(q auth.Quota) (limit rate.Limit, burst int) {
+func rateLimit(q auth.Quota) (limit rate.Limit, burst int) {
 	if q.Writes == 0 {
 		return rate.Inf, 0
 	}
-	return rate.Limit(q.Writes), max(1, int(float64(q.Writes)*saving.Seconds()))
+	return rate.Limit(q.Writes), max(1, int(float64(q.Writes)*burstWindow.Seconds()))
 }
 
-// ends compares ends of ranges, of which "" is the last.
-func ends(a, b string) int {
+// compareEnds compares two range ends, where "" means unbounded.
+func compareEnds(a, b string) int {
 	if a == "" || b == "" {
 		return cmp.Compare(len(b), len(a))
 	}
@@ -120,7 +122,7 @@ func (t *tenants) role(name string) *tenant {
 // Any reports whether there is a quota.
 func (t *Tenants) Any() bool { return t.now.Load() != nil }
 
-// Grown notes that a key takes more bytes than before.
+// Grown records a change in the size of a key and its value.
 func (t *Tenants) Grown(key []byte, bytes int64) {
 	spans := t.now.Load().spans
 	for i := sort.Search(len(spans), func(i int) bool { return spans[i].Key > string(key) }) - 1; i >= 0; i-- {
@@ -132,8 +134,8 @@ func (t *Tenants) Grown(key []byte, bytes int64) {
 	}
 }
 
-// Room reports whether the caller's quotas have room for size bytes more. While the keys of a role are still being
-// counted, it goes by what has been counted and written so far.
+// Room reports whether the caller's quotas have room for size more bytes. While a role's keys are still being counted,
+// it uses the partial count.
 func (t *Tenants) Room(a auth.Access, size int64) bool {
 	now := t.now.Load()
 	for _, role := range a.Bounded() {
@@ -145,13 +147,15 @@ func (t *Tenants) Room(a auth.Access, size int64) bool {
 }
 
 const (
-	// maxWait is half of what clients wait for an answer.
+	// maxWait is half of the default request timeout.
 	maxWait = 5 * time.Second
-	// maxWaiting is half of what a replica's requests have room for at the Primary: other tenants need some.
+	// maxWaiting is half of the requests that a replica may have in flight at the Primary, which leaves room for other
+	// tenants.
 	maxWaiting = 2048
 )
 
-// Wait returns once the caller may write again. false: too many wait already. It returns early when ctx ends, or over is closed.
+// Wait blocks until the caller's rate limits allow another write, ctx is done, or over is closed. It returns false
+// without waiting if the delay would be too long, or too many writes are already waiting.
 func (t *Tenants) Wait(ctx context.Context, a auth.Access, over <-chan struct{}) bool {
 	now := t.now.Load()
 	for _, role := range a.Bounded() {
@@ -170,10 +174,10 @@ func (t *Tenants) Wait(ctx context.Context, a auth.Access, over <-chan struct{})
 	return true
 }
 
-// enter reserves the tenant's next turn, and a place to wait in if that turn is not now. A tenant gets no more places than
-// it leaves free, so that it can't shut others out.
+// enter reserves the tenant's next write and, if that is delayed, one of the maxWaiting places. A tenant gets no more
+// places than it leaves free, so that it can't starve others.
 func (t *Tenants) enter(x *tenant) (delay time.Duration, ok bool) {
-	t.mu.Lock() // the limiter gives a cancelled turn back only if no later one was reserved
+	t.mu.Lock() // the limiter refunds a cancelled reservation only if no later one was made
 	defer t.mu.Unlock()
 	turn := x.writes.Reserve()
 	if delay = turn.Delay(); delay == 0 {
@@ -206,11 +210,11 @@ func (t *Tenants) leave(m *meter) {
 	t.waiting--
 }
 
-// TenantUse is what a role takes of its quota.
+// TenantUse is a role's usage of its quota.
 type TenantUse struct {
 	Role  string
 	Quota auth.Quota
-	InUse int64 // bytes; 0: none, or not known yet
+	InUse int64 // in bytes; 0 while the keys are still being counted
 }
 
 func (x *tenant) use() TenantUse {
@@ -221,7 +225,7 @@ func (x *tenant) use() TenantUse {
 	return u
 }
 
-// Use returns all roles with a quota, by name.
+// Use returns the usage of all roles with a quota, sorted by name.
 func (t *Tenants) Use() (all []TenantUse) {
 	now := t.now.Load()
 	if now == nil {

@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// world is users and roles, and the keys that there are, with what they take.
+// world holds users and roles, and the existing keys with their sizes.
 type world struct {
 	users *auth.State
 	keys  map[string]int64
@@ -82,8 +82,7 @@ func (w *world) access(name string) auth.Access {
 	return w.users.Access(&auth.Caller{Name: name}, time.Time{})
 }
 
-// TestTenantsCount: whatever becomes of keys, permissions and quotas, and however late it is counted, what a role's keys
-// take is known.
+// A role's usage is correct after any changes to keys, permissions and quotas, however late the initial count runs.
 func TestTenantsCount(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(t, "a", "b", "c")
@@ -139,7 +138,7 @@ func TestTenantsCount(t *testing.T) {
 	})
 }
 
-// TestTenantsWait: a tenant gets the writes a second that it may have, whoever else writes how much.
+// A tenant gets its full write rate, however much others write.
 func TestTenantsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "slow", "fast", "free")
@@ -176,7 +175,7 @@ func TestTenantsWait(t *testing.T) {
 	})
 }
 
-// TestTenantsRefuse: who would wait too long is refused at once, and takes nobody's turn.
+// A write that would wait too long is refused immediately, and doesn't consume the rate limit.
 func TestTenantsRefuse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "slow", "fast")
@@ -205,7 +204,7 @@ func TestTenantsRefuse(t *testing.T) {
 		if got := write("fast", 1000+maxWaiting/2+7); got != fmt.Sprintf("%d, 7 refused, after 102.4ms", 1000+maxWaiting/2) {
 			t.Error(got)
 		}
-		// A wait ends with its request, and with the term.
+		// A wait ends when its request is cancelled, or the term ends.
 		write("slow", 1)
 		ctx, cancel := context.WithCancel(t.Context())
 		over := make(chan struct{})
@@ -222,7 +221,7 @@ func TestTenantsRefuse(t *testing.T) {
 	})
 }
 
-// TestTenantsShareTheWait: tenants with any number of clients leave room for another's to wait.
+// Busy tenants leave room for another tenant's writes to wait, however many clients they have.
 func TestTenantsShareTheWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, "noisy", "loud", "quiet")

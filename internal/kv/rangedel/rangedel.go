@@ -1,6 +1,6 @@
-// Package rangedel keeps the tombstones of one large deletion together: in one record, from the Primary's evaluation to
-// the disk of each node. As a rule they come in the order of their keys and have all else in common, so that each
-// takes some 5 bytes instead of a record.
+// Package rangedel packs the tombstones of a large deletion into one record, which stays packed from the Primary's
+// evaluation to each node's disk. The tombstones are usually sorted by key and share most other fields, so each takes
+// about 5 bytes.
 package rangedel
 
 import (
@@ -14,49 +14,50 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Large is from how many tombstones on a deletion is worth it: a batch of other writes has fewer records. Tests set
-// less before they begin, so that deletions of few keys go the same way.
+// Large is the minimum number of tombstones for which a deletion is stored as one record. An ordinary batch has fewer
+// records than this. Tests lower it, so that small deletions take the same path.
 var Large = 4096
 
 const (
-	// mark begins an encoding, and no message of protobuf: it would be the tag of field 0.
+	// mark is the first byte of an encoding. No protobuf message starts with it, because field number 0 is invalid.
 	mark     = 0
-	checksum = 4 // bytes, behind the mark
+	checksum = 4 // size of the checksum that follows the mark
 
-	// maxRecords and maxKeyBytes bound one encoding, and so what is made of a few bytes. A deletion that goes
-	// beyond takes several.
+	// maxRecords and maxKeyBytes limit one encoding, and so the memory that a small input can expand to. A larger
+	// deletion takes several encodings.
 	maxRecords  = 1 << 20
 	maxKeyBytes = 32 << 20
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// A packed record stands for the tombstones of a large deletion. It has the place of the last of them, no key, and
+// A packed record represents the tombstones of a large deletion. It has the position of the last tombstone, no key, and
 // their encoding as its value.
 
-// Packed reports whether r is such a record.
+// Packed reports whether r is a packed record.
 func Packed(r *record.Record) bool { return len(r.Key) == 0 && Is(r.Value) }
 
-// Is reports whether b begins as an encoding, and not as a message of protobuf.
+// Is reports whether b starts like a packed deletion rather than a protobuf message.
 func Is(b []byte) bool { return len(b) > 0 && b[0] == mark }
 
 // Packer makes a packed record.
 type Packer struct {
 	first     record.Record
-	n, keys   int // tombstones, and the bytes of their keys
+	n, keys   int // number of tombstones, and total size of their keys
 	body      []byte
 	low, high []byte
 
-	before []byte // the last key, and when it was created
+	before []byte // the previous key; create is its create revision
 	create record.Revision
 }
 
-// NewPacker makes a Packer for about n tombstones that have in common what first has, and follow one another from its place on.
+// NewPacker returns a Packer for about n consecutive tombstones. first supplies the starting position and the shared
+// fields.
 func NewPacker(first *record.Record, n int) *Packer {
 	return &Packer{first: *first, body: make([]byte, 0, 12*n)}
 }
 
-// Add adds the next tombstone. The key must not change until Record was called.
+// Add adds the next tombstone. The key must not be modified until Record has been called.
 func (p *Packer) Add(key []byte, create, prev record.Revision) {
 	shared := common(p.before, key)
 	b := binary.AppendUvarint(p.body, uint64(shared))
@@ -97,7 +98,7 @@ func packed(first *record.Record, n int, encoding []byte) record.Record {
 	}
 }
 
-// common is the number of bytes with which both begin.
+// common returns the length of the common prefix of a and b.
 func common(a, b []byte) int {
 	n := min(len(a), len(b))
 	i := 0
@@ -110,7 +111,7 @@ func common(a, b []byte) int {
 	return i
 }
 
-// appendTime appends the nanoseconds and one, or 0 for the zero time, and then the seconds.
+// appendTime appends the nanoseconds plus one, followed by the seconds. The zero time is a single 0.
 func appendTime(b []byte, t time.Time) []byte {
 	if t.IsZero() {
 		return append(b, 0)
@@ -120,7 +121,7 @@ func appendTime(b []byte, t time.Time) []byte {
 
 // Pack returns recs with each large deletion among them packed.
 func Pack(recs []record.Record) []record.Record {
-	var out []record.Record // nil: there was none yet
+	var out []record.Record // nil until a deletion is packed
 	from := 0
 	for i := 0; len(recs)-i >= Large; {
 		n := run(recs[i:])
@@ -143,8 +144,9 @@ func Pack(recs []record.Record) []record.Record {
 	return append(out, recs[from:]...)
 }
 
-// run returns how many of recs, from the first on, one packed record can have: tombstones that follow one another in one
-// revision and differ in nothing but their keys and the revisions of these. Netsy's own are left out: they are looked for one by one.
+// run returns the length of the prefix of recs that fits in one packed record: consecutive tombstones of one revision
+// that differ only in their keys and their create and previous revisions. Internal records are excluded, because they
+// are looked up individually.
 func run(recs []record.Record) int {
 	size := 0
 	for i := range recs {
@@ -158,7 +160,7 @@ func run(recs []record.Record) int {
 	return len(recs)
 }
 
-// plain reports whether r has nothing that the encoding lacks.
+// plain reports whether r is a tombstone that the encoding can represent without loss.
 func plain(r *record.Record) bool {
 	return r.Deleted && !r.Created && len(r.Key) > 0 && len(r.Value) == 0 && r.Version == 0 && r.Lease == 0 && r.DEK == 0 &&
 		r.CompactedAt.IsZero() && r.ReplicatedAt.IsZero() && !record.IsReserved(r.Key)
@@ -166,7 +168,7 @@ func plain(r *record.Record) bool {
 
 // Unpack returns recs with the tombstones in place of the packed records.
 func Unpack(recs []record.Record) ([]record.Record, error) {
-	var out []record.Record // nil: there was none yet
+	var out []record.Record // nil until a packed record is found
 	from := 0
 	for i := range recs {
 		if !Packed(&recs[i]) {
@@ -211,24 +213,24 @@ func Span(recs []record.Record) (low, high []byte, err error) {
 
 // Deletion is a large deletion that was packed.
 type Deletion struct {
-	First     record.Record // without key and revisions
+	First     record.Record // position of the first tombstone, and the shared fields
 	Len       int
 	Low, High []byte // the least and the greatest key
 
 	encoding, body []byte
-	keys           int // bytes
+	keys           int // total size of the keys
 }
 
-var errMalformed = errors.New("deletion: malformed encoding")
+var errMalformed = errors.New("rangedel: malformed encoding")
 
-// Open checks what Packer made, one whole encoding and nothing else, and reads what it begins with.
+// Open verifies the checksum of b, which must be exactly one encoding, and decodes its header.
 func Open(b []byte) (Deletion, error) {
 	if !Is(b) || len(b) <= 1+checksum {
 		return Deletion{}, errMalformed
 	}
 	body := b[1+checksum:]
 	if want, got := binary.LittleEndian.Uint32(b[1:]), crc32.Checksum(body, castagnoli); got != want {
-		return Deletion{}, fmt.Errorf("deletion: checksum says %08x, the bytes have %08x", want, got)
+		return Deletion{}, fmt.Errorf("rangedel: checksum mismatch: stored %08x, computed %08x", want, got)
 	}
 	d := decoder{rest: body}
 	out := Deletion{encoding: b, First: record.Record{
@@ -293,7 +295,7 @@ func (d *Deletion) appendAll(recs []record.Record) ([]record.Record, error) {
 	return recs, err
 }
 
-// decoder reads numbers and bytes. After the first that is missing or too large, failed is set.
+// decoder reads numbers and byte strings. It sets failed if one is truncated or out of range.
 type decoder struct {
 	rest   []byte
 	failed bool
@@ -321,7 +323,7 @@ func (d *decoder) signed() int64 {
 	return v
 }
 
-// bytes reads a length and so many bytes.
+// bytes reads a length-prefixed byte string.
 func (d *decoder) bytes() []byte {
 	n := d.number(len(d.rest))
 	if n > len(d.rest) {

@@ -27,7 +27,7 @@ func tombstones(n int) []record.Record {
 	return recs
 }
 
-// pack makes one record of all of recs.
+// pack packs all of recs into one record.
 func pack(t testing.TB, recs []record.Record) record.Record {
 	t.Helper()
 	if n := run(recs); n != len(recs) {
@@ -40,7 +40,7 @@ func pack(t testing.TB, recs []record.Record) record.Record {
 	return p.Record()
 }
 
-// TestComesBackWhole: what was packed comes back as it was, whatever the order of the keys.
+// Tombstones survive a round trip, whatever the order of their keys.
 func TestComesBackWhole(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for round := range 200 {
@@ -74,7 +74,7 @@ func TestComesBackWhole(t *testing.T) {
 	}
 }
 
-// TestPack: only large deletions are packed, wherever they are, and all comes back.
+// Pack packs only large deletions, anywhere in a batch, and Unpack restores the batch.
 func TestPack(t *testing.T) {
 	put := record.Record{Revision: 6, Epoch: 3, Key: []byte("k"), Created: true}
 	few, many := tombstones(Large-1), tombstones(Large)
@@ -92,7 +92,7 @@ func TestPack(t *testing.T) {
 	}
 }
 
-// TestRun: what differs in anything that the encoding lacks ends a run.
+// A run ends at a record that the encoding can't represent.
 func TestRun(t *testing.T) {
 	for name, change := range map[string]func(*record.Record){
 		"put":        func(r *record.Record) { r.Deleted = false },
@@ -125,7 +125,7 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestDamage: no changed byte and no cut goes unnoticed.
+// Every changed byte and every truncation is detected.
 func TestDamage(t *testing.T) {
 	b := pack(t, tombstones(20)).Value
 	for i := range b {
@@ -143,7 +143,7 @@ func TestDamage(t *testing.T) {
 	}
 }
 
-// FuzzOpen: anything whose checksum is right makes an error, or records that can be packed.
+// FuzzOpen checks that any input with a valid checksum yields either an error or records that can be packed again.
 func FuzzOpen(f *testing.F) {
 	f.Add(pack(f, tombstones(3)).Value[1+checksum:])
 	f.Add([]byte{})
@@ -186,7 +186,7 @@ func BenchmarkMicroDeletion(b *testing.B) {
 	})
 }
 
-// sealed puts mark and checksum before a body.
+// sealed prepends the mark and the checksum to body.
 func sealed(body []byte) []byte {
 	b := binary.LittleEndian.AppendUint32([]byte{mark}, crc32.Checksum(body, castagnoli))
 	return append(b, body...)
