@@ -21,9 +21,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		pending: f.NewGauge(prometheus.GaugeOpts(name("pending",
 			"1 while files are still plain, because another process has no key."))),
 		fault: f.NewGauge(prometheus.GaugeOpts(name("fault",
-			"1 while the bucket's keyring is another one than this process knows, or needs a newer Netsy."))),
+			"1 while the bucket's keyring is unrelated to this process's, or needs a newer Netsy."))),
 		restored: f.NewCounter(prometheus.CounterOpts(name("restored_total",
-			"Times that this process put its keyring back in the place of a missing, damaged or older one."))),
+			"Times that this process restored its keyring over a missing, damaged or older one."))),
 	}
 }
 

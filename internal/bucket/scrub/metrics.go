@@ -21,9 +21,9 @@ func NewMetrics(reg prometheus.Registerer, prefix, bucket string) *Metrics {
 		return f.NewGauge(prometheus.GaugeOpts{Name: prefix + name, Help: help})
 	}
 	return &Metrics{
-		broken:    gauge("unrestorable", "1 if this process has found that the present can't be restored from "+bucket+"."),
+		broken:    gauge("unrestorable", "1 if this process has found that the current state can't be restored from "+bucket+"."),
 		damaged:   gauge("damaged_objects", "Objects of "+bucket+" that are known to be missing or damaged, up to 100."),
-		readWhole: gauge("read_whole_timestamp_seconds", "When "+bucket+" was last read whole; 0 unless this process checks it."),
+		readWhole: gauge("read_whole_timestamp_seconds", "When "+bucket+" was last read in full; 0 unless this process checks it."),
 		found: f.NewCounter(prometheus.CounterOpts{
 			Name: prefix + "damage_found_total", Help: "Objects of " + bucket + " that were newly found missing or damaged.",
 		}),
