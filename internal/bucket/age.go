@@ -29,7 +29,7 @@ type Ages map[string]time.Time
 // ListAges returns a bucket's notes. It comes after the listing of the objects that they are about.
 func ListAges(ctx context.Context, st objectstore.Store) (Ages, error) {
 	notes := Ages{}
-	err := retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error {
+	err := retry.Request(ctx, func() error {
 		return objectstore.ListAll(ctx, st, agePrefix, "", func(o objectstore.Info) error {
 			suffix := path.Ext(o.Key)
 			if ms, err := strconv.ParseInt(strings.TrimPrefix(suffix, "."), 10, 64); err == nil {

@@ -142,7 +142,7 @@ func get(ctx context.Context, st objectstore.Store, f File) (body []byte, err er
 	if f.Size > maxObject {
 		return nil, fmt.Errorf("bucket: %q: %w: %d bytes, at most %d are possible", f.Key, datafile.ErrCorrupt, f.Size, maxObject)
 	}
-	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
+	err = retry.Request(ctx, func() error {
 		body, _, err = objectstore.ReadAll(ctx, st, f.Key, maxObject)
 		return err
 	})

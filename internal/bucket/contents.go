@@ -56,7 +56,7 @@ func List(ctx context.Context, st objectstore.Store) (c Contents, err error) {
 		c.add(o)
 	}
 	snapshots := c
-	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
+	err = retry.Request(ctx, func() error {
 		c = snapshots
 		c.Foreign = slices.Clone(snapshots.Foreign)
 		return objectstore.ListAll(ctx, st, "", "", func(o objectstore.Info) error {
@@ -86,7 +86,7 @@ func ListRecent(ctx context.Context, st objectstore.Store) (Contents, error) {
 	}
 	second := snapshots[len(snapshots)-2].Revision
 	var c Contents
-	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
+	err = retry.Request(ctx, func() error {
 		c = Contents{}
 		for _, f := range snapshots[len(snapshots)-2:] {
 			c.add(f.Info)
@@ -121,7 +121,7 @@ func DatedSnapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
 }
 
 func listSnapshots(ctx context.Context, st objectstore.Store) (listed objectlog.Snapshots, err error) {
-	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
+	err = retry.Request(ctx, func() error {
 		listed, err = objectlog.ListSnapshots(ctx, st)
 		return err
 	})
@@ -158,6 +158,3 @@ func (c *Contents) add(o objectstore.Info) {
 	}
 	c.Foreign = append(c.Foreign, o)
 }
-
-// quietly is told of attempts that will be followed by another.
-func quietly(int, error) {}

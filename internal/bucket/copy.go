@@ -60,7 +60,7 @@ func trim(ctx context.Context, st objectstore.Store, chunks, snapshots []File, a
 	}
 	if !isCopy {
 		var fenced bool
-		err := retry.Do(ctx, retry.Attempts, quietly, func() (err error) {
+		err := retry.Request(ctx, func() (err error) {
 			fenced, err = objectlog.HoldsFence(ctx, st, chunks[n-1].Info)
 			return err
 		})
@@ -80,7 +80,7 @@ func trim(ctx context.Context, st objectstore.Store, chunks, snapshots []File, a
 func ChunksAfter(ctx context.Context, st objectstore.Store, after record.Revision) ([]File, error) {
 	var snapshots []File
 	isCopy := false
-	err := retry.Do(ctx, retry.Attempts, quietly, func() error {
+	err := retry.Request(ctx, func() error {
 		// A cluster's home is no copy. That is checked first, because a node's policy doesn't let it read the marker.
 		_, err := st.Stat(ctx, registry.ClusterKey)
 		if err != nil && !objectstore.Retryable(err) {
@@ -140,7 +140,7 @@ func beforeHole(listed []File, announced []record.Revision, after, last record.R
 
 // announcedSlots returns the slots of the batches that end at or above last. Earlier batches are complete.
 func announcedSlots(ctx context.Context, st objectstore.Store, last record.Revision) (slots []record.Revision, err error) {
-	err = retry.Do(ctx, retry.Attempts, quietly, func() error {
+	err = retry.Request(ctx, func() error {
 		slots = nil
 		return objectstore.ListAll(ctx, st, CopyBatchPrefix, CopyBatchPrefix+last.Key(), func(o objectstore.Info) error {
 			b, _, err := objectstore.ReadAll(ctx, st, o.Key, maxBatchNote)

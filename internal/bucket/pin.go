@@ -89,7 +89,7 @@ func (p Pin) Expired(now time.Time) bool { return !p.Modified.IsZero() && !p.Exp
 
 // ListPins returns all pins in the order in which they were stored, including those that have expired but are still there.
 func ListPins(ctx context.Context, st objectstore.Store) (all []Pin, err error) {
-	err = retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error {
+	err = retry.Request(ctx, func() error {
 		all = nil
 		return objectstore.ListAll(ctx, st, PinPrefix, "", func(o objectstore.Info) error {
 			if p, ok := ParsePin(o); ok {

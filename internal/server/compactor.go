@@ -57,7 +57,7 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	if err != nil {
 		return compactor.Report{}, err
 	}
-	err = retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error { return d.decide(ctx, keyring.RoleCompactor) })
+	err = retry.Request(ctx, func() error { return d.decide(ctx, keyring.RoleCompactor) })
 	if err == nil {
 		err = d.readKeys(ctx)
 	}

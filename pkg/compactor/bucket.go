@@ -17,12 +17,8 @@ import (
 // retryingStore makes, and retries, the compactor's direct requests to object storage.
 type retryingStore struct{ store objectstore.Store }
 
-func retrying(ctx context.Context, fn func() error) error {
-	return retry.Do(ctx, retry.Attempts, func(int, error) {}, fn)
-}
-
 func (b retryingStore) page(ctx context.Context, after string) (p objectstore.Page, err error) {
-	err = retrying(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		p, err = b.store.List(ctx, objectlog.ChunkPrefix, after, 0)
 		return err
 	})
@@ -109,7 +105,7 @@ func (e *damagedError) Unwrap() error { return e.err }
 // after a second attempt.
 func (b retryingStore) facts(ctx context.Context, s slot) (f facts, err error) {
 	for range 2 {
-		err = retrying(ctx, func() error {
+		err = retry.Request(ctx, func() error {
 			f, err = b.factsOnce(ctx, s)
 			return err
 		})
@@ -178,7 +174,7 @@ func factsOf(o *objectstore.Object, first record.Revision, keys datafile.Keys) (
 
 // modified returns the time of an object's last write, by the store's clock.
 func (b retryingStore) modified(ctx context.Context, key string) (t time.Time, err error) {
-	err = retrying(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		info, err := b.store.Stat(ctx, key)
 		t = info.Modified
 		return err
@@ -199,7 +195,7 @@ func (f stepResult) String() string { return [...]string{"done", "overtaken", "u
 
 // execute performs one step, provided that the object still has the version that the step was planned for.
 func (b retryingStore) execute(ctx context.Context, s Step) (stepResult, error) {
-	err := retrying(ctx, func() error {
+	err := retry.Request(ctx, func() error {
 		if s.Action != Tombstone {
 			return b.store.Delete(ctx, s.Key, objectstore.IfMatch(s.Version))
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -63,7 +64,7 @@ var emptyNote = []byte("{}\n")
 
 // unfilled returns the notes of the origins, up to end, whose earlier history is still to be copied.
 func (s *session) unfilled(ctx context.Context, end tip) (keys []string, err error) {
-	err = retrying(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		keys = nil
 		return objectstore.ListAll(ctx, s.o.Copy, bucket.CopyOriginPrefix, "", func(o objectstore.Info) error {
 			if origin, filled := strings.CutSuffix(o.Key, filledSuffix); filled {
@@ -189,7 +190,7 @@ func (s *session) backfillBatch(ctx context.Context, files []bucket.File) error 
 // removeOldNotes removes the notes of completed batches, which a killed copier can leave behind.
 func (s *session) removeOldNotes(ctx context.Context, end tip) error {
 	var page objectstore.Page
-	err := retrying(ctx, func() (err error) {
+	err := retry.Request(ctx, func() (err error) {
 		page, err = s.o.Copy.List(ctx, bucket.CopyBatchPrefix, "", uploads) // few, in case the bucket refuses deletions
 		return err
 	})

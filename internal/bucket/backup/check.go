@@ -10,6 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // probePrefix holds the probe's objects. They are never deleted, because a second bucket may forbid deletion.
@@ -55,7 +56,7 @@ func (c *Copier) probe(ctx context.Context) error {
 }
 
 func (c *Copier) listProbes(ctx context.Context, after string) (names []string, err error) {
-	err = retrying(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		names = nil
 		return objectstore.ListAll(ctx, c.o.Copy, probePrefix, after, func(o objectstore.Info) error {
 			names = append(names, strings.TrimPrefix(o.Key, probePrefix))

@@ -193,16 +193,11 @@ func (c *Copier) createObject(ctx context.Context, key string, body []byte) (cre
 	return c.create(ctx, key, func() (objectstore.Version, error) { return c.o.Copy.Put(ctx, key, body, objectstore.IfAbsent()) })
 }
 
-// retrying repeats a request that had no effect.
-func retrying(ctx context.Context, fn func() error) error {
-	return retry.Do(ctx, retry.Attempts, func(int, error) {}, fn)
-}
-
 // maxDocument is the size limit for reading JSON documents.
 const maxDocument = 1 << 20
 
 func readDocument(ctx context.Context, st objectstore.Store, key string) (body []byte, err error) {
-	err = retrying(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		body, _, err = objectstore.ReadAll(ctx, st, key, maxDocument)
 		return err
 	})
@@ -210,7 +205,7 @@ func readDocument(ctx context.Context, st objectstore.Store, key string) (body [
 }
 
 func exists(ctx context.Context, st objectstore.Store, key string) (bool, error) {
-	err := retrying(ctx, func() error {
+	err := retry.Request(ctx, func() error {
 		_, err := st.Stat(ctx, key)
 		return err
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -221,7 +222,7 @@ func (s *session) putChunk(ctx context.Context, o object) error {
 	if created || err != nil {
 		return err
 	}
-	return retrying(ctx, func() error {
+	return retry.Request(ctx, func() error {
 		h, err := objectlog.ReadHeader(ctx, s.o.Copy, o.Key)
 		if err == nil && string(h.ChunkID) != o.id {
 			err = fmt.Errorf("%w: the copy has another chunk under %s", ErrOtherHistory, o.Key)

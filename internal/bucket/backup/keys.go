@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -33,7 +34,7 @@ func (s *session) copyKeyring(ctx context.Context) error {
 	if err != nil || ring == nil {
 		return err
 	}
-	if err := retrying(ctx, func() (err error) { s.writeKey, err = ring.WriteKey(ctx); return err }); err != nil {
+	if err := retry.Request(ctx, func() (err error) { s.writeKey, err = ring.WriteKey(ctx); return err }); err != nil {
 		return err
 	}
 	d := ring.Document()

@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Marker is copy/source.json. It is the first object of a copy, and never changes.
@@ -80,7 +81,7 @@ func (c *Copier) begin(ctx context.Context) (*session, error) {
 }
 
 func (c *Copier) cluster(ctx context.Context) (cluster registry.Cluster, err error) {
-	err = retrying(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		cluster, err = c.registry.ClusterEvenIfRetired(ctx)
 		return err
 	})
@@ -93,7 +94,7 @@ func (c *Copier) cluster(ctx context.Context) (cluster registry.Cluster, err err
 // claim writes the marker to an empty destination, and returns the stored marker.
 func (c *Copier) claim(ctx context.Context, cluster *registry.Cluster) (*Marker, error) {
 	var page objectstore.Page
-	err := retrying(ctx, func() (err error) {
+	err := retry.Request(ctx, func() (err error) {
 		page, err = c.o.Copy.List(ctx, "", "", 1)
 		return err
 	})
@@ -155,7 +156,7 @@ func (c *Copier) refuse(err error) error {
 
 // firstChunk returns the key and the id of the source's first chunk, or "" if it is missing or damaged.
 func (c *Copier) firstChunk(ctx context.Context) (id string, err error) {
-	err = retrying(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		page, err := c.o.Source.List(ctx, objectlog.ChunkPrefix, "", 1)
 		if err != nil || len(page.Objects) == 0 {
 			return err

@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -95,7 +96,7 @@ func (m *Mover) prepare(ctx context.Context) (registry.Move, error) {
 
 // mayRetire tests the permissions that are needed during the pause, with requests that change nothing.
 func (m *Mover) mayRetire(ctx context.Context) error {
-	return retrying(ctx, func() error {
+	return retry.Request(ctx, func() error {
 		page, err := m.o.Source.List(ctx, objectlog.ChunkPrefix, "", 1)
 		if err == nil && len(page.Objects) > 0 { // the write either fails its condition or restores the same bytes
 			var body []byte
@@ -264,7 +265,7 @@ func (m *Mover) unmarkCopy(ctx context.Context) {
 // endLeases waits until no old Primary can hold a read lease, which would let it serve stale reads. An elector grants
 // leases only while it can renew its lock, and none becomes leader of a retired cluster.
 func (m *Mover) endLeases(ctx context.Context, lease time.Duration) error {
-	if err := retrying(ctx, func() error { return m.o.Source.Delete(ctx, bucket.ElectorLockKey, objectstore.Always()) }); err != nil {
+	if err := retry.Request(ctx, func() error { return m.o.Source.Delete(ctx, bucket.ElectorLockKey, objectstore.Always()) }); err != nil {
 		return fmt.Errorf("removing the lock of the old electors: %w", err)
 	}
 	return wait.For(ctx, leaderlock.DefaultTimeout+lease)
@@ -322,7 +323,7 @@ func (m *Mover) copyMembers(ctx context.Context) error {
 	if marker, err := ReadMarker(ctx, m.o.Copy); err != nil || marker == nil {
 		return err
 	}
-	return retrying(ctx, func() error {
+	return retry.Request(ctx, func() error {
 		_, err := m.o.Copy.Put(ctx, registry.MembersKey, body, objectstore.IfMatch(info.Version))
 		return err
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -33,7 +34,7 @@ func Find(ctx context.Context, st objectstore.Store) (*Document, error) {
 }
 
 func find(ctx context.Context, st objectstore.Store) (d *Document, isCopy bool, err error) {
-	err = again(ctx, func() (err error) {
+	err = retry.Request(ctx, func() (err error) {
 		d, err = Read(ctx, st)
 		return err
 	})
@@ -61,7 +62,7 @@ func eachInCopy(ctx context.Context, st objectstore.Store, fn func(*Document, er
 	}
 	for _, key := range slices.Backward(keys) {
 		var b []byte
-		err := again(ctx, func() (err error) {
+		err := retry.Request(ctx, func() (err error) {
 			b, _, err = objectstore.ReadAll(ctx, st, key, MaxSize)
 			return err
 		})
@@ -83,7 +84,7 @@ func eachInCopy(ctx context.Context, st objectstore.Store, fn func(*Document, er
 
 // CopyKeys lists the object keys of the versions in a copy, oldest first.
 func CopyKeys(ctx context.Context, st objectstore.Store) (keys []string, err error) {
-	err = again(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		keys = nil
 		return objectstore.ListAll(ctx, st, CopyPrefix, "", func(o objectstore.Info) error {
 			keys = append(keys, o.Key)

@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // maxMasters limits the number of master keys, because each entry holds a copy of all data keys.
@@ -100,13 +101,13 @@ func (r *Ring) Stage(ctx context.Context) (id datafile.KeyID, err error) {
 func (r *Ring) AwaitRotation(ctx context.Context, waiting func(string)) error {
 	const interval = time.Second
 	for {
-		err := again(ctx, func() error { return r.sync(ctx) })
+		err := retry.Request(ctx, func() error { return r.sync(ctx) })
 		var unread, holders []Holder
 		if err == nil {
-			err = again(ctx, func() (err error) { unread, err = r.activateNext(ctx); return err })
+			err = retry.Request(ctx, func() (err error) { unread, err = r.activateNext(ctx); return err })
 		}
 		if err == nil && len(unread) == 0 {
-			err = again(ctx, func() (err error) { holders, err = Holders(ctx, r.store); return err })
+			err = retry.Request(ctx, func() (err error) { holders, err = Holders(ctx, r.store); return err })
 		}
 		v := r.view.Load()
 		switch lagging := behind(v.doc, holders); {
@@ -174,7 +175,7 @@ func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
 	if r.store == nil {
 		return nil, errors.New("this is a copy of a keyring: change the keys in the cluster's own bucket")
 	}
-	err = again(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		p, err := readProcesses(ctx, r.store)
 		if err != nil {
 			return err

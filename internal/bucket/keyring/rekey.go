@@ -9,6 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -97,7 +98,7 @@ func (s *RekeySurveyor) current(ctx context.Context, key datafile.KeyID, snapsho
 // olderChunkAfter reports whether the first chunk after rev is plain or uses a different key.
 func (s *RekeySurveyor) olderChunkAfter(ctx context.Context, key datafile.KeyID, rev record.Revision) (bool, error) {
 	var page objectstore.Page
-	err := again(ctx, func() (err error) {
+	err := retry.Request(ctx, func() (err error) {
 		page, err = s.store.List(ctx, objectlog.ChunkPrefix, objectlog.ChunkKey(rev), 1)
 		return err
 	})
@@ -112,7 +113,7 @@ func (s *RekeySurveyor) olderChunkAfter(ctx context.Context, key datafile.KeyID,
 }
 
 func (s *RekeySurveyor) header(ctx context.Context, key string) (h datafile.Header, err error) {
-	err = again(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		h, err = objectlog.ReadHeader(ctx, s.store, key)
 		return err
 	})

@@ -60,7 +60,7 @@ type miss struct {
 // key it returns a Ring whose errors name the keys that are needed.
 func Open(ctx context.Context, st objectstore.Store, master Master) (*Ring, error) {
 	var d *Document
-	err := again(ctx, func() (err error) {
+	err := retry.Request(ctx, func() (err error) {
 		d, err = Read(ctx, st)
 		return err
 	})
@@ -181,7 +181,7 @@ func (r *Ring) lookUp(ctx context.Context, id datafile.KeyID) (*datafile.Key, er
 		return k, nil
 	}
 	if m := r.missed.Load(); m == nil || m.id != id || time.Since(m.at) > missPause {
-		if err := again(ctx, func() error { return r.sync(ctx) }); err != nil {
+		if err := retry.Request(ctx, func() error { return r.sync(ctx) }); err != nil {
 			return nil, err
 		}
 		r.missed.Store(&miss{id, time.Now()})
@@ -228,9 +228,4 @@ func macOf(secret [secretSize]byte, msg []byte) []byte {
 	h := hmac.New(sha256.New, derive(secret, "netsy keyring mac"))
 	h.Write(msg)
 	return h.Sum(nil)
-}
-
-// again repeats fn a few times while object storage is unavailable.
-func again(ctx context.Context, fn func() error) error {
-	return retry.Do(ctx, retry.Attempts, func(int, error) {}, fn)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // Use lists the objects that need a data key, or the objects that are plain.
@@ -150,7 +151,7 @@ func FindUse(ctx context.Context, st objectstore.Store, id datafile.KeyID, progr
 func eachChunkPage(ctx context.Context, st objectstore.Store, fn func([]objectstore.Info) (more bool, err error)) error {
 	for after := ""; ; {
 		var page objectstore.Page
-		err := again(ctx, func() (err error) {
+		err := retry.Request(ctx, func() (err error) {
 			page, err = st.List(ctx, objectlog.ChunkPrefix, after, 0)
 			return err
 		})
@@ -175,7 +176,7 @@ func readHeaders(ctx context.Context, st objectstore.Store, files []objectstore.
 	for _, o := range files {
 		g.Go(func() error {
 			var h datafile.Header
-			err := again(ctx, func() (err error) {
+			err := retry.Request(ctx, func() (err error) {
 				h, err = objectlog.ReadHeader(ctx, st, o.Key)
 				return err
 			})

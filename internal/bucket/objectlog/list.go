@@ -60,7 +60,7 @@ func FreedUpTo(snapshots []File, origin record.Revision) record.Revision {
 func EachPage(ctx context.Context, st objectstore.Store, after record.Revision, fn func([]File) (more bool, err error)) error {
 	for key := ChunkKey(after); ; {
 		var page objectstore.Page
-		err := retry.Do(ctx, retry.Attempts, func(int, error) {}, func() (err error) {
+		err := retry.Request(ctx, func() (err error) {
 			page, err = st.List(ctx, ChunkPrefix, key, 0)
 			return err
 		})

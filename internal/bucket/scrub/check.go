@@ -176,7 +176,7 @@ func (c *Checker) save(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error {
+	err = retry.Request(ctx, func() error {
 		_, err := c.o.Store.Put(ctx, c.key, body, objectstore.Always())
 		return err
 	})

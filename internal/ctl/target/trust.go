@@ -90,7 +90,7 @@ func (k *adminKey) publish(ctx context.Context, t *Target) error {
 	if err != nil {
 		return err
 	}
-	err = retry.Do(ctx, retry.Attempts, func(int, error) {}, func() error { return member.Publish(ctx) })
+	err = retry.Request(ctx, func() error { return member.Publish(ctx) })
 	if errors.Is(err, objectstore.ErrPermanent) && !errors.Is(err, objectstore.ErrNoSpace) {
 		k.refusal = fmt.Errorf("%w: %w", errMayNotJoin, err)
 		return nil

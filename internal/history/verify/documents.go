@@ -40,7 +40,7 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 		d.clusterID = id
 	}
 	reg := registry.New(v.o.Store, d.clusterID)
-	err := again(ctx, func() error {
+	err := retry.Request(ctx, func() error {
 		c, err := reg.ClusterEvenIfRetired(ctx)
 		if d.cluster = &c; err != nil {
 			d.cluster = nil
@@ -53,7 +53,7 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 	if err := d.readNodes(ctx, reg); err != nil {
 		return nil, err
 	}
-	err = again(ctx, func() error {
+	err = retry.Request(ctx, func() error {
 		m, err := reg.Members(ctx)
 		if d.members = &m; err != nil {
 			d.members = nil
@@ -62,7 +62,7 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 	})
 	for _, key := range []string{bucket.ElectorLockKey, bucket.CompactorLockKey} {
 		if err == nil {
-			err = again(ctx, func() error {
+			err = retry.Request(ctx, func() error {
 				_, err := leaderlock.Read(ctx, v.o.Store, key, d.clusterID)
 				return d.note(key, err)
 			})
@@ -72,7 +72,7 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 }
 
 func (d *documents) readNodes(ctx context.Context, reg *registry.Registry) error {
-	return again(ctx, func() error {
+	return retry.Request(ctx, func() error {
 		nodes, problems, err := reg.NewNodeList().Refresh(ctx)
 		if err != nil {
 			return err
@@ -93,7 +93,7 @@ func (v *verifier) clusterID(ctx context.Context) (id string, err error) {
 	keys := []string{registry.ClusterKey, registry.MembersKey, bucket.ElectorLockKey}
 	for _, key := range keys {
 		var b []byte
-		err := again(ctx, func() (err error) {
+		err := retry.Request(ctx, func() (err error) {
 			b, _, err = objectstore.ReadAll(ctx, v.o.Store, key, maxDocument)
 			return err
 		})
@@ -110,10 +110,6 @@ func (v *verifier) clusterID(ctx context.Context) (id string, err error) {
 		}
 	}
 	return "", nil
-}
-
-func again(ctx context.Context, fn func() error) error {
-	return retry.Do(ctx, retry.Attempts, func(int, error) {}, fn)
 }
 
 // note keeps what is wrong with a document; other errors are returned. That one is

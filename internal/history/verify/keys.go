@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -122,7 +123,7 @@ func readHeaders(ctx context.Context, st objectstore.Store, files []bucket.File)
 		g.Go(func() error {
 			h := &headers[i]
 			h.File = f
-			h.err = again(ctx, func() (err error) {
+			h.err = retry.Request(ctx, func() (err error) {
 				h.Header, err = objectlog.ReadHeader(ctx, st, f.Key)
 				return err
 			})

@@ -5,13 +5,14 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
 // excuse turns errors into notes where the cluster's own checks know of the damage, and a snapshot has bridged it.
 // Damaged objects are kept, so a mended bucket would otherwise never be sound again.
 func (v *verifier) excuse(ctx context.Context, r *Report) error {
 	var known *scrub.Record
-	err := again(ctx, func() (err error) {
+	err := retry.Request(ctx, func() (err error) {
 		known, err = scrub.Read(ctx, v.o.Store, scrub.Key)
 		return err
 	})

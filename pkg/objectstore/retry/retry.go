@@ -45,6 +45,11 @@ func Do(ctx context.Context, attempts int, again func(attempt int, err error), f
 	}
 }
 
+// Request calls Do with the default limits, and without reporting the retries.
+func Request(ctx context.Context, fn func() error) error {
+	return Do(ctx, Attempts, func(int, error) {}, fn)
+}
+
 // Prove is objectstore.Probe for a process that starts, and as patient as one that runs: while
 // object storage doesn't answer it tries again, and logs every few seconds what it waits for.
 func Prove(ctx context.Context, s objectstore.Store, log hclog.Logger) error {

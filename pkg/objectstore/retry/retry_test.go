@@ -140,3 +140,15 @@ func TestProveSaysThatItWaits(t *testing.T) {
 		})
 	}
 }
+
+func TestRequestRetriesAndGivesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		calls := 0
+		err := Request(ctx, func() error { calls++; return unavailable() })
+		if calls < 2 || calls > Attempts || !errors.Is(err, objectstore.ErrUnavailable) {
+			t.Errorf("%d calls: %v", calls, err)
+		}
+	})
+}
