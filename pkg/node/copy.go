@@ -6,6 +6,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // copyMessageBytes is the size at which a message of CopyRecords is sent.
@@ -41,4 +42,22 @@ func (p peerNode) CopyRecords(stream pb.Peer_CopyRecordsServer) error {
 		}
 	}
 	return nil
+}
+
+// CopyRecordsAfter sends the committed records after a position, for a reader that has the earlier ones from the bucket.
+func (p peerNode) CopyRecordsAfter(after record.Pos, stream pb.Peer_CopyRecordsServer) error {
+	msg, size := &pb.CopyRecordsResponse{}, 0
+	err := p.n.mvcc.RecordsAfter(stream.Context(), after, func(r *record.Record) error {
+		b := datafile.AppendRecord(nil, r)
+		if msg.Records, size = append(msg.Records, b), size+len(b); size < copyMessageBytes {
+			return nil
+		}
+		full := msg
+		msg, size = &pb.CopyRecordsResponse{}, 0
+		return stream.Send(full)
+	})
+	if err != nil {
+		return err
+	}
+	return stream.Send(msg)
 }

@@ -124,13 +124,13 @@ const (
 )
 
 // recoverLoop marks a degraded node healthy once the failed dependency works again.
-func (n *Node) recoverLoop(ctx context.Context) error {
+func (n *Node) recoverLoop(ctx context.Context) {
 	tick := time.NewTicker(recoverInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-tick.C:
 		}
 		t := n.state.currentDegradation()

@@ -109,7 +109,7 @@ func TestDegradationGrows(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var recovering sync.WaitGroup
-	recovering.Go(func() { _ = n.recoverLoop(ctx) })
+	recovering.Go(func() { n.recoverLoop(ctx) })
 	select {
 	case <-n.failedCh:
 	case <-ctx.Done():

@@ -24,7 +24,7 @@ const (
 )
 
 // warnWithoutElector logs advice once for each period in which the node has neither an elector nor a Primary.
-func (n *Node) warnWithoutElector(ctx context.Context) error {
+func (n *Node) warnWithoutElector(ctx context.Context) {
 	for wait.For(ctx, time.Second) == nil {
 		if !n.lacksElector() {
 			continue
@@ -35,7 +35,6 @@ func (n *Node) warnWithoutElector(ctx context.Context) error {
 			}
 		}
 	}
-	return nil
 }
 
 // lacksElector reports whether this node has no Primary and no contact with an elector that could name one. It is false
@@ -70,4 +69,14 @@ func (n *Node) whyNoElector(ctx context.Context) string {
 
 func (n *Node) electorLock(ctx context.Context) (leaderlock.Holder, objectstore.Version, error) {
 	return leaderlock.ReadVersion(ctx, n.o.Store, bucket.ElectorLockKey, n.o.ClusterID)
+}
+
+// sinceContact returns the time since an elector last answered a heartbeat, or since the start if none has.
+func (n *Node) sinceContact() time.Duration {
+	return time.Since(n.started) - time.Duration(n.lastContact.Load())
+}
+
+// recentContact reports whether an elector has answered a heartbeat recently.
+func (n *Node) recentContact() bool {
+	return n.lastContact.Load() > 0 && n.sinceContact() < 3*n.o.HeartbeatInterval
 }

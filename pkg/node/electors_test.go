@@ -44,8 +44,8 @@ func TestMissingElector(t *testing.T) {
 					o: Options{Store: memstore.New(time.Now), ClusterID: "c1", HeartbeatInterval: defaultHeartbeatInterval}}
 				defer n.state.close()
 				ctx, cancel := context.WithCancel(t.Context())
-				done := make(chan error)
-				go func() { done <- n.warnWithoutElector(ctx) }()
+				var warning sync.WaitGroup
+				warning.Go(func() { n.warnWithoutElector(ctx) })
 				said := time.Duration(0)
 				for at := time.Duration(0); at < time.Minute; at += time.Second / 2 {
 					if c.holder != "-" && (at == 0 || c.renews) {
@@ -66,9 +66,7 @@ func TestMissingElector(t *testing.T) {
 					mu.Unlock()
 				}
 				cancel()
-				if err := <-done; err != nil {
-					t.Error(err)
-				}
+				warning.Wait()
 				if said != c.after || !strings.Contains(log.String(), c.says) || strings.Count(log.String(), "event=no_elector") > 1 {
 					t.Errorf("after %v, want %v:\n%s", said, c.after, log.String())
 				}

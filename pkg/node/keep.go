@@ -62,8 +62,8 @@ func (k *replacementProbe) run(ctx context.Context, fault func(context.Context) 
 	}
 }
 
-// runReplacementProbe maintains the result of /keepz until ctx ends.
-func (n *Node) startKeeper() (stop func()) {
+// startReplacementProbe maintains the result of /keepz until stop is called.
+func (n *Node) startReplacementProbe() (stop func()) {
 	n.replacement.joined = n.mvcc.ElectionState().Promised > 0
 	checker := n.monitor.newChecker()
 	release := resync.Release{CheckBucket: func(ctx context.Context) error { return n.monitor.loadable(ctx, checker) }}

@@ -48,7 +48,7 @@ type Node struct {
 	replacement  replacementProbe
 	healer       *resync.Healer
 	vitals       vitals
-	departure    departure
+	shutdown     shutdown
 	witnessed    *registry.Registry // the Primary's registry, which rejects a cluster.json that contradicts the history
 	api          *etcdapi.Server
 	peers        pb.PeerServer
@@ -58,7 +58,6 @@ type Node struct {
 	others       *registry.NodeList        // used by New, and then only by stayRegistered
 	leaving      chan struct{}             // signals that an elector knows this node is stopping; capacity 1
 	loading      atomic.Bool               // the local copy is catching up
-	moving       atomic.Bool               // cluster.json announces a move to another bucket
 	preloaded    chan struct{}             // closed once loadAhead has finished, and runRoles owns the local copy
 	forwards     streamCounter             // open forward streams from replicas
 	primaryQuota atomic.Pointer[quota.Use] // as last reported by the Primary, or nil
@@ -87,7 +86,6 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	}
 	n := &Node{o: o, log: o.Logger.With("node_id", o.NodeID), started: time.Now(), state: newState(), failedCh: make(chan struct{}), leaving: make(chan struct{}, 1), preloaded: make(chan struct{})}
 	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
-	n.monitor = bucketMonitor{n: n, unsaved: make(chan struct{}, 1), checkNow: make(chan struct{}, 1), suspected: make(chan struct{}, 1)}
 	n.unregistered = make(chan struct{}, 1)
 	n.vitals.disk, n.vitals.bucket = fitness.NewGauge(fitness.Disk), fitness.NewGauge(fitness.Bucket)
 	n.diskFull = make(chan struct{}, 1)
@@ -97,6 +95,12 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.meters = newMeters(o.Metrics)
 	n.objectLog = objectlog.New(o.Store, objectlog.Options{Logger: n.log.Named("objectlog"), Metrics: n.meters.objectLog, Won: n.monitor.appended})
 	n.snapshots = snapshot.New(o.Store, snapshot.Options{Logger: n.log.Named("snapshot"), Metrics: n.meters.snapshot})
+	n.monitor = bucketMonitor{
+		clusterID: o.ClusterID, nodeID: o.NodeID, bucket: o.Store, registry: n.registry, objectLog: n.objectLog,
+		state: n.state, log: n.log, scrubMetrics: n.meters.scrub,
+		recentContact: n.recentContact, fail: n.fail, unregistered: n.unregistered,
+		unsaved: make(chan struct{}, 1), checkNow: make(chan struct{}, 1), suspected: make(chan struct{}, 1),
+	}
 	if err := retry.Prove(ctx, o.Store, n.log); err != nil {
 		return nil, err
 	}
@@ -156,6 +160,7 @@ func (n *Node) open(ctx context.Context) (err error) {
 	}
 	n.mvcc.Preload()
 	n.healer = newHealer(n)
+	n.monitor.mvcc, n.monitor.healer = n.mvcc, n.healer
 	n.hub = watch.NewHub(n.mvcc, n.mvcc.Snapshot().Revision(), n.watchOptions())
 	n.applier = replication.NewApplier(n.mvcc, n.hub)
 	if err := n.readCluster(ctx); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -162,4 +163,38 @@ func (p peerNode) RemoveVoter(ctx context.Context, ref registry.NodeRef) error {
 		return primary.ErrNotPrimary
 	}
 	return r.RemoveVoter(ctx, ref)
+}
+
+// streamCounter counts open streams, and signals when there are none. It is safe for concurrent use.
+type streamCounter struct {
+	mu   sync.Mutex
+	n    int
+	idle chan struct{} // closed while n is 0; created by the first call of none
+}
+
+func (g *streamCounter) add(d int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	before := g.n
+	g.n += d
+	switch {
+	case g.idle == nil:
+	case before == 0 && g.n > 0:
+		g.idle = make(chan struct{})
+	case before > 0 && g.n == 0:
+		close(g.idle)
+	}
+}
+
+// none returns a channel that is closed once no stream is open.
+func (g *streamCounter) none() <-chan struct{} {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.idle == nil {
+		g.idle = make(chan struct{})
+		if g.n == 0 {
+			close(g.idle)
+		}
+	}
+	return g.idle
 }

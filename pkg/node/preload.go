@@ -18,16 +18,15 @@ func mayLoadAhead(tail record.Pos, c registry.Cluster) bool {
 // loadAhead loads the object log into an empty copy while the election waits for an old lock and old read leases to
 // expire. runRoles doesn't touch the copy meanwhile. A failure is harmless, because the node's first role loads
 // whatever is missing.
-func (n *Node) loadAhead(ctx context.Context) error {
+func (n *Node) loadAhead(ctx context.Context) {
 	defer n.state.update(func(*state) {}) // wakes runRoles
 	defer close(n.preloaded)
 	if !n.loadsAhead {
-		return nil
+		return
 	}
 	if err := n.catchUp(ctx); err != nil && ctx.Err() == nil {
 		n.log.Warn("the object log couldn't be loaded ahead of an election", "event", logevent.LoadAheadFailed, "error", err)
 	}
-	return nil
 }
 
 // isPreloaded reports whether loadAhead has finished.

@@ -52,7 +52,7 @@ func (n *Node) Readiness() Readiness {
 func (n *Node) Changed() <-chan struct{} { return n.state.Changed() }
 
 // updateGRPCHealth keeps gRPC's health service in step with /readyz until ctx ends.
-func (n *Node) updateGRPCHealth(ctx context.Context, hs *health.Server) error {
+func (n *Node) updateGRPCHealth(ctx context.Context, hs *health.Server) {
 	defer hs.Shutdown()
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
@@ -64,7 +64,7 @@ func (n *Node) updateGRPCHealth(ctx context.Context, hs *health.Server) error {
 		hs.SetServingStatus("", says)
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-changed:
 		case <-tick.C:
 		}

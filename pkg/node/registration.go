@@ -109,7 +109,7 @@ func (n *Node) Deregister(ctx context.Context) {
 
 // stayRegistered checks the registration when an elector reports another process under this id, when no elector is in
 // contact, and while the bucket contradicts the node's history.
-func (n *Node) stayRegistered(ctx context.Context) error {
+func (n *Node) stayRegistered(ctx context.Context) {
 	tick := time.NewTicker(noContactFor)
 	defer tick.Stop()
 	seen := n.registry.StartID() // start id of the process that was last found registered
@@ -123,7 +123,7 @@ func (n *Node) stayRegistered(ctx context.Context) error {
 		} else {
 			select {
 			case <-ctx.Done():
-				return nil
+				return
 			case <-changed:
 				continue
 			case <-n.unregistered:
@@ -134,7 +134,7 @@ func (n *Node) stayRegistered(ctx context.Context) error {
 			}
 		}
 		if wait.For(ctx, registerRetry) != nil {
-			return nil
+			return
 		}
 	}
 }

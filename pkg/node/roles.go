@@ -51,11 +51,10 @@ func (n *Node) named(cs *pb.ClusterState) record.Epoch {
 	return 0
 }
 
-// runRoles is the node's state machine. When the node is named Primary of an epoch that it has not served, runRoles
-// serves that term until the epoch is over. When another node is named, runRoles follows that node. It runs in one
-// goroutine, so the node never has two roles at once. Serving as Primary stops when ctx ends, and following stops when
-// late ends.
-func (n *Node) runRoles(ctx, late context.Context) error {
+// runRoles is the node's state machine. When the node is named Primary of an epoch that it has not served, runRoles serves
+// that term until the epoch is over. When another node is named, runRoles follows that node. It runs in one goroutine, so
+// the node never has two roles at once. The two contexts end the Primary's role and the replica's role respectively.
+func (n *Node) runRoles(serving, following context.Context) error {
 	for {
 		changed := n.state.Changed()
 		health, _, _, cs := n.state.view()
@@ -66,22 +65,22 @@ func (n *Node) runRoles(ctx, late context.Context) error {
 		}
 		// If a start failed before it marked the epoch as served, the node tries again once it is healthy. Becoming
 		// healthy changes the state, and so wakes this loop.
-		if ctx.Err() == nil && epoch > es.Served && epoch >= es.Promised && health == pb.Health_HEALTH_HEALTHY {
-			if err := n.term(ctx, epoch); err != nil {
+		if serving.Err() == nil && epoch > es.Served && epoch >= es.Promised && health == pb.Health_HEALTH_HEALTHY {
+			if err := n.term(serving, epoch); err != nil {
 				return err
 			}
 			continue
 		}
 		if l, address, ok := n.toFollow(); ok && n.isPreloaded() {
-			if err := n.follow(late, l, address); err != nil {
+			if err := n.follow(following, l, address); err != nil {
 				return err
 			}
-			if late.Err() == nil {
+			if following.Err() == nil {
 				continue
 			}
 		}
 		select {
-		case <-late.Done():
+		case <-following.Done():
 			return nil
 		case <-changed:
 		}
@@ -117,7 +116,7 @@ func (n *Node) term(ctx context.Context, epoch record.Epoch) error {
 	stop()
 	polling.Wait()
 	if r.AllLogged() {
-		n.departure.flushed = epoch
+		n.shutdown.flushed = epoch
 	}
 	err = r.Err()
 	if errors.Is(err, primary.ErrStopped) {
@@ -142,7 +141,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, ClusterRecord: clusterRecord{n, epoch},
 		Epoch: epoch, Self: n.ref(), Loaded: n.preloaded,
 		Quorum: n.o.Quorum, QuorumTimeout: n.o.QuorumTimeout, FlushBytes: n.o.FlushBytes, FlushAge: n.o.FlushAge, Quota: n.o.Quota, Window: n.o.Window, CommitInterval: n.o.CommitInterval,
-		Alone: n.alone, LogOnly: n.moving.Load, Unfit: func(id string) bool { return n.vitals.unfit(id) != nil },
+		Alone: n.alone, LogOnly: n.monitor.moving.Load, Unfit: func(id string) bool { return n.vitals.unfit(id) != nil },
 		HeartbeatInterval: n.o.HeartbeatInterval, DegradationCount: n.o.DegradationCount,
 		CompactionInterval: n.o.CompactionInterval, CompactionWindow: n.o.CompactionWindow, CompactionRevisions: n.o.CompactionRevisions,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
@@ -197,7 +196,7 @@ func (n *Node) await(ctx context.Context, r *primary.Term) {
 	case <-ctx.Done():
 		n.api.EndContenders() // after the term, a lone node could no longer delete their keys
 		n.state.setRole(pb.PrimaryState_PRIMARY_STATE_DRAINING, r)
-		n.departure.drain(r)
+		n.shutdown.drain(r)
 	}
 	stop()
 	<-watched
@@ -236,7 +235,7 @@ func (o clusterRecord) SetCompaction(ctx context.Context, rev record.Revision) e
 // StartState returns the state that a new term takes over from cluster.json.
 func (o clusterRecord) StartState(ctx context.Context) (primary.StartState, error) {
 	c, err := o.n.witnessed.Cluster(ctx)
-	o.n.noteMove(&c, err)
+	o.n.monitor.noteMove(&c, err)
 	if err != nil {
 		return primary.StartState{}, asDeposed(err)
 	}

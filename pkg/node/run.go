@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"runtime/pprof"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -11,7 +12,6 @@ import (
 	"google.golang.org/grpc/health"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/kv/watch"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -29,68 +29,59 @@ func (n *Node) Run(ctx context.Context) error {
 	n.log.Info("serving", "event", logevent.NodeServing, "client", addrOf(n.o.Client), "peer", addrOf(n.o.Peer),
 		"store", n.o.Store.String(), "incarnation", n.mvcc.Incarnation(), "tail", n.mvcc.Tail().String())
 
-	stop, stopped := context.WithCancel(ctx)
-	defer stopped()
-	late, end := context.WithCancel(context.Background()) // following ends later than acting as Primary
-	defer end()
-	departing, departed := context.WithCancel(context.Background())
-	defer departed()
-	n.departure = departure{n: n, ctx: departing}
+	// The phases end in this order: when the shutdown begins, when the clients are gone, and when the shutdown
+	// finishes or times out.
+	serving, stop := context.WithCancel(ctx)
+	defer stop()
+	following, stopFollowing := context.WithCancel(context.Background())
+	defer stopFollowing()
+	releasing, stopReleasing := context.WithCancel(context.Background())
+	defer stopReleasing()
+	n.shutdown = shutdown{n: n, ctx: releasing}
+
 	var g errgroup.Group
-	g.Go(func() error {
-		defer departed()
-		<-stop.Done()
-		n.departure.awaitTimeout()
-		return nil
-	})
-	if n.o.Peer != nil {
+	essential := func(run func() error) { // the node stops when run returns
 		g.Go(func() error {
-			defer stopped() // a failed server stops the node
-			return ignoreStopped(peer.Serve(n.o.Peer))
+			defer stop()
+			return run()
 		})
 	}
-	stopClients := n.serveClients(stop, &g, clientHealth, stopped)
-	g.Go(func() error { return n.recoverLoop(stop) })
-	g.Go(func() error { n.watchVitals(stop); return nil })
-	g.Go(func() error { n.mvcc.Scrub(stop); return nil })
-	g.Go(func() error { n.mvcc.NoteCommitted(late); return nil })
-	g.Go(func() error { n.healer.Run(stop); return nil })
-	g.Go(func() error { n.reportWaits(stop); return nil })
-	g.Go(func() error { return n.updateGRPCHealth(stop, clientHealth) })
-	g.Go(func() error { return n.stayRegistered(stop) })
-	stopKeeper := n.startKeeper()
-	g.Go(func() error { return n.warnWithoutElector(stop) })
-	g.Go(func() error { return n.monitor.watch(stop) })
-	g.Go(func() error { return n.monitor.scrubBucket(stop) })
-	g.Go(func() error { return n.monitor.keepSaved(late) })
-	g.Go(func() error { return n.loadAhead(stop) })
-	g.Go(func() error { n.usage.Run(stop); return nil })
-	if n.members != nil {
+	if n.o.Peer != nil {
+		essential(func() error { return ignoreStopped(peer.Serve(n.o.Peer)) })
+	}
+	stopClients := n.serveClients(serving, &g, clientHealth, stop)
+	stopProbe := n.startReplacementProbe() // outlives g, so that it can report a shutdown that hangs
+	for _, l := range n.loops(serving, following, clientHealth) {
 		g.Go(func() error {
-			defer stopped()
-			return n.members.awaitRemoval(stop)
+			pprof.Do(l.phase, pprof.Labels("loop", l.name), l.run)
+			return nil
 		})
+	}
+	if n.members != nil {
+		essential(func() error { return n.members.awaitRemoval(serving) })
 	}
 	rolesEnded := make(chan struct{})
-	g.Go(func() error {
-		defer stopped()
+	essential(func() error {
 		defer close(rolesEnded)
-		return n.runRoles(stop, late)
+		return n.runRoles(serving, following)
 	})
-	var diskNeeded error
+
+	select {
+	case <-serving.Done():
+	case <-n.failedCh:
+		stop()
+	}
 	g.Go(func() error {
-		defer departed()
-		select {
-		case <-stop.Done():
-		case <-n.failedCh:
-			stopped()
-		}
-		diskNeeded = n.shutdown(stopClients, peer, func() { end(); <-rolesEnded; <-n.preloaded })
-		n.api.Wait()
+		defer stopReleasing()
+		n.shutdown.awaitTimeout()
 		return nil
 	})
+	diskNeeded := n.shutdown.run(stopClients, peer, func() { stopFollowing(); <-rolesEnded; <-n.preloaded })
+	n.api.Wait()
+	stopReleasing()
 	err := g.Wait()
-	stopKeeper()
+	stopProbe()
+
 	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) { // callers treat both as a clean stop
 		err = diskNeeded
 	}
@@ -99,6 +90,33 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.state.close()
 	return n.closeStore(err, diskNeeded)
+}
+
+// loop is a background task of a node. It handles its own errors, or passes them to Node.fail.
+type loop struct {
+	name  string          // labels its goroutines in profiles
+	phase context.Context // run returns when this ends, or earlier
+	run   func(context.Context)
+}
+
+// loops lists the node's background tasks. DESIGN.md describes each of them.
+func (n *Node) loops(serving, following context.Context, clientHealth *health.Server) []loop {
+	return []loop{
+		{"recover", serving, n.recoverLoop},
+		{"vitals", serving, n.watchVitals},
+		{"scrub-disk", serving, n.mvcc.Scrub},
+		{"resync", serving, n.healer.Run},
+		{"report-waits", serving, n.reportWaits},
+		{"grpc-health", serving, func(ctx context.Context) { n.updateGRPCHealth(ctx, clientHealth) }},
+		{"registration", serving, n.stayRegistered},
+		{"elector-warning", serving, n.warnWithoutElector},
+		{"check-bucket", serving, n.monitor.watch},
+		{"scrub-bucket", serving, n.monitor.scrubBucket},
+		{"preload", serving, n.loadAhead},
+		{"usage", serving, n.usage.Run},
+		{"save-committed", following, n.mvcc.NoteCommitted},
+		{"save-bucket-state", following, n.monitor.keepSaved},
+	}
 }
 
 // awaitUse blocks until the node should accept clients. While it catches up it could only make them wait, so they are
@@ -145,45 +163,6 @@ func (n *Node) peerServer() *grpc.Server {
 		n.o.PeerServices(s, n.api)
 	}
 	return s
-}
-
-// run waits until runRoles has drained the term, disconnects the clients, ends the node's roles and its vote, and stops
-// the peer server.
-func (n *Node) shutdown(stopClients func(), peer *grpc.Server, endRoles func()) (err error) {
-	n.log.Info("stopping", "event", logevent.NodeStopping)
-	n.api.EndContenders()
-	n.state.stop()
-	n.awaitNoTerm()
-	n.departure.startDropTimer()
-	if n.alone() {
-		n.state.failWaiters()
-	}
-	n.hub.Close(watch.ErrClosed)
-	stopClients()
-	n.state.failWaiters()
-	endRoles()
-	if n.o.StopTimeout > 0 && (n.fatal() == nil || givesUpCopy(n.fatal())) {
-		err = n.departure.release()
-	}
-	n.takeLeave()
-	peer.Stop() // the elector's streams never end by themselves
-	return err
-}
-
-func (n *Node) awaitNoTerm() {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*drainTimeout)
-	defer cancel()
-	for {
-		changed := n.state.Changed()
-		if _, _, role, _ := n.state.view(); role == pb.PrimaryState_PRIMARY_STATE_REPLICA {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
 }
 
 // stopGracefully stops s, giving calls up to drainTimeout to finish.

@@ -299,3 +299,14 @@ func (n *Node) ClusterState() *pb.ClusterState {
 	_, _, _, cs := n.state.view()
 	return cs
 }
+
+// alone reports whether this is the only known node.
+func (n *Node) alone() bool {
+	_, _, _, cs := n.state.view()
+	for _, m := range cs.Members {
+		if m.NodeId != n.o.NodeID {
+			return false
+		}
+	}
+	return true
+}

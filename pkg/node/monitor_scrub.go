@@ -17,62 +17,60 @@ import (
 // scrubBucket checks the bucket's objects until ctx ends, and repairs the bucket from the node's copy. That is the
 // Primary's work. Nodes without a Primary do it too, because the damage may be why no term can begin. So do disputed
 // nodes, because the Primary's copy may be the wrong one.
-func (h *bucketMonitor) scrubBucket(ctx context.Context) error {
-	n, c := h.n, h.newChecker()
+func (b *bucketMonitor) scrubBucket(ctx context.Context) {
+	c := b.newChecker()
 	tick := time.NewTicker(scrub.TickEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			return nil
-		case <-h.suspected:
+			return
+		case <-b.suspected:
 			c.Suspect()
 		case <-tick.C:
 		}
-		term, _ := n.state.current()
-		responsible := term != nil || !n.state.HasLeader() || n.healer.Doubted()
-		c.Tick(ctx, responsible && h.repairable() && h.logEnd().Pos.Revision > 0, func(ctx context.Context) error { return h.repair(ctx, c) })
+		term, _ := b.state.current()
+		responsible := term != nil || !b.state.HasLeader() || b.healer.Doubted()
+		c.Tick(ctx, responsible && b.repairable() && b.logEnd().Pos.Revision > 0, func(ctx context.Context) error { return b.repair(ctx, c) })
 	}
 }
 
 // repairable reports whether the bucket holds this node's history, apart from a hole that a snapshot may bridge.
-func (h *bucketMonitor) repairable() bool {
-	kind := h.kind()
+func (b *bucketMonitor) repairable() bool {
+	kind := b.kind()
 	return kind == "" || kind == registry.MismatchHole
 }
 
-func (h *bucketMonitor) newChecker() *scrub.Checker {
-	n := h.n
+func (b *bucketMonitor) newChecker() *scrub.Checker {
 	return scrub.New(scrub.Options{
-		Store: n.o.Store, ClusterID: n.o.ClusterID, Dir: n.mvcc.Dir(), Logger: n.log.Named("scrub"), Metrics: n.meters.scrub,
+		Store: b.bucket, ClusterID: b.clusterID, Dir: b.mvcc.Dir(), Logger: b.log.Named("scrub"), Metrics: b.scrubMetrics,
 	})
 }
 
-func (h *bucketMonitor) repair(ctx context.Context, c *scrub.Checker) error {
-	n := h.n
-	_, err := c.Repair(ctx, scrub.Disk{NodeID: n.o.NodeID, Logged: h.logEnd().Pos, Records: recordsOf(n.mvcc), Compare: n.healer.Vouch, Vouch: h.vouch})
+func (b *bucketMonitor) repair(ctx context.Context, c *scrub.Checker) error {
+	_, err := c.Repair(ctx, scrub.Disk{NodeID: b.nodeID, Logged: b.logEnd().Pos, Records: recordsOf(b.mvcc), Compare: b.healer.Vouch, Vouch: b.vouch})
 	return err
 }
 
 // loadable returns nil if a successor could start from the bucket, and load every revision that this node knows to be
 // uploaded.
-func (h *bucketMonitor) loadable(ctx context.Context, c *scrub.Checker) error {
+func (b *bucketMonitor) loadable(ctx context.Context, c *scrub.Checker) error {
 	read, cancel := context.WithTimeout(ctx, storageTimeout)
 	defer cancel()
-	if _, err := h.n.witnessed.Cluster(read); err != nil {
+	if _, err := b.registry.WithWitness(b).Cluster(read); err != nil {
 		return err
 	}
-	if _, err := keyring.Of(read, h.n.o.Store); err == nil {
-		if _, err := keyring.Read(read, h.n.o.Store); err != nil {
+	if _, err := keyring.Of(read, b.bucket); err == nil {
+		if _, err := keyring.Read(read, b.bucket); err != nil {
 			return err
 		}
 	}
-	return c.Loadable(ctx, h.logEnd().Pos.Revision)
+	return c.Loadable(ctx, b.logEnd().Pos.Revision)
 }
 
 // vouch returns why the node's copy must not be written into a bucket with this cluster.json, or nil.
-func (h *bucketMonitor) vouch(c *registry.Cluster) error {
-	if seen, known := h.Seen(); !known || !h.repairable() || registry.CompareVersions(seen, c.ClusterVersion()) != nil {
+func (b *bucketMonitor) vouch(c *registry.Cluster) error {
+	if seen, known := b.Seen(); !known || !b.repairable() || registry.CompareVersions(seen, c.ClusterVersion()) != nil {
 		return errors.New("the bucket doesn't hold the history that the node remembers: see netsyctl status")
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -28,76 +29,76 @@ const (
 )
 
 // watch checks the bucket whenever that is due, until ctx ends.
-func (h *bucketMonitor) watch(ctx context.Context) error {
+func (b *bucketMonitor) watch(ctx context.Context) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	checked, logChecked := time.Now(), time.Now()
 	for wasWell, doubted := false, false; ; {
 		select {
 		case <-ctx.Done():
-			return nil
-		case <-h.checkNow:
+			return
+		case <-b.checkNow:
 			doubted = true
 		case <-tick.C:
 		}
-		term, _ := h.n.state.current()
-		leaderless := !h.n.state.HasLeader() || h.kind() != ""
-		well := !leaderless && h.n.recentContact()
+		term, _ := b.state.current()
+		leaderless := !b.state.HasLeader() || b.kind() != ""
+		well := !leaderless && b.recentContact()
 		doubted = doubted || wasWell && !well || leaderless && time.Since(checked) >= checkLeaderlessEvery
 		wasWell = well
 		every := checkLeadingEvery
-		if term != nil && term.FlushesImmediately() && !h.n.recentContact() {
+		if term != nil && term.FlushesImmediately() && !b.recentContact() {
 			every = checkCutOffEvery
 		}
 		// During a move the Primary checks at every tick, to stop as soon as the cluster is retired.
-		if !doubted && (term == nil || time.Since(checked) < every-watchEvery/2 && !h.n.moving.Load()) {
+		if !doubted && (term == nil || time.Since(checked) < every-watchEvery/2 && !b.moving.Load()) {
 			continue
 		}
-		m, _ := h.view()
-		withLog := doubted || m.Checked != h.logEnd() || time.Since(logChecked) >= checkIdleLogEvery
+		m, _ := b.view()
+		withLog := doubted || m.Checked != b.logEnd() || time.Since(logChecked) >= checkIdleLogEvery
 		if checked, doubted = time.Now(), false; withLog {
 			logChecked = checked
 		}
-		h.recheck(ctx, withLog)
-		if seen, _ := h.Seen(); term != nil && seen.Epoch > term.Epoch() {
+		b.recheck(ctx, withLog)
+		if seen, _ := b.Seen(); term != nil && seen.Epoch > term.Epoch() {
 			term.End(fmt.Errorf("%w: %s is at epoch %d", primary.ErrDeposed, registry.ClusterKey, seen.Epoch))
 		}
-		if term != nil && h.kind() == registry.MismatchShort { // the next Primary's preflight uploads the missing records
+		if term != nil && b.kind() == registry.MismatchShort { // the next Primary's preflight uploads the missing records
 			term.End(fmt.Errorf("%w: the object log has lost its end", primary.ErrDeposed))
 		}
 	}
 }
 
 // recheck runs check on a running node. It only logs errors, because an unreachable bucket proves nothing either way.
-func (h *bucketMonitor) recheck(ctx context.Context, withLog bool) {
-	if _, known := h.Seen(); !known {
+func (b *bucketMonitor) recheck(ctx context.Context, withLog bool) {
+	if _, known := b.Seen(); !known {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, storageTimeout)
 	defer cancel()
-	if _, err := h.check(ctx, withLog); err != nil {
-		h.n.log.Debug("the bucket can't be checked", "error", err)
+	if _, err := b.check(ctx, withLog); err != nil {
+		b.log.Debug("the bucket can't be checked", "error", err)
 	}
 }
 
 // check compares cluster.json and, if withLog is set, the object log with the memory, and records any mismatch. It
 // returns cluster.json if that exists and there is no mismatch.
-func (h *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Cluster, error) {
-	seen, known := h.Seen()
-	_, was := h.view()
-	end := h.logEnd()
-	c, err := h.readCluster(ctx)
-	h.n.noteMove(&c, err)
+func (b *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Cluster, error) {
+	seen, known := b.Seen()
+	_, was := b.view()
+	end := b.logEnd()
+	c, err := b.readCluster(ctx)
+	b.noteMove(&c, err)
 	var mismatch *registry.MismatchError
 	switch {
 	case errors.Is(err, registry.ErrNotFound) && known:
 		mismatch = registry.ClusterGone(seen)
 	case errors.Is(err, registry.ErrNotFound):
 		return nil, nil // the first elector will create it
-	case errors.As(err, new(*registry.ClusterMismatchError)) && h.n.state.started():
+	case errors.As(err, new(*registry.ClusterMismatchError)) && b.state.started():
 		mismatch = registry.Mismatchf(registry.MismatchOther, "cluster.json belongs to another cluster_id")
-	case errors.Is(err, encryption.ErrKeyNeeded) && h.n.state.started():
-		h.n.fail(err)
+	case errors.Is(err, encryption.ErrKeyNeeded) && b.state.started():
+		b.fail(err)
 		return nil, err
 	case err != nil:
 		return nil, err
@@ -105,53 +106,53 @@ func (h *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Clus
 		mismatch = registry.CompareVersions(seen, c.ClusterVersion())
 	}
 	if mismatch == nil && withLog {
-		if mismatch, err = h.checkLog(ctx, end); err != nil {
-			h.n.log.Debug("the object log can't be checked", "error", err)
+		if mismatch, err = b.checkLog(ctx, end); err != nil {
+			b.log.Debug("the object log can't be checked", "error", err)
 			return &c, nil // any real problem will surface when the log is used
 		}
 	}
-	if _, now := h.view(); mismatch == nil && now != was {
+	if _, now := b.view(); mismatch == nil && now != was {
 		return nil, nil // a read that began later found a mismatch
 	}
-	if h.setMismatch(mismatch); mismatch != nil {
+	if b.setMismatch(mismatch); mismatch != nil {
 		return nil, nil
 	}
-	h.Saw(c.ClusterVersion())
+	b.Saw(c.ClusterVersion())
 	if withLog {
-		h.remember(func(m *memory) { m.Checked = end })
+		b.remember(func(m *memory) { m.Checked = end })
 	}
 	return &c, nil
 }
 
 // readCluster reads cluster.json, reopening the store if necessary. A directory store rejects all requests once its
 // directory was emptied or replaced, which would make the accident look like an outage.
-func (h *bucketMonitor) readCluster(ctx context.Context) (registry.Cluster, error) {
-	c, err := h.n.registry.Cluster(ctx)
-	if store, ok := h.n.o.Store.(objectstore.Reopener); ok && errors.Is(err, objectstore.ErrPermanent) && store.Reopen(ctx) == nil {
-		return h.n.registry.Cluster(ctx)
+func (b *bucketMonitor) readCluster(ctx context.Context) (registry.Cluster, error) {
+	c, err := b.registry.Cluster(ctx)
+	if store, ok := b.bucket.(objectstore.Reopener); ok && errors.Is(err, objectstore.ErrPermanent) && store.Reopen(ctx) == nil {
+		return b.registry.Cluster(ctx)
 	}
 	return c, err
 }
 
-func (h *bucketMonitor) logEnd() logPos {
-	slot, pos, _ := h.n.mvcc.Logged()
+func (b *bucketMonitor) logEnd() logPos {
+	slot, pos, _ := b.mvcc.Logged()
 	return logPos{slot, pos}
 }
 
 // appended records a chunk that this node has written, for the next check.
-func (h *bucketMonitor) appended(c objectlog.ChunkInfo) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.won = append(h.won, logPos{c.First, c.Last})
+func (b *bucketMonitor) appended(c objectlog.ChunkInfo) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.won = append(b.won, logPos{c.First, c.Last})
 }
 
 // checkLog verifies that the object log still contains its end at the last check, the chunks that this node has
 // appended since, and end. It saves a missing position in the memory, so that a restart doesn't hide the gap.
-func (h *bucketMonitor) checkLog(ctx context.Context, end logPos) (*registry.MismatchError, error) {
-	m, was := h.view()
-	find, starting := h.firstMissing, !h.n.state.started()
+func (b *bucketMonitor) checkLog(ctx context.Context, end logPos) (*registry.MismatchError, error) {
+	m, was := b.view()
+	find, starting := b.firstMissing, !b.state.started()
 	if starting {
-		find = h.firstUnchained
+		find = b.firstUnchained
 	}
 	suspect, err := find(ctx)
 	if err != nil {
@@ -162,13 +163,13 @@ func (h *bucketMonitor) checkLog(ctx context.Context, end logPos) (*registry.Mis
 			continue
 		}
 		if !starting && was == nil { // it is enough that the chunk exists
-			if _, err := h.n.o.Store.Stat(ctx, objectlog.ChunkKey(at.Slot)); err == nil {
+			if _, err := b.bucket.Stat(ctx, objectlog.ChunkKey(at.Slot)); err == nil {
 				continue
 			}
 		}
-		mismatch, err := h.compareLog(ctx, at)
+		mismatch, err := b.compareLog(ctx, at)
 		if mismatch != nil {
-			h.remember(func(m *memory) { m.Checked = at })
+			b.remember(func(m *memory) { m.Checked = at })
 		}
 		if mismatch != nil || err != nil {
 			return mismatch, err
@@ -179,20 +180,20 @@ func (h *bucketMonitor) checkLog(ctx context.Context, end logPos) (*registry.Mis
 
 // firstMissing returns the first chunk that this node has appended since the last check and that the bucket lacks,
 // or zero.
-func (h *bucketMonitor) firstMissing(ctx context.Context) (logPos, error) {
-	h.mu.Lock()
-	won := h.won
-	h.mu.Unlock()
+func (b *bucketMonitor) firstMissing(ctx context.Context) (logPos, error) {
+	b.mu.Lock()
+	won := b.won
+	b.mu.Unlock()
 	if len(won) == 0 {
 		return logPos{}, nil
 	}
-	exist, err := existingChunks(ctx, h.n.o.Store, won)
+	exist, err := existingChunks(ctx, b.bucket, won)
 	if err != nil {
 		return logPos{}, err
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.won = slices.Clone(h.won[len(won):])
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.won = slices.Clone(b.won[len(won):])
 	if i := slices.IndexFunc(won, func(at logPos) bool { return !exist[objectlog.ChunkKey(at.Slot)] }); i >= 0 {
 		return won[i], nil
 	}
@@ -228,13 +229,13 @@ func existingChunks(ctx context.Context, store objectstore.Store, chunks []logPo
 
 // firstUnchained is firstMissing for a node that was Primary before it restarted, and no longer knows its chunks. It
 // follows the chain from the last check on, and returns where that breaks, or zero.
-func (h *bucketMonitor) firstUnchained(ctx context.Context) (logPos, error) {
-	m, _ := h.view()
-	if m.Seq == 0 || h.n.mvcc.ElectionState().Served != m.Epoch {
+func (b *bucketMonitor) firstUnchained(ctx context.Context) (logPos, error) {
+	m, _ := b.view()
+	if m.Seq == 0 || b.mvcc.ElectionState().Served != m.Epoch {
 		return logPos{}, nil
 	}
 	last := m.Checked.Pos.Revision
-	_, err := h.n.objectLog.Read(ctx, last, func(objectlog.Chunk) error { return nil })
+	_, err := b.objectLog.Read(ctx, last, func(objectlog.Chunk) error { return nil })
 	var broken *objectlog.ChainError
 	if !errors.As(err, &broken) {
 		return logPos{}, err
@@ -243,21 +244,21 @@ func (h *bucketMonitor) firstUnchained(ctx context.Context) (logPos, error) {
 	if broken.Kind != objectlog.ErrGap || notChunk != nil {
 		return logPos{}, nil
 	}
-	pos, err := h.n.mvcc.PosAt(ctx, slot)
+	pos, err := b.mvcc.PosAt(ctx, slot)
 	return logPos{slot, pos}, err
 }
 
 // compareLog compares the object log's record at a position with the node's own.
-func (h *bucketMonitor) compareLog(ctx context.Context, at logPos) (*registry.MismatchError, error) {
-	found, err := h.n.objectLog.Lookup(ctx, at.Pos.Revision)
+func (b *bucketMonitor) compareLog(ctx context.Context, at logPos) (*registry.MismatchError, error) {
+	found, err := b.objectLog.Lookup(ctx, at.Pos.Revision)
 	if err != nil {
 		return nil, err
 	}
 	facts := registry.LoggedRevision{
-		Pos: at.Pos, Purged: h.n.mvcc.Purged(),
+		Pos: at.Pos, Purged: b.mvcc.Purged(),
 		Found: found.Record, Snapshot: found.Snapshot, AnyChunk: found.AnyChunk, LaterChunks: found.LaterChunks,
 	}
-	err = h.n.mvcc.Records(ctx, at.Pos.Revision, at.Pos.Revision, func(r *record.Record) error {
+	err = b.mvcc.Records(ctx, at.Pos.Revision, at.Pos.Revision, func(r *record.Record) error {
 		if r.Pos() == at.Pos {
 			facts.Leader = r.LeaderID
 		}
@@ -267,4 +268,15 @@ func (h *bucketMonitor) compareLog(ctx context.Context, at logPos) (*registry.Mi
 		return nil, err
 	}
 	return registry.CompareLog(facts), nil
+}
+
+// noteMove checks the result of a read of cluster.json for a move to another bucket. During the move, a Primary commits
+// through the object log. Afterwards the node exits, so that a service manager restarts it with the new settings.
+func (b *bucketMonitor) noteMove(c *registry.Cluster, err error) {
+	if registry.Retired(err) {
+		b.fail(fmt.Errorf("node: %w", err))
+	}
+	if moving := !c.Move.IsZero(); err == nil && b.moving.Swap(moving) != moving && moving {
+		b.log.Info("the cluster is about to move; writes are committed through object storage", "event", logevent.MoveAnnounced, "destination", c.Move.To)
+	}
 }

@@ -9,10 +9,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -35,7 +41,23 @@ type logPos struct {
 // bucketMonitor remembers the bucket's state, checks that the bucket still holds the node's history, and repairs
 // damaged objects. It implements registry.Witness, and package registry defines the rules.
 type bucketMonitor struct {
-	n         *Node
+	clusterID, nodeID string
+	bucket            objectstore.Store
+	registry          *registry.Registry
+	objectLog         *objectlog.Log
+	state             *state
+	log               hclog.Logger
+	scrubMetrics      *scrub.Metrics
+
+	// Set once the data directory is open.
+	mvcc   *mvcc.Store
+	healer *resync.Healer
+
+	recentContact func() bool   // reports whether an elector is in contact
+	fail          func(error)   // stops the node
+	unregistered  chan struct{} // signalled when the node's registration may be gone
+
+	moving    atomic.Bool   // cluster.json announces a move to another bucket
 	unsaved   chan struct{} // signals that memory has changed; capacity 1
 	checkNow  chan struct{} // requests an immediate check of the bucket; capacity 1
 	suspected chan struct{} // signals that a node has failed to read the bucket's objects; capacity 1
@@ -58,20 +80,20 @@ func signal(c chan struct{}) {
 func hasHistory(es mvcc.ElectionState) bool { return es.Promised > 0 || es.Tail.Revision > 0 }
 
 // load reads the memory from the disk.
-func (h *bucketMonitor) load(ctx context.Context) error {
-	defer h.renumber()
-	b, err := h.n.mvcc.Lineage(ctx)
-	if err != nil || b == nil || !hasHistory(h.n.mvcc.ElectionState()) {
+func (b *bucketMonitor) load(ctx context.Context) error {
+	defer b.renumber()
+	data, err := b.mvcc.Lineage(ctx)
+	if err != nil || data == nil || !hasHistory(b.mvcc.ElectionState()) {
 		return err
 	}
-	if err := json.Unmarshal(b, &h.memory); err != nil {
+	if err := json.Unmarshal(data, &b.memory); err != nil {
 		return fmt.Errorf("%w: table lineage: %w", mvcc.ErrCorrupt, err)
 	}
 	return nil
 }
 
-func (h *bucketMonitor) renumber() {
-	h.number.Store(registry.ClusterNumber(h.n.o.ClusterID, h.memory.ID))
+func (b *bucketMonitor) renumber() {
+	b.number.Store(registry.ClusterNumber(b.clusterID, b.memory.ID))
 }
 
 // saveLogEndAfter is the delay before the end of the log is saved. In a busy cluster the next write saves it sooner, at
@@ -80,54 +102,54 @@ const saveLogEndAfter = 2 * time.Second
 
 // keepSaved writes the memory to the disk after each change, until ctx ends. Every write also stores where the log ends,
 // so an idle node makes one for that purpose: the repair of a damaged last chunk needs that position after a crash.
-func (h *bucketMonitor) keepSaved(ctx context.Context) error {
+func (b *bucketMonitor) keepSaved(ctx context.Context) {
 	tick := time.NewTicker(saveLogEndAfter)
 	defer tick.Stop()
-	for end := h.logEnd(); ; {
+	for end := b.logEnd(); ; {
 		select {
 		case <-tick.C:
-			if end == h.logEnd() && !h.n.mvcc.LoggedStored() {
-				h.save()
+			if end == b.logEnd() && !b.mvcc.LoggedStored() {
+				b.save()
 			}
-			end = h.logEnd()
-		case <-h.unsaved:
-			h.save()
+			end = b.logEnd()
+		case <-b.unsaved:
+			b.save()
 		case <-ctx.Done():
-			return nil
+			return
 		}
 	}
 }
 
 // save writes the memory to the disk. Errors are only logged: the older memory still gives protection, and other writes
 // will detect a failing disk.
-func (h *bucketMonitor) save() {
-	m, _ := h.view()
-	b, err := json.Marshal(m)
+func (b *bucketMonitor) save() {
+	m, _ := b.view()
+	data, err := json.Marshal(m)
 	if err == nil {
-		err = h.n.mvcc.SetLineage(b)
+		err = b.mvcc.SetLineage(data)
 	}
 	if err != nil {
-		h.n.log.Debug("could not save the last seen state of the bucket", "error", err)
+		b.log.Debug("could not save the last seen state of the bucket", "error", err)
 	}
 }
 
-func (h *bucketMonitor) view() (memory, *registry.MismatchError) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.memory, h.mismatch
+func (b *bucketMonitor) view() (memory, *registry.MismatchError) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.memory, b.mismatch
 }
 
 // err returns the current mismatch, or nil.
-func (h *bucketMonitor) err() error {
-	if _, mismatch := h.view(); mismatch != nil {
+func (b *bucketMonitor) err() error {
+	if _, mismatch := b.view(); mismatch != nil {
 		return mismatch
 	}
 	return nil
 }
 
 // kind returns the kind of the current mismatch, or "".
-func (h *bucketMonitor) kind() registry.Mismatch {
-	if _, mismatch := h.view(); mismatch != nil {
+func (b *bucketMonitor) kind() registry.Mismatch {
+	if _, mismatch := b.view(); mismatch != nil {
 		return mismatch.Kind
 	}
 	return ""
@@ -135,33 +157,33 @@ func (h *bucketMonitor) kind() registry.Mismatch {
 
 // remember applies change to the memory. It does nothing during a mismatch, so that the node learns nothing from a
 // foreign history.
-func (h *bucketMonitor) remember(change func(*memory)) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.mismatch != nil {
+func (b *bucketMonitor) remember(change func(*memory)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.mismatch != nil {
 		return
 	}
-	was := h.memory
-	change(&h.memory)
-	if h.memory.ID != was.ID {
-		h.renumber()
+	was := b.memory
+	change(&b.memory)
+	if b.memory.ID != was.ID {
+		b.renumber()
 	}
-	if m := &h.memory; m.ClusterVersion != was.ClusterVersion || m.Checked != was.Checked || !slices.Equal(m.Members, was.Members) {
-		signal(h.unsaved)
+	if m := &b.memory; m.ClusterVersion != was.ClusterVersion || m.Checked != was.Checked || !slices.Equal(m.Members, was.Members) {
+		signal(b.unsaved)
 	}
 }
 
 // Seen implements registry.Witness. It includes the epochs in the store, because earlier versions saved no memory.
-func (h *bucketMonitor) Seen() (registry.ClusterVersion, bool) {
-	m, _ := h.view()
-	es := h.n.mvcc.ElectionState()
+func (b *bucketMonitor) Seen() (registry.ClusterVersion, bool) {
+	m, _ := b.view()
+	es := b.mvcc.ElectionState()
 	return m.Advance(registry.ClusterVersion{Epoch: max(es.Served, es.Tail.Epoch)}), hasHistory(es)
 }
 
 // Saw implements registry.Witness.
-func (h *bucketMonitor) Saw(now registry.ClusterVersion) {
-	blank := !hasHistory(h.n.mvcc.ElectionState())
-	h.remember(func(m *memory) {
+func (b *bucketMonitor) Saw(now registry.ClusterVersion) {
+	blank := !hasHistory(b.mvcc.ElectionState())
+	b.remember(func(m *memory) {
 		if blank && m.ID != now.ID {
 			*m = memory{}
 		}
@@ -170,58 +192,58 @@ func (h *bucketMonitor) Saw(now registry.ClusterVersion) {
 }
 
 // Contradicted implements registry.Witness.
-func (h *bucketMonitor) Contradicted(mismatch *registry.MismatchError) { h.setMismatch(mismatch) }
+func (b *bucketMonitor) Contradicted(mismatch *registry.MismatchError) { b.setMismatch(mismatch) }
 
 // setMismatch records the result of a check. It wakes runRoles, which ends any role that the mismatch forbids.
-func (h *bucketMonitor) setMismatch(now *registry.MismatchError) {
-	h.mu.Lock()
-	was := h.mismatch
-	h.mismatch = now
-	h.mu.Unlock()
+func (b *bucketMonitor) setMismatch(now *registry.MismatchError) {
+	b.mu.Lock()
+	was := b.mismatch
+	b.mismatch = now
+	b.mu.Unlock()
 	switch {
 	case now == nil && was == nil, now != nil && was != nil && *now == *was:
 		return
 	case now == nil:
-		h.n.log.Info("the bucket agrees with this node's history again", "event", logevent.HistoryAgrees)
+		b.log.Info("the bucket agrees with this node's history again", "event", logevent.HistoryAgrees)
 	default:
-		h.n.log.Error("the bucket contradicts this node's history; no requests are served", "event", logevent.HistoryMismatch,
+		b.log.Error("the bucket contradicts this node's history; no requests are served", "event", logevent.HistoryMismatch,
 			"kind", now.Kind, "error", now)
-		signal(h.n.unregistered) // the registration may be gone too, and a rescue needs it to find the node
+		signal(b.unregistered) // the registration may be gone too, and a rescue needs it to find the node
 	}
-	h.n.state.update(func(*state) {})
+	b.state.update(func(*state) {})
 }
 
 // observeElector records an elector's view of cluster.json. It returns false if that belongs to another history. An
 // older version is no mismatch here, because the elector may not have read the Primary's last write yet.
-func (h *bucketMonitor) observeElector(cs *pb.ClusterState) bool {
-	if cs.ClusterId != h.n.o.ClusterID {
+func (b *bucketMonitor) observeElector(cs *pb.ClusterState) bool {
+	if cs.ClusterId != b.clusterID {
 		return true // Node.learn rejects and logs it
 	}
 	now := registry.ClusterVersion{ID: cs.HistoryId, Epoch: record.Epoch(cs.Epoch), Primary: cs.Primary.GetNodeId(), ElectorTerm: cs.Office, Seq: cs.Seq}
-	seen, known := h.Seen()
+	seen, known := b.Seen()
 	mismatch := registry.CompareVersions(seen, now)
 	// A new elector term may mean that the lock was deleted or rolled back with the rest of the bucket.
-	if known && (mismatch != nil || now.ElectorTerm != seen.ElectorTerm && now.ElectorTerm != 0 || h.kind() != "") {
-		signal(h.checkNow)
+	if known && (mismatch != nil || now.ElectorTerm != seen.ElectorTerm && now.ElectorTerm != 0 || b.kind() != "") {
+		signal(b.checkNow)
 	}
 	if known && mismatch != nil && mismatch.Kind == registry.MismatchOther {
 		return false
 	}
-	h.Saw(now)
+	b.Saw(now)
 	if mismatch == nil && cs.Primary != nil && len(cs.Members) > 0 {
 		ids := make([]string, len(cs.Members))
 		for i, m := range cs.Members {
 			ids[i] = m.NodeId
 		}
-		h.remember(func(m *memory) { m.Members = ids })
+		b.remember(func(m *memory) { m.Members = ids })
 	}
 	return true
 }
 
 // report describes the node's history for electors and netsyctl.
-func (h *bucketMonitor) report() *pb.History {
-	m, mismatch := h.view()
-	if !hasHistory(h.n.mvcc.ElectionState()) {
+func (b *bucketMonitor) report() *pb.History {
+	m, mismatch := b.view()
+	if !hasHistory(b.mvcc.ElectionState()) {
 		return &pb.History{}
 	}
 	r := &pb.History{Id: m.ID, Epoch: int64(m.Epoch), Office: m.ElectorTerm, Seq: m.Seq, Members: m.Members}

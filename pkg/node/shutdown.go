@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
+	"github.com/netsy-io/netsy/internal/kv/watch"
 	"github.com/netsy-io/netsy/internal/quorum"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -35,7 +38,7 @@ const (
 
 // shutdown stops a node, and makes the cluster independent of its disk. The goroutine of runRoles uses it first,
 // through drain and flushed. Then run takes over.
-type departure struct {
+type shutdown struct {
 	n   *Node
 	ctx context.Context // cancelled when the shutdown times out
 
@@ -50,14 +53,54 @@ type departure struct {
 	checker *scrub.Checker
 }
 
+// run waits until runRoles has drained the term, disconnects the clients, ends the node's roles and its vote, and stops
+// the peer server.
+func (d *shutdown) run(stopClients func(), peer *grpc.Server, endRoles func()) (err error) {
+	n := d.n
+	n.log.Info("stopping", "event", logevent.NodeStopping)
+	n.api.EndContenders()
+	n.state.stop()
+	d.awaitNoTerm()
+	d.startDropTimer()
+	if n.alone() {
+		n.state.failWaiters()
+	}
+	n.hub.Close(watch.ErrClosed)
+	stopClients()
+	n.state.failWaiters()
+	endRoles()
+	if n.o.StopTimeout > 0 && (n.fatal() == nil || givesUpCopy(n.fatal())) {
+		err = d.release()
+	}
+	d.announce()
+	peer.Stop() // the elector's streams never end by themselves
+	return err
+}
+
+func (d *shutdown) awaitNoTerm() {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*drainTimeout)
+	defer cancel()
+	for {
+		changed := d.n.state.Changed()
+		if _, _, role, _ := d.n.state.view(); role == pb.PrimaryState_PRIMARY_STATE_REPLICA {
+			return
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // startDropTimer starts the wait for a Primary. Time already spent without a Primary counts, because no election may be
 // possible until this voter has left, and the next machine may fail ten seconds after the Primary.
-func (d *departure) startDropTimer() {
+func (d *shutdown) startDropTimer() {
 	d.dropDeadline = cmp.Or(d.n.state.leaderlessSince(), time.Now()).Add(primaryDropTimeout)
 }
 
 // awaitTimeout blocks until a shutdown that begins now times out, is abandoned, or finishes.
-func (d *departure) awaitTimeout() {
+func (d *shutdown) awaitTimeout() {
 	t := time.NewTimer(d.n.o.StopTimeout)
 	defer t.Stop()
 	select {
@@ -69,7 +112,7 @@ func (d *departure) awaitTimeout() {
 
 // drain ends the term of a stopping Primary. A draining Primary rejects writes, so drain continues beyond drainTimeout
 // only while acknowledged writes depend on the disks and no other node could take over.
-func (d *departure) drain(term *primary.Term) {
+func (d *shutdown) drain(term *primary.Term) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	drained := make(chan error)
@@ -100,7 +143,7 @@ func (d *departure) drain(term *primary.Term) {
 
 // release returns nil once the cluster no longer needs the node's disk. Otherwise its error wraps ErrDiskNeeded. The
 // node must have ended its roles.
-func (d *departure) release() error {
+func (d *shutdown) release() error {
 	n := d.n
 	if err := n.monitor.err(); err != nil {
 		return d.diskNeeded(err)
@@ -122,7 +165,7 @@ func (d *departure) release() error {
 }
 
 // retry repeats one step of release, with pauses that grow up to longest, until it succeeds or can no longer succeed.
-func (d *departure) retry(longest time.Duration, step func() error) error {
+func (d *shutdown) retry(longest time.Duration, step func() error) error {
 	cause, backoff := errors.New("the stop ran out of time"), wait.Backoff{First: releaseRetry, Longest: longest}
 	for reported := time.Now(); ; {
 		err := step()
@@ -151,7 +194,7 @@ func needsOperator(err error) bool {
 }
 
 // makeLoadable returns nil if a successor could load the bucket, if necessary after a repair from this node's copy.
-func (d *departure) makeLoadable(ctx context.Context) error {
+func (d *shutdown) makeLoadable(ctx context.Context) error {
 	h := &d.n.monitor
 	if err := h.loadable(ctx, d.checker); !errors.Is(err, scrub.ErrBroken) {
 		return err
@@ -164,7 +207,7 @@ func (d *departure) makeLoadable(ctx context.Context) error {
 
 // resignVote tries once to give up the node's vote: through the Primary if there is one, and otherwise through the
 // bucket.
-func (d *departure) resignVote(voter *stoppingVoter) error {
+func (d *shutdown) resignVote(voter *stoppingVoter) error {
 	n := d.n
 	if l, address, ok := n.toFollow(); ok {
 		timeout := releaseTimeout
@@ -200,7 +243,7 @@ func (d *departure) resignVote(voter *stoppingVoter) error {
 
 // leaveVoters reads cluster.json itself, because its conditional write needs an object version from the bucket, not
 // from a peer.
-func (d *departure) leaveVoters(voter *stoppingVoter) error {
+func (d *shutdown) leaveVoters(voter *stoppingVoter) error {
 	ctx, cancel := context.WithTimeout(d.ctx, storageTimeout)
 	defer cancel()
 	c, err := d.n.witnessed.Cluster(ctx)
@@ -210,7 +253,7 @@ func (d *departure) leaveVoters(voter *stoppingVoter) error {
 	return voter.Leave(d.ctx, c)
 }
 
-func (d *departure) upload(ctx context.Context, epoch record.Epoch) error {
+func (d *shutdown) upload(ctx context.Context, epoch record.Epoch) error {
 	n := d.n
 	err := primary.Upload(ctx, primary.Config{
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Epoch: epoch, Self: n.ref(), Logger: n.log, LoadMetrics: n.meters.loading,
@@ -221,17 +264,17 @@ func (d *departure) upload(ctx context.Context, epoch record.Epoch) error {
 	return err
 }
 
-func (d *departure) report(cause error) {
+func (d *shutdown) report(cause error) {
 	d.n.log.Warn("the stop waits until the cluster no longer needs this disk", "event", logevent.StopWaits, "at_risk", d.atRisk(), "reason", cause)
 }
 
-func (d *departure) diskNeeded(cause error) error {
+func (d *shutdown) diskNeeded(cause error) error {
 	// The cause is not wrapped, so that callers can't mistake it for the reason why the node stopped.
 	return fmt.Errorf("node: %w: keep %s, and start the node again; at risk: %s; cause: %v", ErrDiskNeeded, d.n.o.DataDir, d.atRisk(), cause)
 }
 
 // atRisk describes the data that the cluster could lose with this node's disk.
-func (d *departure) atRisk() string {
+func (d *shutdown) atRisk() string {
 	_, logged, _ := d.n.mvcc.Logged()
 	switch tail := d.n.mvcc.Tail().Revision; {
 	case d.n.monitor.kind() != "", d.resigned:
@@ -251,4 +294,27 @@ func removeVoter(ctx context.Context, peers Dialer, at registry.NodeRef, address
 	defer conn.Close()
 	_, err = client.RemoveVoter(ctx, &pb.RemoveVoterRequest{Node: &pb.NodeRef{NodeId: voter.NodeID, Incarnation: voter.Incarnation}})
 	return err
+}
+
+// leaveTimeout bounds the wait for peers to learn that this node is stopping. Those that miss the announcement detect
+// it later.
+const leaveTimeout = 3 * time.Second
+
+// announce waits until an elector knows that this node is stopping, which saves it a timeout. It also waits until
+// replicas have closed their forward streams: a rejected write can be retried, whereas a broken stream leaves its
+// outcome unknown.
+func (d *shutdown) announce() {
+	t := time.NewTimer(leaveTimeout)
+	defer t.Stop()
+	if d.n.recentContact() {
+		select {
+		case <-d.n.leaving:
+		case <-t.C:
+			return
+		}
+	}
+	select {
+	case <-d.n.forwards.none():
+	case <-t.C:
+	}
 }
