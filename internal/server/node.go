@@ -151,7 +151,7 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 		err = nil // the process ends as it does on SIGTERM
 	}
 	if d.elector != nil && err == nil {
-		d.elector.SeeOut(electing, d.NodeID)
+		d.elector.AwaitDeregistration(electing, d.NodeID)
 	}
 	// Only the leading elector has heard that the node left, and it deregisters nobody while there is no Primary.
 	wasLeading := d.elector != nil && d.elector.IsLeader()

@@ -30,9 +30,8 @@ const (
 	testLease   = defaultPrimaryPriorTimeout * 9 / 10
 )
 
-// bed is a cluster of model nodes and real electors around one store. It checks
-// that no epoch ever has two Primaries, and that none becomes active while another
-// may still answer reads under a lease.
+// bed is a test cluster of model nodes and real electors that share one store. It checks that no epoch ever has two
+// Primaries, and that none becomes active while another may still serve reads under a lease.
 type bed struct {
 	t     *testing.T
 	store objectstore.Store
@@ -41,7 +40,7 @@ type bed struct {
 	mu      sync.Mutex
 	nodes   map[string]*modelNode // by address
 	procs   map[string]*process   // electors, by address
-	terms   map[int64]string      // who started in an epoch
+	terms   map[int64]string      // the node that started each epoch
 	actives int
 	changed chan struct{} // closed and replaced when a node's state changes
 }
@@ -57,8 +56,8 @@ func inBubble(t *testing.T, fn func(t *testing.T, b *bed)) {
 	})
 }
 
-// modelNode has what elections see of a node: durable promises, an incarnation, a
-// tail, and a Primary's states.
+// modelNode models the parts of a node that elections see: durable promises, an incarnation, a tail, and a Primary's
+// states.
 type modelNode struct {
 	b    *bed
 	id   string
@@ -69,18 +68,18 @@ type modelNode struct {
 	starts           int64
 	promised, served int64
 	tail             record.Pos
-	seq              int64 // of the state last taken
+	seq              int64 // seq of the last accepted cluster state
 	primary          peerpb.PrimaryState
 	health           peerpb.Health
 	startTime        int64
 	up               bool
-	deaf             bool // takes no state pushed to it
+	deaf             bool // doesn't accept pushed states
 	leaseEnd         time.Time
 	changed          chan struct{}
-	promises         int                // answers to PrepareEpoch
-	forgets          bool               // answers to PrepareEpoch without promising
-	leaving          bool               // says that it stops on purpose
-	stuck            bool               // answers no request and sends no heartbeat, as a host that is gone without a word
+	promises         int                // number of PrepareEpoch calls answered
+	forgets          bool               // answers PrepareEpoch without promising
+	leaving          bool               // reports a graceful shutdown
+	stuck            bool               // neither answers nor sends heartbeats, like a crashed host
 	removed          []registry.NodeRef // voters that it was asked to remove, as Primary
 	steppedDown      *peerpb.Resignation
 	slowAsPrimary    bool // its disk is slow while it is Primary
@@ -97,7 +96,7 @@ func (b *bed) add(id string) *modelNode {
 	return n
 }
 
-// wipe takes the disk away.
+// wipe replaces the node's disk with an empty one.
 func (n *modelNode) wipe() {
 	n.b.mu.Lock()
 	defer n.b.mu.Unlock()
@@ -107,7 +106,7 @@ func (n *modelNode) wipe() {
 
 func (n *modelNode) start() {
 	err := n.register()
-	if errors.Is(err, registry.ErrRolledBack) { // it keeps its promises and its history, but not its name
+	if errors.Is(err, registry.ErrRolledBack) { // it keeps its promises and its history, but gets a new incarnation
 		n.set(func() { n.incarnation, n.starts = n.incarnation+"i", 0 })
 		err = n.register()
 	}
@@ -128,20 +127,20 @@ func (n *modelNode) register() error {
 		ClientURLs: []string{"https://" + n.id + ":2378"}, PeerURLs: []string{"https://" + n.addr},
 	}
 	n.b.mu.Unlock()
-	// A process of its own has a Registry of its own.
+	// Each process has its own Registry.
 	return registry.New(n.b.store, testCluster).RegisterNode(context.Background(), doc)
 }
 
 func (n *modelNode) stop() { n.set(func() { n.up = false }) }
 
-// kill ends the process: term and lease with it. stop only cuts it off.
+// kill ends the process, including its term and lease. stop only disconnects it.
 func (n *modelNode) kill() {
 	n.set(func() {
 		n.up, n.primary, n.leaseEnd = false, peerpb.PrimaryState_PRIMARY_STATE_REPLICA, time.Time{}
 	})
 }
 
-// set changes the node and wakes whoever waits for a change.
+// set modifies the node and wakes all waiters.
 func (n *modelNode) set(fn func()) {
 	n.b.mu.Lock()
 	defer n.b.mu.Unlock()
@@ -181,9 +180,9 @@ func (n *modelNode) activateLocked() {
 	}
 }
 
-// client is the elector's way to a model node. fault, if set, may fail a call.
+// client connects an elector to a model node. fault, if set, may fail a call.
 type client struct {
-	peerpb.PeerClient // what electors don't call
+	peerpb.PeerClient // for the methods that electors don't call
 
 	n       *modelNode
 	blocked func(nodeID string) bool
@@ -202,7 +201,7 @@ func (c *client) enter(ctx context.Context, call string) error {
 			return err
 		}
 	}
-	if err := ctx.Err(); err != nil { // the fault may have taken its time
+	if err := ctx.Err(); err != nil { // the fault may have added a delay
 		return err
 	}
 	for {
@@ -368,7 +367,7 @@ func (s *beats) Send(r *peerpb.HeartbeatReply) error {
 // dialer reaches the bed's nodes.
 type dialer struct {
 	b       *bed
-	blocked func(nodeID string) bool // by a firewall, which also stops open streams
+	blocked func(nodeID string) bool // simulates a firewall, which also stops open streams
 	fault   func(call string) error
 }
 
@@ -389,7 +388,7 @@ type process struct {
 	done   chan error
 }
 
-// elector starts an elector; with changes its options first.
+// elector starts an elector, after applying change to its options.
 func (b *bed) elector(id string, change ...func(*Options)) *process {
 	opt := Options{
 		Store: b.store, ClusterID: testCluster, LeaderID: id, AdvertiseAddr: id + ":8443", Quorum: registry.QuorumMajority,
@@ -412,7 +411,7 @@ func (b *bed) elector(id string, change ...func(*Options)) *process {
 	return p
 }
 
-// electionClient is the way to the elector at an address.
+// electionClient connects to the elector at an address.
 type electionClient struct {
 	b       *bed
 	address string
@@ -440,9 +439,8 @@ func (p *process) stop(t *testing.T) {
 	}
 }
 
-// await waits until cond holds, looking whenever a node changed; by the fake clock
-// it gives up after an hour. It then lets the electors finish what they do in that instant:
-// a node is told of its election before the elector publishes and counts it.
+// await checks cond after each change of a node, for up to an hour of fake time. It then lets the electors run until
+// they block, because a node learns of its election before the elector publishes and counts it.
 func (b *bed) await(what string, cond func() bool) {
 	b.t.Helper()
 	deadline := time.NewTimer(time.Hour)

@@ -14,21 +14,23 @@ import (
 )
 
 const (
-	// compareEvery is the pause between a waiting elector's comparisons with a leader that it doubts. Each costs two reads.
+	// compareEvery is how often a standby compares its connectivity with that of a suspect leader. Each comparison
+	// costs two reads.
 	compareEvery = 1500 * time.Millisecond
-	// challengeAfter is how long the comparisons must favour the waiting elector. The leader needs less to connect to a
+	// challengeAfter is how long the comparisons must favour the standby. That gives the leader time to connect to a
 	// node that has just started, and to record that in the lock.
 	challengeAfter = 3 * time.Second
-	// challengeAgainAfter is the pause after a challenge that the bucket didn't take.
+	// challengeAgainAfter is the pause after a failed write of a challenge.
 	challengeAgainAfter = 350 * time.Millisecond
 	// compareTimeout bounds one comparison or challenge, in case the bucket hangs.
 	compareTimeout = 5 * time.Second
-	// mostReached keeps the list of nodes within the size limit of the lock object.
-	mostReached = 100
+	// maxReached keeps the list of nodes within the size limit of the lock object.
+	maxReached = 100
 )
 
-// reach returns what this elector records in the lock; nil until it leads and has looked for nodes.
-func (e *Elector) reach() *leaderlock.Connectivity {
+// connectivity returns the connectivity to record in the lock. It is nil until this elector leads and has discovered
+// the nodes.
+func (e *Elector) connectivity() *leaderlock.Connectivity {
 	l := e.leader.Load()
 	if l == nil {
 		return nil
@@ -36,7 +38,7 @@ func (e *Elector) reach() *leaderlock.Connectivity {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := reachOf(&l.cluster, l.heard())
-	if l.members.Seq == 0 || len(r.Nodes) > mostReached {
+	if l.members.Seq == 0 || len(r.Nodes) > maxReached {
 		return nil
 	}
 	return &r
@@ -56,21 +58,21 @@ func (l *leader) heard() (states []*peerpb.NodeState) {
 type advantage struct {
 	over    leaderlock.Holder
 	since   time.Time
-	version objectstore.Version // of the lock at the first comparison
+	version objectstore.Version // the lock's version at the first comparison
 }
 
 // watchLeader challenges a leader that is on the smaller side of a partition, until ctx ends.
 func (e *Elector) watchLeader(ctx context.Context) {
-	list := &roster{list: e.reg.NewNodeList(), most: e.opt.DiscoverEvery}
+	list := &nodeCache{list: e.reg.NewNodeList(), maxTTL: e.opt.DiscoverEvery}
 	var ahead advantage
 	for wait.For(ctx, compareEvery) == nil {
 		if !e.doubtsLeader(ctx) {
-			ahead, list.keep = advantage{}, 0
+			ahead, list.ttl = advantage{}, 0
 			continue
 		}
 		lock, own, err := e.compare(ctx, list)
 		switch {
-		case err != nil || lock.Connectivity == nil || !outreaches(own, *lock.Connectivity): // the lock reports trouble with the bucket
+		case err != nil || lock.Connectivity == nil || !outreaches(own, *lock.Connectivity): // leaderlock already logs bucket errors
 			ahead = advantage{}
 		case ahead.over != lock.Holder:
 			ahead = advantage{over: lock.Holder, since: time.Now(), version: lock.Version}
@@ -106,8 +108,8 @@ func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own lea
 	}
 }
 
-// doubtsLeader reports whether another elector leads, and either doesn't answer this one or misses a node that does.
-// It makes no request to the bucket.
+// doubtsLeader reports whether another elector leads, and either doesn't answer this one or can't reach a node that
+// this one can. It makes no request to the bucket.
 func (e *Elector) doubtsLeader(ctx context.Context) bool {
 	if e.lock.Leads() || e.lock.Holder().LeaderID == "" || e.Blocked() != nil || shouldStandAside(e.ownState(ctx).GetVitals()) {
 		return false
@@ -125,9 +127,9 @@ func (e *Elector) doubtsLeader(ctx context.Context) bool {
 	return len(e.askEach(ctx, unheard)) > 0
 }
 
-// compare returns the lock, which has the leader's reach, and this elector's own reach. It reads the lock last, because
-// a challenge is conditional on that version.
-func (e *Elector) compare(ctx context.Context, list *roster) (lock leaderlock.Status, own leaderlock.Connectivity, err error) {
+// compare returns the lock, which records the leader's connectivity, and this elector's own connectivity. It reads the
+// lock last, because a challenge is conditional on that version.
+func (e *Elector) compare(ctx context.Context, list *nodeCache) (lock leaderlock.Status, own leaderlock.Connectivity, err error) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
 	nodes, err := list.get(ctx)
@@ -143,19 +145,19 @@ func (e *Elector) compare(ctx context.Context, list *roster) (lock leaderlock.St
 	return lock, reachOf(&c, states), err
 }
 
-// roster lists the registered nodes less and less often, because a listing costs as much as twelve reads, and a closed
-// port keeps an elector doubting for ever.
-type roster struct {
-	list       *registry.NodeList
-	nodes      []registry.Node
-	listed     time.Time
-	keep, most time.Duration // how long nodes is good for, and the limit of that time
+// nodeCache caches the list of registered nodes for increasing periods. A listing costs as much as twelve reads, and a
+// closed port can keep a standby comparing forever.
+type nodeCache struct {
+	list        *registry.NodeList
+	nodes       []registry.Node
+	listed      time.Time
+	ttl, maxTTL time.Duration // the current and the maximum lifetime of nodes
 }
 
-func (r *roster) get(ctx context.Context) (_ []registry.Node, err error) {
-	if time.Since(r.listed) >= r.keep {
+func (r *nodeCache) get(ctx context.Context) (_ []registry.Node, err error) {
+	if time.Since(r.listed) >= r.ttl {
 		if r.nodes, _, err = r.list.Refresh(ctx); err == nil {
-			r.listed, r.keep = time.Now(), min(r.keep+compareEvery, r.most)
+			r.listed, r.ttl = time.Now(), min(r.ttl+compareEvery, r.maxTTL)
 		}
 	}
 	return r.nodes, err

@@ -21,14 +21,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// conn is the elector's connection to one node, with two goroutines: listen (hears
-// heartbeats and answers them) and push (tells the node the state of the cluster).
+// conn is the elector's connection to one node. It has two goroutines: listen answers heartbeats, and push sends the
+// cluster state.
 type conn struct {
-	o      *leader
-	id     string // of the node
+	leader *leader
+	id     string // node id
 	cancel context.CancelFunc
-	ended  chan struct{} // closed when both goroutines have ended
-	notify chan struct{} // capacity 1: the state may have changed
+	ended  chan struct{} // closed when both goroutines have exited
+	notify chan struct{} // signals that the cluster state may have changed; capacity 1
 	tried  chan struct{} // closed when the node was dialled for the first time
 	try    sync.Once
 
@@ -36,19 +36,19 @@ type conn struct {
 
 	// Guarded by leader.mu.
 	reg         registry.Node
-	client      peerpb.PeerClient    // nil while there is none
-	state       *peerpb.NodeState    // as of the last heartbeat; nil while none is heard
-	word        *peerpb.NodeState    // as of the last heartbeat, also after the stream ended; nil before the first
+	client      peerpb.PeerClient    // nil while disconnected
+	state       *peerpb.NodeState    // from the last heartbeat; nil while the stream is down
+	lastState   *peerpb.NodeState    // like state, but kept after the stream ends
 	missing     bool                 // a session has failed, and no heartbeat has come since
 	lastContact time.Time            // when the last heartbeat came, or reg was first seen
-	leaves      bool                 // the last heartbeat since reg was first seen said that the node stops on purpose
-	pushed      *peerpb.ClusterState // last state the node is known to have taken on this connection
+	leaves      bool                 // the last heartbeat under this registration announced a graceful shutdown
+	pushed      *peerpb.ClusterState // the last state delivered on this connection
 }
 
 // connect starts a connection that lives until ctx ends or close is called.
 func (l *leader) connect(ctx context.Context, n registry.Node) *conn {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &conn{o: l, id: n.NodeID, cancel: cancel, reg: n, lastContact: time.Now(), ended: make(chan struct{}), notify: make(chan struct{}, 1), tried: make(chan struct{})}
+	c := &conn{leader: l, id: n.NodeID, cancel: cancel, reg: n, lastContact: time.Now(), ended: make(chan struct{}), notify: make(chan struct{}, 1), tried: make(chan struct{})}
 	pushed := make(chan struct{})
 	l.wg.Go(func() {
 		defer close(pushed)
@@ -78,8 +78,8 @@ func (c *conn) nudge() {
 func (c *conn) listen(ctx context.Context) {
 	var last string
 	for ctx.Err() == nil {
-		// Without the lock this elector must not call: a node serves one elector, which may be a successor by now.
-		if !c.o.e.lock.MayAct() {
+		// Don't connect without the lock: a node serves only one elector, which may be a successor by now.
+		if !c.leader.e.lock.MayAct() {
 			if wait.For(ctx, changePause) != nil {
 				return
 			}
@@ -93,9 +93,9 @@ func (c *conn) listen(ctx context.Context) {
 		c.expired.Store(identity.SaysExpired(err.Error()))
 		if s := failureKind(err); s != last { // a lasting failure is logged once
 			last = s
-			c.o.e.opt.Logger.Info("node is out of reach", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
+			c.leader.e.opt.Logger.Info("node is out of reach", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
 		}
-		if wait.For(ctx, c.o.e.opt.RetryEvery) != nil {
+		if wait.For(ctx, c.leader.e.opt.RetryEvery) != nil {
 			return
 		}
 	}
@@ -106,40 +106,39 @@ func failureKind(err error) string { return localPort.ReplaceAllString(err.Error
 
 var localPort = regexp.MustCompile(`:\d+->`) // as net.OpError prints it
 
-// lost forgets what was heard: a node that isn't heard counts as gone.
+// lost marks the node as unreachable after a session has ended.
 func (c *conn) lost() {
-	c.o.mu.Lock()
+	c.leader.mu.Lock()
 	heard := c.state != nil
 	c.client, c.state, c.pushed, c.missing = nil, nil, nil, true
-	c.o.pollNow = c.o.pollNow || heard && c.leaves
-	c.o.mu.Unlock()
+	c.leader.pollNow = c.leader.pollNow || heard && c.leaves
+	c.leader.mu.Unlock()
 	if heard {
-		c.o.nudge()
+		c.leader.nudge()
 	}
 }
 
-// session dials, and hears and answers heartbeats until the stream breaks or so
-// many heartbeats are missed that the node counts as gone.
+// session dials the node and answers its heartbeats, until the stream breaks or too many are missed.
 func (c *conn) session(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer c.try.Do(func() { close(c.tried) })
 	reg := c.registration()
 	addr := reg.PeerAddress()
-	client, closer, err := c.o.e.opt.Dialer.Dial(ctx, reg.Ref(), addr)
+	client, closer, err := c.leader.e.opt.Dialer.Dial(ctx, reg.Ref(), addr)
 	if err != nil {
 		return fmt.Errorf("elector: connecting to %s: %w", addr, err)
 	}
 	defer closer.Close()
-	c.o.mu.Lock()
+	c.leader.mu.Lock()
 	c.client = client
-	if c.id == c.o.cluster.Primary.NodeID {
-		c.o.nudge() // whoever waits for its lease to run out can ask it again
+	if c.id == c.leader.cluster.Primary.NodeID {
+		c.leader.nudge() // an election that is waiting for its lease to expire can now query it
 	}
-	c.o.mu.Unlock()
+	c.leader.mu.Unlock()
 	c.try.Do(func() { close(c.tried) })
 
-	silence := time.AfterFunc(c.o.e.opt.missedAfter(), func() { cancel(errSilent) })
+	silence := time.AfterFunc(c.leader.e.opt.missedAfter(), func() { cancel(errSilent) })
 	defer silence.Stop()
 	stream, err := client.Heartbeats(ctx)
 	if err != nil {
@@ -153,7 +152,7 @@ func (c *conn) session(ctx context.Context) error {
 			}
 			return fmt.Errorf("elector: heartbeats from %s: %w", addr, err)
 		}
-		silence.Reset(c.o.e.opt.missedAfter())
+		silence.Reset(c.leader.e.opt.missedAfter())
 		if err := c.answer(stream, hb); err != nil {
 			return fmt.Errorf("elector: answering %s: %w", addr, err)
 		}
@@ -162,8 +161,8 @@ func (c *conn) session(ctx context.Context) error {
 
 var errSilent = errors.New("too many heartbeats missed")
 
-// register takes the registration as it is now. A new one is a sign of life: the
-// node has started since. mu is held.
+// register updates the node's registration. A new start or incarnation counts as contact with the node. The caller
+// holds mu.
 func (c *conn) register(n registry.Node) (changed bool) {
 	if n.Ref() == c.reg.Ref() && n.StartCount == c.reg.StartCount {
 		c.reg = n
@@ -174,40 +173,40 @@ func (c *conn) register(n registry.Node) (changed bool) {
 }
 
 func (c *conn) registration() registry.Node {
-	c.o.mu.Lock()
-	defer c.o.mu.Unlock()
+	c.leader.mu.Lock()
+	defer c.leader.mu.Unlock()
 	return c.reg
 }
 
-// answer takes note of a heartbeat and replies with the verdict on all nodes, and with a read lease if it may.
+// answer records a heartbeat, and replies with the fitness verdict and, if allowed, a read lease.
 func (c *conn) answer(stream grpc.BidiStreamingClient[peerpb.HeartbeatReply, peerpb.Heartbeat], hb *peerpb.Heartbeat) error {
-	reply, first, err := c.hear(hb.GetState())
+	reply, first, err := c.recordHeartbeat(hb.GetState())
 	if err != nil {
 		return err
 	}
 	if first {
-		c.nudge() // whatever it knew, it may have restarted
+		c.nudge() // the node may have restarted, so push the state again
 	}
 	reply.Seq = hb.Seq
 	return stream.Send(reply)
 }
 
-// hear stores a node's state and decides about its lease, in one step under mu:
-// an election that has begun before grants nothing after.
-func (c *conn) hear(s *peerpb.NodeState) (reply *peerpb.HeartbeatReply, first bool, err error) {
-	l := c.o
+// recordHeartbeat stores a node's state and decides on its lease. It holds mu throughout, so that no lease is granted
+// once an election has begun.
+func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatReply, first bool, err error) {
+	l := c.leader
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s == nil || s.NodeId != c.id || s.Incarnation == "" {
 		return nil, false, fmt.Errorf("the heartbeat is of node %q, not of %q: check advertise addresses", s.GetNodeId(), c.id)
 	}
 	old, now := c.state, time.Now()
-	c.state, c.word, c.lastContact, c.leaves, c.missing = s, s, now, s.Leaving, false
+	c.state, c.lastState, c.lastContact, c.leaves, c.missing = s, s, now, s.Leaving, false
 	if old == nil || old.Health != s.Health || old.PrimaryState != s.PrimaryState || old.Incarnation != s.Incarnation {
 		l.nudge()
 	}
 	if seq := s.GetHistory().GetSeq(); c.id == l.cluster.Primary.NodeID && seq > l.cluster.Seq && seq != old.GetHistory().GetSeq() {
-		l.pollNow = true // the replicas are to remember the Primary's write, too
+		l.pollNow = true // pass the Primary's write on, so that the replicas remember it too
 		l.nudge()
 	}
 	conds := l.assess()
@@ -219,7 +218,7 @@ func (c *conn) hear(s *peerpb.NodeState) (reply *peerpb.HeartbeatReply, first bo
 	case primary.Grade.Unfit():
 		l.nudge()
 	case primary.Resource == fitness.Disk:
-		// All writes wait for a suspect disk. Its lease expires meanwhile, so that an election need not wait for that too.
+		// All writes wait for a suspect disk. Let the lease expire meanwhile, so that an election need not wait for it.
 	case l.e.opt.LeaseDuration > 0 && l.leases.mayGrant(l.e.lock.MayAct(), &l.cluster, s):
 		l.leases.granted(now)
 		l.e.opt.Metrics.leases.Inc()
@@ -228,8 +227,7 @@ func (c *conn) hear(s *peerpb.NodeState) (reply *peerpb.HeartbeatReply, first bo
 	return reply, old == nil, nil
 }
 
-// push tells the node the state of the cluster whenever it changed and whenever a
-// new connection was made, until it has taken it.
+// push sends the cluster state to the node after each change and each reconnection, retrying until it succeeds.
 func (c *conn) push(ctx context.Context) {
 	for {
 		select {
@@ -237,15 +235,15 @@ func (c *conn) push(ctx context.Context) {
 			return
 		case <-c.notify:
 		}
-		c.o.mu.Lock()
-		s, heard := c.o.state, c.state != nil
-		c.o.mu.Unlock()
+		c.leader.mu.Lock()
+		s, heard := c.leader.state, c.state != nil
+		c.leader.mu.Unlock()
 		if !heard {
-			continue // its first heartbeat brings us back here
+			continue // the first heartbeat triggers another push
 		}
 		if err := c.tell(ctx, s); err != nil {
-			c.o.e.opt.Logger.Debug("state not taken, trying again", "node_id", c.id, "error", err)
-			if wait.For(ctx, c.o.e.opt.RetryEvery) != nil {
+			c.leader.e.opt.Logger.Debug("could not push the cluster state, trying again", "node_id", c.id, "error", err)
+			if wait.For(ctx, c.leader.e.opt.RetryEvery) != nil {
 				return
 			}
 			c.nudge()
@@ -255,22 +253,22 @@ func (c *conn) push(ctx context.Context) {
 
 // tell pushes s once, unless the node has it on this connection already.
 func (c *conn) tell(ctx context.Context, s *peerpb.ClusterState) error {
-	c.o.mu.Lock()
+	c.leader.mu.Lock()
 	client, done := c.client, c.pushed != nil && proto.Equal(c.pushed, s)
-	c.o.mu.Unlock()
+	c.leader.mu.Unlock()
 	if done {
 		return nil
 	}
 	if client == nil {
 		return errNoConnection
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.o.e.opt.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.leader.e.opt.RequestTimeout)
 	defer cancel()
 	if _, err := client.PushClusterState(ctx, s); err != nil {
 		return fmt.Errorf("elector: telling %s the state of the cluster: %w", c.id, err)
 	}
-	c.o.mu.Lock()
-	defer c.o.mu.Unlock()
+	c.leader.mu.Lock()
+	defer c.leader.mu.Unlock()
 	if c.client == client {
 		c.pushed = s
 	}
@@ -279,14 +277,14 @@ func (c *conn) tell(ctx context.Context, s *peerpb.ClusterState) error {
 
 var errNoConnection = errors.New("elector: no connection to the node")
 
-// askState asks a node for its state now; heartbeats may be old.
+// askState requests the node's current state, because the last heartbeat may be stale.
 func (c *conn) askState(ctx context.Context) (*peerpb.NodeState, error) {
 	return c.ask(ctx, func(ctx context.Context, p peerpb.PeerClient) (*peerpb.NodeState, error) {
 		return p.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 	})
 }
 
-// askPromise asks a node to promise epoch; the state is of the same transaction.
+// askPromise asks the node to promise epoch. The returned state comes from the same transaction as the promise.
 func (c *conn) askPromise(ctx context.Context, epoch record.Epoch) (*peerpb.NodeState, error) {
 	s, err := c.ask(ctx, func(ctx context.Context, p peerpb.PeerClient) (*peerpb.NodeState, error) {
 		r, err := p.PrepareEpoch(ctx, &peerpb.PrepareEpochRequest{Epoch: int64(epoch)})
@@ -299,19 +297,19 @@ func (c *conn) askPromise(ctx context.Context, epoch record.Epoch) (*peerpb.Node
 }
 
 func (c *conn) ask(ctx context.Context, call func(context.Context, peerpb.PeerClient) (*peerpb.NodeState, error)) (*peerpb.NodeState, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.o.e.opt.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.leader.e.opt.RequestTimeout)
 	defer cancel()
-	select { // a node just discovered is not left out because it isn't dialled yet
+	select { // wait for the first dial, so that a newly discovered node isn't skipped
 	case <-c.tried:
 	case <-ctx.Done():
 	}
-	c.o.mu.Lock()
+	c.leader.mu.Lock()
 	client, id := c.client, c.id
-	c.o.mu.Unlock()
+	c.leader.mu.Unlock()
 	if client == nil {
 		return nil, errNoConnection
 	}
-	c.o.e.opt.Metrics.contacts.Inc()
+	c.leader.e.opt.Metrics.contacts.Inc()
 	s, err := call(ctx, client)
 	if err != nil && context.Cause(ctx) == errLate {
 		err = errLate

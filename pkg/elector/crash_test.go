@@ -42,7 +42,7 @@ func (s *steps) step() (kill, dead bool) {
 	return true, false
 }
 
-// end lets nothing more happen; it reports whether the elector was killed before.
+// end marks the elector as dead, and reports whether it had already been killed.
 func (s *steps) end() (killed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +55,7 @@ func (s *steps) end() (killed bool) {
 	}
 }
 
-// store is the fate of each request; a killed process's write has happened or not.
+// store decides the fate of each request. The write during which the process is killed may or may not take effect.
 func (s *steps) store(op, _ string) fate {
 	kill, dead := s.step()
 	switch {
@@ -74,8 +74,8 @@ func (s *steps) call(string) error {
 	return nil
 }
 
-// An elector killed between any two of its steps, and another that takes over, from
-// an empty bucket to a Primary that was itself restarted once.
+// An elector is killed between any two of its steps, and another takes over. The steps run from an empty bucket to the
+// re-election after a Primary's restart.
 func TestElectorKilledAnywhere(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		for at, survived := 1, false; !survived; at++ {
@@ -92,8 +92,8 @@ func TestElectorKilledAnywhere(t *testing.T) {
 	}
 }
 
-// killAt kills the first elector at its at-th step; it reports whether it got its
-// work done before. origin is the epoch of the history that the cluster begins with.
+// killAt kills the first elector at step at, and reports whether it finished its work first. origin is the epoch of the
+// cluster's initial history.
 func killAt(t *testing.T, b *bed, origin record.Epoch, at int, after bool) (survived bool) {
 	n1, n2 := b.add("node-1"), b.add("node-2")
 	f := &faulty{Store: b.store}
@@ -110,7 +110,7 @@ func killAt(t *testing.T, b *bed, origin record.Epoch, at int, after bool) (surv
 		f.die()
 		first.cancel()
 	}()
-	time.Sleep(10 * time.Millisecond) // the first one is the one that begins
+	time.Sleep(10 * time.Millisecond) // let the first elector take the lock
 	second := b.elector("e2")
 	old := b.awaitActiveAbove(int64(origin))
 	old.kill()
@@ -139,7 +139,7 @@ func (n *modelNode) servedNow() int64 {
 	return n.served
 }
 
-// Each write of an election, with each fate; late ones land while a term is on.
+// Each write of an election meets each fate. Delayed writes take effect during a later term.
 func TestUnknownOutcomes(t *testing.T) {
 	for _, what := range fates {
 		for at := 1; at <= 6; at++ {
@@ -173,8 +173,8 @@ func TestUnknownOutcomes(t *testing.T) {
 	}
 }
 
-// An elector that is paused (its requests and the heartbeats it has received wait)
-// and wakes after another became leader changes nothing and grants nothing.
+// An elector is paused with requests and heartbeats pending. When it resumes after another has become leader, it
+// changes nothing and grants nothing.
 func TestPausedElectorWakes(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")
@@ -187,7 +187,7 @@ func TestPausedElectorWakes(t *testing.T) {
 		f.mu.Lock()
 		f.frost = thaw
 		f.mu.Unlock()
-		stale := e1.leader.Load() // what a goroutine of e1 that was paused holds in its hands
+		stale := e1.leader.Load() // the state that a paused goroutine of e1 still holds
 		conn := stale.node(old.id)
 
 		e2 := b.elector("e2")
@@ -196,7 +196,7 @@ func TestPausedElectorWakes(t *testing.T) {
 		b.mu.Lock()
 		s := old.stateLocked()
 		b.mu.Unlock()
-		if reply, _, err := conn.hear(s); reply.GetLease() != nil || err != nil {
+		if reply, _, err := conn.recordHeartbeat(s); reply.GetLease() != nil || err != nil {
 			t.Errorf("a paused elector granted %v (%v)", reply, err)
 		}
 		swapped := make(chan error, 1)
@@ -221,9 +221,8 @@ func TestPausedElectorWakes(t *testing.T) {
 	})
 }
 
-// Everything at random: nodes die, are cut off and wiped; electors' requests fail in
-// every way; three electors compete. The bed checks the rules; when the storm is over a Primary
-// is found.
+// Three electors compete while their requests fail at random, and nodes are killed, isolated and wiped. The bed checks
+// the invariants, and a Primary must emerge once the faults stop.
 func TestStorm(t *testing.T) {
 	for seed := range testutil.Effort(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -13,20 +13,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// NodeStatus is what the elector knows of a registered node.
+// NodeStatus is the elector's view of a registered node.
 type NodeStatus struct {
 	Node registry.Node
 
-	// LastContact is when the last heartbeat came in this elector's term, or when this registration
-	// was first seen in it, whichever is later, by the elector's monotonic clock. It is earlier if an earlier
-	// elector has recorded the node as silent.
+	// LastContact is the time of the last heartbeat, or when this leader first saw the registration if that is later.
+	// It is backdated if an earlier leader has recorded the node as silent.
 	LastContact time.Time
-	Answers     registry.NodeRef // who sends heartbeats from its address now; zero: nobody
-	Leaving     bool             // its last heartbeat under this registration said that it stops on purpose
+	Answers     registry.NodeRef // the incarnation that is sending heartbeats from its address, or zero
+	Leaving     bool             // its last heartbeat under this registration announced a graceful shutdown
 }
 
-// gone says whether a node is to be deregistered: it left, or was not heard for so
-// long.
+// gone reports whether the node has shut down gracefully, or has been silent for timeout.
 func (s *NodeStatus) gone(now time.Time, timeout time.Duration) bool {
 	return s.Answers.IsZero() && (s.Leaving || now.Sub(s.LastContact) >= timeout)
 }
@@ -36,13 +34,12 @@ func (s *NodeStatus) gone(now time.Time, timeout time.Duration) bool {
 // A voter is removed if its node is gone, or if it is silent and no longer registered in that incarnation, as after the
 // loss of a disk. A second process under a node's id takes its registration, not its vote.
 //
-// A node is deregistered once it is gone and votes in no incarnation, the one gone longest first. Of the silent nodes
-// that don't vote, only the last mostSilent are given the whole timeout.
+// A node is deregistered once it is gone and none of its incarnations votes, longest silence first. Of the silent nodes
+// that don't vote, only the most recent maxSilent get the whole timeout.
 //
-// before is cluster.json as it was read before the registrations were, c as it was
-// read after them. A voter without registration must be in both, for one that
-// registered and became a voter meanwhile is not missed. The Primary that c names is
-// left alone, and so is the last registration.
+// before and c are cluster.json as read before and after the registrations. An unregistered voter is removed only if
+// both list it, because otherwise it may have just registered. The Primary and the last remaining registration are
+// never removed.
 func Deregistration(before, c *registry.Cluster, nodeStatuses []NodeStatus, now time.Time, timeout time.Duration) (voters []registry.NodeRef, nodes []registry.Node) {
 	if c.Primary.IsZero() {
 		return nil, nil
@@ -59,8 +56,8 @@ func Deregistration(before, c *registry.Cluster, nodeStatuses []NodeStatus, now 
 		}
 	}
 	spare := withoutVoters(silent, c.Durability.Voters)
-	for _, n := range spare[:max(len(spare)-mostSilent, 0)] {
-		if s := silent[n.NodeID]; s.gone(now, leastSilent) {
+	for _, n := range spare[:max(len(spare)-maxSilent, 0)] {
+		if s := silent[n.NodeID]; s.gone(now, minSilentTime) {
 			gone[n.NodeID] = s
 		}
 	}
@@ -75,8 +72,7 @@ func Deregistration(before, c *registry.Cluster, nodeStatuses []NodeStatus, now 
 	return voters, nodes[:min(len(nodes), max(len(nodeStatuses)-1, 0))]
 }
 
-// withoutVoters returns those of the nodes of which no life is a voter, the one
-// heard longest ago first.
+// withoutVoters returns the nodes in gone of which no incarnation is a voter, longest silence first.
 func withoutVoters(gone map[string]NodeStatus, voters []registry.NodeRef) []registry.Node {
 	var out []NodeStatus
 	for id, s := range gone {
@@ -94,27 +90,24 @@ func withoutVoters(gone map[string]NodeStatus, voters []registry.NodeRef) []regi
 	return nodes
 }
 
-// Forgettable returns the documents, of nodes that were deregistered, that have told long enough
-// what start they were at. now is by the wall clock: one that is wrong makes a node that comes back
-// load its copy of the history as a new incarnation, no more.
+// Forgettable returns the documents of deregistered nodes that are old enough to delete. Their purpose is to preserve
+// the node's start count. now is wall-clock time; at worst, a wrong clock makes a returning node a new incarnation.
 func Forgettable(gone []registry.Node, c *registry.Cluster, now time.Time) (out []registry.Node) {
 	newestFirst := slices.SortedStableFunc(slices.Values(gone), func(a, b registry.Node) int { return b.Modified.Compare(a.Modified) })
 	for i, n := range newestFirst {
-		if age := now.Sub(n.Modified); !named(c, n.NodeID) && (age >= registry.RememberGone || i >= mostGone && age >= leastGone) {
+		if age := now.Sub(n.Modified); !named(c, n.NodeID) && (age >= registry.RememberGone || i >= maxGone && age >= minGoneTime) {
 			out = append(out, n)
 		}
 	}
 	return out
 }
 
-// removalTimeout bounds one request to remove a voter: the Primary flushes what only
-// acks have committed, up to a chunk of some megabytes, and swaps cluster.json
-// up to three times.
+// removalTimeout bounds one request to remove a voter. The Primary uploads its backlog of up to a few megabytes, and
+// swaps cluster.json up to three times.
 const removalTimeout = 30 * time.Second
 
-// deregister does what Deregistration says, right after a look; before is
-// cluster.json as of the look before. Requests to the Primary run beside the loop,
-// one at a time, and the next look sees what came of them.
+// deregister applies Deregistration after a poll. before is cluster.json as of the previous poll. Requests to the
+// Primary run in the background, one at a time, and the next poll sees their results.
 func (l *leader) deregister(ctx context.Context, before *registry.Cluster) error {
 	l.mu.Lock()
 	p := l.nodes[l.cluster.Primary.NodeID]
@@ -129,7 +122,7 @@ func (l *leader) deregister(ctx context.Context, before *registry.Cluster) error
 		l.askRemoval(ctx, p, voters[0])
 	}
 	for _, n := range nodes {
-		if err := l.takeOff(ctx, n); err != nil {
+		if err := l.deregisterNode(ctx, n); err != nil {
 			return err
 		}
 	}
@@ -141,7 +134,7 @@ func (l *leader) deregister(ctx context.Context, before *registry.Cluster) error
 	return nil
 }
 
-// activePrimary: the Primary that c names, at work.
+// activePrimary reports whether s is the Primary that c names, and is active.
 func activePrimary(s *peerpb.NodeState, c *registry.Cluster) bool {
 	return isPrimary(s, c) && s.PrimaryState == peerpb.PrimaryState_PRIMARY_STATE_ACTIVE
 }
@@ -159,9 +152,8 @@ func (l *leader) nodeStatuses() []NodeStatus {
 	return out
 }
 
-// takeOff deregisters a node that is gone, if its registration is still the one that was read, and
-// this elector still leads.
-func (l *leader) takeOff(ctx context.Context, n registry.Node) error {
+// deregisterNode deregisters n, provided that its registration is unchanged and this elector still leads.
+func (l *leader) deregisterNode(ctx context.Context, n registry.Node) error {
 	if !l.e.lock.MayAct() {
 		return nil
 	}
@@ -176,13 +168,13 @@ func (l *leader) takeOff(ctx context.Context, n registry.Node) error {
 	l.e.opt.Metrics.deregistrations.Inc()
 	l.e.opt.Logger.Info("node deregistered", "event", logevent.NodeDeregistered, "node", n.Ref())
 	l.mu.Lock()
-	l.pollNow = true // and nobody need wait for it any more
+	l.pollNow = true // drop its connection promptly
 	l.mu.Unlock()
 	l.nudge()
 	return nil
 }
 
-// askRemoval asks the active Primary to remove a voter, unless it is being asked already.
+// askRemoval asks the active Primary to remove a voter, unless such a request is already in flight.
 func (l *leader) askRemoval(ctx context.Context, p *conn, voter registry.NodeRef) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -197,7 +189,7 @@ func (l *leader) askRemoval(ctx context.Context, p *conn, voter registry.NodeRef
 		defer cancel()
 		_, err := client.RemoveVoter(ctx, &peerpb.RemoveVoterRequest{Node: &peerpb.NodeRef{NodeId: voter.NodeID, Incarnation: voter.Incarnation}})
 		if err != nil {
-			l.e.opt.Logger.Warn("voter not removed, asking again at the next look", "event", logevent.VoterRemovalFailed, "voter", voter, "primary", primary, "error", err)
+			l.e.opt.Logger.Warn("voter not removed, asking again at the next poll", "event", logevent.VoterRemovalFailed, "voter", voter, "primary", primary, "error", err)
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()

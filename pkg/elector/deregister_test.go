@@ -8,8 +8,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// One node and one voter of its id, in every situation, beside a Primary n0 that is
-// always there.
+// The test covers every state of one node and of a voter with its id. The Primary n0 is always present.
 func TestDeregistrationExhaustively(t *testing.T) {
 	const timeout = 10 * time.Second
 	base := time.Unix(1000, 0)
@@ -54,7 +53,7 @@ func TestDeregistrationExhaustively(t *testing.T) {
 	}
 }
 
-// Every document of a node that was deregistered, at every age, whoever votes or is Primary.
+// The test covers every age of a deregistered node's document, and every choice of voters and Primary.
 func TestForgettable(t *testing.T) {
 	now := time.Unix(1e6, 0)
 	for _, age := range []time.Duration{-time.Hour, 0, registry.RememberGone - 1, registry.RememberGone, 100 * registry.RememberGone} {
@@ -75,8 +74,8 @@ func clusterOf(primary registry.NodeRef) *registry.Cluster {
 	return &registry.Cluster{Epoch: 4, Primary: primary, Durability: registry.Durability{Mode: registry.ModeQuorum, Voters: []registry.NodeRef{ref(0)}}}
 }
 
-// Every set of up to five nodes, each gone or not, each a voter or not, and every
-// Primary, one that has lost its registration among them.
+// The test covers every set of up to five nodes, each gone or not and a voter or not, and every Primary, including an
+// unregistered one.
 func TestDeregistrationOfMany(t *testing.T) {
 	const most = 5
 	base := time.Unix(1000, 0)

@@ -45,7 +45,7 @@ const (
 // attempt runs the four steps of an election, which DESIGN.md describes.
 func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	defer l.openLeases() // also if an earlier attempt had to leave them closed
-	if err := l.settle(ctx); err != nil {
+	if err := l.resolveUnknownWrite(ctx); err != nil {
 		return failed, err
 	}
 	l.closeLeases()
@@ -67,16 +67,16 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 		return deferred, nil
 	}
 	b := l.newBallot()
-	var said testimony
-	willing, err := l.survey(ctx, b, &said)
+	var reports nodeReports
+	willing, err := l.survey(ctx, b, &reports)
 	c := l.clusterNow()
-	if objection := said.objection(&c); objection != nil {
-		return failed, objection
+	if blocker := reports.blocker(&c); blocker != nil {
+		return failed, blocker
 	}
 	if err != nil {
 		return failed, l.acceptLoss(ctx, err)
 	}
-	if promised := said.promised(); promised > max(c.Epoch, l.asked) {
+	if promised := reports.promised(); promised > max(c.Epoch, l.asked) {
 		return failed, l.skipTo(ctx, promised)
 	}
 	if c.Epoch == 0 { // the last chance to report a late bootstrap.netsy before the history begins
@@ -92,29 +92,29 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 		return failed, err
 	}
 	best, _ := Choose(candidates, b.hint) // there is a candidate, because the promises were enough
-	// Nothing holds the election up any more, and no state may say otherwise beside the new Primary.
-	l.object(nil)
-	return elected, l.crown(ctx, best, b.hint)
+	// Clear the blockers first, so that no cluster state names both a blocker and the new Primary.
+	l.publishBlockers(nil)
+	return elected, l.appoint(ctx, best, b.hint)
 }
 
-// ballot is what one attempt counts the nodes' answers by.
+// ballot holds the criteria by which one attempt evaluates the nodes' answers.
 type ballot struct {
 	rule     registry.Durability // in the version of cluster.json that step 4 replaces
 	hint     TransferHint
 	conds    conditions
 	anyFit   bool              // a node that isn't unfit could be elected, according to the heartbeats
-	replaces fitness.Condition // of the previous Primary, if a fitter node is to take over
+	replaces fitness.Condition // the previous Primary's condition, if a fitter node is to take over
 }
 
 // newBallot returns the ballot of the next election, according to the nodes' last heartbeats.
 func (l *leader) newBallot() *ballot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var said []*peerpb.NodeState
+	var reports []*peerpb.NodeState
 	for _, n := range l.nodes {
-		said = append(said, n.word)
+		reports = append(reports, n.lastState)
 	}
-	b := &ballot{rule: l.cluster.Durability, hint: HintFor(said, l.cluster.Epoch+1), conds: l.assess()}
+	b := &ballot{rule: l.cluster.Durability, hint: HintFor(reports, l.cluster.Epoch+1), conds: l.assess()}
 	b.replaces, b.anyFit = l.outranked(b.conds), b.fitNodeWins(l.heard())
 	if b.hint.Epoch > 0 { // an operator's choice outweighs a suspicion
 		maps.DeleteFunc(b.conds, func(_ string, c fitness.Condition) bool { return !c.Grade.Unfit() })
@@ -135,10 +135,10 @@ func (b *ballot) decided(answers []*peerpb.NodeState) bool {
 	return len(b.contenders(answers)) > 0 && b.hint.met(electable(answers)) && (!b.anyFit || b.fitNodeWins(answers))
 }
 
-// settle resolves an earlier write to cluster.json whose outcome is unknown, by rewriting the current version. Once
-// that succeeds, the earlier write can no longer take effect.
-func (l *leader) settle(ctx context.Context) error {
-	if !l.unsettled {
+// resolveUnknownWrite resolves an earlier write to cluster.json whose outcome is unknown, by rewriting the current
+// version. Once that succeeds, the earlier write can no longer take effect.
+func (l *leader) resolveUnknownWrite(ctx context.Context) error {
+	if !l.writeUnknown {
 		return nil
 	}
 	c, err := l.swap(ctx, func(*registry.Cluster) {})
@@ -161,7 +161,7 @@ func (l *leader) closeLeases() {
 func (l *leader) openLeases() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.leases.closed = l.unsettled || l.promisedNext()
+	l.leases.closed = l.writeUnknown || l.promisedNext()
 }
 
 // promisedNext reports whether a node has promised the next epoch in an attempt that did not finish. That node can no
@@ -205,12 +205,12 @@ func (l *leader) askPrior(ctx context.Context) Step {
 // expired, because the election can then proceed without its answer.
 func (l *leader) priorAnswer(ctx context.Context, c *conn) *peerpb.NodeState {
 	l.mu.Lock()
-	word, heard := c.word, c.state != nil
-	last := Prior{Epoch: l.cluster.Epoch, Primary: l.cluster.Primary, Answer: word}
+	heartbeat, heard := c.lastState, c.state != nil
+	last := Prior{Epoch: l.cluster.Epoch, Primary: l.cluster.Primary, Answer: heartbeat}
 	left := l.leases.left(time.Now())
 	l.mu.Unlock()
 	if steppedDown(last) {
-		return word
+		return heartbeat
 	}
 	if !heard {
 		var cancel context.CancelFunc
@@ -250,8 +250,8 @@ func (l *leader) tellPrior(ctx context.Context) error {
 
 // survey is step 2 of an election. It checks that enough nodes answer to finish the election, before anything is
 // changed, and returns the nodes to ask for promises. It also waits for the successor that the transfer hint prefers,
-// and replaces the hint if the answers carry a newer one. It adds every answer to said.
-func (l *leader) survey(ctx context.Context, b *ballot, said *testimony) ([]*conn, error) {
+// and replaces the hint if the answers carry a newer one. It adds every answer to reports.
+func (l *leader) survey(ctx context.Context, b *ballot, reports *nodeReports) ([]*conn, error) {
 	c := l.clusterNow()
 	next := c.Epoch + 1
 	answers, silent := l.askAll(ctx, l.all(), b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
@@ -261,7 +261,7 @@ func (l *leader) survey(ctx context.Context, b *ballot, said *testimony) ([]*con
 		if err != nil {
 			return nil, err
 		}
-		if said.add(s); record.Epoch(s.PromisedEpoch) > next {
+		if reports.add(s); record.Epoch(s.PromisedEpoch) > next {
 			return nil, fmt.Errorf("elector: %s has promised epoch %d, but %s is at epoch %d",
 				s.NodeId, s.PromisedEpoch, registry.ClusterKey, c.Epoch)
 		}
@@ -300,7 +300,7 @@ func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, 
 		silent = append(silent, ineligible(a))
 	}
 	if ids := awaited(answers, electable(answers)); len(ids) > 0 {
-		return transientError{registry.Mismatchf(registry.MismatchShort, "the object log has lost its end, which may be on %s", strings.Join(ids, ", "))}
+		return transientError{registry.Mismatchf(registry.MismatchShort, "the newest chunks are missing from the bucket; nodes %s may still have their records", strings.Join(ids, ", "))}
 	}
 	answers = electable(answers)
 	count, voters := len(answers), ""
@@ -337,12 +337,12 @@ func (l *leader) collect(ctx context.Context, willing []*conn, b *ballot) ([]Can
 	return cs, nil
 }
 
-// crown is step 4 of an election. It writes the next epoch and its Primary to cluster.json, and leaves the mode and
+// appoint is step 4 of an election. It writes the next epoch and its Primary to cluster.json, and leaves the mode and
 // the voters as they are. The write is conditional on the version by whose rule step 3 counted the promises.
 //
-// crown tells the new Primary first, and then the other nodes. A failure to reach the Primary is not an error, because
+// appoint tells the new Primary first, and then the other nodes. A failure to reach the Primary is not an error, because
 // the connection to that node keeps retrying.
-func (l *leader) crown(ctx context.Context, best Candidate, w TransferHint) error {
+func (l *leader) appoint(ctx context.Context, best Candidate, w TransferHint) error {
 	over := l.leasesLeft() == 0 // includes the leases of earlier leaders, which may be longer
 	c, err := l.swap(ctx, func(c *registry.Cluster) {
 		c.Epoch++
@@ -355,7 +355,7 @@ func (l *leader) crown(ctx context.Context, best Candidate, w TransferHint) erro
 	l.e.opt.Logger.Info("new epoch begun", "event", logevent.ElectionReign, "epoch", c.Epoch, "mode", c.Durability.Shown())
 	l.e.opt.Logger.Info("primary elected", "event", logevent.ElectionDone, "epoch", c.Epoch, "primary", best.Node, "tail", best.Tail)
 	if w.Epoch > 0 {
-		l.e.opt.Logger.Info("the Primary before had stepped down on request", "event", logevent.ElectionWish, "epoch", c.Epoch,
+		l.e.opt.Logger.Info("the previous Primary stepped down on request", "event", logevent.ElectionWish, "epoch", c.Epoch,
 			"resigned", w.SteppedDown, "successor", w.Successor, "granted", w.granted(best.Node.NodeID))
 	}
 	l.mu.Lock()
@@ -387,7 +387,7 @@ func (t transientError) Unwrap() error { return t.error }
 // block until its timeout.
 const lateGrace = 250 * time.Millisecond
 
-var errLate = errors.New("no answer, and enough others gave one")
+var errLate = errors.New("no answer in time; enough other nodes answered")
 
 // askAll asks the nodes in parallel. It returns the answers of the nodes whose promises count (see mayPromise),
 // in the order of conns, and an error for each other node. Once the answers are enough, it waits at most lateGrace for

@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// An elector cut off from object storage grants leases as long as it may; its
-// successor, which can't reach the Primary, waits for them all.
+// An elector that is cut off from object storage grants leases while its lock is valid. Its successor can't reach the
+// Primary, and waits for all of them to expire.
 func TestSuccessorWaitsForLeasesOfItsPredecessor(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1 := b.add("node-1")
@@ -38,12 +38,12 @@ func TestSuccessorWaitsForLeasesOfItsPredecessor(t *testing.T) {
 	})
 }
 
-// While an election goes on, whatever heartbeat arrives is answered without a lease.
+// During an election, no heartbeat earns a lease.
 func TestNoLeaseDuringAnElection(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1 := b.add("node-1")
 		var (
-			elector atomic.Pointer[process] // its first calls may come before it is known here
+			elector atomic.Pointer[process] // the elector may make calls before this is set
 			asked   atomic.Int64
 		)
 		e := b.elector("e1", func(o *Options) {
@@ -65,7 +65,7 @@ func TestNoLeaseDuringAnElection(t *testing.T) {
 				leader.mu.Lock()
 				before := c.state
 				leader.mu.Unlock()
-				if reply, _, err := c.hear(s); reply.GetLease() != nil || err != nil {
+				if reply, _, err := c.recordHeartbeat(s); reply.GetLease() != nil || err != nil {
 					t.Errorf("%s: granted %v (%v)", call, reply, err)
 				}
 				leader.mu.Lock()
@@ -87,8 +87,8 @@ func TestNoLeaseDuringAnElection(t *testing.T) {
 	})
 }
 
-// An election with an unknown outcome, while the Primary comes back: no leases until a later write has settled it. Then the
-// other node, which has promised the next epoch, gets it, and there are leases again.
+// The Primary returns while an election's write has an unknown outcome. No leases are granted until a later write
+// resolves it. Then the other node, which has promised the next epoch, is elected, and leases resume.
 func TestUnknownTermIsSettled(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2 := b.add("node-1"), b.add("node-2")
@@ -103,7 +103,7 @@ func TestUnknownTermIsSettled(t *testing.T) {
 				b.mu.Unlock()
 				if survey { // leases are over: the term is about to begin
 					old.set(func() { old.up = true })
-					time.Sleep(1500 * time.Millisecond) // it is heard again
+					time.Sleep(1500 * time.Millisecond) // its heartbeats resume
 					close(back)
 				}
 				return nil
@@ -131,7 +131,7 @@ func TestUnknownTermIsSettled(t *testing.T) {
 		first.set(func() { old, first.up = first, false })
 		<-back
 		time.Sleep(10 * time.Second)
-		f.land() // refused: its version is gone
+		f.land() // fails, because the version has changed
 		if c := b.cluster(); c.Epoch != 2 || puts != 3 {
 			t.Errorf("epoch %d, %d writes: expected one that is lost, one that settles it, one that elects", c.Epoch, puts)
 		}
@@ -140,8 +140,8 @@ func TestUnknownTermIsSettled(t *testing.T) {
 	})
 }
 
-// Before an elector's choice is written another one becomes leader and begins an epoch:
-// the choice must not land in it, and the first one stops leading.
+// Another elector becomes leader and begins an epoch before the first has written its choice. That write must fail, and
+// the first elector must stop leading.
 func TestSupersededBeforeTheChoice(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -151,7 +151,7 @@ func TestSupersededBeforeTheChoice(t *testing.T) {
 			if op != "put" || key != registry.ClusterKey {
 				return pass
 			}
-			if puts++; puts == 3 { // created, leadership, choice
+			if puts++; puts == 3 { // after creating cluster.json and becoming leader, the third write names the Primary
 				_, err := b.reg.UpdateCluster(context.Background(), func(c *registry.Cluster) error {
 					c.ElectorTerm, c.Epoch, c.Primary = c.ElectorTerm+1, c.Epoch+1, registry.NodeRef{}
 					return nil
@@ -173,7 +173,7 @@ func TestSupersededBeforeTheChoice(t *testing.T) {
 	})
 }
 
-// Voters that answer, but don't promise, make no Primary.
+// No Primary is elected if the voters answer but don't promise.
 func TestPromisesAreCounted(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.add("node-1"), b.add("node-2"), b.add("node-3")
@@ -200,7 +200,7 @@ func TestPromisesAreCounted(t *testing.T) {
 	})
 }
 
-// The service answers only while it leads, and else says whom to ask.
+// The service answers only on the leader. Other electors name the leader.
 func TestListMembersWhenNotLeader(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")

@@ -1,7 +1,6 @@
-// Package elector picks the Primary (tier two of Netsy's elections). Electors
-// compete for a lock (package leaderlock); the one that has it becomes leader with a
-// compare-and-swap on cluster.json, then watches the nodes and begins a new term
-// whenever there is no Primary. DESIGN.md tells why it is safe.
+// Package elector elects the Primary. Electors compete for a lock (package leaderlock), whose holder becomes leader
+// with a compare-and-swap on cluster.json. The leader monitors the nodes, and begins a new term whenever there is no
+// Primary. DESIGN.md explains why this is safe.
 package elector
 
 import (
@@ -26,30 +25,29 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// errSuperseded: another elector became leader.
 var errSuperseded = errors.New("elector: another elector became leader")
 
-// Elector competes for leadership and, as leader, elects. All it knows is in object
-// storage or asked of the nodes again: it can be killed at any point.
+// Elector competes for leadership, and runs elections while it leads. It keeps no durable state outside object storage,
+// so it can be killed at any point.
 type Elector struct {
-	opt     Options
-	reg     *registry.Registry
-	witness witness // of reg
-	lock    *leaderlock.Lock
-	origin  *bootstrap.Settler     // of whoever leads
-	asker   *asker                 // nil: no elector is asked
-	leader  atomic.Pointer[leader] // nil: not leading
-	blocked atomic.Pointer[error]  // see Held; nil: nothing
-	served  atomic.Bool            // has led
+	opt      Options
+	reg      *registry.Registry
+	lastSeen lastSeen // reg's witness
+	lock     *leaderlock.Lock
+	origin   *bootstrap.Settler     // used only while holding the lock
+	asker    *asker                 // nil if other electors can't be contacted
+	leader   atomic.Pointer[leader] // nil unless leading
+	blocked  atomic.Pointer[error]  // see Blocked
+	served   atomic.Bool            // this elector has led at least once
 }
 
-// New makes an Elector; Run does the work.
+// New returns an Elector. Call Run to start it.
 func New(opt Options) (*Elector, error) {
 	if err := opt.complete(); err != nil {
 		return nil, err
 	}
 	e, keys := &Elector{opt: opt}, encryption.Of(opt.Store)
-	e.reg = registry.ForServer(opt.Store, opt.ClusterID, keys).WithWitness(&e.witness)
+	e.reg = registry.ForServer(opt.Store, opt.ClusterID, keys).WithWitness(&e.lastSeen)
 	var ask func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error)
 	if opt.ElectorCredentials != nil || opt.DialElector != nil {
 		e.asker = &asker{creds: opt.ElectorCredentials, given: opt.DialElector}
@@ -58,7 +56,7 @@ func New(opt Options) (*Elector, error) {
 	lock, err := leaderlock.New(leaderlock.Options{
 		Store: opt.Store, Keys: keys, Key: LockKey, ClusterID: opt.ClusterID,
 		LeaderID: opt.LeaderID, Address: opt.AdvertiseAddr, Sole: opt.SoleLeaderID,
-		Ask: ask, Connectivity: e.reach, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
+		Ask: ask, Connectivity: e.connectivity, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("elector: %w", err)
@@ -79,7 +77,7 @@ func (e *Elector) Register(s grpc.ServiceRegistrar) {
 // IsLeader reports whether this elector is the leader, as far as it knows.
 func (e *Elector) IsLeader() bool { return e.leader.Load() != nil && e.lock.Leads() }
 
-// Status is how this elector stands, for people.
+// Status returns a human-readable description of this elector's role.
 func (e *Elector) Status() string {
 	if e.IsLeader() {
 		return "leading"
@@ -112,16 +110,16 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 			return nil
 		case errors.Is(err, errUnfitMachine):
 			e.opt.Logger.Warn("leaving the elections to the other electors", "event", logevent.ElectorStandsAside, "reason", err)
-		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is mended
+		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is repaired
 			e.opt.Logger.Warn("lost leadership", "event", logevent.ElectorLeftOffice, "reason", err)
 		case !e.established() && !(bucket.IsFault(err) && e.nodeHasData(ctx)), registry.Retired(err), errors.Is(err, encryption.ErrKeyNeeded):
 			return fmt.Errorf("elector: %w", err)
 		default:
-			e.hold(err)
+			e.setBlocked(err)
 			delay = refusedPause
 			if s := err.Error(); s != lastLoggedErr {
 				lastLoggedErr = s
-				e.opt.Logger.Error(heldUp(err)+", retrying every "+refusedPause.String(), "event", logevent.ElectorHeldUp, "error", err)
+				e.opt.Logger.Error(blockedSummary(err)+", retrying every "+refusedPause.String(), "event", logevent.ElectorHeldUp, "error", err)
 			}
 		}
 		if wait.For(ctx, delay) != nil {
@@ -133,13 +131,13 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 // compete is one attempt to become leader, and the term that follows.
 func (e *Elector) compete(ctx context.Context) error {
 	if e.Blocked() != nil {
-		forget := time.AfterFunc(heldFor, func() { e.hold(nil) })
+		forget := time.AfterFunc(blockedFor, func() { e.setBlocked(nil) })
 		defer forget.Stop()
 	}
 	return e.lock.Run(ctx, e.lead)
 }
 
-// established: this elector has led, or knew one who had, so its settings are right.
+// established reports whether this elector has led or has seen another lead, which shows that its settings are correct.
 func (e *Elector) established() bool {
 	id := e.lock.Holder().LeaderID
 	return e.served.Load() || id != "" && id != e.opt.LeaderID
@@ -156,7 +154,7 @@ func (e *Elector) lead(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Only if the lock is still this one's alone, nobody else has granted a lease since it was vacant.
+	// Vacant is valid only while this elector still holds the lock. Otherwise another may have granted leases since.
 	for !e.lock.MayAct() {
 		if err := wait.For(ctx, changePause); err != nil {
 			return err
@@ -169,19 +167,18 @@ func (e *Elector) lead(ctx context.Context) error {
 	e.opt.Logger.Info("became leader", "event", logevent.ElectorTookOffice, "office", c.ElectorTerm, "epoch", c.Epoch, "primary", c.Primary)
 	defer func() {
 		e.leader.Store(nil)
-		e.hold(nil)
+		e.setBlocked(nil)
 		e.opt.Metrics.leave()
 		e.opt.Logger.Info("leadership ended", "event", logevent.ElectorOfficeEnded, "office", c.ElectorTerm)
 	}()
 	return l.run(ctx)
 }
 
-// becomeLeader settles what history the cluster begins with, unless an earlier elector has, and
-// then writes to cluster.json: after that nothing that an earlier elector still has under way
-// can land there. The write also says how long leases may last from here on, before this one
-// grants any. An unknown outcome is settled by doing it again.
+// becomeLeader establishes the cluster's initial history if necessary, and then rewrites cluster.json, which fences any
+// write that an earlier elector has in flight. It also records this elector's lease timeout before any lease is
+// granted. A write with an unknown outcome is repeated.
 func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
-	defer e.hold(nil)
+	defer e.setBlocked(nil)
 	for conflicts, lastLoggedErr := 0, ""; ; {
 		c, err := e.origin.Settle(ctx)
 		if err == nil { // an elector of the other kind may have begun the cluster since this one started
@@ -210,7 +207,7 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 		case ctx.Err() != nil:
 			return registry.Cluster{}, context.Cause(ctx)
 		case contradicted(err):
-			e.hold(err)
+			e.setBlocked(err)
 			retry = refusedPause
 			if s := err.Error(); s != lastLoggedErr {
 				lastLoggedErr = s
@@ -218,11 +215,11 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 					"stop all processes and start them with empty data directories", "event", logevent.HistoryMismatch, "error", err)
 			}
 		case refused:
-			e.hold(err)
+			e.setBlocked(err)
 			retry = refusedPause
 			if s := err.Error(); s != lastLoggedErr {
 				lastLoggedErr = s
-				e.opt.Logger.Error("the cluster can't begin, looking again until it can", "event", logevent.ElectorOriginRefused, "error", err)
+				e.opt.Logger.Error("the cluster can't begin, retrying until it can", "event", logevent.ElectorOriginRefused, "error", err)
 			}
 		case !transient(err):
 			return registry.Cluster{}, err
@@ -238,19 +235,19 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 	}
 }
 
-// reportLate reports a bootstrap.netsy that is not used, once.
+// reportLate logs, once, that a bootstrap.netsy arrived too late to be used.
 func (e *Elector) reportLate(ctx context.Context, c *registry.Cluster) error {
 	err := e.origin.Late(ctx, c)
 	if errors.Is(err, bootstrap.ErrBootstrapLate) {
-		e.opt.Logger.Error("the cluster goes on without it", "event", logevent.ElectorBootstrapLate, "error", err)
+		e.opt.Logger.Error("ignoring a bootstrap file that arrived too late", "event", logevent.ElectorBootstrapLate, "error", err)
 		return nil
 	}
 	return err
 }
 
-// Blocked says what this elector can't do anything about until somebody does: the cluster can't
-// begin with what is in the bucket (*bootstrap.Error), a document is damaged, a permission is
-// missing. nil: nothing is, or it isn't this elector's to find out.
+// Blocked returns the error that blocks this elector until an operator fixes it, such as a bucket in which no cluster
+// can begin (*bootstrap.Error), a damaged document, or a missing permission. It returns nil if this elector knows of
+// none.
 func (e *Elector) Blocked() error {
 	if p := e.blocked.Load(); p != nil {
 		return *p
@@ -258,8 +255,8 @@ func (e *Elector) Blocked() error {
 	return nil
 }
 
-// hold notes what that is; nil: nothing.
-func (e *Elector) hold(err error) {
+// setBlocked sets the result of Blocked.
+func (e *Elector) setBlocked(err error) {
 	if err == nil {
 		e.blocked.Store(nil)
 		e.opt.Metrics.refused.Set(0)
@@ -271,24 +268,24 @@ func (e *Elector) hold(err error) {
 	}
 }
 
-// heldUp is that in words.
-func heldUp(err error) string {
+// blockedSummary returns the log message for a blocking error.
+func blockedSummary(err error) string {
 	if errors.Is(err, objectstore.ErrPermanent) {
 		return "object storage unavailable"
 	}
 	return "the elector can't work"
 }
 
-// refusedPause is between two looks at a bucket that somebody has to change: a person
-// doesn't notice it, and with six requests a look it costs 72 a minute, none of them large.
+// refusedPause is the interval between checks of a bucket that an operator must fix. It is short enough to go
+// unnoticed, and costs 72 small requests a minute.
 const refusedPause = 5 * time.Second
 
-// heldFor is how long what held this elector up still shows while it tries again: if
-// nothing is wrong any more, it stands by without another word.
-const heldFor = 2 * refusedPause
+// blockedFor is how long Blocked keeps its error during a retry. It needs a timer because an elector that recovers as a
+// standby gets no other sign of success.
+const blockedFor = 2 * refusedPause
 
-// ClusterState is what this elector tells the nodes while it leads; nil: it doesn't.
-// Nobody may change it.
+// ClusterState returns the state that this elector pushes to nodes, or nil unless it leads. The caller must not modify
+// it.
 func (e *Elector) ClusterState() *peerpb.ClusterState {
 	l := e.leader.Load()
 	if l == nil || !e.lock.Leads() {
@@ -299,15 +296,14 @@ func (e *Elector) ClusterState() *peerpb.ClusterState {
 	return l.state
 }
 
-// seeOutTimeout bounds the wait of SeeOut: for a Primary to be elected, to flush some
-// megabytes, and for two looks.
-const seeOutTimeout = 3 * time.Second
+// deregistrationWait bounds AwaitDeregistration. It allows for an election, an upload of a few megabytes, and two
+// polls.
+const deregistrationWait = 3 * time.Second
 
-// SeeOut waits until the node with the given id, which has stopped on purpose, is
-// deregistered, if this elector leads and there are others, but not for long.
-// An elector that ends with the node would leave it to a successor that doesn't know that
-// the node won't come back.
-func (e *Elector) SeeOut(ctx context.Context, nodeID string) {
+// AwaitDeregistration waits briefly until a node that has shut down gracefully is deregistered. It returns immediately
+// unless this elector leads and there are other nodes. Call it before stopping the elector in that node's process,
+// because a successor wouldn't know that the node is not coming back.
+func (e *Elector) AwaitDeregistration(ctx context.Context, nodeID string) {
 	l := e.leader.Load()
 	if l == nil || len(l.all()) < 2 {
 		return
@@ -316,7 +312,7 @@ func (e *Elector) SeeOut(ctx context.Context, nodeID string) {
 	if n == nil {
 		return
 	}
-	t := time.NewTimer(seeOutTimeout)
+	t := time.NewTimer(deregistrationWait)
 	defer t.Stop()
 	select {
 	case <-n.ended: // its registration is gone
@@ -325,7 +321,7 @@ func (e *Elector) SeeOut(ctx context.Context, nodeID string) {
 	}
 }
 
-// transient: reading again and starting over can help.
+// transient reports whether err may go away if the elector reads the bucket again and retries.
 func transient(err error) bool {
 	return !registry.Permanent(err) &&
 		(errors.Is(err, objectstore.ErrUnavailable) || errors.Is(err, registry.ErrConflict) || errors.Is(err, registry.ErrNotFound) ||

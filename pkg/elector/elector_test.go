@@ -37,8 +37,7 @@ func TestFirstElection(t *testing.T) {
 	})
 }
 
-// refusing is a store that refuses everything for good while it is told to, and counts
-// the requests.
+// refusing returns a store that counts requests, and fails them with a permanent error while refuse is set.
 func refusing(s objectstore.Store) (f *fault.Store, refuse *atomic.Bool, requests *atomic.Int64) {
 	refuse, requests = &atomic.Bool{}, &atomic.Int64{}
 	return fault.New(s, fault.If(func(*fault.Request) bool {
@@ -47,7 +46,7 @@ func refusing(s objectstore.Store) (f *fault.Store, refuse *atomic.Bool, request
 	}, fault.Fail(objectstore.ErrPermanent))), refuse, requests
 }
 
-// An elector that can't even begin says so and ends: whoever started it looks.
+// An elector that is denied access at startup exits with an error.
 func TestRefusedAtTheStart(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")
@@ -60,8 +59,8 @@ func TestRefusedAtTheStart(t *testing.T) {
 	})
 }
 
-// One that was at work stays when object storage refuses it, says so, asks seldom, and
-// goes on once it may: as leader, and as standby.
+// A running elector, leader or standby, survives being denied access. It reports the error, retries slowly, and
+// recovers when access returns.
 func TestRefusedAtWork(t *testing.T) {
 	for _, isLeader := range []bool{true, false} {
 		inBubble(t, func(t *testing.T, b *bed) {
@@ -82,7 +81,7 @@ func TestRefusedAtWork(t *testing.T) {
 				t.Errorf("held before: %v", err)
 			}
 			refuse.Store(true)
-			time.Sleep(3 * time.Minute) // it looks seldom at peace
+			time.Sleep(3 * time.Minute) // it polls rarely in a stable cluster
 			if err := e.Blocked(); !errors.Is(err, objectstore.ErrPermanent) || e.IsLeader() {
 				t.Errorf("leading: %t, held: %v", e.IsLeader(), err)
 			}
@@ -116,8 +115,8 @@ func TestSeeOut(t *testing.T) {
 		time.Sleep(time.Second) // a heartbeat
 		begun := time.Now()
 		n2.stop()
-		e.SeeOut(t.Context(), n2.id)
-		if took := time.Since(begun); took >= seeOutTimeout {
+		e.AwaitDeregistration(t.Context(), n2.id)
+		if took := time.Since(begun); took >= deregistrationWait {
 			t.Errorf("it took %v", took)
 		}
 		if b.registered(n2.id) {
@@ -127,19 +126,19 @@ func TestSeeOut(t *testing.T) {
 			t.Errorf("voters: %v", c.Durability.Voters)
 		}
 
-		n3.stop() // without a word: it may come back
+		n3.stop() // no graceful shutdown, so it may come back
 		begun = time.Now()
-		e.SeeOut(t.Context(), n3.id)
-		if took := time.Since(begun); took != seeOutTimeout {
+		e.AwaitDeregistration(t.Context(), n3.id)
+		if took := time.Since(begun); took != deregistrationWait {
 			t.Errorf("waited %v for one who may come back", took)
 		}
 		begun = time.Now()
-		e.SeeOut(t.Context(), "nobody")
+		e.AwaitDeregistration(t.Context(), "nobody")
 		if took := time.Since(begun); took != 0 {
 			t.Errorf("waited %v for nobody", took)
 		}
 		e.stop(t)
-		e.SeeOut(t.Context(), n1.id) // not leading
+		e.AwaitDeregistration(t.Context(), n1.id) // not leading
 		if took := time.Since(begun); took > time.Second {
 			t.Errorf("waited %v without leading", took)
 		}

@@ -21,8 +21,7 @@ func (b *bed) three() (n1, n2, n3 *modelNode) {
 	return n1, n2, n3
 }
 
-// The time from the death of a Primary to the next term is that of the last lease,
-// and the election adds nothing but requests, which take no time here.
+// Failover takes as long as the last lease. The election adds only requests, which take no fake time.
 func TestFailoverTime(t *testing.T) {
 	const atOnce = 2 * changePause
 	for _, c := range []struct {
@@ -81,8 +80,8 @@ func TestFailoverTime(t *testing.T) {
 	}
 }
 
-// The leading elector may die together with the Primary: its standby knows within half a second since when no lease has
-// been granted, and becomes leader while the last one runs out.
+// If the leading elector dies together with the Primary, the standby knows to within half a second when the last lease
+// was granted. It becomes leader while that lease expires.
 func TestFailoverTimeWithElector(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -114,7 +113,7 @@ func TestFailoverTimeWithElector(t *testing.T) {
 	})
 }
 
-// A Primary that writes cluster.json while the next term begins costs no pause.
+// A conflict with the Primary's write to cluster.json doesn't delay an election.
 func TestConflictCostsNoPause(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, _ := b.three()
@@ -148,7 +147,7 @@ func TestConflictCostsNoPause(t *testing.T) {
 	})
 }
 
-// A cluster.json that always changes first doesn't make the elector spin.
+// Endless conflicts on cluster.json don't make the elector spin.
 func TestConflictsWithoutEnd(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, _, _ := b.three()
@@ -181,7 +180,7 @@ func TestConflictsWithoutEnd(t *testing.T) {
 	})
 }
 
-// A Primary that steps down again and again, at once, makes no epochs fly.
+// Elections are rate-limited if a Primary keeps stepping down immediately.
 func TestFlappingPrimary(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -226,8 +225,7 @@ func TestFlappingNodeWhileWaiting(t *testing.T) {
 	})
 }
 
-// A node that hangs between its answer and its promise is not waited for longer
-// than for any other.
+// A node that hangs between the survey and its promise delays the election no more than any other silent node.
 func TestHangsBeforeThePromise(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -252,8 +250,7 @@ func TestHangsBeforeThePromise(t *testing.T) {
 	})
 }
 
-// In quorum mode a node that is slow, and without which there are not enough, is
-// waited for.
+// In quorum mode the election waits for a slow node that it needs.
 func TestSlowNodeThatIsNeeded(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -283,7 +280,7 @@ func TestSlowNodeThatIsNeeded(t *testing.T) {
 	})
 }
 
-// slow is object storage that takes its time.
+// slow adds latency to each request.
 type slow struct {
 	objectstore.Store
 	each time.Duration
@@ -304,7 +301,7 @@ func (s slow) List(ctx context.Context, prefix, after string, limit int) (object
 	return s.Store.List(ctx, prefix, after, limit)
 }
 
-// Once leases are over, an election costs two writes and nothing else of object storage.
+// Once the leases have expired, an election needs only two writes to object storage.
 func TestFailoverOnSlowStorage(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		const each = 100 * time.Millisecond
@@ -312,8 +309,7 @@ func TestFailoverOnSlowStorage(t *testing.T) {
 		e := b.elector("e1", func(o *Options) { o.Store = slow{b.store, each} })
 		b.awaitPrimary(n1)
 		for i := range 10 {
-			// Never at the instant of a heartbeat: a lease on its way to a node that dies was
-			// granted later than the last one the node knew of.
+			// Avoid the instant of a heartbeat, when a lease that the node doesn't know of may be in transit.
 			time.Sleep(time.Minute + time.Duration(i)*53*time.Millisecond + 17*time.Microsecond)
 			var p *modelNode
 			b.mu.Lock()
@@ -327,7 +323,7 @@ func TestFailoverOnSlowStorage(t *testing.T) {
 			begun, most := granted, defaultPrimaryPriorTimeout+2*each+changePause
 			if i%2 == 0 {
 				p.kill()
-			} else { // it says that it stepped down, and can't be asked any more
+			} else { // it announces its step-down, and then becomes unreachable
 				begun, most = time.Now(), 5*each
 				p.set(func() { p.primary, p.leaving, p.leaseEnd = replica, true, time.Time{} })
 				time.Sleep(time.Millisecond)

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// fate of one operation on object storage.
+// fate is the injected outcome of one operation on object storage.
 type fate int
 
 const (
@@ -18,21 +18,21 @@ const (
 	unavailable      // refused, no effect
 	lost             // done, the reply is lost
 	never            // not done, the reply is lost
-	late             // not done yet, the reply is lost; land does it
+	late             // the reply is lost, and the write takes effect in land
 )
 
 var fates = []fate{unavailable, lost, never, late}
 
 func (f fate) String() string { return [...]string{"pass", "unavailable", "lost", "never", "late"}[f] }
 
-// faulty is one process's way to the store.
+// faulty injects faults into one process's requests.
 type faulty struct {
 	objectstore.Store
 
 	mu    sync.Mutex
-	plan  func(op, key string) fate // nil: all pass
+	plan  func(op, key string) fate // if nil, all operations pass
 	dead  bool
-	frost chan struct{} // not nil: operations wait until it is closed
+	frost chan struct{} // if set, operations block until it is closed
 	held  []func()      // late writes
 	trace []string
 }
@@ -89,13 +89,13 @@ func (f *faulty) Put(ctx context.Context, key string, body []byte, cond objectst
 	case late:
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.held = append(f.held, func() { _, _ = f.Store.Put(context.Background(), key, body, cond) }) // refused is a way to land
+		f.held = append(f.held, func() { _, _ = f.Store.Put(context.Background(), key, body, cond) }) // its condition may fail
 		return "", unknown
 	}
 	return f.Store.Put(ctx, key, body, cond)
 }
 
-// land lets the late writes happen, as far as their conditions still hold.
+// land applies the delayed writes whose conditions still hold.
 func (f *faulty) land() {
 	f.mu.Lock()
 	held := f.held
@@ -106,7 +106,7 @@ func (f *faulty) land() {
 	}
 }
 
-// read decides a request that changes nothing: it passes, or it is refused.
+// read decides whether a read-only request passes or fails.
 func (f *faulty) read(op, key string) error {
 	what, err := f.decide(op, key)
 	if err == nil && what != pass {
@@ -160,7 +160,7 @@ func (f *faulty) Delete(ctx context.Context, key string, cond objectstore.Condit
 		if what == late {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			f.held = append(f.held, func() { _ = f.Store.Delete(context.Background(), key, cond) }) // refused is a way to land
+			f.held = append(f.held, func() { _ = f.Store.Delete(context.Background(), key, cond) }) // its condition may fail
 		}
 		return objectstore.Errorf(objectstore.ErrUnknownOutcome, "delete", key, "%w", errInjected)
 	}
@@ -174,5 +174,5 @@ func (f *faulty) die() {
 	f.dead = true
 }
 
-// documents says whether a write is to the registry rather than to the lock.
+// documents reports whether a request writes to the registry rather than to the lock.
 func documents(op, key string) bool { return op == "put" && !strings.HasPrefix(key, "leader/") }

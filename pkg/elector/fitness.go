@@ -16,10 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// This file applies the rule of internal/fitness: to the choice of a Primary, to the Primary in office, and to the
-// elector's own machine.
-
-// conditions are the nodes that are not fit, by node id.
+// conditions holds the conditions of the nodes that are not fit, by node id. See internal/fitness.
 type conditions = map[string]fitness.Condition
 
 // assess compares the nodes by their last heartbeats. The caller holds mu.
@@ -138,7 +135,7 @@ func (e *Elector) ownState(ctx context.Context) *peerpb.NodeState {
 	return s
 }
 
-// whileFit waits until the elector need not stand aside, and then runs compete until it must.
+// whileFit waits until shouldStandAside is false, runs compete, and cancels it when shouldStandAside becomes true.
 func (e *Elector) whileFit(ctx context.Context, compete func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	await := func(aside bool) *peerpb.Vitals {

@@ -99,8 +99,7 @@ func (w *wire) Dial(_ context.Context, _ registry.NodeRef, address string) (peer
 	return peerpb.NewPeerClient(cc), cc, nil
 }
 
-// The same over real gRPC: an election, a lease, a server that goes away and comes
-// back, an elector that stops with everything closed.
+// Over real gRPC, the test covers an election, a lease, a server restart, and a clean stop of the elector.
 func TestOverGRPC(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		w := &wire{b: b, ls: map[string]*bufconn.Listener{}}
@@ -126,7 +125,7 @@ func TestOverGRPC(t *testing.T) {
 	})
 }
 
-// The leading elector, asked over gRPC, says so; one that doesn't lead, or is gone, doesn't.
+// Over gRPC, only the leading elector confirms that it leads.
 func TestAskerOverGRPC(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")
@@ -165,7 +164,7 @@ func TestAskerOverGRPC(t *testing.T) {
 				t.Errorf("%s: %+v, %v, leading: %v", addr, answer, err, want)
 			}
 		}
-		// One that doesn't answer in time is dialled anew: its name may stand for another host by then.
+		// After a timeout the asker dials again, because the name may resolve to another host by then.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 		defer cancel()
 		if _, err := a.ask(ctx, leaderlock.Holder{LeaderID: "e", Address: "gone:8443"}, leaderlock.Probe{}); err == nil || a.conn != nil {

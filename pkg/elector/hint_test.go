@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// stepDown makes n step down as a Primary does that was asked to, with everybody at its tail.
+// stepDown simulates a requested step-down of n, with all nodes caught up.
 func (n *modelNode) stepDown(to string) {
 	n.set(func() {
 		n.steppedDown = &peerpb.Resignation{Epoch: n.served, Successor: to}
@@ -18,8 +18,8 @@ func (n *modelNode) stepDown(to string) {
 	})
 }
 
-// The hinted node is chosen; without a name, anybody but the one who resigned, though
-// it would win the tie otherwise. All of it takes no time: no lease is waited for.
+// The hinted node is elected. Without a name, any node but the old Primary is, although that would otherwise win the
+// tie. The election doesn't wait for a lease.
 func TestSteppedDownPrimary(t *testing.T) {
 	for _, to := range []string{"", "node-2", "node-3"} {
 		inBubble(t, func(t *testing.T, b *bed) {
@@ -41,7 +41,7 @@ func TestSteppedDownPrimary(t *testing.T) {
 			if c := b.cluster(); c.Primary.NodeID != got.id {
 				t.Errorf("then chose %v", c.Primary)
 			}
-			// A hint is over with the term that follows: this one dies, its history known to all.
+			// A hint expires with the next term. That term's Primary now dies, with all nodes caught up.
 			b.mu.Lock()
 			for _, n := range b.nodes {
 				n.tail = got.tail
@@ -66,8 +66,7 @@ func (b *bed) inStorageMode() (n1, n2, n3 *modelNode, e *process) {
 	return n1, n2, n3, e
 }
 
-// Those who might take over are slow to answer, and are waited for; the one who resigned is
-// quick, and its answer would do.
+// The election waits for slow successors, although the old Primary's quick answer would be enough.
 func TestHintedIsSlow(t *testing.T) {
 	for _, to := range []string{"", "node-2"} {
 		for _, call := range []string{"state", "promise"} {
@@ -95,7 +94,7 @@ func TestHintedIsSlow(t *testing.T) {
 	}
 }
 
-// A hint for somebody who lacks something is none.
+// A hint for a lagging node is ignored.
 func TestHintForOneBehind(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, e := b.inStorageMode()
@@ -108,7 +107,7 @@ func TestHintForOneBehind(t *testing.T) {
 	})
 }
 
-// One who is alone is Primary again at once, whatever its hint was.
+// A lone node is re-elected immediately, whatever its hint was.
 func TestSteppedDownAndAlone(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, e := b.inStorageMode()
@@ -127,7 +126,7 @@ func TestSteppedDownAndAlone(t *testing.T) {
 	})
 }
 
-// A hinted node that promises and never begins is chosen no more than so many times.
+// A hinted node that promises but never starts its term is elected at most hintEpochs times.
 func TestHintedNeverBegins(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, e := b.inStorageMode()

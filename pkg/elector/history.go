@@ -11,62 +11,64 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// witness is an elector's memory of cluster.json. It lasts as long as the process; the nodes' memory is on disk.
-type witness struct {
-	mu    sync.Mutex
-	mark  registry.ClusterVersion
-	known bool
+// lastSeen implements registry.Witness with the newest version of cluster.json that this process has seen. Unlike the
+// nodes, an elector doesn't store it on disk.
+type lastSeen struct {
+	mu      sync.Mutex
+	version registry.ClusterVersion
+	known   bool
 }
 
-func (w *witness) Seen() (registry.ClusterVersion, bool) {
+func (w *lastSeen) Seen() (registry.ClusterVersion, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.mark, w.known
+	return w.version, w.known
 }
 
-func (w *witness) Saw(now registry.ClusterVersion) {
+func (w *lastSeen) Saw(now registry.ClusterVersion) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.mark, w.known = w.mark.Advance(now), true
+	w.version, w.known = w.version.Advance(now), true
 }
 
 // Contradicted forgets a history that another one has replaced. An elector has no data to protect, and the bucket
 // may have been rebuilt from the nodes. If it wasn't, the nodes refuse the new history themselves.
-func (w *witness) Contradicted(mismatch *registry.MismatchError) {
+func (w *lastSeen) Contradicted(mismatch *registry.MismatchError) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if mismatch.Kind == registry.MismatchOther {
-		w.mark = registry.ClusterVersion{}
+		w.version = registry.ClusterVersion{}
 	}
 }
 
-// witnessOnStandby reads cluster.json once when another elector leads. Otherwise an elector that has only stood by
-// would take an emptied bucket, in which no node is registered, for a new one. It returns when the witness knows the
-// document, or ctx ends.
+// witnessOnStandby reads cluster.json once when another elector leads. Otherwise an elector that has never led would
+// mistake an emptied bucket, in which no node is registered, for a new one. It returns after a successful read, or when
+// ctx ends.
 func (e *Elector) witnessOnStandby(ctx context.Context) {
 	backoff := wait.Backoff{First: e.opt.RetryEvery, Longest: time.Minute}
 	for delay := backoff.Next(); wait.For(ctx, delay) == nil; {
-		if _, known := e.witness.Seen(); known {
+		if _, known := e.lastSeen.Seen(); known {
 			return
 		}
 		if id := e.lock.Holder().LeaderID; id == "" || id == e.opt.LeaderID {
 			continue
 		}
 		read, cancel := context.WithTimeout(ctx, e.opt.RequestTimeout)
-		_, _ = e.reg.Cluster(read) // the witness learns of a success, and the leader reports what is wrong
+		_, _ = e.reg.Cluster(read) // a success updates lastSeen, and the leader reports failures
 		cancel()
 		delay = backoff.Next() // a cluster that can't begin shouldn't cost many requests
 	}
 }
 
-// contradicted reports whether err says that the bucket doesn't hold the history that somebody has seen.
+// contradicted reports whether err means that the bucket contradicts the history that a node or an elector remembers.
 func contradicted(err error) bool { return errors.As(err, new(*registry.MismatchError)) }
 
-// mayCreate refuses to create cluster.json while a node answers that it has promised an epoch.
+// mayCreate returns an error if cluster.json must not be created, because a node has already promised an epoch.
 func (e *Elector) mayCreate(ctx context.Context) error {
 	reports, err := e.askRegistered(ctx)
 	if err != nil {
@@ -80,10 +82,10 @@ func (e *Elector) mayCreate(ctx context.Context) error {
 	return nil
 }
 
-// historyID returns the id that c is to have. A cluster.json without one is from before histories had ids, but may be
-// an old copy: so an id that this process or a node knows goes before a new one.
+// historyID returns the history id to record in c. A cluster.json without one predates history ids, but may be a
+// restored old copy, so an id known to this process or to a node is preferred to a new one.
 func (e *Elector) historyID(ctx context.Context, c *registry.Cluster) (string, error) {
-	seen, _ := e.witness.Seen()
+	seen, _ := e.lastSeen.Seen()
 	if id := cmp.Or(c.HistoryID, seen.ID); id != "" {
 		return id, nil
 	}
@@ -96,7 +98,7 @@ func (e *Elector) historyID(ctx context.Context, c *registry.Cluster) (string, e
 	return registry.LateHistoryID(), err
 }
 
-// askRegisteredTimeout bounds the wait for a host that is gone, before an elector has connections of its own.
+// askRegisteredTimeout bounds the wait for dead hosts in askEach.
 const askRegisteredTimeout = time.Second
 
 // askRegistered returns the reports of the registered nodes that answer, and of the elector's own node.
@@ -127,40 +129,26 @@ func (e *Elector) askEach(ctx context.Context, nodes []registry.Node) []*peerpb.
 	states := make([]*peerpb.NodeState, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
-		wg.Go(func() { states[i] = e.askOnce(ctx, n) })
+		wg.Go(func() { states[i] = peer.State(ctx, e.opt.Dialer, n, &peerpb.GetNodeStateRequest{}) })
 	}
 	wg.Wait()
 	return slices.DeleteFunc(states, func(s *peerpb.NodeState) bool { return s == nil })
 }
 
-// askOnce returns a node's state, or nil if it doesn't answer.
-func (e *Elector) askOnce(ctx context.Context, n registry.Node) *peerpb.NodeState {
-	client, closer, err := e.opt.Dialer.Dial(ctx, n.Ref(), n.PeerAddress())
-	if err != nil {
-		return nil
-	}
-	defer closer.Close()
-	s, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
-	if err != nil || s.GetNodeId() != n.NodeID {
-		return nil
-	}
-	return s
-}
-
-// testimony is what the nodes that answer in an election, healthy or not, say of their history.
-type testimony struct {
+// nodeReports collects the history reports of all nodes that answer in an election, healthy or not.
+type nodeReports struct {
 	mu      sync.Mutex
 	reports []registry.HistoryReport
 }
 
-func (t *testimony) add(s *peerpb.NodeState) {
+func (t *nodeReports) add(s *peerpb.NodeState) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.reports = append(t.reports, registry.HistoryReportOf(s))
 }
 
-// objection returns why no epoch may begin on c, or nil. Of several it picks the same one each time.
-func (t *testimony) objection(c *registry.Cluster) error {
+// blocker returns the reason why no epoch may begin on c, or nil. If there are several, it picks one deterministically.
+func (t *nodeReports) blocker(c *registry.Cluster) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	slices.SortFunc(t.reports, func(a, b registry.HistoryReport) int { return cmp.Compare(a.NodeID, b.NodeID) })
@@ -174,7 +162,7 @@ func (t *testimony) objection(c *registry.Cluster) error {
 }
 
 // promised returns the highest epoch that a node of this history has promised.
-func (t *testimony) promised() (highest record.Epoch) {
+func (t *nodeReports) promised() (highest record.Epoch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range t.reports {
@@ -185,9 +173,9 @@ func (t *testimony) promised() (highest record.Epoch) {
 	return highest
 }
 
-// awaited returns the nodes that an election must still hear, beyond what the durability rule asks for. That rule
-// relies on the object log. If a node says that the log has lost its end, the writes there may be on one disk only,
-// and all members are needed to find it. counted are the answers on which the election would rest.
+// awaited returns the nodes whose answers an election needs in addition to those that the durability rule requires.
+// That rule relies on the object log. If a node reports that the newest chunks are missing, their writes may be on any
+// one disk, so all members must answer. counted holds the answers on which the election would rest.
 func awaited(answers, counted []*peerpb.NodeState) (ids []string) {
 	for _, a := range answers {
 		if r := registry.HistoryReportOf(a); r.Mismatch != nil && r.Mismatch.Kind == registry.MismatchShort {
@@ -214,9 +202,9 @@ func (l *leader) skipTo(ctx context.Context, epoch record.Epoch) error {
 	return transientError{fmt.Errorf("elector: skipping epoch %d: %w", epoch, errEpochSkipped)}
 }
 
-// object publishes why the nodes' histories hold up elections, at /readyz and to all nodes: those that lag, or have an
-// empty disk, can't find it out themselves. It tells the nodes of missing voters too. Any other err clears both.
-func (l *leader) object(err error) {
+// publishBlockers shows a history mismatch in err at /readyz, and sends it to all nodes, because lagging or empty nodes
+// can't detect it themselves. It also sends them the advice about missing voters. Any other err clears both.
+func (l *leader) publishBlockers(err error) {
 	var objection *registry.MismatchError
 	text, advice := "", adviceOf(err)
 	if errors.As(err, &objection) {
@@ -231,14 +219,14 @@ func (l *leader) object(err error) {
 		l.rebuild()
 	}
 	if text != l.objection {
-		l.e.hold(err)
+		l.e.setBlocked(err)
 		l.objection = text
 		l.rebuild()
 	}
 }
 
-// clusterStale reports whether cluster.json is to be read although all is well. Only the Primary changes it then, and
-// its heartbeats say when it has. One that is too old to say so is checked on every clusterEvery.
+// clusterStale reports whether cluster.json must be read again in a stable cluster. Only the Primary changes it then,
+// and its heartbeats report each change. Earlier versions don't, so the document is then read every clusterEvery.
 func (l *leader) clusterStale() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

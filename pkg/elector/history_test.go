@@ -36,7 +36,7 @@ func (b *bed) putBack(body []byte) {
 	}
 }
 
-// Neither an elector that has seen cluster.json nor one that hears a node with a promise creates it again.
+// An elector doesn't recreate cluster.json if it has seen the document, or if a node reports a promise.
 func TestEmptiedBucket(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -84,7 +84,7 @@ func (promisedNode) GetNodeState(context.Context, *peerpb.GetNodeStateRequest) (
 	return &peerpb.NodeState{NodeId: "own", PromisedEpoch: 1}, nil
 }
 
-// Nor does an elector that has never seen cluster.json, if the node in its process has.
+// An elector that has never seen cluster.json doesn't create it if the node in its process has a promise.
 func TestEmptiedBucketAndOwnNode(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		e := b.elector("e1", func(o *Options) { o.OwnNode = promisedNode{} })
@@ -96,7 +96,7 @@ func TestEmptiedBucketAndOwnNode(t *testing.T) {
 	})
 }
 
-// Nodes that tell no history, as those of earlier versions, still stop elections on an old copy by their records.
+// Nodes of earlier versions report no history, but their records still block elections on a rolled-back bucket.
 func TestOldCopy(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")

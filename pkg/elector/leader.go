@@ -19,49 +19,48 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// leader is one term of the leading elector. Its loop (run) is the only one that
-// reads and writes object storage and elects; each node has a connection with
-// goroutines of its own, which report here. mu guards what they share.
+// leader is one term of the leading elector. Only its main loop, run, accesses object storage and holds elections. Each
+// node's conn has its own goroutines, which share the fields below mu.
 type leader struct {
 	e      *Elector
 	number int64
-	wake   chan struct{} // capacity 1: something changed, look now
+	wake   chan struct{} // wakes the main loop; capacity 1
 	wg     sync.WaitGroup
 
-	// Of the loop alone.
+	// Owned by the main loop.
 	list          *registry.NodeList
-	lastPoll      time.Time     // last look at nodes/, and at cluster.json if that was due
+	lastPoll      time.Time     // last listing of nodes/
 	read          time.Time     // last successful read of cluster.json
-	pollInterval  time.Duration // until the next one while a Primary is active
-	conflicts     int           // in a row
-	unsettled     bool          // a write to cluster.json has an unknown outcome
+	pollInterval  time.Duration // time between polls while a Primary is active
+	conflicts     int           // number of consecutive conflicts
+	writeUnknown  bool          // a write to cluster.json has an unknown outcome
 	announced     announcement
 	absent        absence
 	asked         record.Epoch // the last epoch that nodes were asked to promise in this term
 	lastLoggedErr string       // last failure logged, so that a lasting one is logged once
 
-	mu        sync.Mutex
-	cluster   registry.Cluster
-	members   registry.Members
-	nodes     map[string]*conn     // by node id
-	state     *peerpb.ClusterState // what every node should know; replaced, never changed
-	leases    leaseBook
-	objection string    // see object
-	shortage  string    // see object
-	pollNow   bool      // something asks for a look that needn't wait
-	lookedFor time.Time // see lookFor
-	asking    bool      // a Primary is being asked to remove a voter
+	mu            sync.Mutex
+	cluster       registry.Cluster
+	members       registry.Members
+	nodes         map[string]*conn     // by node id
+	state         *peerpb.ClusterState // the state to push to every node; replaced, never modified
+	leases        leaseBook
+	objection     string    // see publishBlockers
+	shortage      string    // see publishBlockers
+	pollNow       bool      // an immediate poll was requested
+	unheardPollAt time.Time // when pollIfUnheard last requested a poll
+	asking        bool      // a Primary is being asked to remove a voter
 
 	replacements replacements
 }
 
 // announcement remembers which Primary was told of its election, and when.
 type announcement struct {
-	seq int64 // of the cluster.json that names it; 0: none
+	seq int64 // seq of the cluster.json that names the Primary, or 0
 	at  time.Time
 }
 
-// newLeader begins a term. vacant is since when no other elector has granted a read lease.
+// newLeader begins a term. No other elector has granted a read lease after the time vacant.
 func newLeader(e *Elector, c registry.Cluster, vacant time.Time) *leader {
 	l := &leader{
 		e: e, number: c.ElectorTerm, wake: make(chan struct{}, 1),
@@ -72,8 +71,7 @@ func newLeader(e *Elector, c registry.Cluster, vacant time.Time) *leader {
 	return l
 }
 
-// run works until ctx ends or something permanent is wrong, and waits for
-// everything it started.
+// run leads until ctx ends or a permanent error occurs. It waits for its goroutines before it returns.
 func (l *leader) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer l.wg.Wait()
@@ -87,25 +85,24 @@ func (l *leader) run(ctx context.Context) error {
 		if err != nil && !transient(err) {
 			return err
 		}
-		l.object(err)
-		if l.again(err, l.cluster.Epoch != epoch) {
+		l.publishBlockers(err)
+		if l.retryNow(err, l.cluster.Epoch != epoch) {
 			continue
 		}
 		l.report(err)
-		if err := l.rest(ctx, err != nil, l.cluster.Epoch != epoch); err != nil {
+		if err := l.awaitNextTick(ctx, err != nil, l.cluster.Epoch != epoch); err != nil {
 			return err
 		}
 	}
 }
 
-// maxConflicts bounds the attempts that follow each other without a pause. A Primary
-// writes cluster.json now and then, which must not cost an election half a second;
-// more conflicts in a row are something else.
+// maxConflicts limits consecutive attempts without a pause. An occasional conflict with the Primary's write to
+// cluster.json must not delay an election by half a second, but a long run of conflicts has another cause.
 const maxConflicts = 3
 
-// again says whether to try again at once: the Primary was first to write
-// cluster.json, and no epoch was used up; or an epoch was skipped, and the election is still to come.
-func (l *leader) again(err error, epochUsed bool) bool {
+// retryNow reports whether to retry without a pause: after a conflict that used up no epoch, or after skipping an
+// epoch.
+func (l *leader) retryNow(err error, epochUsed bool) bool {
 	if (epochUsed || !errors.Is(err, registry.ErrConflict)) && !errors.Is(err, errEpochSkipped) {
 		l.conflicts = 0
 		return false
@@ -114,7 +111,7 @@ func (l *leader) again(err error, epochUsed bool) bool {
 	return l.conflicts <= maxConflicts
 }
 
-// tick does whatever is due.
+// tick polls the bucket if that is due, and runs an election if one is needed.
 func (l *leader) tick(ctx context.Context) error {
 	l.countNodes()
 	if hasPrimary := l.hasPrimary(); !hasPrimary || l.pollDue() {
@@ -122,14 +119,14 @@ func (l *leader) tick(ctx context.Context) error {
 			return err
 		}
 	}
-	if l.hasPrimary() && !l.unsettled {
+	if l.hasPrimary() && !l.writeUnknown {
 		l.absent = absence{}
 		return nil
 	}
 	return l.elect(ctx)
 }
 
-// poll looks at nodes/ and cluster.json, and sees to those who are gone.
+// poll reads nodes/ and, if necessary, cluster.json, and deregisters nodes that are gone.
 func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 	l.mu.Lock()
 	l.pollNow = false
@@ -147,12 +144,12 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 		l.read = time.Now()
 	}
 	l.lastPoll = time.Now()
-	// Where something changed, more may be about to: nodes that start together are
-	// found within seconds, and a cluster at peace costs little.
+	// Poll quickly after a change, and then back off. Nodes that start together are found within seconds, and a stable
+	// cluster costs few requests.
 	if l.pollInterval = min(2*l.pollInterval, l.e.opt.DiscoverEvery); found.changed || !hasPrimary {
 		l.pollInterval = l.e.opt.RetryEvery
 	}
-	if found.damaged || l.unsettled {
+	if found.damaged || l.writeUnknown {
 		return nil
 	}
 	if !quiet {
@@ -162,13 +159,13 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 	}
 	if l.hasPrimary() { // an election must not wait for this, nor fail with it
 		if err := l.tidyMembers(ctx); err != nil {
-			l.e.opt.Logger.Debug("members.json not tidied, trying again at the next look", "error", err)
+			l.e.opt.Logger.Debug("members.json not tidied, trying again at the next poll", "error", err)
 		}
 	}
 	return nil
 }
 
-// clusterEvery is between two reads of cluster.json under a Primary that doesn't say when it has changed the document.
+// clusterEvery is the interval between reads of cluster.json if the Primary doesn't report its changes.
 const clusterEvery = time.Minute
 
 // allHeard reports whether every registered node, and every voter, answers.
@@ -185,14 +182,14 @@ func (l *leader) allHeard() bool {
 	return !slices.ContainsFunc(l.cluster.Durability.Voters, func(v registry.NodeRef) bool { return !heard[v] })
 }
 
-// lookForEvery bounds the looks that a node causes which calls the elector, but cannot be reached by it.
-const lookForEvery = 2 * time.Second
+// unheardPollEvery rate-limits the polls caused by a node that can call the elector, but that the elector can't reach.
+const unheardPollEvery = 2 * time.Second
 
-// lookFor brings the next look forward if a node that has called is not heard: it has probably just registered, and
-// would otherwise wait for up to DiscoverEvery. A node's own elector calls as soon as it starts. mu is held.
-func (l *leader) lookFor(nodeID string) {
-	if n := l.nodes[nodeID]; (n == nil || n.state == nil) && time.Since(l.lookedFor) >= lookForEvery {
-		l.lookedFor, l.pollNow = time.Now(), true
+// pollIfUnheard requests an immediate poll if a calling node sends no heartbeats. It has probably just registered, and
+// would otherwise wait for up to DiscoverEvery. A node's own elector calls as soon as it starts. The caller holds mu.
+func (l *leader) pollIfUnheard(nodeID string) {
+	if n := l.nodes[nodeID]; (n == nil || n.state == nil) && time.Since(l.unheardPollAt) >= unheardPollEvery {
+		l.unheardPollAt, l.pollNow = time.Now(), true
 		l.nudge()
 	}
 }
@@ -203,8 +200,7 @@ func (l *leader) pollDue() bool {
 	return time.Since(l.lastPoll) >= l.pollInterval || l.pollNow
 }
 
-// discover looks at nodes/, connects to those that are new or changed their
-// addresses, leaves those that are gone, and sees that each has a member id.
+// discover lists nodes/, ensures that each node has a member id, and updates the connections.
 func (l *leader) discover(ctx context.Context) (found discovery, err error) {
 	nodes, problems, err := l.list.Refresh(ctx)
 	if err != nil {
@@ -223,20 +219,19 @@ func (l *leader) discover(ctx context.Context) (found discovery, err error) {
 	if err != nil {
 		return found, err
 	}
-	found.changed = l.follow(ctx, nodes, members)
+	found.changed = l.syncConns(ctx, nodes, members)
 	return found, nil
 }
 
-// discovery is what a look at nodes/ came to.
+// discovery is the result of discover.
 type discovery struct {
-	changed bool // a node is new, gone, or has started since the last look
-	damaged bool // some registrations can't be understood: a node may be there that isn't seen
+	changed bool // a node has appeared, disappeared or restarted since the last poll
+	damaged bool // some registrations are unreadable, so the list may be incomplete
 }
 
-// ensureMembers assigns member ids at first sight. Only members.json names them, so
-// an elector that has lost the lock and doesn't know it yet does no harm here: ids
-// of registered nodes stay.
-// With reread it reads members.json even if every node has an id.
+// ensureMembers assigns member ids to new nodes. An elector that has unknowingly lost the lock does no harm here,
+// because the ids live only in members.json, and those of registered nodes never change. With reread it reads
+// members.json even if every node has an id.
 func (l *leader) ensureMembers(ctx context.Context, ids []string, reread bool) (registry.Members, error) {
 	l.mu.Lock()
 	have := l.members
@@ -247,7 +242,7 @@ func (l *leader) ensureMembers(ctx context.Context, ids []string, reread bool) (
 	return l.e.reg.AssignMembers(ctx, ids)
 }
 
-// memberStarted reports whether a node has started since the last look that may have taken the id of a MemberAdd.
+// memberStarted reports whether a node that may have taken its id from a MemberAdd has started since the last poll.
 func (l *leader) memberStarted(nodes []registry.Node) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -257,9 +252,8 @@ func (l *leader) memberStarted(nodes []registry.Node) bool {
 	})
 }
 
-// follow makes the set of connections that of the registered nodes, and says
-// whether anything is new.
-func (l *leader) follow(ctx context.Context, nodes []registry.Node, members registry.Members) (changed bool) {
+// syncConns opens and closes connections to match the registered nodes, and reports whether anything changed.
+func (l *leader) syncConns(ctx context.Context, nodes []registry.Node, members registry.Members) (changed bool) {
 	keep := map[string]registry.Node{}
 	for _, n := range nodes {
 		keep[n.NodeID] = n
@@ -283,7 +277,7 @@ func (l *leader) follow(ctx context.Context, nodes []registry.Node, members regi
 	return changed
 }
 
-// dropped takes out the connections of nodes that are gone or have moved.
+// dropped removes and returns the connections of nodes that are gone or have a new address.
 func (l *leader) dropped(keep map[string]registry.Node) []*conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -297,10 +291,9 @@ func (l *leader) dropped(keep map[string]registry.Node) []*conn {
 	return gone
 }
 
-// rest waits for the next tick: until one is due or something changes. Only an
-// attempt that used up an epoch is followed by the full pause, whatever happens: a node
-// that flaps must not make epochs fly by.
-func (l *leader) rest(ctx context.Context, failed, epochUsed bool) error {
+// awaitNextTick waits until a tick is due or something changes. After an attempt that used up an epoch it always waits
+// for the full pause, so that a flapping node can't cause a flood of epochs.
+func (l *leader) awaitNextTick(ctx context.Context, failed, epochUsed bool) error {
 	if epochUsed {
 		return wait.For(ctx, l.e.opt.RetryEvery)
 	}
@@ -313,8 +306,7 @@ func (l *leader) rest(ctx context.Context, failed, epochUsed bool) error {
 	return l.awaitChange(ctx, l.e.opt.RetryEvery-changePause)
 }
 
-// changePause bounds how often changes alone can make an elector without a Primary
-// look at everything again.
+// changePause is the minimum time between two ticks while there is no Primary.
 const changePause = 50 * time.Millisecond
 
 // awaitChange waits for d, or less if something changes.
@@ -337,7 +329,7 @@ func (l *leader) nudge() {
 	}
 }
 
-// report logs a failure when it is another than the last.
+// report logs err, unless it repeats the previous error.
 func (l *leader) report(err error) {
 	if err == nil {
 		l.lastLoggedErr = ""
@@ -353,7 +345,7 @@ func (l *leader) report(err error) {
 	}
 }
 
-// stopped reports whether all nodes have stopped on purpose: then nobody wants a Primary.
+// stopped reports whether all nodes have shut down gracefully, in which case the lack of a Primary is expected.
 func (l *leader) stopped() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -365,8 +357,8 @@ func (l *leader) stopped() bool {
 	return len(l.nodes) > 0
 }
 
-// hasPrimary reports whether cluster.json names a Primary whose heartbeats say that it
-// is at work, and that is not to be replaced.
+// hasPrimary reports whether cluster.json names a Primary that is serving its term, according to its heartbeats, and
+// need not be replaced.
 func (l *leader) hasPrimary() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -374,8 +366,8 @@ func (l *leader) hasPrimary() bool {
 	return n != nil && isPrimary(n.state, &l.cluster) && !l.promisedNext() && !l.outranked(l.assess()).Grade.Unfit()
 }
 
-// readCluster reads cluster.json again. errSuperseded if another elector became
-// leader: whatever this one has under way can't land any more.
+// readCluster reads cluster.json again. It returns errSuperseded if another elector has become leader, which also
+// fences this one's writes in flight.
 func (l *leader) readCluster(ctx context.Context) error {
 	c, err := l.e.reg.Cluster(ctx)
 	if err != nil {
@@ -396,9 +388,8 @@ func (l *leader) setCluster(c registry.Cluster) {
 	l.rebuild()
 }
 
-// swap makes one compare-and-swap on cluster.json from the version last known. When
-// its outcome is unknown, no lease is granted and nothing else done until a later
-// write has settled it.
+// swap makes one compare-and-swap on the last known version of cluster.json. After an unknown outcome, the leader
+// grants no lease and makes no other change until resolveUnknownWrite has succeeded.
 func (l *leader) swap(ctx context.Context, fn func(*registry.Cluster)) (registry.Cluster, error) {
 	l.mu.Lock()
 	from := l.cluster
@@ -409,14 +400,14 @@ func (l *leader) swap(ctx context.Context, fn func(*registry.Cluster)) (registry
 	})
 	switch {
 	case err == nil, errors.Is(err, registry.ErrConflict):
-		l.unsettled = false // from's version is gone: nothing conditional on it can land
+		l.writeUnknown = false // the version has changed, so no earlier write can still take effect
 	case errors.Is(err, registry.ErrUnknownOutcome):
-		l.unsettled = true
+		l.writeUnknown = true
 	}
 	return c, err
 }
 
-// countNodes shows how the registered nodes are.
+// countNodes updates the metric of nodes by health.
 func (l *leader) countNodes() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -432,7 +423,7 @@ func (l *leader) countNodes() {
 // healthLabels are the values by which the metrics count nodes.
 var healthLabels = [...]string{"healthy", "degraded", "loading", "unreachable"}
 
-// healthLabel returns the label of a node whose last heartbeat was s. s is nil if the node isn't heard.
+// healthLabel returns the label of a node whose last heartbeat was s. s is nil if the node is unreachable.
 func healthLabel(s *peerpb.NodeState) string {
 	switch {
 	case s == nil:
@@ -446,8 +437,8 @@ func healthLabel(s *peerpb.NodeState) string {
 	}
 }
 
-// rebuild makes the state that nodes should know, and has it pushed if it differs
-// from the last. mu is held, or o not shared yet.
+// rebuild recomputes the cluster state, and triggers a push if it has changed. The caller holds mu, unless l is not
+// shared yet.
 func (l *leader) rebuild() {
 	s := clusterState(l.e.opt.ClusterID, &l.cluster, &l.members, l.nodes)
 	s.Objection, s.Shortage = l.objection, l.shortage
@@ -460,8 +451,8 @@ func (l *leader) rebuild() {
 	}
 }
 
-// clusterState is what nodes need to know: the term, and who is a member. Members
-// are the registered nodes that have a member id, by node id.
+// clusterState builds the state that is pushed to nodes. Its members are the registered nodes that have a member id,
+// sorted by node id.
 func clusterState(clusterID string, c *registry.Cluster, m *registry.Members, nodes map[string]*conn) *peerpb.ClusterState {
 	s := &peerpb.ClusterState{
 		ClusterId: clusterID, Seq: c.Seq, Epoch: int64(c.Epoch), CompactionRevision: int64(c.CompactionRevision),

@@ -15,15 +15,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// absence is a time in which elections wait for missing voters, and the bucket shows no sign of their work.
+// absence is a period in which elections wait for missing voters, and those voters write nothing to the bucket.
 type absence struct {
-	since time.Time  // zero: there is none
-	seq   int64      // of cluster.json
-	end   record.Pos // of the object log
+	since time.Time  // zero if no voters are missing
+	seq   int64      // seq of cluster.json when the period began
+	end   record.Pos // end of the object log when the period began
 }
 
-// awaitedDisks returns the voters that an election can't do without, and that don't answer with their disks. A voter that
-// answers counts even if it is unhealthy, because its records are not lost.
+// awaitedDisks returns the missing voters if too few answer for an election. An unhealthy voter doesn't count as
+// missing, because its records are not lost.
 func awaitedDisks(d registry.Durability, heard []*peerpb.NodeState) []registry.NodeRef {
 	if d.Mode != registry.ModeQuorum || quorum.EnoughPromises(d, refsOf(heard)) {
 		return nil
@@ -31,16 +31,16 @@ func awaitedDisks(d registry.Durability, heard []*peerpb.NodeState) []registry.N
 	return quorum.Missing(d, refsOf(heard))
 }
 
-// patience returns how long the awaited disks must stay away until they are given up; 0 means for ever. ofQuorum is the
+// lossTimeout returns how long to wait for missing disks before accepting their loss; 0 means forever. ofQuorum is the
 // operator's setting for a cluster of several voters.
-func patience(d registry.Durability, heard []*peerpb.NodeState, ofQuorum time.Duration) time.Duration {
+func lossTimeout(d registry.Durability, heard []*peerpb.NodeState, ofQuorum time.Duration) time.Duration {
 	inTerm := func(s *peerpb.NodeState) bool { return s.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA }
 	switch {
 	case d.Alone() != nil:
 		return d.Local.AcceptLossAfter
-	case slices.ContainsFunc(heard, inTerm): // a Primary may still upload what it has
+	case slices.ContainsFunc(heard, inTerm): // a Primary may still upload its backlog
 		return 0
-	case len(electable(heard)) == 0: // else the first voter to return after a power cut would find the time used up
+	case len(electable(heard)) == 0: // otherwise the timeout would have expired when the first voter returns from a power cut
 		return 0
 	}
 	return ofQuorum
@@ -72,10 +72,10 @@ func adviceOf(err error) string {
 
 func advise(d registry.Durability, missing []registry.NodeRef, wait time.Duration) string {
 	text := fmt.Sprintf("an election needs %d of the %d voters, and these don't answer: %v; bring them back with their disks, "+
-		"or give up what only those have: netsyctl cluster recover", quorum.NeededPromises(d), len(d.Voters), missing)
+		"or give up the writes that only those disks have: netsyctl cluster recover", quorum.NeededPromises(d), len(d.Voters), missing)
 	if d.Alone() != nil {
 		text = fmt.Sprintf("%s acknowledged writes from its own disk: bring it back with that disk, "+
-			"or give up what only that has: netsyctl cluster recover", d.Local.Node)
+			"or give up the writes that only that disk has: netsyctl cluster recover", d.Local.Node)
 	}
 	if wait > 0 {
 		text += fmt.Sprintf(" (the elector does so by itself after %v)", wait)
@@ -83,9 +83,9 @@ func advise(d registry.Durability, missing []registry.NodeRef, wait time.Duratio
 	return text
 }
 
-// acceptLoss is called in an election for which too few nodes answer, because of cause: all read leases are over, and
-// none is granted. If the missing disks were awaited for as long as the operator wants, it gives them up. It returns
-// what holds the election up, or nil if nothing does any more.
+// acceptLoss handles an election that failed with cause because too few nodes answer. All read leases must have
+// expired. If the disks have been missing for the configured time, it accepts their loss and returns nil. Otherwise it
+// returns the error that blocks the election.
 func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 	l.mu.Lock()
 	c, heard := l.cluster, l.heard()
@@ -96,13 +96,13 @@ func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 	if len(missing) == 0 {
 		return cause
 	}
-	if i := slices.IndexFunc(missing, l.certificateExpired); i >= 0 { // the node runs, so its disk is not to be given up
+	if i := slices.IndexFunc(missing, l.certificateExpired); i >= 0 { // the node is running, so its disk is not lost
 		return fmt.Errorf("%w; %s can't be reached because a certificate has expired: renew it (docs/guides/tls.md#an-expired-certificate)", cause, missing[i])
 	}
 	if contradicted(cause) { // the bucket has lost writes too, which is more than the operator has accepted
 		return cause
 	}
-	wait := patience(c.Durability, heard, l.e.opt.AcceptQuorumLossAfter)
+	wait := lossTimeout(c.Durability, heard, l.e.opt.AcceptQuorumLossAfter)
 	cause = &shortage{cause, advise(c.Durability, missing, wait)}
 	if wait == 0 {
 		return cause
@@ -112,9 +112,9 @@ func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 	}
 	end, err := objectlog.FindEnd(ctx, l.e.opt.Store)
 	if err != nil {
-		return transientError{fmt.Errorf("elector: looking whether %v still write: %w", missing, err)}
+		return transientError{fmt.Errorf("elector: checking whether %v still write: %w", missing, err)}
 	}
-	if was.seq != c.Seq || was.end != end.Last { // the absence begins, or the voters are at work somewhere
+	if was.seq != c.Seq || was.end != end.Last { // start the timer, or restart it because the voters are still writing
 		l.absent = absence{since: time.Now(), seq: c.Seq, end: end.Last}
 		return cause
 	}
@@ -136,7 +136,7 @@ func (l *leader) giveUp(ctx context.Context, heard []*peerpb.NodeState, missing 
 	if err != nil {
 		return err
 	}
-	l.e.opt.Logger.With(more...).Warn("going on without the disks that have been gone for "+setting+": acknowledged writes may be lost",
+	l.e.opt.Logger.With(more...).Warn("continuing without the disks that have been gone for "+setting+": acknowledged writes may be lost",
 		"event", logevent.LossAccepted, "node", lost, "epoch", next.Epoch, "kept_up_to", held)
 	l.setCluster(next)
 	return nil

@@ -38,9 +38,9 @@ func TestLossRulesExhaustively(t *testing.T) {
 			}
 			heard = append(heard, s)
 		}
-		givesUp := len(awaitedDisks(d, heard)) > 0 && patience(d, heard, time.Minute) > 0
+		givesUp := len(awaitedDisks(d, heard)) > 0 && lossTimeout(d, heard, time.Minute) > 0
 		want := len(refs(are[silent]&0b111)) >= 2 && are[inTerm] == 0 && are[behind]|are[beyond] != 0
-		if givesUp != want || patience(d, heard, 0) != 0 {
+		if givesUp != want || lossTimeout(d, heard, 0) != 0 {
 			t.Fatalf("%04b: gives up: %t", are, givesUp)
 		}
 		if left, held := quorum.Survivors(d, healthyCopies(heard), end); givesUp && (!slices.Equal(left, refs(are[behind]&0b111|are[beyond])) || (held == beyond) != (are[beyond] != 0)) {
@@ -82,7 +82,7 @@ func TestElectorAcceptsTheLossOfAQuorum(t *testing.T) {
 	})
 }
 
-// By default new machines wait for an operator, and both they and the log say for which command.
+// By default new machines wait for an operator. Both they and the log name the command to run.
 func TestAllDisksLost(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		var l logs
@@ -136,7 +136,7 @@ func TestShortageEndsBeforeTheNextEpoch(t *testing.T) {
 	})
 }
 
-// lostAlone is a Primary that acknowledges from its own disk, with another node that follows it. The Primary is killed.
+// lostAlone sets up a Primary that acknowledges from its own disk and one follower, and then kills the Primary.
 func (b *bed) lostAlone(wait time.Duration, change ...func(*Options)) (gone, other *modelNode, e *process) {
 	b.t.Helper()
 	gone = b.add("node-1")
@@ -156,7 +156,7 @@ func (b *bed) lostAlone(wait time.Duration, change ...func(*Options)) (gone, oth
 	return gone, other, e
 }
 
-// TestNobodyAcceptsALossAlone: without the operator's word no other node is elected, nor this one with a new disk.
+// Until an operator accepts the loss, neither another node nor this one with a new disk is elected.
 func TestNobodyAcceptsALossAlone(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		var l logs
@@ -176,8 +176,8 @@ func TestNobodyAcceptsALossAlone(t *testing.T) {
 	})
 }
 
-// TestElectorAcceptsTheLoss: after the time that the operator set, not before, any node may be elected. cluster.json still
-// tells the next Primary that writes may be missing.
+// Any node may be elected after the configured time, but not before. cluster.json tells the next Primary that writes
+// may be missing.
 func TestElectorAcceptsTheLoss(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		gone, other, e := b.lostAlone(time.Minute)
@@ -197,7 +197,7 @@ func TestElectorAcceptsTheLoss(t *testing.T) {
 	})
 }
 
-// TestNodeThatStillUploadsIsNotGivenUp: it is cut off from the elector, and works.
+// The node is cut off from the elector, but keeps writing to the bucket.
 func TestNodeThatStillUploadsIsNotGivenUp(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		gone, _, e := b.lostAlone(time.Minute)
@@ -240,8 +240,8 @@ func (d *expiring) Dial(ctx context.Context, n registry.NodeRef, address string)
 	return d.dialer.Dial(ctx, n, address)
 }
 
-// TestExpiredCertificateIsNoLoss: a lone node whose certificate has expired still has its disk, so nobody gives that up or
-// advises to.
+// A lone node with an expired certificate still has its disk, so the elector neither accepts its loss nor suggests
+// that.
 func TestExpiredCertificateIsNoLoss(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		var l logs

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// Metrics of an elector. Those of netsy_elector_ are shown only while it leads.
+// Metrics holds an elector's metrics. Those named netsy_elector_* are exported only while it leads.
 type Metrics struct {
 	isLeader *metric.Role
 	held     prometheus.Gauge // 1 while this process's elector leads
@@ -26,7 +26,7 @@ type Metrics struct {
 	deregistrations prometheus.Counter
 }
 
-// NewMetrics makes the metrics; with a nil registerer they count for nobody.
+// NewMetrics registers the metrics with reg, which may be nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	isLeader := metric.NewRole(reg)
 	always, f := promauto.With(reg), promauto.With(isLeader)
@@ -37,15 +37,15 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		isLeader: isLeader,
 		held:     always.NewGauge(prometheus.GaugeOpts{Name: "netsy_office_held", Help: "1 while this process's elector leads."}),
 		refused: always.NewGauge(prometheus.GaugeOpts{Name: "netsy_office_origin_refused",
-			Help: "1 while the elector can't begin the cluster because of what is in the bucket."}),
+			Help: "1 while the elector can't begin the cluster because of the bucket's contents."}),
 		epoch: f.NewGauge(prometheus.GaugeOpts{Name: "netsy_elector_epoch", Help: "Epoch in cluster.json."}),
 		lossAt: f.NewGauge(prometheus.GaugeOpts{Name: "netsy_elector_loss_accepted_timestamp_seconds",
-			Help: "When the cluster last went on without disks that may have held acknowledged writes; 0: never."}),
+			Help: "When the cluster last accepted the loss of disks that may have held acknowledged writes; 0 if it never has."}),
 		elections: f.NewCounterVec(prometheus.CounterOpts{Name: "netsy_elector_elections_total",
 			Help: "Attempts at an election, by result: elected, deferred (to the old Primary), waiting (for its read leases to end), failed."}, []string{"result"}),
 		duration: f.NewHistogram(prometheus.HistogramOpts{Name: "netsy_elector_election_duration_seconds",
 			Help: "Duration of successful elections.", Buckets: prometheus.ExponentialBuckets(0.01, 2, 10)}),
-		contacts: counter("netsy_elector_contacts_total", "Questions asked of nodes in elections."),
+		contacts: counter("netsy_elector_contacts_total", "Requests sent to nodes during elections."),
 		leases:   counter("netsy_elector_leases_total", "Read leases granted."),
 		problems: counter("netsy_elector_registration_problems_total", "Damaged registrations found."),
 		nodes: f.NewGaugeVec(prometheus.GaugeOpts{Name: "netsy_elector_nodes",
@@ -61,7 +61,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// show sets the metrics that repeat cluster.json.
+// show updates the metrics that mirror cluster.json.
 func (m *Metrics) show(c *registry.Cluster) {
 	m.epoch.Set(float64(c.Epoch))
 	m.lossAt.Set(float64(max(c.Loss.At.Unix(), 0)))

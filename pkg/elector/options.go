@@ -18,13 +18,11 @@ import (
 // LockKey is the lock object of the electors.
 const LockKey = "leader/elector.json"
 
-// Defaults of Options, those of the cluster file among them.
+// Defaults for Options. They match those of the cluster file.
 //
-// Together they bound how long writes wait when a Primary dies. Killed, its streams
-// break and it counts as gone at once; gone with its host, after missedAfter, 1.25 s.
-// Either way the last lease has to run out, primary_prior_timeout after the last heartbeat
-// was answered: that is 1.5 to 2 s after the death, so the silence costs nothing
-// beside it. Then the election: one swap, one promise, one swap, and the preflight.
+// Together they bound how long writes wait when a Primary dies. A killed process is detected immediately, and a dead
+// host after missedAfter (1.25 s). Either way the last lease must expire, primary_prior_timeout after the last
+// heartbeat. That is 1.5 to 2 s after the failure, so detection adds nothing. The election and the preflight follow.
 const (
 	defaultHeartbeatInterval     = 500 * time.Millisecond
 	defaultDegradationCount      = 2
@@ -35,44 +33,41 @@ const (
 	defaultRequestTimeout        = 2 * time.Second  // one fsync on a busy disk, one round trip
 )
 
-// Dialer connects to nodes. The far side must prove to be the node with that id, in
-// this cluster; its incarnation is what it says of itself.
+// Dialer connects to nodes. It must authenticate the peer's node id and cluster id. The incarnation is self-reported.
 type Dialer interface {
 	// Dial makes a client for the node at address (host:port). It need not wait
 	// for the connection. The caller closes the Closer.
 	Dial(ctx context.Context, node registry.NodeRef, address string) (peerpb.PeerClient, io.Closer, error)
 }
 
-// Options are plain values; zero durations take their defaults. Store, ClusterID,
-// LeaderID and Dialer are required.
+// Options configures an Elector. Store, ClusterID, LeaderID and Dialer are required. Zero durations select the
+// defaults, unless noted otherwise.
 type Options struct {
 	Store     objectstore.Store
 	ClusterID string
 	LeaderID  string // names this process among the electors
 
-	// SoleLeaderID: no other live process can have this LeaderID, so that a lock
-	// left behind under it needn't be waited for. True of a node that has locked
-	// its data directory and has its incarnation in the id.
+	// SoleLeaderID asserts that no other live process can have this LeaderID, so a lock left under that id can be taken
+	// immediately. That holds for a node that has locked its data directory and includes its incarnation in the id.
 	SoleLeaderID  bool
 	AdvertiseAddr string // where this elector's Election service can be reached
 
-	// Quorum is written into cluster.json when it is first created, and never read
-	// again: elections go by what cluster.json says.
+	// Quorum is used only to create cluster.json. Elections use the value recorded there.
 	Quorum int
 
 	HeartbeatInterval     time.Duration
 	DegradationCount      int // missed heartbeats until a node counts as gone
 	PrimaryPriorTimeout   time.Duration
-	DeregistrationTimeout time.Duration // without a heartbeat, until a node is deregistered
-	LeaseDuration         time.Duration // shorter than PrimaryPriorTimeout; 0: no leases
-	LockRenewEvery        time.Duration // 0: leaderlock's default
-	LockTimeout           time.Duration // 0: leaderlock's default
-	RetryEvery            time.Duration // between elections, and looks at nodes/, while there is no Primary; first interval of looks after a change
-	DiscoverEvery         time.Duration // between looks at nodes/ and cluster.json at peace
-	RequestTimeout        time.Duration // of one request to a node
+	DeregistrationTimeout time.Duration // silence after which a node is deregistered
+	LeaseDuration         time.Duration // must be shorter than PrimaryPriorTimeout; 0 disables leases
+	LockRenewEvery        time.Duration // leaderlock has the default
+	LockTimeout           time.Duration // leaderlock has the default
+	RetryEvery            time.Duration // interval between attempts while there is no Primary, and before the first poll after a change
+	DiscoverEvery         time.Duration // interval between polls in a stable cluster
+	RequestTimeout        time.Duration // timeout of one request to a node
 
 	// AcceptQuorumLossAfter is how long an election waits for missing voters before it gives up the writes that only
-	// their disks have. 0: until an operator does.
+	// their disks have. 0 means until an operator accepts the loss.
 	AcceptQuorumLossAfter time.Duration
 
 	Dialer Dialer
@@ -81,16 +76,16 @@ type Options struct {
 	// registrations.
 	OwnNode peerpb.PeerServer
 
-	// ElectorCredentials are for asking the elector that has the lock whether it is
-	// leading, while waiting for its place as standby. nil: it is neither asked nor challenged, and the lock is
-	// looked at instead, which costs each waiting elector 24 requests a minute instead of one in two minutes.
+	// ElectorCredentials let a standby ask the lock's holder whether it still leads. Without them the standby never
+	// challenges the leader, and polls the lock instead, which costs 24 requests a minute rather than one in two
+	// minutes.
 	ElectorCredentials credentials.TransportCredentials
 
 	// DialElector takes the place of ElectorCredentials on a network that the caller provides.
 	DialElector func(address string) peerpb.ElectionClient
 
-	Logger  hclog.Logger // nil: none
-	Metrics *Metrics     // nil: unregistered
+	Logger  hclog.Logger // optional
+	Metrics *Metrics     // optional
 }
 
 func (o *Options) complete() error {
@@ -120,8 +115,8 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// missedAfter is how long after a heartbeat so many are missed that the node
-// counts as gone: half an interval of grace for the last one.
+// missedAfter returns the silence after which a node counts as gone. It allows the last heartbeat to be half an
+// interval late.
 func (o *Options) missedAfter() time.Duration {
 	return time.Duration(o.DegradationCount)*o.HeartbeatInterval + o.HeartbeatInterval/2
 }

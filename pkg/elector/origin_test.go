@@ -22,7 +22,7 @@ import (
 // historyEnd is where the tests' history ends.
 var historyEnd = record.Pos{Epoch: 7, Revision: 30}
 
-// history is a snapshot that leaves nothing out up to historyEnd.
+// history returns a snapshot with every record up to historyEnd.
 func history(t *testing.T) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -42,8 +42,8 @@ func history(t *testing.T) []byte {
 	return b.Bytes()
 }
 
-// holding puts an object into the bucket, and sees to it that no elector becomes leader
-// before the history that cluster.json names is in place.
+// holding puts an object into the bucket, and checks that no elector becomes leader before the initial history is in
+// place.
 func (b *bed) holding(key string, body []byte) {
 	b.t.Helper()
 	inner := b.store
@@ -66,7 +66,7 @@ func (b *bed) holding(key string, body []byte) {
 // The keys under which a history can be found.
 var historyKeys = []string{bootstrap.BootstrapKey, objectlog.SnapshotKey(historyEnd.Revision)}
 
-// A cluster that begins with a history begins right above its epoch.
+// A cluster with an initial history starts in the epoch after that history's last.
 func TestFirstElectionAboveAHistory(t *testing.T) {
 	for _, key := range historyKeys {
 		t.Run(key, func(t *testing.T) {
@@ -119,7 +119,7 @@ func TestElectorKilledWhileItBegins(t *testing.T) {
 	}
 }
 
-// Each write while a cluster begins, with each fate.
+// Each write of the bootstrap meets each fate.
 func TestUnknownOutcomesWhileItBegins(t *testing.T) {
 	body := history(t)
 	for _, what := range fates {
@@ -154,8 +154,8 @@ func TestUnknownOutcomesWhileItBegins(t *testing.T) {
 	}
 }
 
-// A bucket that lost its cluster.json: nothing is begun, the elector says why, once, and goes
-// on when it is mended.
+// In a bucket that has lost its cluster.json, the elector starts nothing, logs the reason once, and continues after the
+// repair.
 func TestClusterThatCantBegin(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		const chunk = "chunks/0000000000000000001.netsy"
@@ -189,7 +189,7 @@ func TestClusterThatCantBegin(t *testing.T) {
 	})
 }
 
-// One that leaves while it is held up says nothing any more.
+// A blocked elector clears its error when it stops.
 func TestHeldNoMore(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		if _, err := b.store.Put(t.Context(), registry.MembersKey, nil, objectstore.Always()); err != nil {

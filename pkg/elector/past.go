@@ -9,33 +9,35 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// Limits on what a cluster remembers of past machines. In a scaling group no machine ever comes back, so limits of time
-// alone would let the bucket's documents grow with the rate at which machines are replaced.
+// Limits on the records of past machines. In a scaling group no machine ever comes back, so with time limits alone the
+// bucket's documents would grow with the rate at which machines are replaced.
 const (
-	// silentAfter is how long this leader must have missed a node before it counts as silent.
+	// silentAfter is how long this leader must have had no contact with a node before it counts as silent.
 	silentAfter = 3 * time.Second
-	// mostSilent nodes stay registered until their timeout, and the older ones for leastSilent.
-	mostSilent  = 4
-	leastSilent = 20 * time.Second // a leader that is itself cut off has handed over by then
-	// mostGone documents of deregistered nodes stay for registry.RememberGone, and the older ones for leastGone.
-	mostGone  = 8
-	leastGone = 5 * time.Minute // a start recognises a node that has just lost its disk by its document
-	// mostFormer member ids are kept for nodes that have no document any more.
-	mostFormer = 16
+	// The most recent maxSilent silent nodes stay registered until their timeout. Older ones stay only for
+	// minSilentTime.
+	maxSilent     = 4
+	minSilentTime = 20 * time.Second // a leader that is itself cut off has handed over by then
+	// The newest maxGone documents of deregistered nodes are kept for registry.RememberGone. Older ones are kept only
+	// for minGoneTime.
+	maxGone     = 8
+	minGoneTime = 5 * time.Minute // a starting node uses its document to recognize that it has just lost its disk
+	// maxFormer limits the member ids kept for nodes that no longer have a document.
+	maxFormer = 16
 )
 
-// silentSince returns since when a node has been silent, according to this leader and to the record of earlier leaders.
-// That record is by their wall clocks. A wrong clock at worst deregisters a silent node early, which then registers again.
-// mu is held.
+// silentSince returns when the node fell silent, according to this leader and to the times that earlier leaders
+// recorded. Those come from wall clocks. At worst a wrong clock deregisters a silent node early, which then registers
+// again. The caller holds mu.
 func (c *conn) silentSince() time.Time {
-	s, ok := c.o.members.Silent[c.id]
-	if ok && c.word == nil && s.StartID == c.reg.StartID && time.Since(c.lastContact) >= silentAfter && s.Since.Before(c.lastContact) {
+	s, ok := c.leader.members.Silent[c.id]
+	if ok && c.lastState == nil && s.StartID == c.reg.StartID && time.Since(c.lastContact) >= silentAfter && s.Since.Before(c.lastContact) {
 		return s.Since
 	}
 	return c.lastContact
 }
 
-// silences returns what members.json should record of the silent nodes. mu is held.
+// silences returns the entries for silent nodes that members.json should have. The caller holds mu.
 func (l *leader) silences() map[string]registry.Silence {
 	silent := map[string]registry.Silence{}
 	for id, n := range l.nodes {
@@ -43,15 +45,16 @@ func (l *leader) silences() map[string]registry.Silence {
 		case n.state != nil:
 		case time.Since(n.lastContact) >= silentAfter:
 			silent[id] = registry.Silence{StartID: n.reg.StartID, Since: n.silentSince().UTC().Round(0)}
-		case ok: // this leader has yet to find out
+		case ok: // keep an earlier leader's entry until this one can judge
 			silent[id] = was
 		}
 	}
 	return silent
 }
 
-// formerMembers returns the node ids to drop from m: none until there are more than mostFormer, and then all, because m
-// doesn't tell their ages. present are the nodes that have a document. Ids that etcd's member calls refer to stay.
+// formerMembers returns the node ids to drop from m: none until there are more than maxFormer, and then all, because m
+// doesn't record their ages. present lists the nodes that have a document. Ids that etcd's member calls refer to are
+// kept.
 func formerMembers(m *registry.Members, c *registry.Cluster, present []string) (former []string) {
 	for node, id := range m.IDs {
 		expected := slices.ContainsFunc(m.Expected, func(e registry.Expected) bool { return e.ID == id })
@@ -59,7 +62,7 @@ func formerMembers(m *registry.Members, c *registry.Cluster, present []string) (
 			former = append(former, node)
 		}
 	}
-	if len(former) <= mostFormer {
+	if len(former) <= maxFormer {
 		return nil
 	}
 	return former

@@ -65,8 +65,8 @@ func TestMachinesComeAndGo(t *testing.T) {
 		list := b.reg.NewNodeList()
 		nodes, _, _ := list.Refresh(t.Context())
 		m, err := b.reg.Members(t.Context())
-		if gone := len(list.Gone()); err != nil || len(nodes) > 3+mostSilent+1 || gone > int(leastGone/(10*time.Second))+2 ||
-			len(m.IDs) > len(nodes)+gone+mostFormer+1 || len(m.Silent) > mostSilent+1 {
+		if gone := len(list.Gone()); err != nil || len(nodes) > 3+maxSilent+1 || gone > int(minGoneTime/(10*time.Second))+2 ||
+			len(m.IDs) > len(nodes)+gone+maxFormer+1 || len(m.Silent) > maxSilent+1 {
 			t.Errorf("%d nodes registered, %d gone, %d member ids, %d silent: %v", len(nodes), gone, len(m.IDs), len(m.Silent), err)
 		}
 		for _, e := range electors {
@@ -75,12 +75,12 @@ func TestMachinesComeAndGo(t *testing.T) {
 	})
 }
 
-// A leader that is cut off misses every node, and must leave them registered for its successor.
+// An isolated leader reaches no node, and must leave them registered for its successor.
 func TestSilentNodesOutlastAHandOver(t *testing.T) {
 	now, c := time.Now(), clusterOf(ref(0))
-	for silence, want := range map[time.Duration]int{silentAfter: 0, leastSilent - 1: 0, leastSilent: 2} {
+	for silence, want := range map[time.Duration]int{silentAfter: 0, minSilentTime - 1: 0, minSilentTime: 2} {
 		var nodes []NodeStatus
-		for i := range mostSilent + 2 {
+		for i := range maxSilent + 2 {
 			nodes = append(nodes, NodeStatus{Node: registry.Node{NodeID: fmt.Sprint("silent-", i)}, LastContact: now.Add(-silence)})
 		}
 		if _, gone := Deregistration(c, c, nodes, now, time.Hour); len(gone) != want {
@@ -94,14 +94,14 @@ func TestFormerMembers(t *testing.T) {
 		IDs:      map[string]uint64{"n0": 1, "n1": 2, "present": 3, "expected": 4, "removed": 5},
 		Expected: []registry.Expected{{ID: 4}}, Removed: []uint64{5},
 	}
-	for i := range uint64(mostFormer + 1) {
+	for i := range uint64(maxFormer + 1) {
 		if got := formerMembers(m, clusterOf(ref(1)), []string{"present"}); got != nil {
 			t.Fatalf("of %d former members: %v", i, got)
 		}
 		m.IDs[fmt.Sprint("former-", i)] = 10 + i
 	}
 	got := formerMembers(m, clusterOf(ref(1)), []string{"present"})
-	if len(got) != mostFormer+1 || slices.ContainsFunc(got, func(id string) bool { return m.IDs[id] < 10 }) {
+	if len(got) != maxFormer+1 || slices.ContainsFunc(got, func(id string) bool { return m.IDs[id] < 10 }) {
 		t.Errorf("drops %v", got)
 	}
 }

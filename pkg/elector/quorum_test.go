@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// logs collects what an elector says.
+// logs captures an elector's log output.
 type logs struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -35,7 +35,7 @@ func (l *logs) String() string {
 
 func (l *logs) logger(o *Options) { o.Logger = hclog.New(&hclog.LoggerOptions{Output: l}) }
 
-// One voter of three is gone: the others elect, and the one with the longest history.
+// With one of three voters gone, the remaining voter with the longest history is elected.
 func TestOneVoterDown(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -52,7 +52,7 @@ func TestOneVoterDown(t *testing.T) {
 	})
 }
 
-// Two of three are gone: nothing changes, and the log names whom an election needs.
+// With two of three voters gone, nothing changes, and the log names the missing voters.
 func TestTwoVotersDown(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -78,7 +78,7 @@ func TestTwoVotersDown(t *testing.T) {
 	})
 }
 
-// A voter that lost its disk, and is back, is not the voter any more.
+// A voter that returns with an empty disk no longer counts.
 func TestWipedVoterDoesntCount(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -100,8 +100,8 @@ func TestWipedVoterDoesntCount(t *testing.T) {
 	})
 }
 
-// A Primary that is paused answers nothing: its lease is waited for (the bed checks
-// that), and it learns of its successor when it wakes.
+// The election waits for a paused Primary's lease, which the bed checks. The Primary learns of its successor when it
+// resumes.
 func TestPausedPrimary(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -122,8 +122,7 @@ func TestPausedPrimary(t *testing.T) {
 	})
 }
 
-// Healthy when asked, and not when it promises: the promise neither counts nor makes
-// it a candidate.
+// A node turns unhealthy between the survey and its promise. The promise neither counts nor makes it a candidate.
 func TestUnhealthyPromiseDoesntCount(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -157,7 +156,7 @@ func TestUnhealthyPromiseDoesntCount(t *testing.T) {
 	})
 }
 
-// One that is stopping on purpose is not chosen, though its history is the longest.
+// A node that is shutting down is not elected, although its history is the longest.
 func TestLeavingNodeIsNotChosen(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -173,8 +172,7 @@ func TestLeavingNodeIsNotChosen(t *testing.T) {
 	})
 }
 
-// The node that is to be chosen dies after it promised, just before the choice is
-// written: it is named, doesn't begin, and another term does.
+// The winner dies between its promise and the write that names it. It never starts, and another election follows.
 func TestCandidateDiesAfterItsPromise(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -214,8 +212,8 @@ func TestCandidateDiesAfterItsPromise(t *testing.T) {
 	})
 }
 
-// A voter that has promised a higher epoch than cluster.json knows stops the election
-// before it changes anything, and one that refuses the promise counts for nothing.
+// A voter that has promised an epoch unknown to cluster.json stops the attempt before any promise is requested. A voter
+// that refuses to promise doesn't count.
 func TestRefusedPromise(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -247,8 +245,8 @@ func TestRefusedPromise(t *testing.T) {
 	})
 }
 
-// A node that has promised the next epoch to an elector that died then can't follow the Primary any more: another
-// election sets it free, once no lease is valid.
+// A node that has promised the next epoch to a dead elector can no longer follow the Primary. Another election fixes
+// that, once the leases have expired.
 func TestPromiseWithoutAPrimary(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, _ := b.three()
@@ -291,8 +289,7 @@ func TestElectorsStartTogether(t *testing.T) {
 	})
 }
 
-// Elections go by the rule in cluster.json, whatever this elector was configured
-// with, and leave it as it is.
+// Elections use the rule in cluster.json, regardless of the elector's configuration, and don't change it.
 func TestRuleOfClusterDocument(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.add("node-1"), b.add("node-2"), b.add("node-3")
@@ -355,8 +352,7 @@ func TestLateAnswerImprovesTheChoice(t *testing.T) {
 	})
 }
 
-// A promise counts only if it is of the epoch asked for: this one is of a node whose
-// disk says something else than its answer.
+// A promise counts only if the node's state shows the requested epoch.
 func TestPromiseOfAnotherEpoch(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")

@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// registered says whether a node's registration is there.
+// registered reports whether a node is registered.
 func (b *bed) registered(id string) bool {
 	b.t.Helper()
 	n, err := b.reg.Node(b.t.Context(), id)
@@ -38,8 +38,7 @@ func (b *bed) memberID(id string) uint64 {
 	return m.IDs[id]
 }
 
-// A replica that is gone is deregistered after the timeout, not before; when it is
-// back it registers and is the member that it was.
+// A dead replica is deregistered after the timeout, not before. When it returns, it keeps its member id.
 func TestGoneNodeIsDeregistered(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1 := b.add("node-1")
@@ -81,7 +80,7 @@ func members(t *testing.T, e *process) []*peerpb.Member {
 	return r.Members
 }
 
-// deregisters reports whether an elector's request takes a node's registration off.
+// deregisters reports whether an elector's request deregisters a node.
 func deregisters(op, key string) bool {
 	return op == "put" && strings.HasPrefix(key, registry.NodesPrefix)
 }
@@ -118,7 +117,7 @@ func TestGoneVoterGoesOverTheBridge(t *testing.T) {
 			t.Error("not deregistered")
 		}
 		b.mu.Lock()
-		// A look may fall between the removal and its answer: asking twice does no harm.
+		// A poll may fall between the removal and its answer. A repeated request is harmless.
 		if asked := slices.Compact(slices.Clone(n1.removed)); !slices.Equal(asked, gone) {
 			t.Errorf("asked to remove %v, expected %v", asked, gone)
 		}
@@ -130,8 +129,7 @@ func TestGoneVoterGoesOverTheBridge(t *testing.T) {
 	})
 }
 
-// One that says that it leaves is seen off as soon as it has, and one that comes back
-// before that stays.
+// A node is deregistered as soon as its graceful shutdown has finished, unless it restarts first.
 func TestLeavingNode(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.add("node-1"), b.add("node-2"), b.add("node-3")
@@ -189,7 +187,7 @@ func TestNodeThatIsBackIsKept(t *testing.T) {
 	})
 }
 
-// Deregistrations that go wrong in every way.
+// The deregistration's write meets each fate.
 func TestDeregistrationsThatGoWrong(t *testing.T) {
 	for _, what := range fates {
 		t.Run(what.String(), func(t *testing.T) {
@@ -227,8 +225,8 @@ func TestDeregistrationsThatGoWrong(t *testing.T) {
 	}
 }
 
-// The Primary that cluster.json names, and whoever is registered alone, stay
-// registered however long they are gone; and nothing happens without a Primary.
+// The Primary and the last registered node stay registered however long they are gone. Without a Primary, no node is
+// deregistered.
 func TestWhoIsNeverDeregistered(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.add("node-1"), b.add("node-2"), b.add("node-3")
@@ -248,8 +246,8 @@ func TestWhoIsNeverDeregistered(t *testing.T) {
 	})
 }
 
-// A voter without its disk, or without a registration, is no voter any more as soon
-// as a Primary is active; a registration that can't be read proves nothing.
+// A voter that has lost its disk or its registration is removed as soon as a Primary is active. An unreadable
+// registration doesn't count as lost.
 func TestVotersWithoutANode(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3, n4 := b.add("node-1"), b.add("node-2"), b.add("node-3"), b.add("node-4")
@@ -292,8 +290,8 @@ func TestVotersWithoutANode(t *testing.T) {
 	})
 }
 
-// A second process that registers under a voter's id takes no vote away while the voter is heard, and
-// the voter is told of it at the next look.
+// A second process under a voter's id doesn't cost the voter its vote while it sends heartbeats. The voter learns of
+// the duplicate at the next poll.
 func TestTwinTakesNoVote(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, _, n3 := b.three()
@@ -321,8 +319,8 @@ func TestTwinTakesNoVote(t *testing.T) {
 	})
 }
 
-// A Primary that refuses, is deaf, or dies while it is asked: the next look asks
-// again, whoever is Primary then; elections don't wait for it.
+// If the Primary refuses a removal, ignores it or dies, the next poll asks the current Primary again. Elections don't
+// wait for it.
 func TestRemovalThatFails(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.add("node-1"), b.add("node-2"), b.add("node-3")
@@ -367,7 +365,7 @@ func TestRemovalThatFails(t *testing.T) {
 	})
 }
 
-// A removal that takes its time is asked for once, and an election doesn't wait for it.
+// A slow removal is requested only once, and doesn't delay an election.
 func TestSlowRemoval(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
@@ -395,7 +393,7 @@ func TestSlowRemoval(t *testing.T) {
 		time.Sleep(time.Minute)
 		n3.stop()
 		time.Sleep(time.Second)
-		n2.kill() // a new registration, so looks come often
+		n2.kill() // a new registration makes the elector poll often
 		n2.start()
 		time.Sleep(removalTimeout / 2)
 		b.mu.Lock()
@@ -417,7 +415,7 @@ func TestSlowRemoval(t *testing.T) {
 	})
 }
 
-// An elector that has lost its lock, and doesn't know it yet, deregisters nobody.
+// An elector that has unknowingly lost its lock deregisters no node.
 func TestPausedElectorDeregistersNobody(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")
@@ -432,14 +430,14 @@ func TestPausedElectorDeregistersNobody(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := stale.takeOff(t.Context(), n); err != nil || !b.registered("node-2") {
+		if err := stale.deregisterNode(t.Context(), n); err != nil || !b.registered("node-2") {
 			t.Errorf("deregistered: %v", err)
 		}
 		e.stop(t)
 	})
 }
 
-// A Primary that starts, or drains, isn't asked for anything.
+// A starting or draining Primary isn't asked to remove voters.
 func TestOnlyAnActivePrimaryIsAsked(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, _, n3 := b.three()
@@ -461,8 +459,7 @@ func TestOnlyAnActivePrimaryIsAsked(t *testing.T) {
 	})
 }
 
-// A registration that is new, by a start or a disk, is a sign of life: what was heard
-// before it counts no more.
+// A new start or incarnation resets the node's last contact and its shutdown flag.
 func TestNewRegistrationIsASignOfLife(t *testing.T) {
 	long := time.Now().Add(-time.Hour)
 	node := func(incarnation string, starts int64, version string) registry.Node {
@@ -482,7 +479,7 @@ func TestNewRegistrationIsASignOfLife(t *testing.T) {
 	}
 }
 
-// One that has started, but can't be reached, has the whole timeout from its start.
+// A node that restarts but is unreachable gets the whole timeout again.
 func TestStartedAndUnreachable(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1 := b.add("node-1")

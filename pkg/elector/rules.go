@@ -8,31 +8,30 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Prior is what is known about the previous Primary when an election begins.
+// Prior describes the previous Primary at the start of an election.
 type Prior struct {
-	Epoch   record.Epoch     // of cluster.json
-	Primary registry.NodeRef // of cluster.json; zero: none chosen
+	Epoch   record.Epoch     // from cluster.json
+	Primary registry.NodeRef // from cluster.json; zero if none is named
 
-	// Answer is what the previous Primary said when asked just now, or its last
-	// heartbeat if that said that it stepped down; nil if it gave no answer. Another
-	// incarnation's answer is not its answer.
+	// Answer is the previous Primary's current state, or its last heartbeat if that announced a step-down. It is nil if
+	// the node didn't answer. An answer from another incarnation is ignored.
 	Answer *peerpb.NodeState
 
 	Announced bool // this elector has told it of its election
-	Patience  bool // and not so long ago that it should have begun
+	Patience  bool // the announcement is so recent that the term may still start
 
-	LeasesOver   bool // no read lease can be valid any more, by the clock
-	PromisedNext bool // a node has promised the next epoch, and follows this Primary no more
+	LeasesOver   bool // all read leases have expired
+	PromisedNext bool // a node has promised the next epoch, and no longer follows this Primary
 	Unfit        bool // it is unfit, and a fitter node can take over
 }
 
-// Step is what the first step of an election comes to.
+// Step is the decision of an election's first step.
 type Step int
 
 const (
-	Wait  Step = iota // until read leases must have run out
-	Defer             // there is a Primary, or one about to be
-	Tell              // it doesn't seem to know that it was chosen: tell it, then defer
+	Wait  Step = iota // wait for the read leases to expire
+	Defer             // the Primary is serving, or is about to
+	Tell              // announce the election to the Primary, then defer
 	Go                // begin a new term
 )
 
@@ -40,11 +39,11 @@ func (s Step) String() string {
 	return [...]string{"wait", "defer", "tell", "go"}[s]
 }
 
-// Judge is the first step of an election: may a new term begin? It matters for
-// read leases, so for linearizable reads, not for writes.
+// Judge is the first step of an election: it decides whether a new term may begin. Linearizable reads depend on it,
+// through read leases. Writes don't.
 func Judge(p Prior) Step {
 	if p.Epoch == 0 {
-		return Go // nobody was ever Primary
+		return Go // there has never been a Primary
 	}
 	if p.Primary.IsZero() || !answered(p) {
 		return byLeases(p)
@@ -66,11 +65,11 @@ func Judge(p Prior) Step {
 	case p.Patience:
 		return Defer
 	default:
-		return byLeases(p) // told, able, and yet it doesn't begin
+		return byLeases(p) // it was told and could start, but hasn't
 	}
 }
 
-// byLeases goes on only when no lease can be valid any more.
+// byLeases returns Go only once all leases have expired.
 func byLeases(p Prior) Step {
 	if p.LeasesOver {
 		return Go
@@ -78,28 +77,26 @@ func byLeases(p Prior) Step {
 	return Wait
 }
 
-// answered says whether the answer is of the incarnation that was Primary, and
-// complete.
+// answered reports whether p.Answer is complete, and comes from the Primary's incarnation.
 func answered(p Prior) bool {
 	a := p.Answer
 	return a != nil && refOf(a) == p.Primary && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_UNSPECIFIED
 }
 
-// steppedDown: the Primary says itself that its term is over: it drained, gave up or
-// restarted. Its lease went with its term, and it never begins the same epoch
-// again, so this is true for ever, however long ago it was said.
+// steppedDown reports whether the Primary itself has stated that its term is over, because it drained, failed or
+// restarted. Its lease ended with the term, and it never serves an epoch twice, so the statement never goes stale.
 func steppedDown(p Prior) bool {
 	return answered(p) && record.Epoch(p.Answer.ServedEpoch) == p.Epoch && p.Answer.PrimaryState == peerpb.PrimaryState_PRIMARY_STATE_REPLICA
 }
 
-// broken: a Primary that says itself that it can't do its work. Loading isn't that:
-// it is what a start looks like. One that drains is about to end by itself.
+// broken reports whether a Primary considers itself degraded. Loading is normal during a start, and a draining Primary
+// will end its term by itself.
 func broken(a *peerpb.NodeState) bool {
 	return a.Health == peerpb.Health_HEALTH_DEGRADED && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_DRAINING
 }
 
-// isPrimary says whether a node's state is that of the Primary that c names, at work:
-// starting, active or draining in this epoch, and not broken.
+// isPrimary reports whether a is the state of the Primary that c names, which is starting, active or draining in this
+// epoch, and is not broken.
 func isPrimary(a *peerpb.NodeState, c *registry.Cluster) bool {
 	return a != nil && !c.Primary.IsZero() &&
 		Judge(Prior{Epoch: c.Epoch, Primary: c.Primary, Answer: a, Announced: true}) == Defer
@@ -109,11 +106,9 @@ func refOf(a *peerpb.NodeState) registry.NodeRef {
 	return registry.NodeRef{NodeID: a.NodeId, Incarnation: a.Incarnation}
 }
 
-// leaseTimeout is what cluster.json must say, of how long read leases may last, in a
-// write by an elector that grants leases shorter than own: nothing less than what is
-// recorded there, for other electors' leases may be valid, unless all are over.
-// What is recorded is so at all times longer than any valid lease lasts, since each
-// elector writes before it grants, and writes with a condition on what it read.
+// leaseTimeout returns the LeaseTimeout that an elector with the timeout own must write to cluster.json. It may lower
+// the recorded value only if all leases have expired (over). The recorded value therefore always exceeds every valid
+// lease, because each elector makes a conditional write before it grants any.
 func leaseTimeout(recorded, own time.Duration, over bool) time.Duration {
 	if over {
 		return own
@@ -121,22 +116,20 @@ func leaseTimeout(recorded, own time.Duration, over bool) time.Duration {
 	return max(recorded, own)
 }
 
-// leaseBook knows when no read lease can be valid any more. The owner guards it
-// with a mutex; it reads no clock itself.
+// leaseBook tracks when all read leases will have expired. The caller supplies the locking and the time.
 type leaseBook struct {
-	own       time.Duration // primary_prior_timeout: longer than any lease of this elector's term
-	earlier   time.Duration // cluster.json's LeaseTimeout: longer than any lease granted before it; 0: all are over
-	vacant    time.Time     // since when no earlier elector has granted one
-	lastGrant time.Time     // zero: none since all were over
-	closed    bool          // an election is under way: none may be granted
+	own       time.Duration // primary_prior_timeout, which exceeds every lease of this leader
+	earlier   time.Duration // cluster.json's LeaseTimeout, which exceeds earlier leaders' leases; 0 once those have expired
+	vacant    time.Time     // no earlier leader granted a lease after this time
+	lastGrant time.Time     // zero if none was granted since clear
+	closed    bool          // an election is in progress, so no lease may be granted
 }
 
-// over says whether every lease has run out: those of earlier electors and this one's own. A lease runs from
-// when its heartbeat was sent, so it is over its elector's timeout after it was
-// granted.
+// over reports whether all leases of this and earlier leaders have expired. A lease starts when its heartbeat was sent,
+// which is before the grant, so measuring from the grant is safe.
 func (b *leaseBook) over(now time.Time) bool { return b.left(now) == 0 }
 
-// left is how long it takes until over.
+// left returns the time until all leases have expired.
 func (b *leaseBook) left(now time.Time) time.Duration {
 	left := max(b.earlier-now.Sub(b.vacant), 0)
 	if !b.lastGrant.IsZero() {
@@ -147,13 +140,11 @@ func (b *leaseBook) left(now time.Time) time.Duration {
 
 func (b *leaseBook) granted(now time.Time) { b.lastGrant = now }
 
-// clear notes that an election's first step found all leases over, by the clock or
-// by the Primary's own word.
+// clear records that no lease is valid, because all have expired or the Primary has stepped down.
 func (b *leaseBook) clear() { b.earlier, b.lastGrant = 0, time.Time{} }
 
-// mayGrant says whether the node that sent the heartbeat may have a read lease: it
-// is the active Primary of the current epoch, by cluster.json as by its own word,
-// and sound. lockHeld was found out after the heartbeat arrived.
+// mayGrant reports whether the sender of hb may have a read lease. It must be healthy, and the active Primary of the
+// current epoch according to both cluster.json and hb. lockHeld must have been determined after the heartbeat arrived.
 func (b *leaseBook) mayGrant(lockHeld bool, c *registry.Cluster, hb *peerpb.NodeState) bool {
 	return lockHeld && !b.closed &&
 		c.Epoch > 0 && !c.Primary.IsZero() && refOf(hb) == c.Primary &&
@@ -169,11 +160,9 @@ type Candidate struct {
 	StartTime int64 // unix nanoseconds by its own clock; breaks ties only
 }
 
-// Choose picks the candidate with the longest history: the highest epoch of its
-// last record, then the highest revision (never the revision alone: a higher one of
-// an older epoch may be of a history that was given up). Among equals it goes by the hint,
-// then by the latest start, then by the higher id, so that the choice doesn't depend on the
-// order of answers.
+// Choose picks the candidate with the longest history, comparing the last record's epoch and then its revision. The
+// revision alone is not enough, because a higher one in an older epoch may belong to an abandoned history. Ties go to
+// the hint, then the latest start, then the higher id, so the order of answers doesn't matter.
 func Choose(cs []Candidate, w TransferHint) (best Candidate, ok bool) {
 	for i, c := range cs {
 		if i == 0 || better(c, best, w) {
@@ -198,26 +187,22 @@ func better(a, b Candidate, w TransferHint) bool {
 	}
 }
 
-// TransferHint is what a Primary that stepped down on request asks of the next elections. It
-// breaks ties between candidates with equal histories and does nothing else, so it
-// matters for nobody's safety, and a node that is alone is chosen whatever its hint was.
+// TransferHint is the preference of a Primary that stepped down on request. It only breaks ties between candidates with
+// equal histories, so it doesn't affect safety, and a lone node is elected regardless.
 type TransferHint struct {
-	Epoch       record.Epoch // the one given up; 0: there is no hint
-	SteppedDown string       // node id of who should not be Primary
-	Successor   string       // node id of who should; empty: anybody else
+	Epoch       record.Epoch // the epoch that was given up; 0 if there is no hint
+	SteppedDown string       // id of the node to avoid
+	Successor   string       // id of the preferred node; empty means any other
 }
 
-// hintEpochs is how many epochs after the one given up may be begun with the hint: an
-// election that fails is held again, but a node that is chosen and never begins must not be
-// chosen for ever. A hint is over in any case once a later Primary has begun: its histories
-// end in a later epoch, and when it dies nobody is worth waiting for.
+// hintEpochs is the number of epochs for which a hint applies. The hint must survive a failed election, but a node that
+// never starts its term must not be chosen forever. A hint also expires once a later Primary has started.
 const hintEpochs = 3
 
-// HintFor returns the hint among what nodes say of themselves that holds in the election
-// of epoch next: the newest one, unless one of them has begun a later term.
+// HintFor returns the hint for the election of epoch next: the newest one in states, unless a later term has started.
 func HintFor(states []*peerpb.NodeState, next record.Epoch) TransferHint {
 	var w TransferHint
-	var wasPrimary record.Epoch // the last epoch in which somebody is known to have begun, by word or by record
+	var wasPrimary record.Epoch // the last epoch whose term is known to have started
 	for _, s := range states {
 		wasPrimary = max(wasPrimary, record.Epoch(s.GetServedEpoch()), record.Epoch(s.GetTail().GetEpoch()))
 		r := s.GetResigned()
@@ -232,8 +217,7 @@ func HintFor(states []*peerpb.NodeState, next record.Epoch) TransferHint {
 	return w
 }
 
-// rank is where the hint puts a candidate among those whose histories equal its own: the
-// higher, the better.
+// rank returns the hint's preference for c among candidates with equal histories. Higher is better.
 func (w TransferHint) rank(c Candidate) int {
 	switch {
 	case w.Epoch == 0 || c.Tail.Epoch != w.Epoch:
@@ -246,8 +230,7 @@ func (w TransferHint) rank(c Candidate) int {
 	return 0
 }
 
-// met says whether there is nobody among those who haven't answered yet for whom the hint
-// is worth waiting, as for a late answer.
+// met reports whether one of the answers satisfies the hint, so that the election need not wait for more.
 func (w TransferHint) met(answers []*peerpb.NodeState) bool {
 	if w.Epoch == 0 {
 		return true
@@ -260,7 +243,7 @@ func (w TransferHint) met(answers []*peerpb.NodeState) bool {
 	return false
 }
 
-// granted says whether the hint was met by the choice of node id.
+// granted reports whether electing node id satisfies the hint.
 func (w TransferHint) granted(id string) bool {
 	return id == w.Successor || w.Successor == "" && id != w.SteppedDown
 }

@@ -24,8 +24,8 @@ func refs(mask uint) (rs []registry.NodeRef) {
 	return rs
 }
 
-// Every pair and triple of candidates over a small domain, with every hint: the choice is
-// the greatest, whatever the order of the answers, and the hint never outweighs a history.
+// For every pair and triple of candidates in a small domain, and every hint, Choose picks the best one regardless of
+// order. The hint never outweighs a longer history.
 func TestChooseExhaustively(t *testing.T) {
 	var all []Candidate
 	for e := range 3 {
@@ -72,7 +72,7 @@ func TestChooseExhaustively(t *testing.T) {
 		if _, ok := Choose(nil, w); ok {
 			t.Error("chose from nobody")
 		}
-		for _, a := range all { // who is alone is chosen, whatever the hint
+		for _, a := range all { // a lone candidate is chosen, whatever the hint
 			if got, ok := Choose([]Candidate{a}, w); !ok || got != a {
 				t.Errorf("%v alone: chose %v by %+v", a, got, w)
 			}
@@ -80,7 +80,7 @@ func TestChooseExhaustively(t *testing.T) {
 	}
 }
 
-// allAnswers gives every answer a node can give, in a small domain, and no answer.
+// allAnswers returns every node state in a small domain, and nil.
 func allAnswers() []*peerpb.NodeState {
 	out := []*peerpb.NodeState{nil}
 	for _, inc := range []string{"i", "another"} {
@@ -100,7 +100,7 @@ func allAnswers() []*peerpb.NodeState {
 	return out
 }
 
-// The first step, over every situation: what must hold of each verdict.
+// The test checks the invariants of each Step, for every input.
 func TestJudgeExhaustively(t *testing.T) {
 	bools := []bool{false, true}
 	for _, a := range allAnswers() {
@@ -184,10 +184,10 @@ func TestMayGrantExhaustively(t *testing.T) {
 	}
 }
 
-// Whatever order changes of leader, grants and polls come in, leases are never said to be over
-// while one may be valid, nor a second longer than that.
+// For any order of leader changes, grants and polls, over is false while a lease may be valid, and true within a second
+// afterwards.
 func TestLeaseBookExhaustively(t *testing.T) {
-	const own = 3 // seconds; a lease lasts 2 from when it was granted at the latest
+	const own = 3 // seconds; a lease ends at most 2 s after its grant
 	base := time.Unix(1000, 0)
 	at := func(s int) time.Time { return base.Add(time.Duration(s) * time.Second) }
 	for _, earlier := range []int{own, 5, 9} {
@@ -218,21 +218,19 @@ func TestLeaseBookExhaustively(t *testing.T) {
 	}
 }
 
-// world is what the rules of leases are about: cluster.json's record, the leading
-// elector, and the lease that ends last. Times are in seconds.
+// world models cluster.json's lease timeout, the leading elector, and the lease that ends last. Times are in seconds.
 type world struct {
-	now, end int // end: from here on no lease is valid
+	now, end int // no lease is valid from end on
 	recorded time.Duration
 	isLeader bool
 	book     leaseBook
-	done     string // what was done, for messages
+	done     string // the steps so far, for failure messages
 }
 
 func (w world) time() time.Time { return time.Unix(int64(1000+w.now), 0) }
 
-// Electors with timeouts of their own take over from each other, at any moment,
-// grant and look, in every order: none finds leases over while one is valid,
-// and what is recorded is always enough for whoever comes next.
+// Electors with different timeouts take over, grant leases and check them, in every order. None considers a valid lease
+// expired, and the recorded timeout always suffices for the next leader.
 func TestLeaseTimeoutExhaustively(t *testing.T) {
 	takes := func(own int) func(world) (world, bool) {
 		return func(w world) (world, bool) {
@@ -262,7 +260,7 @@ func TestLeaseTimeoutExhaustively(t *testing.T) {
 			return w, w.isLeader
 		},
 		".": func(w world) (world, bool) { w.now++; return w, true }, // a second passes
-		"w": func(w world) (world, bool) { // the Primary says itself that it stepped down
+		"w": func(w world) (world, bool) { // the Primary announces its step-down
 			w.book.clear()
 			w.end = w.now
 			return w, w.isLeader
@@ -298,15 +296,14 @@ func TestLeaseTimeoutExhaustively(t *testing.T) {
 	}
 }
 
-// What was recorded for a longer timeout is forgotten with the first term, and not
-// before.
+// A longer recorded timeout is lowered at the next election, and not before.
 func TestLeaseTimeout(t *testing.T) {
 	for _, c := range []struct {
 		recorded, own time.Duration
 		over          bool
 		want          time.Duration
 	}{
-		{0, 2, false, 2}, {0, 2, true, 2}, // a document that doesn't say
+		{0, 2, false, 2}, {0, 2, true, 2}, // no timeout is recorded
 		{30, 2, false, 30}, {30, 2, true, 2},
 		{2, 30, false, 30}, {2, 30, true, 30},
 		{2, 2, false, 2}, {2, 2, true, 2},
@@ -317,8 +314,7 @@ func TestLeaseTimeout(t *testing.T) {
 	}
 }
 
-// Every pair of resignations, every epoch and every term begun: the newest that is recent
-// enough holds, until somebody is Primary in a later epoch.
+// For every pair of resignations and every epoch, the newest unexpired hint applies, until a later term starts.
 func TestHintForExhaustively(t *testing.T) {
 	said := func(id string, epoch int64) *peerpb.NodeState {
 		s := &peerpb.NodeState{NodeId: id}
@@ -342,7 +338,7 @@ func TestHintForExhaustively(t *testing.T) {
 					want = TransferHint{}
 				}
 				term := &peerpb.NodeState{NodeId: "n3", ServedEpoch: served}
-				heard := &peerpb.NodeState{NodeId: "n4", Tail: &peerpb.Pos{Epoch: served}} // followed it, and it is gone
+				heard := &peerpb.NodeState{NodeId: "n4", Tail: &peerpb.Pos{Epoch: served}} // a follower of a Primary that is gone
 				for _, states := range [][]*peerpb.NodeState{{nil, said("n1", a), said("n2", b), term}, {heard, said("n2", b), nil, said("n1", a)}} {
 					if got := HintFor(states, record.Epoch(next)); got != want && a != b {
 						t.Errorf("resigned %d and %d, was Primary in %d, election of %d: %+v, want %+v", a, b, served, next, got, want)

@@ -18,7 +18,7 @@ const (
 	draining = peerpb.PrimaryState_PRIMARY_STATE_DRAINING
 )
 
-// A Primary that restarts says itself that its term is over: nothing to wait for.
+// A restarted Primary reports that its term is over, so the election need not wait for its lease.
 func TestRestartedPrimary(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -166,7 +166,7 @@ func TestQuorumMode(t *testing.T) {
 	})
 }
 
-// quorum makes cluster.json that of a cluster in quorum mode after epoch 1.
+// quorum sets cluster.json to quorum mode with the given voters, after epoch 1.
 func (b *bed) quorum(voters ...*modelNode) {
 	b.t.Helper()
 	ctx := context.Background()
@@ -185,7 +185,7 @@ func (b *bed) quorum(voters ...*modelNode) {
 	}
 }
 
-// An elector that stops cleanly leaves no one waiting for the lock.
+// An elector that stops cleanly releases the lock.
 func TestHandOver(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -217,7 +217,7 @@ func (b *bed) awaitLeadership(e *process) {
 	b.t.Fatal("never became leader")
 }
 
-// Chosen, but never told: the next elector tells it, and makes no new epoch.
+// If a Primary was elected but never told, the next elector tells it without starting a new epoch.
 func TestChosenAndNotTold(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -236,7 +236,7 @@ func TestChosenAndNotTold(t *testing.T) {
 	})
 }
 
-// Chosen, told, and it doesn't begin: after a while another epoch is tried.
+// If an elected Primary is told but doesn't start, another election follows.
 func TestChosenAndIdle(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -251,7 +251,7 @@ func TestChosenAndIdle(t *testing.T) {
 	})
 }
 
-// A cluster.json put back from an older copy: the nodes know better, nothing is done.
+// If cluster.json is rolled back to an older copy, the nodes' state blocks elections.
 func TestClusterRestoredFromOldCopy(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")
@@ -319,7 +319,7 @@ func TestDamage(t *testing.T) {
 	})
 }
 
-// Idle, three nodes with an elector each stay within the budget of requests.
+// Three idle nodes, each with an elector, stay within the request budget.
 func TestIdleRequests(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		b.add("node-1")
@@ -349,8 +349,7 @@ func TestIdleRequests(t *testing.T) {
 	})
 }
 
-// Nodes that start together are all found within seconds, though one of them is Primary
-// before the others have registered, and one that comes after another is, too.
+// Nodes that start together or in quick succession are found within seconds, even if the first is already Primary.
 func TestNodesThatStartTogether(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n := b.add("node-1")

@@ -18,14 +18,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// electionService answers for the leading elector.
+// electionService implements the Election gRPC service.
 type electionService struct {
 	peerpb.UnimplementedElectionServer
 	e *Elector
 }
 
-// ListMembers returns the members as every node is told. FAILED_PRECONDITION, with
-// the leading elector as far as known, if it is not this one.
+// ListMembers returns the member list that the leader pushes to nodes. Other electors return FailedPrecondition, naming
+// the leader if they know it.
 func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembersRequest) (*peerpb.ListMembersResponse, error) {
 	l := s.e.leader.Load()
 	if l == nil || !s.e.lock.Leads() {
@@ -38,7 +38,7 @@ func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembers
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if caller, ok := identity.FromContext(ctx); ok && caller.Role == identity.RolePeer {
-		l.lookFor(caller.Name)
+		l.pollIfUnheard(caller.Name)
 	}
 	if l.members.Seq == 0 {
 		return nil, status.Error(codes.Unavailable, "elector: leading, but the members are not known yet: try again")
@@ -53,20 +53,19 @@ func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembers
 	return &peerpb.ListMembersResponse{Members: l.state.Members, Unheard: unheard, Seq: l.state.Seq, LockWriteId: a.Renewal, AnswerId: a.ID}, nil
 }
 
-// asker asks the elector that holds the lock whether it leads, over a
-// connection that it keeps. Only last is for concurrent use.
+// asker asks the lock's holder whether it leads, over a persistent connection. Only last is safe for concurrent use.
 type asker struct {
 	creds credentials.TransportCredentials
-	dial  []grpc.DialOption // more of them, for tests
+	dial  []grpc.DialOption // additional options, for tests
 	addr  string
-	conn  *grpc.ClientConn // to addr; nil: none
+	conn  *grpc.ClientConn // the connection to addr, or nil
 
 	given func(address string) peerpb.ElectionClient // see Options.DialElector
 
-	last atomic.Pointer[peerpb.ListMembersResponse] // nil: the last question got no answer
+	last atomic.Pointer[peerpb.ListMembersResponse] // nil if the last request failed
 }
 
-// ask returns the elector's answer if it says that it leads.
+// ask probes the holder h, and fails unless it leads.
 func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe) (leaderlock.Answer, error) {
 	client, err := a.client(h.Address)
 	if err != nil {
@@ -101,7 +100,7 @@ func (a *asker) connect(addr string) error {
 	}
 	conn, err := identity.Dial(addr, a.creds, append([]grpc.DialOption{
 		grpc.WithConnectParams(grpc.ConnectParams{
-			// An elector that starts again is to be believed again soon; gRPC's own backoff grows to two minutes.
+			// Reconnect quickly to a restarted elector. gRPC's default backoff grows to two minutes.
 			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: time.Second,
 		}),

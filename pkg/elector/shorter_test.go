@@ -10,13 +10,13 @@ import (
 
 const longTimeout = 30 * time.Second
 
-// patient has a long primary_prior_timeout, as all electors had before it was lowered.
+// patient sets a long primary_prior_timeout.
 func patient(o *Options) {
 	o.PrimaryPriorTimeout, o.LeaseDuration = longTimeout, longTimeout*9/10
 }
 
-// longLease makes node-1 Primary with a lease by an elector with a long timeout, cuts
-// it off and stops the elector. It returns when the lease ends.
+// longLease has an elector with a long timeout grant node-1 a lease, and then isolates the node and stops the elector.
+// end is when the lease expires.
 func (b *bed) longLease() (cutOff, other *modelNode, end time.Time) {
 	b.t.Helper()
 	n1 := b.add("node-1")
@@ -34,7 +34,7 @@ func (b *bed) longLease() (cutOff, other *modelNode, end time.Time) {
 	return n1, n2, end
 }
 
-// lowered checks that cluster.json has forgotten the long timeout.
+// lowered checks that cluster.json no longer records the long timeout.
 func (b *bed) lowered() {
 	b.t.Helper()
 	if c := b.cluster(); c.LeaseTimeout != defaultPrimaryPriorTimeout {
@@ -42,8 +42,8 @@ func (b *bed) lowered() {
 	}
 }
 
-// primary_prior_timeout is lowered and the electors restarted one at a time: leases by
-// the longer timeout are waited out, also by the elector after the next.
+// primary_prior_timeout is lowered in a rolling restart. Later electors, not only the next one, wait for the longer
+// leases.
 func TestTimeoutLowered(t *testing.T) {
 	for electorTerms := 1; electorTerms <= 3; electorTerms++ {
 		t.Run(fmt.Sprintf("%d elector terms", electorTerms), func(t *testing.T) {
@@ -63,7 +63,7 @@ func TestTimeoutLowered(t *testing.T) {
 				}
 				b.lowered()
 
-				// Once they are over, the shorter timeout is all that is waited for.
+				// Once those leases have expired, only the shorter timeout applies.
 				n1.set(func() { n1.up = true })
 				b.await("node-1 deposed", func() bool { return n1.primary == replica })
 				time.Sleep(time.Minute)
@@ -79,8 +79,7 @@ func TestTimeoutLowered(t *testing.T) {
 	}
 }
 
-// A Primary that says itself that it stepped down ends its lease, however long
-// it was, and with it the wait for those of earlier electors.
+// A Primary's step-down ends its lease, however long, and with it the wait for earlier electors' leases.
 func TestTimeoutLoweredAndPrimaryRestarted(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, _ := b.longLease()
@@ -105,8 +104,7 @@ func TestTimeoutLoweredAndPrimaryRestarted(t *testing.T) {
 	})
 }
 
-// An elector with a longer timeout says so before it grants: the one after it, with a
-// shorter one, waits.
+// An elector records its longer timeout before it grants a lease, so a successor with a shorter one waits long enough.
 func TestTimeoutRaisedAndLowered(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1 := b.add("node-1")
@@ -116,7 +114,7 @@ func TestTimeoutRaisedAndLowered(t *testing.T) {
 		time.Sleep(time.Minute)
 		b.lowered()
 		short.stop(t)
-		long := b.elector("long", patient) // no election: only the change of leader says so
+		long := b.elector("long", patient) // no election follows, so only becomeLeader records the timeout
 		b.await("a long lease", func() bool { return time.Until(n1.leaseEnd) > longTimeout/2 })
 		if c := b.cluster(); c.LeaseTimeout != longTimeout || c.Epoch != 1 {
 			t.Errorf("a lease of up to %v in epoch %d, cluster.json says %v", longTimeout, c.Epoch, c.LeaseTimeout)
@@ -130,7 +128,7 @@ func TestTimeoutRaisedAndLowered(t *testing.T) {
 	})
 }
 
-// What the Primary writes meanwhile keeps what is recorded.
+// The Primary's own writes preserve the recorded timeout.
 func TestTimeoutLoweredWhileThePrimaryWrites(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		_, n2, _ := b.longLease()
@@ -144,9 +142,8 @@ func TestTimeoutLoweredWhileThePrimaryWrites(t *testing.T) {
 	})
 }
 
-// An elector with the shorter timeout is killed between any two of its steps while a
-// lease by the longer one is valid, right after it became leader and as it begins a
-// term among them; another with the shorter timeout takes over.
+// While a long lease is valid, an elector with a short timeout is killed between any two of its steps. Another with the
+// short timeout takes over.
 func TestTimeoutLoweredAndElectorKilledAnywhere(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a cluster for each step")
@@ -182,7 +179,7 @@ func killShorterAt(t *testing.T, b *bed, at int, after bool) (survived bool) {
 		f.die()
 		first.cancel()
 	}()
-	time.Sleep(10 * time.Millisecond) // the first one is the one that begins
+	time.Sleep(10 * time.Millisecond) // let the first elector take the lock
 	second := b.elector("e2")
 	b.awaitPrimary(n2) // the bed checks leases
 	if time.Now().Before(end) {

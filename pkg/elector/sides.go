@@ -11,7 +11,7 @@ import (
 
 // The rules by which the larger side of a partition comes to lead. They affect only liveness.
 
-// reachOf returns the reach of an elector to which nodes answer with these states.
+// reachOf returns the connectivity of an elector that receives these node states.
 func reachOf(c *registry.Cluster, states []*peerpb.NodeState) leaderlock.Connectivity {
 	fit := electable(states)
 	r := leaderlock.Connectivity{CanElect: quorum.EnoughPromises(c.Durability, refsOf(fit))}
@@ -30,7 +30,8 @@ func electable(states []*peerpb.NodeState) []*peerpb.NodeState {
 
 // outreaches reports whether a waiting elector should take the leader's place. A side that has a Primary, or can elect
 // one, beats a side that can't. Otherwise the nodes that only the waiting elector reaches must outnumber the leader's.
-// Nodes that both reach count for the leader, so a laptop that calls out but can't be called never wins.
+// Nodes that both reach count for the leader, so a firewalled machine that can only make outbound connections never
+// wins.
 func outreaches(waiting, leading leaderlock.Connectivity) bool {
 	stranded := 0
 	for _, id := range waiting.Nodes {

@@ -14,7 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// Every pair of reaches over five nodes. Each hand-over raises the leader's rank, so the lock can't go round in circles.
+// The test covers every pair of connectivities over five nodes. Each hand-over raises the leader's rank, so the lock
+// can't cycle.
 func TestOutreachesExhaustively(t *testing.T) {
 	const nodes = 1<<5 - 1
 	reach := func(code uint) (r leaderlock.Connectivity, rank int) {
@@ -67,7 +68,7 @@ func (b *bed) electorBehind(f *firewall, machine byte, change ...func(*Options))
 func TestLargerSideLeads(t *testing.T) {
 	for name, c := range map[string]struct {
 		blocks          func(from, to byte) bool
-		offices, epochs int64 // that begin because of it
+		offices, epochs int64 // the number of each that the firewall causes
 	}{
 		"cut off":                {func(from, to byte) bool { return from == '1' || to == '1' }, 1, 1},
 		"can't call out":         {func(from, _ byte) bool { return from == '1' }, 1, 0}, // the others still reach the Primary
@@ -133,7 +134,7 @@ func TestChallengeGetsBetweenRenewals(t *testing.T) {
 	}
 }
 
-// A firewalled laptop has taken the cluster over while it was stopped, and doesn't even look for new nodes in time.
+// A firewalled laptop took the lock while the cluster was stopped, and is slow to discover new nodes.
 func TestLaptopYields(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {
 		f := &firewall{blocks: func(from, to byte) bool { return from == '9' || to == '9' }}
@@ -153,7 +154,7 @@ func TestLaptopYields(t *testing.T) {
 	})
 }
 
-// dropped waits as a call does whose packets a firewall drops.
+// dropped blocks like a call whose packets a firewall drops.
 func dropped(ctx context.Context) error {
 	<-ctx.Done()
 	return ctx.Err()

@@ -40,7 +40,7 @@ func (n *Node) storeFailed(err error) error {
 		n.fail(fmt.Errorf("node: the local store is unusable: %w", err))
 		return n.fatal()
 	case errors.Is(err, mvcc.ErrDisk):
-		n.log.Error("the local disk fails; stepping back until it works", "event", logevent.StoreDegraded, "error", err)
+		n.log.Error("the local disk is failing; staying out of elections until it works", "event", logevent.StoreDegraded, "error", err)
 		n.state.degrade(degradation{disk, err.Error()})
 		if mvcc.IsFull(err) {
 			signal(n.diskFull)
@@ -72,7 +72,7 @@ func (n *Node) termFailed(err error) error {
 	if unreachable(err) {
 		what = "object storage can't be reached from this node"
 	}
-	n.log.Error(what+"; stepping back until it can be", "event", logevent.StorageDegraded, "error", err)
+	n.log.Error(what+"; staying out of elections until it recovers", "event", logevent.StorageDegraded, "error", err)
 	n.state.degrade(degradation{storage, what + ": " + err.Error()})
 	return nil
 }

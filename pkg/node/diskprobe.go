@@ -66,7 +66,7 @@ func (n *Node) degradeIfHung(write func()) {
 	alarm := time.AfterFunc(diskHungAfter, func() {
 		reason := fmt.Sprintf("the disk of %s hangs: a write has not finished in %v", n.o.DataDir, diskHungAfter)
 		n.state.degrade(degradation{disk, reason}) // first, because the log may be on the same disk
-		n.log.Error("the local disk hangs; stepping back until it works", "event", logevent.StoreDegraded, "error", reason)
+		n.log.Error("the local disk hangs; staying out of elections until it works", "event", logevent.StoreDegraded, "error", reason)
 	})
 	defer alarm.Stop()
 	write()

@@ -63,7 +63,7 @@ func (n *Node) whyNoElector(ctx context.Context) string {
 	if err != nil || wait.For(ctx, deafElectorAfter-silentElectorAfter) != nil || !n.lacksElector() {
 		return ""
 	}
-	return "the elector " + holder.LeaderID + " is at work and doesn't reach this node, writes are not served here: can it connect to NETSY_ADVERTISE_PEER? " +
+	return "the elector " + holder.LeaderID + " is running but doesn't reach this node, writes are not served here: can it connect to NETSY_ADVERTISE_PEER? " +
 		"Open " + strings.Join(n.o.AdvertisePeer, ", ") + " in the firewall, or name another address"
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/peer"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -29,7 +30,7 @@ func newHealer(n *Node) *resync.Healer {
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
 			return askOthers(ctx, n.ClusterState().Members, n.o.NodeID, func(ctx context.Context, r registry.Node) *pb.NodeState {
-				return n.ask(ctx, r, request)
+				return peer.State(ctx, n.o.Peers, r, request)
 			})
 		},
 		Leads: func() bool {

@@ -64,7 +64,7 @@ func (b *bucketMonitor) watch(ctx context.Context) {
 			term.End(fmt.Errorf("%w: %s is at epoch %d", primary.ErrDeposed, registry.ClusterKey, seen.Epoch))
 		}
 		if term != nil && b.kind() == registry.MismatchShort { // the next Primary's preflight uploads the missing records
-			term.End(fmt.Errorf("%w: the object log has lost its end", primary.ErrDeposed))
+			term.End(fmt.Errorf("%w: the newest chunks are missing from the bucket", primary.ErrDeposed))
 		}
 	}
 }

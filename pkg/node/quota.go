@@ -73,7 +73,7 @@ func (n *Node) logQuota(was bool) (reached bool) {
 	case reached && !was:
 		n.log.Error("puts are refused: the data has reached the quota", "event", logevent.QuotaReached, "in_use", use.InUse, "quota", use.Limit)
 	case was && !reached:
-		n.log.Info("puts are taken again: there is room", "event", logevent.QuotaRoom, "in_use", use.InUse, "quota", use.Limit)
+		n.log.Info("puts are accepted again: there is room", "event", logevent.QuotaRoom, "in_use", use.InUse, "quota", use.Limit)
 	}
 	return reached
 }

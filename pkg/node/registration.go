@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/peer"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -189,7 +190,7 @@ func (n *Node) resolveDuplicateID(ctx context.Context, self registry.Node, d *re
 		say(hclog.Warn, "another process has registered under this node's id; this one answers at the node's address, and registers again")
 		return n.registry.ReclaimNode(ctx, self, d.By)
 	case giveWay:
-		say(hclog.Error, "another process is this node now; this one ends")
+		say(hclog.Error, "another process is this node now; this one exits")
 		n.fail(fmt.Errorf("node: %w; two processes can't be one node: give this one an id and a data directory of its own, or don't start it", d))
 	case recheck:
 		say(hclog.Warn, "another process has registered under this node's id, and nobody answers at the node's address")
@@ -244,21 +245,7 @@ func (n *Node) whoIsAt(ctx context.Context, r registry.Node) occupant {
 func (n *Node) peerState(ctx context.Context, r registry.Node) *pb.NodeState {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	return n.ask(ctx, r, &pb.GetNodeStateRequest{})
-}
-
-// ask is like peerState, with a custom request and no timeout of its own.
-func (n *Node) ask(ctx context.Context, r registry.Node, request *pb.GetNodeStateRequest) *pb.NodeState {
-	client, conn, err := n.o.Peers.Dial(ctx, r.Ref(), r.PeerAddress())
-	if err != nil {
-		return nil
-	}
-	defer conn.Close()
-	s, err := client.GetNodeState(ctx, request)
-	if err != nil || s.GetNodeId() != r.NodeID {
-		return nil
-	}
-	return s
+	return peer.State(ctx, n.o.Peers, r, &pb.GetNodeStateRequest{})
 }
 
 // ClaimedError means that a live node has this process's id or address.
