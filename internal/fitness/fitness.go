@@ -30,22 +30,22 @@ func (g Grade) Unfit() bool { return g >= Slow }
 type Condition struct {
 	Grade    Grade
 	Resource Resource
-	Reason   string // for people
+	Reason   string // human-readable
 	Lasting  bool   // true of every unfit node, and of a suspect whose lasting fault the peers share
 }
 
 const (
 	// muchWorse is how many times slower than a peer a node must be to be unfit.
 	muchWorse = 4
-	// hungAfter is the duration from which a probe counts as hung rather than slow.
+	// hungAfter is the duration at which a probe counts as hung rather than slow.
 	hungAfter = 5 * time.Second
-	// SilenceLimit is how long a node may be unheard before it loses its vote. It outlasts a reconnection, and leaves
+	// SilenceLimit is how long a node may be silent before it loses its vote. It allows for a reconnection, and leaves
 	// time to change the voters before the next machine fails.
 	SilenceLimit = 3 * time.Second
 )
 
-// Judge returns the conditions of the nodes that are not fit, by node id. states are of the nodes that answer, and
-// silent says for how long each other node has not.
+// Judge returns the conditions of the nodes that are not fit, by node id. states holds the nodes that respond, and
+// silent how long each of the others has been silent.
 func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]Condition {
 	conditions := map[string]Condition{}
 	note := func(id string, c Condition) {
@@ -65,7 +65,7 @@ func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]C
 		for i, s := range states {
 			wasUnfit := s.GetVitals().GetUnfit().GetResource() == string(r)
 			note(s.NodeId, r.judge(readings[i], readings, wasUnfit))
-			// Only peers can show that a network has recovered, and a new leader doesn't hear them all at once.
+			// Only peers can show that a network has recovered, and a new leader may not have all their heartbeats yet.
 			if wasUnfit && r == Network && !readings[i].GetCurrent() && len(s.Vitals.Links) > 0 {
 				note(s.NodeId, Condition{Slow, r, s.Vitals.Unfit.Reason, true})
 			}
@@ -106,7 +106,7 @@ func (r Resource) onlyNoise(own *pb.Reading, all []*pb.Reading) bool {
 	return len(all) > 2 && !r.Lasting(own) && !slices.ContainsFunc(all, losesLess)
 }
 
-// degraded returns the condition of a node that reports by itself that it can't lead.
+// degraded returns the condition of a node that reports itself as degraded.
 func degraded(s *pb.NodeState, all []*pb.NodeState) Condition {
 	code := s.GetReadiness().GetCode()
 	if s.Health != pb.Health_HEALTH_DEGRADED || code == "history" { // then the fault is in the bucket's contents
@@ -129,7 +129,7 @@ func (r Resource) Lasting(reading *pb.Reading) bool {
 	return time.Duration(reading.GetLostNanos()) >= scales[r].limit
 }
 
-// Describe says what a bad reading shows about a node.
+// Describe returns a human-readable description of a bad reading.
 func (r Resource) Describe(reading *pb.Reading) string {
 	what := map[Resource]string{Disk: "writes to its disk", Bucket: "its requests to the bucket", Network: "calls between it and most other nodes"}[r]
 	if reading.Error != "" {

@@ -26,7 +26,7 @@ type scale struct {
 	slow   time.Duration // a probe that takes this long is bad
 	limit  time.Duration // a fault is lasting once the resource was bad for this much of the window
 	window time.Duration
-	memory time.Duration // how long a bad probe disqualifies a node as the example of a working resource
+	memory time.Duration // how long a bad probe keeps a node from serving as a healthy reference
 }
 
 var scales = map[Resource]scale{
@@ -77,7 +77,7 @@ func (g *Gauge) Probe(f func() error) (bad bool) {
 	return p.err != nil || p.ended.Sub(p.began) >= g.scale.slow
 }
 
-// ProbeUntimed is like Probe, but forgets a probe that succeeds, because its duration says nothing.
+// ProbeUntimed is like Probe, but discards a successful probe. Use it when the duration is not representative.
 func (g *Gauge) ProbeUntimed(f func() error) (bad bool) {
 	g.Probe(f)
 	g.mu.Lock()
@@ -120,7 +120,7 @@ func (g *Gauge) Read() *pb.Reading {
 	return r
 }
 
-// Running returns for how long the current probe has been running, or 0 if there is none.
+// Running returns how long the current probe has been running, or 0 if there is none.
 func (g *Gauge) Running() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()

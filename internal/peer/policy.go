@@ -5,11 +5,10 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// electors are the roles under which an elector may speak: its own, or that of the
-// node which it runs within.
+// electors lists the roles that an elector may have: its own, or that of the node in its process.
 var electors = []identity.Role{identity.RoleElector, identity.RolePeer}
 
-// Policy says who may call what.
+// Policy lists the roles that may call each method.
 var Policy = identity.Policy{
 	pb.Peer_Heartbeats_FullMethodName:       electors,
 	pb.Peer_PrepareEpoch_FullMethodName:     electors,

@@ -9,10 +9,10 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// StepDownRefused is why a node did not step down; nothing has changed.
+// StepDownRefused reports why a node did not step down. The request changed nothing.
 type StepDownRefused struct {
 	Reason  pb.StepDownRefusal_Reason
-	Primary *pb.NodeRef // of REASON_NOT_PRIMARY: who is; nil: not known
+	Primary *pb.NodeRef // with REASON_NOT_PRIMARY, the actual Primary if known
 	Err     error
 }
 
@@ -28,8 +28,8 @@ func (e *StepDownRefused) GRPCStatus() *status.Status {
 	return s
 }
 
-// Refusal finds the refusal in an error that StepDown's client got. ok is false if there
-// is none: then it may step down, now or later.
+// Refusal extracts the refusal from the error of a StepDown call. If there is none, ok is false, and the node may have
+// stepped down or may still do so.
 func Refusal(err error) (refused *StepDownRefused, ok bool) {
 	s := status.Convert(err)
 	for _, d := range s.Details() {

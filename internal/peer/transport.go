@@ -1,5 +1,5 @@
-// Package peer holds what both sides of a node's peer port share: how to connect, who may call what, and how a
-// refusal travels. A program that only asks nodes needs this package, and none of the code that serves the port.
+// Package peer holds the code that clients and servers of the peer port share: connection settings, the access policy,
+// and the encoding of refusals. Clients can import it without the code that serves the port.
 package peer
 
 import (
@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// keepaliveEvery finds connections that died without a word, from both sides. gRPC
-	// allows clients no less. What must be found sooner has heartbeats of its own.
+	// keepaliveEvery is the interval at which both sides check for dead connections. It is gRPC's minimum for clients.
+	// Streams that need faster detection have their own heartbeats.
 	keepaliveEvery = 10 * time.Second
 
 	// MaxMessageBytes is the largest message of the peer port. The largest ones are answers to forwarded
@@ -26,15 +26,13 @@ const (
 	// in memory.
 	MaxMessageBytes = 64 << 20
 
-	// How much may be on its way and unread, in a stream and in a connection. gRPC
-	// begins with 64 KiB, which a batch would fill many times over, each time waiting
-	// for the other side. One stream that isn't read must not stop the others.
+	// Flow-control windows. With gRPC's initial 64 KiB, one batch would take many round trips. The connection's window
+	// is larger, so that one stalled stream doesn't block the others.
 	streamWindow     = 4 << 20
 	connectionWindow = 4 * streamWindow
 )
 
-// Dialer connects to nodes' peer ports. The far side must prove to be the node
-// that is meant: its certificate must carry its id.
+// Dialer connects to nodes' peer ports, and verifies that the server's certificate has the expected node id.
 type Dialer struct {
 	Source    *identity.Source
 	ClusterID string
@@ -56,18 +54,18 @@ func (d Dialer) Connect(nodeID, address string) (*grpc.ClientConn, error) {
 		grpc.WithInitialWindowSize(streamWindow), grpc.WithInitialConnWindowSize(connectionWindow),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)),
 		grpc.WithConnectParams(grpc.ConnectParams{
-			// A node that restarts is wanted back at once: gRPC's own backoff grows to two minutes.
+			// Reconnect quickly to a restarted node. gRPC's default backoff grows to two minutes.
 			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: 2 * time.Second,
 		}))
 }
 
-// Probe finds out whether a process lives at address, even if it has another CA.
+// Probe checks whether a process is running at address, even if it has another CA.
 func (d Dialer) Probe(ctx context.Context, address string, want identity.Expect) identity.Presence {
 	return d.Source.Probe(ctx, address, want)
 }
 
-// Trust returns how the dialer knows whom it has reached.
+// Trust returns how the dialer authenticates peers: through a CA, or through the bucket.
 func (d Dialer) Trust() registry.Trust {
 	if d.Source != nil && d.Source.IsSelfSigned() {
 		return registry.TrustBucket
@@ -75,13 +73,13 @@ func (d Dialer) Trust() registry.Trust {
 	return registry.TrustCA
 }
 
-// ServerOptions are the peer port's side of what Dialer does.
+// ServerOptions returns the server settings that match Dialer's.
 func ServerOptions() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: keepaliveEvery / 2, PermitWithoutStream: true}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: keepaliveEvery, Timeout: keepaliveEvery / 2}),
 		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connectionWindow),
 		grpc.MaxRecvMsgSize(MaxMessageBytes),
-		grpc.WaitForHandlers(true), // Stop returns when nothing of any stream runs any more
+		grpc.WaitForHandlers(true), // make Stop wait for all handlers
 	}
 }

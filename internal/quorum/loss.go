@@ -14,8 +14,9 @@ type Copy struct {
 	Tail record.Pos
 }
 
-// Survivors returns the nodes that the election after an accepted loss must all ask, so that it keeps what they hold:
-// the healthy voters, and other healthy nodes with records beyond the log's end. held is the last revision that is left.
+// Survivors returns the nodes that the election after an accepted loss must all ask, so that none of their records is
+// lost: the healthy voters, and other healthy nodes with records beyond the log's end. held is the last surviving
+// revision.
 func Survivors(d registry.Durability, healthy []Copy, end record.Pos) (nodes []registry.NodeRef, held record.Revision) {
 	best := end
 	for _, c := range healthy {
@@ -29,9 +30,9 @@ func Survivors(d registry.Durability, healthy []Copy, end record.Pos) (nodes []r
 	return nodes, max(best.Revision, end.Revision)
 }
 
-// GiveUp begins c's next epoch without a Primary and without the missing voters, for an elector or an operator that
-// accepts their loss. It returns the voter that the loss is named after, which is the Primary if that is missing, and
-// the last revision that is left.
+// GiveUp accepts the loss of the missing voters: it begins c's next epoch without them and without a Primary. It
+// returns the voter under which the loss is recorded, which is the Primary if that is missing, and the last surviving
+// revision.
 func GiveUp(c *registry.Cluster, missing []registry.NodeRef, healthy []Copy, end record.Pos, now time.Time) (registry.NodeRef, record.Revision) {
 	lost := c.Primary
 	if len(missing) > 0 && !slices.Contains(missing, lost) {

@@ -1,6 +1,6 @@
 // Package quorum holds the arithmetic that safety rests on. It decides when a write is committed, when a Primary has
-// proven that its term goes on, and when an election may choose a Primary. Any two such decisions that could contradict
-// each other need at least one voter in common.
+// proven that its term is current, and when an election may choose a Primary. Any two such decisions that could
+// contradict each other need at least one voter in common.
 package quorum
 
 import (
@@ -58,7 +58,7 @@ type Own struct {
 
 // CommittedAlone returns the newest revision that a lone node has committed on its own disk. It returns 0 if the rule
 // doesn't allow such commits, or if the node must wait for the object log. No other node's promise protects such a
-// commit. So the node must prove that its term goes on, after the record has become durable.
+// commit, so the node must prove that its term is current after the record has become durable.
 func CommittedAlone(d registry.Durability, self registry.NodeRef, own Own) record.Revision {
 	if l := d.Alone(); l == nil || l.Node != self || own.Late {
 		return 0
@@ -125,7 +125,7 @@ func Needs(d registry.Durability, node registry.NodeRef) bool {
 }
 
 // Without returns the rule that remains when a voter has left with all its records in the object log. The log then
-// answers for that voter in every election, so elections need one promise fewer from the others.
+// stands in for that voter in every election, so elections need one promise fewer from the others.
 func Without(d registry.Durability, voter registry.NodeRef) registry.Durability {
 	next := d.Clone()
 	if !Needs(d, voter) {

@@ -29,8 +29,8 @@ func durabilities(maxVoters int, fn func(registry.Durability)) {
 	}
 }
 
-// The rule against its definition: a revision is committed when so many voters have
-// it durably, the Primary's own copy being one of them or needed beside them.
+// The test compares Committed with its definition: a revision is committed when it is durable on R+1 voters, and on the
+// Primary whether or not that is a voter.
 func TestCommittedByAcksExhaustively(t *testing.T) {
 	const top = 3 // revisions 0..top
 	checked := 0
@@ -38,7 +38,7 @@ func TestCommittedByAcksExhaustively(t *testing.T) {
 		for _, self := range []registry.NodeRef{ref(0), ref(9)} {
 			others := refs(len(d.Voters))
 			acks := map[registry.NodeRef]record.Revision{
-				// None of these may count: no voter, another incarnation, the Primary itself.
+				// None of these may count: a non-voter, another incarnation, the Primary itself.
 				ref(8): top, {NodeID: "n1", Incarnation: "wiped"}: top, self: top,
 			}
 			var fill func(i int)
@@ -87,8 +87,8 @@ func definedAsCommitted(d registry.Durability, self registry.NodeRef, own record
 	return copies >= d.Quorum+1
 }
 
-// What the whole protocol hangs on: whoever is enough for an election includes one of
-// those who are enough for a commit, and one of those who are enough to prove a term.
+// The protocol's central property: every election quorum intersects every commit quorum, and every quorum that proves a
+// term.
 func TestElectionsMeetCommitsAndRounds(t *testing.T) {
 	durabilities(5, func(d registry.Durability) {
 		n := len(d.Voters)
@@ -98,9 +98,8 @@ func TestElectionsMeetCommitsAndRounds(t *testing.T) {
 				continue
 			}
 			for _, self := range []registry.NodeRef{ref(0), ref(9)} {
-				// Of all copies and answers outside the promises: the Primary may count
-				// its own although it promised, since it stops then; but if it has, it
-				// can't commit any more, so it stands outside only if it hasn't.
+				// The old Primary gets acks from all voters that have not promised. If it has promised itself, it can't
+				// commit at all.
 				outside := ^promised & (1<<n - 1)
 				acks := map[registry.NodeRef]record.Revision{}
 				for _, v := range subset(d.Voters, outside) {
@@ -129,9 +128,8 @@ func subset(refs []registry.NodeRef, mask int) (out []registry.NodeRef) {
 	return out
 }
 
-// Every set of voters up to 6, every quorum, every set that may have promised: the
-// rule accepts exactly those sets that meet every possible commit and, together with
-// the voters that did not promise, leave no possible commit to an older Primary.
+// For up to 6 voters and every quorum size, EnoughPromises accepts exactly the sets that intersect every possible
+// commit, and leave too few voters for an older Primary to commit.
 func TestEnoughPromisesExhaustively(t *testing.T) {
 	const most = 6
 	for v := 1; v <= most; v++ {
@@ -179,8 +177,8 @@ func TestPromisesThatDontCount(t *testing.T) {
 	}
 }
 
-// A lone node commits by its disk only where cluster.json names it and nobody else, after a proof, within
-// the window, and no further than the next Primary would leave out. An election then needs that node.
+// A lone node's disk commits only if cluster.json names it as the only voter, after a proof of term, within the window,
+// and within the range that a jump would skip. An election then needs that node.
 func TestCommittedAloneExhaustively(t *testing.T) {
 	const ahead = registry.MostAhead
 	allowed := 0

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// appendBytes of chunks fill a transaction. Each record counts with recordOverhead, its memory beside key and value.
+	// appendBytes is the size of one transaction. Each record counts as its key, its value and recordOverhead.
 	appendBytes    = 4 << 20
 	recordOverhead = 256
 	// queuedBytes bounds the transactions that wait for the disk. objectlog.Log.Read passes on that much at a time.
@@ -81,7 +81,7 @@ func (a *appender) submit() error {
 	if err := a.room.Acquire(a.ctx, t.weight()); err != nil {
 		return err
 	}
-	a.queue <- t // it has a place for every transaction that room admits
+	a.queue <- t // never blocks, because room admits no more than the queue holds
 	return nil
 }
 

@@ -44,7 +44,7 @@ func TestChunksBeforeALaterEpochAreKept(t *testing.T) {
 	w.catchUp()
 }
 
-// The log is longer than the queue, so the reader must not wait for room that never comes.
+// The log is longer than the queue, so the reader must not block on the queue after storing has failed.
 func TestAStoreThatFailsEndsTheRead(t *testing.T) {
 	w := newWorld(t)
 	w.largeChunks(1, queuedBytes/appendBytes+2)

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// readLog stores the chunks that hold revisions above after. It keeps those that it got even if the rest can't be read.
+// readLog stores the chunks with revisions above after. Chunks read before an error are kept.
 func (l *loader) readLog(ctx context.Context, after record.Revision) (end objectlog.End, chunks int, err error) {
 	beyond := l.startAppender(ctx)
 	end, err = l.Log.Read(ctx, after, func(c objectlog.Chunk) error {
@@ -30,8 +30,8 @@ func (l *loader) readLog(ctx context.Context, after record.Revision) (end object
 	return end, chunks, cmp.Or(beyond.finish(), err)
 }
 
-// apply lays a chunk over the local copy. The chunk is the log's for certain (see
-// objectlog.Log.Read): what contradicts it was never committed, or its loss was accepted.
+// apply merges a chunk into the local copy. The chunk is authoritative (see objectlog.Log.Read), so local records that
+// contradict it were never committed, or their loss was accepted.
 func (l *loader) apply(ctx context.Context, c objectlog.Chunk) error {
 	st := l.Store
 	m, err := plan(c.Records, st.Tail().Revision, func(rev record.Revision) (record.Epoch, bool, error) { return st.EpochAt(ctx, rev) })

@@ -1,8 +1,7 @@
-// Package catchup brings a node's local copy to the end of the object log: from the
-// newest snapshot and the chunks behind it, or from the chunks alone that it lacks. The
-// log wins: what differs from it is removed.
+// Package catchup brings a node's local copy to the end of the object log, by loading the missing chunks and, if
+// necessary, the newest snapshot. Local records that contradict the log are removed.
 //
-// All of it goes on while compactors work and deposed Primaries may still write.
+// It is safe while compactors run and deposed Primaries still write.
 package catchup
 
 import (
@@ -21,43 +20,42 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// AnyEpoch is the Limit of who takes the log as it is.
+// AnyEpoch is the Config.Limit that accepts every epoch.
 const AnyEpoch = record.Epoch(math.MaxInt64)
 
-// Config says what to load, and from where. All but Logger and Metrics are needed.
+// Config configures CatchUp. Logger and Metrics are optional.
 type Config struct {
 	Store     *mvcc.Store
 	Log       *objectlog.Log
 	Snapshots *snapshot.Store
 
-	// Limit is the highest epoch that may be met: a Primary that is starting must not
-	// adopt anything of a later term. Beyond it: *HigherEpochError.
+	// Limit is the highest epoch to accept, because a starting Primary must not adopt a later term's records. A higher
+	// epoch causes a *HigherEpochError.
 	Limit record.Epoch
 
 	Logger  hclog.Logger
 	Metrics *Metrics
 }
 
-// HigherEpochError says where a later epoch than Config.Limit was met.
+// HigherEpochError reports an object whose epoch exceeds Config.Limit.
 type HigherEpochError struct {
 	Limit, Seen record.Epoch
 	Key         string
 }
 
 func (e *HigherEpochError) Error() string {
-	return fmt.Sprintf("loading: epoch %d is over: %q is of epoch %d", e.Limit, e.Key, e.Seen)
+	return fmt.Sprintf("catchup: epoch %d is over: %q is of epoch %d", e.Limit, e.Key, e.Seen)
 }
 
-// maxAttempts bounds how often one CatchUp looks where to begin. Each further one takes a
-// compactor that was faster, or a damaged snapshot; more in a row are something else.
+// maxAttempts limits the attempts of one CatchUp. Each retry needs a lost race with a compactor or a damaged snapshot,
+// so more failures in a row have another cause.
 const maxAttempts = 5
 
-// CatchUp brings the local copy to the end of the object log and returns where that
-// is. What it adds counts as committed only once a Primary says so. Only one may work
-// on a store at a time, and nobody may append to it meanwhile.
+// CatchUp brings the local copy to the end of the object log, and returns that end. The new records are not published
+// until a Primary reports them as committed. Nothing else may append to the store meanwhile.
 //
-// Errors: *HigherEpochError, ErrUnplaced, *objectlog.ChainError, datafile.ErrCorrupt,
-// those of the stores. After any of them it can be called again.
+// It may return *HigherEpochError, ErrUnplaced, *objectlog.ChainError, datafile.ErrCorrupt, or an error from either
+// store. It is safe to call again after any error.
 func CatchUp(ctx context.Context, cfg Config) (objectlog.End, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
@@ -70,18 +68,17 @@ func CatchUp(ctx context.Context, cfg Config) (objectlog.End, error) {
 	for attempt := 1; ; attempt++ {
 		end, err := l.once(ctx)
 		damaged := objectlog.Damaged(err) && !errors.Is(err, errSnapshotDamaged) && !l.metGap // a snapshot may bridge that chunk
-		if err == nil || attempt == maxAttempts || !damaged && !worthAnotherLook(err) {
+		if err == nil || attempt == maxAttempts || !damaged && !retryable(err) {
 			return end, err
 		}
 		l.metGap = l.metGap || damaged || errors.Is(err, objectlog.ErrGap)
-		l.Logger.Info("looking again where to load from", "event", logevent.LoadingAgain, "attempt", attempt, "reason", err)
+		l.Logger.Info("restarting the load", "event", logevent.LoadingAgain, "attempt", attempt, "reason", err)
 	}
 }
 
-// worthAnotherLook: a compactor made a snapshot or deleted something while the log was
-// being read, or a snapshot has to be passed over. A real gap looks the same, and is found
-// again.
-func worthAnotherLook(err error) bool {
+// retryable reports whether err may come from a concurrent compactor, or from a snapshot that must be skipped. A real
+// gap causes the same error, and persists across retries.
+func retryable(err error) bool {
 	for _, e := range []error{objectlog.ErrSuperseded, objectlog.ErrGap, errSnapshotGone, errSnapshotDamaged, snapshot.ErrChanged} {
 		if errors.Is(err, e) {
 			return true
@@ -90,17 +87,17 @@ func worthAnotherLook(err error) bool {
 	return false
 }
 
-// loader is one CatchUp.
+// loader holds the state of one call of CatchUp.
 type loader struct {
 	Config
 	damaged map[record.Revision]bool // snapshots that can't be read
 
-	// metGap: reading on from the position remembered as logged leads nowhere. In a bucket that was rebuilt or mended from a
-	// node, only the newest snapshot bridges the gap.
+	// metGap is set once reading from the logged position has hit a gap. In a bucket that was rebuilt or repaired from
+	// a node, only the newest snapshot bridges that gap.
 	metGap bool
 }
 
-// once is one attempt: place the copy, load a snapshot if need be, read the log.
+// once makes one attempt: it locates the copy in the log, loads a snapshot if necessary, and reads the later chunks.
 func (l *loader) once(ctx context.Context) (objectlog.End, error) {
 	began, tail := time.Now(), l.Store.Tail()
 	p, err := l.place(ctx)
@@ -116,10 +113,10 @@ func (l *loader) once(ctx context.Context) (objectlog.End, error) {
 	if err != nil {
 		return end, err
 	}
-	if end.Last.Revision > 0 { // where nothing was read, it is what the copy was placed by
+	if end.Last.Revision > 0 { // if no chunk was read, this is the position that place chose
 		l.Store.SetLogged(end.Chunk.First, end.Last)
 	}
-	// A read that had nothing new to give has still looked at the last chunk.
+	// Check the last chunk's epoch even if it had no new records.
 	if end.HeaderEpoch > l.Limit {
 		return end, &HigherEpochError{Limit: l.Limit, Seen: end.HeaderEpoch, Key: end.Chunk.Key}
 	}

@@ -14,8 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestCatchUp: from wherever a copy begins, it ends as the log; a snapshot is loaded only
-// where there is no other way.
+// Every copy ends up matching the log, and a snapshot is loaded only if necessary.
 func TestCatchUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		prepare func(w *world)
@@ -76,7 +75,7 @@ func TestCatchUp(t *testing.T) {
 			w.write(2, 4, 2)
 			w.has(dead, 1, 3)
 			w.snapshot(7, 4)
-		}, 0}, // the chunk that it remembers is there: the part that differs goes
+		}, 0}, // its logged chunk still exists, so only the divergent records are removed
 		"another history, and nothing remembered": {func(w *world) {
 			w.write(1, 3)
 			dead := run(w.puts, 1, 8)
@@ -129,8 +128,7 @@ func count(t *testing.T, cfg Config, name string) int {
 	return 0
 }
 
-// TestAcksAreKept: what the copy has beyond the log stays: it may have been
-// acknowledged because this node has it.
+// Local records beyond the log are kept, because this node's ack may have committed them.
 func TestAcksAreKept(t *testing.T) {
 	for name, prepare := range map[string]func(w *world){
 		"chunks alone": func(w *world) {},
@@ -154,7 +152,7 @@ func TestAcksAreKept(t *testing.T) {
 	}
 }
 
-// TestDamagedSnapshots are passed over, as long as there is another way.
+// Damaged snapshots are skipped as long as there is an alternative.
 func TestDamagedSnapshots(t *testing.T) {
 	damage := func(w *world, rev record.Revision, from int) {
 		key := objectlog.SnapshotKey(rev)
@@ -205,16 +203,15 @@ func TestDamagedSnapshots(t *testing.T) {
 	})
 }
 
-// TestALeftoverRemovesNothing: a reader is paused before it reads a slot; meanwhile two
-// snapshots are made, the slot is freed, and a deposed writer fills it. What
-// the copy has there, which it may have given acks for, must not go for that.
+// A reader pauses before it reads a slot. Meanwhile two snapshots are written, the slot is freed, and a deposed writer
+// fills it. That stale chunk must not replace local records, which may have been acknowledged.
 func TestALeftoverRemovesNothing(t *testing.T) {
 	w := newWorld(t)
 	w.write(1, 3)
-	left := run(w.puts, 1, 4) // what the deposed Primary of epoch 1 still wants to write
+	left := run(w.puts, 1, 4) // the deposed Primary's pending records
 	w.write(2, 4, 2)
-	w.has(run(w.puts, 2, 3), 1, 3) // all of it, and three revisions that no chunk has
-	w.chunk(1, left[3:])           // what the reader will find
+	w.has(run(w.puts, 2, 3), 1, 3) // the whole log, and three revisions that no chunk has
+	w.chunk(1, left[3:])           // the stale chunk
 	frozen := false
 	w.onGet = func(key string) {
 		if key == objectlog.ChunkKey(4) && !frozen {
@@ -232,8 +229,8 @@ func TestALeftoverRemovesNothing(t *testing.T) {
 	}
 }
 
-// TestALeftoverIsNotRemembered: a node that stops before it is known that what it read is the
-// log must not find "the log still says so" in a slot that was freed.
+// A node that stops before it has validated a chunk must not save that chunk as its logged position, because the slot
+// may have been freed.
 func TestALeftoverIsNotRemembered(t *testing.T) {
 	w := newWorld(t)
 	w.write(1, 3)
@@ -261,7 +258,7 @@ func TestALeftoverIsNotRemembered(t *testing.T) {
 	w.catchUp()
 }
 
-// TestHigherEpochs are never adopted by a Primary that is starting.
+// A starting Primary never adopts records of a higher epoch.
 func TestHigherEpochs(t *testing.T) {
 	for name, prepare := range map[string]func(w *world){
 		"in a chunk":          func(w *world) {},
@@ -285,7 +282,7 @@ func TestHigherEpochs(t *testing.T) {
 	}
 }
 
-// TestInterruptedLoad: whatever a stop leaves, the next attempt ends well.
+// Wherever a load is interrupted, the next one succeeds.
 func TestInterruptedLoad(t *testing.T) {
 	for stopAt := range 12 {
 		w := newWorld(t)
@@ -304,14 +301,14 @@ func TestInterruptedLoad(t *testing.T) {
 		_, err := CatchUp(ctx, w.config())
 		stop()
 		if err == nil && gets >= stopAt && stopAt > 0 {
-			continue // it was through already
+			continue // the load finished first
 		}
 		w.onGet = nil
 		w.catchUp()
 	}
 }
 
-// TestForeignSnapshot: other writers leave out what is superseded and don't say up to where.
+// Snapshots from other writers omit superseded records without declaring up to which revision.
 func TestForeignSnapshot(t *testing.T) {
 	w := newWorld(t)
 	w.write(1, 7)

@@ -26,7 +26,7 @@ func (w *world) encrypt(key *datafile.Key, name string, first, last record.Revis
 	w.must(err)
 }
 
-// The older snapshot and the chunks are plain, so a node that took the missing key for damage would go on from them.
+// The older snapshot and the chunks are unencrypted, so a node that mistook the missing key for damage would load them.
 func TestMissingKeyChangesNothing(t *testing.T) {
 	w, ring := newWorld(t), new(encryptiontest.Keyring)
 	w.store = encryption.With(w.store, ring)
@@ -35,7 +35,7 @@ func TestMissingKeyChangesNothing(t *testing.T) {
 	w.snapshot(6, 0)
 	key := new(encryptiontest.Keyring).Add(1)
 	w.encrypt(key, objectlog.SnapshotKey(6), 1, 6)
-	w.has(run(nil, 1, 2), 0, 0) // not the log's records: they go once the node can read the log
+	w.has(run(nil, 1, 2), 0, 0) // divergent records, which are removed once the node can read the log
 	before := w.local.Tail()
 	_, err := CatchUp(t.Context(), w.config())
 	if !errors.Is(err, datafile.ErrKey) || !strings.Contains(err.Error(), key.ID().String()) || w.local.Tail() != before {

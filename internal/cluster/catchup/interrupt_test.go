@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// countdown ends at the n-th look at it, wherever that is.
+// countdown is a context that is cancelled the n-th time it is checked.
 type countdown struct {
 	context.Context
 	end  func()
@@ -27,8 +27,7 @@ func (c *countdown) Err() error {
 	return c.Context.Err()
 }
 
-// TestInterruptedAnywhere: a load that is cut short at whichever look at its context, also
-// while it is being committed, is no obstacle to the next.
+// A load is cancelled at each check of its context in turn, including during its commit. The next load must succeed.
 func TestInterruptedAnywhere(t *testing.T) {
 	cut := 0
 	for n := int64(1); ; n++ {
@@ -42,7 +41,7 @@ func TestInterruptedAnywhere(t *testing.T) {
 		cancel()
 		w.catchUp()
 		if c.left.Load() > 0 {
-			break // it was through before
+			break // the load finished first
 		}
 		if err != nil {
 			cut++
@@ -53,8 +52,7 @@ func TestInterruptedAnywhere(t *testing.T) {
 	}
 }
 
-// TestSnapshotThatIsNoState: one whose checksums are right, and which isn't what it says, is
-// passed over like a damaged one.
+// A snapshot with valid checksums whose contents contradict its header is skipped like a damaged one.
 func TestSnapshotThatIsNoState(t *testing.T) {
 	w := newWorld(t)
 	w.write(1, 10, 10)
@@ -63,7 +61,7 @@ func TestSnapshotThatIsNoState(t *testing.T) {
 	w.must(err)
 	defer d.Close()
 	for i := range w.puts {
-		w.must(d.Write(&w.puts[i])) // not reduced, although it says so
+		w.must(d.Write(&w.puts[i])) // superseded records, which the header claims are purged
 	}
 	_, err = d.Finish(datafile.Header{CreatedAt: time.Now(), Purged: 15})
 	w.must(err)

@@ -81,7 +81,7 @@ func freeable(rev record.Revision, listed []record.Revision) bool {
 
 // These errors make CatchUp start another attempt.
 var (
-	errSnapshotGone    = errors.New("a snapshot was deleted while it was being looked at")
+	errSnapshotGone    = errors.New("a snapshot was deleted while it was being read")
 	errSnapshotDamaged = errors.New("a snapshot is damaged")
 )
 
@@ -121,7 +121,7 @@ func (l *loader) marks(ctx context.Context, f *facts) error {
 		case errors.Is(err, objectstore.ErrNotFound):
 			return fmt.Errorf("%w: revision %d: %w", errSnapshotGone, rev, err)
 		case errors.Is(err, datafile.ErrCorrupt):
-			l.isDamaged(rev, err)
+			l.markDamaged(rev, err)
 			continue
 		case err != nil:
 			return err
@@ -159,9 +159,9 @@ func (l *loader) held(ctx context.Context, f *facts) (err error) {
 	return err
 }
 
-// isDamaged marks the snapshot at rev as unreadable, so that the loader skips it, and reports it to the operator.
-func (l *loader) isDamaged(rev record.Revision, err error) {
+// markDamaged marks the snapshot at rev as unreadable, so that the loader skips it, and reports it to the operator.
+func (l *loader) markDamaged(rev record.Revision, err error) {
 	l.damaged[rev] = true
 	l.Metrics.damaged.Inc()
-	l.Logger.Error("a snapshot is damaged; going on without it", "event", logevent.SnapshotDamaged, "revision", rev, "error", err)
+	l.Logger.Error("a snapshot is damaged; continuing without it", "event", logevent.SnapshotDamaged, "revision", rev, "error", err)
 }

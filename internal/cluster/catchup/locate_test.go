@@ -7,10 +7,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestPlaceExhaustively builds every small world: a log of up to four revisions,
-// snapshots at any of them, and a local copy that shares any part of it and then goes
-// its own way; that remembers any agreed position as logged, whose chunk is there
-// unless it may have been freed (then: there or not), and that may have purged up to it.
+// TestPlaceExhaustively covers every log of up to four revisions, with snapshots at any of them. The local copy shares
+// any prefix and then diverges. It has any shared position as its logged position, and may have purged up to there.
+// That position's chunk may be missing only if it could have been freed.
 func TestPlaceExhaustively(t *testing.T) {
 	const n = 4
 	loads, worlds := 0, 0
@@ -23,7 +22,7 @@ func TestPlaceExhaustively(t *testing.T) {
 			everySnapshotSet(len(log), func(listed []record.Revision) {
 				for logged := 0; logged <= common; logged++ {
 					for purged := 0; purged <= logged; purged++ {
-						for _, held := range []bool{true, false} { // false, where it may have been freed
+						for _, held := range []bool{true, false} { // false only if the chunk may have been freed
 							worlds++
 							if checkPlace(t, log, local, common, listed, logged, purged, held) {
 								loads++
@@ -39,8 +38,7 @@ func TestPlaceExhaustively(t *testing.T) {
 	}
 }
 
-// matches: log matching holds, as it does for real copies: behind where they part, no
-// (epoch, revision) is in both.
+// matches reports whether log matching holds: after the common prefix, the two share no (epoch, revision).
 func matches(log, local []record.Epoch, common int) bool {
 	for i := common; i < min(len(log), len(local)); i++ {
 		if log[i] == local[i] {
@@ -50,7 +48,7 @@ func matches(log, local []record.Epoch, common int) bool {
 	return true
 }
 
-// checkPlace says whether the world led to a load.
+// checkPlace checks one case, and reports whether place chose to load a snapshot.
 func checkPlace(t *testing.T, log, local []record.Epoch, common int, listed []record.Revision, logged, purged int, held bool) bool {
 	t.Helper()
 	f := facts{tail: at(local, len(local)), purged: record.Revision(purged), listed: listed}
@@ -114,8 +112,7 @@ func everySnapshotSet(n int, fn func([]record.Revision)) {
 	}
 }
 
-// TestPlaceKeepsWhatItCannotJudge: not knowing what the copy had at the snapshot's
-// revision is no reason to throw away what it has beyond.
+// If the copy has purged its record at the snapshot's revision, its later records must not be discarded.
 func TestPlaceKeepsWhatItCannotJudge(t *testing.T) {
 	s := record.Pos{Epoch: 2, Revision: 5}
 	tail := record.Pos{Epoch: 2, Revision: 9}
@@ -130,8 +127,7 @@ func TestPlaceKeepsWhatItCannotJudge(t *testing.T) {
 	}
 }
 
-// TestPlacePassesOverDamage: with the newest snapshot unreadable the one before it serves,
-// and without any the chunks alone.
+// If the newest snapshot is unreadable, place uses the previous one, and failing that only the chunks.
 func TestPlacePassesOverDamage(t *testing.T) {
 	older := mark{pos: record.Pos{Epoch: 1, Revision: 3}}
 	p, err := place(facts{snapshots: []mark{older}, listed: []record.Revision{3, 6}})

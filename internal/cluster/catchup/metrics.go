@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics are those of bringing the local copy to the end of the object log.
+// Metrics holds the metrics of CatchUp.
 type Metrics struct {
 	active    prometheus.Gauge
 	records   prometheus.Counter
@@ -39,7 +39,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 }
 
-// began counts a CatchUp that begins; what it returns counts its end.
+// began records the start of a CatchUp. Call the returned function at its end.
 func (m *Metrics) began() (ended func()) {
 	start := time.Now()
 	m.active.Set(1)

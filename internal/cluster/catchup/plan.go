@@ -2,20 +2,18 @@ package catchup
 
 import "github.com/netsy-io/netsy/pkg/record"
 
-// merge is the outcome of laying a piece of the object log over the local copy.
+// merge describes how to apply a chunk to the local copy.
 type merge struct {
-	// truncate: the local records beyond keep differ from the log and must go.
+	// If truncate is set, the local records after keep contradict the log and must be removed.
 	truncate bool
 	keep     record.Revision
-	// add: the log's records that the local copy lacks after that.
+	// add holds the records to append afterwards.
 	add []record.Record
 }
 
-// plan compares chunk, records of the object log in order, with the local copy,
-// whose last revision is tail and whose epoch at a revision is told by local.
-// The log wins: the first local record whose epoch differs from the log's goes,
-// and all after it. Records of equal (epoch, revision) are equal, and so is
-// everything before them, so epochs are all that has to be compared.
+// plan compares chunk with the local copy, which ends at tail. local returns the copy's epoch at a revision. The first
+// local record whose epoch differs from the log's is removed, with all later ones. Comparing epochs is enough, because
+// two histories with the same (epoch, revision) are equal up to there.
 func plan(chunk []record.Record, tail record.Revision, local func(record.Revision) (record.Epoch, bool, error)) (merge, error) {
 	for i := range chunk {
 		rev := chunk[i].Revision

@@ -7,10 +7,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestPlanExhaustive lays every log of up to five records over every local copy
-// of up to five, with epochs 1 to 3 that never go back, for every place where the
-// read of the log may begin, and checks the plan against the definition: after it
-// the local copy holds the log, and kept only records that agree with it.
+// TestPlanExhaustive covers every log and local copy of up to five records in epochs 1 to 3, and every starting point.
+// After the plan is applied, the copy must contain the log, and no record that contradicts it.
 func TestPlanExhaustive(t *testing.T) {
 	const n = 5
 	histories := allHistories(n, 3)

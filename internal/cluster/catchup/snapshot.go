@@ -16,28 +16,27 @@ import (
 )
 
 const (
-	// loadBatch and loadBatchBytes bound the records that are handed on at a time. An empty store
-	// commits each batch, and its disk waits meanwhile.
+	// loadBatch and loadBatchBytes limit the records passed to the store at a time. An empty store commits each batch
+	// separately.
 	loadBatch      = 16384
 	loadBatchBytes = 14 << 20
-	// progressEvery is how often a long load says how far it is.
+	// progressEvery is how often a long load logs its progress.
 	progressEvery = 5 * time.Second
 )
 
-// load replaces the local copy by the snapshot at rev. One that turns out to be damaged
-// is set aside for this CatchUp, which then looks again.
+// load replaces the local copy with the snapshot at rev. If the snapshot is damaged, CatchUp retries without it.
 func (l *loader) load(ctx context.Context, rev record.Revision) error {
 	l.Logger.Info("loading a snapshot", "event", logevent.SnapshotLoading, "revision", rev, "local_tail", l.Store.Tail().String())
 	began := time.Now()
 	n, err := l.copySnapshot(ctx, rev)
 	switch {
 	case errors.Is(err, datafile.ErrCorrupt), errors.As(err, new(*mvcc.LoadError)), errors.As(err, new(*mvcc.OrderError)):
-		l.isDamaged(rev, err)
+		l.markDamaged(rev, err)
 		return fmt.Errorf("%w: revision %d: %w", errSnapshotDamaged, rev, err)
 	case errors.Is(err, objectstore.ErrNotFound):
 		return fmt.Errorf("%w: revision %d: %w", errSnapshotGone, rev, err)
 	case err != nil:
-		return fmt.Errorf("loading: snapshot at revision %d: %w", rev, err)
+		return fmt.Errorf("catchup: snapshot at revision %d: %w", rev, err)
 	}
 	l.Metrics.snapshots.Inc()
 	l.Logger.Info("loaded a snapshot", "event", logevent.SnapshotLoaded, "revision", rev, "records", n, "seconds", time.Since(began).Seconds())
@@ -66,9 +65,9 @@ func (l *loader) copySnapshot(ctx context.Context, rev record.Revision) (n int64
 	return n, into.Commit(ctx, last, h.ReducedTo(last.Revision))
 }
 
-// stage copies all records. Nothing of them shows until they are committed.
+// stage copies all records into the load, where they stay invisible until its commit.
 func (l *loader) stage(ctx context.Context, r *snapshot.BatchReader, into *mvcc.Load) (last record.Pos, n int64, err error) {
-	said := time.Now()
+	reported := time.Now()
 	for {
 		recs, err := r.Next()
 		if err == io.EOF {
@@ -82,8 +81,8 @@ func (l *loader) stage(ctx context.Context, r *snapshot.BatchReader, into *mvcc.
 		}
 		last, n = recs[len(recs)-1].Pos(), n+int64(len(recs))
 		l.Metrics.records.Add(float64(len(recs)))
-		if time.Since(said) >= progressEvery {
-			said = time.Now()
+		if time.Since(reported) >= progressEvery {
+			reported = time.Now()
 			l.Logger.Info("loading a snapshot", "event", logevent.SnapshotLoading, "records", n, "of", r.Header().RecordsCount)
 		}
 	}

@@ -62,8 +62,7 @@ func (w *world) must(err error) {
 	}
 }
 
-// run makes n records of epoch that follow recs: keys come round, so that revisions
-// supersede each other.
+// run appends n records of epoch to a copy of recs. Keys repeat, so that later revisions supersede earlier ones.
 func run(recs []record.Record, epoch record.Epoch, n int) []record.Record {
 	recs = slices.Clone(recs)
 	for range n {
@@ -81,7 +80,7 @@ func run(recs []record.Record, epoch record.Epoch, n int) []record.Record {
 	return recs
 }
 
-// chunk puts records into their slot, under a term.
+// chunk writes recs to their slot, with the given epoch in the header.
 func (w *world) chunk(header record.Epoch, recs []record.Record) {
 	w.t.Helper()
 	b, err := datafile.EncodeChunk(datafile.Header{LeaderID: "p", Epoch: header, ChunkID: "id"}, recs)
@@ -124,7 +123,7 @@ func (w *world) snapshot(rev, purged record.Revision) {
 	w.must(err)
 }
 
-// free deletes the chunks that end at or below rev.
+// free deletes the chunks that begin at the given revisions.
 func (w *world) free(firsts ...record.Revision) {
 	w.t.Helper()
 	for _, f := range firsts {
@@ -132,8 +131,7 @@ func (w *world) free(firsts ...record.Revision) {
 	}
 }
 
-// has gives the local copy records, the first logged of them remembered as being in the
-// chunk that begins at first.
+// has stores recs in the local copy, with logged as its logged position, in the chunk that begins at first.
 func (w *world) has(recs []record.Record, first, logged record.Revision) {
 	w.t.Helper()
 	w.must(w.local.AppendLogged(w.t.Context(), recs))
@@ -149,7 +147,7 @@ func (w *world) config() Config {
 	}
 }
 
-// catchUp loads, and checks that the local copy is the log then, however it is reduced.
+// catchUp runs CatchUp, and checks that the local copy matches the log, apart from purged records.
 func (w *world) catchUp() Config {
 	w.t.Helper()
 	cfg := w.config()
@@ -166,8 +164,7 @@ func (w *world) catchUp() Config {
 	return cfg
 }
 
-// agrees compares every record that the copy has with the log, and its state with what
-// replaying the log gives.
+// agrees compares the copy's records with the log, and its state with a replay of the log.
 func (w *world) agrees() {
 	w.t.Helper()
 	purged := w.local.Purged()

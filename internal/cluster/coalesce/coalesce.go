@@ -1,5 +1,5 @@
-// Package coalesce lets many who want to know the same thing share one answer, without
-// anybody getting one that is older than their own question.
+// Package coalesce lets concurrent callers share one request. Unlike singleflight, it never returns the result of a
+// request that began before the call.
 package coalesce
 
 import (
@@ -7,31 +7,30 @@ import (
 	"sync"
 )
 
-// Group puts a question on behalf of all who were waiting before it was sent. Who
-// comes later joins the next one: an answer that may be older than the one who asks
-// proves nothing to it. One question is out at a time, so under load the next one
-// gathers many. Safe for concurrent use.
+// Group sends one request on behalf of all waiting callers. Callers that arrive while it is in flight wait for the next
+// one, because its result could be stale for them. So under load each request serves many callers. A Group is safe for
+// concurrent use.
 type Group[T any] struct {
 	question func(context.Context) (T, error)
-	wake     chan struct{} // of capacity 1: somebody waits
+	wake     chan struct{} // signals that a caller is waiting; capacity 1
 
 	mu   sync.Mutex
-	next *pending[T] // not sent yet; nil if nobody waits
+	next *pending[T] // the request that has not started yet; nil if no caller is waiting
 }
 
 type pending[T any] struct {
-	done   chan struct{} // closed when the rest is set
+	done   chan struct{} // closed once answer and err are set
 	answer T
 	err    error
 }
 
-// New makes a Shared that asks by calling question. Run must be running.
+// New returns a Group that makes its requests by calling question. The caller must start Run.
 func New[T any](question func(context.Context) (T, error)) *Group[T] {
 	return &Group[T]{question: question, wake: make(chan struct{}, 1)}
 }
 
-// Answer returns the answer to a question that was sent after the call. When over is
-// closed first it returns ended; when ctx ends first, its error.
+// Answer returns the result of a request that began after the call. It returns ended if over is closed first, and
+// ctx.Err() if ctx ends first.
 func (s *Group[T]) Answer(ctx context.Context, over <-chan struct{}, ended error) (T, error) {
 	p := s.join()
 	var none T
@@ -45,7 +44,7 @@ func (s *Group[T]) Answer(ctx context.Context, over <-chan struct{}, ended error
 	}
 }
 
-// Run puts the questions until ctx ends.
+// Run makes the requests, one at a time, until ctx ends.
 func (s *Group[T]) Run(ctx context.Context) {
 	for {
 		select {
@@ -60,7 +59,7 @@ func (s *Group[T]) Run(ctx context.Context) {
 	}
 }
 
-// join returns a question that has not been sent.
+// join returns the next request, which has not started yet.
 func (s *Group[T]) join() *pending[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,7 +73,7 @@ func (s *Group[T]) join() *pending[T] {
 	return s.next
 }
 
-// take closes the next question to further joiners; nil if nobody waits.
+// take detaches the next request, so that no more callers join it. It returns nil if no caller is waiting.
 func (s *Group[T]) take() *pending[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()

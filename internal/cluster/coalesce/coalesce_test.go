@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 )
 
-// A caller must never be answered by a question that was sent before it asked.
+// A caller must never get the result of a request that began before its call.
 func TestOnlyUnsentQuestionsAreJoined(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -27,7 +27,7 @@ func TestOnlyUnsentQuestionsAreJoined(t *testing.T) {
 		}
 		first, late := make(chan got, 1), make(chan got, 2)
 		go ask(first)
-		synctest.Wait() // the first question is out
+		synctest.Wait() // the first request is in flight
 		for range 2 {
 			go ask(late)
 		}
@@ -44,7 +44,7 @@ func TestOnlyUnsentQuestionsAreJoined(t *testing.T) {
 		}
 		denied := errors.New("denied")
 		answers <- denied
-		for range 2 { // both share the second question
+		for range 2 { // both share the second request
 			if g := <-late; g.n != 2 || !errors.Is(g.err, denied) {
 				t.Fatal(g)
 			}
@@ -57,7 +57,7 @@ func TestOnlyUnsentQuestionsAreJoined(t *testing.T) {
 
 func TestAnswerEndsWithContextAndWhenOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New[int](nil) // nobody runs it
+		s := New[int](nil) // Run is never started
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if _, err := s.Answer(ctx, nil, nil); !errors.Is(err, context.Canceled) {

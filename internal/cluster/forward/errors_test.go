@@ -99,7 +99,7 @@ func TestErrorsTravel(t *testing.T) {
 	}
 }
 
-// What 0.1.0 answers to requests that it doesn't know.
+// These are the answers of version 0.1.0 to unsupported requests.
 func TestEarlierPrimary(t *testing.T) {
 	for _, answer := range []string{
 		"forward: the request can't be read: <nil> is unknown to this version",

@@ -10,12 +10,11 @@ import (
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 )
 
-// refusals are errors that asking this node again won't mend.
+// refusals lists the errors for which retrying on this node won't help.
 var refusals = []error{ErrPromised, primary.ErrNotPrimary, primary.ErrDeposed, primary.ErrDraining}
 
-// toStatus makes err what the caller is to see. Statuses stay what they are; of the
-// rest, what doesn't refuse for a reason of the protocol is a disk's or object
-// storage's failure, which may pass.
+// toStatus converts err to a gRPC status. Unrecognized errors come from the disk or from object storage, and may be
+// transient, so they become Unavailable.
 func toStatus(err error) error {
 	if err == nil {
 		return nil

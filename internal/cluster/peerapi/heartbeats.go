@@ -9,8 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// maxUnanswered bounds the heartbeats whose sending time is remembered. A lease
-// that answers an older one has run out anyway.
+// maxUnanswered limits the heartbeats whose send time is kept. A lease for an older one would have expired anyway.
 const maxUnanswered = 64
 
 // heartbeats is the state of one stream: when each heartbeat was sent, which is
@@ -26,7 +25,7 @@ type heartbeats struct {
 // sentBeat is a heartbeat that was not answered yet.
 type sentBeat struct {
 	at      time.Time
-	leaving bool // it said so
+	leaving bool // the heartbeat announced a shutdown
 }
 
 type sender interface{ Send(*pb.Heartbeat) error }
@@ -54,7 +53,7 @@ func (h *heartbeats) next(now time.Time) *pb.Heartbeat {
 	h.seq++
 	seq := h.seq
 	h.mu.Unlock()
-	state := h.node.State() // after now was read: what it says is not older
+	state := h.node.State() // read after now, so that the state is no older than the start of the lease
 	h.mu.Lock()
 	h.sent[seq] = sentBeat{at: now, leaving: state.GetLeaving()}
 	delete(h.sent, seq-maxUnanswered)
@@ -62,8 +61,8 @@ func (h *heartbeats) next(now time.Time) *pb.Heartbeat {
 	return &pb.Heartbeat{Seq: seq, State: state}
 }
 
-// answered passes a lease on, dated back to its heartbeat's sending. Answers to
-// unknown heartbeats carry nothing.
+// answered passes a reply to the node, with any lease backdated to when the heartbeat was sent. It ignores replies to
+// unknown heartbeats.
 func (h *heartbeats) answered(reply *pb.HeartbeatReply) {
 	h.mu.Lock()
 	sent, ok := h.sent[reply.Seq]

@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fakeNode records what the peer port passes on.
+// fakeNode records the calls from the peer port.
 type fakeNode struct {
 	leaving      bool
 	leavingHeard int
@@ -68,7 +68,7 @@ func (n *fakeNode) SetQuota(_ context.Context, role string, q auth.Quota) error 
 }
 func (n *fakeNode) RemoveVoter(_ context.Context, ref registry.NodeRef) error { return n.remove(ref) }
 
-// sink takes heartbeats and, when told so, fails.
+// sink records heartbeats, and can be made to fail.
 type sink struct {
 	got  []*pb.Heartbeat
 	at   []time.Time
@@ -161,7 +161,7 @@ func TestLeavingIsHeardOnceAnswered(t *testing.T) {
 		t.Fatal("the answer to a heartbeat that didn't say it")
 	}
 	h.answered(&pb.HeartbeatReply{Seq: said.Seq})
-	h.answered(&pb.HeartbeatReply{Seq: said.Seq}) // again: no heartbeat waits for it
+	h.answered(&pb.HeartbeatReply{Seq: said.Seq}) // a duplicate reply
 	if n.leavingHeard != 1 {
 		t.Fatal("not heard")
 	}

@@ -11,11 +11,11 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Follow serves a replica under the name in its certificate, whatever name it gives.
+// Follow serves a replica, which it identifies by its certificate.
 func (s *Server) Follow(stream pb.Peer_FollowServer) error {
 	caller, ok := identity.FromContext(stream.Context())
 	if !ok || caller.Role != identity.RolePeer {
-		return status.Error(codes.Unauthenticated, "peerapi: only a node that proves which one it is can follow")
+		return status.Error(codes.Unauthenticated, "peerapi: only an authenticated node can follow")
 	}
 	return toStatus(s.node.Follow(caller.Name, stream))
 }
@@ -25,7 +25,7 @@ func (s *Server) Forward(stream pb.Peer_ForwardServer) error {
 	return toStatus(s.node.Forward(stream))
 }
 
-// RemoveVoter returns once the node is no voter.
+// RemoveVoter returns once the given node is no longer a voter.
 func (s *Server) RemoveVoter(ctx context.Context, req *pb.RemoveVoterRequest) (*pb.RemoveVoterResponse, error) {
 	ref := registry.NodeRef{NodeID: req.GetNode().GetNodeId(), Incarnation: req.GetNode().GetIncarnation()}
 	if ref.NodeID == "" || ref.Incarnation == "" {

@@ -22,7 +22,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// port is a peer port with TLS, its callers' certificates looked at, as in life.
+// port is a peer port with TLS and client authentication, as in production.
 type port struct {
 	t    *testing.T
 	ca   *identity.CA
@@ -114,7 +114,7 @@ func TestFollowersAreNamedByTheirCertificate(t *testing.T) {
 	}
 }
 
-// Without proof of who calls there is nobody to follow.
+// Follow rejects unauthenticated callers.
 func TestFollowWithoutIdentity(t *testing.T) {
 	stream, err := serve(t, newFakeNode()).Follow(t.Context())
 	if err != nil {

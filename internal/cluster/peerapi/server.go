@@ -1,6 +1,5 @@
-// Package peerapi serves the node's side of the contract in proto/netsy/peer: the
-// elector's questions and its word on who is Primary, and what replicas ask of the
-// Primary. It turns errors into gRPC statuses.
+// Package peerapi implements the Peer gRPC service of proto/netsy/peer, which electors, replicas and netsyctl call. It
+// passes the calls to a Node, and converts errors to gRPC statuses.
 package peerapi
 
 import (
@@ -19,45 +18,42 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ErrPromised: the node has promised a higher epoch than it was asked to prepare.
+// ErrPromised means that the node has promised a higher epoch than it was asked to prepare.
 var ErrPromised = errors.New("peerapi: a higher epoch was promised already")
 
-// Node is what the peer port speaks for.
+// Node is the backend of a Server.
 type Node interface {
 	State() *pb.NodeState
-	// Changed returns a channel that is closed when State next changes in a way
-	// that the elector wants to hear of at once.
+	// Changed returns a channel that is closed at the next change of State that warrants an immediate heartbeat.
 	Changed() <-chan struct{}
-	// PrepareEpoch promises epoch durably and reports the tail as of the same
-	// transaction; an error wrapping ErrPromised if a higher one was promised.
+	// PrepareEpoch durably promises epoch, and reports the tail as of the same transaction. Its error wraps ErrPromised
+	// if a higher epoch was promised.
 	PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.NodeState, error)
-	// ClusterState takes the elector's word. It must not block.
+	// ClusterState receives the state that an elector has pushed. It must not block.
 	ClusterState(*pb.ClusterState)
-	// ReadLease takes a read lease that runs from when sent was.
+	// ReadLease receives a read lease that is valid for d, starting at sent.
 	ReadLease(epoch record.Epoch, sent time.Time, d time.Duration)
-	// Answered says that an elector has heard a heartbeat, and whether that one said
-	// that the node is leaving. Electors of earlier versions give no verdict.
+	// Answered is called for each reply to a heartbeat. leaving is true if that heartbeat announced a shutdown. verdict
+	// is nil for electors of earlier versions.
 	Answered(leaving bool, verdict *pb.Verdict)
 	// CopyRecords sends everything that the node's disk holds.
 	CopyRecords(stream pb.Peer_CopyRecordsServer) error
 	// CopyRecordsAfter sends the committed records after a position.
 	CopyRecordsAfter(after record.Pos, stream pb.Peer_CopyRecordsServer) error
 
-	// The rest is the active Primary's; another node returns primary.ErrNotPrimary.
+	// Only the Primary serves the remaining methods. Other nodes return primary.ErrNotPrimary.
 
-	// Follow serves the node whose certificate names it peer, until its stream ends.
+	// Follow serves a replica until its stream ends. peer is the node id in its certificate.
 	Follow(peer string, stream pb.Peer_FollowServer) error
-	// Forward serves a replica's requests until its stream ends. A node that isn't
-	// Primary says so in its answers: one that refuses the stream can't be told from
-	// one that broke it.
+	// Forward serves a replica's requests until its stream ends. A node that isn't Primary rejects each request rather
+	// than the stream, because an aborted stream would leave their outcome unknown.
 	Forward(stream pb.Peer_ForwardServer) error
-	// RemoveVoter returns once cluster.json says that the node is no voter.
+	// RemoveVoter returns once cluster.json no longer lists node as a voter.
 	RemoveVoter(ctx context.Context, node registry.NodeRef) error
-	// StepDown ends the term of epoch, in favour of the node named, if one is, and
-	// returns once it is over. A *peer.StepDownRefused: nothing has changed. Another error: it
-	// may be over, or not.
+	// StepDown ends the term of epoch, in favour of successor if that is set, and waits until the term is over. After a
+	// *peer.StepDownRefused nothing has changed. After any other error the outcome is unknown.
 	StepDown(ctx context.Context, successor string, epoch record.Epoch) (*pb.StepDownResponse, error)
-	// SetQuota gives a role a quota; the zero one: none.
+	// SetQuota sets a role's quota. The zero value removes it.
 	SetQuota(ctx context.Context, role string, q auth.Quota) error
 }
 
@@ -72,7 +68,7 @@ type Server struct {
 	interval time.Duration
 
 	mu      sync.Mutex
-	current context.CancelCauseFunc // ends the stream that is being served
+	current context.CancelCauseFunc // cancels the current heartbeat stream
 }
 
 // New makes a Server that sends heartbeats every interval.
@@ -87,7 +83,7 @@ func (s *Server) GetNodeState(context.Context, *pb.GetNodeStateRequest) (*pb.Nod
 	return state, nil
 }
 
-// PushClusterState hands the elector's word on.
+// PushClusterState passes the elector's cluster state to the node.
 func (s *Server) PushClusterState(_ context.Context, st *pb.ClusterState) (*pb.PushClusterStateResponse, error) {
 	s.node.ClusterState(st)
 	return &pb.PushClusterStateResponse{}, nil
@@ -111,7 +107,7 @@ func (s *Server) SetQuota(ctx context.Context, req *pb.SetQuotaRequest) (*pb.Set
 	return &pb.SetQuotaResponse{}, nil
 }
 
-// PrepareEpoch makes the promise.
+// PrepareEpoch makes the node promise an epoch.
 func (s *Server) PrepareEpoch(ctx context.Context, req *pb.PrepareEpochRequest) (*pb.PrepareEpochResponse, error) {
 	if req.Epoch <= 0 {
 		return nil, status.Errorf(codes.InvalidArgument, "peerapi: epoch %d can't be prepared, epochs begin at 1", req.Epoch)

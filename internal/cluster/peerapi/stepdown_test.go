@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What is refused arrives with its reason; what isn't a refusal has none.
+// A refusal reaches the client with its reason. Other errors carry none.
 func TestStepDown(t *testing.T) {
 	n := newFakeNode()
 	c := newPort(t, n).dial(identity.RoleAdmin, "alice")

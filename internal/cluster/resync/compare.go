@@ -13,24 +13,24 @@ import (
 )
 
 const (
-	// firstAfter leaves the disk to a start's own work.
+	// firstAfter delays the first checksum, so that it doesn't compete with startup for the disk.
 	firstAfter = time.Minute
 	// askEvery is how often a node asks its peers for their sums.
 	askEvery = 10 * time.Second
 	// sumEvery is the shortest time between two of the Primary's sums.
 	sumEvery = 5 * time.Minute
-	// restFactor: after a sum, a node rests a hundred times as long as the sum took. See BenchmarkSum.
+	// restFactor is the ratio of the pause after a checksum to the time that it took. See BenchmarkSum.
 	restFactor = 100
 	// bucketRetry is the longest pause after a failed attempt to sum the bucket, which may have read a whole snapshot.
 	bucketRetry = 10 * time.Minute
 )
 
-// result is the node's last sum, and what is known of its copy.
+// result holds the node's last checksum and the state of its copy.
 type result struct {
 	revision      record.Revision
 	sum           uint64
 	state, detail string
-	matched       time.Time // when the last sum was made that proved right
+	matched       time.Time // time of the last checksum that passed the comparison
 }
 
 // comparer is the state of keepComparing's goroutine.
@@ -40,7 +40,7 @@ type comparer struct {
 	publish func(result)
 
 	summed, restUntil time.Time
-	bucketSum         *uint64 // at the result's revision; nil: not read
+	bucketSum         *uint64 // the bucket's checksum at result.revision; nil until read
 	bucketDue         time.Time
 	bucketBackoff     wait.Backoff
 }
@@ -97,7 +97,7 @@ func (c *comparer) sumAt(ctx context.Context, rev record.Revision) {
 	began := time.Now()
 	sum, err := sumOfCopy(ctx, c.Store, rev)
 	c.restUntil = time.Now().Add(restFactor * time.Since(began))
-	if err != nil { // the node is behind, or has compacted since. The store itself reports damage
+	if err != nil { // the node is behind, or has compacted rev; the store reports damage itself
 		c.Logger.Debug("the local copy can't be summed", "revision", rev, "error", err)
 		return
 	}
@@ -106,7 +106,7 @@ func (c *comparer) sumAt(ctx context.Context, rev record.Revision) {
 	c.publish(c.result)
 }
 
-// compare judges the last sum, and reads the bucket if the nodes disagree.
+// compare compares the last checksum with the peers', and reads the bucket if they disagree.
 func (c *comparer) compare(ctx context.Context, peers []*pb.NodeState) verdict {
 	sums := sumsAt(c.revision, peers)
 	all := comparison{own: c.own(c.sum), peers: sums, complete: len(sums)+1 == c.Members(), bucket: c.bucketSum}

@@ -21,21 +21,22 @@ var (
 	errLastCopy       = errors.New("no other working node has the data")
 )
 
-// disk is what decides whether a node's disk may be deleted. The zero value of each piece of evidence keeps the disk.
+// disk holds the evidence for deciding whether a node's disk may be deleted. Missing evidence keeps the disk.
 type disk struct {
 	self         registry.NodeRef
 	tail, logged record.Pos
 	promised     record.Epoch
 	disputed     bool
 
-	resigned bool              // it has ended its vote, and acknowledges nothing any more
+	resigned bool              // the node has given up its vote, and sends no more acks
 	cluster  *registry.Cluster // read just now, or nil
 	holders  []copySum         // the peers that have all records up to logged; their sums are not used
 	loadable bool              // a new node could load the bucket, at least up to logged
 	compared *comparison       // made just now at logged, or nil
 }
 
-// whyKeep is the one rule for deleting a disk: no write and no election may depend on it, and a good copy must remain.
+// whyKeep returns the reason to keep the disk, or nil if it may be deleted: no write and no election depends on it, and
+// a good copy remains.
 func (d *disk) whyKeep() error {
 	if err := d.whyNeeded(); err != nil {
 		return err
@@ -76,7 +77,7 @@ func (d *disk) copyRemains() bool {
 	return !d.disputed && (d.loadable || slices.ContainsFunc(d.holders, func(p copySum) bool { return p.stays && p.confirmed && !p.disputed }))
 }
 
-// Release describes the occasion on which a disk would be deleted.
+// Release describes the circumstances in which a disk would be deleted.
 type Release struct {
 	// Stopped means that the node has ended its vote and tells its peers that it is leaving. Of several nodes that stop
 	// together, the last to ask therefore finds no peer that stays. A running node relies only on the Primary, which never
@@ -87,7 +88,7 @@ type Release struct {
 }
 
 // CheckRelease returns nil if the node's disk may be deleted, and otherwise the reason to keep it. It gathers evidence,
-// the cheapest first, until that is enough. So a node can do without either the bucket or its peers.
+// cheapest first, and stops once it has enough. So it can succeed without the bucket, or without peers.
 func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 	if err := h.cfg.Mismatch(); err != nil {
 		return err
@@ -110,7 +111,7 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 		}
 	}
 	if d.whyKeep() != nil && r.Stopped {
-		if c, err := h.compareAt(ctx, d.logged); err == nil { // a disk that can't be read must be able to go
+		if c, err := h.compareAt(ctx, d.logged); err == nil { // an unreadable disk must still be releasable
 			d.compared, d.disputed = &c, c.own.disputed
 		}
 	}

@@ -24,9 +24,9 @@ import (
 
 // The states of a copy, as in peerpb.Copy. A copy that has not been compared yet has none.
 const (
-	Agrees    = "agrees"    // with the other nodes, or with the bucket
-	Disputed  = "disputed"  // another node has another sum, and the bucket has not decided yet
-	Different = "different" // from the bucket
+	Agrees    = "agrees"    // it matches the other nodes or the bucket
+	Disputed  = "disputed"  // another node's checksum differs, and the bucket has not resolved that yet
+	Different = "different" // it differs from the bucket
 	Full      = "full"      // the disk has no room
 )
 
@@ -36,7 +36,7 @@ var (
 	ErrDifferent = fmt.Errorf("%w: this copy differs from the bucket and from another node", mvcc.ErrCorrupt)
 )
 
-// Config gives a Healer the parts of its node. All are required.
+// Config connects a Healer to its node. All fields are required.
 type Config struct {
 	ClusterID string
 	Self      registry.NodeRef
@@ -59,20 +59,20 @@ type Config struct {
 	Leads func() bool
 	// DiskFull receives a value each time that the node finds its disk full.
 	DiskFull <-chan struct{}
-	// Advise is told why a full node doesn't reload, and "" when the disk has room again.
+	// Advise receives the reason why a node with a full disk doesn't reload, and "" once the disk has space again.
 	Advise func(string)
-	// GiveUp ends the node, with ErrFull or ErrDifferent.
+	// GiveUp stops the node with ErrFull or ErrDifferent.
 	GiveUp func(error)
 }
 
-// askTimeout bounds a peer's answer that takes no sum.
+// askTimeout bounds a request to a peer that involves no checksum.
 const askTimeout = time.Second
 
 func (c *Config) peers(ctx context.Context) []*pb.NodeState {
 	return c.Ask(ctx, &pb.GetNodeStateRequest{}, askTimeout)
 }
 
-// Healer watches over one node's copy.
+// Healer monitors one node's copy.
 type Healer struct {
 	cfg        Config
 	loadFailed atomic.Bool
@@ -85,7 +85,7 @@ type Healer struct {
 // New returns a Healer that does nothing until Run.
 func New(cfg Config) *Healer { return &Healer{cfg: cfg} }
 
-// Run works until ctx ends.
+// Run compares the copy and handles a full disk, until ctx ends.
 func (h *Healer) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { h.keepComparing(ctx) })
@@ -101,11 +101,11 @@ func MetDamage(err error) bool {
 	return (objectlog.Damaged(err) || errors.As(err, new(*objectlog.ChainError))) && !errors.Is(err, datafile.ErrUnsupported)
 }
 
-// LoadFailed reports whether a load has met damage, and none has succeeded since.
+// LoadFailed reports whether a load has failed on a damaged object, and none has succeeded since.
 func (h *Healer) LoadFailed() bool { return h.loadFailed.Load() }
 
-// NoteLoad takes the result of catching up with the bucket. If that has met damage, this node and the peers that have
-// the data check the bucket.
+// NoteLoad records the result of catching up with the bucket. If that failed on a damaged object, this node and the
+// peers that have the data check the bucket.
 func (h *Healer) NoteLoad(err error) {
 	switch {
 	case err == nil:

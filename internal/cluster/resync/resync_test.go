@@ -40,7 +40,7 @@ func created(rev record.Revision, key, value string) record.Record {
 	return record.Record{Revision: rev, Epoch: 1, Key: []byte(key), Value: []byte(value), Created: true, CreateRevision: rev, Version: 1}
 }
 
-// history has a lease with the given TTL.
+// history returns records that include a lease with the given TTL.
 func history(ttl string) []record.Record {
 	return []record.Record{
 		record.EpochStart(1, 1, "0", record.KeyState{}, time.Now()),
@@ -92,7 +92,7 @@ func TestSumCoversKeysLeasesAndUsers(t *testing.T) {
 // Each digit is the TTL that one copy has for a lease. The first node is the Primary.
 func TestTheBucketDecides(t *testing.T) {
 	for _, c := range []struct{ bucket, nodes, want string }{
-		{"", "111", "agrees agrees agrees"}, // without a look at the bucket
+		{"", "111", "agrees agrees agrees"}, // the bucket isn't read
 		{"1", "112", "agrees agrees reloads"},
 		{"1", "211", "reloads agrees agrees"},
 		{"1", "221", "different different agrees"},
@@ -111,7 +111,7 @@ func TestTheBucketDecides(t *testing.T) {
 			healers, ends := make([]*Healer, len(c.nodes)), make([]error, len(c.nodes))
 			for i, ttl := range c.nodes {
 				store := storeWith(t, history(string(ttl)))
-				must(t, store.Compact(t.Context(), record.Revision(3+i))) // each has another part of the history
+				must(t, store.Compact(t.Context(), record.Revision(3+i))) // each node keeps a different part of the history
 				healers[i] = New(Config{
 					Store: store, Bucket: bucket, Logger: hclog.NewNullLogger(),
 					Cluster: func(context.Context) (registry.Cluster, error) { return registry.Cluster{}, nil },
@@ -167,8 +167,8 @@ func TestLoneNodeNamesItsDamagedFile(t *testing.T) {
 	}
 }
 
-// BenchmarkSum sums 100,000 values of 2 KiB. It reports the share of one core that this takes at its pace, and the share
-// for a database that is so large that restFactor sets the pace.
+// BenchmarkSum checksums 100,000 values of 2 KiB. It reports the resulting share of one core, both at the normal
+// interval and for a database so large that restFactor sets the interval.
 func BenchmarkSum(b *testing.B) {
 	recs, value := make([]record.Record, 100_000), make([]byte, 2048)
 	for i := range recs {

@@ -19,7 +19,7 @@ const (
 	roomEvery = 5 * time.Second
 	// roomTimeout bounds one attempt.
 	roomTimeout = 30 * time.Second
-	// fullFor is how long the advice stands after the disk was last found full.
+	// fullFor is how long the advice is shown after the disk was last found full.
 	fullFor = 10 * time.Second
 )
 
@@ -95,7 +95,7 @@ func (h *Healer) emptyAside(ctx context.Context, primary *pb.NodeState, paths []
 	return "damaged files take up room, and may hold writes that the bucket lacks: move them to another disk: " + strings.Join(paths, ", "), nil
 }
 
-// empty keeps the files' names, by which the store notices damage that comes back.
+// empty truncates the files instead of deleting them, because the store uses their names to detect recurring damage.
 func (h *Healer) empty(paths []string) (err error) {
 	for _, path := range paths {
 		h.cfg.Logger.Warn("the disk is full; emptying a damaged file that the cluster doesn't need", "event", logevent.AsideEmptied, "path", path)

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// copySum is one node's part in a comparison.
+// copySum is one node's input to a comparison.
 type copySum struct {
 	sum       uint64
 	stays     bool // it is another node, healthy and not stopping
@@ -21,7 +21,7 @@ type comparison struct {
 	own      copySum
 	peers    []copySum
 	complete bool    // every member has taken part
-	bucket   *uint64 // nil: not read
+	bucket   *uint64 // the bucket's checksum; nil until read
 }
 
 // with returns the nodes' copies that have the given sum, including this node's.
@@ -53,19 +53,20 @@ func (c comparison) mayRepair() bool {
 	return !c.own.disputed && !c.split() || c.corroborated(c.own.sum) && !slices.ContainsFunc(c.peers, rival)
 }
 
-// verdict is what follows from a comparison.
+// verdict is the result of a comparison.
 type verdict int
 
 const (
 	undecided verdict = iota // there is nothing to compare with
 	agrees
 	askBucket
-	unproven // the copy matches the bucket, but may only repeat it
+	unproven // the copy matches the bucket, but may have been loaded from it
 	stay     // the copy differs from the bucket, which may be the wrong one
 	reload
 )
 
-// judge condemns a copy only if it stands alone against the bucket and an independent witness, which stays.
+// judge returns the verdict on this node's copy. It returns reload only if the copy is uncorroborated, and differs from
+// both the bucket and a confirmed peer that keeps running.
 func (c comparison) judge() verdict {
 	witness := func(p copySum) bool { return p.stays && p.confirmed }
 	switch {
@@ -85,25 +86,26 @@ func (c comparison) judge() verdict {
 	return undecided
 }
 
-// mayEmptyAside reports whether the damaged files of self's earlier incarnations may go. primary is a node that serves as
-// Primary with an undisputed copy, or zero. Nobody knows where the files end, so after any accepted loss they stay.
+// mayEmptyAside reports whether the damaged files of self's earlier incarnations may be emptied. primary is a node that
+// serves as Primary with an undisputed copy, or zero. The files' last revisions are unknown, so they are kept after any
+// accepted loss.
 func mayEmptyAside(self, primary registry.NodeRef, c *registry.Cluster) bool {
 	earlier := func(r registry.NodeRef) bool { return r.NodeID == self.NodeID && r != self }
 	served, lone := !primary.IsZero() && primary == c.Primary && primary.NodeID != self.NodeID, c.Durability.Local
 	return served && !slices.ContainsFunc(c.Durability.Voters, earlier) && (lone == nil || !earlier(lone.Node)) && c.Loss.Until == 0
 }
 
-// prospect decides whether a reload would help a node whose disk is full.
+// prospect holds the inputs for deciding whether a reload would help a node with a full disk.
 type prospect struct {
-	free, own, needed int64 // bytes: of the disk, of this node's database, of the Primary's data; needed 0: not known
+	free, own, needed int64 // bytes: free on the disk, in this node's database, and in the Primary's (0 if unknown)
 	tail, snapshot    record.Revision
 	running           time.Duration
 }
 
 const (
-	// margin is the room that a node needs beyond its data, and the least that a reload must gain.
+	// margin is the space that a node needs in addition to its data, and the minimum that a reload must free.
 	margin = 16 << 20
-	// sameSnapshotAfter keeps a node from loading, again and again, a snapshot that fills its disk.
+	// sameSnapshotAfter keeps a node from repeatedly loading a snapshot that fills its disk.
 	sameSnapshotAfter = 10 * time.Minute
 )
 

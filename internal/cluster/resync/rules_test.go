@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// choices is a number whose digits choose one case among all.
+// choices encodes one test case, with one digit for each call of pick.
 type choices int
 
 func pick[T any](c *choices, among ...T) T {

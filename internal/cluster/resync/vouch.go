@@ -30,13 +30,13 @@ func (h *Healer) Vouch(ctx context.Context, end record.Pos) error {
 		return err
 	case !c.mayRepair():
 		return ErrDisputed
-	case len(c.with(c.own.sum)) == 1: // the bucket will only repeat this copy, so the two are one witness
+	case len(c.with(c.own.sum)) == 1: // after the repair, the bucket is no independent evidence for this copy
 		return h.cfg.Store.Unconfirmed().Set(end.Revision)
 	}
 	return nil
 }
 
-// MayRepair is the rule of Vouch for an operator's command. The nodes were asked for their sums at one position.
+// MayRepair applies the rule of Vouch for netsyctl. All states must hold checksums for the same position.
 func MayRepair(source *pb.NodeState, others []*pb.NodeState) bool {
 	return comparison{own: sumIn(source), peers: sumsAt(record.Revision(source.Copy.GetRevision()), others)}.mayRepair()
 }
