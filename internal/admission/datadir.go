@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
-// peek reads a data directory, if there is one. A database that can't be read counts as empty: the node reports it, or
-// sets it aside.
+// peek reads the data directory, if there is one. An unreadable database counts as empty, because the node later
+// reports it or sets it aside.
 func peek(ctx context.Context, dir string) (mvcc.Peeked, error) {
 	if dir == "" {
 		return mvcc.Peeked{}, nil

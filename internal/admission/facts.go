@@ -35,7 +35,7 @@ func checkDiskAndKey(ctx context.Context, s *bucket.State, p Process) (withoutKe
 	}
 }
 
-// explain returns the cause of a refusal, and its cure.
+// explain returns the message for a refusal, with its cause and its fix.
 func explain(v verdict, st objectstore.Store, dir string) string {
 	const (
 		otherBucket = "Name the bucket of this node's cluster; or, if this bucket is right, as after a restore, move the data directory away"
@@ -54,7 +54,7 @@ func explain(v verdict, st objectstore.Store, dir string) string {
 	case refuseStrayKeyring:
 		return fmt.Sprintf("this node's cluster in %s is not encrypted, but %s is a keyring that encrypts. If you never encrypted "+
 			"this cluster, move that file away and %s. If you did, the bucket was rolled back: upload that file to it", st, saved, noKey)
-	case refuseKeyAwayFromHome:
+	case refuseKeyWithoutCluster:
 		return fmt.Sprintf("%s has the data of a cluster that is not encrypted, and %s holds no cluster. Name the bucket of this node's "+
 			"cluster; or, if this bucket was emptied, %s until it is rebuilt", dir, st, noKey)
 	}
@@ -72,11 +72,11 @@ func gather(ctx context.Context, s *bucket.State, p Process, peeked mvcc.Peeked)
 	}
 	if peeked.Used {
 		c, _ := s.Cluster() // zero if it is missing; checkBucket has handled the other errors
-		f.disk, f.wentBack = compareDisk(peeked, c)
+		f.disk, f.rolledBack = compareDisk(peeked, c)
 	}
 	keyed := f.hasKey || f.diskEncrypted
 	if f.node && f.disk != diskOwn && (peeked.Used || keyed || f.etcdFiles) {
-		f.knowsName, f.records, f.unbegun = s.Has(registry.NodeKey(p.Node.NodeID)), s.HasRecords(), s.Kind() == bucket.Seeded
+		f.registered, f.records, f.seeded = s.Has(registry.NodeKey(p.Node.NodeID)), s.HasRecords(), s.Kind() == bucket.Seeded
 	}
 	if keyed {
 		f.cluster = s.InUse()
@@ -87,7 +87,7 @@ func gather(ctx context.Context, s *bucket.State, p Process, peeked mvcc.Peeked)
 
 func compareDisk(peeked mvcc.Peeked, c registry.Cluster) (_ disk, rolledBack bool) {
 	var seen registry.ClusterVersion
-	_ = json.Unmarshal(peeked.Lineage, &seen) // 0.1.0 stored none
+	_ = json.Unmarshal(peeked.Lineage, &seen) // version 0.1.0 stored no lineage
 	switch {
 	case seen.ID == "" || c.HistoryID == "":
 		return diskUnnamed, false

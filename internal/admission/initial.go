@@ -17,18 +17,18 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
-// Initial is what etcd's --initial-cluster flags say of a node's cluster. As in etcd, they count only for a node without data.
+// Initial holds etcd's --initial-cluster flags. As in etcd, they apply only to a node without data.
 type Initial struct {
-	Existing  bool   // the node must not begin a cluster
-	TokenHash string // of --initial-cluster-token; empty: none was given
+	Existing  bool   // the node must not create a cluster
+	TokenHash string // hash of --initial-cluster-token; empty if none was given
 	Peers     []Peer // the other members
 }
 
 // Peer is a member that --initial-cluster names.
 type Peer struct{ Name, Address string }
 
-// ErrPeersElsewhere means that named members run, and that the bucket knows none of them. It may pass: they may be
-// about to register, or be members of etcd that are about to be stopped.
+// ErrPeersElsewhere means that some members of --initial-cluster are running, but none of them is registered in the
+// bucket. This may be temporary: they may be about to register, or be etcd members that are about to be stopped.
 var ErrPeersElsewhere = errors.New("the other members don't use this bucket")
 
 // checkInitial keeps a new node out of any cluster but the one that etcd's flags describe. A node that has run before is
@@ -54,7 +54,7 @@ func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 			"in NETSY_BUCKET; to join this one, give its token or --initial-cluster-state=existing", st)
 	case elsewhere(nodes, live):
 		return fmt.Errorf("%w: %s of --initial-cluster answers at %s, and %s doesn't know it. If it runs Netsy, give all members the same "+
-			"NETSY_BUCKET. If it runs etcd, import its data and stop it (docs/replace-etcd.md). If it is no member, correct --initial-cluster",
+			"NETSY_BUCKET. If it runs etcd, import its data and stop it (docs/replace-etcd.md). If it is not a member, correct --initial-cluster",
 			ErrPeersElsewhere, live[0].Name, live[0].Address, st)
 	}
 	return nil
@@ -71,8 +71,9 @@ func otherToken(nodes []registry.Node, hash string) bool {
 	return hash != "" && len(known) > 0 && !slices.Contains(known, hash)
 }
 
-// elsewhere reports whether some peers live, and none of them is among the nodes. One known peer is enough, so that a
-// member with a mistyped bucket doesn't keep others from joining. A name counts too, because an address has many spellings.
+// elsewhere reports whether there are live peers and none of them is registered. One registered peer is enough, so that
+// a member with a mistyped bucket doesn't keep others from joining. Peers also match by name, because an address can be
+// spelled in many ways.
 func elsewhere(nodes []registry.Node, live []Peer) bool {
 	known := map[string]bool{}
 	for _, n := range nodes {
@@ -103,8 +104,9 @@ func livePeers(ctx context.Context, peers []Peer) []Peer {
 	return slices.DeleteFunc(live, func(p Peer) bool { return p.Address == "" })
 }
 
-// serverAnswers reports whether a TLS greeting gets any answer; etcd without TLS sends an HTTP error. An accepted
-// connection would prove nothing, because Docker's and service meshes' proxies accept for servers that don't run.
+// serverAnswers reports whether a TLS ClientHello gets any response; etcd without TLS sends an HTTP error. An accepted
+// connection would prove nothing, because the proxies of Docker and of service meshes accept even if the server is
+// down.
 func serverAnswers(ctx context.Context, address string) bool {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -112,7 +114,7 @@ func serverAnswers(ctx context.Context, address string) bool {
 	}
 	defer conn.Close()
 	counted := &countingConn{Conn: conn}
-	// The newline in the protocol's name ends the request line for which an HTTP server waits.
+	// The newline in the protocol name completes the request line that an HTTP server waits for.
 	_ = tls.Client(counted, &tls.Config{ServerName: "peer.invalid", NextProtos: []string{"h2", "\n"}}).HandshakeContext(ctx)
 	return counted.bytes > 0
 }

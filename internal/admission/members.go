@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Prober is a dialer that can tell a process with another CA from one that is down.
+// Prober distinguishes a process with a different CA from one that is down.
 type Prober interface {
 	Probe(ctx context.Context, address string, want identity.Expect) identity.Presence
 }
@@ -27,12 +27,12 @@ func (e *CAError) Error() string {
 		"to join this one, use a certificate of its CA; to replace a lost CA, stop all of its processes first", e.Member, e.Address)
 }
 
-// probeTimeout bounds the wait for a host that is gone. A live process completes a handshake in milliseconds.
+// probeTimeout bounds the wait for a host that is down. A live process completes a handshake in milliseconds.
 const probeTimeout = 2 * time.Second
 
-// Check returns an *CAError if a member that the bucket names lives and has another CA, unless another live member
-// shares ours: then that one is the stranger, and must not keep a cluster's own processes from restarting. With no
-// live member any CA will do, because people lose CAs.
+// checkCA returns a *CAError if a live member has a different CA and no live member shares this process's CA. The
+// second condition keeps one intruder from blocking restarts of the cluster's own processes. If no member is running,
+// any CA is accepted, so that a lost CA can be replaced.
 func checkCA(ctx context.Context, store objectstore.Store, clusterID string, prober Prober) error {
 	members, err := listMembers(ctx, store, clusterID)
 	if err != nil {
@@ -58,7 +58,8 @@ func checkCA(ctx context.Context, store objectstore.Store, clusterID string, pro
 	return found
 }
 
-// FindLive returns the name and the address of a member that answers, whatever its certificate; "" if none does.
+// FindLive returns the name and address of a member that answers, whatever its certificate, or empty strings if none
+// does.
 func FindLive(ctx context.Context, store objectstore.Store, clusterID string, prober Prober) (name, address string, err error) {
 	members, err := listMembers(ctx, store, clusterID)
 	if err != nil {
@@ -84,7 +85,7 @@ func firstLive(ctx context.Context, prober Prober, timeout time.Duration, member
 	return live
 }
 
-// probeAll probes all members at once. The caller receives each of them from the channel.
+// probeAll probes the members in parallel. The channel delivers one result per member.
 func probeAll(ctx context.Context, prober Prober, members []member) <-chan member {
 	probed := make(chan member, len(members))
 	for _, m := range members {
@@ -108,8 +109,8 @@ func nodeMember(n registry.Node) member {
 	return member{role: "node", id: n.NodeID, address: n.PeerAddress(), want: identity.ExpectNode(n.ClusterID, n.NodeID)}
 }
 
-// listMembers returns the registered nodes and the holder of the electors' lock. Documents that can't be understood
-// are left to the code that needs them.
+// listMembers returns the registered nodes and the holder of the electors' lock. It skips damaged documents, which are
+// reported by the code that depends on them.
 func listMembers(ctx context.Context, store objectstore.Store, clusterID string) (members []member, err error) {
 	nodes, _, err := registry.New(store, clusterID).NewNodeList().Refresh(ctx)
 	if err != nil {

@@ -19,7 +19,7 @@ func (p presences) Probe(_ context.Context, address string, _ identity.Expect) i
 	return p[address]
 }
 
-// A process is refused exactly if a stranger lives and no member that shares its CA does.
+// A process is refused if and only if a member with a different CA is running, and none with the same CA.
 func TestCheckCA(t *testing.T) {
 	store := memstore.New(time.Now)
 	err := registry.New(store, "c").RegisterNode(t.Context(), registry.Node{

@@ -1,28 +1,28 @@
 package admission
 
-// disk says whose history a data directory holds.
+// disk describes which history a data directory holds.
 type disk int
 
 const (
-	diskEmpty   disk = iota // nobody's, or the process has no data directory
+	diskEmpty   disk = iota // none, or the process has no data directory
 	diskOwn                 // the history that cluster.json names
 	diskOther               // another history
-	diskUnnamed             // the directory or the bucket names no history, so they can't be compared
+	diskUnnamed             // the directory or the bucket has no history id, so they can't be compared
 )
 
-// encryption says how far a bucket is encrypted.
+// encryption is a bucket's stage on the way to being encrypted.
 type encryption int
 
 const (
-	off       encryption = iota // it has no keyring
-	pending                     // it has a pending keyring that no node uses
-	requested                   // it is pending, and a registered node has a key or an operator has confirmed it
+	off       encryption = iota // no keyring
+	pending                     // a pending keyring that no node uses
+	requested                   // a pending keyring, and a registered node has a key or an operator has confirmed it
 	on
 )
 
-// facts are what a starting process is, and what it finds.
+// facts describe a starting process, its data directory and its bucket.
 type facts struct {
-	node   bool // it is a node, not an elector or a compactor
+	node   bool // the process is a node, not an elector or a compactor
 	hasKey bool
 
 	disk          disk
@@ -32,9 +32,9 @@ type facts struct {
 
 	cluster    bool // the bucket has a cluster.json, or a node's registration
 	records    bool // it has data files
-	unbegun    bool // they are a restore or an import, with which no cluster has begun yet
-	wentBack   bool // its cluster.json contradicts the version that the data directory remembers
-	knowsName  bool // it has a registration of this node's id, even of a node that has left
+	seeded     bool // they come from a restore or an import, and no cluster has started from them yet
+	rolledBack bool // its cluster.json contradicts the version that the data directory remembers
+	registered bool // it has a registration of this node's id, even of a node that has left
 	encryption encryption
 }
 
@@ -48,19 +48,20 @@ const (
 	refuseEtcdFiles
 	refuseKeyring
 	refuseStrayKeyring
-	refuseKeyAwayFromHome
+	refuseKeyWithoutCluster
 	refuseKey
 )
 
-// decide is the rule. The first case that applies counts.
+// decide returns the verdict of the first case that applies.
 func decide(f facts) verdict {
-	member := f.disk == diskOwn || f.knowsName && f.disk != diskOther
+	member := f.disk == diskOwn || f.registered && f.disk != diskOther
 	switch {
-	// A history without records may have been begun by an elector in an emptied bucket. The nodes must run to rebuild that.
+	// A history without records is exempt: an elector may have created it in an emptied bucket, and the nodes must be
+	// running to rebuild that bucket.
 	case f.disk == diskOther && f.records:
 		return refuseHistory
 	// An interrupted rebuild also leaves a lone snapshot, but its nodes are registered.
-	case f.disk == diskUnnamed && f.unbegun && !member:
+	case f.disk == diskUnnamed && f.seeded && !member:
 		return refuseHistory
 	case f.otherOwner:
 		return refuseOwner
@@ -70,16 +71,17 @@ func decide(f facts) verdict {
 		return admit
 	case f.diskEncrypted && f.disk != diskOwn && (f.cluster || f.records):
 		return refuseKeyring
-	// cluster.json is marked before the keyring encrypts. Unless it went back, this keyring is from another bucket.
-	case f.diskEncrypted && f.disk == diskOwn && f.encryption == off && !f.wentBack:
+	// cluster.json is marked before a keyring starts to encrypt. So unless the bucket was rolled back, the disk's
+	// keyring comes from another bucket.
+	case f.diskEncrypted && f.disk == diskOwn && f.encryption == off && !f.rolledBack:
 		return refuseStrayKeyring
 	case !f.hasKey:
 		return admit
 	case !f.node && f.cluster && f.encryption == off:
 		return admitWithoutKey
-	// The new keyring would encrypt at once, and the node would carry it home to its plain cluster.
+	// The new keyring would encrypt immediately, and the node would later bring it to its own, unencrypted cluster.
 	case f.disk == diskUnnamed && !f.diskEncrypted && !f.cluster:
-		return refuseKeyAwayFromHome
+		return refuseKeyWithoutCluster
 	case f.node && f.cluster && !member && f.encryption != requested:
 		return refuseKey
 	}

@@ -2,13 +2,13 @@ package admission
 
 import "testing"
 
-// TestDecide holds the verdict on every combination of facts against what operators are promised.
+// TestDecide checks the verdict for every combination of facts against the guarantees given to operators.
 func TestDecide(t *testing.T) {
 	for i := range 1 << 14 {
 		is := func(bit int) bool { return i>>bit&1 == 1 }
 		f := facts{
-			node: is(0), hasKey: is(1), diskEncrypted: is(2), cluster: is(3), records: is(4), knowsName: is(5),
-			otherOwner: is(6), etcdFiles: is(7), unbegun: is(4) && is(8), wentBack: is(9),
+			node: is(0), hasKey: is(1), diskEncrypted: is(2), cluster: is(3), records: is(4), registered: is(5),
+			otherOwner: is(6), etcdFiles: is(7), seeded: is(4) && is(8), rolledBack: is(9),
 			disk: disk(i >> 10 % 4), encryption: encryption(i >> 12),
 		}
 		v := decide(f)
@@ -20,23 +20,23 @@ func TestDecide(t *testing.T) {
 			when, admitted bool
 		}{
 			{"a node restarts in its own bucket", ours && f.disk == diskOwn && (!f.diskEncrypted || f.encryption != off), true},
-			{"a node runs in a bucket that was rolled back", ours && f.disk == diskOwn && f.wentBack, true},
+			{"a node runs in a bucket that was rolled back", ours && f.disk == diskOwn && f.rolledBack, true},
 			{"a node runs in an emptied bucket", ours && f.disk == diskUnnamed && !f.cluster && !f.records && f.hasKey == f.diskEncrypted, true},
 			{"a node runs beside a history without records", ours && !f.records && !f.hasKey && !f.diskEncrypted, true},
 			{"a new node without a key is left to the keyring", blank && !f.hasKey, true},
 			{"a new node brings its key where encryption is wanted", blank && f.encryption >= requested, true},
 			{"the first node encrypts an imported history", blank && !f.cluster, true},
-			{"a pod is restarted with a key and an empty disk", blank && f.knowsName, true},
-			{"a node restarts after the first release, or in a rebuild", ours && f.disk == diskUnnamed && f.cluster && f.knowsName && !f.diskEncrypted, true},
+			{"a pod is restarted with a key and an empty disk", blank && f.registered, true},
+			{"a node restarts after the first release, or in a rebuild", ours && f.disk == diskUnnamed && f.cluster && f.registered && !f.diskEncrypted, true},
 			{"electors and compactors get the key first", blank && !f.node, true},
 			{"another cluster's disk stays out", f.disk == diskOther && f.records, false},
-			{"an old disk doesn't keep a restored cluster from beginning", f.disk == diskUnnamed && f.unbegun && !f.knowsName, false},
+			{"an old disk doesn't keep a restored cluster from beginning", f.disk == diskUnnamed && f.seeded && !f.registered, false},
 			{"another node's disk stays out", f.otherOwner, false},
 			{"no empty cluster begins beside etcd's data", f.etcdFiles && f.disk == diskEmpty && !f.records, false},
 			{"another cluster's keyring stays out", f.diskEncrypted && f.disk != diskOwn && f.encryption != on && (f.cluster || f.records), false},
-			{"no node brings a keyring home", f.diskEncrypted && f.cluster && f.encryption == off && !f.wentBack, false},
+			{"no node brings a keyring home", f.diskEncrypted && f.cluster && f.encryption == off && !f.rolledBack, false},
 			{"no plain node makes one elsewhere", f.disk == diskUnnamed && f.hasKey && !f.diskEncrypted && !f.cluster && f.encryption != on, false},
-			{"a newcomer's key begins nothing", unwanted && f.disk != diskOwn && !f.knowsName, false},
+			{"a newcomer's key begins nothing", unwanted && f.disk != diskOwn && !f.registered, false},
 			{"nor does the key of another cluster's namesake", unwanted && f.disk == diskOther, false},
 		} {
 			if promise.when && (v == admit || v == admitWithoutKey) != promise.admitted {

@@ -12,21 +12,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// This file remembers when snapshots and pins that came from another bucket were first stored. Retention goes by that
-// time, and an object store gives every copy the time of its own upload.
-
-// agePrefix is where the notes lie. A note's key says everything, so the right to list is enough to read it.
+// agePrefix holds notes that record when copied snapshots and pins were first stored. Retention depends on that time,
+// but an object store dates each copy by its own upload. A note's key holds all its data, so permission to list is
+// enough to read it.
 const agePrefix = "copy/ages/"
 
-// AgeKey is the key of the note that an object was first stored at a time. The note is written before the object.
+// AgeKey returns the key of the note that records when an object was first stored. Write the note before the object.
 func AgeKey(key string, stored time.Time) string {
 	return fmt.Sprintf("%s%s.%d", agePrefix, key, stored.UnixMilli())
 }
 
-// Ages has the time at which each copied object was first stored, by the object's key.
+// Ages maps the key of each copied object to the time when it was first stored.
 type Ages map[string]time.Time
 
-// ListAges returns a bucket's notes. It comes after the listing of the objects that they are about.
+// ListAges returns a bucket's age notes. Call it after listing the objects that they describe.
 func ListAges(ctx context.Context, st objectstore.Store) (Ages, error) {
 	notes := Ages{}
 	err := retry.Request(ctx, func() error {
@@ -44,7 +43,7 @@ func ListAges(ctx context.Context, st objectstore.Store) (Ages, error) {
 	return notes, nil
 }
 
-// Stored returns when an object was first stored, given the time that its bucket shows.
+// Stored returns when an object was first stored. modified is its modification time in this bucket.
 func (n Ages) Stored(key string, modified time.Time) time.Time {
 	if first, ok := n[key]; ok && first.Before(modified) {
 		return first

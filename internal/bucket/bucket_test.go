@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// The keys that other packages make are known here.
+// This package's key constants match those of other packages.
 func TestKeys(t *testing.T) {
 	if bucket.ElectorLockKey != elector.LockKey || bucket.BootstrapKey != bootstrap.BootstrapKey {
 		t.Error("the keys differ")
@@ -52,7 +52,7 @@ func TestList(t *testing.T) {
 	}
 }
 
-// More chunks than are read ahead come in order; what is wrong with one is told with it.
+// Chunks arrive in order, also beyond the prefetch window, and each carries its own error.
 func TestReadChunks(t *testing.T) {
 	b := buckettest.New(t)
 	b.Seal(1)

@@ -14,32 +14,30 @@ import (
 )
 
 const (
-	// decoders bounds the chunks that are decoded, or being decoded, at once: each may take
-	// datafile.MaxChunkSize of memory.
+	// decoders limits how many decoded chunks are held at once. Each may take datafile.MaxChunkSize of memory.
 	decoders = 4
-	// ahead bounds the bytes that are held beyond the chunk being passed on.
-	ahead = 32 << 20
-	// maxObject bounds the object of one chunk: nothing compresses to more than its own
-	// size and a little.
+	// prefetchBytes limits how much is downloaded ahead of the current chunk.
+	prefetchBytes = 32 << 20
+	// maxObject is the largest possible chunk object. Compression expands data only slightly, at worst.
 	maxObject = datafile.MaxChunkSize + datafile.MaxChunkSize/64
 )
 
-// Chunk is what is in a slot.
+// Chunk is the decoded content of a slot.
 type Chunk struct {
 	File
 	Header  datafile.Header
-	Records []record.Record // none: a tombstone
+	Records []record.Record // empty for a tombstone
 	Body    []byte          // the object as it is stored
-	// Err says why there is neither: the object is gone (objectstore.ErrNotFound), damaged
-	// (datafile.ErrCorrupt), unknown to this version (datafile.ErrUnsupported), or not what
-	// its key says (objectlog.ErrMisplaced).
+	// Err is set instead of Header, Records and Body if the object is missing (objectstore.ErrNotFound), damaged
+	// (datafile.ErrCorrupt), in an unknown format (datafile.ErrUnsupported), or under the wrong key
+	// (objectlog.ErrMisplaced).
 	Err error
 }
 
-// Last is the last record's position. Not for tombstones and errors.
+// Last returns the position of the last record. The chunk must have records.
 func (c *Chunk) Last() record.Pos { return c.Records[len(c.Records)-1].Pos() }
 
-// download is a chunk on its way.
+// download is a chunk in the pipeline.
 type download struct {
 	*objectlog.Download[File]
 	chunk   Chunk
@@ -47,9 +45,9 @@ type download struct {
 	decoder *datafile.ChunkDecoder
 }
 
-// ReadChunks passes the chunks to fn, in order, from the caller's goroutine, and stops at
-// its first error, which it returns. Other errors are object storage's, or datafile.ErrKey. It downloads and
-// decodes several chunks at once; all its goroutines end before it returns.
+// ReadChunks calls fn for each chunk, in order, on the caller's goroutine. It stops at the first error from fn or
+// object storage, or at datafile.ErrKey. It downloads and decodes several chunks in parallel, and waits for its
+// goroutines before it returns.
 func ReadChunks(ctx context.Context, st objectstore.Store, files []File, fn func(*Chunk) error) error {
 	return readChunks(ctx, st, files, false, fn)
 }
@@ -74,7 +72,7 @@ func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse b
 			return nil
 		},
 		Get:    func(ctx context.Context, f File) ([]byte, error) { return get(ctx, st, f) },
-		Memory: ahead,
+		Memory: prefetchBytes,
 	})
 	defer p.fetching.Close()
 	for range decoders {
@@ -87,7 +85,7 @@ func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse b
 	p.wg.Go(func() { p.decode(ctx) })
 	err := p.consume(fn)
 	if err == nil {
-		err = context.Cause(ctx) // the stages gave up
+		err = context.Cause(ctx) // cancellation may have ended the pipeline early
 	}
 	cancel()
 	p.wg.Wait()
@@ -99,7 +97,7 @@ type pipeline struct {
 	keys     datafile.Keys
 	wg       sync.WaitGroup
 	fetching *objectlog.Prefetcher[File]
-	idle     chan *datafile.ChunkDecoder // a nil decoder gives each record memory of its own
+	idle     chan *datafile.ChunkDecoder // with a nil decoder, each record is allocated separately
 	decoding chan *download
 }
 
@@ -119,7 +117,7 @@ func (p *pipeline) decode(ctx context.Context) {
 				d.chunk.decode(d.decoder, p.keys, body)
 			}
 		})
-		p.decoding <- d // it has room for as many chunks as there are decoders
+		p.decoding <- d // never blocks: the channel has one slot per decoder
 	}
 }
 

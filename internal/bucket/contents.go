@@ -12,38 +12,38 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// Keys that have no constant of their own elsewhere.
+// Keys and prefixes of objects that other packages manage.
 const (
 	ElectorLockKey   = "leader/elector.json"
 	CompactorLockKey = "leader/compactor.json"
 	BootstrapKey     = "bootstrap.netsy"
 	KeyringKey       = "keyring.json"
 	KeyHolderPrefix  = "keyholders/"
-	probePrefix      = "probe/" // scratch keys of a process that is just starting, and the records of package scrub
+	probePrefix      = "probe/" // temporary objects of storage probes, and the records of package scrub
 )
 
-// File is a chunk or a snapshot as a listing shows it. Nothing says yet that it is sound.
+// File is the listing entry of a chunk or a snapshot. Its contents have not been verified.
 type File = objectlog.File
 
-// Contents is what is in a bucket. Chunks and snapshots ascend by revision.
+// Contents is a bucket's listing, grouped by type of object. Chunks and snapshots are sorted by revision.
 type Contents struct {
 	Snapshots []File
 	Chunks    []File
 	Pins      []Pin
 	Nodes     []objectstore.Info
-	Documents []objectstore.Info // every other key that Netsy makes
-	Foreign   []objectstore.Info // keys that it doesn't make
+	Documents []objectstore.Info // all other objects that Netsy writes
+	Foreign   []objectstore.Info // objects that Netsy doesn't write
 	Objects   int
 	Bytes     int64
 }
 
-// Has says whether there is a document of that key.
+// Has reports whether Documents contains key.
 func (c *Contents) Has(key string) bool {
 	return slices.ContainsFunc(c.Documents, func(o objectstore.Info) bool { return o.Key == key })
 }
 
-// List lists the bucket. The snapshots are listed first: so, of each that is shown, the
-// chunks that it was made of are shown too, unless they have been freed.
+// List lists the whole bucket. It lists the snapshots first, so the result includes every chunk that a listed snapshot
+// was built from, unless that chunk has been freed.
 func List(ctx context.Context, st objectstore.Store) (c Contents, err error) {
 	listed, err := listSnapshots(ctx, st)
 	if err != nil {
@@ -72,8 +72,8 @@ func List(ctx context.Context, st objectstore.Store) (c Contents, err error) {
 	return c, err
 }
 
-// ListRecent is List without what is kept only for restores: the pins, and the snapshots and chunks before the
-// second-newest snapshot. It doesn't list those chunks, of which there may be millions.
+// ListRecent is like List, but omits the objects that are kept only for restores: pins, and the snapshots and chunks
+// before the second-newest snapshot. It avoids listing those chunks, of which there may be millions.
 func ListRecent(ctx context.Context, st objectstore.Store) (Contents, error) {
 	snapshots, err := Snapshots(ctx, st)
 	if err != nil {
@@ -101,13 +101,14 @@ func ListRecent(ctx context.Context, st objectstore.Store) (Contents, error) {
 	return c, err
 }
 
-// Snapshots lists the snapshots alone, ascending; keys that Netsy doesn't make are left out.
+// Snapshots lists the snapshots in ascending order. It skips foreign keys.
 func Snapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
 	listed, err := listSnapshots(ctx, st)
 	return listed.Files, err
 }
 
-// DatedSnapshots is Snapshots with the times at which they were first stored, also if that was in another bucket.
+// DatedSnapshots is like Snapshots, but dates each snapshot by when it was first stored, even if that was in another
+// bucket.
 func DatedSnapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
 	files, err := Snapshots(ctx, st)
 	if err != nil || len(files) == 0 {
@@ -128,7 +129,7 @@ func listSnapshots(ctx context.Context, st objectstore.Store) (listed objectlog.
 	return listed, err
 }
 
-// add sorts one object in.
+// add appends an object to the list for its type.
 func (c *Contents) add(o objectstore.Info) {
 	c.Objects, c.Bytes = c.Objects+1, c.Bytes+o.Size
 	switch {
@@ -151,7 +152,7 @@ func (c *Contents) add(o objectstore.Info) {
 		c.Nodes = append(c.Nodes, o)
 		return
 	case o.Key == registry.ClusterKey, o.Key == registry.MembersKey, o.Key == ElectorLockKey, o.Key == CompactorLockKey,
-		o.Key == BootstrapKey, strings.HasPrefix(o.Key, probePrefix), ofBackup(o.Key), strings.HasPrefix(o.Key, trust.Prefix),
+		o.Key == BootstrapKey, strings.HasPrefix(o.Key, probePrefix), isBackupKey(o.Key), strings.HasPrefix(o.Key, trust.Prefix),
 		o.Key == KeyringKey, strings.HasPrefix(o.Key, KeyHolderPrefix):
 		c.Documents = append(c.Documents, o)
 		return

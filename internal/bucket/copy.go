@@ -15,22 +15,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What a reader has to know of a copy in a second bucket. backup/DESIGN.md explains these keys.
+// Keys that describe a copy in a second bucket. See backup/DESIGN.md.
 const (
 	CopyPrefix       = "copy/"
-	CopyKey          = CopyPrefix + "source.json" // marks the bucket as a copy, and says of what
+	CopyKey          = CopyPrefix + "source.json" // marks the bucket as a copy, and names its source
 	CopyMoveKey      = CopyPrefix + "move.json"   // a cluster is about to move here
 	CopyBatchPrefix  = CopyPrefix + "batches/"    // each lists the slots of chunks that are uploaded in parallel
-	CopyOriginPrefix = CopyPrefix + "origins/"    // each names a snapshot from which the copy went on after a gap
+	CopyOriginPrefix = CopyPrefix + "origins/"    // each names a snapshot from which the copy resumed after a gap
 
-	// BackupReportKey is in the cluster's own bucket, and says how far the copy is.
+	// BackupReportKey is in the cluster's own bucket, and records the copy's progress.
 	BackupReportKey = "backup.json"
 )
 
 // maxBatchNote bounds the list of a batch's slots, which takes at most 20 bytes for each chunk.
 const maxBatchNote = 1 << 20
 
-// CopyOriginKey is the key of the note that the chunks before the snapshot at rev may be missing.
+// CopyOriginKey returns the key of a note which records that chunks before the snapshot at rev may be missing.
 func CopyOriginKey(rev record.Revision) string { return CopyOriginPrefix + rev.Key() + ".json" }
 
 // CopyBatchKey is the key of a batch's note. Notes sort by their last slot.
@@ -38,10 +38,10 @@ func CopyBatchKey(first, last record.Revision) string {
 	return CopyBatchPrefix + last.Key() + "-" + first.Key() + ".json"
 }
 
-// IsCopy reports whether the bucket is a copy, and not the home of a cluster.
+// IsCopy reports whether the bucket is a copy in which no cluster runs.
 func (c *Contents) IsCopy() bool { return c.Has(CopyKey) && !c.Has(registry.ClusterKey) }
 
-// CopyOrigin returns the newest snapshot from which a copy went on after a gap, or 0.
+// CopyOrigin returns the newest snapshot from which a copy resumed after a gap, or 0.
 func (c *Contents) CopyOrigin() record.Revision {
 	for _, s := range slices.Backward(c.Snapshots) {
 		if c.Has(CopyOriginKey(s.Revision)) {
@@ -51,8 +51,9 @@ func (c *Contents) CopyOrigin() record.Revision {
 	return 0
 }
 
-// trim removes the listed chunks above after that are no part of the log: a retired log's fence, and those of a copy
-// that follow a chunk which is still being uploaded. snapshots were listed before the chunks, and matter only in a copy.
+// trim drops the listed chunks above revision after that are not part of the log: a retired log's fence and, in a copy,
+// the chunks that follow one that is still being uploaded. snapshots is used only for a copy, and must have been listed
+// before chunks.
 func trim(ctx context.Context, st objectstore.Store, chunks, snapshots []File, after record.Revision, isCopy bool) ([]File, error) {
 	n := len(chunks)
 	if n == 0 {
@@ -81,7 +82,8 @@ func ChunksAfter(ctx context.Context, st objectstore.Store, after record.Revisio
 	var snapshots []File
 	isCopy := false
 	err := retry.Request(ctx, func() error {
-		// A cluster's home is no copy. That is checked first, because a node's policy doesn't let it read the marker.
+		// A bucket with a cluster.json is not a copy. Check that first, because a node's policy doesn't let it read
+		// CopyKey.
 		_, err := st.Stat(ctx, registry.ClusterKey)
 		if err != nil && !objectstore.Retryable(err) {
 			_, err = st.Stat(ctx, CopyKey)
@@ -111,9 +113,11 @@ func Slots(ctx context.Context, st objectstore.Store, after record.Revision) (fi
 	return files, err
 }
 
-// finished lists the chunks above after, up to last, which an earlier listing showed. The order of its requests matters.
-// A slot below last that is still empty in the new listing belongs to a batch that began before the earlier listing
-// and has not ended, so the batch's note existed when the notes were read.
+// finished lists a copy's chunks in (after, last], up to the first unfinished upload. last comes from an earlier
+// listing.
+//
+// The notes must be read before the new listing. A slot below last that is still empty then belongs to a batch that
+// started before the earlier listing and hasn't finished, so its note existed when the notes were read.
 func finished(ctx context.Context, st objectstore.Store, after, last record.Revision) ([]File, error) {
 	if last <= after {
 		return nil, nil
@@ -126,7 +130,8 @@ func finished(ctx context.Context, st objectstore.Store, after, last record.Revi
 	return beforeHole(listed, announced, after, last), err
 }
 
-// beforeHole returns the listed chunks up to last, and before the first announced slot above after that is empty.
+// beforeHole returns the listed chunks up to last. It stops early at the first slot above after that is announced but
+// empty.
 func beforeHole(listed []File, announced []record.Revision, after, last record.Revision) []File {
 	bySlot := func(f File, slot record.Revision) int { return cmp.Compare(f.Revision, slot) }
 	for _, slot := range announced {
@@ -145,7 +150,7 @@ func announcedSlots(ctx context.Context, st objectstore.Store, last record.Revis
 		return objectstore.ListAll(ctx, st, CopyBatchPrefix, CopyBatchPrefix+last.Key(), func(o objectstore.Info) error {
 			b, _, err := objectstore.ReadAll(ctx, st, o.Key, maxBatchNote)
 			if Gone(err) {
-				return nil // the batch has ended
+				return nil // the batch has finished
 			}
 			if err != nil {
 				return err
@@ -161,5 +166,7 @@ func announcedSlots(ctx context.Context, st objectstore.Store, last record.Revis
 	return slots, err
 }
 
-// ofBackup reports whether key is one that a copier makes, other than a data file.
-func ofBackup(key string) bool { return key == BackupReportKey || strings.HasPrefix(key, CopyPrefix) }
+// isBackupKey reports whether key is one of a copier's metadata objects.
+func isBackupKey(key string) bool {
+	return key == BackupReportKey || strings.HasPrefix(key, CopyPrefix)
+}

@@ -1,4 +1,4 @@
-// Package bucket reads all that is in a cluster's bucket: what there is, by what it is,
-// the chunks in the order of their slots, downloaded ahead, and where the object log ends. It
-// judges nothing: see packages history, verify and restore.
+// Package bucket reads a cluster's bucket as a whole. It classifies the bucket (Inspect), lists its objects by type,
+// and reads chunks in order with prefetching. The packages below internal/history check whether they form a valid
+// history.
 package bucket

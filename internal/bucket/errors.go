@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Gone says whether an object isn't there.
+// Gone reports whether err means that an object doesn't exist.
 func Gone(err error) bool { return errors.Is(err, objectstore.ErrNotFound) }
 
 // IsOutage reports whether err is a failure of the bucket that may end without intervention.

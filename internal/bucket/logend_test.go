@@ -79,7 +79,7 @@ func TestFindEnd(t *testing.T) {
 	}
 }
 
-// Whatever was known before, and whatever was freed since, the end found again is the end.
+// The log's end is found from any previously known end, whichever chunks have been freed since.
 func TestFindEndAgain(t *testing.T) {
 	var trace fault.Trace
 	s := fault.New(memstore.New(time.Now))
@@ -120,7 +120,7 @@ func TestFindEndAgain(t *testing.T) {
 	check("nothing is known", 4003, 60)
 }
 
-// A Primary at work adds to the log meanwhile.
+// A Primary appends to the log during the search.
 func TestFindEndOfGrowingLog(t *testing.T) {
 	s := fault.New(memstore.New(time.Now))
 	plant(t, s, 1, 1, 1)
@@ -130,7 +130,7 @@ func TestFindEndOfGrowingLog(t *testing.T) {
 	}
 }
 
-// Damage at the end is never passed over.
+// A damaged last chunk is reported, never skipped.
 func TestFindEndOfDamagedLog(t *testing.T) {
 	s := memstore.New(time.Now)
 	plant(t, s, 1, 1, 5)

@@ -16,31 +16,28 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// This file keeps named moments of a cluster's history.
-//
-// A pin is one immutable object below pins/: a snapshot of its own, whose key says everything else. It depends on no
-// chunk and no other snapshot, so nothing that a compactor of any version frees, however late, can harm it.
-
-// PinPrefix is where pins lie in a bucket.
+// PinPrefix is the key prefix of pins.
 const PinPrefix = "pins/"
 
-// MaxPinLifetime is how long a pin may last at most.
+// MaxPinLifetime is the longest lifetime that a pin may have.
 const MaxPinLifetime = 10 * 365 * 24 * time.Hour
 
-// ErrPinNotFound means that no pin has the name that was asked for.
+// ErrPinNotFound means that no pin has the requested name.
 var ErrPinNotFound = errors.New("there is no such pin")
 
-// Pin is a named moment.
+// Pin is a named point in a cluster's history. It is stored as one immutable snapshot, whose key encodes the fields
+// below. It depends on no chunk and no other snapshot, so no deletion by a compactor of any version, however delayed,
+// can damage it.
 type Pin struct {
 	Name     string
 	Revision record.Revision
 	Time     time.Time     // when that revision was written, in whole seconds
-	Lifetime time.Duration // in whole seconds, from the moment at which the object was first stored, in whichever bucket
+	Lifetime time.Duration // in whole seconds, counted from when the object was first stored in any bucket
 	objectstore.Info
 }
 
-// A name begins with a letter, so that it can't be taken for a revision or a time. It has no capitals, because some
-// file systems would not tell two such names apart.
+// A name starts with a letter, so that it can't be mistaken for a revision or a time. It is lowercase, because some
+// file systems ignore case.
 const namePattern = `[a-z][a-z0-9._-]{0,62}`
 
 var (
@@ -48,7 +45,7 @@ var (
 	keyRE  = regexp.MustCompile(`^` + PinPrefix + `(` + namePattern + `)/(\d{19})-(\d{1,12})-(\d{1,9})s-[a-z0-9]+\.netsy$`)
 )
 
-// CheckPinName returns why name can't be that of a pin, or nil.
+// CheckPinName returns an error if name is not valid for a pin.
 func CheckPinName(name string) error {
 	switch {
 	case name == "now":
@@ -66,7 +63,7 @@ func PinKey(name string, rev record.Revision, written time.Time, lifetime time.D
 		strings.ToLower(rand.Text()[:8]))
 }
 
-// ParsePin returns the pin that a listed object is. ok is false if its key is not that of a pin.
+// ParsePin decodes a pin from a listed object's key. ok is false if the object is not a pin.
 func ParsePin(o objectstore.Info) (p Pin, ok bool) {
 	m := keyRE.FindStringSubmatch(o.Key)
 	if m == nil {
@@ -81,13 +78,13 @@ func ParsePin(o objectstore.Info) (p Pin, ok bool) {
 	return Pin{Name: m[1], Revision: rev, Time: time.Unix(written, 0).UTC(), Lifetime: time.Duration(seconds) * time.Second, Info: o}, true
 }
 
-// Expires returns when the pin ends, by the store's clock.
+// Expires returns the pin's expiry time, by the store's clock.
 func (p Pin) Expires() time.Time { return p.Modified.Add(p.Lifetime) }
 
-// Expired reports whether the pin has ended when the store's clock shows now. A pin of unknown age has not.
+// Expired reports whether the pin has expired at now, by the store's clock. A pin of unknown age never expires.
 func (p Pin) Expired(now time.Time) bool { return !p.Modified.IsZero() && !p.Expires().After(now) }
 
-// ListPins returns all pins in the order in which they were stored, including those that have expired but are still there.
+// ListPins returns all pins, oldest first, including expired ones that have not been deleted yet.
 func ListPins(ctx context.Context, st objectstore.Store) (all []Pin, err error) {
 	err = retry.Request(ctx, func() error {
 		all = nil
@@ -112,8 +109,7 @@ func ListPins(ctx context.Context, st objectstore.Store) (all []Pin, err error) 
 	return all, nil
 }
 
-// FindPin returns the pin of that name. If there are several, as in a copy of a bucket in which the name was used again,
-// the newest counts.
+// FindPin returns the newest pin with the given name. A copy of a bucket may hold several, if the name was reused.
 func FindPin(ctx context.Context, st objectstore.Store, name string) (Pin, error) {
 	all, err := ListPins(ctx, st)
 	if err != nil {

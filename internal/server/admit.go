@@ -27,7 +27,7 @@ func (d *process) admit(ctx context.Context, role keyring.Role) error {
 	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
 	announceMove := sync.OnceFunc(func() {
 		d.neverJoined.Store(false) // the machine reaches its bucket, and is waiting on purpose
-		d.tellStatus("waiting for netsyctl cluster move")
+		d.setStatus("waiting for netsyctl cluster move")
 		d.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
 	})
 	for {
@@ -41,8 +41,8 @@ func (d *process) admit(ctx context.Context, role keyring.Role) error {
 			announceMove()
 			err = wait.For(ctx, movePoll)
 		case errors.Is(err, admission.ErrPeersElsewhere):
-			d.tellStatus("waiting: " + err.Error())
-			d.log.Warn("waiting, so as not to serve a second cluster", "event", logevent.PeersElsewhere, "error", err)
+			d.setStatus("waiting: " + err.Error())
+			d.log.Warn("waiting, to avoid starting a second cluster", "event", logevent.PeersElsewhere, "error", err)
 			err = backoff.Wait(ctx)
 		}
 		if err != nil {

@@ -20,17 +20,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// slip is a start of the own cluster's machine, in which any setting may be wrong. The values are names in an estate.
-type slip struct{ role, dir, bucket, key, ca string }
+// startCase is a start on a machine of the cluster "own", in which any setting may be wrong. The values are keys of a
+// fleet's maps.
+type startCase struct{ role, dir, bucket, key, ca string }
 
-func allSlips() (all []slip) {
+func allStartCases() (all []startCase) {
 	for _, role := range []string{"node", "elector", "compactor", "once"} {
 		for _, dir := range []string{"empty", "own", "third", "etcd"} {
 			for _, bucket := range []string{"empty", "own", "other", "copy", "retired", "moved", "restored"} {
 				for _, key := range []string{"none", "own", "other"} {
 					for _, ca := range []string{"", "ca", "foreign-ca"} {
 						if role == "node" || dir == "empty" && (role == "elector" || ca == "") {
-							all = append(all, slip{role, dir, bucket, key, ca})
+							all = append(all, startCase{role, dir, bucket, key, ca})
 						}
 					}
 				}
@@ -40,8 +41,8 @@ func allSlips() (all []slip) {
 	return all
 }
 
-// cluster returns whose data the bucket holds.
-func (s slip) cluster() string {
+// cluster returns the name of the cluster whose data the bucket holds.
+func (s startCase) cluster() string {
 	switch s.bucket {
 	case "empty":
 		return ""
@@ -51,32 +52,32 @@ func (s slip) cluster() string {
 	return "own"
 }
 
-func (s slip) hasData() bool { return s.dir == "own" || s.dir == "third" }
+func (s startCase) hasData() bool { return s.dir == "own" || s.dir == "third" }
 
-// TestCrossedSlips crosses data directory, bucket, key, trust and role, in plain and encrypted clusters with both kinds of
-// trust. It follows the cure of each refusal until the process runs.
+// TestCrossedSlips combines data directories, buckets, keys, trust and roles, in plain and encrypted clusters with both
+// kinds of trust. It follows the advice of each refusal until the process runs.
 func TestCrossedSlips(t *testing.T) {
 	stride := 11 // it divides no dimension, so the sample has every value of each
 	if testing.Short() {
 		stride = 97
 	}
-	crossSlips(t, stride)
+	runStartCases(t, stride)
 }
 
 func TestAllCrossedSlips(t *testing.T) {
 	testutil.Long(t)
-	crossSlips(t, 1)
+	runStartCases(t, 1)
 }
 
-func crossSlips(t *testing.T, stride int) {
+func runStartCases(t *testing.T, stride int) {
 	n := 0
 	for _, ca := range []string{"", "ca"} {
 		for _, keys := range [][2]string{{"none", "none"}, {"own", "none"}, {"none", "other"}, {"own", "other"}} {
 			t.Run(fmt.Sprintf("%s,keys=%s+%s", cmp.Or(ca, "no-ca"), keys[0], keys[1]), func(t *testing.T) {
-				e, refusals := newEstate(t, ca, keys[0], keys[1]), map[slip]error{}
-				for _, s := range allSlips() {
+				e, refusals := newFleet(t, ca, keys[0], keys[1]), map[startCase]error{}
+				for _, s := range allStartCases() {
 					if n++; n%stride == 0 {
-						e.followCures(t, s, refusals)
+						e.followAdvice(t, s, refusals)
 					}
 				}
 			})
@@ -84,9 +85,9 @@ func crossSlips(t *testing.T, stride int) {
 	}
 }
 
-// followCures tries each slip only once. That is enough, because a refusal changes nothing.
-func (e *estate) followCures(t *testing.T, s slip, refusals map[slip]error) {
-	for path := []slip{s}; ; path = append(path, s) {
+// followAdvice runs each case only once. That is enough, because a refusal changes nothing.
+func (e *fleet) followAdvice(t *testing.T, s startCase, refusals map[startCase]error) {
+	for path := []startCase{s}; ; path = append(path, s) {
 		if _, tried := refusals[s]; !tried {
 			t.Run(fmt.Sprint(s), func(t *testing.T) { later(t, func(l *lan) { refusals[s] = e.play(l, s) }) })
 		}
@@ -94,15 +95,15 @@ func (e *estate) followCures(t *testing.T, s slip, refusals map[slip]error) {
 		if refusal == nil {
 			return
 		}
-		if s = e.cure(s, refusal.Error()); slices.Contains(path, s) {
+		if s = e.applyAdvice(s, refusal.Error()); slices.Contains(path, s) {
 			t.Errorf("%v: no cure works: %v", path, refusal)
 			return
 		}
 	}
 }
 
-// cure does what a message says.
-func (e *estate) cure(s slip, message string) slip {
+// applyAdvice changes the settings as the message advises.
+func (e *fleet) applyAdvice(s startCase, message string) startCase {
 	says := func(words string) bool { return strings.Contains(message, words) }
 	switch {
 	case says("name the new bucket"):
@@ -127,8 +128,8 @@ func (e *estate) cure(s slip, message string) slip {
 	return s
 }
 
-// wrong says whether a slip must be refused.
-func (e *estate) wrong(s slip) bool {
+// mustRefuse reports whether the start must be refused.
+func (e *fleet) mustRefuse(s startCase) bool {
 	isNode, hasPeers := s.role == "node", s.role == "node" || s.role == "elector"
 	begun, key := s.bucket != "empty" && s.bucket != "restored", e.keyOf[s.cluster()]
 	switch {
@@ -143,12 +144,12 @@ func (e *estate) wrong(s slip) bool {
 	case key != "none":
 		return s.key != key
 	}
-	member := s.dir == "own" || s.bucket == "own" // a move takes no registration along
+	member := s.dir == "own" || s.bucket == "own" // a move doesn't copy registrations
 	return s.key != "none" && begun && (isNode && !member || s.role == "once")
 }
 
-// play returns the refusal of a slip, if any, and checks that no cluster is harmed either way.
-func (e *estate) play(l *lan, s slip) error {
+// play runs a case and returns its refusal, if any. It checks that no cluster is harmed either way.
+func (e *fleet) play(l *lan, s startCase) error {
 	c := command{role: s.role, name: "a", dir: e.dir(l, s.dir), key: e.keys[s.key], ca: s.ca, store: e.buckets[s.bucket].Clone()}
 	var other *host
 	if s.bucket == "other" {
@@ -157,8 +158,8 @@ func (e *estate) play(l *lan, s slip) error {
 	}
 	hadKeyring := l.hasKeyring(c.store)
 	h, refusal := l.try(c)
-	if (refusal != nil) != e.wrong(s) {
-		l.Fatalf("it should be refused: %t; its error: %v", e.wrong(s), refusal)
+	if (refusal != nil) != e.mustRefuse(s) {
+		l.Fatalf("it should be refused: %t; its error: %v", e.mustRefuse(s), refusal)
 	}
 	switch {
 	case refusal != nil || s.role != "node":
@@ -193,7 +194,7 @@ func (l *lan) refuses(c command, says string) {
 
 func TestWrongName(t *testing.T) {
 	for _, ca := range []string{"", "ca"} {
-		e := newEstate(t, ca, "none", "none")
+		e := newFleet(t, ca, "none", "none")
 		later(t, func(l *lan) {
 			c := e.home(l, "own")
 			c.name, c.key = "typo", e.keys["own"]
@@ -212,7 +213,7 @@ func TestWrongName(t *testing.T) {
 
 // A plain cluster's node has picked up a keyring in another bucket, as 0.3.0 allows.
 func TestStrayKeyringInTheDataDirectory(t *testing.T) {
-	e := newEstate(t, "", "none", "other")
+	e := newFleet(t, "", "none", "other")
 	later(t, func(l *lan) {
 		c := e.home(l, "own")
 		stray := filepath.Join(c.dir, keyring.Key)
@@ -225,10 +226,10 @@ func TestStrayKeyringInTheDataDirectory(t *testing.T) {
 	})
 }
 
-// Electors and compactors get the key first. Nothing comes of it until a node has the key, too.
+// Electors and compactors get the key first. That has no effect until a node has the key too.
 func TestRollingRestartWithKey(t *testing.T) {
 	for _, ca := range []string{"", "ca"} {
-		e := newEstate(t, ca, "none", "none")
+		e := newFleet(t, ca, "none", "none")
 		later(t, func(l *lan) {
 			c := e.home(l, "own")
 			c.role = "bare-node"
@@ -263,7 +264,7 @@ func TestRollingRestartWithKey(t *testing.T) {
 }
 
 func TestClusterIDs(t *testing.T) {
-	e := newEstate(t, "", "none", "none")
+	e := newFleet(t, "", "none", "none")
 	later(t, func(l *lan) {
 		idIn := func(bucket, dir string) uint64 {
 			h := l.start(command{role: "node", name: "a", dir: e.dir(l, dir), store: e.buckets[bucket].Clone()})
@@ -283,7 +284,7 @@ func TestClusterIDs(t *testing.T) {
 
 // TestCheckAgreesWithStart covers the refusals that depend on the bucket's documents. TestCrossedSlips covers wrong settings.
 func TestCheckAgreesWithStart(t *testing.T) {
-	e := newEstate(t, "ca", "own", "other")
+	e := newFleet(t, "ca", "own", "other")
 	for message, spoil := range map[string]func(*lan, *command){
 		"keyring.json is missing": func(l *lan, c *command) {
 			l.must(c.store.Delete(l.Context(), keyring.Key, objectstore.Always()))

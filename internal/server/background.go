@@ -20,7 +20,7 @@ type Background struct {
 	process atomic.Pointer[process] // nil until the bucket is open
 	stop    context.CancelFunc
 	done    chan struct{}
-	err     error // of RunNode, once done is closed
+	err     error // the result of RunNode; valid once done is closed
 }
 
 // StartNode calls RunNode in the background, and returns once the node is registered. ctx limits only the start.
@@ -39,7 +39,7 @@ func StartNode(ctx context.Context, o Options) (*Background, error) {
 	case b.Node = <-started:
 		return b, nil
 	case <-b.done:
-		return nil, cmp.Or(b.err, node.ErrRemoved) // only a removed node ends unasked and without an error
+		return nil, cmp.Or(b.err, node.ErrRemoved) // only a removed node exits by itself without an error
 	case <-ctx.Done():
 		err := fmt.Errorf("%w: %s", context.Cause(ctx), b.WhyWaiting())
 		b.Stop()
@@ -77,10 +77,10 @@ func (b *Background) WhyWaiting() string {
 // Stop asks the node to stop, as SIGTERM does. It doesn't wait.
 func (b *Background) Stop() { b.stop() }
 
-// Done returns a channel that is closed when the node has ended.
+// Done returns a channel that is closed when the node has stopped.
 func (b *Background) Done() <-chan struct{} { return b.done }
 
-// Wait waits until the node has ended, and returns the result of RunNode.
+// Wait blocks until the node has stopped, and returns the result of RunNode.
 func (b *Background) Wait() error {
 	<-b.done
 	return b.err

@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
-// newCopier opens the second bucket. The copy is tidied by the cluster's own retention settings.
+// newCopier opens the second bucket. The cluster's retention settings also apply to the copy.
 func (d *process) newCopier(ctx context.Context, dir string, report bool, metrics *backup.Metrics, checks func() bool) (*backup.Copier, error) {
 	storage, err := config.ParseBucket(d.Cluster.Backup.Bucket)
 	if err != nil {
@@ -44,13 +44,13 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 // reopenEvery is the pause after the second bucket could not be opened.
 const reopenEvery = 15 * time.Second
 
-// keepCopy runs a copier beside a compactor until ctx ends, if there is a second bucket. No failure ends the process.
-// checks is as in backup.Options.
+// keepCopy runs a copier alongside a compactor until ctx is done, if there is a second bucket. Its failures never stop
+// the process. checks becomes backup.Options.Checks.
 func (d *process) keepCopy(ctx context.Context, dir string, checks func() bool) error {
 	if d.Cluster.Backup.Bucket == "" {
 		return nil
 	}
-	metrics := backup.NewMetrics(d.metrics) // the lag grows from here on, also if the bucket can't be opened
+	metrics := backup.NewMetrics(d.metrics) // the lag metric starts growing now, even if the bucket can't be opened
 	for logged := ""; ; {
 		c, err := d.newCopier(ctx, dir, true, metrics, checks)
 		if err == nil {
@@ -59,7 +59,7 @@ func (d *process) keepCopy(ctx context.Context, dir string, checks func() bool) 
 		}
 		if text := objectstore.Message(err); text != logged && ctx.Err() == nil {
 			logged = text
-			d.log.Error("the second bucket can't be opened, and is tried again", "event", logevent.BackupFailed, "error", text)
+			d.log.Error("the second bucket can't be opened; retrying", "event", logevent.BackupFailed, "error", text)
 		}
 		if wait.For(ctx, reopenEvery) != nil {
 			return nil
@@ -80,7 +80,8 @@ func (d *process) copyOnce(ctx context.Context, dir string, report bool) (backup
 	return c.Result(), err
 }
 
-// newCopyProcess is the start of a process that only copies. It doesn't probe the cluster's bucket, which it only reads.
+// newCopyProcess sets up a process for --backup-only. It doesn't probe the cluster's bucket, to which it may have only
+// read access.
 func newCopyProcess(ctx context.Context, o Options) (*process, error) {
 	if o.Settings.Cluster.Backup.Bucket == "" {
 		return nil, &Misconfigured{errors.New("--backup-only needs a second bucket: set NETSY_BACKUP_BUCKET (--backup-bucket)")}
@@ -92,17 +93,17 @@ func newCopyProcess(ctx context.Context, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := d.masterKey(); errors.Is(err, fs.ErrNotExist) { // the file may yet be delivered
+	if _, err := d.masterKey(); errors.Is(err, fs.ErrNotExist) { // the key file may appear later
 		return nil, err
 	} else if err != nil {
 		return nil, &Misconfigured{err}
 	}
 	err = d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) })
-	d.store = keyring.OpenReadOnly(ctx, d.store, o.Settings.Cluster.Encryption.Key) // while its KMS is away, each pass fails and says so
+	d.store = keyring.OpenReadOnly(ctx, d.store, o.Settings.Cluster.Encryption.Key) // while the KMS is unavailable, each pass fails with that cause
 	return d, err
 }
 
-// CopyOnce brings the copy in the second bucket up to date, and tidies it.
+// CopyOnce brings the copy in the second bucket up to date, and deletes its expired objects.
 func CopyOnce(ctx context.Context, o Options, dir string, report bool) (backup.Result, error) {
 	d, err := newCopyProcess(ctx, o)
 	if err != nil {
@@ -111,16 +112,16 @@ func CopyOnce(ctx context.Context, o Options, dir string, report bool) (backup.R
 	return d.copyOnce(ctx, dir, report)
 }
 
-// RunCopier keeps the copy in the second bucket, and serves the health port, until ctx ends. Unless report is set
-// it never writes the cluster's bucket.
+// RunCopier maintains the copy in the second bucket and serves the health port until ctx is done. Unless report is set,
+// it never writes to the cluster's bucket.
 func RunCopier(ctx context.Context, o Options, dir string, report bool) error {
 	d, err := newCopyProcess(ctx, o)
 	if err != nil {
-		return unlessGivenUp(ctx, o.Logger, err)
+		return unlessStopped(ctx, o.Logger, err)
 	}
 	c, err := d.newCopier(ctx, dir, report, backup.NewMetrics(d.metrics), nil)
 	if err != nil {
-		return unlessGivenUp(ctx, o.Logger, err)
+		return unlessStopped(ctx, o.Logger, err)
 	}
 	health, err := d.openHealth()
 	if err != nil {
@@ -128,7 +129,7 @@ func RunCopier(ctx context.Context, o Options, dir string, report bool) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { c.Run(ctx); return nil })
-	g.Go(func() error { return d.tellManager(ctx, func() (bool, string) { return true, copierLine(c) }) })
+	g.Go(func() error { return d.notifyManager(ctx, func() (bool, string) { return true, copierLine(c) }) })
 	g.Go(func() error { return health.serve(ctx, d.copierHealth(c)) })
 	return g.Wait()
 }
@@ -140,7 +141,7 @@ func copierLine(c *backup.Copier) string {
 	return fmt.Sprintf("the copy is at revision %d", c.Result().Revision)
 }
 
-// copierHealth is like a compactor's: alive as long as it answers, and ready unless its last pass failed.
+// copierHealth serves the copier's health port. The copier is always live, and ready unless its last pass failed.
 func (d *process) copierHealth(c *backup.Copier) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
@@ -157,10 +158,11 @@ func (d *process) copierHealth(c *backup.Copier) http.Handler {
 	return mux
 }
 
-// secondBucket checks that the second bucket can be listed. The copier probes it, because that leaves objects there.
+// secondBucket checks that the second bucket can be listed. Testing writes is left to the copier, because it leaves
+// objects behind.
 func (c *checks) secondBucket(ctx context.Context) {
 	storage, err := config.ParseBucket(c.Cluster.Backup.Bucket)
-	if err != nil || storage.Open().MissingDir() { // there is none, or it will be made
+	if err != nil || storage.Open().MissingDir() { // none is configured, or the copier will create it
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)

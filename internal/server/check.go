@@ -23,8 +23,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// How long --check waits: for the bucket, longer than its client tries again by itself, and for
-// each of the other processes.
+// Timeouts of --check. bucketTimeout outlasts the storage client's own retries, and dialTimeout applies to each peer.
 const (
 	bucketTimeout = 30 * time.Second
 	dialTimeout   = 5 * time.Second
@@ -103,7 +102,7 @@ func (c *checks) note(what string, err error) {
 	fmt.Fprintf(c.out, "ok      %s\n", what)
 }
 
-// bucket returns the store if it can be used. A directory that isn't there is left so.
+// bucket opens and probes the bucket, and returns nil if it is unusable. It doesn't create a missing directory.
 func (c *checks) bucket(ctx context.Context) objectstore.Store {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
@@ -163,9 +162,9 @@ func (c *checks) keyring(ctx context.Context, once bool) {
 	}
 }
 
-// others connects to the cluster's other processes, as far as the bucket names any.
+// others connects to each registered node and to the leading elector.
 func (c *checks) others(ctx context.Context) {
-	// Without a CA only the network can be tried, because nobody accepts a key that isn't in the bucket.
+	// Without a CA, only TCP can be tested: peers reject a certificate that isn't published in the bucket.
 	connect := func(ctx context.Context, addr string, _ identity.Expect) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// TestCodesAreDocumented: who acts on a code finds it in docs/health.md.
+// Every readiness code is documented in docs/health.md.
 func TestCodesAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../../docs/health.md")
 	if err != nil {

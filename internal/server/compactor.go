@@ -19,16 +19,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// RunCompactor runs a compactor with its health port until ctx ends or it can't go on. dir
-// is for the snapshot in the making.
+// RunCompactor runs a compactor and its health port until ctx is done or a fatal error occurs. dir holds each snapshot
+// while it is built.
 func RunCompactor(ctx context.Context, o Options, interval time.Duration, dir string) error {
-	return againWithKey(ctx, o, func() error { return runCompactor(ctx, o, interval, dir) })
+	return restartWithKey(ctx, o, func() error { return runCompactor(ctx, o, interval, dir) })
 }
 
 func runCompactor(ctx context.Context, o Options, interval time.Duration, dir string) error {
 	d, err := newStoreProcess(ctx, o)
 	if err != nil {
-		return unlessGivenUp(ctx, o.Logger, err)
+		return unlessStopped(ctx, o.Logger, err)
 	}
 	health, err := d.openHealth()
 	if err != nil {
@@ -36,22 +36,22 @@ func runCompactor(ctx context.Context, o Options, interval time.Duration, dir st
 	}
 	defer d.leave(ctx)
 	if err := d.admit(ctx, keyring.RoleCompactor); err != nil {
-		return errors.Join(unlessGivenUp(ctx, o.Logger, err), health.close())
+		return errors.Join(unlessStopped(ctx, o.Logger, err), health.close())
 	}
 	if err := retry.Prove(ctx, d.store, d.log); err != nil {
-		return errors.Join(unlessGivenUp(ctx, o.Logger, err), health.close())
+		return errors.Join(unlessStopped(ctx, o.Logger, err), health.close())
 	}
 	c := d.newCompactor(dir)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return d.followKeys(ctx) })
 	g.Go(func() error { return c.Run(ctx, interval) })
 	g.Go(func() error { return d.keepCopy(ctx, dir, nil) })
-	g.Go(func() error { return d.tellManager(ctx, func() (bool, string) { return true, compactorLine(c) }) })
+	g.Go(func() error { return d.notifyManager(ctx, func() (bool, string) { return true, compactorLine(c) }) })
 	g.Go(func() error { return health.serve(ctx, d.compactorHealth(c)) })
 	return g.Wait()
 }
 
-// CompactOnce makes one pass.
+// CompactOnce runs a single compaction pass.
 func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, error) {
 	d, err := newStoreProcess(ctx, o)
 	if err != nil {
@@ -77,7 +77,7 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	return report, errors.Join(err, copyErr)
 }
 
-// PlanCompaction says what a pass would do. It changes nothing.
+// PlanCompaction returns the plan of a compaction pass without executing it.
 func PlanCompaction(ctx context.Context, o Options) (compactor.Plan, error) {
 	d, err := newStoreProcess(ctx, o)
 	if err != nil {
@@ -92,11 +92,11 @@ func PlanCompaction(ctx context.Context, o Options) (compactor.Plan, error) {
 	return d.newCompactor("").Plan(ctx)
 }
 
-// compactBesideNode runs a compactor in a node's process until ctx ends. The node goes on if the compactor can't.
-func (d *process) compactBesideNode(ctx context.Context, n *node.Node) error {
-	o := d.compactorOptions(d.DataDir) // the node has the metrics of snapshots and of the log
+// compactInNode runs a compactor in a node's process until ctx is done. If the compactor fails, the node continues.
+func (d *process) compactInNode(ctx context.Context, n *node.Node) error {
+	o := d.compactorOptions(d.DataDir) // the node has already registered the snapshot and log metrics
 	o.Logger, o.Metrics, o.Node = d.log.Named("compactor"), compactor.NewMetrics(d.metrics), n
-	_ = compactor.New(adjusted(o, d.options.Adjust.Compactor)).Run(ctx, compactor.DefaultInterval) // it has logged the pass that failed
+	_ = compactor.New(adjusted(o, d.options.Adjust.Compactor)).Run(ctx, compactor.DefaultInterval) // Run has logged the failure
 	return nil
 }
 
@@ -119,7 +119,7 @@ func (d *process) compactorOptions(dir string) compactor.Options {
 	}
 }
 
-// compactorID names the process to people; nothing depends on it.
+// compactorID returns a name for the process. It is only displayed, so it need not be unique.
 func (d *process) compactorID() string {
 	if d.NodeID != "" {
 		return d.NodeID
@@ -130,20 +130,20 @@ func (d *process) compactorID() string {
 	return "compactor"
 }
 
-// compactorLine is how the compactor is, for people.
+// compactorLine returns a one-line status for the service manager.
 func compactorLine(c *compactor.Compactor) string {
 	last := c.Last()
 	switch {
 	case last == nil:
-		return "at the first pass"
+		return "running the first pass"
 	case last.Err != nil:
 		return "the last pass failed: " + last.Err.Error()
 	}
 	return "last pass " + last.At.UTC().Format(time.RFC3339) + ": " + string(last.Report.Outcome)
 }
 
-// compactorHealth: a restart mends nothing that a compactor could suffer from, so it is
-// alive as long as it answers. It is ready unless its last pass failed.
+// compactorHealth serves the compactor's health port. A restart fixes none of a compactor's problems, so it is always
+// live. It is ready unless its last pass failed.
 func (d *process) compactorHealth(c *compactor.Compactor) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {

@@ -18,27 +18,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
-// This file gives a server an object store that outlives its credentials. The providers' libraries read a key
-// once, but a server may start before the key is there, and must not be restarted to get the next one: its disk may
-// hold writes that only the next key can bring to the bucket.
-
 const (
-	// lookEvery is the least time between two looks at the files. A request makes the look, so an idle store makes none.
-	lookEvery = time.Second
-	// retryAfter is the pause after changed files could not be used. The attempt may have delayed a request by seconds.
+	// reloadEvery is the minimum time between checks of the credential files. Requests trigger the checks, so an idle
+	// store makes none.
+	reloadEvery = time.Second
+	// retryAfter is the pause after a failed reload, which may have delayed a request by seconds.
 	retryAfter = 15 * time.Second
 	// openTimeout bounds the wait for a service that hands out credentials.
 	openTimeout = 30 * time.Second
 )
 
-// openReloadingStore is open.Open for a server. While credentials can't be fetched yet, the store's requests fail with
-// objectstore.ErrUnavailable. When the files of the credentials change, later requests use the new ones.
+// openReloadingStore is open.Open for a server. Until credentials are available, requests fail with
+// objectstore.ErrUnavailable. When the credential files change, later requests use the new contents.
+//
+// The providers' libraries read credentials only once. But a server may start before they exist, and must not need a
+// restart after a rotation: its disk may hold writes that only the new credentials can upload.
 func openReloadingStore(ctx context.Context, cfg open.Config, log hclog.Logger) (objectstore.Store, error) {
 	if cfg.Provider == open.ProviderFile {
 		return open.Open(ctx, cfg)
 	}
 	s := &reloadingStore{cfg: cfg, log: log}
-	if s.look(ctx); s.state.Load().store == nil && !objectstore.Retryable(s.state.Load().err) {
+	if s.reload(ctx); s.state.Load().store == nil && !objectstore.Retryable(s.state.Load().err) {
 		return nil, s.state.Load().err
 	}
 	return s, nil
@@ -49,27 +49,27 @@ type reloadingStore struct {
 	log   hclog.Logger
 	state atomic.Pointer[state]
 
-	looking  sync.Mutex // guards nextLook; nobody waits for it
-	nextLook time.Time
+	reloading  sync.Mutex // guards nextReload; only taken with TryLock
+	nextReload time.Time
 }
 
 // state is the outcome of an attempt to open the store.
 type state struct {
-	store objectstore.Store // nil: err says why
+	store objectstore.Store // nil if err is set
 	err   error
-	files [sha256.Size]byte // as they were before the attempt, so that a change during it is noticed
+	files [sha256.Size]byte // digest of the files before the attempt, so that a concurrent change is noticed
 }
 
-// look opens the store if it isn't open yet, or if its files have changed.
-func (s *reloadingStore) look(ctx context.Context) {
-	if !s.looking.TryLock() {
+// reload opens the store if it isn't open yet, or if its credential files have changed.
+func (s *reloadingStore) reload(ctx context.Context) {
+	if !s.reloading.TryLock() {
 		return
 	}
-	defer s.looking.Unlock()
-	if time.Now().Before(s.nextLook) {
+	defer s.reloading.Unlock()
+	if time.Now().Before(s.nextReload) {
 		return
 	}
-	s.nextLook = time.Now().Add(lookEvery)
+	s.nextReload = time.Now().Add(reloadEvery)
 	was, files := s.state.Load(), digest(s.cfg.CredentialFiles())
 	isOpen := was != nil && was.store != nil
 	if isOpen && was.files == files {
@@ -80,27 +80,27 @@ func (s *reloadingStore) look(ctx context.Context) {
 	st, err := open.Open(ctx, s.cfg)
 	switch {
 	case isOpen && err != nil:
-		s.log.Warn("the files of the credentials have changed and can't be used, so the earlier credentials stay",
+		s.log.Warn("the credential files have changed and can't be used; keeping the previous credentials",
 			"event", logevent.CredentialsUnusable, "error", err)
-		s.nextLook = time.Now().Add(retryAfter)
+		s.nextReload = time.Now().Add(retryAfter)
 		return
 	case isOpen:
-		s.log.Info("the files of the credentials have changed, and were read again", "event", logevent.CredentialsChanged)
+		s.log.Info("the credential files have changed and were reloaded", "event", logevent.CredentialsChanged)
 	}
-	s.state.Store(&state{st, patient(err), files})
+	s.state.Store(&state{st, asOutage(err), files})
 }
 
 func digest(files []string) [sha256.Size]byte {
 	var all []byte
 	for _, file := range files {
-		b, _ := os.ReadFile(file) // opening the store says what is wrong with a file that it needs
+		b, _ := os.ReadFile(file) // open.Open reports a required file that can't be read
 		all = append(append(all, b...), 0)
 	}
 	return sha256.Sum256(all)
 }
 
-// patient turns a lack of credentials into an outage, which servers wait out. No request was sent.
-func patient(err error) error {
+// asOutage turns missing credentials into an outage, which servers wait out. No request was sent, so retrying is safe.
+func asOutage(err error) error {
 	e, ok := errors.AsType[*objectstore.Error](err)
 	if !ok || !errors.Is(err, objectstore.ErrNoCredentials) {
 		return err
@@ -110,15 +110,15 @@ func patient(err error) error {
 	return &outage
 }
 
-// do makes one request with the present credentials.
+// do makes one request with the current credentials.
 func do[T any](ctx context.Context, s *reloadingStore, request func(objectstore.Store) (T, error)) (result T, err error) {
-	s.look(ctx)
+	s.reload(ctx)
 	now := s.state.Load()
 	if now.store == nil {
 		return result, now.err
 	}
 	result, err = request(now.store)
-	return result, patient(err) // Azure looks for an identity only at the first request
+	return result, asOutage(err) // Azure looks for an identity only at the first request
 }
 
 func (s *reloadingStore) Get(ctx context.Context, key string) (*objectstore.Object, error) {
@@ -159,11 +159,11 @@ func (s *reloadingStore) String() string {
 	return s.cfg.Provider + "://" + path.Join(s.cfg.Bucket, s.cfg.Prefix)
 }
 
-// closeStore closes the connections of a store that Open has returned, where the provider's library allows that.
+// closeStore closes the connections of a store from openReloadingStore, if the provider's library supports that.
 func closeStore(st objectstore.Store) {
 	if s, ok := st.(*reloadingStore); ok {
 		if c, ok := s.state.Load().store.(io.Closer); ok {
-			_ = c.Close() // connections also close when they have been idle
+			_ = c.Close() // idle connections time out anyway
 		}
 	}
 }

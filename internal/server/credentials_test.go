@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
-// fixture is a machine without any credentials, and a server that notes how the last request was signed.
+// fixture is an environment without credentials, and a server that records the signature of the last request.
 type fixture struct {
 	*testing.T
 	cfg    open.Config
@@ -58,12 +58,12 @@ func (f *fixture) write(name, text string) {
 }
 
 func (f *fixture) put(s objectstore.Store) error {
-	s.(*reloadingStore).nextLook = time.Time{}
+	s.(*reloadingStore).nextReload = time.Time{}
 	_, err := s.Put(f.Context(), "k", []byte("v"), objectstore.Always())
 	return err
 }
 
-// openWaiting opens a store whose credentials are yet to come.
+// openWaiting opens a store whose credentials don't exist yet.
 func (f *fixture) openWaiting() objectstore.Store {
 	f.Helper()
 	s, err := openReloadingStore(f.Context(), f.cfg, hclog.NewNullLogger())

@@ -17,20 +17,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// electionPolicy: nodes and electors ask for members, and so may people.
+// electionPolicy lets nodes, electors and administrators list the members.
 var electionPolicy = identity.Policy{
 	pb.Election_ListMembers_FullMethodName: {identity.RolePeer, identity.RoleElector, identity.RoleAdmin},
 }
 
-// RunElector runs an elector with its health port until ctx ends or it can't go on.
+// RunElector runs an elector and its health port until ctx is done or a fatal error occurs.
 func RunElector(ctx context.Context, o Options) error {
-	return againWithKey(ctx, o, func() error { return runElector(ctx, o) })
+	return restartWithKey(ctx, o, func() error { return runElector(ctx, o) })
 }
 
 func runElector(ctx context.Context, o Options) error {
 	d, err := newProcess(ctx, o)
 	if err != nil {
-		return unlessGivenUp(ctx, o.Logger, err)
+		return unlessStopped(ctx, o.Logger, err)
 	}
 	port, err := d.openHealth()
 	if err != nil {
@@ -38,10 +38,10 @@ func runElector(ctx context.Context, o Options) error {
 	}
 	defer d.leave(ctx)
 	if err := d.join(ctx, identity.RoleElector); err != nil {
-		return errors.Join(unlessGivenUp(ctx, o.Logger, err), port.close())
+		return errors.Join(unlessStopped(ctx, o.Logger, err), port.close())
 	}
 	if err := retry.Prove(ctx, d.store, d.log); err != nil {
-		return errors.Join(unlessGivenUp(ctx, o.Logger, err), port.close())
+		return errors.Join(unlessStopped(ctx, o.Logger, err), port.close())
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	var e *elector.Elector
@@ -55,7 +55,7 @@ func runElector(ctx context.Context, o Options) error {
 	g.Go(func() error { return d.followKeys(ctx) })
 	g.Go(func() error { return d.watchCertificates(ctx, e.ClusterState) })
 	g.Go(func() error {
-		return d.tellManager(ctx, func() (bool, string) { r := d.electorReadiness(e); return r.OK, r.Line() })
+		return d.notifyManager(ctx, func() (bool, string) { r := d.electorReadiness(e); return r.OK, r.Line() })
 	})
 	health, closePage := d.withStatusPage(d.electorHealth(e), config.ElectorProgram, e.ClusterState, e.Status)
 	defer closePage()
@@ -63,7 +63,7 @@ func runElector(ctx context.Context, o Options) error {
 	return g.Wait()
 }
 
-// newElector makes an elector that runs beside the node own, or alone if that is nil.
+// newElector creates an elector. own is the node in the same process, or nil for a standalone elector.
 func (d *process) newElector(leaderID string, own pb.PeerServer) (*elector.Elector, error) {
 	c, measures := d.Cluster, instrumented.NewMetrics(nil)
 	d.electorReach = &measures.Reach
@@ -121,9 +121,9 @@ func (d *process) electorHealth(e *elector.Elector) http.Handler {
 			electorReadiness
 		}{d.NodeID, r})
 	}
-	// A restart mends nothing that an elector could suffer from.
+	// A restart fixes none of an elector's problems, so it is always live.
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, d.electorReadiness(e)) })
-	// One that stands by is as ready as it can be.
+	// A standby elector counts as ready.
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		r := d.electorReadiness(e)
 		answer(w, r.OK, r)

@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// An elector whose cluster can't begin works, and isn't ready, and says why.
+// If the cluster can't be bootstrapped, its elector is live but not ready, and reports the reason.
 func TestElectorReadiness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New(time.Now)
@@ -48,7 +48,7 @@ func TestElectorReadiness(t *testing.T) {
 		go func() { done <- e.Run(ctx) }()
 		time.Sleep(time.Minute)
 		expect("/healthz", http.StatusOK, `"ok":true`)
-		expect("/readyz", http.StatusServiceUnavailable, `"code":"origin_refused","reason":"origin: cluster.json is missing`)
+		expect("/readyz", http.StatusServiceUnavailable, `"code":"origin_refused","reason":"bootstrap: cluster.json is missing`)
 		if err := store.Delete(t.Context(), registry.MembersKey, objectstore.Always()); err != nil {
 			t.Fatal(err)
 		}
@@ -61,8 +61,8 @@ func TestElectorReadiness(t *testing.T) {
 	})
 }
 
-// TestElectorInWaitingAsks: an elector in waiting asks the leading one whether it is there. One that
-// looks at the lock instead costs 24 requests to object storage a minute.
+// A standby elector polls the leader directly. Polling the lock instead would cost 24 requests to object storage per
+// minute.
 func TestElectorInWaitingAsks(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

@@ -10,30 +10,30 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
 
-// ElectorCode says in one stable word how an elector is; docs/health.md lists them.
+// ElectorCode is a stable identifier of an elector's state. docs/health.md lists the codes.
 type ElectorCode string
 
 const (
 	ElectorInOffice      ElectorCode = "in_office"      // ready
-	ElectorStandingBy    ElectorCode = "standing_by"    // ready: another leads, or is about to
-	ElectorOriginRefused ElectorCode = "origin_refused" // the cluster can't begin because of what is in the bucket
-	ElectorStorageAway   ElectorCode = "storage_away"   // object storage doesn't answer, or takes no writes
-	ElectorHeldUp        ElectorCode = "held_up"        // somebody has to see to it: a damaged document, a missing permission
+	ElectorStandingBy    ElectorCode = "standing_by"    // ready: another elector leads, or is about to
+	ElectorOriginRefused ElectorCode = "origin_refused" // the bucket's contents prevent bootstrapping
+	ElectorStorageAway   ElectorCode = "storage_away"   // object storage is unavailable, or refuses writes
+	ElectorHeldUp        ElectorCode = "held_up"        // needs an operator: a damaged document or a missing permission
 
 	ElectorExpired ElectorCode = "certificate_expired" // its certificate or the CA's has expired: it can't connect to nodes
 )
 
 var electorCodes = []ElectorCode{ElectorInOffice, ElectorStandingBy, ElectorOriginRefused, ElectorStorageAway, ElectorHeldUp, ElectorExpired}
 
-// electorReadiness is what /readyz says of an elector.
+// electorReadiness is an elector's response to /readyz.
 type electorReadiness struct {
 	OK       bool        `json:"ok"`
 	Code     ElectorCode `json:"code"`
-	Reason   string      `json:"reason"` // for people; empty if OK
+	Reason   string      `json:"reason"` // human-readable; empty if OK
 	IsLeader bool        `json:"in_office"`
 }
 
-// Line is r for people.
+// Line formats r as one line of text.
 func (r electorReadiness) Line() string {
 	if r.OK {
 		return "ready, " + string(r.Code)
@@ -41,8 +41,8 @@ func (r electorReadiness) Line() string {
 	return fmt.Sprintf("not ready (%s): %s", r.Code, r.Reason)
 }
 
-// classifyElector is the rule. away is of object storage, by this elector's own requests: its lock may be
-// refused where other writes are taken.
+// classifyElector derives an elector's readiness. unavailable must cover only the elector's own requests, because the
+// bucket may refuse its lock while accepting other writes.
 func classifyElector(isLeader bool, held error, unavailable instrumented.Outage) electorReadiness {
 	r := electorReadiness{IsLeader: isLeader}
 	switch {

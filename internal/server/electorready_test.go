@@ -17,8 +17,8 @@ func TestElectorJudged(t *testing.T) {
 		isLeader    bool
 		held        error
 		unavailable error
-		since       time.Duration // ago
-		last        time.Duration // ago
+		since       time.Duration // age of the first failure
+		last        time.Duration // age of the last failure
 		code        ElectorCode
 		ok          bool
 		reason      string
@@ -30,7 +30,7 @@ func TestElectorJudged(t *testing.T) {
 		{false, denied, unavailable, time.Minute, 0, ElectorStorageAway, false, "since"},
 		{true, nil, unavailable, instrumented.Patience - 1, 0, ElectorInOffice, true, ""},
 		{true, nil, unavailable, instrumented.Patience, 0, ElectorStorageAway, false, ": get: unavailable"},
-		{false, nil, unavailable, time.Minute, time.Minute, ElectorStandingBy, true, ""}, // one failure, and nobody has asked again
+		{false, nil, unavailable, time.Minute, time.Minute, ElectorStandingBy, true, ""}, // one failure, and no request since
 		{false, nil, unavailable, time.Minute, time.Minute - instrumented.Patience + 1, ElectorStandingBy, true, ""},
 		{false, nil, unavailable, time.Minute, time.Minute - instrumented.Patience, ElectorStorageAway, false, "since"},
 		{false, held, unavailable, time.Minute, 0, ElectorStorageAway, false, "since"},

@@ -17,8 +17,8 @@ import (
 // localKeyringPoll is how often the keyring is read from a directory, where requests cost nothing.
 const localKeyringPoll = 2 * time.Second
 
-// openKeys gives the process's store its keys, or makes sure that the bucket needs none. It waits for the bucket and for
-// a KMS. The process calls leave when it has stopped, also after an error.
+// openKeys attaches the keyring to the process's store, or checks that the bucket needs none. It waits for the bucket
+// and the KMS. The process must call leave when it stops, even if openKeys failed.
 func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 	master, err := d.masterKey()
 	if err != nil || d.decision.WithoutKey {
@@ -26,7 +26,7 @@ func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 	}
 	o := keyring.Options{
 		Store: d.store, Master: master, Role: role, Name: d.compactorID(), Dir: d.DataDir, Logger: d.log.Named("keyring"),
-		Waiting: d.awaitsKey,
+		Waiting: d.setKeyWait,
 	}
 	if master != nil {
 		o.Metrics = keyring.NewMetrics(d.metrics)
@@ -50,7 +50,7 @@ func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 	return err
 }
 
-// readKeys is openKeys for a single pass of the compactor. It waits for nothing, and makes no keyring.
+// readKeys is openKeys for a command that runs once. It doesn't wait, and creates no keyring.
 func (d *process) readKeys(ctx context.Context) error {
 	master, err := d.masterKey()
 	if err != nil {
@@ -89,18 +89,18 @@ func (d *process) masterKey() (keyring.Master, error) {
 	return master, err
 }
 
-// awaitsKey notes why the start waits for the master key; nil: it no longer does.
-func (d *process) awaitsKey(cause error) {
+// setKeyWait records why startup is waiting for the master key. A nil cause clears the reason.
+func (d *process) setKeyWait(cause error) {
 	if cause == nil {
 		d.keyAwaited.Store(nil)
 		return
 	}
 	reason := "waiting for the master key: " + cause.Error()
 	d.keyAwaited.Store(&reason)
-	d.tellStatus(reason)
+	d.setStatus(reason)
 }
 
-// followKeys follows the keyring until ctx ends, or the process's master key is retired.
+// followKeys tracks changes to the keyring until ctx is done or the process's master key is retired.
 func (d *process) followKeys(ctx context.Context) error {
 	if d.decision.WithoutKey {
 		return d.awaitKeyring(ctx)

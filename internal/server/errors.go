@@ -12,15 +12,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Misconfigured is an error of what the process was told.
+// Misconfigured wraps an error in the process's settings, which a restart can't fix.
 type Misconfigured struct{ Err error }
 
 func (m *Misconfigured) Error() string { return m.Err.Error() }
 func (m *Misconfigured) Unwrap() error { return m.Err }
 
-// unlessGivenUp returns the error of a service's start, or nil if the start was stopped and the error is no fault. An
-// outage of the bucket is none: the start would have waited it out, and a request that a stop interrupts may report it.
-func unlessGivenUp(ctx context.Context, log hclog.Logger, err error) error {
+// unlessStopped returns a startup error, or nil if it only results from a request to stop. That includes an outage of
+// the bucket: startup would have waited it out, and an interrupted request may be reported as one.
+func unlessStopped(ctx context.Context, log hclog.Logger, err error) error {
 	stopped := ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx)) || bucket.IsOutage(err))
 	if !stopped {
 		return err
@@ -29,7 +29,8 @@ func unlessGivenUp(ctx context.Context, log hclog.Logger, err error) error {
 	return nil
 }
 
-// InBucketTerms rewords err for a process that has no cluster file, whose fields would mean nothing to the reader.
+// InBucketTerms rewords err to refer to --bucket instead of the cluster file's fields, for a process that has no
+// cluster file.
 func InBucketTerms(err error) error { return &inBucketTerms{err} }
 
 type inBucketTerms struct{ err error }

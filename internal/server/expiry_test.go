@@ -12,7 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// The certificate of a running node expires: /readyz and the findings say so, and a new one mends it without a restart.
+// When a running node's certificate expires, /readyz and the findings report it. A new certificate fixes that without a
+// restart.
 func TestCertificateExpires(t *testing.T) {
 	w := newWorld(t)
 	r := w.run(t, 1)

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// TestStartGivenUp: who stops a start is told of no failure, but of one that is another's.
+// Stopping a process during startup is not a failure, but unrelated errors are still reported.
 func TestStartGivenUp(t *testing.T) {
 	stopped, stop := context.WithCancelCause(t.Context())
 	stop(errors.New("terminated"))
@@ -30,15 +30,15 @@ func TestStartGivenUp(t *testing.T) {
 		{t.Context(), objectstore.ErrUnavailable, objectstore.ErrUnavailable},
 		{stopped, broken, broken},
 		{t.Context(), broken, broken},
-		{t.Context(), cancelled, cancelled}, // not on request
+		{t.Context(), cancelled, cancelled}, // no stop was requested
 	} {
-		if got := unlessGivenUp(c.ctx, hclog.NewNullLogger(), c.err); got != c.want {
+		if got := unlessStopped(c.ctx, hclog.NewNullLogger(), c.err); got != c.want {
 			t.Errorf("%v is %v, want %v", c.err, got, c.want)
 		}
 	}
 }
 
-// TestStopDuringStart: each service, stopped while object storage is opened and probed.
+// Each server can be stopped while it opens and probes object storage.
 func TestStopDuringStart(t *testing.T) {
 	w := newWorld(t)
 	ctx, stop := context.WithCancel(t.Context())

@@ -14,18 +14,18 @@ import (
 	"golang.org/x/net/netutil"
 )
 
-// healthPort is served from the start on, which may last as long as object storage is away: a probe
-// that got no answer would have the process restarted again and again.
+// healthPort answers probes throughout startup, which lasts as long as object storage is unavailable. Unanswered probes
+// would cause a restart loop.
 type healthPort struct {
 	handler atomic.Pointer[http.Handler]
 	end     context.CancelFunc
-	ended   chan error // of capacity 1
+	ended   chan error // buffered; receives the server's result
 }
 
-// openHealth opens the port. Until serve is called it says that the process is starting.
+// openHealth opens the port. Until serve is called, it reports that the process is starting.
 func (d *process) openHealth() (*healthPort, error) {
 	p := &healthPort{ended: make(chan error, 1)}
-	if d.BindHealth == "" { // a node in etcd's place has none
+	if d.BindHealth == "" { // a node started with etcd's flags has no health port
 		p.end = sync.OnceFunc(func() { p.ended <- nil })
 		return p, nil
 	}
@@ -36,7 +36,7 @@ func (d *process) openHealth() (*healthPort, error) {
 	var ctx context.Context
 	ctx, p.end = context.WithCancel(context.Background())
 	p.use(d.startingHealth())
-	go func() { p.ended <- serveHTTP(ctx, l, d.withProfiles(p)) }() // ends with p.end
+	go func() { p.ended <- serveHTTP(ctx, l, d.withProfiles(p)) }() // stopped by p.end
 	return p, nil
 }
 
@@ -56,23 +56,23 @@ func (p *healthPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	(*p.handler.Load()).ServeHTTP(w, r)
 }
 
-// serve lets h answer until ctx ends.
+// serve switches the port to h, and blocks until ctx is done.
 func (p *healthPort) serve(ctx context.Context, h http.Handler) error {
 	p.use(h)
 	defer context.AfterFunc(ctx, p.end)()
 	return <-p.ended
 }
 
-// close is for a start that fails.
+// close shuts the port down after a failed start.
 func (p *healthPort) close() error {
 	p.end()
 	return <-p.ended
 }
 
-// codeStarting is what every process says until it is at work.
+// codeStarting is the readiness code of every process during startup.
 const codeStarting = "starting"
 
-// startingReason says why a process that starts isn't ready.
+// startingReason returns the reason why a starting process isn't ready.
 func (d *process) startingReason() string {
 	if unavailable := d.reach.Away(); unavailable.Err != nil {
 		return unavailable.Describe()
@@ -95,23 +95,22 @@ func (d *process) startingHealth() http.Handler {
 	return mux
 }
 
-// writeHealth answers a probe: 200 or 503, which is all that most look at, and why.
+// writeHealth answers a probe with status 200 or 503, and with v as the JSON body.
 func writeHealth(w http.ResponseWriter, ok bool, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	if !ok {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
-	_ = json.NewEncoder(w).Encode(v) // the reader may have gone; there is nobody to tell
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client has disconnected
 }
 
-// Bounds of the health port, which has no login: it must not use up the process's files and
-// memory.
+// The health port is unauthenticated, so these limits keep its clients from exhausting file descriptors and memory.
 const (
-	healthConnections   = 512              // twice the status page's viewers; probes and scrapers are a handful
-	healthHeaderTimeout = 5 * time.Second  // of a request's head, which is one packet
-	healthWriteTimeout  = 30 * time.Second // of an answer, metrics being the longest; scrapers wait for 10 s
-	healthIdleTimeout   = 90 * time.Second // between requests: longer than scrapes are apart
+	healthConnections   = 512              // twice the status page's viewer limit; probes and scrapers need only a few
+	healthHeaderTimeout = 5 * time.Second  // request headers fit in one packet
+	healthWriteTimeout  = 30 * time.Second // /metrics is the largest response, and scrapers wait 10 s
+	healthIdleTimeout   = 90 * time.Second // longer than a scrape interval
 )
 
 // serveHTTP serves h on l, the health port, until ctx ends.

@@ -23,8 +23,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// TestHealthPortIsBounded: whoever takes all connections of the health port and does nothing
-// with them has them for a while only, and others are answered then.
+// A client that holds all of the health port's connections is timed out, after which other clients are served.
 func TestHealthPortIsBounded(t *testing.T) {
 	endless := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for r.URL.Path == "/long" {
@@ -34,8 +33,8 @@ func TestHealthPortIsBounded(t *testing.T) {
 		}
 	})
 	for name, c := range map[string]struct {
-		ask    string // by those who take the connections
-		answer bool   // which they read
+		ask    string // the request sent on each held connection
+		answer bool   // whether the response is read
 		until  time.Duration
 	}{
 		"silent":          {"", false, healthHeaderTimeout},
@@ -86,7 +85,7 @@ func TestHealthPortIsBounded(t *testing.T) {
 	}
 }
 
-// TestHealthWhileStarting: probes get answers from the start on, which say what it waits for.
+// Probes are answered during startup, with the reason for the wait.
 func TestHealthWhileStarting(t *testing.T) {
 	d := &process{Process: &config.Process{BindHealth: "127.0.0.1:0", NodeID: "n"}, metrics: prometheus.NewRegistry()}
 	measures := instrumented.NewMetrics(nil)

@@ -13,10 +13,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// ErrSuperseded is the result of a node with Options.ExitIfSuperseded whose place another node has taken.
+// ErrSuperseded is returned by a node with Options.ExitIfSuperseded after another node has replaced it.
 var ErrSuperseded = errors.New("another member has taken over")
 
-// successorInterval is the pause between checks for a successor. They make no request to the bucket while the node works.
+// successorInterval is the time between checks for a successor. While the node is healthy, they make no requests to the
+// bucket.
 const successorInterval = 2 * time.Second
 
 // awaitSuccessor returns ErrSuperseded if n has served without ever reaching a peer, and a Primary that it can't reach
@@ -33,7 +34,7 @@ func (d *process) awaitSuccessor(ctx context.Context, n *node.Node) error {
 		if r := n.Readiness(); r.OK() && r.Warning.Code != node.CodeNoElector {
 			continue
 		}
-		if p, ok := d.unreachablePrimary(ctx); ok && vouchesFor(d.renewedLock(ctx), p.NodeID) {
+		if p, ok := d.unreachablePrimary(ctx); ok && showsRunning(d.renewedLock(ctx), p.NodeID) {
 			return fmt.Errorf("%w: %s is the Primary, and can't be reached at %s", ErrSuperseded, p.NodeID, p.PeerAddress())
 		}
 	}

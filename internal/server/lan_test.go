@@ -53,7 +53,7 @@ func (l *lan) must(err error) {
 	}
 }
 
-// fastDir is t.TempDir in memory, where possible: hundreds of starts would wait for the disk.
+// fastDir is like t.TempDir, but uses memory where possible, so that hundreds of starts don't wait for the disk.
 func fastDir(t *testing.T) string {
 	dir, err := os.MkdirTemp("/dev/shm", "netsy-server-")
 	if err != nil {
@@ -63,11 +63,11 @@ func fastDir(t *testing.T) string {
 	return dir
 }
 
-// command is what somebody types to start a server.
+// command holds the settings with which an operator starts a server.
 type command struct {
 	role           string // node (with an elector), bare-node, elector, compactor, or once
 	name, dir, key string
-	ca             string // empty: trust through the bucket
+	ca             string // empty for trust through the bucket
 	store          objectstore.Store
 }
 
@@ -79,10 +79,10 @@ type host struct {
 	node   *node.Node
 	cancel context.CancelFunc
 	done   chan struct{}
-	err    error // once done is closed
+	err    error // valid once done is closed
 }
 
-// start returns once the server runs, or has ended.
+// start returns once the server is running or has exited.
 func (l *lan) start(c command) *host {
 	ctx, cancel := context.WithCancel(l.Context())
 	h := &host{command: c, lan: l, port: bufconn.Listen(16 << 10), cancel: cancel, done: make(chan struct{})}
@@ -175,7 +175,7 @@ func (h *host) stop() {
 	<-h.done
 }
 
-// failure returns the error with which the server has ended, if it has.
+// failure returns the server's error if it has exited, and otherwise nil.
 func (h *host) failure() error {
 	select {
 	case <-h.done:
@@ -185,7 +185,7 @@ func (h *host) failure() error {
 	}
 }
 
-// put writes the one key of these tests, as soon as the node takes writes.
+// put writes the test key as soon as the node accepts writes.
 func (h *host) put(value string) *pb.PutResponse {
 	h.lan.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Second) {
@@ -199,7 +199,7 @@ func (h *host) put(value string) *pb.PutResponse {
 	}
 }
 
-// serves checks that the node has the data of the given cluster, and takes a write.
+// serves checks that the node has the given cluster's data and accepts a write.
 func (h *host) serves(cluster string) {
 	h.lan.Helper()
 	if had := h.put(cluster).PrevKv; had == nil && cluster != "" || had != nil && string(had.Value) != cluster {

@@ -11,16 +11,17 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 )
 
-// Electors and compactors get the master key first in a rolling restart, but they make no keyring in a plain cluster's
-// bucket (admission.Decision). They work without the key, and start again with it once there is a keyring.
+// In a rolling restart, electors and compactors get the master key first, but they must not create a keyring for an
+// unencrypted cluster (admission.Decision.WithoutKey). They run without the key, and restart in-process once a keyring
+// exists.
 
-// keyringAwaitedEvery delays the switch to encryption only a little, and costs about 0.20 USD a month on S3.
-const keyringAwaitedEvery = 5 * time.Second
+// keyringPoll is short enough to barely delay the switch to encryption. The polling costs about 0.20 USD a month on S3.
+const keyringPoll = 5 * time.Second
 
 var errKeyringMade = errors.New("the bucket now has a keyring")
 
-// awaitKeyring returns errKeyringMade once the bucket has a keyring, or nil when ctx ends. It also waits for a KMS that
-// is down, because otherwise all electors would stop electing at once to wait for it.
+// awaitKeyring returns errKeyringMade once the bucket has a keyring, or nil when ctx is done. It keeps waiting while
+// the KMS is down, because otherwise all electors would restart and block on the KMS at the same time.
 func (d *process) awaitKeyring(ctx context.Context) error {
 	master, err := keyring.ParseMaster(d.Cluster.Encryption.Key)
 	if err != nil {
@@ -29,31 +30,31 @@ func (d *process) awaitKeyring(ctx context.Context) error {
 	keyring.NewMetrics(d.metrics).SetPending()
 	d.log.Warn("the cluster is not encrypted: this process uses its master key once a node has been restarted with it",
 		"event", logevent.EncryptionPending)
-	for wait.For(ctx, keyringAwaitedEvery) == nil {
+	for wait.For(ctx, keyringPoll) == nil {
 		attempt, cancel := context.WithTimeout(ctx, bucketTimeout)
 		_, err := keyring.Open(attempt, d.store, master)
 		cancel()
 		switch {
-		case err == nil, errors.Is(err, keyring.ErrWrongKey): // the start refuses a wrong key
+		case err == nil, errors.Is(err, keyring.ErrWrongKey): // the restart reports a wrong key
 			return errKeyringMade
 		case !errors.Is(err, keyring.ErrNoKeyring) && ctx.Err() == nil:
-			d.log.Warn("the keyring can't be opened; this process goes on without it", "event", logevent.MasterKeyAwaited, "error", err)
+			d.log.Warn("the keyring can't be opened; continuing without it", "event", logevent.MasterKeyAwaited, "error", err)
 		}
 	}
 	return nil
 }
 
-// callsForKey reports whether err has ended a process because it worked without its key.
-func callsForKey(err error) bool {
+// needsKey reports whether err stopped a process that was running without its key.
+func needsKey(err error) bool {
 	return errors.Is(err, errKeyringMade) || errors.Is(err, encryption.ErrKeyNeeded)
 }
 
-// againWithKey calls run, and calls it again if it has ended for the lack of a key that the process has.
-func againWithKey(ctx context.Context, o Options, run func() error) error {
+// restartWithKey calls run, and calls it again whenever it stops because the configured key has become necessary.
+func restartWithKey(ctx context.Context, o Options, run func() error) error {
 	backoff := wait.Backoff{First: 10 * time.Millisecond, Longest: time.Minute}
 	for {
 		err := run()
-		if o.Settings.Cluster.Encryption.Key == "" || !callsForKey(err) || errors.As(err, new(*Misconfigured)) {
+		if o.Settings.Cluster.Encryption.Key == "" || !needsKey(err) || errors.As(err, new(*Misconfigured)) {
 			return err
 		}
 		o.Logger.Info("starting again, with the master key", "event", logevent.EncryptionPending, "reason", err)

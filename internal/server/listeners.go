@@ -24,9 +24,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// A node's client listeners and metrics listeners, as etcd has them. docs/client-listeners.md is for their operators.
+// Client listeners and metrics listeners behave like etcd's. See docs/client-listeners.md.
 
-// openListenerTLS loads the files of the listeners that have TLS, if there are any.
+// openListenerTLS loads the listeners' certificate files, if any listener uses TLS.
 func (d *process) openListenerTLS() (err error) {
 	if o, ok := d.Listeners.TLS(); ok {
 		o.Logger, o.Metrics = d.log.Named("identity"), d.tls
@@ -67,12 +67,12 @@ func (d *process) openClientListeners() ([]node.Listener, error) {
 	return listeners, nil
 }
 
-// endpoints returns the sockets that the given settings name.
+// endpoints returns the endpoints that the given flags configure.
 func (d *process) endpoints(flags ...string) []config.Endpoint {
 	return slices.DeleteFunc(d.Listeners.Endpoints(), func(e config.Endpoint) bool { return !slices.Contains(flags, e.Flag) })
 }
 
-// listener describes an endpoint that has been opened, and says so in the log.
+// listener logs that an endpoint is open, and returns its configuration.
 func (d *process) listener(e config.Endpoint) *identity.Listener {
 	d.log.Info("listening", "event", logevent.ListenerOpen, "setting", e.Variable(), "address", e.Address, "plain", e.Plain, "tls", e.TLS)
 	l := &identity.Listener{Plain: e.Plain, BothSchemes: d.Listeners.AdvertisesBothSchemes(), Logger: d.log, Metrics: d.tls}
@@ -82,13 +82,13 @@ func (d *process) listener(e config.Endpoint) *identity.Listener {
 	return l
 }
 
-// ownFiles is how many open files the connections of client listeners leave to the node itself.
-const ownFiles = 2048
+// reservedFDs is the number of file descriptors that client connections must leave for the node itself.
+const reservedFDs = 2048
 
-// connectionsEach returns how many connections each of several client listeners takes at once. Anybody may be able to
-// connect to one, and must not use up the files that the node needs for its disk, its peers and the bucket.
+// connectionsEach returns the connection limit of each client listener. A listener may be open to anyone, and its
+// clients must not use up the file descriptors that the node needs for its disk, its peers and the bucket.
 func connectionsEach(files, listeners int) int {
-	return max(1, (files-min(ownFiles, files/2))/listeners)
+	return max(1, (files-min(reservedFDs, files/2))/listeners)
 }
 
 func openFileLimit() int {
@@ -97,14 +97,14 @@ func openFileLimit() int {
 	return int(min(limit.Cur, 1<<20))
 }
 
-// metricsListeners answer from the process's start on, for the same reason as the health port.
+// metricsListeners answer throughout startup, for the same reason as healthPort.
 type metricsListeners struct {
 	metrics http.Handler
 	handler atomic.Pointer[http.Handler]
 	close   func() error
 }
 
-// openMetricsListeners opens them. Until use is called they say that the node is starting.
+// openMetricsListeners opens the metrics listeners. Until use is called, they report that the node is starting.
 func (d *process) openMetricsListeners() (*metricsListeners, error) {
 	endpoints := d.endpoints(config.ListenMetricsFlag)
 	sockets, err := listenAt(endpoints)
@@ -125,7 +125,7 @@ func (d *process) openMetricsListeners() (*metricsListeners, error) {
 		l := d.listener(e)
 		l.NoGRPC = "this listener serves metrics and probes only: use an address of --" + config.ListenClientFlag
 		opts, web := l.Server()
-		// This server has no services. It accepts the connections, and tells gRPC's clients where to go.
+		// This server has no services. It accepts the connections, and points gRPC clients to the right address.
 		s := grpc.NewServer(slices.Concat(etcdapi.GRPCOptions(), opts, []grpc.ServerOption{grpc.UnknownServiceHandler(noService)})...)
 		g.Go(func() error {
 			defer s.Stop()
@@ -153,7 +153,7 @@ func (m *metricsListeners) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	(*m.handler.Load()).ServeHTTP(w, r)
 }
 
-// listenAt opens several endpoints, or none.
+// listenAt opens all endpoints. If one fails, it closes the others.
 func listenAt(endpoints []config.Endpoint) ([]net.Listener, error) {
 	var sockets []net.Listener
 	for _, e := range endpoints {
@@ -177,7 +177,7 @@ func listenAtOne(e config.Endpoint) (net.Listener, error) {
 	case err == nil:
 		return l, nil
 	case e.Network != "unix":
-		return nil, port{e.Variable(), e.Address}.inWords(err)
+		return nil, port{e.Variable(), e.Address}.explain(err)
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, fmt.Errorf("%s: %s is another process's socket, or a file of another kind: stop that process, or choose another path",
 			e.Variable(), e.Address)

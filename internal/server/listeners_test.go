@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// TestUnixSocketInTheWay: only the socket of a process that has ended is replaced.
+// An existing socket file is replaced only if its process has exited.
 func TestUnixSocketInTheWay(t *testing.T) {
 	t.Chdir(t.TempDir()) // a socket's path must be short
 	open := func(path string) (net.Listener, error) {

@@ -13,17 +13,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What a process needs of its machine: ports and directories.
-
-// port is an address to listen on, and the setting that says so.
+// port is an address to listen on, and the name of its setting.
 type port struct{ setting, addr string }
 
-// listen opens several ports, or none.
+// listen opens all ports. If one fails, it closes the others.
 func listen(ports ...port) (ls []net.Listener, err error) {
 	for _, p := range ports {
 		l, err := net.Listen("tcp", p.addr)
 		if err != nil {
-			return nil, errors.Join(p.inWords(err), closeAll(ls))
+			return nil, errors.Join(p.explain(err), closeAll(ls))
 		}
 		ls = append(ls, l)
 	}
@@ -37,12 +35,12 @@ func (p port) openUnless(given net.Listener) (net.Listener, error) {
 	}
 	l, err := net.Listen("tcp", p.addr)
 	if err != nil {
-		return nil, p.inWords(err)
+		return nil, p.explain(err)
 	}
 	return l, nil
 }
 
-func (p port) inWords(err error) error {
+func (p port) explain(err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%s: %s is already in use: stop the process that listens there, or choose another port", p.setting, p.addr)
@@ -62,9 +60,8 @@ func closeAll(ls []net.Listener) error {
 	return errors.Join(errs...)
 }
 
-// checkDataDir says why a node couldn't work in dir: it, or the nearest directory above that
-// exists, can't be written, or it holds files of another user, such as root after a start by
-// hand. access is unix.Access.
+// checkDataDir returns an error if a node can't use dir: dir or its nearest existing parent isn't writable, or dir
+// holds another user's files, such as root's after a manual start. access is unix.Access outside tests.
 func checkDataDir(dir string, access func(path string, mode uint32) error) error {
 	at := dir
 	st, err := os.Stat(at)
@@ -81,7 +78,7 @@ func checkDataDir(dir string, access func(path string, mode uint32) error) error
 		if errors.Is(err, syscall.EROFS) {
 			return fmt.Errorf("NETSY_DATA_DIR: %s is on a read-only file system: mount that writable, or name another directory", at)
 		}
-		return fmt.Errorf("NETSY_DATA_DIR: %s is not writable by user %s (%w): make it that user's (chown), or name another directory", at, userName(), err)
+		return fmt.Errorf("NETSY_DATA_DIR: %s is not writable by user %s (%w): change its owner (chown), or name another directory", at, userName(), err)
 	}
 	if at != dir {
 		return nil // it doesn't exist yet

@@ -31,14 +31,14 @@ func TestPortsInWords(t *testing.T) {
 	if want := "NETSY_BIND_HEALTH: " + taken.Addr().String() + " is already in use"; err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	ls, err := listen(port{"NETSY_BIND_CLIENT", free}) // it was given back
+	ls, err := listen(port{"NETSY_BIND_CLIENT", free}) // the failed call released the port
 	if err = errors.Join(err, closeAll(ls)); err != nil {
 		t.Error(err)
 	}
 	for cause, says := range map[error]string{
 		syscall.EADDRNOTAVAIL: "X: a:1 is not an address of this machine", syscall.EACCES: "X: this user may not listen on a:1", syscall.EMFILE: "X: too many open files",
 	} {
-		if got := (port{"X", "a:1"}).inWords(os.NewSyscallError("bind", cause)).Error(); !strings.Contains(got, strings.TrimPrefix(says, "X: ")) || !strings.HasPrefix(got, "X: ") {
+		if got := (port{"X", "a:1"}).explain(os.NewSyscallError("bind", cause)).Error(); !strings.Contains(got, strings.TrimPrefix(says, "X: ")) || !strings.HasPrefix(got, "X: ") {
 			t.Errorf("%v: got %s, want %s", cause, got, says)
 		}
 	}
@@ -55,7 +55,7 @@ func TestCheckDataDir(t *testing.T) {
 	}
 	for _, tc := range []struct{ dir, closed, says string }{
 		{root, "", ""},
-		{root, filepath.Join(root, "lost+found"), ""}, // a file system's own
+		{root, filepath.Join(root, "lost+found"), ""}, // created by the file system
 		{filepath.Join(root, "new", "deep"), "", ""},
 		{root, root, "NETSY_DATA_DIR: " + root + " is not writable by user " + userName()},
 		{filepath.Join(root, "new", "deep"), root, root + " is not writable"},
@@ -75,7 +75,7 @@ func TestCheckDataDir(t *testing.T) {
 	}
 }
 
-// TestCheck runs --check beside a cluster of one node.
+// TestCheck runs --check while a single-node cluster is running.
 func TestCheck(t *testing.T) {
 	w := newWorld(t)
 	first := w.run(t, 1)
@@ -102,7 +102,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestCheckChangesNothing: no directory is made for a bucket, and no node that is gone hides.
+// --check creates no directories, and reports a registered node that is down.
 func TestCheckChangesNothing(t *testing.T) {
 	w := newWorld(t)
 	store, err := open.Open(t.Context(), w.cluster.Storage.Open())

@@ -14,16 +14,15 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// electorClient asks the leading elector. It finds it through the lock object,
-// and again whenever the one it knows doesn't answer.
+// electorClient calls the leading elector. It reads the leader's address from the lock, and reads it again after a
+// failed call.
 type electorClient struct {
 	d *process
 
 	mu   sync.Mutex
-	conn *grpc.ClientConn // nil: look it up
+	conn *grpc.ClientConn // nil until the leader has been looked up
 }
 
-// members returns the elector's members.
 func (c *electorClient) members(ctx context.Context) ([]*pb.Member, error) {
 	conn, err := c.connect(ctx)
 	if err != nil {
@@ -65,7 +64,6 @@ func (c *electorClient) forget(conn *grpc.ClientConn) error {
 	return conn.Close()
 }
 
-// close ends the client.
 func (c *electorClient) close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -29,8 +29,8 @@ const (
 	listsEnd    = "<!-- end -->\n"
 )
 
-// TestMetricsPage compares docs/metrics.md with what two running nodes, one of them Primary
-// with a leading elector within it, and a compactor have registered.
+// TestMetricsPage compares docs/metrics.md with the metrics of a compactor and two nodes, one of which is the Primary
+// and runs the leading elector.
 func TestMetricsPage(t *testing.T) {
 	w := newWorld(t)
 	w.cluster.QuotaMB = 1024
@@ -101,10 +101,10 @@ func ranCompactor(t *testing.T, settings *config.Process) *prometheus.Registry {
 	return d.metrics
 }
 
-// described takes a metric's description apart; the library shows it only as text.
+// described parses a metric's description, which the library exposes only as text.
 var described = regexp.MustCompile(`^Desc\{fqName: "([^"]*)", help: "(.*?)", (?:unit: "[^"]*", )?constLabels: \{(.*)\}, variableLabels: \{(.*)\}\}$`)
 
-// presence says of the parts that belong to a role when they are there; TestRoles proves it.
+// presence documents when the metrics of each role are exported. TestRoles verifies it.
 var presence = map[string]string{
 	"netsy_backup":  "Only in a process that keeps a second bucket.\n\n",
 	"netsy_elector": "Only while the elector leads.\n\n",
@@ -114,7 +114,7 @@ var presence = map[string]string{
 	"netsy_office":  "Only in a process with an elector.\n\n",
 }
 
-// plainer has shorter words than the gRPC library's own.
+// plainer replaces the gRPC library's help texts with shorter ones.
 var plainer = map[string]string{
 	"grpc_server_handled_total":      "RPCs completed, by code.",
 	"grpc_server_handling_seconds":   "Time to handle an RPC.",
@@ -123,8 +123,8 @@ var plainer = map[string]string{
 	"grpc_server_started_total":      "RPCs started.",
 }
 
-// lists writes a list for each part of Netsy, from descriptions rather than
-// values: a metric with labels has no value before something happens.
+// lists renders a list of metrics for each subsystem. It uses descriptions instead of samples, because a metric with
+// labels has no samples until it is first used.
 func lists(t *testing.T, regs ...*prometheus.Registry) string {
 	t.Helper()
 	items, types := map[string][]string{}, map[string]string{} // items by part
@@ -161,13 +161,14 @@ func addItems(t *testing.T, items map[string][]string, types map[string]string, 
 	}
 }
 
-// item names a histogram as such; the page says how to tell the other types by their names.
+// item renders one metric. Only histograms are marked, because the page explains how to recognize the other types by
+// name.
 func item(t *testing.T, name, kind, labels, help string) string {
 	t.Helper()
-	if kind == "" && !strings.HasSuffix(name, "_total") { // else it has labels, and nothing has happened yet
+	if kind == "" && !strings.HasSuffix(name, "_total") { // the type is unknown for a metric without samples
 		t.Errorf("%s has no value by which to know its type: make something happen that gives it one", name)
 	}
-	if kind == "gauge" && strings.HasPrefix(name, "etcd_") && strings.HasSuffix(name, "_total") { // as it is in etcd
+	if kind == "gauge" && strings.HasPrefix(name, "etcd_") && strings.HasSuffix(name, "_total") { // etcd names these gauges like counters
 		return fmt.Sprintf("- `%s` (gauge): %s", name, help)
 	}
 	if kind != "" && (kind == "counter") != strings.HasSuffix(name, "_total") {
@@ -182,12 +183,12 @@ func item(t *testing.T, name, kind, labels, help string) string {
 	return fmt.Sprintf("- `%s`: %s", name, help)
 }
 
-// constant leaves the names of labels that are always the same.
+// constant strips the values from constant labels.
 func constant(labels string) string {
 	return regexp.MustCompile(`="[^"]*"`).ReplaceAllString(labels, "")
 }
 
-// partOf is netsy_{part}_ or the prefix of a library.
+// partOf returns the first two words of a metric's name, which identify its subsystem.
 func partOf(name string) string {
 	words := strings.SplitN(name, "_", 3)
 	return words[0] + "_" + words[1]

@@ -10,18 +10,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// Network is a server's way to the other servers of its cluster.
+// Network connects a server to the other servers of its cluster.
 type Network interface {
 	node.Dialer
 	admission.Prober
 
-	// Trust returns how the servers recognise each other.
+	// Trust returns how the servers authenticate each other.
 	Trust() registry.Trust
 	// Handshake returns nil if the server that want describes answers at address. That server need not accept the caller.
 	Handshake(ctx context.Context, address string, want identity.Expect) error
 }
 
-// network returns the way to the other servers. Without a CA it can be used once join has made the certificate.
+// network returns the process's Network. Without a CA, prepareNetwork or join must have created a certificate first.
 func (d *process) network() Network {
 	if !d.usesTCP() {
 		return d.options.Network(d.source)

@@ -24,19 +24,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
 
-// compaction returns how often the Primary compacts history by itself, 0 being never, and how much of it stays: with
-// profile kubernetes what kube-apiserver itself keeps with its defaults.
+// compaction returns the interval of automatic compaction, or 0 if it is off, and how much history it retains. The
+// default retention matches kube-apiserver's.
 func compaction(c *config.Cluster) (interval, retention time.Duration) {
 	if c.EtcdAPI == config.APIEtcd && c.CompactionRetention == 0 {
-		return 0, 0 // its clients say when, by the Compact RPC
+		return 0, 0 // clients call the Compact RPC themselves
 	}
 	return c.CompactionInterval, cmp.Or(c.CompactionRetention, node.DefaultCompactionWindow)
 }
 
-// progressInterval is how often a quiet watch is told the revision, if it asked to be. It is what
-// kubeadm sets for etcd, whose own default of 10 minutes is longer than kube-apiserver keeps history:
-// a watch of something that rarely changes would resume, after a node went away, at a revision that
-// is compacted, and its cache would have to be read anew.
+// progressInterval is how often an idle watch gets a progress notification, if it requested them. kubeadm sets the same
+// value for etcd, whose default of 10 minutes is longer than kube-apiserver keeps history. With that default, a watch
+// on a rarely changed resource would resume at a compacted revision after a node failure, and its cache would have to
+// be reloaded.
 const progressInterval = 5 * time.Second
 
 func stoppedDuringStart(o Options) error {
@@ -51,7 +51,7 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 	}
 	recallNodeID(ctx, o.Settings)
 	notStarted := func(err error) error {
-		if err = unlessGivenUp(ctx, o.Logger, err); err == nil && s.hadData {
+		if err = unlessStopped(ctx, o.Logger, err); err == nil && s.hadData {
 			return stoppedDuringStart(o)
 		}
 		return err
@@ -98,11 +98,12 @@ func (d *process) openNode(ctx context.Context, members node.MembersFunc) (*node
 	if err := d.join(ctx, identity.RolePeer); err != nil {
 		return nil, err
 	}
-	d.tellStatus("opening the data directory and registering the node")
+	d.setStatus("opening the data directory and registering the node")
 	return d.newNode(ctx, members)
 }
 
-// serveNode runs n and its companions. If one of them fails, the node stops as it does when ctx ends.
+// serveNode runs n and the process's other components. If one of them fails, the node stops as it does when ctx is
+// done.
 func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPort) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -115,8 +116,8 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 
 	var err error
 	if d.WithElector {
-		// The data directory is locked, so no other process lives under this name:
-		// after a crash the elector's lock needn't be waited for.
+		// The data directory is locked, so no other running process has this leader id. After a crash the elector can
+		// therefore take its lock back without waiting.
 		if d.elector, err = d.newElector("node-"+d.NodeID+"/"+n.Incarnation(), n.PeerServer()); err != nil {
 			stop(nil) // only Run closes the node
 			return errors.Join(err, n.Run(ctx), health.close())
@@ -141,19 +142,19 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 		}
 		return err
 	})
-	d.startChores(ctx, g, n)
+	d.startTasks(ctx, g, n)
 
 	if err = n.Run(ctx); errors.Is(err, node.ErrReload) {
 		stop(errReloading)
 	}
 	stop(nil)
 	if errors.Is(err, node.ErrRemoved) && !errors.Is(err, node.ErrDiskNeeded) {
-		err = nil // the process ends as it does on SIGTERM
+		err = nil // exit as on SIGTERM
 	}
 	if d.elector != nil && err == nil {
 		d.elector.AwaitDeregistration(electing, d.NodeID)
 	}
-	// Only the leading elector has heard that the node left, and it deregisters nobody while there is no Primary.
+	// Only the leading elector knows that the node has left, and it deregisters no node while there is no Primary.
 	wasLeading := d.elector != nil && d.elector.IsLeader()
 	stopped()
 	if err = errors.Join(g.Wait(), err); err == nil && wasLeading && d.Bucket != "" {
@@ -162,8 +163,8 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 	return err
 }
 
-// startChores starts the work beside a node that ends as soon as the node is asked to stop.
-func (d *process) startChores(ctx context.Context, g *errgroup.Group, n *node.Node) {
+// startTasks starts the background tasks that end as soon as the node is asked to stop.
+func (d *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Node) {
 	if d.Bucket != "" {
 		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
 	}
@@ -171,7 +172,7 @@ func (d *process) startChores(ctx context.Context, g *errgroup.Group, n *node.No
 		g.Go(func() error { return d.awaitSuccessor(ctx, n) })
 	}
 	if d.WithCompactor {
-		g.Go(func() error { return d.compactBesideNode(ctx, n) })
+		g.Go(func() error { return d.compactInNode(ctx, n) })
 		isPrimary := func() bool { return n.ClusterState().GetPrimary().GetNodeId() == d.NodeID }
 		g.Go(func() error { return d.keepCopy(ctx, d.DataDir, isPrimary) })
 	} else if d.BackupBucket != "" {
@@ -179,7 +180,7 @@ func (d *process) startChores(ctx context.Context, g *errgroup.Group, n *node.No
 			"event", logevent.SettingDoubtful, "setting", "NETSY_BACKUP_BUCKET")
 	}
 	g.Go(func() error {
-		return d.tellManager(ctx, func() (bool, string) {
+		return d.notifyManager(ctx, func() (bool, string) {
 			r := n.Readiness()
 			return r.OK(), text.CompleteCommands(r.Line(), text.FixedFlags(d.ClusterFlags()...))
 		})

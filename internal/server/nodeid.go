@@ -7,13 +7,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-// recallNodeID gives a node without a configured id the one in its data directory, because a recreated container keeps
-// its volume but not its host name. A cloned disk thus claims its original's id, and meets the checks for duplicate ids.
+// recallNodeID takes the node id from the data directory unless one is configured, because a recreated container keeps
+// its volume but not its host name. A cloned disk therefore claims the original's id, which the check for duplicate ids
+// catches.
 func recallNodeID(ctx context.Context, p *config.Process) {
 	if !p.NodeIDFromHost {
 		return
 	}
-	if peeked, err := mvcc.Peek(ctx, p.DataDir); err == nil && peeked.NodeID != "" { // the start reports an unusable directory
+	if peeked, err := mvcc.Peek(ctx, p.DataDir); err == nil && peeked.NodeID != "" { // startup reports an unusable directory later
 		p.NodeID, p.NodeIDFromHost = peeked.NodeID, false
 	}
 }

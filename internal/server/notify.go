@@ -9,24 +9,22 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 )
 
-// pollInterval is how often a process looks at itself for its service manager: a state that
-// nothing tells of shows within a second.
+// pollInterval is how often the process's status is polled for the service manager.
 const pollInterval = time.Second
 
-// errReloading ends the companions of a node that will start again in the same process.
+// errReloading stops the other components when a node is about to restart in the same process.
 var errReloading = fmt.Errorf("the node reloads its copy: %w", context.Canceled)
 
-// tellManager tells the service manager, if there is one, when the process is ready for the
-// first time, how it is, and that it stops when ctx ends. look says how the process is.
-// It waits for the word of readiness, which is tried at each look until it is out. Nothing
-// depends on the rest.
-func (d *process) tellManager(ctx context.Context, poll func() (ready bool, line string)) error {
+// notifyManager reports the results of poll to the service manager, if there is one, until ctx is done. It then reports
+// that the process is stopping. Only the readiness notification is retried until it succeeds, because the manager waits
+// for it.
+func (d *process) notifyManager(ctx context.Context, poll func() (ready bool, line string)) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	told, warned := false, false
 	for {
 		ready, line := poll()
-		d.tellStatus(line)
+		d.setStatus(line)
 		if ready && !told && !warned {
 			d.log.Info("ready", "event", logevent.ProcessReady, "state", line)
 		}
@@ -35,31 +33,31 @@ func (d *process) tellManager(ctx context.Context, poll func() (ready bool, line
 			told = err == nil
 			if !told && !warned {
 				warned = true
-				d.log.Warn("the service manager can't be told that the start is over; trying again every second", "event", logevent.ManagerUntold, "error", err)
+				d.log.Warn("can't notify the service manager that the process is ready; retrying every second", "event", logevent.ManagerUntold, "error", err)
 			}
 		}
 		select {
 		case <-ctx.Done():
-			if cause := context.Cause(ctx); errors.Is(cause, errReloading) || d.decision.WithoutKey && callsForKey(cause) {
-				return nil // it starts again, and systemd would kill a service that says it stops and doesn't
+			if cause := context.Cause(ctx); errors.Is(cause, errReloading) || d.decision.WithoutKey && needsKey(cause) {
+				return nil // the server restarts in-process, and systemd would kill it after STOPPING=1
 			}
-			d.untold(d.manager.Stopping())
-			d.tellStatus("stopping")
+			d.logNotifyError(d.manager.Stopping())
+			d.setStatus("stopping")
 			return nil
 		case <-tick.C:
 		}
 	}
 }
 
-// tellStatus shows a line in the service manager.
-func (d *process) tellStatus(line string) {
+// setStatus sets the status line that the service manager shows.
+func (d *process) setStatus(line string) {
 	d.status.Store(&line)
-	d.untold(d.manager.Status(line))
+	d.logNotifyError(d.manager.Status(line))
 }
 
-// untold notes that the service manager didn't hear what it needn't.
-func (d *process) untold(err error) {
+// logNotifyError logs the failure of an optional notification.
+func (d *process) logNotifyError(err error) {
 	if err != nil {
-		d.log.Debug("the service manager can't be told", "error", err)
+		d.log.Debug("can't notify the service manager", "error", err)
 	}
 }

@@ -14,8 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
 )
 
-// TestReadinessIsToldAgain: a service manager that can't be told at first is told later, and the
-// process goes on meanwhile. The log says so once.
+// A failed readiness notification is logged once and retried, while the process keeps running.
 func TestReadinessIsToldAgain(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "notify")
 	t.Setenv("NOTIFY_SOCKET", name)
@@ -23,13 +22,13 @@ func TestReadinessIsToldAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var log bytes.Buffer // read when all is over
+	var log bytes.Buffer // read only after the goroutine has exited
 	d := &process{manager: manager, log: hclog.New(&hclog.LoggerOptions{Output: &log})}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	polls, seen, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	go func() {
-		ended <- d.tellManager(ctx, func() (bool, string) {
+		ended <- d.notifyManager(ctx, func() (bool, string) {
 			select {
 			case polls <- struct{}{}:
 			case <-seen:
@@ -37,7 +36,7 @@ func TestReadinessIsToldAgain(t *testing.T) {
 			return true, "ready"
 		})
 	}()
-	for range 3 { // at the third, two were in vain
+	for range 3 { // by the third poll, two attempts have failed
 		select {
 		case <-polls:
 		case err := <-ended:

@@ -21,19 +21,19 @@ import (
 type Options struct {
 	Settings *config.Process
 	Logger   hclog.Logger
-	Manager  *sdnotify.Notifier // nil: there is no service manager
+	Manager  *sdnotify.Notifier // nil if there is no service manager
 	Profiles http.Handler       // serves /debug/pprof/ on the health port; may be nil
 
 	// Store is the cluster's bucket. If it is nil, the server opens the bucket that Settings name.
 	Store objectstore.Store
-	// Network, if set, replaces TCP and TLS. The server then opens no port, and Started must serve its node and elector.
-	// The function is given the certificate that the server has published in the bucket, or nil in a cluster with a CA.
+	// Network, if set, replaces TCP and TLS. The server then opens no port, and Started must serve its node and
+	// elector. The function receives the server's self-signed certificate, or nil in a cluster with a CA.
 	Network func(*identity.Source) Network
 
 	Sockets Sockets
 	Adjust  Adjust
 
-	// Initial is what etcd's flags say of a new node's cluster; nil unless the node runs in etcd's place.
+	// Initial holds etcd's --initial-cluster flags. It is nil unless the node was started with etcd's flags.
 	Initial *admission.Initial
 	// Membership is the node's name and peer URLs from etcd's flags. If it is nil, they are derived from Settings.
 	Membership *node.Membership
@@ -50,17 +50,17 @@ type Options struct {
 // Sockets are a node's ports that are already open. RunNode closes them, and opens the missing ones.
 type Sockets struct{ Client, Peer, Health net.Listener }
 
-// Close closes those that are still open.
+// Close closes the sockets that are still open.
 func (s Sockets) Close() {
 	for _, l := range []net.Listener{s.Client, s.Peer, s.Health} {
 		if l != nil {
-			_ = l.Close() // it fails if the socket's server has closed it
+			_ = l.Close() // fails if its server has already closed it
 		}
 	}
 }
 
-// Adjust has the last word on the options of the server's parts, for values that Settings can't express.
-// Each function may be nil.
+// Adjust overrides the options of the server's components, for values that Settings can't express. Each function may be
+// nil.
 type Adjust struct {
 	Node      func(*node.Options)
 	Elector   func(*elector.Options)

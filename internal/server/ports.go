@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// addPorts gives a node its sockets, with their TLS and their rules of access.
+// addPorts adds the sockets, their TLS configuration and their access policies to a node's options.
 func (d *process) addPorts(o *node.Options) error {
 	policy := etcdapi.Policy(etcdapi.Profile(d.Cluster.EtcdAPI))
 	clientOpts, err := d.serverOptions(identity.ClientPort, policy)
@@ -60,8 +60,8 @@ func (d *process) openPorts() (client, peer net.Listener, err error) {
 	return client, peer, nil
 }
 
-// peerPolicy says who may call what on the peer port. Where the node has no election port or no client port of its
-// own, the peer port serves electors and netsyctl in their place.
+// peerPolicy returns the access policy of the peer port. If the node has no election port or no client port, the peer
+// port also serves electors or netsyctl, respectively.
 func (d *process) peerPolicy() identity.Policy {
 	policy := maps.Clone(peer.Policy)
 	if d.BindElection == "" {

@@ -12,18 +12,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// nodeStart is what outlasts the attempts to start a node.
+// nodeStart holds the state that is shared by all attempts to start a node.
 type nodeStart struct {
 	hadData bool
 	health  *healthPort // nil until an attempt has opened it
 	started bool
 }
 
-// RunNode runs a node until ctx ends or the node can't go on. An elector and a compactor run beside it if the settings
-// say so. Only a result of nil means that the cluster no longer needs the data directory.
+// RunNode runs a node until ctx is done or a fatal error occurs, together with an elector and a compactor if the
+// settings enable them. Only a nil result means that the cluster no longer needs the data directory.
 //
-// A node with data waits through every error of the bucket, and answers /keepz meanwhile. If it exited, a scaling group
-// would delete a disk that may hold writes which the bucket lacks. A node without data reports a refusal at once.
+// A node with data retries after any fault of the bucket, and answers /keepz meanwhile. If it exited, a scaling group
+// would delete a disk that may hold writes that the bucket lacks. A node without data fails as soon as the bucket
+// refuses it.
 func RunNode(ctx context.Context, o Options) error {
 	defer o.Sockets.Close()
 	s := &nodeStart{hadData: mayHoldData(ctx, o.Settings.DataDir)}

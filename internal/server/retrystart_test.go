@@ -105,7 +105,7 @@ func TestStartWithoutBucket(t *testing.T) {
 	}
 }
 
-// A log without any chunk has no gap, and a successor would take it for a new cluster's.
+// A log that has lost all chunks shows no gap, so a successor would mistake it for a new cluster's log.
 func TestLastNodeKeepsItsDiskWithoutALog(t *testing.T) {
 	l := newLoneNode(t)
 	stop := l.start(t)

@@ -16,8 +16,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// TestRoles takes all roles from a node that lives on, by cutting it off from object
-// storage: metrics go and come with them.
+// TestRoles cuts a running node off from object storage, so that it loses its roles. Each role's metrics must disappear
+// and appear with the role.
 func TestRoles(t *testing.T) {
 	first, second := newWorld(t).runningNodes(t)
 	first.showsRoles(t, "netsy_primary_", "netsy_elector_")
@@ -40,19 +40,19 @@ func TestRoles(t *testing.T) {
 	}
 }
 
-// tryPut puts something. Nobody may learn what comes of it: it is what a Primary has to
-// have under way to notice that object storage is gone.
+// tryPut starts a Put and ignores its outcome. A Primary needs a write in flight to notice that object storage is
+// unavailable.
 func (r *running) tryPut(t *testing.T) {
 	t.Helper()
 	kv, ended := clientpb.NewKVClient(r.dial(t, "client-of-"+r.d.NodeID)), make(chan struct{})
-	go func() { // ends with the test's context, or the answer
+	go func() { // exits on a response, or with the test's context
 		defer close(ended)
 		_, _ = kv.Put(t.Context(), &clientpb.PutRequest{Key: []byte("k")})
 	}()
 	t.Cleanup(func() { <-ended })
 }
 
-// roles are the prefixes of metrics that vanish.
+// roles lists the prefixes of the metrics that exist only while a node has the role.
 var roles = []string{"netsy_primary_", "netsy_elector_", "netsy_replica_"}
 
 // showsRoles waits until the metrics of those roles are shown and those of others aren't.
@@ -76,7 +76,7 @@ func (r *running) showsRoles(t *testing.T, want ...string) {
 	})
 }
 
-// counted is how many values a histogram has.
+// counted returns a histogram's sample count.
 func (r *running) counted(t *testing.T, name string) uint64 {
 	t.Helper()
 	series := r.series(t, name)
@@ -86,7 +86,7 @@ func (r *running) counted(t *testing.T, name string) uint64 {
 	return series[0].GetHistogram().GetSampleCount()
 }
 
-// series are those of one metric.
+// series returns the series of one metric.
 func (r *running) series(t *testing.T, name string) []*dto.Metric {
 	t.Helper()
 	families, err := r.d.metrics.Gather()
@@ -101,7 +101,7 @@ func (r *running) series(t *testing.T, name string) []*dto.Metric {
 	return nil
 }
 
-// TestSeriesAreBounded: what clients do, and which, makes no series.
+// Neither clients' identities nor their requests create new series.
 func TestSeriesAreBounded(t *testing.T) {
 	first, second := newWorld(t).runningNodes(t)
 	compactor := ranCompactor(t, first.d.Process)
@@ -113,7 +113,7 @@ func TestSeriesAreBounded(t *testing.T) {
 		}
 		wg.Wait()
 	}
-	first.untilServed(t, pb.Election_ListMembers_FullMethodName) // the elector in waiting asks by itself
+	first.untilServed(t, pb.Election_ListMembers_FullMethodName) // the standby elector polls on its own
 	// On a busy machine the Primary may hedge a PUT at any time, so the series for abandoned PUTs is made beforehand.
 	abandoned, cancel := context.WithCancelCause(t.Context())
 	cancel(objectstore.ErrAbandoned)
@@ -135,9 +135,9 @@ func TestSeriesAreBounded(t *testing.T) {
 			if n > before[i][name] && before[i][name] > 0 {
 				t.Errorf("%s: %d series, %d after more of the same by other clients with other keys", name, before[i][name], n)
 			}
-			bound := 64 // of one label with a handful of values, or two
+			bound := 64 // enough for one or two labels with a few values each
 			if strings.HasPrefix(name, "grpc_") {
-				bound = 128 // methods by codes
+				bound = 128 // methods times status codes
 			}
 			if n > bound {
 				t.Errorf("%s has %d series", name, n)
@@ -146,7 +146,7 @@ func TestSeriesAreBounded(t *testing.T) {
 	}
 }
 
-// seriesOf counts series by metric, and sees to it that no label has what a client sent.
+// seriesOf counts the series of each metric, and checks that no label contains a client's input.
 func seriesOf(t *testing.T, reg *prometheus.Registry) map[string]int {
 	t.Helper()
 	families, err := reg.Gather()
@@ -167,7 +167,7 @@ func seriesOf(t *testing.T, reg *prometheus.Registry) map[string]int {
 	return out
 }
 
-// busy does some of everything that a client does, rightly and wrongly.
+// busy sends valid and invalid requests of every kind.
 func (r *running) busy(t *testing.T, who string) {
 	conn := r.dial(t, "client-"+who)
 	defer conn.Close()
@@ -209,7 +209,7 @@ func (r *running) busy(t *testing.T, who string) {
 			t.Error(err)
 		}
 	}
-	// A method that there isn't, and one that a client may not call.
+	// An unknown method, and one that a client may not call.
 	_ = conn.Invoke(ctx, "/key-"+who+"/Method", &clientpb.PutRequest{}, &clientpb.PutResponse{})
 	_, _ = clientpb.NewMaintenanceClient(conn).Defragment(ctx, &clientpb.DefragmentRequest{})
 }

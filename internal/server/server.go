@@ -1,5 +1,5 @@
-// Package server puts a node, an elector or a compactor together from its settings: object store, keyring, trust and
-// ports. It leaves signals, the environment and the exit status to package daemon, so several servers can share a program.
+// Package server assembles a node, an elector or a compactor from its settings: object store, keyring, trust and ports.
+// It leaves signals, the environment and the exit status to package daemon, so several servers can run in one program.
 package server
 
 import (
@@ -33,7 +33,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
-// process is what every server process has.
+// process holds the state that all kinds of server share.
 type process struct {
 	*config.Process
 	options  Options
@@ -41,25 +41,25 @@ type process struct {
 	metrics  *prometheus.Registry
 	store    objectstore.Store
 	source   *identity.Source
-	member   *trust.Member // nil: the cluster has a CA
-	keys     *keyring.Ring // nil: the process has no master key
+	member   *trust.Member // nil if the cluster has a CA
+	keys     *keyring.Ring // nil without a master key
 	decision admission.Decision
 	tls      *identity.Metrics
 	rpcs     *grpcprom.ServerMetrics
-	manager  *sdnotify.Notifier  // the service manager
-	reach    *instrumented.Reach // by all that this process asks of object storage
+	manager  *sdnotify.Notifier
+	reach    *instrumented.Reach // the bucket's availability, judged by all requests
 
-	elector *elector.Elector // beside a node; nil: none
+	elector *elector.Elector // the elector in a node's process, or nil
 
-	listenerTLS  *identity.ListenerTLS // of a node's listeners; nil: none has TLS
-	electorReach *instrumented.Reach   // by what its elector asks
+	listenerTLS  *identity.ListenerTLS // nil unless one of the node's listeners uses TLS
+	electorReach *instrumented.Reach   // the bucket's availability, judged by the elector's requests
 
-	keyAwaited atomic.Pointer[string] // why the start waits for the master key; nil: it doesn't
-	status     atomic.Pointer[string] // the last line of tellStatus
+	keyAwaited atomic.Pointer[string] // why startup is waiting for the master key, or nil
+	status     atomic.Pointer[string] // the last line passed to setStatus
 
 	opened []objectstore.Store // the buckets to close
 
-	// neverJoined is set on a starting node without data. Its machine must not pass as healthy.
+	// neverJoined is set while a node without data starts, so that /keepz doesn't report its machine as healthy.
 	neverJoined atomic.Bool
 }
 
@@ -75,7 +75,7 @@ func newProcess(ctx context.Context, o Options) (*process, error) {
 		return nil, fmt.Errorf("reading certificates: %w", err)
 	}
 	if d.TrustsBucket() {
-		return d, nil // join makes the source, once the health port answers
+		return d, nil // join creates the certificate later, once the health port is up
 	}
 	if !d.usesTCP() {
 		return d, nil
@@ -86,12 +86,11 @@ func newProcess(ctx context.Context, o Options) (*process, error) {
 	return d, nil
 }
 
-// newStoreProcess is newProcess for one that talks to object storage only: it has no
-// certificate.
+// newStoreProcess is newProcess for a server that talks only to object storage, and so has no certificate.
 func newStoreProcess(ctx context.Context, o Options) (*process, error) {
 	p, log := o.Settings, o.Logger
 	d := &process{Process: p, options: o, log: log, metrics: prometheus.NewRegistry(), manager: cmp.Or(o.Manager, &sdnotify.Notifier{})}
-	d.tellStatus("opening object storage")
+	d.setStatus("opening object storage")
 	d.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	promauto.With(d.metrics).NewGauge(prometheus.GaugeOpts{
 		Name: "netsy_build_info", Help: "Always 1; its labels say which build this is.", ConstLabels: prometheus.Labels{"version": version.String(), "goversion": runtime.Version()},
@@ -103,7 +102,7 @@ func newStoreProcess(ctx context.Context, o Options) (*process, error) {
 	measures := instrumented.NewMetrics(d.metrics)
 	measures.Log = log.Named("objectstore")
 	d.store, d.reach = instrumented.Wrap(st, measures), &measures.Reach
-	d.sayStart()
+	d.logStart()
 	return d, nil
 }
 
@@ -131,15 +130,15 @@ func (d *process) closeStores() {
 	}
 }
 
-// withCredentials returns how a process opens its bucket, or its second bucket.
+// withCredentials returns the configuration for opening s with the process's credentials.
 func withCredentials(s config.Storage, p *config.Process) open.Config {
 	cfg := s.Open()
 	cfg.CredentialsDir = p.CredentialsDir
 	return cfg
 }
 
-// sayStart logs what somebody who reads only this log has to know first.
-func (d *process) sayStart() {
+// logStart logs the version, the main settings and any warnings about them.
+func (d *process) logStart() {
 	v, c := version.Get(), d.Cluster
 	d.log.Info("starting", "event", logevent.ProcessStarting, "version", v.Version, "commit", v.Commit, "go", v.Go, "cluster_id", c.ClusterID, "store", d.store,
 		"quorum", c.Replication.Quorum, "heartbeat_interval", c.HeartbeatInterval, "primary_prior_timeout", c.Elector.PrimaryPriorTimeout)
@@ -148,10 +147,10 @@ func (d *process) sayStart() {
 	}
 }
 
-// serverOptions protect and measure a gRPC server.
+// serverOptions returns the options that add authorization and metrics to a gRPC server.
 func (d *process) serverOptions(port identity.Port, policy identity.Policy) ([]grpc.ServerOption, error) {
 	opts, err := d.source.ServerOptions(port, policy, d.log, d.tls)
-	return append(d.measureCalls(), opts...), err // refused calls count too
+	return append(d.measureCalls(), opts...), err // metrics come first, so that refused calls are counted
 }
 
 func (d *process) measureCalls() []grpc.ServerOption {
@@ -161,11 +160,12 @@ func (d *process) measureCalls() []grpc.ServerOption {
 	}
 }
 
-// certificatesEvery is how often the certificates' files are looked at while no
-// connection makes anybody look: for the metrics, and to report faults early.
+// certificatesEvery is how often the certificate files are checked when no handshake triggers a check. This keeps the
+// metrics current and reports problems early.
 const certificatesEvery = 30 * time.Second
 
-// watchCertificates does that until ctx ends, or follows the certificates in the bucket. known returns the elector's word.
+// watchCertificates tracks the certificate files, or the certificates in the bucket, until ctx is done. known returns
+// the latest cluster state from the elector.
 func (d *process) watchCertificates(ctx context.Context, known func() *pb.ClusterState) error {
 	var listeners sync.WaitGroup
 	defer listeners.Wait()

@@ -11,8 +11,8 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// withStatusPage is rest with the status page beside it, unless the settings say that there is
-// none. known is the elector's word, standing how the process stands; close ends the page.
+// withStatusPage adds the status page to rest, if the page is enabled. known returns the latest cluster state from the
+// elector, and status returns the process's own status. close releases the page's resources.
 func (d *process) withStatusPage(rest http.Handler, p config.Program, known func() *pb.ClusterState, status func() string) (h http.Handler, close func()) {
 	if d.StatusPage != "true" {
 		return rest, func() {}

@@ -20,7 +20,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// A node whose stop waits for an upload still follows the keyring and the certificates, and its elector keeps the lock.
+// While a stopping node waits for an upload, it still tracks the keyring and the certificates, and its elector keeps
+// the lock.
 func TestCompanionsOutliveTheStop(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -19,7 +19,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// join is admit for a node or an elector. It also gives a process without a CA its identity, and publishes that in the bucket.
+// join admits a node or an elector. Without a CA, it also creates the process's certificate and publishes it in the
+// bucket.
 func (d *process) join(ctx context.Context, role identity.Role) (err error) {
 	holder := keyring.RoleNode
 	if role == identity.RoleElector {
@@ -70,8 +71,8 @@ func (d *process) leave(ctx context.Context) {
 	}
 }
 
-// replacePrevious takes the place of a dead node with this id, even at other addresses, as after netsyctl cluster
-// forget: a machine's IP address changes without anybody's doing.
+// replacePrevious deregisters a dead node that had this node's id at other addresses, as netsyctl cluster forget would.
+// A machine's IP address can change without any action by the operator.
 func (d *process) replacePrevious(ctx context.Context) (err error) {
 	old := d.decision.Previous
 	if d.keys != nil { // the wait for a KMS may have been long
@@ -83,12 +84,12 @@ func (d *process) replacePrevious(ctx context.Context) (err error) {
 	if slices.Contains(old.PeerURLs, "https://"+d.AdvertisePeer) && slices.Contains(old.ClientURLs, "https://"+d.AdvertiseClient) {
 		return nil
 	}
-	d.log.Info("this node was registered at other addresses, where nobody answers: it moves", "event", logevent.NodeMoved,
+	d.log.Info("this node was registered at other addresses, which don't answer; registering its new addresses", "event", logevent.NodeMoved,
 		"registered", old.PeerURLs[0], "address", d.AdvertisePeer)
 	return registry.New(d.store, d.Cluster.ClusterID).Deregister(ctx, *old)
 }
 
-// awaitStorage calls fn until object storage has given it an answer.
+// awaitStorage retries fn for as long as it fails with an outage of the bucket.
 func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
 	backoff := wait.Backoff{First: time.Second, Longest: 5 * time.Second}
 	for {
@@ -104,8 +105,8 @@ func (d *process) awaitStorage(ctx context.Context, fn func() error) error {
 	}
 }
 
-// followTrust follows the bucket's certificates until ctx ends, or the others no longer accept this process. A revoked
-// process must not be restarted by its service manager, because each start publishes a new certificate.
+// followTrust tracks the bucket's certificates until ctx is done or this process's certificate is no longer accepted.
+// The service manager must not restart a revoked process, because each start publishes a new certificate.
 func (d *process) followTrust(ctx context.Context, known func() *pb.ClusterState) error {
 	var sweeping sync.WaitGroup
 	defer sweeping.Wait()

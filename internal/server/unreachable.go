@@ -21,15 +21,16 @@ import (
 )
 
 const (
-	// explainAfter is how long after its start a node that isn't ready looks at the network. Joining takes less.
+	// explainAfter is how long a node may be unready after its start before it diagnoses the network. Joining normally
+	// takes less.
 	explainAfter = 5 * time.Second
 
 	// explainTimeout bounds the wait for a node behind a firewall that drops packets.
 	explainTimeout = 3 * time.Second
 )
 
-// explainIsolation says once, soon after the start, which of the other nodes can't be reached. With --bucket the
-// addresses are guesses, and nobody has been asked to open a firewall, so that is the likely reason for not being ready.
+// explainIsolation logs the unreachable nodes once, if this node isn't ready soon after its start. With --bucket the
+// addresses are guessed and the firewall may still be closed, so the network is the likely cause.
 func (d *process) explainIsolation(ctx context.Context, readiness func() node.Readiness) {
 	if wait.For(ctx, explainAfter) != nil || readiness().OK() {
 		return
@@ -37,7 +38,7 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 	reg := registry.New(d.store, d.Cluster.ClusterID)
 	nodes, _, err := reg.NewNodeList().Refresh(ctx)
 	if err != nil {
-		return // the node reports object storage itself
+		return // the node reports storage errors itself
 	}
 	// Machines that have died stay registered for minutes, but soon stop being voters.
 	if c, err := reg.Cluster(ctx); err == nil && !c.Primary.IsZero() {
@@ -61,7 +62,7 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 		if why == "" || ctx.Err() != nil {
 			continue
 		}
-		if !vouchesFor(lock, n.NodeID) {
+		if !showsRunning(lock, n.NodeID) {
 			why = fmt.Sprintf("node %s doesn't answer at %s, and no elector hears it, so its machine is probably down: see netsyctl status",
 				n.NodeID, n.PeerAddress())
 		}
@@ -73,7 +74,7 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
 	ctx, cancel := context.WithTimeout(ctx, leaderlock.DefaultTimeout)
 	defer cancel()
-	first, _ := leaderlock.ReadStatus(ctx, d.store, bucket.ElectorLockKey, d.Cluster.ClusterID) // a failure leaves no version
+	first, _ := leaderlock.ReadStatus(ctx, d.store, bucket.ElectorLockKey, d.Cluster.ClusterID) // after an error, any version counts as new
 	for wait.For(ctx, time.Second) == nil {
 		if now, err := leaderlock.ReadStatus(ctx, d.store, bucket.ElectorLockKey, d.Cluster.ClusterID); err == nil && now.Version != first.Version {
 			return &now
@@ -82,12 +83,13 @@ func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
 	return nil
 }
 
-// vouchesFor reports whether a renewed lock shows that a node runs. Only then is the network to blame for its silence.
-func vouchesFor(lock *leaderlock.Status, nodeID string) bool {
+// showsRunning reports whether a renewed lock shows that the node is running. Only then is the network to blame if it
+// doesn't answer.
+func showsRunning(lock *leaderlock.Status, nodeID string) bool {
 	return lock != nil && (strings.HasPrefix(lock.LeaderID, "node-"+nodeID+"/") || lock.Connectivity != nil && slices.Contains(lock.Connectivity.Nodes, nodeID))
 }
 
-// whyUnreachable returns the cause and the cure if the node doesn't answer at its address, else "".
+// whyUnreachable returns the likely cause and fix if the node doesn't answer at address, and otherwise "".
 func (d *process) whyUnreachable(ctx context.Context, nodeID, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
 	defer cancel()

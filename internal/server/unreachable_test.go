@@ -9,7 +9,7 @@ import (
 func TestNetworkIsBlamedOnlyForNodesThatRun(t *testing.T) {
 	lock := &leaderlock.Status{Holder: leaderlock.Holder{LeaderID: "node-leader/1"}, Connectivity: &leaderlock.Connectivity{Nodes: []string{"heard"}}}
 	for id, runs := range map[string]bool{"leader": true, "heard": true, "lead": false, "dead": false} {
-		if vouchesFor(lock, id) != runs || vouchesFor(nil, id) {
+		if showsRunning(lock, id) != runs || showsRunning(nil, id) {
 			t.Errorf("%s runs: %t", id, !runs)
 		}
 	}

@@ -21,11 +21,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// running is a node's process, run part by part so that the test can see into it.
+// running is a node's process, assembled by hand so that tests can inspect its components.
 type running struct {
 	d     *process
 	node  *node.Node
-	store *fault.Store // between it and object storage
+	store *fault.Store // injects faults into its storage requests
 	world *world
 }
 
@@ -41,7 +41,7 @@ func newWorld(t *testing.T) *world {
 	c := config.Defaults()
 	w := &world{dir: t.TempDir(), cluster: c}
 	c.ClusterID, c.Storage.Provider, c.Storage.BucketName = "metrics", "file", filepath.Join(w.dir, "objects")
-	c.EtcdAPI = config.APIEtcd // plain puts
+	c.EtcdAPI = config.APIEtcd // allows Put outside a transaction
 	c.Replication.Quorum = 0   // a Primary that loses object storage loses its term
 	if err := os.Mkdir(c.Storage.BucketName, 0o700); err != nil {
 		t.Fatal(err)
@@ -71,11 +71,11 @@ func (w *world) certificate(t *testing.T, role identity.Role, name string) ident
 	return f
 }
 
-// settings are those of the i-th node.
+// settings returns the settings of the i-th node.
 func (w *world) settings(t *testing.T, i int) *config.Process {
 	t.Helper()
 	id := fmt.Sprintf("node-%d", i)
-	peer, client, election := testutil.FreeAddr(t), testutil.FreeAddr(t), testutil.FreeAddr(t) // others find it by them, so they must be known before
+	peer, client, election := testutil.FreeAddr(t), testutil.FreeAddr(t), testutil.FreeAddr(t) // they are advertised, so port 0 won't do
 	return &config.Process{
 		NodeID: id, DataDir: filepath.Join(w.dir, id), TLS: w.certificate(t, identity.RolePeer, id), Cluster: w.cluster,
 		BindPeer: peer, AdvertisePeer: peer, BindClient: client, AdvertiseClient: client,
@@ -91,7 +91,7 @@ func (w *world) run(t *testing.T, i int) *running {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	o := silent(w.settings(t, i))
-	o.Adjust.Node = func(o *node.Options) { o.StopTimeout = -1 } // a test may end while the bucket is away
+	o.Adjust.Node = func(o *node.Options) { o.StopTimeout = -1 } // a test may end while the bucket is unavailable
 	d, err := newProcess(ctx, o)
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +132,7 @@ func (w *world) runningNodes(t *testing.T) (first, second *running) {
 	return first, second
 }
 
-// shown are the series of a scrape, by metric.
+// shown scrapes the metrics, and returns the number of series of each.
 func (r *running) shown(t *testing.T) map[string]int {
 	t.Helper()
 	families, err := r.d.metrics.Gather()
@@ -154,7 +154,7 @@ func (r *running) await(t *testing.T, names ...string) {
 	})
 }
 
-// until waits until good says so of what is shown. Nothing tells of a change.
+// until polls the metrics until good returns true.
 func (r *running) until(t *testing.T, what string, good func(map[string]int) bool) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); !good(r.shown(t)); time.Sleep(20 * time.Millisecond) {
@@ -164,7 +164,7 @@ func (r *running) until(t *testing.T, what string, good func(map[string]int) boo
 	}
 }
 
-// dial connects a client of that name.
+// dial connects with a client certificate for the given name.
 func (r *running) dial(t *testing.T, name string) *grpc.ClientConn {
 	t.Helper()
 	src, err := identity.Open(identity.Options{Files: r.world.certificate(t, identity.RoleClient, name), Logger: hclog.NewNullLogger()})

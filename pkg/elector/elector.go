@@ -34,11 +34,11 @@ type Elector struct {
 	reg      *registry.Registry
 	lastSeen lastSeen // reg's witness
 	lock     *leaderlock.Lock
-	origin   *bootstrap.Settler     // used only while holding the lock
-	asker    *asker                 // nil if other electors can't be contacted
-	leader   atomic.Pointer[leader] // nil unless leading
-	blocked  atomic.Pointer[error]  // see Blocked
-	served   atomic.Bool            // this elector has led at least once
+	origin   *bootstrap.Bootstrapper // used only while holding the lock
+	asker    *asker                  // nil if other electors can't be contacted
+	leader   atomic.Pointer[leader]  // nil unless leading
+	blocked  atomic.Pointer[error]   // see Blocked
+	served   atomic.Bool             // this elector has led at least once
 }
 
 // New returns an Elector. Call Run to start it.
@@ -180,7 +180,7 @@ func (e *Elector) lead(ctx context.Context) error {
 func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 	defer e.setBlocked(nil)
 	for conflicts, lastLoggedErr := 0, ""; ; {
-		c, err := e.origin.Settle(ctx)
+		c, err := e.origin.EnsureCluster(ctx)
 		if err == nil { // an elector of the other kind may have begun the cluster since this one started
 			err = registry.CheckTrust(c.Trust, registry.TrustOf(e.opt.Dialer))
 		}

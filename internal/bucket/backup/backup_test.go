@@ -146,7 +146,7 @@ func (w *world) checkCopy() record.Revision {
 	if end == nil || end.Revision == 0 {
 		return 0
 	}
-	_, err = bootstrap.New(bootstrap.Options{Store: w.copy, Registry: registry.New(w.copy, clusterID), Snapshots: snapshot.New(w.copy, snapshot.Options{})}).Settle(w.t.Context())
+	_, err = bootstrap.New(bootstrap.Options{Store: w.copy, Registry: registry.New(w.copy, clusterID), Snapshots: snapshot.New(w.copy, snapshot.Options{})}).EnsureCluster(w.t.Context())
 	if !errors.Is(err, bootstrap.ErrClusterLost) {
 		w.t.Fatalf("an elector in the copy: %v", err)
 	}

@@ -1,19 +1,17 @@
-// Package bootstrap decides what history a cluster begins with, and sees to it that this
-// history is in place before anybody is Primary: none; the one snapshot that an import or a
-// restore has put into an empty bucket; or bootstrap.netsy, put there by an operator.
+// Package bootstrap chooses a cluster's initial history, and puts it in place before the first Primary is elected. That
+// history is empty, a snapshot from an import or a restore, or a bootstrap.netsy that an operator has uploaded.
 //
-// cluster.json decides between electors that race: whoever creates it fixes the origin,
-// and all others go on from there. DESIGN.md tells why it is safe.
+// If electors race, the one that creates cluster.json fixes the origin, and the others continue from that document. See
+// internal/admission/DESIGN.md for the safety argument.
 package bootstrap
 
 import "github.com/netsy-io/netsy/pkg/record"
 
-// BootstrapKey is where an operator puts a history to begin with.
+// BootstrapKey is the key under which an operator uploads an initial history.
 const BootstrapKey = "bootstrap.netsy"
 
-// Bounds on where a history may end. Each term raises the epoch by one, each write the
-// revision: what is left above these bounds lasts longer than anything does (a million
-// a second for 140,000 years), and what is beyond them is a broken file.
+// An initial history that ends beyond these limits is treated as damaged. They leave room for a million terms or writes
+// per second for 140,000 years.
 const (
 	maxEpoch    = record.Epoch(1) << 40
 	maxRevision = record.Revision(1) << 62

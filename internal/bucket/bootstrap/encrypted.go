@@ -11,9 +11,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// promotedForm returns the bytes that bootstrap.netsy, which ends at last, is promoted as. They are its own, unless it
-// is plain and the cluster encrypts.
-func (s *Settler) promotedForm(ctx context.Context, src *source, last record.Revision) (io.ReadSeeker, int64, error) {
+// promotedForm returns the bytes to upload for a bootstrap.netsy that ends at last. It encrypts a plain file if the
+// cluster is encrypted, and otherwise returns the file unchanged.
+func (s *Bootstrapper) promotedForm(ctx context.Context, src *source, last record.Revision) (io.ReadSeeker, int64, error) {
 	key, err := encryption.WriteKey(ctx, s.o.Store, retry.Attempts)
 	if err != nil || key == nil {
 		return src, src.info.Size, err
@@ -32,7 +32,7 @@ func (s *Settler) promotedForm(ctx context.Context, src *source, last record.Rev
 	return io.NewSectionReader(e, 0, e.Size()), e.Size(), nil
 }
 
-// sourceAt reads a source at offsets. Reads that follow each other share one download. Calls must not overlap.
+// sourceAt adapts a source to io.ReaderAt. Sequential reads share one download. It is not safe for concurrent use.
 type sourceAt struct{ src *source }
 
 func (s sourceAt) ReadAt(p []byte, offset int64) (int, error) {
@@ -42,8 +42,8 @@ func (s sourceAt) ReadAt(p []byte, offset int64) (int, error) {
 	return io.ReadFull(s.src, p)
 }
 
-// sameRecords reports whether two objects hold the same whole history. Their bytes can't tell if one is encrypted.
-func (s *Settler) sameRecords(ctx context.Context, a, b objectstore.Info) (bool, error) {
+// sameRecords reports whether two objects hold the same full history. Comparing bytes doesn't work if one is encrypted.
+func (s *Bootstrapper) sameRecords(ctx context.Context, a, b objectstore.Info) (bool, error) {
 	x, err := s.readObject(ctx, a)
 	if err != nil {
 		return false, err

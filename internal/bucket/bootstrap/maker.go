@@ -10,13 +10,13 @@ import (
 
 const afterEpoch = " after epoch "
 
-// Maker returns the leader id for the header of a snapshot that the named command makes. A cluster that begins with
-// that snapshot uses only epochs above epoch.
+// Maker returns the leader id for the header of a snapshot that command writes. A cluster that starts from that
+// snapshot uses only epochs above epoch.
 func Maker(command string, epoch record.Epoch) string {
 	return fmt.Sprintf("%s%s%d", command, afterEpoch, epoch)
 }
 
-// afterMaker raises the epoch of a history's last position to the one that its maker names, if it names one.
+// afterMaker raises last.Epoch to the epoch that Maker encoded in maker, if there is one.
 func afterMaker(last record.Pos, maker string) record.Pos {
 	_, named, _ := strings.Cut(maker, afterEpoch)
 	if epoch, err := strconv.ParseInt(named, 10, 64); err == nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// readBootstrap reads bootstrap.netsy whole, and checks that it is a whole history.
-func (s *Settler) readBootstrap(ctx context.Context, info objectstore.Info) (registry.Beginning, error) {
+// readBootstrap reads all of bootstrap.netsy, and checks that it is a full history.
+func (s *Bootstrapper) readBootstrap(ctx context.Context, info objectstore.Info) (registry.Beginning, error) {
 	f, err := s.readObject(ctx, info)
 	if err != nil {
 		return registry.Beginning{}, err
@@ -25,27 +25,27 @@ func (s *Settler) readBootstrap(ctx context.Context, info objectstore.Info) (reg
 	return beginning(info.Key, afterMaker(f.last, f.maker), 0)
 }
 
-func (s *Settler) readObject(ctx context.Context, info objectstore.Info) (whole, error) {
+func (s *Bootstrapper) readObject(ctx context.Context, info objectstore.Info) (fullHistory, error) {
 	src := open(ctx, s.o.Store, info)
 	defer src.Close()
 	report := s.progress(info.Key)
-	f, err := readWhole(src, encryption.Keys(ctx, s.o.Store), func() { report(src.at, info.Size) })
+	f, err := readFullHistory(src, encryption.Keys(ctx, s.o.Store), func() { report(src.at, info.Size) })
 	if err != nil {
-		return whole{}, unreadable(info.Key, err)
+		return fullHistory{}, unreadable(info.Key, err)
 	}
 	return f, nil
 }
 
-// readWhole applies the rule of bootstrap.netsy to a file. Memory doesn't grow with it.
-func readWhole(src io.Reader, keys datafile.Keys, progress func()) (whole, error) {
+// readFullHistory validates a file as bootstrap.netsy, in constant memory.
+func readFullHistory(src io.Reader, keys datafile.Keys, progress func()) (fullHistory, error) {
 	r, err := datafile.NewReaderWithKeys(src, keys)
 	if err != nil {
-		return whole{}, err
+		return fullHistory{}, err
 	}
 	defer r.Close()
-	var w whole
+	var w fullHistory
 	if err := w.header(r.Header()); err != nil {
-		return whole{}, err
+		return fullHistory{}, err
 	}
 	for {
 		rec, err := r.Next()
@@ -57,15 +57,15 @@ func readWhole(src io.Reader, keys datafile.Keys, progress func()) (whole, error
 			err = w.add(&rec)
 		}
 		if err != nil {
-			return whole{}, err
+			return fullHistory{}, err
 		}
 		progress()
 	}
 }
 
-// promote puts bootstrap.netsy, which was judged, where snapshots are: byte by byte, or encrypted. What
-// came of it is always seen by reading back; what is there already must be the same.
-func (s *Settler) promote(ctx context.Context, from objectstore.Info, last record.Revision) error {
+// promote copies the validated bootstrap.netsy to its snapshot key, and encrypts it if necessary. It always verifies
+// the result by reading it back. An existing snapshot must have the same contents.
+func (s *Bootstrapper) promote(ctx context.Context, from objectstore.Info, last record.Revision) error {
 	to := objectlog.SnapshotKey(last)
 	_, there, err := stat(ctx, s.o.Store, to)
 	if err != nil {
@@ -73,8 +73,8 @@ func (s *Settler) promote(ctx context.Context, from objectstore.Info, last recor
 	}
 	var cause error
 	if !there {
-		if cause = s.copy(ctx, from, last); cause != nil && !doubtful(cause) {
-			return fmt.Errorf("origin: promoting %s to %s: %w", from.Key, to, cause)
+		if cause = s.copy(ctx, from, last); cause != nil && !mayExist(cause) {
+			return fmt.Errorf("bootstrap: promoting %s to %s: %w", from.Key, to, cause)
 		}
 	}
 	info, there, err := stat(ctx, s.o.Store, to)
@@ -82,8 +82,8 @@ func (s *Settler) promote(ctx context.Context, from objectstore.Info, last recor
 	case err != nil:
 		return err
 	case !there:
-		// Not there yet doesn't mean that it failed: the same bytes are sent again.
-		return fmt.Errorf("origin: promoting %s to %s: %w", from.Key, to, errors.Join(cause, objectstore.Errorf(objectstore.ErrUnavailable, "stat", to, "it isn't there")))
+		// The write may still take effect. Retrying is safe, because it uploads the same history.
+		return fmt.Errorf("bootstrap: promoting %s to %s: %w", from.Key, to, errors.Join(cause, objectstore.Errorf(objectstore.ErrUnavailable, "stat", to, "it isn't there")))
 	case s.promoted == [2]objectstore.Info{from, info}:
 		return nil
 	}
@@ -95,27 +95,28 @@ func (s *Settler) promote(ctx context.Context, from objectstore.Info, last recor
 	return nil
 }
 
-// doubtful: the write may have happened, or another elector's has.
-func doubtful(err error) bool {
+// mayExist reports whether the object may exist after a failed write: the outcome is unknown, or another elector was
+// faster.
+func mayExist(err error) bool {
 	return errors.Is(err, objectstore.ErrPreconditionFailed) || errors.Is(err, objectstore.ErrUnknownOutcome)
 }
 
-// copy makes the snapshot at last of the version of the object that from describes.
-func (s *Settler) copy(ctx context.Context, from objectstore.Info, last record.Revision) error {
+// copy uploads the object version described by from as the snapshot at last.
+func (s *Bootstrapper) copy(ctx context.Context, from objectstore.Info, last record.Revision) error {
 	src := open(ctx, s.o.Store, from)
 	defer src.Close()
 	body, size, err := s.promotedForm(ctx, src, last)
 	if err == nil {
 		_, err = s.o.Store.PutStream(ctx, objectlog.SnapshotKey(last), body, size, objectstore.IfAbsent())
 	}
-	if err != nil && src.failed != nil { // the store may have taken it for a mistake of ours
+	if err != nil && src.failed != nil { // the store may have reported the read error as an invalid request
 		return unreadable(from.Key, src.failed)
 	}
 	return err
 }
 
-// compare reads both whole: what was promoted must be what was judged.
-func (s *Settler) compare(ctx context.Context, from, to objectstore.Info) error {
+// compare reads both objects in full, and checks that the promoted snapshot matches the validated file.
+func (s *Bootstrapper) compare(ctx context.Context, from, to objectstore.Info) error {
 	a, b := open(ctx, s.o.Store, from), open(ctx, s.o.Store, to)
 	defer a.Close()
 	defer b.Close()
@@ -151,7 +152,7 @@ func equal(a, b *source, progress func(done, of int64)) (bool, error) {
 		if !bytes.Equal(x[:n], y[:m]) {
 			return false, nil
 		}
-		if errA != nil { // the end; b's too, since both have the same size
+		if errA != nil { // both streams have ended, because their sizes are equal
 			return true, nil
 		}
 		progress(a.at, a.info.Size)

@@ -8,11 +8,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Holds is what decides how a cluster begins: what is in the bucket beside cluster.json.
+// Holds lists the objects, other than cluster.json, that determine a cluster's initial history.
 type Holds struct {
 	Members   bool   // members.json
 	Bootstrap bool   // bootstrap.netsy
-	Chunk     string // key of the first object under chunks/; empty: none
+	Chunk     string // key of the first object under chunks/, if any
 	Snapshots []record.Revision
 }
 
@@ -21,14 +21,14 @@ type Source int
 
 const (
 	Nothing   Source = iota // the cluster begins empty
-	Snapshot                // the only snapshot there is
+	Snapshot                // the bucket's only snapshot
 	Bootstrap               // bootstrap.netsy
 )
 
 func (s Source) String() string { return [...]string{"nothing", "snapshot", "bootstrap"}[s] }
 
-// Begin is the rule of the first start, while there is no cluster.json. What only a cluster
-// leaves behind means that there was one: to begin anew beside it could fork its history.
+// Begin chooses the initial history while there is no cluster.json. It refuses a bucket with objects that only a
+// running cluster writes, because a new cluster there could fork the old one's history.
 func Begin(h Holds) (Source, error) {
 	switch n := len(h.Snapshots); {
 	case h.Members:
@@ -53,14 +53,13 @@ func Begin(h Holds) (Source, error) {
 }
 
 func lost(witness string) error {
-	return refuse(ErrClusterLost, witness, "%s was deleted or is not restored yet. It says which epoch is the newest and who must be heard before anybody is Primary, "+
-		"so it can't be made anew: put back its newest version, from the bucket's versions or a backup; "+
+	return refuse(ErrClusterLost, witness, "%s was deleted or is not restored yet. It records the newest epoch and the nodes that an election needs, "+
+		"so it can't be recreated: put back its newest version, from the bucket's versions or a backup; "+
 		"or rebuild it from running nodes, with netsyctl cluster recover; or make a new cluster of this history, in an empty prefix, with netsyctl restore", registry.ClusterKey)
 }
 
-// Resume is the rule for a cluster.json in which no elector has become leader yet: its
-// creator may have died before the history was in place. Begun from bootstrap.netsy, the
-// history may be at its place already.
+// Resume chooses the initial history when cluster.json exists but no elector has led yet. The document's creator may
+// have crashed before or after it promoted bootstrap.netsy.
 func Resume(origin record.Revision, h Holds) (Source, error) {
 	switch {
 	case h.Members:
@@ -78,7 +77,7 @@ func Resume(origin record.Revision, h Holds) (Source, error) {
 		return Bootstrap, nil
 	case len(h.Snapshots) == 0:
 		return 0, refuse(ErrGone, objectlog.SnapshotKey(origin), "%s says that the cluster begins with revision %d: put %s back; "+
-			"or, since nobody has been Primary yet, stop the electors and remove %s to begin otherwise", registry.ClusterKey, origin, BootstrapKey, registry.ClusterKey)
+			"or, since nobody has been Primary yet, stop the electors and remove %s to start over", registry.ClusterKey, origin, BootstrapKey, registry.ClusterKey)
 	default:
 		return Snapshot, nil
 	}
@@ -92,8 +91,7 @@ func another(snapshots []record.Revision, origin record.Revision) record.Revisio
 	return snapshots[slices.IndexFunc(snapshots, func(s record.Revision) bool { return s != origin })]
 }
 
-// beginning is what cluster.json must say if the cluster begins with a history that ends at
-// last and is reduced up to purged.
+// beginning returns the initial values of cluster.json for a history that ends at last and is reduced up to purged.
 func beginning(key string, last record.Pos, purged record.Revision) (registry.Beginning, error) {
 	if last.Epoch < 0 || last.Epoch > maxEpoch || last.Revision < 1 || last.Revision > maxRevision || purged < 0 || purged >= last.Revision {
 		return registry.Beginning{}, refuse(ErrAbsurd, key, "revision %d of epoch %d, reduced up to %d: at most revision %d and epoch %d are possible; use another file",

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// every bucket there can be, as far as the rules look.
+// everyBucket calls fn for every bucket that the rules can distinguish.
 func everyBucket(fn func(Holds)) {
 	for bits := range 8 {
 		for _, snaps := range [][]record.Revision{nil, {5}, {9}, {5, 9}, {9, 12}, {2, 5, 9}} {
@@ -23,7 +23,7 @@ func everyBucket(fn func(Holds)) {
 	}
 }
 
-// A cluster begins anew only where nothing says that there was one.
+// A new cluster starts only in a bucket without traces of an earlier one.
 func TestBeginExhaustively(t *testing.T) {
 	buckets := 0
 	everyBucket(func(h Holds) {
@@ -50,7 +50,7 @@ func TestBeginExhaustively(t *testing.T) {
 	}
 }
 
-// What cluster.json says is what the cluster begins with, or it doesn't begin.
+// A cluster starts with the history that cluster.json records, or not at all.
 func TestResumeExhaustively(t *testing.T) {
 	everyBucket(func(h Holds) {
 		for _, origin := range []record.Revision{0, 5, 9} {
@@ -77,8 +77,7 @@ func TestResumeExhaustively(t *testing.T) {
 	})
 }
 
-// Whatever Begin says, Resume says the same once cluster.json was created for it, and
-// once the promotion is done.
+// Resume agrees with Begin after cluster.json is created, and again after the promotion.
 func TestResumeGoesOnFromBegin(t *testing.T) {
 	everyBucket(func(h Holds) {
 		from, err := Begin(h)

@@ -11,23 +11,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// source reads one version of an object as a stream, and takes it up again where it
-// broke off. It never ends early: an object that is cut short or replaced meanwhile is an
-// error of the store (objectstore.ErrUnavailable), not of the file. It is not safe for
-// concurrent use.
+// source streams one version of an object, and resumes an interrupted download. It never returns io.EOF early: a
+// truncated response or a replaced object is reported as objectstore.ErrUnavailable, so it isn't mistaken for a damaged
+// file. It is not safe for concurrent use.
 type source struct {
 	ctx  context.Context
 	st   objectstore.Store
 	info objectstore.Info
 
 	at     int64
-	body   io.ReadCloser // nil: not open
-	broken int           // times in a row that nothing came
-	failed error         // what Read said last, if it was an error other than io.EOF
+	body   io.ReadCloser // nil unless a download is open
+	broken int           // consecutive reads that returned no data
+	failed error         // the last error of Read, other than io.EOF
 }
 
-// maxBroken bounds how often a stream is taken up again without a byte in between. Who
-// reads starts over after a while, too.
+// maxBroken limits the consecutive attempts to resume without progress. It can be low, because the elector retries the
+// whole read.
 const (
 	maxBroken   = 4
 	brokenPause = 250 * time.Millisecond
@@ -60,7 +59,7 @@ func (s *source) Read(p []byte) (int, error) {
 	}
 }
 
-// read returns the next bytes, or why none come.
+// read makes one attempt. It returns either data or an error.
 func (s *source) read(p []byte) (int, error) {
 	if s.body == nil {
 		o, err := s.st.GetRange(s.ctx, s.info.Key, s.at, -1)
@@ -79,7 +78,7 @@ func (s *source) read(p []byte) (int, error) {
 		}
 		return 0, s.unavailable("reading the body at byte %d of %d: %w", s.at, s.info.Size, err)
 	}
-	return n, nil // an error beside bytes comes again, or the object ends there
+	return n, nil // any error recurs on the next read, unless the object is complete
 }
 
 func (s *source) unavailable(format string, args ...any) error {
@@ -95,7 +94,7 @@ func (s *source) Seek(offset int64, whence int) (int64, error) {
 		offset += s.info.Size
 	}
 	if offset < 0 {
-		return 0, fmt.Errorf("origin: seeking to %d in %s", offset, s.info.Key)
+		return 0, fmt.Errorf("bootstrap: seeking to %d in %s", offset, s.info.Key)
 	}
 	if offset != s.at {
 		s.Close()
@@ -104,10 +103,10 @@ func (s *source) Seek(offset int64, whence int) (int64, error) {
 	return offset, nil
 }
 
-// Close gives up the stream; reading or seeking opens it again.
+// Close ends the download. The next Read starts a new one.
 func (s *source) Close() {
 	if s.body != nil {
-		_ = s.body.Close() // nothing was written through it
+		_ = s.body.Close() // the body is read-only
 		s.body = nil
 	}
 }

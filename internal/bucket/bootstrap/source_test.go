@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// cutter ends bodies early, now and then with an error.
+// cutter truncates response bodies, sometimes with an error.
 func cutter(rng *rand.Rand, share float64) fault.Fault {
 	return func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 		resp, err := next(ctx, r)
@@ -73,7 +73,7 @@ func TestSourceIsAReadSeeker(t *testing.T) {
 	})
 }
 
-// Broken streams cost a cluster that begins time, and nothing else.
+// Interrupted downloads only delay the bootstrap.
 func TestSettleOnABadConnection(t *testing.T) {
 	for from, holds := range beginnings(t) {
 		for seed := range uint64(30) {
@@ -82,12 +82,12 @@ func TestSettleOnABadConnection(t *testing.T) {
 					w.put(k, b)
 				}
 				rng := rand.New(rand.NewPCG(seed, 3))
-				s := w.settler(cutter(rng, 0.3), fault.Randomly(rng, 0.1, fault.Fail(objectstore.ErrUnavailable)), fault.Randomly(rng, 0.05, fault.LostReply()))
+				s := w.bootstrapper(cutter(rng, 0.3), fault.Randomly(rng, 0.1, fault.Fail(objectstore.ErrUnavailable)), fault.Randomly(rng, 0.05, fault.LostReply()))
 				c, err := again(t.Context(), s)
 				if err != nil || (c.Origin != 0) != (len(holds) > 0) {
 					t.Errorf("%s, seed %d: %+v, %v", from, seed, c, err)
 				}
-				w.settled(c, holds[key(last)], holds[BootstrapKey])
+				w.checkCluster(c, holds[key(last)], holds[BootstrapKey])
 			})
 		}
 	}

@@ -11,11 +11,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// found is what a look at the bucket shows.
+// found is the result of survey.
 type found struct {
 	Holds
-	bootstrap objectstore.Info // zero: none
-	snapshots []bucket.File    // as in Holds
+	bootstrap objectstore.Info // zero if the object doesn't exist
+	snapshots []bucket.File    // in the order of Holds.Snapshots
 }
 
 // survey inspects everything but cluster.json. The result is not atomic, so a caller that would refuse because of it
@@ -27,7 +27,7 @@ func survey(ctx context.Context, st objectstore.Store) (f found, err error) {
 	f.Chunk = state.FirstChunk()
 	f.snapshots, err = state.Snapshots().Strict()
 	if state.Err() != nil {
-		return found{}, fmt.Errorf("origin: inspecting the bucket: %w", state.Err())
+		return found{}, fmt.Errorf("bootstrap: inspecting the bucket: %w", state.Err())
 	}
 	if chain, ok := errors.AsType[*objectlog.ChainError](err); ok { // a foreign key may be a misnamed snapshot
 		return found{}, &Error{Kind: chain.Kind, Key: chain.Key, Err: chain.Err}

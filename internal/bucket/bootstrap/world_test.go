@@ -25,8 +25,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const testCluster = "c1"
 
-// world is a bucket in which clusters begin. It checks at each write that nothing is put
-// where snapshots are unless cluster.json says so.
+// world is a bucket for bootstrapping. At each write it checks that a snapshot is created only if cluster.json refers
+// to it.
 type world struct {
 	t     *testing.T
 	inner *memstore.Store
@@ -51,8 +51,8 @@ func (w *world) check(r *fault.Request) {
 	}
 }
 
-// settler is one elector's, with faults of its own.
-func (w *world) settler(faults ...fault.Fault) *Settler {
+// bootstrapper returns one elector's Bootstrapper, with the given faults.
+func (w *world) bootstrapper(faults ...fault.Fault) *Bootstrapper {
 	st := fault.New(w.store, faults...)
 	return New(Options{Store: st, Registry: registry.New(st, testCluster), Snapshots: snapshot.New(st, snapshot.Options{}), Quorum: -1})
 }
@@ -71,7 +71,7 @@ func (w *world) remove(key string) {
 	}
 }
 
-// bytes are those of an object; nil if there is none.
+// bytes returns an object's contents, or nil if it doesn't exist.
 func (w *world) bytes(key string) []byte {
 	w.t.Helper()
 	b, _, err := objectstore.ReadAll(context.Background(), w.inner, key, 1<<30)
@@ -81,7 +81,7 @@ func (w *world) bytes(key string) []byte {
 	return b
 }
 
-// keys are those of all objects.
+// keys lists the bucket.
 func (w *world) keys() (keys []string) {
 	err := objectstore.ListAll(context.Background(), w.inner, "", "", func(o objectstore.Info) error {
 		keys = append(keys, o.Key)
@@ -93,7 +93,7 @@ func (w *world) keys() (keys []string) {
 	return keys
 }
 
-// cluster is cluster.json, whose Seq is 0 if there is none.
+// cluster returns cluster.json. Its Seq is 0 if the object doesn't exist.
 func (w *world) cluster() registry.Cluster {
 	c, err := registry.New(w.inner, testCluster).Cluster(context.Background())
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
@@ -102,15 +102,14 @@ func (w *world) cluster() registry.Cluster {
 	return c
 }
 
-// electorTerm is what an elector does after Settle.
+// electorTerm writes cluster.json as an elector does when it becomes leader.
 func (w *world) electorTerm(c registry.Cluster) error {
 	_, err := registry.New(w.inner, testCluster).SwapCluster(context.Background(), c, func(c *registry.Cluster) error { c.ElectorTerm++; return nil })
 	return err
 }
 
-// settled checks what a successful Settle returned: it is what the bucket says, and the
-// history is in place, one of those that were ever there.
-func (w *world) settled(c registry.Cluster, histories ...[]byte) {
+// checkCluster checks a result of EnsureCluster: it matches the bucket, and one of the given histories is in place.
+func (w *world) checkCluster(c registry.Cluster, histories ...[]byte) {
 	w.t.Helper()
 	if now := w.cluster(); c.Origin != now.Origin || c.Seq == 0 {
 		w.t.Errorf("settled on origin %d, cluster.json says %d", c.Origin, now.Origin)
@@ -127,10 +126,10 @@ func (w *world) settled(c registry.Cluster, histories ...[]byte) {
 	w.t.Errorf("settled on origin %d, but %s is not the history: %d bytes; there is %v", c.Origin, objectlog.SnapshotKey(c.Origin), len(body), w.keys())
 }
 
-// again calls Settle until it says something that time doesn't mend.
-func again(ctx context.Context, s *Settler) (registry.Cluster, error) {
+// again retries EnsureCluster until it succeeds or fails permanently.
+func again(ctx context.Context, s *Bootstrapper) (registry.Cluster, error) {
 	for range 50 {
-		c, err := s.Settle(ctx)
+		c, err := s.EnsureCluster(ctx)
 		if err == nil || errors.As(err, new(*Error)) {
 			return c, err
 		}
@@ -142,7 +141,7 @@ func again(ctx context.Context, s *Settler) (registry.Cluster, error) {
 	return registry.Cluster{}, errors.New("it never settles")
 }
 
-// turns lets requests of several processes pass one at a time, as a schedule says.
+// turns lets a test schedule the requests of several processes one at a time.
 type turns struct {
 	mu      sync.Mutex
 	waiting map[int]chan struct{}
@@ -159,8 +158,8 @@ func (tu *turns) gate(who int) fault.Fault {
 	})
 }
 
-// pass lets the process who do one request, and waits until it does the next, or is done.
-// It reports whether there was one.
+// pass lets process who make one request, and waits until it blocks on the next or finishes. It reports whether a
+// request was waiting.
 func (tu *turns) pass(who int) bool {
 	synctest.Wait()
 	tu.mu.Lock()

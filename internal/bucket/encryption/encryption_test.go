@@ -228,7 +228,7 @@ func TestRetriesSendTheSameBytes(t *testing.T) {
 func TestBootstrap(t *testing.T) {
 	settle := func(w *world) error {
 		o := bootstrap.Options{Store: w.st, Registry: registry.New(w.st, "c"), Snapshots: snapshot.New(w.st, snapshot.Options{}), Quorum: -1}
-		_, err := bootstrap.New(o).Settle(w.t.Context())
+		_, err := bootstrap.New(o).EnsureCluster(w.t.Context())
 		return err
 	}
 	promoted := objectlog.SnapshotKey(6)

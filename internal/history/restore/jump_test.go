@@ -57,7 +57,7 @@ func begun(t *testing.T, o Options) (objectstore.Store, registry.Cluster, Result
 	if _, err := snapshots.Publish(t.Context(), d, nil); err != nil {
 		t.Fatal(err)
 	}
-	c, err := bootstrap.New(bootstrap.Options{Store: into, Registry: registry.New(into, "demo"), Snapshots: snapshots}).Settle(t.Context())
+	c, err := bootstrap.New(bootstrap.Options{Store: into, Registry: registry.New(into, "demo"), Snapshots: snapshots}).EnsureCluster(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

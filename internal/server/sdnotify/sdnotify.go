@@ -1,6 +1,5 @@
-// Package sdnotify tells a service manager how a service is, by the protocol of
-// sd_notify(3): datagrams of assignments to the socket that NOTIFY_SOCKET names. Unlike go-systemd's
-// SdNotify it has a timeout, so a manager that doesn't read can't hold up a node.
+// Package sdnotify reports a service's state to its service manager, using the protocol of sd_notify(3): datagrams sent
+// to NOTIFY_SOCKET. Unlike go-systemd's SdNotify it has a timeout, so a hung manager can't block a node.
 package sdnotify
 
 import (
@@ -12,20 +11,19 @@ import (
 	"time"
 )
 
-// writeTimeout is how long a manager that doesn't read may hold up who tells it something; its
-// queue has room, as long as it works.
+// writeTimeout bounds how long a hung manager can block a notification. A working manager's queue always has room.
 const writeTimeout = time.Second
 
-// Notifier sends to one socket, or nowhere. Safe for concurrent use.
+// Notifier sends notifications to a socket. The zero value discards them. It is safe for concurrent use.
 type Notifier struct {
-	socket string // empty: nobody listens
+	socket string // empty if there is no service manager
 
 	mu   sync.Mutex
-	last string // status that was sent
+	last string // the last status sent
 }
 
-// FromEnvironment makes the Notifier of this process. It takes NOTIFY_SOCKET out of the
-// environment, so that no child speaks in this process's name.
+// FromEnvironment returns the process's Notifier. It unsets NOTIFY_SOCKET, so that child processes can't send
+// notifications on its behalf.
 func FromEnvironment() (*Notifier, error) {
 	n := &Notifier{socket: os.Getenv("NOTIFY_SOCKET")}
 	switch {
@@ -37,14 +35,13 @@ func FromEnvironment() (*Notifier, error) {
 	return n, os.Unsetenv("NOTIFY_SOCKET")
 }
 
-// Ready says that the start is over. More than once does no harm.
+// Ready reports that startup is complete. It may be called more than once.
 func (n *Notifier) Ready() error { return n.send("READY=1") }
 
-// Stopping says that the service stops.
+// Stopping reports that the service is shutting down.
 func (n *Notifier) Stopping() error { return n.send("STOPPING=1") }
 
-// Status is a line for people: what systemctl status shows. The same again isn't sent, unless
-// it failed.
+// Status sets the line that systemctl status shows. It skips a line that equals the last one sent successfully.
 func (n *Notifier) Status(line string) error {
 	line = strings.ReplaceAll(line, "\n", " ") // a line break ends an assignment
 	n.mu.Lock()
@@ -64,7 +61,7 @@ func (n *Notifier) send(state string) error {
 	if n.socket == "" {
 		return nil
 	}
-	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: n.socket, Net: "unixgram"}) // Go takes a leading @ for abstract
+	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: n.socket, Net: "unixgram"}) // Go treats a leading @ as an abstract socket
 	if err != nil {
 		return fmt.Errorf("notifying the service manager: %w", err)
 	}

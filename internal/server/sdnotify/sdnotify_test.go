@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
 )
 
-// manager listens as a service manager does, and returns what it is told, in order.
+// manager listens like a service manager. The returned function yields the next notification.
 func manager(t *testing.T, name string) (told func() string) {
 	t.Helper()
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: name, Net: "unixgram"})
@@ -49,7 +49,7 @@ func TestNotify(t *testing.T) {
 			want string
 		}{
 			{func() error { return n.Status("loading\nREADY=1") }, "STATUS=loading READY=1"},
-			{func() error { // the first isn't sent
+			{func() error { // the repeated status isn't sent
 				if err := n.Status("loading\nREADY=1"); err != nil {
 					return err
 				}
@@ -68,8 +68,7 @@ func TestNotify(t *testing.T) {
 	}
 }
 
-// TestHungManager: one that reads nothing ends no patience but its own, and hears later what
-// it missed.
+// Notifications to a hung manager time out, and can be sent again once it recovers.
 func TestHungManager(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "notify")
 	told := manager(t, name)
@@ -78,7 +77,7 @@ func TestHungManager(t *testing.T) {
 		t.Fatal(err)
 	}
 	sent := 0
-	for ; err == nil; sent++ { // until what it may have unread is full
+	for ; err == nil; sent++ { // until the socket's queue is full
 		err = n.Ready()
 	}
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
@@ -90,7 +89,7 @@ func TestHungManager(t *testing.T) {
 	for range sent - 1 {
 		told()
 	}
-	if err := n.Status("loading"); err != nil { // the same, which wasn't heard
+	if err := n.Status("loading"); err != nil { // the status that timed out is sent again
 		t.Fatal(err)
 	}
 	if got := told(); got != "STATUS=loading" {

@@ -56,8 +56,8 @@ var reasons = map[string]map[string]reason{
 		"leader/compactor.json": {"clusterview.Registered", "the status page"},
 		"backup.json":           {"clusterview.Backup", "the status page"},
 		"chunks/*":              {"clusterview.End", "the status page"},
-		"snapshots/*":           {"bootstrap.Settle", "a cluster's first start"},
-		"bootstrap.netsy":       {"bootstrap.Settle", "a cluster's first start"},
+		"snapshots/*":           {"bootstrap.EnsureCluster", "a cluster's first start"},
+		"bootstrap.netsy":       {"bootstrap.EnsureCluster", "a cluster's first start"},
 		"probe/*":               prober,
 	},
 	"compactor": {

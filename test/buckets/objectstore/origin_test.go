@@ -81,18 +81,18 @@ func beginOn(t *testing.T, s objectstore.Store, p *proxy) {
 	if err != nil || !bytes.Equal(body, b.Bytes()) || c.Origin != last || c.Epoch != 3 {
 		t.Errorf("origin %d of epoch %d, and a snapshot of %d bytes of %d: %v", c.Origin, c.Epoch, len(body), b.Len(), err)
 	}
-	if again, err := o.Settle(t.Context()); err != nil || again.Seq != c.Seq {
+	if again, err := o.EnsureCluster(t.Context()); err != nil || again.Seq != c.Seq {
 		t.Errorf("once more: %+v, %v", again, err)
 	}
 }
 
 // settle tries until it succeeds; in between only what is in doubt or unavailable may be
 // reported.
-func settle(t *testing.T, o *bootstrap.Settler) registry.Cluster {
+func settle(t *testing.T, o *bootstrap.Bootstrapper) registry.Cluster {
 	t.Helper()
 	var said []string
 	for range 10 {
-		c, err := o.Settle(t.Context())
+		c, err := o.EnsureCluster(t.Context())
 		if err == nil {
 			return c
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// history is that of a cluster: an epoch start, then puts, up to last.
+// history returns an epoch start followed by puts up to last.
 func history(last record.Pos) []record.Record {
 	recs := []record.Record{record.EpochStart(1, min(1, last.Epoch), "n", record.KeyState{}, time.Unix(1, 0))}
 	for rev := record.Revision(2); rev <= last.Revision; rev++ {
@@ -24,7 +24,7 @@ func history(last record.Pos) []record.Record {
 	return recs
 }
 
-// file encodes recs; with changes its header first.
+// file encodes recs as a snapshot, after applying change to the header.
 func file(t testing.TB, recs []record.Record, change ...func(*datafile.Header)) []byte {
 	t.Helper()
 	h := datafile.Header{Kind: datafile.Snapshot, RecordsCount: int64(len(recs)), Epoch: recs[len(recs)-1].Epoch}
@@ -54,7 +54,7 @@ func TestReadWhole(t *testing.T) {
 	flipped[4] ^= 1
 	for name, c := range map[string]struct {
 		body []byte
-		want []error // none: it is sound
+		want []error // empty for a valid file
 	}{
 		"a history":                      {body: good},
 		"of a writer without epochs":     {body: file(t, history(record.Pos{Revision: 20}))},
@@ -77,7 +77,7 @@ func TestReadWhole(t *testing.T) {
 		"flipped":                        {flipped, []error{ErrDamaged, datafile.ErrCorrupt, datafile.ErrChecksum}},
 		"trailing bytes":                 {append(bytes.Clone(good), 0), []error{ErrDamaged, datafile.ErrCorrupt}},
 	} {
-		_, err := readWhole(bytes.NewReader(c.body), nil, func() {})
+		_, err := readFullHistory(bytes.NewReader(c.body), nil, func() {})
 		if err != nil {
 			err = unreadable(BootstrapKey, err)
 		}
@@ -92,7 +92,7 @@ func TestReadWhole(t *testing.T) {
 	}
 }
 
-// Each class of damage passes through, with its own error: see pkg/datafile for all of them.
+// Each of package datafile's errors is preserved in the refusal.
 func TestUnreadable(t *testing.T) {
 	for _, kind := range []error{
 		datafile.ErrTruncated, datafile.ErrLength, datafile.ErrTooLarge, datafile.ErrChecksum, datafile.ErrMalformed, datafile.ErrZstd, datafile.ErrRecordMissing,
@@ -108,15 +108,15 @@ func TestUnreadable(t *testing.T) {
 	}
 }
 
-// A history of any length, in every way it can go wrong by one step.
+// Short histories are checked with every possible wrong step between two records.
 func TestWholeExhaustively(t *testing.T) {
 	type pos struct {
 		rev record.Revision
 		sub int32
 	}
 	next := func(p pos) []pos { return []pos{{p.rev, p.sub + 1}, {p.rev + 1, 0}} }
-	var walk func(w whole, p pos, depth int)
-	walk = func(w whole, p pos, depth int) {
+	var walk func(w fullHistory, p pos, depth int)
+	walk = func(w fullHistory, p pos, depth int) {
 		if depth == 0 {
 			return
 		}
@@ -141,5 +141,5 @@ func TestWholeExhaustively(t *testing.T) {
 			}
 		}
 	}
-	walk(whole{}, pos{}, 4)
+	walk(fullHistory{}, pos{}, 4)
 }

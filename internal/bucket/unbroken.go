@@ -10,11 +10,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// UnbrokenSince returns the revision from which on the bucket has every change, and the time by which that revision
-// was stored. The revision is 0 if the bucket has no history. snapshots ascend, and origin is that of cluster.json.
+// UnbrokenSince returns the earliest revision after which the bucket has every change, and the time by which that
+// revision was stored. The revision is 0 if the bucket has no history. snapshots must be in ascending order, and origin
+// comes from cluster.json.
 //
-// The compactor frees chunks from the oldest on. So if the chunk right after a snapshot is there, all later ones are,
-// and a binary search among the snapshots finds the first such snapshot without listing the chunks.
+// The compactor frees the oldest chunks first. So if the chunk right after a snapshot exists, all later ones do, and a
+// binary search finds the first such snapshot without listing the chunks.
 func UnbrokenSince(ctx context.Context, st objectstore.Store, snapshots []File, origin record.Revision) (record.Revision, time.Time, error) {
 	var starts []File
 	if origin == 0 {
@@ -47,7 +48,7 @@ func UnbrokenSince(ctx context.Context, st objectstore.Store, snapshots []File, 
 	switch {
 	case ok:
 		return 1, first.Modified, nil
-	case err == nil && len(snapshots) > 0: // a lone snapshot, on which no cluster has begun yet
+	case err == nil && len(snapshots) > 0: // a lone snapshot from which no cluster has started yet
 		return snapshots[0].Revision, snapshots[0].Modified, nil
 	}
 	return 0, time.Time{}, err
@@ -66,5 +67,5 @@ func chunkAt(ctx context.Context, st objectstore.Store, slot record.Revision) (o
 	if Gone(err) || objectlog.Damaged(err) {
 		return objectstore.Info{}, false, nil
 	}
-	return objectstore.Info{}, false, fmt.Errorf("bucket: looking how far history reaches: %w", err)
+	return objectstore.Info{}, false, fmt.Errorf("bucket: finding the oldest restorable revision: %w", err)
 }

@@ -21,22 +21,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// estate is all that an operator can confuse: three stopped clusters of one node, named own, other and third, and the
-// buckets that were made of the first. Tests work on copies.
-type estate struct {
-	ca      string            // of all clusters
-	keyOf   map[string]string // by cluster: none, own or other
-	keys    map[string]string // files, by those names
+// fleet holds everything that an operator can mix up: three stopped single-node clusters named own, other and third,
+// and the buckets derived from the first. Tests work on copies.
+type fleet struct {
+	ca      string            // shared by all clusters
+	keyOf   map[string]string // each cluster's key name: none, own or other
+	keys    map[string]string // key files, by key name
 	keyIDs  map[string]string
 	dirs    map[string]string
 	buckets map[string]*memstore.Store
 }
 
-// nodeOf names each cluster's node. Two are namesakes, as the pods of two Helm releases can be.
+// nodeOf holds each cluster's node id. Two are equal, as the pod names of two Helm releases can be.
 var nodeOf = map[string]string{"own": "a", "other": "b", "third": "a"}
 
-func newEstate(t *testing.T, ca, ownKey, otherKey string) *estate {
-	e := &estate{
+func newFleet(t *testing.T, ca, ownKey, otherKey string) *fleet {
+	e := &fleet{
 		ca: ca, keyOf: map[string]string{"own": ownKey, "other": otherKey, "third": otherKey},
 		keys: map[string]string{}, keyIDs: map[string]string{}, dirs: map[string]string{}, buckets: map[string]*memstore.Store{},
 	}
@@ -69,8 +69,8 @@ func newEstate(t *testing.T, ca, ownKey, otherKey string) *estate {
 	return e
 }
 
-// derive copies and moves the own cluster's bucket, and restores the copy.
-func (e *estate) derive(l *lan) {
+// derive copies and moves the bucket of the cluster "own", and restores the copy.
+func (e *fleet) derive(l *lan) {
 	ctx, key := l.Context(), e.keys[e.keyOf["own"]]
 	copier := func(from, to string) *backup.Copier {
 		return backup.New(backup.Options{Source: keyring.OpenReadOnly(ctx, e.buckets[from], key), Copy: e.buckets[to], ClusterID: config.DefaultClusterID})
@@ -96,7 +96,7 @@ func (e *estate) derive(l *lan) {
 	l.must(err)
 }
 
-// later runs a test at a time after the estate was made.
+// later runs a test with the fake clock advanced past the fleet's creation.
 func later(t *testing.T, test func(*lan)) {
 	inLAN(t, func(l *lan) {
 		time.Sleep(time.Minute)
@@ -105,13 +105,13 @@ func later(t *testing.T, test func(*lan)) {
 }
 
 // home returns the right command for a cluster's node.
-func (e *estate) home(l *lan, cluster string) command {
+func (e *fleet) home(l *lan, cluster string) command {
 	return command{
 		role: "node", name: nodeOf[cluster], dir: e.dir(l, cluster), key: e.keys[e.keyOf[cluster]], ca: e.ca, store: e.buckets[cluster].Clone(),
 	}
 }
 
-func (e *estate) dir(l *lan, name string) string {
+func (e *fleet) dir(l *lan, name string) string {
 	dir := fastDir(l.T)
 	l.must(os.CopyFS(dir, os.DirFS(e.dirs[name])))
 	return dir

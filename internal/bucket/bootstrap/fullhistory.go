@@ -5,18 +5,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// whole is the rule for the contents of bootstrap.netsy: a snapshot that leaves nothing
-// out, so that it is the history itself and not only its outcome. It is told the header,
-// then each record; datafile's own order has been checked before.
-type whole struct {
+// fullHistory checks that bootstrap.netsy is a snapshot with every revision, not just the final state. Call header, and
+// then add for each record. Package datafile has already checked the order of the records.
+type fullHistory struct {
 	last  record.Pos
 	sub   int32
 	maker string // the header's leader id
 
-	footer datafile.Footer // once the file has been read
+	footer datafile.Footer // set once the file has been read
 }
 
-func (w *whole) header(h datafile.Header) error {
+func (w *fullHistory) header(h datafile.Header) error {
 	switch {
 	case h.Kind != datafile.Snapshot:
 		return refuse(ErrKind, BootstrapKey, "it is a %v; use the snapshot of a cluster, or netsyctl import", h.Kind)
@@ -29,7 +28,7 @@ func (w *whole) header(h datafile.Header) error {
 	return nil
 }
 
-func (w *whole) add(r *record.Record) error {
+func (w *fullHistory) add(r *record.Record) error {
 	last := record.Place{Revision: w.last.Revision, Sub: w.sub}
 	switch {
 	case !r.Place().Follows(last):
@@ -41,5 +40,5 @@ func (w *whole) add(r *record.Record) error {
 	return nil
 }
 
-// clip keeps messages short: keys may be megabytes.
+// clip shortens a key for an error message. Keys can be megabytes long.
 func clip(key []byte) []byte { return key[:min(len(key), 64)] }

@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What a bucket holds, what comes of it, and that a refusal changes nothing.
+// Each bucket leads to the expected cluster or refusal, and a refusal changes nothing.
 func TestSettle(t *testing.T) {
 	whole := file(t, history(record.Pos{Epoch: lastEpoch, Revision: last}))
 	plain := file(t, history(record.Pos{Revision: last}))
@@ -61,13 +61,13 @@ func TestSettle(t *testing.T) {
 					w.put(k, b)
 				}
 				before := w.keys()
-				s := w.settler()
-				got, err := s.Settle(t.Context())
+				s := w.bootstrapper()
+				got, err := s.EnsureCluster(t.Context())
 				if c.err != nil {
 					if !errors.Is(err, c.err) || !errors.As(err, new(*Error)) || !slices.Equal(before, w.keys()) {
 						t.Errorf("%v, expected %v; there is %v", err, c.err, w.keys())
 					}
-					if _, next := s.Settle(t.Context()); next == nil || next.Error() != err.Error() {
+					if _, next := s.EnsureCluster(t.Context()); next == nil || next.Error() != err.Error() {
 						t.Errorf("another look says %v, the first %v", next, err)
 					}
 					return
@@ -75,7 +75,7 @@ func TestSettle(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				w.settled(got, c.holds[key(last)], c.holds[BootstrapKey])
+				w.checkCluster(got, c.holds[key(last)], c.holds[BootstrapKey])
 				is := registry.Beginning{Quorum: got.Durability.Quorum, Origin: got.Origin, Epoch: got.Epoch, CompactionRevision: got.CompactionRevision}
 				if c.want.Quorum = -1; is != c.want || got.ElectorTerm != 0 || !got.Primary.IsZero() {
 					t.Errorf("begun with %+v, expected %+v", got, c.want)
@@ -88,7 +88,7 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-// What may have happened to the bucket between cluster.json and the first leading elector.
+// The bucket changes after cluster.json is created, but before any elector leads.
 func TestResumed(t *testing.T) {
 	whole := file(t, history(record.Pos{Epoch: lastEpoch, Revision: last}))
 	twin := file(t, history(record.Pos{Epoch: lastEpoch, Revision: last}), func(h *datafile.Header) { h.LeaderID = "another" })
@@ -130,15 +130,15 @@ func TestResumed(t *testing.T) {
 					w.put(k, b)
 				}
 				before := w.keys()
-				s := w.settler()
-				got, err := s.Settle(t.Context())
+				s := w.bootstrapper()
+				got, err := s.EnsureCluster(t.Context())
 				if !errors.Is(err, c.err) || c.err != nil && (!errors.As(err, new(*Error)) || !slices.Equal(before, w.keys())) {
 					t.Fatalf("%v, expected %v; there is %v", err, c.err, w.keys())
 				}
 				if c.err != nil {
 					return
 				}
-				w.settled(got, c.holds[BootstrapKey], c.holds[key(last)])
+				w.checkCluster(got, c.holds[BootstrapKey], c.holds[key(last)])
 				late := s.Late(t.Context(), &got)
 				if should := c.begun == empty && c.holds[BootstrapKey] != nil; errors.Is(late, ErrBootstrapLate) != should {
 					t.Errorf("reported as too late: %v", late)
@@ -151,11 +151,10 @@ func TestResumed(t *testing.T) {
 	}
 }
 
-// Once an elector has led, nothing is looked at but cluster.json, and whatever an
-// operator puts beside it changes nothing.
+// Once an elector has led, only cluster.json is read, and later uploads have no effect.
 func TestSettledForGood(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
-		c, err := w.settler().Settle(t.Context())
+		c, err := w.bootstrapper().EnsureCluster(t.Context())
 		if err != nil || w.electorTerm(c) != nil {
 			t.Fatal(err)
 		}
@@ -163,8 +162,8 @@ func TestSettledForGood(t *testing.T) {
 		w.put(BootstrapKey, nil)
 		w.put(registry.MembersKey, nil)
 		var seen []string
-		s := w.settler(fault.Hook(func(r *fault.Request) { seen = append(seen, r.Op+" "+r.Key) }))
-		if c, err := s.Settle(t.Context()); err != nil || c.ElectorTerm != 1 {
+		s := w.bootstrapper(fault.Hook(func(r *fault.Request) { seen = append(seen, r.Op+" "+r.Key) }))
+		if c, err := s.EnsureCluster(t.Context()); err != nil || c.ElectorTerm != 1 {
 			t.Error(c, err)
 		}
 		if !slices.Equal(seen, []string{"get cluster.json"}) {
@@ -173,7 +172,7 @@ func TestSettledForGood(t *testing.T) {
 	})
 }
 
-// The histories that a cluster can begin with, by what the bucket holds.
+// beginnings returns the bucket's contents for each kind of initial history.
 func beginnings(t *testing.T) map[string]map[string][]byte {
 	whole := file(t, history(record.Pos{Epoch: lastEpoch, Revision: last}))
 	return map[string]map[string][]byte{
@@ -183,8 +182,8 @@ func beginnings(t *testing.T) map[string]map[string][]byte {
 	}
 }
 
-// An elector is killed before, after or in the middle of any request, and its last write may
-// land whenever it likes: another one finishes what it began.
+// An elector is killed before, during or after any request, and its last write may take effect at any later time.
+// Another elector completes the bootstrap.
 func TestKilledAnywhere(t *testing.T) {
 	for from, holds := range beginnings(t) {
 		for _, how := range []string{"before", "after", "late", "echoed", "lost reply", "lost", "delayed"} {
@@ -200,7 +199,7 @@ func TestKilledAnywhere(t *testing.T) {
 	}
 }
 
-// kill strikes the at-th request; it reports whether there were fewer.
+// kill injects the failure into request number at. It reports whether the elector finished before that request.
 func kill(t *testing.T, w *world, holds map[string][]byte, how string, at int) (unharmed bool) {
 	for k, b := range holds {
 		w.put(k, b)
@@ -211,7 +210,7 @@ func kill(t *testing.T, w *world, holds map[string][]byte, how string, at int) (
 		"before": fault.Fail(objectstore.ErrUnavailable), "after": fault.LostReply(), "lost reply": fault.LostReply(),
 		"late": late.Fault(), "delayed": late.Fault(), "echoed": fault.EchoedRetry(), "lost": fault.Fail(objectstore.ErrUnavailable),
 	}[how]
-	s := w.settler(func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+	s := w.bootstrapper(func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 		n++
 		switch {
 		case n == at && how == "lost" && r.Op == "put":
@@ -229,28 +228,28 @@ func kill(t *testing.T, w *world, holds map[string][]byte, how string, at int) (
 	c, err := again(ctx, s)
 	switch {
 	case err == nil:
-		w.settled(c, holds[key(last)], holds[BootstrapKey])
+		w.checkCluster(c, holds[key(last)], holds[BootstrapKey])
 	case !dead:
 		t.Errorf("one fault and it gives up: %v", err)
 	}
 	if at%2 == 0 {
-		_, _ = late.Land(t.Context()) // refused is a way to land
+		_, _ = late.Land(t.Context()) // the delayed write may be refused
 	}
-	second, err := again(t.Context(), w.settler())
+	second, err := again(t.Context(), w.bootstrapper())
 	if err != nil {
 		t.Fatalf("the second one: %v", err)
 	}
-	w.settled(second, holds[key(last)], holds[BootstrapKey])
+	w.checkCluster(second, holds[key(last)], holds[BootstrapKey])
 	_, _ = late.Land(t.Context())
-	w.settled(second, holds[key(last)], holds[BootstrapKey])
+	w.checkCluster(second, holds[key(last)], holds[BootstrapKey])
 	if (second.Origin == 0) != (len(holds) == 0) || second.Origin != 0 && (second.Origin != last || second.Epoch != lastEpoch) {
 		t.Errorf("begun with %+v", second)
 	}
 	return n < at
 }
 
-// Two electors at once, switched between at any two points, while an operator uploads,
-// replaces or removes bootstrap.netsy at a third: both settle on the same, or say why not.
+// Two electors are interleaved at any two points, while an operator uploads, replaces or removes bootstrap.netsy. They
+// must agree on the history, or refuse.
 func TestRace(t *testing.T) {
 	whole := file(t, history(record.Pos{Epoch: lastEpoch, Revision: last}))
 	other := file(t, history(record.Pos{Epoch: lastEpoch + 1, Revision: last + 5}))
@@ -280,8 +279,8 @@ func TestRace(t *testing.T) {
 	}
 }
 
-// race: the first elector does a requests, the second b, then the operator acts, then the
-// first goes on to its end and becomes leader, then the second.
+// race lets the first elector make a requests and the second b. Then the operator acts, the first elector finishes and
+// becomes leader, and the second finishes.
 func race(t *testing.T, w *world, a, b int, act func(*world), histories [][]byte) (doneA, doneB bool) {
 	tu := &turns{waiting: map[int]chan struct{}{}}
 	type outcome struct {
@@ -291,9 +290,9 @@ func race(t *testing.T, w *world, a, b int, act func(*world), histories [][]byte
 	results := make([]chan outcome, 2)
 	for i := range results {
 		results[i] = make(chan outcome, 1)
-		s := w.settler(tu.gate(i))
+		s := w.bootstrapper(tu.gate(i))
 		go func() {
-			c, err := s.Settle(context.Background())
+			c, err := s.EnsureCluster(context.Background())
 			results[i] <- outcome{c, err}
 		}()
 	}
@@ -323,13 +322,13 @@ func race(t *testing.T, w *world, a, b int, act func(*world), histories [][]byte
 		}
 	}
 	for _, c := range settled {
-		w.settled(c, histories...)
+		w.checkCluster(c, histories...)
 	}
-	// Who comes later says the same, or, if the first ones were stopped, why.
-	c, err := w.settler().Settle(t.Context())
+	// A later elector reaches the same result, or reports why the first two were refused.
+	c, err := w.bootstrapper().EnsureCluster(t.Context())
 	switch {
 	case err == nil:
-		w.settled(c, histories...)
+		w.checkCluster(c, histories...)
 	case electorTerms > 0:
 		t.Errorf("a cluster has begun, and now %v", err)
 	case !errors.Is(err, ErrGone) && !errors.Is(err, ErrChanged) && !errors.Is(err, objectstore.ErrUnavailable):
@@ -338,13 +337,12 @@ func race(t *testing.T, w *world, a, b int, act func(*world), histories [][]byte
 	return doneA, doneB
 }
 
-// A bucket whose cluster has begun while this elector was looking is not taken for one
-// that lost its cluster.json.
+// A cluster that starts during the survey is not mistaken for one that has lost its cluster.json.
 func TestBegunMeanwhile(t *testing.T) {
 	for at := 1; at <= 8; at++ {
 		inBubble(t, func(t *testing.T, w *world) {
 			n := 0
-			s := w.settler(fault.Hook(func(*fault.Request) {
+			s := w.bootstrapper(fault.Hook(func(*fault.Request) {
 				if n++; n != at || w.cluster().Seq > 0 {
 					return
 				}
@@ -356,38 +354,38 @@ func TestBegunMeanwhile(t *testing.T) {
 				w.put("chunks/0000000000000000001.netsy", nil)
 				w.put(key(1), nil)
 			}))
-			if c, err := s.Settle(t.Context()); err != nil || c.ElectorTerm != 1 && at < 6 {
+			if c, err := s.EnsureCluster(t.Context()); err != nil || c.ElectorTerm != 1 && at < 6 {
 				t.Errorf("at %d: %+v, %v", at, c, err)
 			}
 		})
 	}
 }
 
-// A person mends the bucket, and the same elector goes on.
+// After an operator repairs the bucket, the same elector continues.
 func TestMended(t *testing.T) {
 	whole := file(t, history(record.Pos{Epoch: lastEpoch, Revision: last}))
 	for k, c := range map[string]struct{ bad, good []byte }{
 		BootstrapKey: {whole[:70], whole}, key(last): {whole[:70], whole}, "chunks/0000000000000000001.netsy": {nil, nil}, "snapshots/x": {nil, nil},
 	} {
 		inBubble(t, func(t *testing.T, w *world) {
-			s := w.settler()
+			s := w.bootstrapper()
 			w.put(k, c.bad)
-			if _, err := s.Settle(t.Context()); !errors.As(err, new(*Error)) {
+			if _, err := s.EnsureCluster(t.Context()); !errors.As(err, new(*Error)) {
 				t.Errorf("%s: %v", k, err)
 			}
 			if w.remove(k); c.good != nil {
 				w.put(k, c.good)
 			}
-			got, err := s.Settle(t.Context())
+			got, err := s.EnsureCluster(t.Context())
 			if err != nil || (got.Origin != 0) != (c.good != nil) {
 				t.Errorf("%s, mended: %+v, %v", k, got, err)
 			}
-			w.settled(got, whole)
+			w.checkCluster(got, whole)
 		})
 	}
 }
 
-// A history is read whole once, however often a look is repeated.
+// A history is validated once, however often the bootstrap is retried.
 func TestReadOnce(t *testing.T) {
 	for from, holds := range beginnings(t) {
 		inBubble(t, func(t *testing.T, w *world) {
@@ -395,17 +393,17 @@ func TestReadOnce(t *testing.T) {
 				w.put(k, b)
 			}
 			gets := map[string]int{}
-			s := w.settler(fault.Hook(func(r *fault.Request) {
+			s := w.bootstrapper(fault.Hook(func(r *fault.Request) {
 				if r.Op == "get" {
 					gets[r.Key]++
 				}
 			}))
 			for range 5 {
-				if _, err := s.Settle(t.Context()); err != nil {
+				if _, err := s.EnsureCluster(t.Context()); err != nil {
 					t.Fatal(err)
 				}
 			}
-			if n := gets[BootstrapKey]; n > 3 { // to judge, to copy, to compare
+			if n := gets[BootstrapKey]; n > 3 { // to validate, to copy and to compare
 				t.Errorf("%s: %s was read %d times", from, BootstrapKey, n)
 			}
 			if n := gets[key(last)]; n > 1 {

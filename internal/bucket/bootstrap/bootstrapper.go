@@ -17,49 +17,50 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Options of a Settler. Store, Registry and Snapshots are required.
+// Options configure a Bootstrapper. Store, Registry and Snapshots are required.
 type Options struct {
 	Store     objectstore.Store
 	Registry  *registry.Registry
 	Snapshots *snapshot.Store
-	Quorum    int            // for cluster.json, when it is created
-	Trust     registry.Trust // the same
-	Logger    hclog.Logger   // nil: none
+	Quorum    int            // recorded in a new cluster.json
+	Trust     registry.Trust // recorded in a new cluster.json
+	Logger    hclog.Logger   // may be nil
 
-	// MayCreate is called right before cluster.json is created. Settle returns its error. nil: it always may be.
+	// MayCreate, if set, is called right before cluster.json is created. An error prevents that, and EnsureCluster
+	// returns it.
 	MayCreate func(context.Context) error
 }
 
-// Settler settles what a cluster begins with. It remembers which objects it has read
-// whole, so that trying again is cheap. It is not safe for concurrent use.
-type Settler struct {
-	o        Options
-	judged   map[string]judgement // by key: of histories that were read whole
-	promoted [2]objectstore.Info  // from and to, which were compared
-	late     objectstore.Version  // of the bootstrap.netsy last reported as too late
+// Bootstrapper establishes a cluster's initial history. It remembers which objects it has validated, so that retries
+// are cheap. It is not safe for concurrent use.
+type Bootstrapper struct {
+	o         Options
+	validated map[string]validation // by object key
+	promoted  [2]objectstore.Info   // the source and the snapshot that were found equal
+	late      objectstore.Version   // the version of bootstrap.netsy that Late last reported
 }
 
-// judgement of one version of an object, for good.
-type judgement struct {
+// validation is the final result of validating one version of an object.
+type validation struct {
 	version   objectstore.Version
 	beginning registry.Beginning
-	err       error // an *Error
+	err       error // nil or an *Error
 }
 
-// New makes a Settler.
-func New(o Options) *Settler {
+// New returns a Bootstrapper.
+func New(o Options) *Bootstrapper {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
-	return &Settler{o: o, judged: map[string]judgement{}}
+	return &Bootstrapper{o: o, validated: map[string]validation{}}
 }
 
-// Settle returns cluster.json, which it creates if there is none, with the history that it
-// names in place: only then may an elector become leader. An *Error needs somebody to
-// change the bucket; registry.ErrUnknownOutcome, objectstore.ErrUnknownOutcome and
-// objectstore.ErrUnavailable mean that trying again settles it. Whoever dies in here has
-// done no harm: the next Settle, anybody's, goes on.
-func (s *Settler) Settle(ctx context.Context) (registry.Cluster, error) {
+// EnsureCluster returns cluster.json, creating it if necessary, once the initial history is in place. Only then may an
+// elector become leader. After a crash at any point, any elector's next call completes the work.
+//
+// An *Error persists until an operator changes the bucket. Retry after registry.ErrUnknownOutcome,
+// objectstore.ErrUnknownOutcome and objectstore.ErrUnavailable.
+func (s *Bootstrapper) EnsureCluster(ctx context.Context) (registry.Cluster, error) {
 	for {
 		c, err := s.o.Registry.Cluster(ctx)
 		before := c.Version()
@@ -72,8 +73,8 @@ func (s *Settler) Settle(ctx context.Context) (registry.Cluster, error) {
 		if !errors.As(err, new(*Error)) {
 			return c, err
 		}
-		// What stands in the way may be the work of a cluster that has begun meanwhile. Each
-		// further round needs another's write to cluster.json, and the first elector to lead ends them.
+		// The offending object may belong to a cluster that has started meanwhile. The loop terminates: each iteration
+		// requires another elector's write to cluster.json, and there are no refusals once an elector has led.
 		now, readErr := s.o.Registry.Cluster(ctx)
 		if readErr != nil && !errors.Is(readErr, registry.ErrNotFound) {
 			return registry.Cluster{}, readErr
@@ -84,8 +85,8 @@ func (s *Settler) Settle(ctx context.Context) (registry.Cluster, error) {
 	}
 }
 
-// create makes cluster.json of what the bucket holds.
-func (s *Settler) create(ctx context.Context) (registry.Cluster, error) {
+// create writes cluster.json for the history that the bucket holds.
+func (s *Bootstrapper) create(ctx context.Context) (registry.Cluster, error) {
 	f, err := survey(ctx, s.o.Store)
 	if err != nil {
 		return registry.Cluster{}, err
@@ -94,7 +95,7 @@ func (s *Settler) create(ctx context.Context) (registry.Cluster, error) {
 	if err != nil {
 		return registry.Cluster{}, err
 	}
-	b, err := s.judge(ctx, from, f)
+	b, err := s.validate(ctx, from, f)
 	if err != nil {
 		return registry.Cluster{}, err
 	}
@@ -111,8 +112,8 @@ func (s *Settler) create(ctx context.Context) (registry.Cluster, error) {
 	return c, err
 }
 
-// complete sees to it that the history that c names is in place.
-func (s *Settler) complete(ctx context.Context, c *registry.Cluster) error {
+// complete ensures that the initial history recorded in c is in place.
+func (s *Bootstrapper) complete(ctx context.Context, c *registry.Cluster) error {
 	f, err := survey(ctx, s.o.Store)
 	if err != nil {
 		return err
@@ -121,14 +122,14 @@ func (s *Settler) complete(ctx context.Context, c *registry.Cluster) error {
 	if err != nil {
 		return err
 	}
-	b, err := s.judge(ctx, from, f)
+	b, err := s.validate(ctx, from, f)
 	if err != nil {
 		return err
 	}
 	if b.Origin != c.Origin || b.Epoch != c.Epoch || b.CompactionRevision != c.CompactionRevision {
 		key, _ := f.history(from)
 		return refuse(ErrChanged, key, "it ends at revision %d of epoch %d, reduced below %d; %s says %d of epoch %d, below %d: "+
-			"put the one back that was there, or, since nobody has been Primary yet, stop the electors and remove %s to begin with what is there now",
+			"restore the previous file, or, since nobody has been Primary yet, stop the electors and remove %s to begin with what is there now",
 			b.Origin, b.Epoch, b.CompactionRevision, registry.ClusterKey, c.Origin, c.Epoch, c.CompactionRevision, registry.ClusterKey)
 	}
 	if from == Bootstrap {
@@ -137,7 +138,7 @@ func (s *Settler) complete(ctx context.Context, c *registry.Cluster) error {
 	return nil
 }
 
-// history is the key and version of the one that a cluster begins with.
+// history returns the key and version of the initial history's object.
 func (f *found) history(from Source) (key string, version objectstore.Version) {
 	switch from {
 	case Snapshot:
@@ -149,34 +150,34 @@ func (f *found) history(from Source) (key string, version objectstore.Version) {
 	}
 }
 
-// judge reads the history whole, unless it has judged this very version before.
-func (s *Settler) judge(ctx context.Context, from Source, f found) (registry.Beginning, error) {
+// validate reads the whole history, unless the result for this version is cached.
+func (s *Bootstrapper) validate(ctx context.Context, from Source, f found) (registry.Beginning, error) {
 	if from == Nothing {
 		return registry.Beginning{}, nil
 	}
 	key, version := f.history(from)
-	if j, ok := s.judged[key]; ok && j.version == version {
+	if j, ok := s.validated[key]; ok && j.version == version {
 		return j.beginning, j.err
 	}
 	b, err := s.read(ctx, from, f)
 	if err == nil || errors.As(err, new(*Error)) {
-		s.judged[key] = judgement{version, b, err}
+		s.validated[key] = validation{version, b, err}
 	}
 	return b, err
 }
 
-func (s *Settler) read(ctx context.Context, from Source, f found) (registry.Beginning, error) {
+func (s *Bootstrapper) read(ctx context.Context, from Source, f found) (registry.Beginning, error) {
 	if from == Bootstrap {
 		return s.readBootstrap(ctx, f.bootstrap)
 	}
 	return s.readSnapshot(ctx, f.snapshots[0].Revision)
 }
 
-// Late reports a bootstrap.netsy that came too late for a cluster that has begun empty: an
-// *Error of ErrBootstrapLate, the first time that this version of it is seen.
-func (s *Settler) Late(ctx context.Context, c *registry.Cluster) error {
+// Late returns an *Error of kind ErrBootstrapLate if bootstrap.netsy exists although the cluster started empty. It
+// reports each version of the object once.
+func (s *Bootstrapper) Late(ctx context.Context, c *registry.Cluster) error {
 	if c.Origin != 0 {
-		return nil // it may be the one that the cluster began with
+		return nil // the cluster may have started from that file
 	}
 	info, there, err := stat(ctx, s.o.Store, BootstrapKey)
 	if err != nil || !there || info.Version == s.late {
@@ -186,8 +187,8 @@ func (s *Settler) Late(ctx context.Context, c *registry.Cluster) error {
 	return refuse(ErrBootstrapLate, BootstrapKey, "it is not used; remove it. To begin with it, put it alone into an empty prefix (storage.key_prefix) and start there")
 }
 
-// progress logs how far reading has come, every progressEvery.
-func (s *Settler) progress(key string) func(done, of int64) {
+// progress returns a callback that logs the progress of a read, at most once per progressEvery.
+func (s *Bootstrapper) progress(key string) func(done, of int64) {
 	last := time.Now()
 	return func(done, of int64) {
 		if time.Since(last) < progressEvery {
@@ -200,8 +201,8 @@ func (s *Settler) progress(key string) func(done, of int64) {
 
 const progressEvery = 10 * time.Second
 
-// readSnapshot reads a snapshot whole.
-func (s *Settler) readSnapshot(ctx context.Context, rev record.Revision) (registry.Beginning, error) {
+// readSnapshot reads and verifies a whole snapshot.
+func (s *Bootstrapper) readSnapshot(ctx context.Context, rev record.Revision) (registry.Beginning, error) {
 	key := objectlog.SnapshotKey(rev)
 	report := s.progress(key)
 	info, err := s.o.Snapshots.Verify(ctx, rev, func(p snapshot.Progress) { report(p.Bytes, p.OfBytes) })
@@ -211,16 +212,16 @@ func (s *Settler) readSnapshot(ctx context.Context, rev record.Revision) (regist
 	return beginning(key, afterMaker(info.Last, info.Maker), reducedTo(info))
 }
 
-// reducedTo is the revision up to which a snapshot's history is reduced. Other writers don't
-// say: if something was left out, it may have been anywhere below the last revision.
+// reducedTo returns the revision up to which a snapshot's history is reduced. Other programs don't record it, so if
+// their snapshot omits records, the gaps may be anywhere below the last revision.
 func reducedTo(info snapshot.Info) record.Revision {
-	if info.Purged == 0 && info.Records < int64(info.Last.Revision) { // datafile.Header.ReducedTo: the same, plus one
+	if info.Purged == 0 && info.Records < int64(info.Last.Revision) { // datafile.Header.ReducedTo applies the same rule, and adds one
 		return info.Last.Revision - 1
 	}
 	return info.Purged
 }
 
-// unreadable tells what is wrong with the file from what is wrong with reading it.
+// unreadable turns damage to a file into an *Error, and keeps storage failures retryable.
 func unreadable(key string, err error) error {
 	switch {
 	case errors.As(err, new(*Error)):
@@ -229,9 +230,9 @@ func unreadable(key string, err error) error {
 		return refuse(ErrDamaged, key, "%w; if the file is yours, put it alone into an empty prefix, and start there", err)
 	case objectlog.Damaged(err):
 		return refuse(ErrDamaged, key, "%w; use another copy of it", err)
-	case errors.Is(err, objectstore.ErrNotFound), errors.Is(err, snapshot.ErrChanged): // somebody is at work there: look again
+	case errors.Is(err, objectstore.ErrNotFound), errors.Is(err, snapshot.ErrChanged): // the object was deleted or replaced meanwhile, so retry
 		return objectstore.Errorf(objectstore.ErrUnavailable, "get", key, "%v", err)
 	default:
-		return fmt.Errorf("origin: reading %s: %w", key, err)
+		return fmt.Errorf("bootstrap: reading %s: %w", key, err)
 	}
 }
