@@ -55,14 +55,15 @@ type Node struct {
 	usage        *usage.Server
 	activity     activity
 	listeners    []Listener
-	others       *registry.NodeList        // used by New, and then only by stayRegistered
-	leaving      chan struct{}             // signals that an elector knows this node is stopping; capacity 1
-	loading      atomic.Bool               // the local copy is catching up
-	preloaded    chan struct{}             // closed once loadAhead has finished, and runRoles owns the local copy
-	forwards     streamCounter             // open forward streams from replicas
-	primaryQuota atomic.Pointer[quota.Use] // as last reported by the Primary, or nil
-	termsSeen    atomic.Int64              // number of terms observed, on any node
-	lastContact  atomic.Int64              // when an elector last answered a heartbeat: nanoseconds after started
+	others       *registry.NodeList               // used by New, and then only by stayRegistered
+	leaving      chan struct{}                    // signals that an elector knows this node is stopping; capacity 1
+	loading      atomic.Bool                      // the local copy is catching up
+	preloaded    chan struct{}                    // closed once loadAhead has finished, and runRoles owns the local copy
+	forwards     streamCounter                    // open forward streams from replicas
+	primaryQuota atomic.Pointer[quota.Use]        // as last reported by the Primary, or nil
+	startingFeed atomic.Pointer[replication.Feed] // see primary.Config.OfferFeed
+	termsSeen    atomic.Int64                     // number of terms observed, on any node
+	lastContact  atomic.Int64                     // when an elector last answered a heartbeat: nanoseconds after started
 
 	unregistered chan struct{} // signals that the registration may be gone; capacity 1
 	diskFull     chan struct{} // wakes the healer; capacity 1

@@ -108,13 +108,16 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 // string field isn't UTF-8.
 func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
-// Follow serves a replica while this node is the active Primary.
+// Follow serves a replica while this node is the Primary, and is active or needs acks to become so.
 func (p peerNode) Follow(peer string, stream pb.Peer_FollowServer) error {
-	r, _ := p.n.state.current()
-	if r == nil {
+	feed := p.n.startingFeed.Load()
+	if term, _ := p.n.state.current(); term != nil {
+		feed = term.Feed()
+	}
+	if feed == nil {
 		return primary.ErrNotPrimary
 	}
-	return r.Feed().Serve(peer, stream)
+	return feed.Serve(peer, stream)
 }
 
 // Forward serves a replica's requests. Each goes to the term that is active when it arrives.

@@ -28,3 +28,16 @@ func (o clusterRecord) Reserve(ctx context.Context, logged record.Revision) (upT
 	}
 	return upTo, nil
 }
+
+// DeferSeal implements primary.ClusterRecord. Reservations and deferred seals were introduced in the same release.
+func (o clusterRecord) DeferSeal(ctx context.Context) error {
+	err := o.n.allNodes(ctx, "a new Primary can serve during its upload", func(other *registry.Node) bool { return other.KnowsReservations })
+	if err != nil {
+		return err
+	}
+	_, err = o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
+		c.DeferredSeal = o.epoch
+		return nil
+	})
+	return asDeposed(err)
+}

@@ -29,6 +29,9 @@ func (v *stoppingVoter) Leave(ctx context.Context, c registry.Cluster) (err erro
 	if !quorum.Needs(c.Durability, v.Self) {
 		return nil
 	}
+	if v.Store.Tail().Epoch < c.DeferredSeal { // its last records may contradict writes that only the other voters have
+		return fmt.Errorf("only a Primary can drop this voter, because it has no record of epoch %d", c.DeferredSeal)
+	}
 	if !v.uploaded {
 		// Each epoch has only one writer of chunks, so the upload needs an epoch of its own.
 		if c, err = v.swap(ctx, c, c.Epoch+1, c.Durability); err != nil {

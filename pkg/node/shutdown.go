@@ -257,6 +257,12 @@ func (d *shutdown) upload(ctx context.Context, epoch record.Epoch) error {
 	n := d.n
 	err := primary.Upload(ctx, primary.Config{
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Epoch: epoch, Self: n.ref(), Logger: n.log, LoadMetrics: n.meters.loading,
+	}, func(ctx context.Context) error {
+		c, err := n.witnessed.Cluster(ctx)
+		if err == nil && c.Epoch != epoch {
+			err = &primary.HigherEpochError{Own: epoch, Seen: c.Epoch, Where: registry.ClusterKey}
+		}
+		return err
 	})
 	if resync.MetDamage(err) { // the next attempt starts from the repaired bucket
 		return errors.Join(err, d.makeLoadable(ctx))

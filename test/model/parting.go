@@ -14,6 +14,7 @@ func (c *Cfg) succParting(s0 *State, emit emitFn) {
 			t := *s0
 			c.stepDown(&t, n)
 			emit(&t, "", kPartEnd, n, 0, 0)
+		case nd.Log.tailE() < s0.DDef && !c.h.deferanypart: // its records may contradict a deferred seal
 		case nd.Role == replica && s0.DMode == mQ && (s0.DVot>>s0.id(n)&1 != 0 || c.h.partanyone):
 			chain, _ := s0.chain()
 			own := nd.Log

@@ -234,17 +234,7 @@ func TestLossAfterALongOutage(t *testing.T) {
 	inBubble(t, s.Seed, func(t *testing.T) {
 		w := newWorld(s, dir, hclog.NewNullLogger())
 		l := &loss{t: t, w: w, client: w.newClient(0)}
-		defer func() { // l.end would read the whole jump three times
-			w.end()
-			for _, m := range w.machines() {
-				m.crash()
-			}
-			w.lives.Wait()
-			l.client.party.cancel()
-			w.lives.Wait()
-			w.bucket.close()
-			w.net.calls.Wait()
-		}()
+		defer l.abandon()
 		l.startAll()
 		l.must(w.awaitVoters(t.Context()))
 		time.Sleep(apart)
@@ -272,4 +262,17 @@ func TestLossAfterALongOutage(t *testing.T) {
 			t.Errorf("fault: a new write has revision %d, and a lost one had %d", rev, seen)
 		}
 	})
+}
+
+// abandon stops the world without the checks of end, which would read a long history three times.
+func (l *loss) abandon() {
+	l.w.end()
+	for _, m := range l.w.machines() {
+		m.crash()
+	}
+	l.w.lives.Wait()
+	l.client.party.cancel()
+	l.w.lives.Wait()
+	l.w.bucket.close()
+	l.w.net.calls.Wait()
 }

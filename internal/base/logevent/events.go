@@ -117,6 +117,8 @@ const (
 	PreflightAdopt = "preflight_adopt"
 	// PreflightUpload: A starting Primary uploads what was on nodes only.
 	PreflightUpload = "preflight_upload"
+	// PreflightDeferred: A starting Primary has a long backlog, and will upload it while it serves.
+	PreflightDeferred = "preflight_deferred"
 	// PreflightSealed: A starting Primary has shut older ones out of the object log.
 	PreflightSealed = "preflight_sealed"
 	// WritesLost: Acknowledged writes may be lost with a disk that was given up; the line says which revisions.

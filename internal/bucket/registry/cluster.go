@@ -116,6 +116,9 @@ type Cluster struct {
 	// Reserved is the revision up to which a quorum may acknowledge writes, however far the object log is behind. Earlier
 	// versions keep the field, and ignore it.
 	Reserved record.Revision
+	// DeferredSeal is the last epoch whose Primary may have served before its seal was in the object log. Earlier
+	// versions keep this field too.
+	DeferredSeal record.Epoch
 
 	version objectstore.Version
 	raw     object
@@ -146,6 +149,7 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	f.get("origin", &c.Origin)
 	f.optional("loss", &c.Loss)
 	f.optional("reserved_revision", &c.Reserved)
+	f.optional("deferred_seal_epoch", &c.DeferredSeal)
 	f.optional("move", &c.Move)
 	p := f.child("primary")
 	p.get("node_id", &c.Primary.NodeID)
@@ -190,6 +194,8 @@ func (c *Cluster) validate() error {
 		return bad("compaction_revision", "is negative: %d", c.CompactionRevision)
 	case c.Reserved < 0:
 		return bad("reserved_revision", "is negative: %d", c.Reserved)
+	case c.DeferredSeal < 0:
+		return bad("deferred_seal_epoch", "is negative: %d", c.DeferredSeal)
 	case c.Origin < 0:
 		return bad("origin", "is negative: %d", c.Origin)
 	case c.Loss.After < 0 || c.Loss.Until < c.Loss.After:
@@ -228,6 +234,9 @@ func (c *Cluster) encode() []byte {
 	o.set("origin", c.Origin)
 	if c.Reserved > 0 {
 		o.set("reserved_revision", c.Reserved)
+	}
+	if c.DeferredSeal > 0 {
+		o.set("deferred_seal_epoch", c.DeferredSeal)
 	}
 	if c.Loss.Until > 0 {
 		o.set("loss", c.Loss)

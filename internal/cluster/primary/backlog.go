@@ -3,10 +3,12 @@ package primary
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
@@ -33,9 +35,13 @@ const (
 // errBacklog is returned to requests that would have to wait for an overdue backlog.
 var errBacklog = fmt.Errorf("%w: earlier writes are still waiting for their upload; try again later", objectstore.ErrUnavailable)
 
-// backlogLong reports whether the backlog is too long to be held in memory, or for writes to wait for its upload.
+// isLongBacklog reports whether a backlog is too long to be held in memory, or for writes to wait for its upload.
+func (c *Config) isLongBacklog(bytes int64, revisions record.Revision) bool {
+	return bytes > int64(c.FlushBytes)+heldBytes || revisions > flushRevisions+heldRevisions
+}
+
 func (c *committer) backlogLong() bool {
-	return c.unloggedB > int64(c.r.cfg.FlushBytes)+heldBytes || c.ledger.assigned-c.ledger.logged > flushRevisions+heldRevisions
+	return c.r.cfg.isLongBacklog(c.unloggedB, c.ledger.assigned-c.ledger.logged)
 }
 
 // revisionsLeft returns how many more revisions puts may take before the object log must advance.
@@ -89,6 +95,22 @@ func loadBatches(ctx context.Context, st *mvcc.Store, after record.Revision, bs 
 		after = b.last
 	}
 	return rangedel.Unpack(recs)
+}
+
+// readChunk reads from the disk the records that form the chunk at slot from. The chunk ends at revision to at the latest.
+func readChunk(ctx context.Context, st *mvcc.Store, from, to record.Revision) (chunk []record.Record, err error) {
+	errFull := errors.New("the chunk is full")
+	cutter := objectlog.NewCutter(objectlog.ChunkThreshold, func(recs []record.Record) error {
+		chunk = recs
+		return errFull
+	})
+	if err = st.Records(ctx, from, to, func(r *record.Record) error { return cutter.Add(*r) }); err == nil {
+		err = cutter.Close()
+	}
+	if !errors.Is(err, errFull) {
+		return nil, fmt.Errorf("reading revisions %d to %d for their upload: %w", from, to, cmp.Or(err, mvcc.ErrCorrupt))
+	}
+	return chunk, nil
 }
 
 // backlogState is the committer's description of the backlog for other goroutines.

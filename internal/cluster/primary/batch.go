@@ -53,6 +53,7 @@ type batch struct {
 	proposals []*proposal
 	outcomes  []outcome // the result of each proposal if the batch commits
 	large     bool      // the last revision is large and has no events; see mvcc.Change
+	inherited bool      // stands for the backlog of earlier terms, which is on disk only and may fill many chunks
 	snapshot  *mvcc.Snapshot
 	last      record.Revision // the store's revision after this batch; set by take
 	opened    time.Time       // when the sequencer opened the batch

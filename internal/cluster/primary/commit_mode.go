@@ -301,8 +301,7 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 			"event", logevent.LossWindow, "window", l.Window)
 	}
 	if d.Mode == registry.ModeQuorum {
-		c.ledger.countAcks(d)
-		c.r.rule.Store(&d)
+		c.countAcks(d)
 		c.r.cfg.Metrics.switches.WithLabelValues(pathQuorum).Inc()
 	}
 	c.r.cfg.Metrics.quorum.Set(metric.Bool(d.Shown() == registry.ModeQuorum))
@@ -310,6 +309,12 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	c.r.cfg.Metrics.voters.Set(float64(votersOf(d)))
 	c.answerRemovals()
 	return nil
+}
+
+// countAcks lets acks commit writes and prove the term under d, which cluster.json must be known to hold.
+func (c *committer) countAcks(d registry.Durability) {
+	c.ledger.countAcks(d)
+	c.r.rule.Store(&d)
 }
 
 // noteDrops records a drop for each voter that the new rule d omits, unless its removal was requested.

@@ -19,6 +19,10 @@ func (c *committer) logNext(now time.Time) {
 	if c.logging || len(c.unlogged) == 0 || !c.mode.flushesImmediately() && !c.flushDue(now) {
 		return
 	}
+	if b := c.unlogged[0]; b.inherited {
+		c.logInherited(b, now)
+		return
+	}
 	upTo := c.ledger.acknowledged
 	if c.mode.flushesImmediately() || c.lossWindow() > 0 {
 		upTo = c.ledger.assigned
@@ -75,7 +79,7 @@ func (c *committer) flushDue(now time.Time) bool {
 		return c.windowDue(now)
 	}
 	return c.unlogged[0].last <= c.ledger.acknowledged &&
-		(c.unloggedB >= int64(c.r.cfg.FlushBytes) || c.ledger.assigned-c.ledger.logged >= flushRevisions ||
+		(c.unlogged[0].inherited || c.unloggedB >= int64(c.r.cfg.FlushBytes) || c.ledger.assigned-c.ledger.logged >= flushRevisions ||
 			now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0)
 }
 

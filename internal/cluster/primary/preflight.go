@@ -21,9 +21,11 @@ import (
 type preflight struct {
 	cfg        Config
 	log        hclog.Logger
-	startState func() (StartState, error) // blocks until cluster.json has been read
-	loss       registry.Loss              // the last accepted loss, as of the seal
-	noted      bool                       // this preflight has recorded loss in cluster.json
+	startState func() (StartState, error)  // blocks until cluster.json has been read
+	checkEpoch func(context.Context) error // reads cluster.json, and fails if a later epoch has begun
+	loss       registry.Loss               // the last accepted loss, as of the seal
+	noted      bool                        // this preflight has recorded loss in cluster.json
+	inherited  *batch                      // the records up to a deferred seal that the log lacks; nil unless the seal is deferred
 }
 
 // run performs the preflight. It returns a writer that appends to the object log after the seal and any jump.
@@ -68,11 +70,12 @@ func (p *preflight) run(ctx context.Context) (*objectlog.Writer, error) {
 	}
 }
 
-// Upload is the first half of a preflight, for a voter that stops. It appends the local records that the object log
-// lacks, and begins no term. No other node may write chunks in cfg.Epoch.
-func Upload(ctx context.Context, cfg Config) error {
+// Upload is the first half of a preflight, for a stopping voter. It appends the local records that the object log
+// lacks, and begins no term. No other node may write chunks in cfg.Epoch. checkEpoch must read cluster.json, and fail if
+// a later epoch has begun.
+func Upload(ctx context.Context, cfg Config, checkEpoch func(context.Context) error) error {
 	cfg.complete()
-	p := preflight{cfg: cfg, log: cfg.Logger}
+	p := preflight{cfg: cfg, log: cfg.Logger, checkEpoch: checkEpoch}
 	end, err := p.catchUp(ctx)
 	if err != nil {
 		return err
@@ -89,12 +92,16 @@ func (p *preflight) catchUp(ctx context.Context) (objectlog.End, error) {
 	if errors.As(err, &later) {
 		err = &HigherEpochError{Own: p.cfg.Epoch, Seen: later.Seen, Where: later.Key}
 	}
+	// A chunk names its writer's epoch, but a snapshot doesn't. It could hide a later Primary that has deferred its seal.
+	if err == nil && end.Chunk.Key == "" && end.Last.Revision > 0 {
+		err = p.checkEpoch(ctx)
+	}
 	return end, err
 }
 
 // uploadAndSeal uploads the local records that the log lacks, with their original epochs. It then wins the next slot
 // with an epoch-start record, the seal, after which no older Primary can extend the log. The seal enters SQLite only
-// after it has won its slot.
+// after it has won its slot, unless it is deferred.
 func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end objectlog.End) error {
 	st := p.cfg.Store
 	if tail := st.Tail(); tail.Revision > end.Last.Revision {
@@ -102,11 +109,18 @@ func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end 
 			return err
 		}
 		p.log.Info("uploading local records beyond the object log", "event", logevent.PreflightUpload, "from", end.Last.Revision+1, "to", tail.Revision)
+		won, err := p.uploadChunk(ctx, w, tail.Revision)
+		if err != nil {
+			return err
+		}
+		if err := p.deferSeal(ctx, won); err != nil || p.inherited != nil {
+			return err
+		}
 		if err := p.upload(ctx, w, tail.Revision); err != nil {
 			return err
 		}
 	}
-	prev, err := st.LastEpochStart(ctx)
+	seal, err := p.newSeal(ctx, w.Next())
 	if err != nil {
 		return err
 	}
@@ -114,7 +128,6 @@ func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end 
 	if err != nil {
 		return err
 	}
-	seal := record.EpochStart(w.Next(), p.cfg.Epoch, p.cfg.Self.NodeID, prev, time.Now())
 	recs := append([]record.Record{seal}, record.Skipped(seal, until)...)
 	chunk, err := appendWithin(ctx, p.cfg.SlotTimeout, w, recs)
 	if err != nil {
@@ -126,6 +139,11 @@ func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end 
 	st.SetLogged(chunk.First, chunk.Last)
 	p.log.Info("sealed the object log", "event", logevent.PreflightSealed, "revision", seal.Revision, "epoch", p.cfg.Epoch)
 	return nil
+}
+
+func (p *preflight) newSeal(ctx context.Context, rev record.Revision) (record.Record, error) {
+	prev, err := p.cfg.Store.LastEpochStart(ctx)
+	return record.EpochStart(rev, p.cfg.Epoch, p.cfg.Self.NodeID, prev, time.Now()), err
 }
 
 // dropOversized sets aside the local records from rev on, because no chunk can hold that revision. Earlier versions
@@ -160,18 +178,26 @@ func (p *preflight) mayUpload(end objectlog.End) error {
 	return err
 }
 
-// upload appends the local records from the writer's next slot up to revision to, in chunks.
+// upload appends the local records from the writer's next slot up to revision to.
 func (p *preflight) upload(ctx context.Context, w *objectlog.Writer, to record.Revision) error {
-	chunks := objectlog.NewCutter(objectlog.ChunkThreshold, func(recs []record.Record) error {
-		chunk, err := appendWithin(ctx, uploadTimeoutFactor*p.cfg.SlotTimeout, w, recs)
-		if err == nil {
-			p.cfg.Store.SetLogged(chunk.First, chunk.Last)
+	for w.Next() <= to {
+		if _, err := p.uploadChunk(ctx, w, to); err != nil {
+			return err
 		}
-		return err
-	})
-	err := p.cfg.Store.Records(ctx, w.Next(), to, func(r *record.Record) error { return chunks.Add(*r) })
-	if err != nil {
-		return err
 	}
-	return chunks.Close()
+	return nil
+}
+
+// uploadChunk appends the next chunk of those records, and returns it.
+func (p *preflight) uploadChunk(ctx context.Context, w *objectlog.Writer, to record.Revision) ([]record.Record, error) {
+	recs, err := readChunk(ctx, p.cfg.Store, w.Next(), to)
+	if err != nil {
+		return nil, err
+	}
+	chunk, err := appendWithin(ctx, uploadTimeoutFactor*p.cfg.SlotTimeout, w, recs)
+	if err != nil {
+		return nil, err
+	}
+	p.cfg.Store.SetLogged(chunk.First, chunk.Last)
+	return recs, nil
 }

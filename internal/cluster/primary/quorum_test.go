@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/cluster/replication"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -59,12 +60,15 @@ type fakeFollower struct {
 
 // follow connects a fake follower to the machine's term.
 func (m *machine) follow(ref registry.NodeRef) *fakeFollower {
-	p := &fakeFollower{ref: ref, epoch: m.term.Epoch(), say: make(chan *peerpb.FollowRequest, 1000), ended: make(chan struct{})}
+	return m.followFeed(ref, m.term.Feed(), m.term.Epoch())
+}
+
+func (m *machine) followFeed(ref registry.NodeRef, feed *replication.Feed, epoch record.Epoch) *fakeFollower {
+	p := &fakeFollower{ref: ref, epoch: epoch, say: make(chan *peerpb.FollowRequest, 1000), ended: make(chan struct{})}
 	p.ctx, p.leave = context.WithCancel(context.Background())
 	p.say <- &peerpb.FollowRequest{Message: &peerpb.FollowRequest_Hello{Hello: &peerpb.Hello{
 		Node: &peerpb.NodeRef{NodeId: ref.NodeID, Incarnation: ref.Incarnation}, Epoch: int64(p.epoch), Tail: &peerpb.Pos{},
 	}}}
-	feed := m.term.Feed()
 	go func() { // ended by gone, at the latest when the test ends
 		defer close(p.ended)
 		feed.Serve(ref.NodeID, p)

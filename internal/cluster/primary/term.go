@@ -47,6 +47,9 @@ type ClusterRecord interface {
 	// Reserve raises the reserved revision according to registry.NextReservation, and returns it. It returns an
 	// *OldNodesError if a registered node would ignore the reservation.
 	Reserve(ctx context.Context, logged record.Revision) (record.Revision, error)
+	// DeferSeal records that this epoch's seal is deferred, on the same condition. It returns an *OldNodesError if a
+	// registered node would ignore that record.
+	DeferSeal(ctx context.Context) error
 }
 
 // StartState is the state that a term inherits from cluster.json.
@@ -72,6 +75,8 @@ type Config struct {
 	// Loaded, if set, is closed once nothing else writes to Store. Until then Start only marks the epoch as served,
 	// which makes electors wait for this node.
 	Loaded <-chan struct{}
+	// OfferFeed is called before Start returns, if the start needs acks. Replicas must be able to follow from then on.
+	OfferFeed func(*replication.Feed)
 
 	// Quorum is the number of acks that a commit needs in addition to the Primary's own copy. -1 means a majority of
 	// the voters. 0 means that all commits go through object storage.
@@ -207,7 +212,7 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 		known      = make(chan struct{}) // closed once startState is set
 	)
 	g, gctx := errgroup.WithContext(ctx)
-	p := preflight{cfg: cfg, log: cfg.Logger.Named("preflight"), startState: func() (StartState, error) {
+	p := preflight{cfg: cfg, log: cfg.Logger.Named("preflight"), checkEpoch: cfg.ClusterRecord.StillPrimary, startState: func() (StartState, error) {
 		select {
 		case <-known:
 			return startState, nil
@@ -267,7 +272,14 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 	}); err != nil {
 		return nil, err
 	}
-	if err := t.open(ctx, working, startState.Compaction); err != nil {
+	if p.inherited != nil {
+		cfg.OfferFeed(t.feed)
+		err = p.commitSeal(ctx, writer, t.feed, startState.Durability)
+	}
+	if err == nil {
+		err = t.open(ctx, working, startState.Compaction)
+	}
+	if err != nil {
 		t.feed.Close(err)
 		return nil, err
 	}
@@ -276,7 +288,11 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 		t.announceJump()
 	}
 	t.loggedKey.Store(new(writer.KeyID()))
-	t.run(working, newCommitter(t, writer, t.feed, startState.Durability))
+	c := newCommitter(t, writer, t.feed, startState.Durability)
+	if p.inherited != nil {
+		c.inherit(p.inherited, startState)
+	}
+	t.run(working, c)
 	return t, nil
 }
 

@@ -202,6 +202,11 @@ func (d fakeClusterRecord) NoteLoss(ctx context.Context, l registry.Loss) error 
 	return nil
 }
 
+func (d fakeClusterRecord) DeferSeal(ctx context.Context) (err error) {
+	d.m.w.set(func() { err = d.m.w.reserveErr })
+	return errors.Join(err, d.StillPrimary(ctx))
+}
+
 func (d fakeClusterRecord) Reserve(_ context.Context, logged record.Revision) (record.Revision, error) {
 	w := d.m.w
 	w.mu.Lock()

@@ -41,7 +41,7 @@ type FeedConfig struct {
 	Store *mvcc.Store
 	Self  registry.NodeRef
 	Epoch record.Epoch
-	End   record.Pos // the last stored and committed position: the seal, or the end of the jump after it
+	End   record.Pos // the last stored record; nothing counts as committed until Committed is called
 
 	// HeartbeatInterval is the longest time between two messages from either side. A follower is unhealthy after
 	// DegradationCount intervals of silence.
@@ -133,7 +133,7 @@ func NewFeed(ctx context.Context, cfg FeedConfig) (*Feed, error) {
 	}
 	f := &Feed{
 		cfg: cfg, starts: starts, changed: make(chan struct{}, 1), ring: ring{limit: ringBytes},
-		last: cfg.End.Revision, stored: cfg.End.Revision, committed: cfg.End.Revision, compaction: cfg.Store.CompactRevision(),
+		last: cfg.End.Revision, stored: cfg.End.Revision, compaction: cfg.Store.CompactRevision(),
 		copies: map[string]*replicaCopy{}, waiters: map[chan struct{}]struct{}{},
 	}
 	f.ctx, f.cancel = context.WithCancelCause(context.Background())

@@ -96,6 +96,7 @@ func (n *node) term(e record.Epoch) *Feed {
 	if err != nil {
 		n.t.Fatal(err)
 	}
+	n.feed.Committed(seal.Revision, 0)
 	return n.feed
 }
 

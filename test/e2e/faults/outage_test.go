@@ -26,7 +26,7 @@ import (
 var backlog = flag.Int("backlog", 150_000, "writes of 2 KB that TestBacklogVolume makes without a bucket; six hours are 2200000, and need 30 GB")
 
 // TestBacklogVolume makes the writes of a long outage as fast as three nodes take them. The Primary then uploads half of
-// them while a client writes. It is killed, and its successor uploads the rest.
+// them while a client writes. It is killed, and its successor uploads the rest in the same way.
 func TestBacklogVolume(t *testing.T) {
 	testutil.Long(t)
 	t.Setenv("NETSY_TEST_KEEP", cmp.Or(os.Getenv("NETSY_TEST_KEEP"), t.TempDir())) // on a disk, and not in memory
@@ -60,19 +60,20 @@ func TestBacklogVolume(t *testing.T) {
 	}
 
 	bucket.SetFault(cluster.NoFault)
-	var (
-		slowest time.Duration
-		last    int64
-	)
-	for began = time.Now(); last == 0 || unlogged() > size/2; proc.Rest(t.Context(), 100*time.Millisecond) {
-		sent := time.Now()
-		resp, err := kv.Put(t.Context(), "meanwhile", "v")
-		if err != nil {
-			t.Fatal(err)
+	writeUntil := func(left float64) (last int64) {
+		var slowest time.Duration
+		for began = time.Now(); last == 0 || unlogged() > left; proc.Rest(t.Context(), 100*time.Millisecond) {
+			sent := time.Now()
+			resp, err := kv.Put(t.Context(), "meanwhile", "v")
+			if err != nil {
+				t.Fatal(err)
+			}
+			slowest, last = max(slowest, time.Since(sent)), resp.Header.Revision
 		}
-		slowest, last = max(slowest, time.Since(sent)), resp.Header.Revision
+		t.Logf("the backlog fell to %.0f MB in %v; the slowest put took %v", left/1e6, time.Since(began), slowest)
+		return last
 	}
-	t.Logf("half was uploaded in %v; the slowest put took %v", time.Since(began), slowest)
+	last := writeUntil(size / 2)
 
 	primary.Kill()
 	kv = cluster.Except(c.Nodes(), primary)[0].Etcd()
@@ -86,7 +87,11 @@ func TestBacklogVolume(t *testing.T) {
 		}
 		break
 	}
-	t.Logf("a new Primary had uploaded the rest after %v", time.Since(began))
+	primary = c.AwaitPrimary()
+	if t.Logf("a new Primary served after %v", time.Since(began)); unlogged() == 0 {
+		t.Error("it uploaded the whole backlog first")
+	}
+	writeUntil(1e6)
 }
 
 // putRandom makes n writes of 2,000 random bytes to 10,000 keys.
