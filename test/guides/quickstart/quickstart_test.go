@@ -11,9 +11,19 @@ import (
 
 const root = "../../.."
 
+// undo follows the README's example, on a directory bucket.
+const undo = `
+netsy-node --bucket ./bucket --data-dir ./data >> node.log 2>&1 &
+ready
+etcdctl put hello world
+[ "$(etcdctl del hello)" = 1 ]
+netsyctl --bucket ./bucket undo hello --yes
+[ "$(etcdctl get hello --print-value-only)" = world ]
+`
+
 func TestQuickStart(t *testing.T) {
 	guide.Run(t, guide.Options{
 		Page: root + "/docs/guides/one-command.md", Section: "Try it locally", Hidden: "hidden.md",
-		Path: guide.Programs(t, "etcdctl"),
+		Path: guide.Programs(t, "etcdctl"), After: undo,
 	})
 }
