@@ -267,15 +267,22 @@ func TestUndoTenant(t *testing.T) {
 
 // A large deletion is one packed record on a node's disk, and a compaction removes the old values from there.
 func TestUndoLargeDeletion(t *testing.T) {
-	large := rangedel.Large
-	rangedel.Large = 4
-	t.Cleanup(func() { rangedel.Large = large })
 	l := newPastLab(t, 2, etcdapi.ProfileEtcd)
 	values := map[string]string{}
-	for i := range 20 {
-		values[fmt.Sprint("/k/", i)] = fmt.Sprint(i)
+	var puts []*pb.RequestOp
+	for i := range rangedel.Large {
+		key, value := fmt.Sprint("/k/", i), fmt.Sprint(i)
+		values[key] = value
+		puts = append(puts, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte(key), Value: []byte(value)}}})
 	}
-	good := l.writeAll(values)
+	var good string
+	for ops := range slices.Chunk(puts, 128) {
+		resp, err := l.kv.Txn(t.Context(), &pb.TxnRequest{Success: ops})
+		if err != nil {
+			t.Fatal(err)
+		}
+		good = fmt.Sprint(resp.Header.Revision)
+	}
 	resp, err := l.kv.DeleteRange(t.Context(), &pb.DeleteRangeRequest{Key: []byte("/k/"), RangeEnd: []byte("/k0")})
 	if err == nil {
 		_, err = l.kv.Compact(t.Context(), &pb.CompactionRequest{Revision: resp.Header.Revision})
@@ -283,10 +290,10 @@ func TestUndoLargeDeletion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.says(l.run("diff", "--since", good, "--limit", "1"), "20 deleted", "and 19 more")
+	l.says(l.run("diff", "--since", good, "--limit", "1"), "4096 deleted", "and 4095 more")
 	l.run("undo", "--prefix", "/k/", "--to-time", good, "--yes", "--limit", "1")
 	l.has(values)
-	l.says(l.run("undo", "--prefix", "/k/"), "/k/0 and 19 more", "20 unchanged")
+	l.says(l.run("undo", "--prefix", "/k/"), "/k/0 and 4095 more", "4096 unchanged")
 }
 
 func TestUndoNamespace(t *testing.T) {

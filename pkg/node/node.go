@@ -196,6 +196,7 @@ func (n *Node) tryStore(ctx context.Context, newIncarnation bool) (*mvcc.Store, 
 		Dir: n.o.DataDir, ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, NewIncarnation: newIncarnation, ValueCache: n.o.ValueCache,
 		Logger: n.log.Named("mvcc"), Metrics: n.meters.mvcc,
 		ReadFailed: func(err error) { n.storeFailed(err) }, BeforeWrite: n.o.BeforeDiskWrite, WriteError: n.o.DiskWriteError,
+		LargeDeletion: n.o.LargeDeletion,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("node: opening the data directory %s: %w", n.o.DataDir, err)

@@ -83,6 +83,9 @@ type Options struct {
 	BeforeDiskWrite func()
 	// DiskWriteError, if set, returns the error with which a simulated disk fails a transaction, or nil.
 	DiskWriteError func() error
+	// LargeDeletion and LeasePartKeys let a simulation reach the code for large deletions and leases with a few keys.
+	// See mvcc.Options and lease.WithPartKeys.
+	LargeDeletion, LeasePartKeys int
 
 	// Membership, if set, lets clients add, promote and remove members.
 	Membership *Membership

@@ -78,6 +78,7 @@ func (m *machine) attach(o *node.Options, p *party) {
 	context.AfterFunc(m.w.existence, abandon)
 	o.Abandon, o.BeforeDiskWrite = patience.Done(), func() { m.disk.write(p) }
 	o.DiskWriteError = m.disk.writeError
+	o.LargeDeletion, o.LeasePartKeys = m.w.swarm.LargeDeletion, m.w.swarm.LeasePartKeys
 }
 
 // serve opens the ports of a process. It has a node, an elector, or both.

@@ -20,8 +20,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/kv/lease"
-	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
@@ -116,13 +114,10 @@ const searching = 20 * time.Second
 func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r result) {
 	t.Logf("seed %d: %v", s.Seed, s)
 	if s.Seed%2 == 0 { // then each deletion goes the way of the large ones
-		defer func(large int) { rangedel.Large = large }(rangedel.Large)
-		rangedel.Large = 1
+		s.LargeDeletion = 1
 	}
-	partKeys := 0
 	if s.API == etcdapi.ProfileEtcd && s.Seed%3 != 0 { // then a lease ends as the very large ones do
-		defer func(most int) { lease.MaxKeys = most }(lease.MaxKeys)
-		lease.MaxKeys, partKeys = 1, 1
+		s.LeasePartKeys = 1
 	}
 	dir := diskDir(t)
 	logs := &tail{}
@@ -138,7 +133,7 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 		r = w.live(func(ctx context.Context) { happens(w, ctx) })
 	})
 	lived := time.Since(began)
-	r.evidence.Patience, r.evidence.PartKeys = searching, partKeys
+	r.evidence.Patience, r.evidence.PartKeys = searching, s.LeasePartKeys
 	found := append(r.faults, terms(r.clusters)...)
 	found = append(found, r.evidence.Faults()...)
 	if !s.Damage && bytes.Contains(logs.buf.Bytes(), []byte("state=disputed")) {

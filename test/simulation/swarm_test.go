@@ -38,6 +38,8 @@ type swarm struct {
 
 	Snapshots compaction
 
+	LargeDeletion, LeasePartKeys int // see node.Options
+
 	Kinds  []faultKind
 	Calm   time.Duration // mean pause between faults
 	AtOnce int           // things that may be wrong at the same time

@@ -37,7 +37,9 @@ func (e *OldNodesError) GRPCStatus() *status.Status {
 
 // newExpirer creates this term's lease table. Renewable leases expire only while the Primary could answer a renewal.
 func (t *Term) newExpirer() *lease.Expirer {
-	opts := []lease.Option{lease.WithLogger(t.cfg.Logger.Named("lease")), lease.WithMetrics(t.cfg.Metrics.leases)}
+	opts := []lease.Option{
+		lease.WithLogger(t.cfg.Logger.Named("lease")), lease.WithMetrics(t.cfg.Metrics.leases), lease.WithPartKeys(t.cfg.LeasePartKeys),
+	}
 	if t.cfg.KnowLeases != nil {
 		opts = append(opts, lease.WithProof(t.Confirm))
 	}

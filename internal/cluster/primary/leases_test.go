@@ -270,12 +270,11 @@ func leaseWithKeys(t *testing.T, m *machine, n int) {
 	}
 }
 
+func smallLeaseParts(c *Config) { c.LeasePartKeys = 2 }
+
 // A partly revoked lease can't be renewed or get new keys, in this term or the next. The next term deletes its
 // remaining keys.
 func TestEndingOutlivesThePrimary(t *testing.T) {
-	was := lease.MaxKeys
-	t.Cleanup(func() { lease.MaxKeys = was })
-	lease.MaxKeys = 2
 	w := newWorld(t)
 	a, b, ctx := w.machine("a"), w.machine("b"), within(t)
 	gone := func(r *Term) {
@@ -287,6 +286,7 @@ func TestEndingOutlivesThePrimary(t *testing.T) {
 			t.Errorf("given to a key: %v", err)
 		}
 	}
+	a.tune, b.tune = smallLeaseParts, smallLeaseParts
 	a.mustStart()
 	leaseWithKeys(t, a, 7)
 	if part, err := a.term.endPart(ctx, 1, false); err != nil || part.last {
@@ -319,10 +319,8 @@ func TestEndingOutlivesThePrimary(t *testing.T) {
 
 // A revocation returns only after all keys are deleted.
 func TestRevokedInParts(t *testing.T) {
-	was := lease.MaxKeys
-	t.Cleanup(func() { lease.MaxKeys = was })
-	lease.MaxKeys = 2
 	m := newWorld(t).machine("a")
+	m.tune = smallLeaseParts
 	m.mustStart()
 	leaseWithKeys(t, m, 7)
 	if _, err := m.term.RevokeLease(t.Context(), &pb.LeaseRevokeRequest{ID: 1}); err != nil {

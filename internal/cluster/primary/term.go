@@ -91,6 +91,8 @@ type Config struct {
 	Window     Window
 	Quota      int64 // size of the history, in bytes, at which puts are rejected; 0 means no limit
 
+	LeasePartKeys int // see lease.WithPartKeys
+
 	// KnowLeases returns an *OldNodesError if some nodes don't support lease records. If it is nil, leases are not
 	// renewable and need no records.
 	KnowLeases func(context.Context) error

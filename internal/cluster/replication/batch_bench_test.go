@@ -136,7 +136,7 @@ func BenchmarkMicroFollowDeletion(b *testing.B) {
 			}
 			tombstones[i] = record.Record{Revision: rev + 1, Sub: int32(i), Epoch: 1, Key: puts[i].Key, Deleted: true, CreateRevision: rev, PrevRevision: rev}
 		}
-		msgs, _ := gather([]*batch{newBatch(rangedel.Pack(tombstones))}, rev, maxAppend)
+		msgs, _ := gather([]*batch{newBatch(rangedel.Pack(tombstones, rangedel.Large))}, rev, maxAppend)
 		n.store(puts)
 		n.applier.Stored(b.Context(), puts)
 		if err := n.applier.Committed(b.Context(), rev, 0); err != nil {

@@ -223,6 +223,7 @@ func (r *replica) receive(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		e.recs = r.cfg.Store.Pack(e.recs) // earlier versions send large deletions unpacked
 		r.note(a)
 		if a.WritesWait != told {
 			told = a.WritesWait
@@ -250,7 +251,6 @@ func decode(msgs [][]byte) (entry, error) {
 			return entry{}, fmt.Errorf("%w: record %d of %d: %w", ErrProtocol, i+1, len(msgs), err)
 		}
 	}
-	e.recs = rangedel.Pack(e.recs) // earlier versions send large deletions unpacked
 	return e, nil
 }
 

@@ -41,16 +41,15 @@ const (
 	// sweepSize limits the leases that one pass handles, and so how long it holds the lock.
 	sweepSize = 1024
 
+	// defaultPartKeys is the default for WithPartKeys.
+	defaultPartKeys = 50_000
+
 	// maxKeyBytes limits the total size of the keys that one revision deletes.
 	maxKeyBytes = 8 << 20
 
 	// retryDelay is the time between attempts on a lease that couldn't be ended.
 	retryDelay = time.Second
 )
-
-// MaxKeys limits the number of keys that one revision deletes. A lease with more keys ends over several revisions. Only
-// tests change it.
-var MaxKeys = 50_000
 
 // ExpireFunc deletes an expired lease and its keys with an ordinary committed write, by calling End. It returns nil if
 // the lease is gone, or was renewed meanwhile.
@@ -62,11 +61,12 @@ type ExpireFunc func(ctx context.Context, lease int64) error
 //
 // All methods are safe for concurrent use, and only Run blocks.
 type Expirer struct {
-	expire  ExpireFunc
-	prove   func(context.Context) error // see WithProof; may be nil
-	logger  hclog.Logger
-	metrics *Metrics
-	wake    chan struct{} // signals that a lease may be due earlier than Run expects
+	expire   ExpireFunc
+	prove    func(context.Context) error // see WithProof; may be nil
+	logger   hclog.Logger
+	metrics  *Metrics
+	partKeys int           // see WithPartKeys
+	wake     chan struct{} // signals that a lease may be due earlier than Run expects
 
 	mu         sync.Mutex
 	clock      clock
@@ -84,6 +84,10 @@ func WithLogger(l hclog.Logger) Option { return func(e *Expirer) { e.logger = l 
 
 // WithMetrics sets the Expirer's metrics.
 func WithMetrics(m *Metrics) Option { return func(e *Expirer) { e.metrics = m } }
+
+// WithPartKeys limits the number of keys that one revision deletes; 0 means 50,000. A lease with more keys ends over
+// several revisions.
+func WithPartKeys(n int) Option { return func(e *Expirer) { e.partKeys = n } }
 
 // NewExpirer returns the Expirer of a term. start must come from time.Now in this process, and must not precede any
 // grant or renewal by an earlier Primary; a later time is safe. Call Restore for the existing leases and Attach for
@@ -288,7 +292,7 @@ func (e *Expirer) End(id int64, expired bool, write func(*Part) (record.Revision
 		return ErrLeaseNotFound
 	}
 	part := Part{Lease: record.Lease{ID: id, TTL: int64(l.ttl / time.Second), Created: l.created, At: l.at}}
-	part.Keys, part.Last = l.held(MaxKeys, maxKeyBytes)
+	part.Keys, part.Last = l.held(cmp.Or(e.partKeys, defaultPartKeys), maxKeyBytes)
 	rev, err := write(&part)
 	switch {
 	case err != nil:

@@ -298,11 +298,11 @@ func TestLargeLease(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := term(t, map[string]int64{})
 		id := p.grant(2)
-		n := 2*MaxKeys + 7
+		n := 2*defaultPartKeys + 7
 		for i := range n {
 			p.put(fmt.Sprint(i), id)
 		}
-		if end, err := nextPart(p.e, id, false); err != nil || len(end.Keys) != MaxKeys || end.Last || !slices.IsSorted(end.Keys) {
+		if end, err := nextPart(p.e, id, false); err != nil || len(end.Keys) != defaultPartKeys || end.Last || !slices.IsSorted(end.Keys) {
 			t.Errorf("%d keys at once, last %v: %v", len(end.Keys), end.Last, err)
 		}
 		time.Sleep(3 * time.Second)
@@ -509,10 +509,8 @@ func TestBounds(t *testing.T) {
 
 // Once part of a lease has been deleted, the lease can't be revived, and the rest is deleted without another request.
 func TestEndingIsFinal(t *testing.T) {
-	defer func(n int) { MaxKeys = n }(MaxKeys)
-	MaxKeys = 1
 	inBubble(t, func(t *testing.T) {
-		p := term(t, map[string]int64{})
+		p := term(t, map[string]int64{}, WithPartKeys(1))
 		p.e.Granted(42, 3600, 7, "")
 		for _, key := range []string{"a", "b", "c"} {
 			p.put(key, 42)

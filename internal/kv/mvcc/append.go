@@ -51,7 +51,7 @@ func (s *Store) append(ctx context.Context, recs []record.Record, allowed func(*
 			return err
 		}
 		next.tail = recs[len(recs)-1].Pos()
-		if err := w.insert(&next.blockCounts, recs); err != nil {
+		if err := w.insert(&next.blockCounts, s.Pack(recs)); err != nil {
 			return err
 		}
 		s.grow(recs)
@@ -61,14 +61,14 @@ func (s *Store) append(ctx context.Context, recs []record.Record, allowed func(*
 	return err
 }
 
-// insert stores recs after the tail, packing each large deletion into one record.
+// insert stores recs after the tail.
 func (w *writer) insert(counts *blockCounts, recs []record.Record) (err error) {
 	if w.blocks == nil {
 		if w.blocks, err = newBlockWriter(w.conn, liveTables); err != nil {
 			return err
 		}
 	}
-	return w.blocks.append(w.conn, counts, rangedel.Pack(recs))
+	return w.blocks.append(w.conn, counts, recs)
 }
 
 // checkOrder returns an error unless recs continue the history after tail. The first record must begin a new revision.

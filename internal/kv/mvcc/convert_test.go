@@ -55,7 +55,6 @@ type earlier struct {
 
 func newEarlier(t *testing.T, records, size int) earlier {
 	t.Helper()
-	smallDeletions(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	recs := term(1, 1, record.Revision(records))
 	for i := range recs[1:] {
@@ -63,7 +62,7 @@ func newEarlier(t *testing.T, records, size int) earlier {
 	}
 	recs[1].Value, recs[1].DEK, recs[1].CompactedAt, recs[1].ReplicatedAt = nil, 7, testNow, time.Unix(0, 0).UTC()
 	deletion := record.Revision(len(recs) + 1)
-	for i := range rangedel.Large {
+	for i := range fewKeys {
 		recs = append(recs, record.Record{
 			Revision: deletion, Sub: int32(i), Epoch: 2, Key: fmt.Appendf(nil, "gone%05d", i), Deleted: true,
 			CreateRevision: 1, PrevRevision: 1, CreatedAt: testNow, LeaderID: "n2",
@@ -75,7 +74,7 @@ func newEarlier(t *testing.T, records, size int) earlier {
 			_, err := tx.Exec(schemaV1 + fmt.Sprintf(`PRAGMA application_id = %d; PRAGMA user_version = 2;
 				INSERT INTO meta VALUES (1, 'test', 'n1', 'before', 4, 9, 8, 0, 0, 2, 1, 3);
 				CREATE INDEX records_by_key ON records (key, pos, deleted); CREATE TABLE records_loading %s`, applicationID, recordsV1))
-			for _, r := range rangedel.Pack(recs) {
+			for _, r := range rangedel.Pack(recs, fewKeys) {
 				err = errors.Join(err, insertRow(tx, "records", &r))
 			}
 			return err

@@ -11,6 +11,11 @@ import (
 // record has the position of the last tombstone, no key, and all tombstones in its value. Sequential readers unpack it.
 // Tombstones are never looked up individually.
 
+// Pack returns recs with each large deletion packed into one record, as Append stores them.
+func (s *Store) Pack(recs []record.Record) []record.Record {
+	return rangedel.Pack(recs, s.largeDeletion)
+}
+
 // unpacked calls fn with e or, if e is a large deletion, with each of its tombstones. The entry is valid until fn
 // returns.
 func (r *recordReader) unpacked(e *entry, fn func(*entry) error) error {

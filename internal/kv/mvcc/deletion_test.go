@@ -20,12 +20,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// smallDeletions makes a deletion of three keys count as large for the rest of the test.
-func smallDeletions(t *testing.T) {
-	large := rangedel.Large
-	t.Cleanup(func() { rangedel.Large = large })
-	rangedel.Large = 3
-}
+// fewKeys is a low threshold for large deletions, which keeps tests fast.
+const fewKeys = 3
 
 // fill writes n keys at one revision.
 func (b *begun) fill(t testing.TB, n int) {
@@ -166,7 +162,6 @@ func TestDamagedDeletion(t *testing.T) {
 
 // ApplyAll has the same result as Apply, for adjacent and scattered keys, and with a trailing internal record.
 func TestApplyAllIsApply(t *testing.T) {
-	smallDeletions(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	for round := range testutil.Effort(60) {
 		b := &begun{Store: openDir(t, t.TempDir()), stamp: Stamp{Epoch: 1, LeaderID: "n1", Now: testNow}}
@@ -199,7 +194,7 @@ func TestApplyAllIsApply(t *testing.T) {
 		for i := range recs {
 			b.apply(t, &recs[i])
 		}
-		if err := other.ApplyAll(rangedel.Pack(recs)); err != nil {
+		if err := other.ApplyAll(rangedel.Pack(recs, fewKeys)); err != nil {
 			t.Fatal(err)
 		}
 		got, want := keysIn(other.tree), keysIn(b.w.tree)
@@ -226,9 +221,10 @@ func TestDeletionCrashChild(t *testing.T) {
 	if dir == "" {
 		t.Skip("only run by TestKilledWhileDeleting")
 	}
-	smallDeletions(t)
+	o := options(dir)
+	o.LargeDeletion = fewKeys
 	for {
-		s, err := Open(context.Background(), options(dir))
+		s, err := Open(context.Background(), o)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -23,7 +23,6 @@ import (
 // purges, truncation, restarts) and compares all observable results with the naive model.
 func TestStoreIsTheModel(t *testing.T) {
 	seen := map[string]int{}
-	smallDeletions(t)
 	rapid.Check(t, func(t *rapid.T) {
 		dir, err := os.MkdirTemp("", "mvcc")
 		if err != nil {
@@ -31,7 +30,7 @@ func TestStoreIsTheModel(t *testing.T) {
 		}
 		defer os.RemoveAll(dir)
 		m := &machine{dir: dir, seen: seen, valueCache: rapid.SampledFrom([]int64{0, 1, 3 * cachedOverhead, 6 * cachedOverhead}).Draw(t, "value cache")}
-		rangedel.Large = rapid.SampledFrom([]int{2, 3, 1000}).Draw(t, "large deletion")
+		m.large = rapid.SampledFrom([]int{2, 3, 1000}).Draw(t, "large deletion")
 		m.open(t)
 		m.fill(t)
 		defer func() {
@@ -66,6 +65,7 @@ type machine struct {
 	s   *Store
 
 	valueCache int64
+	large      int // Options.LargeDeletion
 
 	w       *Working
 	epoch   record.Epoch
@@ -85,7 +85,7 @@ var ctx = context.Background()
 
 func (m *machine) open(t *rapid.T) {
 	o := options(m.dir)
-	o.ValueCache = m.valueCache
+	o.ValueCache, o.LargeDeletion = m.valueCache, m.large
 	s, err := Open(ctx, o)
 	if err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
+	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -47,6 +48,10 @@ type Options struct {
 	// SQLite. Keys are always in memory.
 	ValueCache int64
 
+	// LargeDeletion is the minimum number of keys for which a deletion is stored as one record. The default is
+	// rangedel.Large. Tests lower it, so that small deletions take the same path.
+	LargeDeletion int
+
 	// ReadFailed is called with ErrDisk or ErrCorrupt when stored data can't be read. It runs in the goroutine of the
 	// failed read, which also returns the error, and must not block.
 	ReadFailed func(error)
@@ -65,6 +70,9 @@ func (o *Options) setDefaults() error {
 	}
 	if o.ValueCache < 0 {
 		return fmt.Errorf("mvcc: option ValueCache is %d", o.ValueCache)
+	}
+	if o.LargeDeletion <= 0 {
+		o.LargeDeletion = rangedel.Large
 	}
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -91,6 +99,8 @@ type Store struct {
 	metrics *Metrics
 	dir     string
 	limits  limits
+
+	largeDeletion int // see Options
 
 	unconfirmed, disputed Mark
 
@@ -156,7 +166,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 		return nil, err
 	}
 	s := &Store{log: o.Logger, metrics: o.Metrics, dir: o.Dir, cache: &valueCache{bound: o.ValueCache, metrics: o.Metrics}, readFailed: o.ReadFailed}
-	s.limits, s.beforeWrite, s.writeError = defaultLimits(), o.BeforeWrite, o.WriteError
+	s.limits, s.largeDeletion, s.beforeWrite, s.writeError = defaultLimits(), o.LargeDeletion, o.BeforeWrite, o.WriteError
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	defer func() {
 		if err != nil {

@@ -276,7 +276,7 @@ func (w *Working) deleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp,
 // deleteItems deletes keys as part of ch, and returns their previous values. Unless all is set, it may return only some
 // of them.
 func (w *Working) deleteItems(gone []*item, all bool, stamp Stamp, ch *Change) ([]*mvccpb.KeyValue, error) {
-	if !all && len(gone) >= rangedel.Large {
+	if !all && len(gone) >= w.store.largeDeletion {
 		w.deleteMany(gone, stamp, ch)
 		return nil, nil
 	}

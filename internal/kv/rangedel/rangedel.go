@@ -14,9 +14,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Large is the minimum number of tombstones for which a deletion is stored as one record. An ordinary batch has fewer
-// records than this. Tests lower it, so that small deletions take the same path.
-var Large = 4096
+// Large is the default minimum number of tombstones for which a deletion is stored as one record. An ordinary batch has
+// fewer records than this.
+const Large = 4096
 
 const (
 	// mark is the first byte of an encoding. No protobuf message starts with it, because field number 0 is invalid.
@@ -119,13 +119,13 @@ func appendTime(b []byte, t time.Time) []byte {
 	return binary.AppendVarint(binary.AppendUvarint(b, uint64(t.Nanosecond())+1), t.Unix())
 }
 
-// Pack returns recs with each large deletion among them packed.
-func Pack(recs []record.Record) []record.Record {
+// Pack returns recs with each deletion of at least large tombstones packed. large must be positive.
+func Pack(recs []record.Record, large int) []record.Record {
 	var out []record.Record // nil until a deletion is packed
 	from := 0
-	for i := 0; len(recs)-i >= Large; {
+	for i := 0; len(recs)-i >= large; {
 		n := run(recs[i:])
-		if n < Large {
+		if n < large {
 			i += max(n, 1)
 			continue
 		}

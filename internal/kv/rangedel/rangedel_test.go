@@ -84,7 +84,7 @@ func TestPack(t *testing.T) {
 	}{
 		{nil, 0}, {few, len(few)}, {many, 1}, {slices.Concat([]record.Record{put}, many, []record.Record{put, put}, many, few), 1 + 1 + 2 + 1 + len(few)},
 	} {
-		packed := Pack(c.recs)
+		packed := Pack(c.recs, Large)
 		back, err := Unpack(packed)
 		if len(packed) != c.want || err != nil || !reflect.DeepEqual(back, c.recs) {
 			t.Errorf("%d records became %d, want %d, and then %d: %v", len(c.recs), len(packed), c.want, len(back), err)
