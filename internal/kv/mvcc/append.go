@@ -93,7 +93,7 @@ func checkOrder(tail record.Pos, recs []record.Record) error {
 	return nil
 }
 
-// follows returns the reason why r can't come after the record at (prev, sub), or "" if it can. first says whether r is
+// follows returns the reason why r can't come after the record at (prev, sub), or "" if it can. first is set if r is
 // the first record of a batch.
 func follows(prev record.Pos, sub int32, first bool, r *record.Record) string {
 	switch {

@@ -60,7 +60,7 @@ func (w *Working) begin(size revisionSize, stamp Stamp) (*Change, error) {
 	return newChange(), nil
 }
 
-// eachDeleted calls fn once for each key that lies in any of the ranges, in order, until fn returns false. It sorts
+// eachDeleted calls fn once for each key in any of the ranges, in order, until fn returns false. It sorts
 // the ranges.
 func (w *Working) eachDeleted(ranges []keyRange, fn func(*item) bool) {
 	slices.SortFunc(ranges, func(a, b keyRange) int { return bytes.Compare(a.key, b.key) })

@@ -61,7 +61,7 @@ func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) erro
 	return nil
 }
 
-// replay applies the records of w.rev+1..to to the present state.
+// replay applies the records of w.rev+1..to to the current state.
 func (w *Working) replay(reader *recordReader, to record.Revision) error {
 	return w.scan(reader, w.rev+1, to, func(e *entry) error {
 		var t replacement

@@ -80,7 +80,7 @@ func (p *valuePacker) put(f fragment) {
 	p.open.last = f.pos
 }
 
-// packValues is blockTable.pack for values. A fragment whose other part lies outside the blocks stays as it is. The
+// packValues is blockTable.pack for values. A fragment whose other part is outside the blocks stays as it is. The
 // first block keeps its id, so that SQLite changes the row in place.
 func packValues(blocks []block, drop func(rowPos) bool) ([]block, error) {
 	var (
@@ -121,7 +121,7 @@ func packValues(blocks []block, drop func(rowPos) bool) ([]block, error) {
 // valueSpace returns the fewest bytes that a value of the given length takes in blocks.
 func valueSpace(length int) int64 { return int64(length) + 2 }
 
-// eachValue calls fn with the position and the length of each value that lies wholly in the consecutive blocks.
+// eachValue calls fn with the position and the length of each value that is entirely within the consecutive blocks.
 func eachValue(blocks []block, fn func(pos rowPos, length int)) error {
 	var head fragment
 	for _, b := range blocks {
