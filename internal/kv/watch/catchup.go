@@ -62,13 +62,13 @@ func (h *Hub) plan(w *watcher) (st step, ok bool) {
 	switch {
 	case w.state != lagging || s.err != nil || h.err != nil:
 		return st, false
-	case !drained(w.pending, h.queued):
+	case !drained(w.pending, h.queueLimit()):
 		w.parked = true // the sender requeues w when its queue drains
 		return st, false
 	case caughtUp(w.next, h.rev):
 		h.joinLocked(w)
 		return st, false
-	case s.pending > streamQueues*h.queued.bytes:
+	case s.pending > streamQueues*h.queueLimit().bytes:
 		s.crowded = append(s.crowded, w) // the sender requeues w when the stream's queue drains
 		return st, false
 	}
@@ -111,7 +111,7 @@ func (h *Hub) read(w *watcher, st *step) {
 				w.take(&st.batch, r.rev, st.visible(r.rev, e))
 			}
 		}
-		if !drained(st.batch.load, h.queued) {
+		if !drained(st.batch.load, h.queueLimit()) {
 			st.to = r.rev
 			return
 		}
@@ -135,7 +135,7 @@ func (h *Hub) readHistory(w *watcher, st *step) {
 				w.take(&st.batch, rev, st.visible(rev, newEvent(ev)))
 			}
 		}
-		if !drained(st.batch.load, h.queued) {
+		if !drained(st.batch.load, h.queueLimit()) {
 			st.to = rev
 			return errChunkFull
 		}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -21,7 +22,7 @@ var ErrClosed = errors.New("watch: closed")
 type Hub struct {
 	history History
 	opts    Options
-	queued  load // the most that may be queued for one watch
+	held    atomic.Int64 // bytes of events that count against Options.BudgetBytes
 
 	ctx    context.Context // for reads of the history; Close cancels it
 	cancel context.CancelFunc
@@ -49,7 +50,7 @@ type Hub struct {
 func NewHub(history History, start record.Revision, opts Options) *Hub {
 	opts = opts.withDefaults()
 	h := &Hub{
-		history: history, opts: opts, queued: load{opts.QueueEvents, opts.QueueBytes},
+		history: history, opts: opts,
 		rev:     start,
 		ring:    ring{from: start + 1, limit: load{opts.RingEvents, opts.RingBytes}},
 		lagging: map[*watcher]struct{}{}, streams: map[*Stream]struct{}{},
@@ -230,7 +231,7 @@ func (h *Hub) deliverLocked(w *watcher) {
 		h.index.remove(w)
 		h.lagLocked(w, first)
 		h.work.add(w)
-	case fits(w.pending, b.load, h.queued):
+	case fits(w.pending, b.load, h.queueLimit()):
 		s.pushEventsLocked(w, b)
 	default:
 		h.fallBackLocked(w, first)

@@ -22,6 +22,9 @@ type Options struct {
 	// exceeds them has a slow client. It stops getting events from Publish, and catches up once the client reads again.
 	QueueEvents, QueueBytes int
 
+	// BudgetBytes is how much may wait for all clients together before QueueBytes shrinks (default 32 MiB).
+	BudgetBytes int
+
 	// ControlQueue limits the unsent responses to one stream's requests (default 128, as in etcd). Create and Cancel
 	// wait for room, so flow control holds back a client that sends requests but never reads.
 	ControlQueue int
@@ -68,6 +71,7 @@ func (o Options) withDefaults() Options {
 	orInt(&o.RingBytes, 8<<20)
 	orInt(&o.QueueEvents, 1024)
 	orInt(&o.QueueBytes, 1<<20)
+	orInt(&o.BudgetBytes, 32<<20)
 	orInt(&o.ControlQueue, 128)
 	orInt(&o.CatchUpWorkers, 4)
 	orInt(&o.ChunkRevisions, 10000)

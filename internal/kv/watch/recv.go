@@ -96,6 +96,7 @@ func (s *Stream) pop() (item, bool, error) {
 }
 
 func (s *Stream) poppedLocked(it item) {
+	s.sendingLocked(it.batch.load.bytes)
 	switch it.kind {
 	case created, refused, canceled:
 		<-s.control
@@ -116,11 +117,11 @@ func (s *Stream) sentEventsLocked(it item) {
 	w := it.w
 	w.pending = w.pending.minus(it.batch.load)
 	w.quiet = false
-	if w.parked && drained(w.pending, s.hub.queued) {
+	if w.parked && drained(w.pending, s.hub.queueLimit()) {
 		w.parked = false
 		s.hub.work.add(w)
 	}
-	if s.pending -= it.batch.load.bytes; 2*s.pending <= streamQueues*s.hub.queued.bytes {
+	if s.pending -= it.batch.load.bytes; 2*s.pending <= streamQueues*s.hub.queueLimit().bytes {
 		for _, w := range s.crowded {
 			s.hub.work.add(w)
 		}

@@ -50,6 +50,7 @@ type Stream struct {
 	queue      queue
 	broadcasts int        // number of broadcasts in queue
 	pending    int        // bytes of the events in queue
+	sending    [2]int     // bytes of the events in the last two responses
 	crowded    []*watcher // lagging watches that wait for pending to fall
 	nextID     int64
 	err        error // why done was closed
@@ -121,6 +122,7 @@ func (s *Stream) failLocked(err error) {
 	if s.err == nil {
 		s.err = err
 		s.queue = queue{}
+		s.releaseLocked()
 		close(s.done)
 	}
 }
@@ -307,10 +309,14 @@ func (s *Stream) pushLocked(it item) {
 // pushEventsLocked queues b for w. It merges b into the last item if that also belongs to w, so a slow client gets
 // fewer, larger responses.
 func (s *Stream) pushEventsLocked(w *watcher, b batch) {
+	if s.err != nil {
+		return
+	}
+	s.hub.held.Add(int64(b.load.bytes))
 	w.pending = w.pending.plus(b.load)
 	s.pending += b.load.bytes
 	t := s.queue.tail()
-	if t == nil || t.kind != events || t.w != w || !fits(t.batch.load, b.load, s.hub.queued) {
+	if t == nil || t.kind != events || t.w != w || !fits(t.batch.load, b.load, s.hub.queueLimit()) {
 		s.pushLocked(item{kind: events, id: w.id, w: w, rev: b.last, batch: b})
 		return
 	}
