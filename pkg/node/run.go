@@ -114,6 +114,7 @@ func (n *Node) loops(serving, following context.Context, clientHealth *health.Se
 		{"scrub-bucket", serving, n.monitor.scrubBucket},
 		{"preload", serving, n.loadAhead},
 		{"usage", serving, n.usage.Run},
+		{"expire-values", serving, n.mvcc.ExpireValues},
 		{"save-committed", following, n.mvcc.NoteCommitted},
 		{"save-bucket-state", following, n.monitor.keepSaved},
 	}

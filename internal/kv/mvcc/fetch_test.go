@@ -32,12 +32,12 @@ func (b *begun) restarted(t *testing.T, valueCache int64) *begun {
 	return again
 }
 
-func TestListsFillFreeRoomOnly(t *testing.T) {
-	const keys, size, room = 100, 1000, 60
+func TestShortRangesFillFreeRoomOnly(t *testing.T) {
+	const keys, size, room = 50, 1000, 30
 	b := begin(t)
 	b.putMany(t, keys, size)
 	b = b.restarted(t, room*(size+cachedOverhead))
-	last := &etcdserverpb.RangeRequest{Key: []byte("k0099")}
+	last := &etcdserverpb.RangeRequest{Key: []byte("k0049")}
 	b.rangeReq(t, last)
 	for _, want := range []float64{keys - 1, keys - room, keys - room} {
 		before := b.reads(t)

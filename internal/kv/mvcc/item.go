@@ -70,6 +70,7 @@ type cached struct {
 	used atomic.Bool // read since the eviction hand last passed
 
 	where        cacheState // the cache's mutex guards where, newer and older
+	queuedAt     uint8      // valueCache.now, modulo 256
 	newer, older *cached
 }
 

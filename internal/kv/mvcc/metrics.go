@@ -25,6 +25,7 @@ type Metrics struct {
 	compacted       prometheus.Gauge
 	purgedRecords   prometheus.Counter
 	purgeErrors     prometheus.Counter
+	sweeps          prometheus.Counter
 	vacuumed        prometheus.Counter
 	loadedRecords   prometheus.Counter
 	loads           prometheus.Counter
@@ -63,6 +64,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		compacted:       gauge("compaction_revision", "Revisions below it can't be read."),
 		purgedRecords:   counter("purged_records_total", "Superseded records removed from SQLite."),
 		purgeErrors:     counter("purge_errors_total", "Failed attempts to remove superseded records."),
+		sweeps:          counter("sweeps_total", "Completed passes that removed dead values from the SQLite file."),
 		vacuumed:        counter("vacuumed_bytes_total", "Bytes of the SQLite file given back to the file system."),
 		loadedRecords:   counter("load_records_total", "Records of snapshots staged in SQLite."),
 		loads:           counter("loads_total", "Snapshots that replaced the stored history."),
@@ -71,7 +73,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	if r != nil {
 		r.MustRegister(m.fsyncSeconds, m.commitSeconds, m.appendSeconds, m.appendRecords, m.appendErrors, m.oldRangeSeconds, m.tailRevision, m.published,
-			m.keys, m.valueBytes, m.valueReads, m.valueEvictions, m.compacted, m.purgedRecords, m.purgeErrors, m.vacuumed, m.loadedRecords, m.loads, m.loadSeconds, m.stateSeconds)
+			m.keys, m.valueBytes, m.valueReads, m.valueEvictions, m.compacted, m.purgedRecords, m.purgeErrors, m.sweeps, m.vacuumed, m.loadedRecords, m.loads, m.loadSeconds, m.stateSeconds)
 	}
 	return m
 }

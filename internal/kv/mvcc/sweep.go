@@ -113,6 +113,7 @@ func (w *sweeper) advance(ctx context.Context, sw *sweep, end rowPos, pages int)
 // release used that column to count the gaps in blocks.
 func (w *sweeper) finish(sw *sweep) error {
 	w.sweep = nil
+	w.s.metrics.sweeps.Inc()
 	return w.s.write("end a sweep", func(_ *writer, next *durable) error {
 		w.left.Store(0)
 		if next.purged == sw.purged && next.slack == sw.slack {

@@ -86,7 +86,7 @@ func (s *Store) fillFrom(ctx context.Context, from *valueReaders, f found, kvs [
 	}
 	if f.keep {
 		s.keep(lacking)
-	} else {
+	} else if len(kvs) <= shortRange || s.cache.bound == 0 {
 		s.keepIfRoom(lacking)
 	}
 	return nil
@@ -114,8 +114,11 @@ func (s *Store) keep(values []*cached) {
 	}
 }
 
-// keepIfRoom caches the values that a list has read, but only while the cache has free space, as it does after a start.
-// A list never causes evictions, because its values are rarely read again soon and would displace hot ones.
+// shortRange is the most keys of a range whose values are cached. Programs poll short ranges, such as a service's
+// addresses. A longer one is a list, whose reader has a cache of its own.
+const shortRange = 64
+
+// keepIfRoom caches the values of a range, unless that would evict others.
 func (s *Store) keepIfRoom(values []*cached) {
 	for _, c := range values {
 		if !s.cache.hasRoom(c.size()) {
@@ -176,7 +179,8 @@ func (e *missingError) Unwrap() error { return ErrCorrupt }
 type valueCache struct {
 	bound   int64 // in bytes; 0 means unlimited
 	metrics *Metrics
-	lossy   atomic.Bool // some current values may not be in memory
+	now     atomic.Uint32 // counts the ticks of ExpireValues
+	lossy   atomic.Bool   // some current values may not be in memory
 
 	mu             sync.Mutex
 	bytes          int64
@@ -276,7 +280,12 @@ func (v *valueCache) push(c *cached) {
 		return
 	}
 	v.makeRoom(c.size())
-	c.where = queued
+	v.link(c)
+}
+
+// link queues c as the newest value.
+func (v *valueCache) link(c *cached) {
+	c.where, c.queuedAt = queued, uint8(v.now.Load())
 	c.older = v.newest
 	if c.older != nil {
 		c.older.newer = c

@@ -1,0 +1,38 @@
+package mvcc
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+func TestUnusedValuesExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := beginBounded(t, 1<<30)
+		go b.ExpireValues(t.Context())
+		b.putKeys(t, 0, expiryStep+1, 10)
+		b.put(t, "read", "v")
+		for range 150 { // until the count of ticks has wrapped around
+			b.put(t, "renewed", "v")
+			b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("read")})
+			time.Sleep(11 * time.Second)
+		}
+		synctest.Wait()
+		if b.reads(t) != 0 || b.cache.bytes != 2*(1+cachedOverhead) {
+			t.Errorf("with two values in use: %v reads from the disk, %d bytes cached", b.reads(t), b.cache.bytes)
+		}
+		time.Sleep(2 * expiryTicks * expiryTick)
+		synctest.Wait()
+		if b.cache.bytes != 0 {
+			t.Errorf("an idle cache has %d bytes", b.cache.bytes)
+		}
+		for _, limit := range []int64{0, shortRange + 1, shortRange} {
+			resp := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Limit: limit})
+			if cached := b.cache.bytes > 0; cached != (limit == shortRange) || string(resp.Kvs[0].Value) != "v" {
+				t.Errorf("a range of %d keys begins with %v, and leaves %d bytes cached", len(resp.Kvs), resp.Kvs[0], b.cache.bytes)
+			}
+		}
+	})
+}
