@@ -6,6 +6,7 @@ import (
 	"io"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	etcdpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
@@ -48,10 +49,14 @@ func Serve(stream pb.Peer_ForwardServer, primaryOf PrimaryFunc) error {
 	sent := make(chan error, 1)
 	asker, _ := metadata.FromIncomingContext(stream.Context())
 	several := len(asker.Get(severalKey)) > 0
-	go func() { sent <- sendAnswers(stream, answers, several) }() // ends when answers is closed
+	var working atomic.Int32
+	go func() { sent <- sendAnswers(stream, answers, several, &working) }() // ends when answers is closed
 	var requests sync.WaitGroup
 	err := serveRequests(ctx, stream, &requests, func(req *pb.ForwardRequest) {
-		answers <- answer(ctx, req, primaryOf)
+		working.Add(1)
+		a := answer(ctx, req, primaryOf)
+		working.Add(-1)
+		answers <- a
 	})
 	if err != nil {
 		cancel()
@@ -115,9 +120,12 @@ func serveRequests(ctx context.Context, stream pb.Peer_ForwardServer, requests *
 }
 
 // sendAnswers sends answers until the channel is closed. If several is set, queued answers share a message. After a
-// send error it only drains the channel.
-func sendAnswers(stream pb.Peer_ForwardServer, answers <-chan *pb.ForwardResponse, several bool) (err error) {
+// send error it only drains the channel. working counts the requests that have no answer yet.
+func sendAnswers(stream pb.Peer_ForwardServer, answers <-chan *pb.ForwardResponse, several bool, working *atomic.Int32) (err error) {
 	for a := range answers {
+		if several && working.Load() > 0 {
+			runtime.Gosched() // a commit answers a whole batch, so let the other workers queue their answers
+		}
 		for a != nil {
 			msg := a
 			a = nil
@@ -134,7 +142,6 @@ func sendAnswers(stream pb.Peer_ForwardServer, answers <-chan *pb.ForwardRespons
 
 // merge adds queued answers to msg. It returns the first one that doesn't fit, or nil.
 func merge(msg *pb.ForwardResponse, answers <-chan *pb.ForwardResponse) *pb.ForwardResponse {
-	runtime.Gosched() // a commit answers a whole batch, so let the other workers queue their answers
 	for size := proto.Size(msg); size < maxMerged; {
 		select {
 		case a, ok := <-answers:

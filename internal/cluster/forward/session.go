@@ -41,6 +41,10 @@ type session struct {
 	several bool               // the Primary accepts several requests per message
 	heard   chan struct{}      // signalled after each message of answers; capacity 1
 
+	// concurrent is set if the last request overlapped with another. Only then does the sender yield to gather more,
+	// because yielding wakes a thread.
+	concurrent bool
+
 	mu      sync.Mutex
 	waiting map[uint64]*call // handed to the stream and not answered
 }
@@ -166,7 +170,7 @@ func (s *session) send(ctx context.Context, k *call, queue <-chan *call, broken 
 
 // hand sends k, and as many queued calls as fit into the message. It skips cancelled calls.
 func (s *session) hand(k *call, queue <-chan *call) error {
-	if s.several {
+	if s.several && s.concurrent {
 		runtime.Gosched() // clients that were answered together write again together, so let them queue their requests
 	}
 	var msg *pb.ForwardRequest
@@ -178,6 +182,7 @@ func (s *session) hand(k *call, queue <-chan *call) error {
 		k.req.Id, k.req.TimeoutNanos = s.seq, int64(k.timeout(time.Now()))
 		s.mu.Lock()
 		s.waiting[s.seq] = k // before it can be answered, and before handing it over can fail
+		s.concurrent = len(s.waiting) > 1
 		s.mu.Unlock()
 		size += proto.Size(k.req)
 		if msg == nil {

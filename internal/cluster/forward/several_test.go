@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -103,7 +104,7 @@ func TestWaitingAnswersShareAMessage(t *testing.T) {
 		}
 		close(answers)
 		s := &sentAnswers{}
-		if err := sendAnswers(s, answers, c.several); err != nil || fmt.Sprint(s.ids) != c.want {
+		if err := sendAnswers(s, answers, c.several, new(atomic.Int32)); err != nil || fmt.Sprint(s.ids) != c.want {
 			t.Errorf("answers of %v bytes went as %v, want %s (%v)", c.sizes, s.ids, c.want, err)
 		}
 	}

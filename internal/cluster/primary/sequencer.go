@@ -87,7 +87,10 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 	for {
 		t.drain(b, w)
 		delayOver := t.awaitBatchDelay()
-		in, ready := t.queue, t.ready
+		in, ready, released := t.queue, t.ready, t.released
+		if b.empty() && !t.batchDelay.waiting() {
+			released = nil // nothing waits for the end of a commit
+		}
 		if b.full() {
 			in = nil
 		}
@@ -99,7 +102,7 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.released:
+		case <-released:
 		case <-delayOver:
 		case <-pause:
 			pause = nil

@@ -270,6 +270,9 @@ func (e *entry) add(msg []byte) error {
 // message's records.
 func (r *replica) note(a *peerpb.Append) {
 	r.mu.Lock()
+	// Records alone give apply no work, and the notice of their commit will wake it.
+	apply := len(a.Records) == 0 || a.CompactionQuestion != nil ||
+		record.Revision(a.CommittedRevision) > r.committed || record.Revision(a.CompactionRevision) > r.compaction
 	r.committed = max(r.committed, record.Revision(a.CommittedRevision))
 	r.compaction = max(r.compaction, record.Revision(a.CompactionRevision))
 	if a.Logged != nil {
@@ -284,7 +287,9 @@ func (r *replica) note(a *peerpb.Append) {
 	if asked {
 		notify(r.wakeAck)
 	}
-	notify(r.wakeApply)
+	if apply {
+		notify(r.wakeApply)
+	}
 }
 
 // store writes the queued records in one transaction at a time, and triggers an ack after each.
@@ -321,10 +326,13 @@ func (r *replica) append(ctx context.Context, recs []record.Record) error {
 	r.cfg.Metrics.stored.Add(float64(len(recs)))
 	r.cfg.Applier.Stored(ctx, recs)
 	r.mu.Lock()
+	committed := r.committed > r.stored // the notice has overtaken the disk
 	r.stored = recs[len(recs)-1].Revision
 	r.mu.Unlock()
 	notify(r.wakeAck)
-	notify(r.wakeApply)
+	if committed {
+		notify(r.wakeApply)
+	}
 	return nil
 }
 
