@@ -96,7 +96,8 @@ func (d *process) serveElector(ctx context.Context, e *elector.Elector) error {
 	if err != nil {
 		return err
 	}
-	srv := grpc.NewServer(opts...)
+	// With a dynamic window, gRPC would follow each of the standbys' probes with a ping.
+	srv := grpc.NewServer(append(opts, grpc.InitialWindowSize(identity.StreamWindow))...)
 	e.Register(srv)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {

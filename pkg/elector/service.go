@@ -99,6 +99,7 @@ func (a *asker) connect(addr string) error {
 		return err
 	}
 	conn, err := identity.Dial(addr, a.creds, append([]grpc.DialOption{
+		grpc.WithInitialWindowSize(identity.StreamWindow), // with a dynamic window, gRPC follows each answer with a ping
 		grpc.WithConnectParams(grpc.ConnectParams{
 			// Reconnect quickly to a restarted elector. gRPC's default backoff grows to two minutes.
 			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
