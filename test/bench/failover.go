@@ -16,6 +16,9 @@ import (
 )
 
 const (
+	// electorsSettle lets a new cluster's electors find each other.
+	electorsSettle = 3 * time.Second
+
 	probeEvery   = 20 * time.Millisecond
 	probeTimeout = 500 * time.Millisecond
 	// recoveredAfter is how long all writes must succeed for an outage to count as over.
@@ -90,7 +93,7 @@ func outageOf(ctx context.Context, b *builds, k kind, f fault) (time.Duration, e
 		return 0, err
 	}
 	defer t.end()
-	if err := pause(ctx, rand.N(time.Second)); err != nil { // so that faults aren't in step with the heartbeats
+	if err := pause(ctx, electorsSettle+rand.N(time.Second)); err != nil { // at a random point between two heartbeats
 		return 0, err
 	}
 	leader, err := t.leader(ctx)
