@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// builds holds the programs of a run, and what its targets share.
+// builds holds the programs of a run, and the S3 server that its targets share.
 type builds struct {
 	dir      string            // holds everything
 	programs map[string]string // paths by name
@@ -57,8 +57,8 @@ func (b *builds) adopt(dir string) error {
 	return nil
 }
 
-// uncache drops a file from the page cache. Programs need that too: what a linker has just written may lie there in pieces
-// of megabytes, which are mapped whole, so that all of the program would count as resident.
+// uncache drops a file from the page cache. A newly linked program may be cached in large folios, which are mapped
+// whole, so all of it would count as resident.
 func uncache(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -72,7 +72,7 @@ func (b *builds) netsy(ctx context.Context, program string) (string, error) {
 	if path := b.programs[program]; path != "" {
 		return path, nil
 	}
-	say("building %s", program)
+	logf("building %s", program)
 	root, err := tools.Root()
 	if err != nil {
 		return "", err
@@ -92,7 +92,7 @@ func (b *builds) tool(name string) (string, error) {
 	if path := b.programs[name]; path != "" {
 		return path, nil
 	}
-	say("building %s", name)
+	logf("building %s", name)
 	path, err := tools.Find(name)
 	if err != nil {
 		return "", err
@@ -118,14 +118,14 @@ const (
 	gatewayAccess, gatewaySecret = "netsy-bench", "netsy-bench-secret"
 	gatewayRegion                = "us-east-1"
 
-	noMetadata = "AWS_EC2_METADATA_DISABLED=true" // so that an SDK asks nobody but this server
+	noMetadata = "AWS_EC2_METADATA_DISABLED=true" // so that an SDK contacts only this server
 )
 
 func (g *gateway) env() []string {
 	return []string{"AWS_ACCESS_KEY_ID=" + gatewayAccess, "AWS_SECRET_ACCESS_KEY=" + gatewaySecret, "AWS_REGION=" + gatewayRegion, noMetadata}
 }
 
-// s3 is the S3 server, started when it is first needed.
+// s3 returns the S3 server, which it starts on first use.
 func (b *builds) s3(ctx context.Context) (*gateway, error) {
 	if b.gateway != nil {
 		return b.gateway, nil
@@ -175,7 +175,7 @@ func freeAddrs(n int) (addrs []string, err error) {
 	return addrs, nil
 }
 
-// awaitListening waits until somebody listens: a server of others says nothing.
+// awaitListening waits until addr accepts connections.
 func awaitListening(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -6,11 +6,10 @@ import (
 	"fmt"
 )
 
-// end is the end of the range of all keys that begin with a prefix ending in "/".
+// end returns the range end for a prefix that ends in "/".
 func end(prefix string) []byte { return []byte(prefix[:len(prefix)-1] + "0") }
 
-// hasAll is the check that under a prefix are as many keys as the clients were told
-// that they created.
+// hasAll checks that the prefix has as many keys as the clients created.
 func hasAll(prefix string) func(context.Context, []*worker) error {
 	return func(ctx context.Context, ws []*worker) error {
 		want := int64(0)
@@ -25,11 +24,10 @@ func hasAll(prefix string) func(context.Context, []*worker) error {
 	}
 }
 
-// pageBytes is about what a page of a check has, so that checks need little memory.
+// pageBytes is the approximate size of a page that a check reads, to limit its memory.
 const pageBytes = 1 << 20
 
-// hasLast is the check that under a prefix are exactly the keys that the clients
-// have there, each of its last acknowledged revision and value.
+// hasLast checks that the prefix has exactly the clients' keys, each with its last acknowledged revision and value.
 func hasLast(prefix string, size int) func(context.Context, []*worker) error {
 	return func(ctx context.Context, ws []*worker) error {
 		owners := map[string]*worker{}

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc"
 )
 
-// liar is a store in memory that changes its answers.
+// liar is an in-memory store that falsifies its responses.
 type liar struct {
 	pb.KVClient
 	kvs     []*mvccpb.KeyValue // by key
@@ -61,8 +61,7 @@ func (s *liar) worker(size int) *worker {
 	return &worker{kv: s, value: text(rng, size), rng: rng, rev: map[string]int64{}}
 }
 
-// TestLiesAreFound does what loads do against a store that answers well, and then each time
-// against one that lies in one way: only the first may pass.
+// The checks must accept a correct store, and reject each kind of wrong response.
 func TestLiesAreFound(t *testing.T) {
 	const size, prefix = 100, "/registry/created/"
 	ctx := t.Context()

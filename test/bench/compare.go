@@ -58,7 +58,7 @@ func (r *results) compareAll(ctx context.Context, o options, title string, targe
 
 // compare measures the targets under one load, in turn, round by round. A target that fails is left out of later rounds.
 func (r *results) compare(ctx context.Context, o options, title string, targets []*target, j job) (rs []*result) {
-	say("%s: %v", title, j)
+	logf("%s: %v", title, j)
 	for _, t := range targets {
 		rs = append(rs, &result{Table: title, Shape: j.shape.name, Clients: j.load.clients, Target: t.name})
 	}

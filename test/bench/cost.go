@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// cost is what some work takes, including what the members go on doing in the background. Processor time and bytes are
-// the median of the members, which leaves out the leader's uploads.
+// cost is the resource use of some work, including its background part. Processor time and bytes are the median of the
+// members, which leaves out the leader's uploads.
 type cost struct {
 	Took    time.Duration `json:"took_ns"`
 	CPU     time.Duration `json:"member_cpu_ns"`
@@ -41,20 +41,20 @@ func medianGrowth[T number](before, after []T) T {
 // awaitIdle waits for a span of time in which the members take less than 4 % of a core each, on average. It returns
 // what they had used when that span began.
 func (t *target) awaitIdle(ctx context.Context, span time.Duration) (used, error) {
-	const looks = 10 // in a span
+	const samples = 10 // in a span
 	var seen []used
 	for {
 		now, err := t.used()
 		if err != nil {
 			return used{}, err
 		}
-		if seen = append(seen, now); len(seen) > looks {
+		if seen = append(seen, now); len(seen) > samples {
 			if now.servers()-seen[0].servers() < now.at.Sub(seen[0].at)*time.Duration(len(t.procs))/25 {
 				return seen[0], nil
 			}
 			seen = seen[1:]
 		}
-		if err := pause(ctx, span/looks); err != nil {
+		if err := pause(ctx, span/samples); err != nil {
 			return used{}, errors.Join(errors.New("the members stay busy"), err)
 		}
 	}

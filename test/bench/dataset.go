@@ -37,9 +37,9 @@ func valueOf(i, size int) []byte {
 // scatter maps neighbouring numbers to distant ones. Multiplying by an odd number is a permutation of 32 bits.
 func scatter(i int) uint32 { return uint32(i) * 0x9E3779B1 }
 
-// fill creates keys one by one and in random order, so that neighbours in a list are no neighbours on the disk.
+// fill creates keys one by one and in random order, so that neighbours in a list are not neighbours on the disk.
 func (t *target) fill(ctx context.Context, keys, size int) error {
-	say("filling %s with %s keys", t.name, grouped(keys))
+	logf("filling %s with %s keys", t.name, grouped(keys))
 	t.data = &dataset{size: size, revs: make([]int64, keys)}
 	order := rand.New(rand.NewPCG(0, 0)).Perm(keys)
 	ws, done, err := t.workers(load{clients: 256})

@@ -16,7 +16,7 @@ import (
 // to its etcd, and many requests on each.
 const perConn = 8
 
-// load is how many clients do something, with what values, for how long.
+// load describes the clients of a measurement.
 type load struct {
 	clients  int
 	size     int // bytes of a value
@@ -24,7 +24,7 @@ type load struct {
 	round    int // which makes keys differ
 }
 
-// worker is one client, which does one thing after another.
+// worker is one client, which sends one request at a time.
 type worker struct {
 	id    int
 	n     int // operations done
@@ -36,10 +36,10 @@ type worker struct {
 	data  *dataset
 }
 
-// op is one request, or what a client does as one.
+// op is one measured operation, which may consist of several requests.
 type op func(ctx context.Context, w *worker) error
 
-// work is what clients do in a measurement. Only do is measured.
+// work is an operation, and a check that follows its measurement.
 type work struct {
 	do    op
 	check func(ctx context.Context, ws []*worker) error // whether the servers have what they acknowledged
@@ -106,7 +106,7 @@ func drive(ctx context.Context, t *target, l load, k work) (sample, error) {
 	return s, err
 }
 
-// inTurn sends each request on the next connection. So few clients speak to all members, whichever leads.
+// inTurn sends each request on the next connection, so that a single client uses all members equally.
 type inTurn struct {
 	pb.KVClient // for the other requests
 	members     []pb.KVClient
@@ -132,7 +132,7 @@ func (t *inTurn) Txn(ctx context.Context, r *pb.TxnRequest, opts ...grpc.CallOpt
 	return t.next().Txn(ctx, r, opts...)
 }
 
-// repeat lets all workers do something again and again, and returns how long each took.
+// repeat runs do in a loop on all workers, and returns the latencies.
 func repeat(ctx context.Context, workers []*worker, do op, start time.Time, d time.Duration) ([]time.Duration, error) {
 	took := make([][]time.Duration, len(workers))
 	err := each(ctx, workers, func(ctx context.Context, w *worker) error {
@@ -170,7 +170,7 @@ func newWorker(i int, conn *grpc.ClientConn, l load) *worker {
 	return &worker{id: i, kv: pb.NewKVClient(conn), value: text(rng, l.size), rng: rng, rev: map[string]int64{}}
 }
 
-// text is neither what compresses to nothing, nor noise: objects are text.
+// text returns random text, which compresses moderately.
 func text(rng *rand.Rand, size int) []byte {
 	const letters = "abcdefghijklmnopqrstuvwxyz0123456789{}\":, "
 	b := make([]byte, size)

@@ -15,7 +15,7 @@ import (
 
 const etcdName = "etcd"
 
-// etcdQuota is what kubeadm's etcds often have. The default, 2 GiB, is less than some loads write.
+// etcdQuota is etcd's recommended maximum. Some loads exceed the default of 2 GiB.
 const etcdQuota = 8 << 30
 
 // etcdMembers starts an etcd cluster with its defaults but for the quota, and with TLS also between its members.

@@ -11,7 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// largeRun fills Netsy with much data, and then does one thing after another with it. Each step is a row of its table.
+// largeRun fills Netsy with a large dataset, and then runs a series of steps. Each step is a row of its table.
 type largeRun struct {
 	nodes, keys, size int
 	renewals          renewals
@@ -103,7 +103,7 @@ func (l *largeRun) run(ctx context.Context, b *builds, o options, r *results, st
 	defer l.t.end()
 	table := newTable(o.out, fmt.Sprintf("%s, values of %s bytes", title, grouped(l.size)), "step", "result")
 	for _, s := range steps {
-		say("%s: %s", title, s.what)
+		logf("%s: %s", title, s.what)
 		figures, err := l.attempt(ctx, s)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -178,7 +178,7 @@ func (l *largeRun) fill(ctx context.Context, keys int) (string, error) {
 			var resp *pb.TxnResponse
 			err := retry(ctx, func() (err error) { resp, err = w.kv.Txn(ctx, txn); return err })
 			if err == nil && (first+puts)%compactEvery == 0 {
-				say("%s keys", grouped(first+puts))
+				logf("%s keys", grouped(first+puts))
 				err = compact(ctx, w.kv, resp.Header.Revision)
 			}
 			if err != nil {
@@ -243,7 +243,7 @@ func (l *largeRun) count(ctx context.Context, node int) error {
 	})
 }
 
-// awaitIdle waits until the nodes have finished what they do after a start, which would slow the next steps down.
+// awaitIdle waits until the nodes have finished their startup work, which would slow the next steps.
 func (l *largeRun) awaitIdle(ctx context.Context) (string, error) {
 	const timeout = 3 * time.Minute
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -251,7 +251,7 @@ func (l *largeRun) awaitIdle(ctx context.Context) (string, error) {
 	begun := time.Now()
 	idle, err := l.t.awaitIdle(ctx, time.Second)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return "goes on after " + seconds(timeout), nil
+		return "continues after " + seconds(timeout), nil
 	}
 	return "ends after " + seconds(idle.at.Sub(begun)), err
 }

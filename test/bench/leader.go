@@ -11,8 +11,7 @@ import (
 // leads reports whether a member of a target leads: etcd's leader, Netsy's Primary.
 type leads func(ctx context.Context, t *target, member int) (bool, error)
 
-// leader is the member that leads. Where several nodes compete for a busy machine that may be
-// nobody for a moment.
+// leader returns the index of the leader. It waits while there is none, which can happen on a busy machine.
 func (t *target) leader(ctx context.Context) (int, error) {
 	if t.leads == nil {
 		return 0, nil

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// machine is what a run was made on and with: figures of others don't compare with it.
+// machine describes the hardware and the programs of a run.
 type machine struct {
 	Date      time.Time     `json:"date"`
 	CPU       string        `json:"cpu"`
@@ -62,7 +62,7 @@ func (m machine) print(out io.Writer) {
 	t.row("programs", fmt.Sprintf("Netsy %s, etcd %s, T4 %s, kine %s, versitygw %s, %s", m.Netsy, m.Etcd, m.T4, m.Kine, m.Versitygw, m.Go))
 }
 
-// output is what a command says, or that it isn't known.
+// output returns a command's output, or "unknown" if it fails.
 func output(ctx context.Context, dir string, name string, args ...string) string {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = dir
@@ -81,8 +81,7 @@ func moduleVersion(ctx context.Context, dir, path string) string {
 // syncs is how many appends are timed.
 const syncs = 200
 
-// syncTimes times fdatasync after appends of 4 KiB in dir: what every store waits for
-// before it acknowledges.
+// syncTimes times fdatasync after appends of 4 KiB in dir. Every store waits for such a sync before it acknowledges.
 func syncTimes(dir string) (p50, p99 time.Duration, err error) {
 	f, err := os.Create(filepath.Join(dir, "fdatasync"))
 	if err != nil {

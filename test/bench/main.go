@@ -1,5 +1,5 @@
-// Command bench measures Netsy beside etcd, kine and T4 in one run, and prints the tables of docs/benchmarks.md.
-// README.md says how to read them.
+// Command bench measures Netsy alongside etcd, kine and T4 in one run, and prints the tables of docs/benchmarks.md.
+// README.md explains how to read them.
 //
 //	go run . -quick
 //	go run . -run speed -nodes 3 -shapes create,update
@@ -127,7 +127,7 @@ func parse(args []string) (o options, err error) {
 		return o, err
 	}
 	if f.NArg() > 0 {
-		return o, fmt.Errorf("%q is no flag: name studies with -run, separated by commas", f.Arg(0))
+		return o, fmt.Errorf("%q is not a flag: name studies with -run, separated by commas", f.Arg(0))
 	}
 	o.setDefaults()
 	return o, nil
@@ -168,9 +168,9 @@ func contains(names []string, name string) bool {
 	return len(names) == 0 || slices.Contains(names, name)
 }
 
-// progress is where people see what is being done; the tables go to standard output.
+// progress receives progress messages. The tables go to standard output.
 var progress = os.Stderr
 
-func say(format string, args ...any) {
+func logf(format string, args ...any) {
 	fmt.Fprintf(progress, "%s %s\n", time.Now().Format("15:04:05"), fmt.Sprintf(format, args...))
 }

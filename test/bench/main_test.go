@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestRun runs the studies at a tiny size: each step must come to a figure.
+// TestRun runs the studies at a tiny size: each step must produce a figure.
 func TestRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts servers")
@@ -103,7 +103,7 @@ func TestParse(t *testing.T) {
 		{"-shapes", "creat"}, {"-run", "speed,larg"}, {"-peers", "etc"}, {"-clients", "0"}, {"-value", "x"}, {"-keys", "-1"}, {"large"},
 	} {
 		if _, err := parse(args); err == nil {
-			t.Errorf("%v is taken", args)
+			t.Errorf("%v is accepted", args)
 		}
 	}
 	o, err := parse([]string{"-quick", "-shapes", "get,create", "-rounds", "7"})

@@ -22,7 +22,7 @@ type sample struct {
 	Stolen    float64       `json:"stolen"` // share that the hypervisor gave to other machines
 }
 
-// used is what processors have done so far for those who take part in a measurement.
+// used holds the cumulative resource use of the processes in a measurement.
 type used struct {
 	at      time.Time
 	written []int64 // bytes, by member
@@ -65,7 +65,7 @@ func (t *target) used() (u used, err error) {
 	return u, err
 }
 
-// meter measures what a target uses from begin to end.
+// meter measures a target's resource use between begin and end.
 type meter struct {
 	t      *target
 	leader int
@@ -82,7 +82,7 @@ func begin(ctx context.Context, t *target) (*meter, error) {
 	return &meter{t: t, leader: leader, begun: time.Now(), before: before}, err
 }
 
-// end makes a sample of how long the operations took. It sorts them.
+// end returns the sample for the given latencies, which it sorts.
 func (m *meter) end(took []time.Duration) (sample, error) {
 	elapsed := time.Since(m.begun)
 	after, err := m.t.used()
@@ -90,7 +90,7 @@ func (m *meter) end(took []time.Duration) (sample, error) {
 		return sample{}, err
 	}
 	if len(took) == 0 {
-		return sample{}, errors.New("no operation came to an end")
+		return sample{}, errors.New("no operation completed")
 	}
 	slices.Sort(took)
 	n := time.Duration(len(took))

@@ -42,7 +42,7 @@ func TestMachineTime(t *testing.T) {
 	}
 }
 
-// TestLeaderIsAwaited: nobody leads when it is asked for the first time.
+// The first poll finds no leader.
 func TestLeaderIsAwaited(t *testing.T) {
 	asked := 0
 	c := &target{procs: make([]*process, 3), leads: func(_ context.Context, _ *target, member int) (bool, error) {

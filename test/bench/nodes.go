@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// storage says where a cluster of Netsy keeps its objects, and with which settings.
+// storage holds the bucket and the settings of a Netsy cluster.
 type storage struct {
 	section map[string]any // the section "storage" of the cluster file
 	env     []string
@@ -219,7 +219,7 @@ func (t *target) issueCertificates(ctx context.Context, b *builds) (err error) {
 	return err
 }
 
-// votersReady reports that nodes aren't ready, or that not all of several acknowledge writes.
+// votersReady returns an error unless all nodes are ready and, if there are several, are voters.
 func (t *target) votersReady(ctx context.Context) error {
 	pages, err := t.ready(ctx)
 	if err != nil || len(pages) == 1 {
@@ -249,7 +249,7 @@ func (t *target) ready(ctx context.Context) ([]map[string]float64, error) {
 	return pages, g.Wait()
 }
 
-// fetchPage reads a page, which has to be there.
+// fetchPage reads a page, and fails unless its status is 200.
 func fetchPage(ctx context.Context, url string) (string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -89,7 +89,7 @@ func (t *target) ordinary(ctx context.Context, o options) (*ordinaryStore, error
 	s := &ordinaryStore{Name: t.name}
 	profiled := t.profile(ctx, o.profiles, "ordinary", ordinaryPeriods*o.period)
 	for i := range ordinaryPeriods {
-		say("ordinary load: period %d of %s", i+1, t.name)
+		logf("ordinary load: period %d of %s", i+1, t.name)
 		var took sample
 		p, err := t.spend(ctx, o.period, func(ctx context.Context) (err error) {
 			took, err = t.readAndUpdate(ctx, ws, ops, o.rate)
@@ -117,7 +117,7 @@ func (t *target) ordinary(ctx context.Context, o options) (*ordinaryStore, error
 // age gives the store the state of one that has run for a while. It creates all keys, makes as many random updates,
 // compacts them, and lists all keys on each member. Netsy's first sweep is then almost due.
 func (t *target) age(ctx context.Context, ws []*worker) error {
-	say("filling %s with %s keys", t.name, grouped(len(t.data.revs)))
+	logf("filling %s with %s keys", t.name, grouped(len(t.data.revs)))
 	order := rand.New(rand.NewPCG(0, 0)).Perm(len(t.data.revs))
 	err := each(ctx, ws, func(ctx context.Context, w *worker) error {
 		keys := slices.DeleteFunc(slices.Clone(order), func(i int) bool { return i%len(ws) != w.id })
@@ -209,7 +209,7 @@ func (t *target) spend(ctx context.Context, expected time.Duration, do func(cont
 		}
 	}
 	if diskErr != nil {
-		say("bytes written are not counted: %v", diskErr)
+		logf("bytes written are not counted: %v", diskErr)
 		return p, nil
 	}
 	diskAfter, err := written(t.dir)

@@ -13,7 +13,7 @@ import (
 type process struct {
 	cmd   *exec.Cmd
 	log   string        // the file with its output
-	ended chan struct{} // closed once it has ended
+	ended chan struct{} // closed once it has exited
 }
 
 // launch starts cmd, and appends its output to the file log.
@@ -36,7 +36,7 @@ func launch(cmd *exec.Cmd, log string) (*process, error) {
 	return p, nil
 }
 
-// again starts the command of a process that has ended.
+// again starts the command of a process that has exited.
 func (p *process) again() (*process, error) {
 	cmd := exec.Command(p.cmd.Path, p.cmd.Args[1:]...)
 	cmd.Dir, cmd.Env = p.cmd.Dir, p.cmd.Env
@@ -53,7 +53,7 @@ func (p *process) running() bool {
 }
 
 func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it fails if the process has ended already
+	_ = p.cmd.Process.Kill() // it fails if the process has exited already
 	<-p.ended
 }
 

@@ -11,8 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// during are the profiles that are of a measurement alone: its processor time, what it
-// allocated, where it waited. The parameter is the seconds.
+// during lists the profiles that cover only the measurement. The parameter is its length in seconds.
 var during = map[string]string{
 	"cpu": "/profile?seconds=%d", "allocs": "/allocs?seconds=%d", "mutex": "/mutex?seconds=%d", "block": "/block?seconds=%d",
 }

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// renewals is the load of a Kubernetes' kubelets: each renews its Lease object every ten seconds. For the store that is
-// an update of a key, and has nothing to do with etcd's leases.
+// renewals is the load of the kubelets, each of which renews its Lease object every ten seconds. For the store, that is
+// an update of a key, unrelated to etcd's leases.
 type renewals struct {
 	leases   int
 	duration time.Duration
@@ -122,7 +122,7 @@ func (g *renewing) create(ctx context.Context) error {
 	return nil
 }
 
-// renew renews a worker's share of the leases, each when it is due. A worker that is behind goes on without a pause.
+// renew renews a worker's share of the leases, each when it is due. A worker that is behind continues without a pause.
 func (g *renewing) renew(ctx context.Context, w *worker) error {
 	copy(w.value, valueOf(0, leaseSize)) // Lease objects differ only in their names, UIDs and times
 	for cycle := time.Duration(0); ; cycle += leaseEvery {
@@ -168,7 +168,7 @@ func (g *renewing) measure(ctx context.Context, t *target, renewed <-chan struct
 		if err := pause(ctx, time.Duration(n)*period-time.Since(g.begun)); err != nil {
 			return "", err
 		}
-		say("renewals: %d of %d periods are over", n, periods)
+		logf("renewals: %d of %d periods are over", n, periods)
 		now, err := kv.Range(ctx, &pb.RangeRequest{Key: []byte("compact_rev_key")})
 		if err != nil {
 			return "", err

@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// stopKind is the way in which a node ends before it is started again.
+// stopKind is how a node is stopped before a restart.
 type stopKind int
 
 const (

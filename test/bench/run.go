@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// results are what -json keeps of a run.
+// results are the data that -json saves.
 type results struct {
 	Machine  machine          `json:"machine"`
 	Ordinary []*ordinaryStore `json:"ordinary,omitempty"`
@@ -44,7 +44,7 @@ func run(ctx context.Context, o options) error {
 		if o.runs(s.name) {
 			begun := time.Now()
 			r.attempt(ctx, o, s.name, func() error { return s.run(ctx, b, o, r) })
-			say("%s took %v", s.name, time.Since(begun).Round(time.Second))
+			logf("%s took %v", s.name, time.Since(begun).Round(time.Second))
 		}
 	}
 	fmt.Fprintf(o.out, "\nThe run took %v.\n", time.Since(r.Machine.Date).Round(time.Second))
@@ -64,7 +64,7 @@ func (r *results) attempt(ctx context.Context, o options, what string, do func()
 // fail records a failure, and returns the text that takes the place of the figures.
 func (r *results) fail(what string, err error) string {
 	r.Failures = append(r.Failures, what+": "+err.Error())
-	say("FAILED %s: %v", what, err)
+	logf("FAILED %s: %v", what, err)
 	first, _, _ := strings.Cut(err.Error(), "\n")
 	return "**FAILED**: " + first
 }

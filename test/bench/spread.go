@@ -6,14 +6,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// topDir is ext4's attribute T (chattr(1)): directories in such a one are spread over the disk.
+// topDir is ext4's attribute T (chattr(1)), which spreads a directory's subdirectories over the disk.
 const topDir = 0x20000
 
-// spread asks the file system to put each server's directory elsewhere. Else ext4 makes new files next to those
-// of the servers before, which were just deleted, and without a journal it looks at each of those
-// first: a file then takes many times as long, and longer the more was measured before.
-//
-// Other file systems refuse; they needn't know.
+// spread asks ext4 to place each server's directory in another block group. Without a journal, ext4 skips recently
+// deleted inodes one by one, so creating files would get slower with each study. Other file systems reject the request.
 func spread(dir string) {
 	f, err := os.Open(dir)
 	if err != nil {

@@ -21,7 +21,7 @@ type cycle struct {
 	Updates    sample        `json:"updates"`
 	Mixed      sample        `json:"mixed"`             // as many updates again, while the first ones are compacted
 	P99        time.Duration `json:"compacting_p99_ns"` // of the updates that were sent during that compaction
-	Compaction cost          `json:"compaction"`        // of the mixed updates, with nothing beside it
+	Compaction cost          `json:"compaction"`        // of the mixed updates, without other load
 	Gets       sample        `json:"gets"`
 	List       sample        `json:"list"` // an operation is a list of all keys
 	OneClient  sample        `json:"one_client"`
@@ -91,7 +91,7 @@ func (r *results) steady(ctx context.Context, b *builds, o options, nodes int) {
 
 // round measures one cycle. A store that fails is ended, and loses all its figures.
 func (s *steadyStore) round(ctx context.Context, o options, round int) error {
-	say("steady state: round %d of %s", round+1, s.Name)
+	logf("steady state: round %d of %s", round+1, s.Name)
 	err := s.t.within(ctx, 10*time.Minute, func(ctx context.Context) error {
 		c, err := s.t.cycle(ctx, o, round)
 		s.Cycles, s.atEnd = append(s.Cycles, c), s.t.footprint()

@@ -44,7 +44,7 @@ func printRates(o options, names []string, stores []*steadyStore) {
 	step := func(what string, rate func(cycle) float64) {
 		row(what, func(s *steadyStore) []float64 { return mapped(s.Cycles, rate) })
 	}
-	step("updates beside gets, a watch and a compaction", func(c cycle) float64 { return c.Mixed.Rate })
+	step("updates alongside gets, a watch and a compaction", func(c cycle) float64 { return c.Mixed.Rate })
 	row("updates, including their compaction", func(s *steadyStore) []float64 {
 		compaction := s.perRecord(func(c cost) int64 { return c.Took.Microseconds() }) / 1e6
 		return mapped(s.Cycles, func(c cycle) float64 { return 1 / (1/c.Updates.Rate + compaction) })
@@ -56,7 +56,7 @@ func printRates(o options, names []string, stores []*steadyStore) {
 }
 
 func printCosts(o options, names []string, stores []*steadyStore) {
-	table := newTable(o.out, "What that costs a member", append([]string{""}, names...)...)
+	table := newTable(o.out, "The cost per member", append([]string{""}, names...)...)
 	row := func(what string, cell func(*steadyStore) string) { table.row(cellsOf(what, stores, cell)...) }
 	memory := func(f footprint) string { return fmt.Sprintf("%s (%s)", mib(f.memory.RSS), mib(f.memory.Anon)) }
 	disk := func(f footprint) string { return fmt.Sprintf("%.2f", float64(f.disk)/float64(o.keys*o.size)) }

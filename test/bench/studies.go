@@ -29,7 +29,7 @@ func studyNames() (names []string) {
 	return names
 }
 
-// runs reports whether a study is asked for. Wear needs a disk of its own, so it is no default without one.
+// runs reports whether a study is asked for. Wear needs a disk of its own, so it runs by default only with one.
 func (o options) runs(study string) bool {
 	if study == "wear" && len(o.studies) == 0 {
 		return o.wearDir != ""

@@ -13,7 +13,7 @@ import (
 
 const t4Name = "t4"
 
-// t4 starts the pinned T4 as its operations guide says, with its defaults: it acknowledges once
+// t4 starts the pinned T4 as its operations guide describes, with its defaults: it acknowledges once
 // the S3 server has a write, or of several nodes a quorum. Connections between nodes have TLS, too.
 func t4(n int) starter { return t4Via(n, "") }
 
@@ -61,7 +61,7 @@ func t4Via(n int, url string) starter {
 	}
 }
 
-// followersReady reports that nodes aren't ready, or that the leader doesn't hear all others.
+// followersReady returns an error unless all nodes are ready and follow the leader.
 func (t *target) followersReady(ctx context.Context) error {
 	pages, err := t.ready(ctx)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// kind says how a store is started.
+// kind describes how to start a store.
 type kind struct {
 	name  string // in tables and in the names of directories and buckets
 	what  string
@@ -52,7 +52,7 @@ type target struct {
 func (b *builds) fresh(ctx context.Context, k kind) (*target, error) { return b.freshIn(ctx, k, b.dir) }
 
 func (b *builds) freshIn(ctx context.Context, k kind, parent string) (*target, error) {
-	say("starting %s", k.what)
+	logf("starting %s", k.what)
 	b.started++
 	t := &target{name: k.name, dir: filepath.Join(parent, fmt.Sprintf("%s-%d", k.name, b.started))}
 	if err := os.Mkdir(t.dir, 0o755); err != nil {
@@ -88,7 +88,7 @@ func (t *target) end() {
 		p.kill()
 	}
 	if err := errors.Join(os.RemoveAll(t.dir), os.RemoveAll(t.bucket)); err != nil {
-		say("removing the data of %s: %v", t.name, err)
+		logf("removing the data of %s: %v", t.name, err)
 	}
 }
 
@@ -98,11 +98,11 @@ func endAll(ts []*target) {
 	}
 }
 
-// ended returns an error if the process of a member has ended.
+// ended returns an error if a member's process has exited.
 func (t *target) ended() error {
 	for i, p := range t.procs {
 		if !p.running() {
-			return fmt.Errorf("%s of %s has ended (%v)\n%s", nodeName(i), t.name, p.cmd.ProcessState, p.lastLines())
+			return fmt.Errorf("%s of %s has exited (%v)\n%s", nodeName(i), t.name, p.cmd.ProcessState, p.lastLines())
 		}
 	}
 	return nil
@@ -118,7 +118,7 @@ func (t *target) within(ctx context.Context, timeout time.Duration, do func(cont
 		go func() { // ends with the context
 			select {
 			case <-p.ended:
-				cancel(errors.New("a member has ended"))
+				cancel(errors.New("a member has exited"))
 			case <-ctx.Done():
 			}
 		}()

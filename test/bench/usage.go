@@ -12,8 +12,8 @@ import (
 
 const tick = 10 * time.Millisecond // USER_HZ is 100 on every architecture that Linux has
 
-// processorTime is what a process has used so far, in user mode and in the kernel; 0 is this one.
-// Every process has a clock of it, whose number says whose it is: clock_getcpuclockid(3).
+// processorTime returns the user and system time of a process, or of this one if pid is 0. The clock's id encodes the
+// pid: see clock_getcpuclockid(3).
 func processorTime(pid int) (time.Duration, error) {
 	const scheduled = 2 // counted by the scheduler, in nanoseconds
 	var t unix.Timespec
@@ -23,7 +23,7 @@ func processorTime(pid int) (time.Duration, error) {
 	return time.Duration(t.Nano()), nil
 }
 
-// bytesWritten is what a process has passed to write(2) and its relatives so far, for files and sockets: proc_pid_io(5).
+// bytesWritten returns the bytes that a process has written to files and sockets: see proc_pid_io(5).
 func bytesWritten(pid int) (n int64, err error) {
 	page, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
 	if err == nil {
@@ -44,7 +44,7 @@ func ticks(fields [][]byte) (d time.Duration, err error) {
 	return d, nil
 }
 
-// kilobytes is a field of a page of /proc, in bytes; 0 if there is none.
+// kilobytes returns a field of a file in /proc, in bytes, or 0 if it is missing.
 func kilobytes(page []byte, field string) int64 {
 	_, rest, _ := bytes.Cut(page, []byte(field))
 	f := bytes.Fields(rest)
@@ -58,10 +58,10 @@ func kilobytes(page []byte, field string) int64 {
 // residence is the memory that a process has, in bytes.
 type residence struct {
 	RSS  int64
-	Anon int64 // the part that is no mapped file, and that the kernel can't drop: heap and stacks
+	Anon int64 // the part that is not a mapped file, and that the kernel can't drop: heap and stacks
 }
 
-// residenceOf returns zeros for a process that has ended.
+// residenceOf returns zeros for a process that has exited.
 func residenceOf(pid int) residence {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	return residence{RSS: kilobytes(status, "VmRSS:"), Anon: kilobytes(status, "RssAnon:")}
@@ -80,7 +80,7 @@ func freeBytes(dir string) (int64, error) {
 	return int64(fs.Bavail) * fs.Bsize, err
 }
 
-// machineTime is what all processors of the machine have done so far: proc_stat(5).
+// machineTime is the cumulative time of all processors: see proc_stat(5).
 type machineTime struct {
 	busy   time.Duration
 	stolen time.Duration // by the hypervisor, for other machines

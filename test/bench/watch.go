@@ -58,7 +58,7 @@ func watchers(ctx context.Context, t *target, l load) (sample, error) {
 			return sample{}, err
 		}
 		wg.Go(func() {
-			if err := f.hear(stream, ws, len(prefix), &took[i]); ctx.Err() == nil {
+			if err := f.receive(stream, ws, len(prefix), &took[i]); ctx.Err() == nil {
 				cancel(err)
 			}
 		})
@@ -105,8 +105,8 @@ func (f *fan) write(ctx context.Context, w *worker, prefix string, until time.Ti
 
 type watchStream = grpc.BidiStreamingClient[pb.WatchRequest, pb.WatchResponse]
 
-// hear takes the events of a stream of watchers, until it fails; each gets every event once, in order.
-func (f *fan) hear(stream watchStream, ws []*worker, key int, took *[]time.Duration) error {
+// receive reads a stream until it fails, and checks that each watcher gets every event once, in order.
+func (f *fan) receive(stream watchStream, ws []*worker, key int, took *[]time.Duration) error {
 	seen := map[int64]int64{} // revisions by watch
 	for {
 		resp, err := stream.Recv()
@@ -132,9 +132,8 @@ func (f *fan) hear(stream watchStream, ws []*worker, key int, took *[]time.Durat
 	}
 }
 
-// subscribe opens a stream of n watchers, all of the prefix, and waits until they watch.
-// They watch from the next revision on, as kube-apiserver's do, and the server names them: kine
-// refuses names of clients.
+// subscribe opens a stream with n watches of the prefix, and waits for their confirmations. They start at the next
+// revision, like kube-apiserver's. The server assigns their ids, because kine rejects ids chosen by clients.
 func subscribe(ctx context.Context, c *grpc.ClientConn, prefix string, n int) (watchStream, error) {
 	now, err := pb.NewKVClient(c).Range(ctx, &pb.RangeRequest{Key: []byte(prefix), RangeEnd: end(prefix), CountOnly: true})
 	if err != nil {
@@ -156,7 +155,7 @@ func subscribe(ctx context.Context, c *grpc.ClientConn, prefix string, n int) (w
 			return nil, err
 		}
 		if !resp.Created || resp.Canceled {
-			return nil, fmt.Errorf("a watch wasn't made: %s", resp.CancelReason)
+			return nil, fmt.Errorf("a watch wasn't created: %s", resp.CancelReason)
 		}
 	}
 	return stream, nil

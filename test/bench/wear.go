@@ -13,7 +13,7 @@ import (
 // The load of the wear study is that of a machine at the edge.
 const wearRate, wearSize, wearKeys, wearCompactions = 100, 1 << 10, 2000, 3
 
-// measureWear counts the bytes that each store writes to its disk, which flash memory bears only so often.
+// measureWear counts the bytes that each store writes to its disk, because writes wear out flash memory.
 func measureWear(ctx context.Context, b *builds, o options, r *results) error {
 	if o.wearDir == "" {
 		return errors.New("it counts all that a disk writes: -wear-dir must name a directory on a disk that nothing else uses")
