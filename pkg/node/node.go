@@ -55,7 +55,7 @@ type Node struct {
 	usage        *usage.Server
 	activity     activity
 	listeners    []Listener
-	others       *registry.NodeList               // used by New, and then only by stayRegistered
+	others       *registry.NodeList               // used only by stayRegistered
 	leaving      chan struct{}                    // signals that an elector knows this node is stopping; capacity 1
 	loading      atomic.Bool                      // the local copy is catching up
 	preloaded    chan struct{}                    // closed once loadAhead has finished, and runRoles owns the local copy
@@ -79,8 +79,8 @@ type Node struct {
 	failedCh chan struct{}
 }
 
-// New opens a node. It verifies the object store's guarantees, checks that the node's id is not in use, opens the data
-// directory, and registers the node. Nothing is served until Run.
+// New opens a node. It verifies the object store's guarantees, opens the data directory, and registers the node.
+// Nothing is served until Run.
 func New(ctx context.Context, o Options) (*Node, error) {
 	if err := o.complete(); err != nil {
 		return nil, err

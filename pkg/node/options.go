@@ -37,8 +37,7 @@ type Options struct {
 	// Client and Peer are the node's listeners, which Run closes. If they are nil, nothing is served on the network,
 	// and the embedding program uses API and PeerServer. Advertised URLs go into nodes/{id}.json.
 	Client, Peer net.Listener
-	// Listen opens Client and Peer, after the check for a duplicate id. If it is nil, the caller is responsible for
-	// both steps.
+	// Listen, if set, is called by New to open Client and Peer.
 	Listen                   func() (client, peer net.Listener, err error)
 	AdvertiseClient          []string
 	AdvertisePeer            []string

@@ -50,7 +50,7 @@ func (c *committer) reserveNext(now time.Time) {
 	})
 }
 
-// reserved handles the result of that job. It returns an error only if the term must end.
+// reserved handles the result of reserveNext's job. It returns an error only if the term must end.
 func (c *committer) reserved(upTo record.Revision, err error) error {
 	r := &c.reservation
 	r.busy = false
