@@ -72,9 +72,9 @@ type costOutput struct {
 	Uncounted string       `json:"uncounted,omitempty"` // why old versions and soft-deleted objects aren't in it
 	cost.Estimate
 
-	Reach       *clusterview.Reach `json:"reach"`
-	ForRestores cost.Stored        `json:"for_restores"`      // a part of what is stored
-	Checks      float64            `json:"checks_cost_month"` // a part of the requests and reads, if a day was measured
+	Reach       *clusterview.RestoreWindow `json:"reach"`
+	ForRestores cost.Stored                `json:"for_restores"`      // a part of what is stored
+	Checks      float64                    `json:"checks_cost_month"` // a part of the requests and reads, if a day was measured
 }
 
 type processRow struct {

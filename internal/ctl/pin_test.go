@@ -106,7 +106,7 @@ func TestMomentsOfStatusCanBeRestored(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var status struct{ Reach clusterview.Reach }
+	var status struct{ Reach clusterview.RestoreWindow }
 	_ = splitJSON(t, &status, "status", "--config", k.config, "-o", "json") // no node runs
 	reach := status.Reach
 	if reach.Oldest.Revision != 5 || len(reach.Snapshots) != 1 || reach.Snapshots[0].Revision != 7 || reach.Since.Revision != 12 {

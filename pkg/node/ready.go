@@ -16,7 +16,7 @@ import (
 type (
 	Code      = findings.Code
 	Readiness = findings.Readiness
-	Readied   = findings.Readied
+	Readied   = findings.Condition
 )
 
 // The codes of /readyz, which docs/health.md explains.

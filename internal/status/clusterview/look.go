@@ -40,7 +40,7 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	wrong = append(wrong, problems(err, nil)...)
 	p.Snapshots, err = r.Snapshots(ctx)
 	wrong = append(wrong, problems(err, nil)...)
-	p.Reach, _ = r.Reach(ctx) // it fails for the same reasons as the parts above
+	p.Reach, _ = r.RestoreWindow(ctx) // it fails for the same reasons as the parts above
 	p.Backup, err = r.Backup(ctx)
 	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...) // an older IAM policy may not grant that key
 	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // else an older IAM policy may not grant that key

@@ -22,7 +22,7 @@ type Parts struct {
 	Registered *Registered
 	End        *objectlog.LogEnd
 	Snapshots  *Snapshots
-	Reach      *Reach
+	Reach      *RestoreWindow
 	Backup     *Backup
 	Encryption *keyring.Status
 	Checks     *Checks

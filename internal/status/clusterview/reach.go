@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Reach is how far back a cluster can be restored.
-type Reach struct {
+// RestoreWindow is how far back a cluster can be restored.
+type RestoreWindow struct {
 	Oldest    *Moment  `json:"oldest"`           // the oldest of all the moments below; null: there is no history yet
 	Since     *Moment  `json:"any_moment_since"` // every moment from this one on; null: there is no history yet
 	Snapshots []Moment `json:"snapshots"`        // the single moments before Since, the oldest first
@@ -39,8 +39,8 @@ type Pin struct {
 	Expires time.Time `json:"expires_at"` // by the store's clock
 }
 
-// Reach costs up to four listings, and up to 2 x log2(snapshots) + 2 small reads. It comes after Leadership.
-func (r *Reader) Reach(ctx context.Context) (*Reach, error) {
+// RestoreWindow costs up to four listings, and up to 2 x log2(snapshots) + 2 small reads. It comes after Leadership.
+func (r *Reader) RestoreWindow(ctx context.Context) (*RestoreWindow, error) {
 	snapshots, err := bucket.DatedSnapshots(ctx, r.store)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (r *Reader) Reach(ctx context.Context) (*Reach, error) {
 	if err != nil {
 		return nil, err
 	}
-	reach := &Reach{Snapshots: []Moment{}, Pins: []Pin{}}
+	reach := &RestoreWindow{Snapshots: []Moment{}, Pins: []Pin{}}
 	for _, s := range snapshots {
 		if s.Revision < since {
 			reach.Snapshots = append(reach.Snapshots, storedAt(s.Revision, s.Modified))
@@ -76,7 +76,7 @@ func (r *Reader) Reach(ctx context.Context) (*Reach, error) {
 	return reach, nil
 }
 
-func (r *Reach) String() string {
+func (r *RestoreWindow) String() string {
 	switch {
 	case r == nil:
 		return "unknown"

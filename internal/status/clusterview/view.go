@@ -38,7 +38,7 @@ type View struct {
 	Nodes              []Node          `json:"nodes"`
 	ObjectLog          *LogEnd         `json:"object_log"`
 	Snapshot           *Snapshot       `json:"snapshot"` // the newest
-	Reach              *Reach          `json:"reach"`    // what can be restored; null: unknown
+	Reach              *RestoreWindow  `json:"reach"`    // what can be restored; null: unknown
 	// Unflushed is how many revisions the Primary has taken beyond the object log, of how
 	// many bytes, and how long ago it took the oldest of them (0: there is none), as it says
 	// itself; null: it doesn't answer. A Primary that is older than the question says only

@@ -160,7 +160,7 @@ func voters(s *Observation) (fit int, missing []string) {
 		case LostDisk(s.View, &n):
 			missing = append(missing, n.NodeID+" (its disk is lost)")
 		case !n.Registered && !s.Registered.IsZero(), !mayBeElected(&n):
-			missing = append(missing, n.NodeID+" ("+Condition(&n)+")")
+			missing = append(missing, n.NodeID+" ("+NodeCondition(&n)+")")
 		default:
 			fit++
 		}
@@ -186,8 +186,8 @@ func ElectorName(e *clusterview.Leader) string {
 	return strings.TrimPrefix(id, "elector-")
 }
 
-// Condition of a node, in a word.
-func Condition(n *clusterview.Node) string {
+// NodeCondition of a node, in a word.
+func NodeCondition(n *clusterview.Node) string {
 	switch {
 	case !n.Registered:
 		return "gone"

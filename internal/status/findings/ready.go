@@ -45,11 +45,11 @@ type Readiness struct {
 	Code   Code
 	Reason string // for people; empty if OK
 
-	Warning Readied // of what doesn't keep it from answering; the zero value: nothing
+	Warning Condition // of what doesn't keep it from answering; the zero value: nothing
 }
 
-// Readied is a code with its reason.
-type Readied struct {
+// Condition is a code with its reason.
+type Condition struct {
 	Code   Code   `json:"code"`
 	Reason string `json:"reason"`
 }
@@ -61,7 +61,7 @@ func (r Readiness) OK() bool { return r.Code == CodeOK }
 // that is more urgent.
 func (r Readiness) UnlessRefused(err error) Readiness {
 	if r.OK() && r.Warning.Code == "" && err != nil {
-		r.Warning = Readied{CodeCertificate, err.Error()}
+		r.Warning = Condition{CodeCertificate, err.Error()}
 	}
 	return r
 }
@@ -130,7 +130,7 @@ func ReadinessOf(s Situation) Readiness {
 		return Readiness{Code: c, Reason: fmt.Sprintf(format, args...)}
 	}
 	but := func(c Code, format string, args ...any) Readiness {
-		return Readiness{Code: CodeOK, Warning: Readied{c, fmt.Sprintf(format, args...)}}
+		return Readiness{Code: CodeOK, Warning: Condition{c, fmt.Sprintf(format, args...)}}
 	}
 	if s.Unavailable == "" && s.ByStorage {
 		s.Unavailable = s.Reason

@@ -129,8 +129,8 @@ func TestFormerPrimaryFollowsNobody(t *testing.T) {
 // TestReadyWarnsOfTheCertificate, unless there is something more urgent to say.
 func TestReadyWarnsOfTheCertificate(t *testing.T) {
 	refused := errors.New("valid for localhost")
-	warned := Readied{Code: CodeCertificate, Reason: "valid for localhost"}
-	unavailable := Readied{Code: CodeStorage, Reason: "x"}
+	warned := Condition{Code: CodeCertificate, Reason: "valid for localhost"}
+	unavailable := Condition{Code: CodeStorage, Reason: "x"}
 	for _, tc := range []struct {
 		have Readiness
 		err  error

@@ -121,7 +121,7 @@ func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucket
 	if b.parts.Reach != nil && b.parts.Reach.Oldest == nil { // a new cluster is about to write its first chunk
 		every = 0
 	}
-	if part(ctx, &b.parts.Reach, &b.seen.Reach, every, r.Reach) != nil { // a damaged chunk, say: the rest of the page stands
+	if part(ctx, &b.parts.Reach, &b.seen.Reach, every, r.RestoreWindow) != nil { // a damaged chunk, say: the rest of the page stands
 		b.parts.Reach, b.seen.Reach = nil, time.Now()
 	}
 	return nil

@@ -11,9 +11,9 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-func weekOfReach() *clusterview.Reach {
+func weekOfReach() *clusterview.RestoreWindow {
 	pinned := clusterview.Moment{Revision: 5, Time: t0.Add(-12 * day)}
-	return &clusterview.Reach{
+	return &clusterview.RestoreWindow{
 		Oldest: &pinned, Since: &clusterview.Moment{Revision: 900, Time: t0.Add(-25 * time.Hour)},
 		Snapshots: make([]clusterview.Moment, 6), Pins: []clusterview.Pin{{Name: "before-acme-left", Moment: pinned}},
 	}
@@ -21,13 +21,13 @@ func weekOfReach() *clusterview.Reach {
 
 func TestRecoveryFacts(t *testing.T) {
 	for _, c := range []struct {
-		reach  *clusterview.Reach
+		reach  *clusterview.RestoreWindow
 		backup *clusterview.Backup
 		read   time.Time
 		want   string
 	}{
 		{nil, nil, time.Time{}, "unknown () | unknown () | unknown () | "},
-		{&clusterview.Reach{}, nil, t0, "nothing yet (the object log is empty) | none () | none (no copier has reported) | "},
+		{&clusterview.RestoreWindow{}, nil, t0, "nothing yet (the object log is empty) | none () | none (no copier has reported) | "},
 		{weekOfReach(), &clusterview.Backup{Revision: 950}, t0,
 			"the last 25 h (since 21 Nov 11:00 UTC) | 12 days ago (6 earlier snapshots, 1 pin) | up to date (to revision 950) | "},
 		{nil, &clusterview.Backup{Revision: 950, LagRevisions: 3, LagSeconds: 20}, t0,

@@ -299,7 +299,7 @@ var looks = map[string]struct{ sign, class string }{
 func row(s *pageData, n *clusterview.Node) nodeRow {
 	const none = "–"
 	r := nodeRow{
-		Name: n.NodeID, Incarnation: short(n.Incarnation), Condition: findings.Condition(n), Sign: "✕", Class: "trouble", State: none, Revision: none, Lag: none,
+		Name: n.NodeID, Incarnation: short(n.Incarnation), Condition: findings.NodeCondition(n), Sign: "✕", Class: "trouble", State: none, Revision: none, Lag: none,
 		Clients: none, Median: none, Up: none, Version: n.Version, Note: n.Error,
 	}
 	if r.Version == "" {
