@@ -2,7 +2,7 @@ package main
 
 import "math/bits"
 
-// A voter that stops while no Primary can release it (pkg/node/resign.go). It begins an epoch without a Primary,
+// A voter that stops while no Primary can release it (pkg/node/shutdown.go). It begins an epoch without a Primary,
 // and uploads its records as a starting Primary does, but never seals. Once the log has all its records, it takes itself
 // out of the voters, and elections need one promise fewer. The old Primary may run on, and so may the voter: it may
 // be started again at any step.
