@@ -50,7 +50,7 @@ func (b *clusterBucket) staleClaims(ctx context.Context, leftovers []string) (cl
 			return nil, err
 		} else if name != "" {
 			return nil, fmt.Errorf("%s: %w: %s uses it, and answers at %s: stop that process first; "+
-				"or, to keep the data of running nodes, use netsyctl cluster recover", b.store, errNotEmpty, name, address)
+				"or, to keep the data of running nodes, rebuild the bucket (docs/guides/lost-bucket.md)", b.store, errNotEmpty, name, address)
 		}
 	}
 	return claims, nil
