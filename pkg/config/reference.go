@@ -42,7 +42,7 @@ netsyctl config explain replication    # shows a part of this page
 ` + "```" + `
 
 The tables show the defaults of a process without --bucket, and **required** applies only to such a process. With --bucket,
-[some defaults differ](guides/one-command.md#what-it-sets-up): above all, ` + "`etcd_api` is `\"etcd\"`" + `, and clients connect at 127.0.0.1:2379.
+[some defaults differ](guides/one-command.md#defaults): above all, ` + "`etcd_api` is `\"etcd\"`" + `, and clients connect at 127.0.0.1:2379.
 
 To change settings of a running cluster, see [change a setting](guides/replace-machine.md#change-a-setting).
 

@@ -21,7 +21,7 @@ func accessFindings(s *Observation) (out []Finding) {
 	switch {
 	case s.NoKeyring:
 		return []Finding{trouble("`keyring.json` is missing from the bucket, so the nodes can't be asked.",
-			"Keep the nodes running, because they hold the keys. One of them restores it within a minute; otherwise see docs/encryption.md#when-something-is-lost.").
+			"Keep the nodes running, because they hold the keys. One of them restores it within a minute; otherwise see docs/encryption.md#lost-keys.").
 			blames(OnKeyring)}
 	case len(refusing) == 0:
 		return nil
