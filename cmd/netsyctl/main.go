@@ -20,8 +20,8 @@ func main() {
 	}
 }
 
-// Run runs one command. SIGINT and SIGTERM end its context; a second one ends the
-// process, since the first restores the default.
+// Run runs one command. The first SIGINT or SIGTERM cancels its context and restores the default handler, so a second
+// signal kills the process.
 func Run(ctx context.Context, args []string) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// commandLine returns a netsyctl command that acts on the chosen cluster in whichever shell it is pasted. Put "--" before
-// an argument that may begin with a dash.
+// commandLine returns a netsyctl command line that targets the chosen cluster from any shell. Callers must put "--"
+// before an argument that may begin with a dash.
 func commandLine(c *cli.Context, words ...string) string {
 	end := slices.Index(words, "--")
 	if end < 0 || takesValue(c.App.Commands, strings.TrimPrefix(words[end-1], "--")) {
@@ -20,19 +20,19 @@ func commandLine(c *cli.Context, words ...string) string {
 	return text.Command(slices.Concat([]string{"netsyctl"}, words[:end], targetFlags(c, words), words[end:])...)
 }
 
-// complete adds the chosen cluster to the commands that a message advises.
+// complete adds the chosen cluster's flags to each command that message suggests.
 func complete(c *cli.Context, message string) string {
 	return text.CompleteCommands(message, func(command []string) []string { return targetFlags(c, command) })
 }
 
-// completeAll completes each of the warnings in place.
+// completeAll applies complete to each warning, in place.
 func completeAll(c *cli.Context, warnings []string) {
 	for i := range warnings {
 		warnings[i] = complete(c, warnings[i])
 	}
 }
 
-// targetFlags returns the flags that name the chosen cluster to the command with which words begin.
+// targetFlags returns the flags that point the command in words at the chosen cluster.
 func targetFlags(c *cli.Context, words []string) []string {
 	command := parseLine(c.App, words).command
 	return chosen(c).Flags(func(name string) bool { return findFlag(command.Flags, name) != nil })

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// TestPastedCommands pastes what netsyctl advises into a shell in another directory, whose variables name another cluster.
+// TestPastedCommands runs the commands that netsyctl suggests in a shell with a different working directory and an
+// environment that selects a different cluster.
 func TestPastedCommands(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip("no bash here")

@@ -1,4 +1,4 @@
-// Package ctl holds the commands of the admin CLI, one file each.
+// Package ctl implements the commands of netsyctl, one per file.
 package ctl
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/version"
 )
 
-// App assembles the commands. Errors are returned to the caller, never exited with.
+// App assembles the commands. Running it returns errors to the caller and never exits the process.
 func App() Program {
 	app := &cli.App{
 		Name:  "netsyctl",
@@ -22,10 +22,10 @@ func App() Program {
 		Description: `Start here:
 
   netsyctl dev                                               run a local cluster and try it
-  netsyctl status --bucket s3://name/prefix                  see how a cluster is
+  netsyctl status --bucket s3://name/prefix                  check a cluster's health
   netsyctl diff --bucket s3://name/prefix --since "1h ago"   see what has changed
 
-Each command's --help has examples. Flags may stand anywhere. --at takes a moment, and --into a destination.`,
+Each command's --help has examples. Flags can go anywhere. --at takes a point in time, --into a destination.`,
 		Commands:              commandTree(),
 		CustomAppHelpTemplate: programHelp,
 		Flags:                 []cli.Flag{&cli.StringFlag{Name: "bucket", Usage: "the cluster's bucket; or set NETSY_BUCKET"}},
@@ -42,7 +42,7 @@ Each command's --help has examples. Flags may stand anywhere. --at takes a momen
 	return Program{app}
 }
 
-// prepare gives every command, however deep, the same manners.
+// prepare recursively installs the shared help template, error handling and flags.
 func prepare(commands []*cli.Command) {
 	for _, c := range commands {
 		c.OnUsageError, c.HideHelpCommand, c.CustomHelpTemplate = usageError, true, commandHelp
@@ -58,7 +58,7 @@ func prepare(commands []*cli.Command) {
 	}
 }
 
-// refusingKeys runs action unless the command was given a private key in place of a name.
+// refusingKeys wraps action so that it fails if a private key was passed in place of a file name.
 func refusingKeys(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		if err := flags.RefuseKeys(c); err != nil {
@@ -72,14 +72,13 @@ func usageError(c *cli.Context, err error, _ bool) error {
 	return wrongUse("%w%s (see %s --help)", err, flags.Hint(err, c.Command.Flags), c.Command.HelpName)
 }
 
-// etcdctlCommands maps etcdctl's commands that people try here to ours.
+// etcdctlCommands maps common etcdctl commands to their netsyctl equivalents.
 var etcdctlCommands = map[string]string{
 	"snapshot save": "bucket snapshot create", "snapshot status": "bucket snapshot list", "snapshot restore": "restore",
 	"member": "cluster members", "endpoint": "status", "move-leader": "cluster step-down",
 }
 
-// noCommand runs where a subcommand is needed: it shows the help, or says that
-// there is none of the name given.
+// noCommand is the action of a command group. It shows the help, or reports an unknown subcommand.
 func noCommand(c *cli.Context) error {
 	name, at := c.Args().First(), c.Command.HelpName
 	switch {

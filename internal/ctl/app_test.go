@@ -32,7 +32,7 @@ func mustRun(t *testing.T, args ...string) string {
 	return out
 }
 
-// Every command explains itself, with examples that name it.
+// Every command has a usage line and an example.
 func TestHelpTeaches(t *testing.T) {
 	var walk func(path []string, list []*cli.Command)
 	walk = func(path []string, list []*cli.Command) {
@@ -76,7 +76,7 @@ func TestWrongUse(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v: got %v, want %q", args, err, says)
 		}
-		if ExitStatus(err) != exitUnjudged {
+		if ExitStatus(err) != exitInconclusive {
 			t.Errorf("%v: status %d", args, ExitStatus(err))
 		}
 		if strings.Contains(out, "Incorrect Usage") {
@@ -104,7 +104,7 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-// Every flag of every command that takes a number takes it as decimal. 08 is no octal number.
+// All numeric flags are parsed as decimal. The test uses 08, which is invalid in octal.
 func TestNumbersAreDecimal(t *testing.T) {
 	var walk func(path []string, list []*cli.Command)
 	walk = func(path []string, list []*cli.Command) {
@@ -118,7 +118,7 @@ func TestNumbersAreDecimal(t *testing.T) {
 				if err := with("08"); err != nil && with("8") == nil {
 					t.Errorf("%v: %v", p, err)
 				}
-				if err := with("?"); err != nil && (!strings.Contains(err.Error(), "must be") || ExitStatus(err) != exitUnjudged) {
+				if err := with("?"); err != nil && (!strings.Contains(err.Error(), "must be") || ExitStatus(err) != exitInconclusive) {
 					t.Errorf("%v: %v", p, err)
 				}
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// Program is netsyctl. Unlike the cli.App in it, it takes flags in any position.
+// Program is the netsyctl application. Unlike the embedded cli.App, it accepts flags in any position.
 type Program struct{ *cli.App }
 
 type typedKey struct{}
@@ -17,19 +17,20 @@ type typedKey struct{}
 func (p Program) RunContext(ctx context.Context, args []string) error {
 	p.Setup()
 	l := parseLine(p.App, args[1:])
-	if last := args[len(args)-1]; last == "--generate-bash-completion" { // a shell asks about an unfinished line
+	if last := args[len(args)-1]; last == "--generate-bash-completion" { // the shell is requesting completions
 		return p.App.RunContext(ctx, slices.Concat(args[:1], l.path, []string{last}))
 	}
 	return p.App.RunContext(context.WithValue(ctx, typedKey{}, l.typed()), slices.Concat(args[:1], l.ordered(p.App)))
 }
 
-// typedFlags returns the values of the flags on the command line. The CLI library can't tell them from variables.
+// typedFlags returns the flag values given on the command line. The CLI library can't distinguish them from values set
+// by environment variables.
 func typedFlags(c *cli.Context) map[string]string {
 	typed, _ := c.Context.Value(typedKey{}).(map[string]string)
 	return typed
 }
 
-// parsedLine is a command line, taken apart.
+// parsedLine is a command line split into command, flags and arguments.
 type parsedLine struct {
 	command   *cli.Command
 	path      []string // the names that lead to command
@@ -76,7 +77,7 @@ func (l parsedLine) typed() map[string]string {
 	return values
 }
 
-// ordered returns the line as the CLI library wants it: the command, its flags, and then the arguments.
+// ordered returns the words in the order that the CLI library requires: command, flags, arguments.
 func (l parsedLine) ordered(app *cli.App) []string {
 	var global, own []string
 	arguments := l.arguments
@@ -90,7 +91,7 @@ func (l parsedLine) ordered(app *cli.App) []string {
 			continue
 		}
 		own = append(own, f.words...)
-		if f.unfinished || help { // an argument would become the value, or the topic
+		if f.unfinished || help { // an argument would be parsed as the flag's value or as a help topic
 			arguments = nil
 		}
 	}
@@ -100,7 +101,7 @@ func (l parsedLine) ordered(app *cli.App) []string {
 	return slices.Concat(global, l.path, own, arguments)
 }
 
-// takesValue reports whether a flag of that name takes a value, in one of the commands or below them.
+// takesValue reports whether the named flag takes a value in any of the commands or their subcommands.
 func takesValue(commands []*cli.Command, name string) bool {
 	return slices.ContainsFunc(commands, func(c *cli.Command) bool {
 		f, ok := findFlag(c.Flags, name).(cli.DocGenerationFlag)

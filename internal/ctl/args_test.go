@@ -26,7 +26,7 @@ func TestFlagsAnywhere(t *testing.T) {
 	}
 }
 
-// FuzzParseLine: putting a line in order changes neither its command nor its flags.
+// FuzzParseLine checks that reordering a line changes neither its command nor its flags.
 func FuzzParseLine(f *testing.F) {
 	f.Add("--context a pin add x --at=5 -- -y")
 	app := App().App

@@ -28,7 +28,7 @@ func givenMoment(c *cli.Context) (m replay.Moment, given bool, err error) {
 	default:
 		if m, err = replay.ParseMoment(text); err != nil {
 			err = wrongUse("--%s: %w", flag, err)
-		} else if flag == "to-time" && m.Revision > 0 { // it may be meant as seconds since 1970
+		} else if flag == "to-time" && m.Revision > 0 { // the user may have meant a Unix timestamp
 			err = wrongUse("--to-time must be a time, not a number: for a revision, give --at %d", m.Revision)
 		}
 	}

@@ -22,12 +22,13 @@ func backupCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "backup",
 		Usage: "copy a cluster's history into a second bucket or a directory, once",
-		Description: `Copies what the destination lacks: first the present state, then the older history and the pins. The
-cluster may run, and its bucket is only read. Nothing is replaced or deleted, so the copy is sound even
-if the command is killed; run it again to go on. verify, restore, history and undo read a copy with
---bucket. To keep a copy within a minute of the log, set backup.bucket in the cluster file instead.
+		Description: `Copies everything missing from the destination: first the current state, then older history and pins. The
+cluster can keep running; its bucket is only read. Nothing is replaced or deleted, so the copy stays
+valid even if the command is killed. Run it again to resume.
 
-A second S3 account's credentials come from a profile: add ?profile=NAME to the URL.
+To use a copy, pass it as --bucket to verify, restore, history or undo. For a continuous copy that stays
+within a minute of the log, set backup.bucket in the cluster file instead. To use credentials for a
+second S3 account, add ?profile=NAME to the URL.
 
   netsyctl backup --bucket s3://prod/netsy --into /var/backups/netsy
   netsyctl backup --bucket s3://prod/netsy --into gs://prod-copy/netsy`,
@@ -36,16 +37,17 @@ A second S3 account's credentials come from a profile: add ?profile=NAME to the 
 	}
 }
 
-// destinationFlags are those of the commands that copy into another bucket.
+// destinationFlags returns the flags shared by commands that copy into another bucket.
 func destinationFlags(usage string) []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "into", Usage: usage + ": a `URL`, or a directory"},
 		olderFlag("to", "into"),
-		&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
+		&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files; needs room for a copy of the data (default: the system's)"},
 	}
 }
 
-// copyOptions opens the two buckets. Without --into the destination is the cluster's second bucket, if orSecond is set.
+// copyOptions opens the source and destination buckets. If orSecond is set, the destination defaults to the cluster's
+// second bucket.
 func copyOptions(c *cli.Context, p *progress, orSecond bool) (o backup.Options, err error) {
 	if err := noArgs(c); err != nil {
 		return o, err
@@ -64,7 +66,7 @@ func copyOptions(c *cli.Context, p *progress, orSecond bool) (o backup.Options, 
 		to = b.settings.Backup.Bucket
 	}
 	if to == "" {
-		return o, wrongUse("where to? --into names the other bucket (see %s --help)", c.Command.HelpName)
+		return o, wrongUse("no destination: specify a bucket with --into (see %s --help)", c.Command.HelpName)
 	}
 	storage, err := config.ParseSecondBucket(to, b.settings.Storage)
 	if err != nil {
@@ -132,11 +134,11 @@ func (r *backupResult) table(w io.Writer) {
 
 func backupBucketFlag() cli.Flag {
 	return &cli.StringFlag{Name: "backup-bucket", EnvVars: []string{"NETSY_BACKUP_BUCKET"},
-		Usage: "look into this second bucket, for a copy that is kept by a process that only reads the cluster's bucket"}
+		Usage: "the second bucket to inspect; needed if the process that maintains the copy can't write to the cluster's bucket"}
 }
 
-// inspectBackup fills in v.Backup from the second bucket itself: if --backup-bucket names one, or if the cluster file
-// does and no compactor has reported on it.
+// inspectBackup fills in v.Backup by reading the second bucket directly. It does so if --backup-bucket is set, or if
+// the cluster file configures a second bucket on which no compactor has reported.
 func (b *clusterBucket) inspectBackup(ctx context.Context, c *cli.Context, v *clusterview.View) error {
 	to := c.String("backup-bucket")
 	if to == "" && v.Backup == nil {

@@ -23,23 +23,23 @@ import (
 
 const (
 	defaultSlots = 50
-	maxSlots     = 999 // with the one behind them they fit on a page of a listing
-	headerReads  = 16  // at a time
+	maxSlots     = 999 // one less than a listing page, to leave room for the following slot
+	headerReads  = 16  // concurrent requests
 )
 
 func logCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "log",
-		Usage: "list the chunks of the object log, and gaps",
-		Description: `Fails if there is a gap or another fault; netsyctl bucket verify looks deeper. Chunks that snapshots have
-replaced are "freed".
+		Usage: "list the chunks of the object log and any gaps",
+		Description: `Fails if it finds a gap or another fault. For a full check, use netsyctl bucket verify. Chunks that have
+been replaced by snapshots are shown as "freed".
 
   netsyctl bucket log --bucket s3://prod/netsy --tail 10
   netsyctl bucket log --bucket /backup/bucket --from 4711 --limit 100`,
 		Flags: append(sourceFlags(), outputFlag(),
 			&cli.Int64Flag{Name: "from", Value: 1, Usage: "begin at this revision"},
-			&cli.IntFlag{Name: "limit", Value: defaultSlots, Usage: fmt.Sprintf("how many objects at most, up to %d; 0 lists all", maxSlots)},
-			&cli.IntFlag{Name: "tail", Usage: fmt.Sprintf("instead: only this number of objects at the end, up to %d", maxSlots)}),
+			&cli.IntFlag{Name: "limit", Value: defaultSlots, Usage: fmt.Sprintf("maximum number of objects, up to %d; 0 lists all", maxSlots)},
+			&cli.IntFlag{Name: "tail", Usage: fmt.Sprintf("list only this many of the newest objects, up to %d", maxSlots)}),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -50,29 +50,29 @@ replaced are "freed".
 			}
 			tail := c.Int("tail")
 			if c.IsSet("tail") && (tail < 1 || tail > maxSlots || c.IsSet("from") || c.IsSet("limit")) {
-				return wrongUse("--tail must be from 1 to %d (got %d), and is given without --from and --limit", maxSlots, tail)
+				return wrongUse("--tail must be from 1 to %d (got %d), and can't be combined with --from or --limit", maxSlots, tail)
 			}
 			st, id, err := openSource(c)
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			if tail > 0 {
 				if from, err = tailFrom(c.Context, st, tail); err != nil {
-					return &unjudgedError{err}
+					return &inconclusiveError{err}
 				}
-				limit = maxSlots // what was written meanwhile is shown too
+				limit = maxSlots // include chunks written in the meantime
 			}
 			l, err := readLog(c.Context, st, id, from, limit)
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			return l.show(c)
 		},
 	}
 }
 
-// tailFrom is the revision that the last n chunks begin at. It goes back from snapshot to snapshot, so that it doesn't
-// list all the chunks that are kept for restores.
+// tailFrom returns the first revision of the last n chunks. It searches backwards one snapshot at a time, to avoid
+// listing all the chunks retained for restores.
 func tailFrom(ctx context.Context, st objectstore.Store, n int) (record.Revision, error) {
 	snapshots, err := bucket.Snapshots(ctx, st)
 	if err != nil {
@@ -104,7 +104,7 @@ func lastSlots(ctx context.Context, st objectstore.Store, after record.Revision,
 	return last, err
 }
 
-// logOutput is a part of the chain.
+// logOutput is the output of bucket log: one section of the chain.
 type logOutput struct {
 	Store     string            `json:"store"`
 	Snapshots []record.Revision `json:"snapshots"`
@@ -133,7 +133,7 @@ func readLogPage(ctx context.Context, st objectstore.Store, clusterID string, fr
 	if err != nil {
 		return nil, err
 	}
-	// Snapshots after the chunks: those that are missing are in these.
+	// List snapshots after chunks, so that any chunk already freed is covered by a listed snapshot.
 	l := &logOutput{Store: st.String(), Snapshots: []record.Revision{}}
 	snapshots, err := bucket.Snapshots(ctx, st)
 	if err != nil {
@@ -146,8 +146,8 @@ func readLogPage(ctx context.Context, st objectstore.Store, clusterID string, fr
 	if n := len(l.Snapshots); n > 0 {
 		newest = l.Snapshots[n-1]
 	}
-	if len(page.Objects) > limit { // the slot behind the page settles its last, and isn't shown
-		l.Next, _ = objectlog.ParseChunkKey(page.Objects[limit].Key) // a foreign key comes last: it is shown, too
+	if len(page.Objects) > limit { // the extra slot only determines where the page's last slot ends
+		l.Next, _ = objectlog.ParseChunkKey(page.Objects[limit].Key) // a foreign key sorts last and leaves Next at 0, so it is shown
 	}
 	l.Slots = []slotRow{}
 	for _, s := range chainOf(slots, from, freed, newest) {
@@ -158,8 +158,8 @@ func readLogPage(ctx context.Context, st objectstore.Store, clusterID string, fr
 	return l, nil
 }
 
-// originOf is what cluster.json says that the history begins behind; -1 if it can't be asked:
-// netsyctl status tells what is wrong with it.
+// originOf returns the origin revision from cluster.json, after which the log begins. It returns -1 if cluster.json is
+// unreadable; netsyctl status reports that error.
 func originOf(ctx context.Context, st objectstore.Store, clusterID string) record.Revision {
 	c, err := sourceCluster(ctx, st, clusterID)
 	if err != nil {
@@ -168,8 +168,8 @@ func originOf(ctx context.Context, st objectstore.Store, clusterID string) recor
 	return c.Origin
 }
 
-// readSlots reads the headers of what was listed, and the chunks whose ends only they can
-// tell. What was deleted since is left out.
+// readSlots reads the header of each listed object, and the whole chunk where its last revision can't be inferred. It
+// skips objects deleted since the listing.
 func readSlots(ctx context.Context, st objectstore.Store, listed []objectstore.Info) ([]slotRow, error) {
 	all := make([]*slotRow, len(listed))
 	err := eachOf(ctx, len(listed), func(ctx context.Context, i int) (err error) {
@@ -186,7 +186,7 @@ func readSlots(ctx context.Context, st objectstore.Store, listed []objectstore.I
 		}
 	}
 	err = eachOf(ctx, len(slots), func(ctx context.Context, i int) error {
-		if s := &slots[i]; s.Kind != slotChunk || i+1 < len(slots) && settled(s, slots[i+1].First) {
+		if s := &slots[i]; s.Kind != slotChunk || i+1 < len(slots) && endImplied(s, slots[i+1].First) {
 			return nil
 		}
 		return slots[i].readEnd(ctx, st)
@@ -215,7 +215,7 @@ func readSlot(ctx context.Context, st objectstore.Store, o objectstore.Info) (*s
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound), objectlog.IsFence(&h):
 		return nil, nil
-	case isTrouble(ctx, err):
+	case isReadFailure(ctx, err):
 		return nil, err
 	case err != nil:
 		s.Kind, s.Problem = slotDamaged, err.Error()
@@ -240,21 +240,21 @@ func readSlot(ctx context.Context, st objectstore.Store, o objectstore.Info) (*s
 	return s, nil
 }
 
-// readEnd reads a chunk to know its last revision.
+// readEnd downloads a chunk to find its last revision.
 func (s *slotRow) readEnd(ctx context.Context, st objectstore.Store) error {
 	b, _, err := objectstore.ReadAll(ctx, st, s.Key, datafile.MaxChunkSize*2)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
-		return nil // freed since; its end stays unknown
+		return nil // freed in the meantime; its end stays unknown
 	case err != nil:
 		return err
 	}
 	switch _, recs, err := datafile.DecodeChunkWithKeys(b, encryption.Keys(ctx, st)); {
-	case errors.Is(err, datafile.ErrKey): // an encrypted chunk's header says where it ends
+	case errors.Is(err, datafile.ErrKey): // an encrypted chunk has its last revision in the header
 	case err != nil:
 		s.Kind, s.Problem = slotDamaged, err.Error()
 	case len(recs) == 0:
-		s.Kind = slotTombstone // became one since
+		s.Kind = slotTombstone // replaced by a tombstone in the meantime
 	case recs[0].Revision != s.First:
 		s.Kind, s.Problem = slotDamaged, fmt.Sprintf("its first revision is %d", recs[0].Revision)
 	default:
@@ -263,12 +263,12 @@ func (s *slotRow) readEnd(ctx context.Context, st objectstore.Store) error {
 	return nil
 }
 
-// isTrouble tells what keeps one from reading from what was read and is damaged.
-func isTrouble(ctx context.Context, err error) bool {
+// isReadFailure reports whether err means that an object could not be read, as opposed to being damaged.
+func isReadFailure(ctx context.Context, err error) bool {
 	return errors.Is(err, objectstore.ErrUnavailable) || errors.Is(err, objectstore.ErrPermanent) || ctx.Err() != nil
 }
 
-// show shows it, and fails if something is wrong in it.
+// show prints the log, and returns an error if any slot has a problem.
 func (l *logOutput) show(c *cli.Context) error {
 	if err := show(c, l, l.table); err != nil {
 		return err

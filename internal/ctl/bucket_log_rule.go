@@ -9,43 +9,42 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What is at a place of the chain.
+// Values of slotRow.Kind.
 const (
 	slotChunk     = "chunk"
 	slotTombstone = "tombstone" // its records are in a snapshot
 	slotFreed     = "freed"     // no slot: its records are in a snapshot
-	slotGap       = "gap"       // no slot, and it should be there
+	slotGap       = "gap"       // a required slot is missing
 	slotDamaged   = "damaged"
-	slotForeign   = "foreign" // not a name of Netsy's
+	slotForeign   = "foreign" // the key is not a valid chunk key
 )
 
-// slotRow is a place of the chain: an object, or what is between two.
+// slotRow is one entry in the chain: an object, or the missing range between two objects.
 type slotRow struct {
 	Kind    string          `json:"kind"`
 	Key     string          `json:"key,omitempty"`
 	First   record.Revision `json:"first"`
-	Last    record.Revision `json:"last,omitempty"` // left out: not known
+	Last    record.Revision `json:"last,omitempty"` // zero if unknown
 	Records int64           `json:"records"`
 	Size    int64           `json:"size"`
-	Epoch   record.Epoch    `json:"epoch"` // of the Primary's term that uploaded it
+	Epoch   record.Epoch    `json:"epoch"` // epoch of the Primary that uploaded the chunk
 	Leader  string          `json:"leader_id,omitempty"`
 	ChunkID string          `json:"chunk_id,omitempty"`
-	DataKey datafile.KeyID  `json:"data_key,omitzero"`    // left out: it is plain
+	DataKey datafile.KeyID  `json:"data_key,omitzero"`    // zero if unencrypted
 	Created *time.Time      `json:"created_at,omitempty"` // by the uploader's clock
 	Problem string          `json:"problem,omitempty"`
 }
 
-// settled says whether the slot behind a chunk settles where it ends: it is as far away as the
-// chunk has records, one for each revision. If it is nearer or farther, some revisions have
-// several records, or something is missing or overlaps: only the chunk itself can tell.
-func settled(s *slotRow, next record.Revision) bool {
+// endImplied reports whether a chunk's last revision can be inferred from the start of the next slot. That is the case
+// if the distance equals the chunk's record count. Otherwise a revision has several records, or there is a gap or an
+// overlap, and the chunk must be read.
+func endImplied(s *slotRow, next record.Revision) bool {
 	return s.Kind == slotChunk && int64(next-s.First) == s.Records
 }
 
-// chainOf puts what is missing between the slots, and says what is wrong with them. The
-// slots ascend; the last revision of each chunk is set where it had to be read. begin is the
-// first revision that is looked at, freed the one up to which slots may have been freed,
-// and newest that of the newest snapshot. It is pure.
+// chainOf inserts rows for the missing ranges between slots, and annotates slots that have problems. The slots must be
+// in ascending order, with Last set unless it can be inferred. begin is the first revision to examine, freed is the
+// highest revision whose slot may have been freed, and newest is the revision of the newest snapshot.
 func chainOf(slots []slotRow, begin, freed, newest record.Revision) (out []slotRow) {
 	next, header := begin, record.Epoch(0)
 	sure := begin <= freed+1 // whether a slot must begin at next
@@ -68,10 +67,10 @@ func chainOf(slots []slotRow, begin, freed, newest record.Revision) (out []slotR
 			s.Problem = "a tombstone, but no two snapshots are at or above it"
 		}
 		header = max(header, s.Epoch)
-		if s.Last == 0 && i+1 < len(slots) && settled(&s, slots[i+1].First) {
+		if s.Last == 0 && i+1 < len(slots) && endImplied(&s, slots[i+1].First) {
 			s.Last = slots[i+1].First - 1
 		}
-		// Where a tombstone or a damaged slot ends isn't known.
+		// The last revision of a tombstone or a damaged slot is unknown.
 		if s.Last != 0 {
 			sure, next = true, max(next, s.Last+1)
 		} else {
@@ -86,7 +85,7 @@ func chainOf(slots []slotRow, begin, freed, newest record.Revision) (out []slotR
 	return out
 }
 
-// missing are the places from first to last where no slot is.
+// missing returns the rows for the revisions first to last, which no slot covers.
 func missing(first, last, freed record.Revision) (out []slotRow) {
 	if first <= freed {
 		out = append(out, slotRow{Kind: slotFreed, First: first, Last: min(last, freed)})
@@ -94,7 +93,7 @@ func missing(first, last, freed record.Revision) (out []slotRow) {
 	}
 	if first <= last {
 		out = append(out, slotRow{Kind: slotGap, Key: objectlog.ChunkKey(first), First: first, Last: last,
-			Problem: "missing, but the log goes on at " + objectlog.ChunkKey(last+1)})
+			Problem: "missing, but the log continues at " + objectlog.ChunkKey(last+1)})
 	}
 	return out
 }

@@ -26,7 +26,7 @@ func (k *kept) write(key string, b []byte) {
 	}
 }
 
-// kinds are the kinds of places and where they begin.
+// kinds summarizes the kind and revision range of each row.
 func kinds(slots []slotRow) string {
 	var all []string
 	for _, s := range slots {
@@ -55,7 +55,7 @@ func TestLog(t *testing.T) {
 			t.Errorf("%v: %s", err, kinds(l.Slots))
 		}
 	}
-	// Pages are the same slots, whatever their size.
+	// Paging yields the same slots at every page size.
 	for limit := 1; limit <= 7; limit++ {
 		var all []string
 		from := record.Revision(1)
@@ -70,13 +70,13 @@ func TestLog(t *testing.T) {
 			t.Errorf("limit %d: %s", limit, got)
 		}
 	}
-	// A page may begin within a chunk: what is before it isn't known, and isn't missing.
+	// A page may begin in the middle of a chunk. The rest of that chunk is not reported as missing.
 	l = logOutput{}
 	if err := splitJSON(t, &l, "log", "--dir", k.dir, "-o", "json", "--from", "10"); err != nil || kinds(l.Slots) != "chunk 12-12, chunk 13-15, chunk 16-17" {
 		t.Errorf("%v: %s", err, kinds(l.Slots))
 	}
 	for _, args := range [][]string{{"--from", "0"}, {"--limit", "-1"}, {"--limit", "1000"}, {"more"}} {
-		if _, err := split(t, append([]string{"log", "--dir", k.dir}, args...)...); ExitStatus(err) != exitUnjudged {
+		if _, err := split(t, append([]string{"log", "--dir", k.dir}, args...)...); ExitStatus(err) != exitInconclusive {
 			t.Errorf("%v: %v", args, err)
 		}
 	}
@@ -128,10 +128,10 @@ func tombstoneOf(t *testing.T, chunk []byte) []byte {
 	return chunk
 }
 
-// Of every chain and every set of slots that were lost from it, exactly what is lost is
-// reported: above what may have been freed as gaps, below as freed.
+// For every subset of lost slots, exactly the lost revisions are reported: as freed up to the freed revision, and as
+// gaps above it.
 func TestChainOfExhaustively(t *testing.T) {
-	sizes := []record.Revision{1, 3, 2, 1, 2} // revisions of the chunks
+	sizes := []record.Revision{1, 3, 2, 1, 2} // revisions per chunk
 	var chunks []slotRow
 	end := record.Revision(0)
 	for _, n := range sizes {
@@ -151,9 +151,9 @@ func TestChainOfExhaustively(t *testing.T) {
 					isLost[r] = true
 				}
 			}
-			// What a header settles isn't read.
+			// Like readSlots, leave Last unset where it can be inferred.
 			for i := range there {
-				if i+1 < len(there) && settled(&there[i], there[i+1].First) {
+				if i+1 < len(there) && endImplied(&there[i], there[i+1].First) {
 					there[i].Last = 0
 				}
 			}
@@ -182,7 +182,7 @@ func TestChainOfExhaustively(t *testing.T) {
 	}
 }
 
-// lastThere is where the last slot begins; behind it, what is freed isn't shown.
+// lastThere returns the first revision of the last slot. Freed ranges after that slot are not shown.
 func lastThere(there []slotRow) record.Revision {
 	if len(there) == 0 {
 		return 0
@@ -223,7 +223,7 @@ func TestLogTail(t *testing.T) {
 		}
 	}
 	for _, bad := range [][]string{{"--tail", "0"}, {"--tail", "1000"}, {"--tail", "1", "--from", "3"}, {"--tail", "1", "--limit", "3"}} {
-		if _, err := split(t, append([]string{"log", "--dir", k.dir}, bad...)...); ExitStatus(err) != exitUnjudged {
+		if _, err := split(t, append([]string{"log", "--dir", k.dir}, bad...)...); ExitStatus(err) != exitInconclusive {
 			t.Errorf("%v: %v", bad, err)
 		}
 	}

@@ -22,8 +22,8 @@ import (
 func snapshotCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "snapshot",
-		Usage: "list, make and verify snapshots",
-		Description: `The compactor makes snapshots by itself; nodes start from the newest one.
+		Usage: "list, create and verify snapshots",
+		Description: `The compactor creates snapshots automatically. Nodes start from the newest one.
 
   netsyctl bucket snapshot list --bucket s3://prod/netsy
   netsyctl bucket snapshot verify --bucket s3://prod/netsy --all`,
@@ -40,7 +40,7 @@ type snapshotRow struct {
 	Records  int64           `json:"records"`
 	Size     int64           `json:"size"`
 	Written  time.Time       `json:"written_at"`        // by the store's clock
-	DataKey  datafile.KeyID  `json:"data_key,omitzero"` // absent: it is plain
+	DataKey  datafile.KeyID  `json:"data_key,omitzero"` // zero if unencrypted
 	Problem  string          `json:"problem,omitempty"`
 }
 
@@ -64,11 +64,11 @@ func snapshotListCommand() *cli.Command {
 			}
 			st, _, err := openSource(c)
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			list, err := listSnapshots(c.Context, st)
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			return list.show(c)
 		},
@@ -95,7 +95,7 @@ func listSnapshots(ctx context.Context, st objectstore.Store) (*snapshotsOutput,
 		}
 		switch {
 		case errors.Is(err, objectstore.ErrNotFound):
-			continue // deleted since
+			continue // deleted since the listing
 		case errors.Is(err, objectstore.ErrUnavailable), errors.Is(err, objectstore.ErrPermanent), ctx.Err() != nil:
 			return nil, err
 		case err != nil:
@@ -108,7 +108,7 @@ func listSnapshots(ctx context.Context, st objectstore.Store) (*snapshotsOutput,
 	return out, nil
 }
 
-// show shows the list, and fails if there is a problem in it.
+// show prints the list, and returns an error if any snapshot is damaged.
 func (l *snapshotsOutput) show(c *cli.Context) error {
 	if err := show(c, l, l.table); err != nil {
 		return err
@@ -141,12 +141,12 @@ func (l *snapshotsOutput) table(w io.Writer) {
 func snapshotCreateCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "create",
-		Usage: "make a snapshot of the log now, whatever the thresholds say",
-		Description: `It deletes nothing, and may run beside a compactor. Writes that aren't in the bucket yet are left out:
-with a quorum those of the last 5 s.
+		Usage: "create a snapshot now, regardless of the thresholds",
+		Description: `Deletes nothing, and is safe to run alongside a compactor. Writes that have not reached the bucket are
+not included; in quorum mode, that is the last 5 s of writes.
 
   netsyctl bucket snapshot create --bucket s3://prod/netsy`,
-		Flags: []cli.Flag{clusterFileFlag(), outputFlag(), &cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"}},
+		Flags: []cli.Flag{clusterFileFlag(), outputFlag(), &cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files; needs room for a copy of the data (default: the system's)"}},
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
 				return err
@@ -155,7 +155,7 @@ with a quorum those of the last 5 s.
 			if err != nil {
 				return err
 			}
-			m := &made{progress: &progress{w: c.App.ErrWriter}}
+			m := &snapshotResult{progress: &progress{w: c.App.ErrWriter}}
 			if err := m.create(c.Context, b, c.String("temp-dir")); err != nil {
 				return err
 			}
@@ -164,10 +164,10 @@ with a quorum those of the last 5 s.
 	}
 }
 
-// made is what create did.
-type made struct {
+// snapshotResult is the output of bucket snapshot create.
+type snapshotResult struct {
 	*progress `json:"-"`
-	Created   bool            `json:"created"` // false: it was there already
+	Created   bool            `json:"created"` // false if the snapshot already existed
 	Key       string          `json:"key"`
 	Revision  record.Revision `json:"revision"`
 	Epoch     record.Epoch    `json:"epoch"`
@@ -177,10 +177,10 @@ type made struct {
 	Base      record.Revision `json:"base"`
 }
 
-// snapshotMaker is the header's leader id of what create makes.
+// snapshotMaker is the leader id in the header of snapshots that netsyctl creates.
 const snapshotMaker = "netsyctl"
 
-func (m *made) create(ctx context.Context, b *clusterBucket, dir string) (err error) {
+func (m *snapshotResult) create(ctx context.Context, b *clusterBucket, dir string) (err error) {
 	cluster, err := b.readCluster(ctx)
 	if err != nil {
 		return err
@@ -190,7 +190,7 @@ func (m *made) create(ctx context.Context, b *clusterBucket, dir string) (err er
 	if err != nil {
 		return err
 	}
-	m.step("merging snapshot %d and what came after it", base.Revision)
+	m.step("merging snapshot %d with the later chunks", base.Revision)
 	d, info, err := st.Merge(ctx, objectlog.New(b.store, objectlog.Options{}), snapshot.MergeOptions{
 		Base: base.Revision, Compaction: cluster.CompactionRevision, LeaderID: snapshotMaker,
 		Progress: func(p snapshot.Progress) { m.at("records ("+p.Phase+")", p.Records, p.OfRecords) },
@@ -204,14 +204,14 @@ func (m *made) create(ctx context.Context, b *clusterBucket, dir string) (err er
 	defer func() { err = errors.Join(err, d.Close()) }()
 	m.Base, m.Key, m.Revision, m.Epoch, m.Purged, m.Records, m.Size = base.Revision, info.Key, info.Last.Revision, info.Last.Epoch, info.Purged, info.Records, info.Size
 	if info.Last.Revision == base.Revision {
-		return nil // nothing was written since
+		return nil // no writes since the base snapshot
 	}
 	m.step("writing %s, %s, and reading it back", info.Key, text.Size(info.Size))
 	m.Created, err = st.Publish(ctx, d, func(p snapshot.Progress) { m.at("bytes ("+p.Phase+")", p.Bytes, p.OfBytes) })
 	return err
 }
 
-func (m *made) table(w io.Writer) {
+func (m *snapshotResult) table(w io.Writer) {
 	what := "created"
 	if !m.Created {
 		what = "was there already"
@@ -225,13 +225,13 @@ func (m *made) table(w io.Writer) {
 func snapshotVerifyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "verify",
-		Usage:     "read a snapshot to its end and check it",
+		Usage:     "download a snapshot and check its integrity",
 		ArgsUsage: "[REVISION]",
-		Description: `netsyctl bucket verify also compares it with the log.
+		Description: `To also compare snapshots with the log, use netsyctl bucket verify.
 
   netsyctl bucket snapshot verify --bucket s3://prod/netsy 4711
   netsyctl bucket snapshot verify --bucket s3://prod/netsy --all`,
-		Flags: append(sourceFlags(), outputFlag(), &cli.BoolFlag{Name: "all", Usage: "every snapshot there is"}),
+		Flags: append(sourceFlags(), outputFlag(), &cli.BoolFlag{Name: "all", Usage: "verify all snapshots"}),
 		Action: func(c *cli.Context) error {
 			only, err := snapshotArg(c)
 			if err != nil {
@@ -239,18 +239,18 @@ func snapshotVerifyCommand() *cli.Command {
 			}
 			st, _, err := openSource(c)
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			list, err := verifySnapshots(c.Context, st, only, &progress{w: c.App.ErrWriter})
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			return list.show(c)
 		},
 	}
 }
 
-// snapshotArg is the revision of the one to be verified; 0: all.
+// snapshotArg returns the revision of the snapshot to verify, or 0 for all snapshots.
 func snapshotArg(c *cli.Context) (record.Revision, error) {
 	if c.Bool("all") {
 		return 0, noArgs(c)
@@ -280,7 +280,7 @@ func verifySnapshots(ctx context.Context, st objectstore.Store, only record.Revi
 		}
 		p.step("reading %s", s.Key)
 		_, err := snapshots.Verify(ctx, s.Revision, func(at snapshot.Progress) { p.at("bytes", at.Bytes, at.OfBytes) })
-		if isTrouble(ctx, err) || errors.Is(err, datafile.ErrKey) {
+		if isReadFailure(ctx, err) || errors.Is(err, datafile.ErrKey) {
 			return nil, err
 		}
 		if err != nil {

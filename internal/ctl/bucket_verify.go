@@ -14,14 +14,15 @@ import (
 func verifyCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "verify",
-		Usage: "read a whole bucket and check that it is sound",
-		Description: `Checks that every object is sound, the log has no gap, each snapshot matches the log, and the documents
-agree. It changes nothing, and may run while the cluster works. It downloads everything, snapshots
-twice, which may cost money. Most of that is kept only for restores; --recent leaves it out.
+		Usage: "download a whole bucket and check its integrity",
+		Description: `Checks that every object is intact, the log has no gaps, each snapshot matches the log, and the metadata
+documents are consistent. It changes nothing and is safe to run on a live cluster.
 
-Without the master key of an encrypted bucket it checks only the documents and the files' headers.
+It downloads everything, and snapshots twice, which may incur charges. Most of that data is kept only for
+restores; --recent skips it. Without the master key of an encrypted bucket, only the documents and file
+headers are checked.
 
-Exit status: 0 sound, perhaps with warnings, 1 errors or no data at all, 2 unreadable.
+Exit status: 0 no errors (warnings are possible), 1 errors or no data at all, 2 unreadable.
 
   netsyctl bucket verify --bucket s3://prod/netsy
   netsyctl bucket verify --bucket /backup/bucket`,
@@ -29,11 +30,11 @@ Exit status: 0 sound, perhaps with warnings, 1 errors or no data at all, 2 unrea
 			&cli.BoolFlag{Name: "recent", Usage: "check only what the cluster needs to run: the two newest snapshots, and the log from the older one on"}),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			st, clusterID, err := openSource(c)
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			warnIfUnproven(c, st)
 			p := &progress{w: c.App.ErrWriter}
@@ -42,38 +43,38 @@ Exit status: 0 sound, perhaps with warnings, 1 errors or no data at all, 2 unrea
 				p.at("bytes", at.Bytes, at.OfBytes)
 			}})
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			for i := range r.Findings {
 				r.Findings[i].Next = complete(c, r.Findings[i].Next)
 			}
-			shown := verified{Store: st.String(), Sound: r.Sound(), Report: r}
+			shown := verifyOutput{Store: st.String(), Sound: r.Sound(), Report: r}
 			if r.Count(verify.Error) > 0 {
 				shown.Diagnosis = diagnoseObjects(c)
 			}
 			if err := show(c, shown, shown.table); err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			if n := r.Count(verify.Error); n > 0 {
 				return fmt.Errorf("%s is not sound: %s", st, text.Plural(n, "error"))
 			}
 			if r.Unread != "" {
-				return &unjudgedError{fmt.Errorf("only the documents and the headers in %s were checked: %s", st, r.Unread)}
+				return &inconclusiveError{fmt.Errorf("only the documents and the headers in %s were checked: %s", st, r.Unread)}
 			}
 			return nil
 		},
 	}
 }
 
-// verified is what verify shows.
-type verified struct {
+// verifyOutput is the output of bucket verify.
+type verifyOutput struct {
 	Store string `json:"store"`
 	Sound bool   `json:"sound"`
 	verify.Report
-	Diagnosis []findings.Finding `json:"diagnosis,omitempty"` // of the errors, as status gives it
+	Diagnosis []findings.Finding `json:"diagnosis,omitempty"` // explains the errors, in the same form as status
 }
 
-func (v *verified) table(w io.Writer) {
+func (v *verifyOutput) table(w io.Writer) {
 	verdict := "not sound"
 	if v.Sound {
 		verdict = "sound"

@@ -70,7 +70,7 @@ func (k *kept) damage(key string) {
 	}
 }
 
-// split runs a command and keeps what goes to stdout apart.
+// split runs a command and returns its stdout without stderr.
 func split(t *testing.T, args ...string) (out string, err error) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
@@ -96,7 +96,7 @@ func TestVerify(t *testing.T) {
 		t.Errorf("%v:\n%s", err, out)
 	}
 	k.damage(objectlog.ChunkKey(13))
-	var r verified
+	var r verifyOutput
 	err = splitJSON(t, &r, "verify", "--dir", k.dir, "-o", "json")
 	if ExitStatus(err) != 1 || r.Sound || r.ClusterID != "demo" || r.Findings[0].Key != objectlog.ChunkKey(13) || !strings.Contains(err.Error(), "not sound: 2 errors") {
 		t.Errorf("%v: %+v", err, r)
@@ -153,7 +153,7 @@ func TestRestoreCommand(t *testing.T) {
 		"give one of --to-revision and": {"--to-revision", "9", "--to-time", "2026-03-01T12:00:00Z", "--dry-run"},
 		`2026-03-01T12:00:00+01:00, with its zone (got "2026-03-01")`: {"--to-time", "2026-03-01", "--dry-run"},
 		"at least 1":         {"--to-revision", "0", "--dry-run"},
-		"where to?":          {"--to-revision", "9"},
+		"no destination":     {"--to-revision", "9"},
 		"give one of --into": {"--to-revision", "9", "--into-dir", "x", "--into-file", "y"},
 		"is there already":   {"--to-revision", "9", "--into-file", path},
 	} {
@@ -163,8 +163,8 @@ func TestRestoreCommand(t *testing.T) {
 	}
 }
 
-// TestRestoreBeyondTheLog: where nodes alone may have what was acknowledged, a time beyond the end
-// of the log doesn't get all that was written by then, and whoever restores hears of it.
+// TestRestoreBeyondTheLog restores to a time after the end of the log. The result must carry a warning if acknowledged
+// writes may exist only on the nodes.
 func TestRestoreBeyondTheLog(t *testing.T) {
 	for mode, atRisk := range map[string]string{
 		`"object-storage"`: "",
@@ -186,7 +186,7 @@ func TestRestoreBeyondTheLog(t *testing.T) {
 			warn bool
 		}{
 			{[]string{"--to-time", "2100-01-01T00:00:00Z"}, true},
-			{[]string{"--to-time", stamped(17)}, true}, // others may have the same stamp
+			{[]string{"--to-time", stamped(17)}, true}, // later records may have the same timestamp
 			{[]string{"--to-time", stamped(16)}, false},
 			{[]string{"--to-revision", "17"}, false},
 		} {
@@ -210,12 +210,12 @@ func TestSnapshotCommands(t *testing.T) {
 	if err := splitJSON(t, &list, "snapshot", "list", "--config", k.config, "-o", "json"); err != nil || len(list.Snapshots) != 2 || list.Snapshots[1].Purged != 9 || list.Snapshots[1].Epoch != 4 {
 		t.Errorf("%v: %+v", err, list)
 	}
-	var m made
+	var m snapshotResult
 	if err := splitJSON(t, &m, "snapshot", "create", "--config", k.config, "-o", "json"); err != nil || !m.Created || m.Revision != 17 || m.Purged != 9 || m.Base != 12 {
 		t.Errorf("%v: %+v", err, m)
 	}
 	verifytest.SoundDir(t, k.dir)
-	m = made{}
+	m = snapshotResult{}
 	if err := splitJSON(t, &m, "snapshot", "create", "--config", k.config, "-o", "json"); err != nil || m.Created || m.Revision != 17 {
 		t.Errorf("again: %v: %+v", err, m)
 	}

@@ -32,8 +32,8 @@ func TestEveryConfigFlagHasABucketFlag(t *testing.T) {
 	walk(App().Commands)
 }
 
-// TestWhichBucket: a flag goes before a variable, and that before the current context. The error names the bucket that
-// was chosen, because none of them exists.
+// TestWhichBucket checks the order of precedence: flag, environment variable, current context. None of the buckets
+// exists, so the error reveals which one was chosen.
 func TestWhichBucket(t *testing.T) {
 	dir := t.TempDir()
 	contexts, file := filepath.Join(dir, "contexts.json"), filepath.Join(dir, "cluster.jsonc")

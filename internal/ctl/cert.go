@@ -17,16 +17,16 @@ import (
 func certCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "cert",
-		Usage: "make and look at certificates",
+		Usage: "create and inspect certificates",
 		Description: `Netsy identifies processes and clients by the URI SAN netsy://{cluster_id}/{role}/{name} in their
-certificates. These commands are a small CA of files; cert-manager, or any other CA that can set
-a URI SAN, works as well.
+certificates. These commands provide a minimal file-based CA. You can also use cert-manager, or any other
+CA that can set a URI SAN.
 
   netsyctl cert ca --cluster-id prod
   netsyctl cert node --dns node-1.example.com --ip 10.0.0.1 node-1
   netsyctl cert client kube-apiserver
 
-They also sign with a CA that you have, such as kubeadm's or cfssl's:
+They can also sign with an existing CA, such as kubeadm's or cfssl's:
 
   netsyctl cert admin --ca-dir /etc/kubernetes/pki/etcd --cluster-id prod alice`,
 		Subcommands: []*cli.Command{
@@ -47,11 +47,11 @@ const (
 )
 
 func dirFlag() cli.Flag {
-	return &cli.StringFlag{Name: "dir", Value: defaultCertDir, Usage: "directory of the files to write"}
+	return &cli.StringFlag{Name: "dir", Value: defaultCertDir, Usage: "output directory"}
 }
 
 func forceFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "force", Usage: "replace files that exist"}
+	return &cli.BoolFlag{Name: "force", Usage: "overwrite existing files"}
 }
 
 func validityFlag(d time.Duration) cli.Flag {
@@ -59,17 +59,17 @@ func validityFlag(d time.Duration) cli.Flag {
 		Usage: "how long the certificate is valid, such as 12h or 90d"}, replay.ParseDuration)
 }
 
-// written is what a command reports of the files it made.
-type written struct {
+// certOutput describes the files that a cert command wrote.
+type certOutput struct {
 	Identity string    `json:"identity,omitempty"`
 	Cert     string    `json:"cert"`
 	Key      string    `json:"key"`
 	NotAfter time.Time `json:"not_after"`
 }
 
-// store writes a pair as {dir}/{base}.crt and .key, and says so.
-func store(c *cli.Context, p *identity.KeyPair, dir, base, id string) error {
-	out := written{Identity: id, Cert: filepath.Join(dir, base+".crt"), Key: filepath.Join(dir, base+".key"),
+// writePair writes a key pair to {dir}/{base}.crt and .key, and prints the result.
+func writePair(c *cli.Context, p *identity.KeyPair, dir, base, id string) error {
+	out := certOutput{Identity: id, Cert: filepath.Join(dir, base+".crt"), Key: filepath.Join(dir, base+".key"),
 		NotAfter: p.Certificate.NotAfter}
 	if err := p.WriteFiles(out.Cert, out.Key, c.Bool("force")); err != nil {
 		return hintForce(err, base)
@@ -86,7 +86,7 @@ func store(c *cli.Context, p *identity.KeyPair, dir, base, id string) error {
 
 func showTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// hintForce says how files that exist can be replaced, and what that costs.
+// hintForce adds a hint about --force and its consequences to an error about existing files.
 func hintForce(err error, base string) error {
 	switch {
 	case !errors.Is(err, identity.ErrExists):

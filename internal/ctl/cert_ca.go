@@ -11,9 +11,9 @@ import (
 func certCACommand() *cli.Command {
 	return &cli.Command{
 		Name:  "ca",
-		Usage: "make a certificate authority for one cluster",
-		Description: `Writes ca.crt, for every process and client, and ca.key, for none of them: keep it only where you
-issue certificates.
+		Usage: "create a certificate authority for one cluster",
+		Description: `Writes ca.crt and ca.key. Distribute ca.crt to every process and client. Keep ca.key only on the machine
+where you issue certificates.
 
   netsyctl cert ca --cluster-id prod`,
 		Flags: []cli.Flag{
@@ -28,7 +28,7 @@ issue certificates.
 			if err != nil {
 				return err
 			}
-			return store(c, &ca.KeyPair, c.String("dir"), caBase, "")
+			return writePair(c, &ca.KeyPair, c.String("dir"), caBase, "")
 		},
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// TestIssueWithForeignCA: a node accepts its certificate from a CA that netsyctl did not make.
+// TestIssueWithForeignCA checks that a node accepts a certificate signed by a CA that netsyctl did not create.
 func TestIssueWithForeignCA(t *testing.T) {
 	root := testutil.ForeignCA(t, "etcd-ca")
 	intermediate := root.Intermediate(t, "etcd-intermediate")

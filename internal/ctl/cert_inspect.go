@@ -16,9 +16,9 @@ import (
 func certInspectCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "inspect",
-		Usage:     "show who a certificate is for, and what is wrong with it",
+		Usage:     "show a certificate's identity and any problems",
 		ArgsUsage: "FILE",
-		Description: `--ca checks that this CA issued the first certificate of FILE, and that it is valid now.
+		Description: `With --ca, also checks that the first certificate in FILE was issued by that CA and is currently valid.
 
   netsyctl cert inspect --ca certs/ca.crt certs/node-1.crt`,
 		Flags: []cli.Flag{
@@ -31,17 +31,17 @@ func certInspectCommand() *cli.Command {
 			}
 			certs, err := identity.ReadCertificates(name)
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			return inspect(c, name, certs)
 		},
 	}
 }
 
-// inspected is what is shown of one certificate.
-type inspected struct {
+// certDetails is the output of cert inspect for one certificate.
+type certDetails struct {
 	Identity  string    `json:"identity,omitempty"`
-	User      string    `json:"user,omitempty"` // of etcd's Auth, where there is no identity
+	User      string    `json:"user,omitempty"` // etcd Auth user name; set only if there is no identity
 	Subject   string    `json:"subject"`
 	Issuer    string    `json:"issuer"`
 	Serial    string    `json:"serial"`
@@ -55,7 +55,7 @@ type inspected struct {
 
 func inspect(c *cli.Context, name string, certs []*x509.Certificate) error {
 	now, bad := time.Now(), 0
-	list := make([]inspected, len(certs))
+	list := make([]certDetails, len(certs))
 	for i, cert := range certs {
 		list[i] = describe(cert, now)
 	}
@@ -81,8 +81,8 @@ func inspect(c *cli.Context, name string, certs []*x509.Certificate) error {
 	return err
 }
 
-func describe(c *x509.Certificate, now time.Time) inspected {
-	x := inspected{Subject: c.Subject.String(), Issuer: c.Issuer.String(), Serial: c.SerialNumber.Text(16),
+func describe(c *x509.Certificate, now time.Time) certDetails {
+	x := certDetails{Subject: c.Subject.String(), Issuer: c.Issuer.String(), Serial: c.SerialNumber.Text(16),
 		NotBefore: c.NotBefore, NotAfter: c.NotAfter, CA: c.IsCA, Uses: []string{}, Addresses: append([]string{}, c.DNSNames...), Problems: []string{}}
 	for _, ip := range c.IPAddresses {
 		x.Addresses = append(x.Addresses, ip.String())
@@ -107,12 +107,12 @@ func describe(c *x509.Certificate, now time.Time) inspected {
 	return x
 }
 
-func (x *inspected) problem(format string, args ...any) {
+func (x *certDetails) problem(format string, args ...any) {
 	x.Problems = append(x.Problems, fmt.Sprintf(format, args...))
 }
 
-// checkLeaf looks for what would make Netsy's processes or their clients refuse it.
-func (x *inspected) checkLeaf(c *x509.Certificate) {
+// checkLeaf records problems that would make Netsy or its clients reject the certificate.
+func (x *certDetails) checkLeaf(c *x509.Certificate) {
 	id, err := identity.FromCertificate(c)
 	if err != nil && len(c.URIs) == 0 && c.Subject.CommonName != "" {
 		x.User = c.Subject.CommonName
@@ -125,17 +125,17 @@ func (x *inspected) checkLeaf(c *x509.Certificate) {
 	x.Identity = id.String()
 	uses := strings.Join(x.Uses, " ")
 	if !strings.Contains(uses, "client") {
-		x.problem("not good for clients: it lacks the extended key usage clientAuth")
+		x.problem("not usable by a client: it lacks the extended key usage clientAuth")
 	}
 	if id.Role.Serves() && !strings.Contains(uses, "server") {
-		x.problem("not good for servers, which a %s is: it lacks the extended key usage serverAuth", id.Role)
+		x.problem("not usable by a server, as role %s requires: it lacks the extended key usage serverAuth", id.Role)
 	}
 	if id.Role == identity.RolePeer && len(x.Addresses) == 0 {
 		x.problem("names no host: etcd clients will refuse it")
 	}
 }
 
-func (x *inspected) table(w io.Writer) {
+func (x *certDetails) table(w io.Writer) {
 	if x.Identity != "" {
 		row(w, "identity", x.Identity)
 	}
@@ -157,7 +157,7 @@ func (x *inspected) table(w io.Writer) {
 	}
 }
 
-// verifyWith checks the first certificate against a CA file, the others being intermediates.
+// verifyWith verifies the first certificate against a CA file, using the rest as intermediates.
 func verifyWith(caFile string, certs []*x509.Certificate, now time.Time) error {
 	cas, err := identity.ReadCertificates(caFile)
 	if err != nil {

@@ -16,14 +16,15 @@ import (
 )
 
 func certNodeCommand() *cli.Command {
-	return issueCommand("node", identity.RolePeer, "NODE_ID", "issue a data node's certificate", `Name every host name and address by which etcd clients, such as kube-apiserver, reach the node: they
-check it. The certificate serves all of the node's ports.
+	return issueCommand("node", identity.RolePeer, "NODE_ID", "issue a data node's certificate", `List every host name and address that etcd clients, such as kube-apiserver, use to reach the node,
+because they verify it. The node uses this certificate on all of its ports.
 
   netsyctl cert node --dns node-1.example.com --ip 10.0.0.1 node-1`)
 }
 
 func certElectorCommand() *cli.Command {
-	return issueCommand("elector", identity.RoleElector, "NAME", "issue a netsy-elector's certificate", `For an elector on its own; within a node (--with-elector) it uses the node's certificate.
+	return issueCommand("elector", identity.RoleElector, "NAME", "issue a netsy-elector's certificate", `Only a standalone elector needs one. An elector inside a node (--with-elector) uses the node's
+certificate.
 
   netsyctl cert elector --dns elector-1.example.com elector-1`)
 }
@@ -36,27 +37,26 @@ ca.crt (--etcd-cafile, --cacert).
 }
 
 func certAdminCommand() *cli.Command {
-	return issueCommand("admin", identity.RoleAdmin, "NAME", "issue an operator's certificate", `For netsyctl commands that ask nodes. Give each person their own, valid for a short time.
+	return issueCommand("admin", identity.RoleAdmin, "NAME", "issue an operator's certificate", `Used by netsyctl commands that contact nodes. Give each person their own short-lived certificate.
 
   netsyctl cert admin --validity 24h alice`)
 }
 
 func certUserCommand() *cli.Command {
-	return issueCommand("user", identity.RoleUser, "NAME", "issue the certificate of a user of etcd's Auth", `For who may use only some keys, such as a tenant. The certificate names no role of Netsy, but the user,
-as its common name: it may do what that user's roles permit. While Auth is off, it may do nothing on the
-client port, and everything on a client listener that trusts the CA.
+	return issueCommand("user", identity.RoleUser, "NAME", "issue a certificate for an etcd Auth user", `For clients that are restricted to certain keys, such as tenants. The certificate has no Netsy role. Its
+common name is the user name, and it grants that user's permissions. While Auth is disabled, it grants no
+access on the client port, but full access on any client listener that trusts the CA.
 
   netsyctl cert user tenant-a
   etcdctl user add tenant-a --no-password`)
 }
 
-// issueCommand is what they have in common; the roles that serve have
-// addresses besides.
+// issueCommand builds a command that issues a certificate. Server roles also get --dns and --ip.
 func issueCommand(name string, role identity.Role, arg, usage, description string) *cli.Command {
 	flags := []cli.Flag{
-		&cli.StringFlag{Name: "ca-dir", Usage: "directory of ca.crt and ca.key, or of cfssl's ca.pem and ca-key.pem", DefaultText: "that of --dir"},
-		&cli.StringFlag{Name: "ca-cert", Usage: "file of the CA's certificate, if it has another name"},
-		&cli.StringFlag{Name: "ca-key", Usage: "file of the CA's key, if it has another name"},
+		&cli.StringFlag{Name: "ca-dir", Usage: "directory of ca.crt and ca.key, or of cfssl's ca.pem and ca-key.pem", DefaultText: "same as --dir"},
+		&cli.StringFlag{Name: "ca-cert", Usage: "the CA's certificate file, if it has a different name"},
+		&cli.StringFlag{Name: "ca-key", Usage: "the CA's key file, if it has a different name"},
 	}
 	if role != identity.RoleUser {
 		flags = append(flags, &cli.StringFlag{Name: "cluster-id", Usage: "the cluster_id of the cluster file", DefaultText: "the OU of the CA's subject"})
@@ -91,10 +91,10 @@ func issue(c *cli.Context, role identity.Role, arg string) error {
 	if role != identity.RoleUser {
 		id = identity.Identity{ClusterID: ca.ClusterID, Role: role, Name: req.Name}.String()
 	}
-	return store(c, pair, c.String("dir"), fileBase(role, req.Name), id)
+	return writePair(c, pair, c.String("dir"), fileBase(role, req.Name), id)
 }
 
-// readCA reads the CA that the flags name, and finds out for which cluster it is to issue a certificate of the role.
+// readCA loads the CA selected by the flags, and determines the cluster id if the role needs one.
 func readCA(c *cli.Context, role identity.Role) (*identity.CA, error) {
 	cert, key := caFiles(cmp.Or(c.String("ca-dir"), c.String("dir")))
 	ca, err := identity.ReadCA(cmp.Or(c.String("ca-cert"), cert), cmp.Or(c.String("ca-key"), key))
@@ -110,7 +110,8 @@ func readCA(c *cli.Context, role identity.Role) (*identity.CA, error) {
 	return ca, nil
 }
 
-// caFiles returns the names of a CA's files in dir: those that netsyctl and kubeadm give them, or else cfssl's.
+// caFiles returns the paths of the CA's files in dir. It prefers the names that netsyctl and kubeadm use, and falls
+// back to cfssl's.
 func caFiles(dir string) (cert, key string) {
 	exists := func(name string) bool {
 		_, err := os.Stat(filepath.Join(dir, name))
@@ -131,15 +132,15 @@ func issueRequest(c *cli.Context, role identity.Role, arg string) (r identity.Is
 		return r, err
 	}
 	if role == identity.RolePeer && len(r.DNS)+len(r.IPs) == 0 {
-		return r, errors.New("a node needs a --dns or --ip by which etcd clients reach it: they would refuse a certificate without")
+		return r, errors.New("a node needs a --dns or --ip by which etcd clients reach it: they would reject a certificate without one")
 	}
 	if fileBase(role, r.Name) == caBase {
-		return r, fmt.Errorf("a node named %q would have the CA's file names: name it otherwise", r.Name)
+		return r, fmt.Errorf("a node named %q would have the CA's file names: choose another name", r.Name)
 	}
 	return r, nil
 }
 
-// fileBase keeps the roles' files apart; a node's is its id.
+// fileBase returns the base name of a certificate's files. All roles but nodes get a prefix, to avoid collisions.
 func fileBase(role identity.Role, name string) string {
 	if role == identity.RolePeer {
 		return name

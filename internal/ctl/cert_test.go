@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// What the commands write is what a process loads.
+// A process can load the files that the commands write.
 func TestCertificatesWork(t *testing.T) {
 	dir := t.TempDir()
 	mustRun(t, "cert", "ca", "--cluster-id", "dev", "--dir", dir)
@@ -50,7 +50,7 @@ func TestCertificatesWork(t *testing.T) {
 func TestIssueInto(t *testing.T) {
 	caDir, dir := t.TempDir(), filepath.Join(t.TempDir(), "new")
 	mustRun(t, "cert", "ca", "--cluster-id", "dev", "--dir", caDir)
-	var got written
+	var got certOutput
 	out := mustRun(t, "cert", "node", "-o", "json", "--ca-dir", caDir, "--dir", dir, "--ip", "10.0.0.1", "n")
 	if err := json.Unmarshal([]byte(out), &got); err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func TestInspect(t *testing.T) {
 		}
 	}
 	mustRun(t, "cert", "inspect", filepath.Join(dir, "ca.crt"))
-	var list []inspected
+	var list []certDetails
 	out, err := run(t, "cert", "inspect", "-o", "json", "--ca", filepath.Join(other, "ca.crt"), cert)
 	if err == nil || json.Unmarshal([]byte(out), &list) != nil || len(list) != 1 || len(list[0].Problems) != 1 {
 		t.Errorf("with another CA: %v\n%s", err, out)
@@ -114,7 +114,7 @@ func TestInspect(t *testing.T) {
 	}
 }
 
-// A certificate with everything wrong that can be.
+// The certificate has every problem that inspect detects.
 func TestInspectNamesProblems(t *testing.T) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -123,12 +123,12 @@ func TestInspectNamesProblems(t *testing.T) {
 	year := func(y int) time.Time { return time.Date(y, 1, 1, 0, 0, 0, 0, time.UTC) }
 	peer := &url.URL{Scheme: "netsy", Host: "dev", Path: "/peer/n"}
 	for says, c := range map[string]*x509.Certificate{
-		"0 URI SANs":                  {NotAfter: year(9000)},
-		"expired at 2020":             {NotAfter: year(2020)},
-		"not valid before 9000":       {NotBefore: year(9000), NotAfter: year(9001)},
-		"not good for clients":        {NotAfter: year(9000), URIs: []*url.URL{peer}},
-		"not good for servers, which": {NotAfter: year(9000), URIs: []*url.URL{peer}},
-		"names no host":               {NotAfter: year(9000), URIs: []*url.URL{peer}},
+		"0 URI SANs":             {NotAfter: year(9000)},
+		"expired at 2020":        {NotAfter: year(2020)},
+		"not valid before 9000":  {NotBefore: year(9000), NotAfter: year(9001)},
+		"not usable by a client": {NotAfter: year(9000), URIs: []*url.URL{peer}},
+		"not usable by a server": {NotAfter: year(9000), URIs: []*url.URL{peer}},
+		"names no host":          {NotAfter: year(9000), URIs: []*url.URL{peer}},
 	} {
 		c.SerialNumber = big.NewInt(1)
 		der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
@@ -145,7 +145,7 @@ func TestInspectNamesProblems(t *testing.T) {
 	}
 }
 
-// A user's name is any text, and its files stay in the directory.
+// A user name can be any text, but its files must not escape the directory.
 func TestCertUserNames(t *testing.T) {
 	dir := t.TempDir()
 	mustRun(t, "cert", "ca", "--dir", dir, "--cluster-id", "c")

@@ -14,8 +14,8 @@ import (
 func clusterCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "cluster",
-		Usage: "list the nodes, set quotas, hand over, recover, and move",
-		Description: `All but quota, step-down and transfer work when no node runs.
+		Usage: "list nodes, set quotas, change the Primary, recover or move the cluster",
+		Description: `Except for quota, step-down and transfer, these commands work even when all nodes are down.
 
   netsyctl cluster show --bucket s3://prod/netsy
   netsyctl cluster step-down --bucket s3://prod/netsy`,
@@ -34,20 +34,20 @@ func clusterCommand() *cli.Command {
 	}
 }
 
-// readCluster reads cluster.json; that there is none is put into words.
+// readCluster reads cluster.json. If it is missing, the error explains the likely cause.
 func (b *clusterBucket) readCluster(ctx context.Context) (registry.Cluster, error) {
 	c, err := b.reg.Cluster(ctx)
-	return c, b.inWords(ctx, err)
+	return c, b.explainNotFound(ctx, err)
 }
 
-func (b *clusterBucket) inWords(ctx context.Context, err error) error {
+func (b *clusterBucket) explainNotFound(ctx context.Context, err error) error {
 	if errors.Is(err, registry.ErrNotFound) {
 		if marker, _ := backup.ReadMarker(ctx, b.store); marker != nil {
-			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl status says how to go on",
+			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl status shows the next step",
 				b.store, marker.Source)
 		}
 		return fmt.Errorf("%w: cluster.json: no elector has begun work on %s: check storage in the cluster file or --bucket, or start the cluster; "+
-			"if the bucket was emptied, netsyctl status says how to go on", registry.ErrNotFound, b.store)
+			"if the bucket was emptied, netsyctl status shows the next step", registry.ErrNotFound, b.store)
 	}
 	return err
 }

@@ -15,10 +15,11 @@ import (
 func clusterForgetCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "forget",
-		Usage:     "deregister a stopped node that moves to other addresses",
+		Usage:     "deregister a stopped node so that it can change addresses",
 		ArgsUsage: "NODE_ID",
-		Description: `Stop the node, forget it, and start it at its new addresses with its data directory or an empty one,
-never with an older copy. It stays a voter. A node that is gone for good needs no command.
+		Description: `Stop the node, run this command, and start the node at its new addresses. Use its current data directory
+or an empty one, never an older copy. The node remains a voter. You don't need this command for a node
+that is permanently gone.
 
   netsyctl cluster forget --bucket s3://prod/netsy node-3`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag()),
@@ -49,8 +50,8 @@ type forgotten struct {
 	Incarnation string `json:"incarnation"`
 }
 
-// forget deregisters a node that doesn't answer. A second time it deletes what is left of the
-// registration, which nodes of earlier versions take for one.
+// forget deregisters a node that doesn't respond. A second call deletes the remaining document, which nodes of earlier
+// versions treat as a live registration.
 func (b *clusterBucket) forget(ctx context.Context, id string, ask clusterview.Ask) (registry.Node, error) {
 	n, err := b.reg.Node(ctx, id)
 	if errors.Is(err, registry.ErrNotFound) {
@@ -73,7 +74,7 @@ func (b *clusterBucket) forget(ctx context.Context, id string, ask clusterview.A
 	}
 	switch {
 	case errors.Is(err, registry.ErrConflict):
-		return n, fmt.Errorf("%w: %q has registered again meanwhile, so it lives", err, id)
+		return n, fmt.Errorf("%w: %q has registered again in the meantime, so it is still running", err, id)
 	case errors.Is(err, registry.ErrUnknownOutcome):
 		return n, fmt.Errorf("%w: run the command again", err)
 	}

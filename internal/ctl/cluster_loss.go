@@ -15,27 +15,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// loss is the report of recover.
+// loss is the output of cluster recover for lost voters.
 type loss struct {
 	ClusterID  string              `json:"cluster_id"`
-	Needed     bool                `json:"needed"` // recovery is the way; false: it is refused
+	Needed     bool                `json:"needed"` // if false, recovery is refused
 	Recovered  bool                `json:"recovered"`
-	Epoch      record.Epoch        `json:"epoch"` // the new one, if recovered
+	Epoch      record.Epoch        `json:"epoch"` // the new epoch, if recovered
 	Durability clusterview.Rule    `json:"durability"`
 	ObjectLog  *clusterview.LogEnd `json:"object_log"`
 	Nodes      []askedRow          `json:"nodes"`
 	Problems   []string            `json:"problems"`
 
-	// Everything up to here is left; everything acknowledged after it is at risk.
+	// Held is the last position known to survive. Writes acknowledged after it are at risk.
 	Held struct {
 		Revision record.Revision `json:"revision"`
 		Epoch    record.Epoch    `json:"epoch"`
 		On       string          `json:"on"`      // a node's id, or "object log"
-		Healthy  bool            `json:"healthy"` // false: the node can't be elected as it is
+		Healthy  bool            `json:"healthy"` // if false, the node can't be elected in its current state
 	} `json:"held"`
 }
 
-// askedRow is a node that was asked, or a voter that there was nobody to ask for.
+// askedRow describes a node that was queried, or a voter that is no longer registered.
 type askedRow struct {
 	NodeID      string          `json:"node_id"`
 	Incarnation string          `json:"incarnation"`
@@ -48,7 +48,7 @@ type askedRow struct {
 	Epoch       record.Epoch    `json:"epoch,omitempty"`
 }
 
-// showLoss prints the findings, and what was done if something was.
+// showLoss prints the survey. done is the new cluster document, or nil if no recovery was performed.
 func showLoss(c *cli.Context, f recovery.Survey, done *registry.Cluster) error {
 	l := lossOf(f)
 	if done != nil {
@@ -71,7 +71,7 @@ func lossOf(f recovery.Survey) *loss {
 	}
 	for _, v := range f.Decision.Missing {
 		if !seen[v] {
-			l.Nodes = append(l.Nodes, askedRow{NodeID: v.NodeID, Incarnation: v.Incarnation, Voter: true, Error: "this life of the node is not registered any more"})
+			l.Nodes = append(l.Nodes, askedRow{NodeID: v.NodeID, Incarnation: v.Incarnation, Voter: true, Error: "this incarnation of the node is not registered any more"})
 		}
 	}
 	held := f.Held()
@@ -118,21 +118,21 @@ func (l *loss) table(w io.Writer) {
 	row(w)
 	row(w, fmt.Sprintf("Left: everything up to revision %d of epoch %d (%s).", l.Held.Revision, l.Held.Epoch, l.Held.On))
 	if !l.Held.Healthy {
-		row(w, fmt.Sprintf("Mend %s first: as it is it can't be elected, and what it alone holds would be lost, too.", l.Held.On))
+		row(w, fmt.Sprintf("Repair %s first: it can't be elected in this state, so writes that only it holds would also be lost.", l.Held.On))
 	}
 	row(w, "At risk: "+l.risk())
 }
 
-// risk is the window at risk: what was committed by acks and is not in the log.
+// risk describes the writes at risk: those acknowledged by nodes but not yet in the object log.
 func (l *loss) risk() string {
-	what := "what was acknowledged after that and is on nodes alone that don't answer. "
+	what := "later acknowledged writes that exist only on nodes that don't answer. "
 	if w := l.Durability.Local; w != nil {
-		what = fmt.Sprintf("writes that %s acknowledged in the last %gs before it went. ", l.Durability.Voters[0].NodeID, w.Window)
+		what = fmt.Sprintf("writes that %s acknowledged in the last %gs before it was lost. ", l.Durability.Voters[0].NodeID, w.Window)
 	}
 	if l.ObjectLog.Written == nil {
 		return what + "The object log is empty."
 	}
-	return what + fmt.Sprintf("The object log was last written at %s, by the store's clock: what was acknowledged before, give or take a moment, is in it.",
+	return what + fmt.Sprintf("The object log was last written at %s, by the store's clock: it contains the writes acknowledged up to about then.",
 		showTime(*l.ObjectLog.Written))
 }
 

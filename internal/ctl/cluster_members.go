@@ -17,8 +17,8 @@ import (
 func membersCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "members",
-		Usage: "list the members as etcdctl does, and former ones",
-		Description: `A node that returns keeps its member id, unless many others have left too.
+		Usage: "list current and former members, in the style of etcdctl",
+		Description: `A node that rejoins keeps its member id, unless many other nodes have also left.
 
   netsyctl cluster members --bucket s3://prod/netsy`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag()},
@@ -42,7 +42,7 @@ func membersCommand() *cli.Command {
 }
 
 type memberRow struct {
-	MemberID   uint64   `json:"member_id,string"` // a string: JSON's numbers are not this precise
+	MemberID   uint64   `json:"member_id,string"` // a string, because JSON numbers can't hold 64 bits exactly
 	NodeID     string   `json:"node_id"`
 	Registered bool     `json:"registered"`
 	PeerURLs   []string `json:"peer_urls"`
@@ -51,12 +51,12 @@ type memberRow struct {
 	ListenerURLs []string `json:"listener_urls,omitempty"`
 }
 
-// members lists them by node id. With damaged registrations it returns the others, and
-// an error.
+// members lists the members, sorted by node id. If some registrations are damaged, it returns both the list and an
+// error.
 func (b *clusterBucket) members(ctx context.Context) ([]memberRow, error) {
 	m, err := b.reg.Members(ctx)
 	if err != nil {
-		return nil, b.inWords(ctx, err)
+		return nil, b.explainNotFound(ctx, err)
 	}
 	nodes, problems, err := b.reg.NewNodeList().Refresh(ctx)
 	if err != nil {

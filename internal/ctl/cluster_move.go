@@ -16,21 +16,22 @@ import (
 func clusterMoveCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "move",
-		Usage: "move a cluster to another bucket, region or provider, losing nothing",
-		Description: `Copies the history while the cluster works, has the Primary upload every acknowledged write, retires
-the old bucket for good, and makes the new one ready. Revisions, leases, users and member ids stay.
-The new bucket must be empty, or hold this cluster's copy. If the command is interrupted, run it again.
+		Usage: "move a cluster to another bucket, region or provider without data loss",
+		Description: `Copies the history while the cluster runs, waits for the Primary to upload every acknowledged write,
+permanently retires the old bucket, and activates the new one. Revisions, leases, users and member ids
+are preserved. The new bucket must be empty or hold a copy of this cluster. If the command is
+interrupted, run it again.
 
-The old processes exit when their bucket is retired. Writes pause for about 8 s, plus the time that
-nodes take to start on the new bucket, with their data directories or with empty ones. So run --prepare
-first. Then name the new bucket in the processes' settings, for their service manager to restart them
-with; or start new processes there, which wait for the move.
+The old processes exit when their bucket is retired. Writes pause for about 8 s, plus the time that nodes
+take to start on the new bucket, with either their existing data directories or empty ones. To keep the
+pause short, run with --prepare first. Then either configure the processes with the new bucket, so that
+their service manager restarts them on it, or start new processes on it, which wait for the move.
 
   netsyctl cluster move --bucket s3://old/netsy --into gs://new/netsy --prepare
   netsyctl cluster move --bucket s3://old/netsy --into gs://new/netsy`,
 		Flags: append(destinationFlags("the new bucket"), clusterFileFlag(), outputFlag(),
 			&cli.BoolFlag{Name: "prepare", Usage: "only test the new bucket and copy the history; the cluster isn't disturbed"},
-			&cli.BoolFlag{Name: "abort", Usage: "give up a move that has not retired the old bucket yet"},
+			&cli.BoolFlag{Name: "abort", Usage: "cancel a move that has not retired the old bucket yet"},
 			&cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"}),
 		Action: runMove,
 	}
@@ -48,7 +49,7 @@ type moveResult struct {
 	Result        string          `json:"result"`
 	From          string          `json:"from"`
 	To            string          `json:"to"`
-	Revision      record.Revision `json:"revision,omitempty"` // the last one that was copied
+	Revision      record.Revision `json:"revision,omitempty"` // the last revision copied
 	PausedSeconds float64         `json:"paused_seconds,omitempty"`
 	Warnings      []string        `json:"warnings,omitempty"`
 }
@@ -104,7 +105,7 @@ func checkMeansDirectory(c *cli.Context) error {
 
 func (r *moveResult) move(c *cli.Context, m *backup.Mover, clusterID string) error {
 	if !c.Bool("yes") {
-		fmt.Fprintf(c.App.ErrWriter, "The cluster in %s will stop, and can go on only in %s.\n", r.From, r.To)
+		fmt.Fprintf(c.App.ErrWriter, "The cluster in %s will stop, and can continue only in %s.\n", r.From, r.To)
 		if strings.HasPrefix(r.To, "file://") {
 			fmt.Fprintln(c.App.ErrWriter, "That is a directory: nodes on other machines can't follow.")
 		}
@@ -132,11 +133,11 @@ func (r *moveResult) table(w io.Writer) {
 	}
 	switch r.Result {
 	case movePrepared:
-		row(w, "next", "name the new bucket in the processes' settings, or start new processes there; then run this without --prepare")
+		row(w, "next", "configure the processes with the new bucket, or start new processes on it; then run this without --prepare")
 	case moveAborted:
-		row(w, "next", "name the old bucket in the processes' settings again; what was copied stays, as an ordinary copy")
+		row(w, "next", "configure the processes with the old bucket again; the copied data remains as an ordinary copy")
 	default:
-		row(w, "next", "see that nodes, electors and compactors run on the new bucket, and that none is left on the old one")
+		row(w, "next", "check that nodes, electors and compactors run on the new bucket, and that none is left on the old one")
 	}
 	for _, text := range r.Warnings {
 		row(w, "warning", text)

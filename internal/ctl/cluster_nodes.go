@@ -12,7 +12,7 @@ func nodesCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "nodes",
 		Usage: "list the nodes, with addresses and state",
-		Description: `With an admin's certificate it also asks each node. Lists voters that aren't registered, too.
+		Description: `With an admin certificate, also queries each node. Unregistered voters are included.
 
   netsyctl cluster nodes --bucket s3://prod/netsy`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag()),

@@ -21,15 +21,16 @@ import (
 func quotaCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "quota",
-		Usage: "bound what a tenant stores, and how fast it writes",
-		Description: `A tenant is a role of etcd's Auth: its quota is for all who have the role, and for the keys that it may write.
+		Usage: "limit a tenant's storage and write rate",
+		Description: `A tenant is an etcd Auth role. Its quota is shared by all users with that role, and covers the keys that
+the role may write.
 
   netsyctl cluster quota set --bucket s3://prod/netsy --mb 2048 --writes 500 tenant-a
   netsyctl cluster quota list --bucket s3://prod/netsy`,
 		Subcommands: []*cli.Command{
 			{
 				Name:        "list",
-				Usage:       "list the roles that have a quota, with what they take of it",
+				Usage:       "list the roles that have a quota, and their usage",
 				Description: "  netsyctl cluster quota list --bucket s3://prod/netsy",
 				Flags:       append(tlsFlags(), clusterFileFlag(), outputFlag()),
 				Action: func(c *cli.Context) error {
@@ -45,15 +46,15 @@ func quotaCommand() *cli.Command {
 			},
 			{
 				Name:      "set",
-				Usage:     "give a role a quota, or change it",
+				Usage:     "set or change a role's quota",
 				ArgsUsage: "ROLE",
-				Description: `Puts beyond --mb are refused, as etcd refuses them without space; deletes aren't. Writes beyond --writes wait their turn.
-What you don't name stays as it is; 0 takes the bound away.
+				Description: `Puts that exceed --mb fail with etcd's out-of-space error; deletes still succeed. Writes that
+exceed --writes are delayed. An omitted flag leaves its limit unchanged, and 0 removes the limit.
 
   netsyctl cluster quota set --bucket s3://prod/netsy --mb 2048 --writes 500 tenant-a`,
 				Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
-					&cli.Int64Flag{Name: "mb", Usage: "MB that the tenant's keys and their present values may take"},
-					&cli.Int64Flag{Name: "writes", Usage: "writes that its users may make a second"}),
+					&cli.Int64Flag{Name: "mb", Usage: "maximum size of the tenant's keys and current values, in MB"},
+					&cli.Int64Flag{Name: "writes", Usage: "maximum writes per second, across all of the role's users"}),
 				Action: func(c *cli.Context) error {
 					role, err := oneArg(c, "ROLE")
 					if err != nil {
@@ -66,7 +67,7 @@ What you don't name stays as it is; 0 takes the bound away.
 	}
 }
 
-// maxQuotaMB is that of quota_mb.
+// maxQuotaMB matches the upper bound of the quota_mb setting.
 const maxQuotaMB = 1 << 30
 
 func setQuota(c *cli.Context, role string) error {
@@ -76,7 +77,7 @@ func setQuota(c *cli.Context, role string) error {
 		}
 	}
 	if !c.IsSet("mb") && !c.IsSet("writes") {
-		return wrongUse("name a bound with --mb or --writes, or 0 to take it away")
+		return wrongUse("set a limit with --mb or --writes; 0 removes it")
 	}
 	b, quotas, primary, err := readQuotas(c)
 	if err != nil {
@@ -123,7 +124,7 @@ func (b *clusterBucket) setQuota(c *cli.Context, primary *clusterview.Node, q cl
 	}
 }
 
-// readQuotas asks the Primary, which it returns, too.
+// readQuotas fetches the quotas from the Primary. It also returns the bucket and the Primary.
 func readQuotas(c *cli.Context) (*clusterBucket, []clusterview.RoleQuota, *clusterview.Node, error) {
 	b, err := openBucket(c)
 	if err != nil {
@@ -140,9 +141,9 @@ func readQuotas(c *cli.Context) (*clusterBucket, []clusterview.RoleQuota, *clust
 	i := slices.IndexFunc(v.Nodes, func(n clusterview.Node) bool { return n.Primary })
 	switch {
 	case i < 0 || v.Nodes[i].State == nil:
-		return nil, nil, nil, errors.New("there is no Primary that answers: look with netsyctl status")
+		return nil, nil, nil, errors.New("there is no Primary that answers: check netsyctl status")
 	case v.Users == nil:
-		return nil, nil, nil, errors.New("there are no users and roles: docs/users.md says how to make a tenant")
+		return nil, nil, nil, errors.New("there are no users and roles: docs/users.md explains how to create a tenant")
 	}
 	return b, v.Users.Quotas, &v.Nodes[i], nil
 }

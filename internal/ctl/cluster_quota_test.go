@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// TestQuotaRealCluster gives a tenant of a real cluster a quota, changes it and takes it away.
+// TestQuotaRealCluster sets, changes and removes a tenant's quota in a real cluster.
 func TestQuotaRealCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realTimeout)
 	defer cancel()
@@ -51,7 +51,7 @@ func TestQuotaRealCluster(t *testing.T) {
 		}
 	}
 	for _, args := range [][]string{{"tenant-a"}, {"--mb", "1"}, {"--mb", "-1", "tenant-a"}, {"--writes", "2000000000", "tenant-a"}} {
-		if _, err := quota("set", args...); ExitStatus(err) != exitUnjudged {
+		if _, err := quota("set", args...); ExitStatus(err) != exitInconclusive {
 			t.Errorf("%q: %v", args, err)
 		}
 	}

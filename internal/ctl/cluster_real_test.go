@@ -18,12 +18,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// realTimeout bounds what takes some seconds on an idle machine.
+// realTimeout bounds operations that take a few seconds on an idle machine.
 const realTimeout = time.Minute
 
-// Two of three real nodes are lost, with their disks and with writes that acks
-// acknowledged. The third can't be elected; recover says what is at risk, and
-// afterwards it is Primary with what it held.
+// Two of three real nodes are lost, along with their disks and writes that a quorum acknowledged. The third can't be
+// elected. recover reports the writes at risk, and the survivor then becomes Primary with its data intact.
 func TestRecoverRealCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the jump takes minutes with the race detector")
@@ -51,7 +50,7 @@ func TestRecoverRealCluster(t *testing.T) {
 		}
 		revision = put.Header.Revision
 	}
-	// node-3 has it all on its disk; then everything stands still.
+	// Wait until node-3 has every write on disk before freezing the cluster's state.
 	eventually(t, ctx, "node-3 has it all", func() error {
 		s, err := c.Node(2).PeerServer().GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 		if err == nil && s.GetTail().GetRevision() < revision {
@@ -61,7 +60,7 @@ func TestRecoverRealCluster(t *testing.T) {
 	})
 	left := lose(t, dir, c)
 
-	// A node alone, in mode quorum, waits.
+	// In quorum mode, a single node can't elect a Primary, so Start blocks.
 	starting, stop := context.WithCancel(ctx)
 	defer stop()
 	type started struct {
@@ -69,7 +68,7 @@ func TestRecoverRealCluster(t *testing.T) {
 		err error
 	}
 	done := make(chan started, 1)
-	go func() { // ends with the start
+	go func() { // exits when Start returns
 		c, err := devcluster.Start(starting, devcluster.Options{Dir: left, Nodes: 1})
 		done <- started{c, err}
 	}()
@@ -104,7 +103,7 @@ func TestRecoverRealCluster(t *testing.T) {
 	}
 	eventually(t, ctx, "recovered", func() error { // the elector may become leader meanwhile
 		out, err := cluster("recover", "--accept-data-loss", "--yes")
-		if err == nil && !strings.Contains(out, "Done: epoch ") || err != nil && !strings.Contains(err.Error(), "somebody else changed it") {
+		if err == nil && !strings.Contains(out, "Done: epoch ") || err != nil && !strings.Contains(err.Error(), "changed concurrently") {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		return err
@@ -126,8 +125,8 @@ func TestRecoverRealCluster(t *testing.T) {
 	})
 }
 
-// lose copies the bucket and node-1's disk while the cluster runs, and ends it: what
-// it does on its way out never happened to the copy. It writes the copy's cluster file.
+// lose copies the bucket and node-1's disk while the cluster runs, then stops the cluster, so that the copy shows no
+// trace of a graceful shutdown. It writes a cluster file for the copy.
 func lose(t *testing.T, dir string, c *devcluster.Cluster) string {
 	t.Helper()
 	left := t.TempDir()
@@ -169,8 +168,7 @@ func kv(t *testing.T, c *devcluster.Cluster, i int) clientpb.KVClient {
 	return clientpb.NewKVClient(conn)
 }
 
-// eventually asks until the answer is nil: of buckets and other processes there is
-// no event to wait for.
+// eventually polls until ask returns nil. Buckets and other processes offer no event to wait for.
 func eventually(t *testing.T, ctx context.Context, what string, ask func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, realTimeout)

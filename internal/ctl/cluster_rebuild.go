@@ -14,23 +14,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// rebuildResult is what cluster recover shows for a bucket that has lost the cluster's history.
+// rebuildResult is the output of cluster recover for a bucket that has lost the cluster's history.
 type rebuildResult struct {
 	Cause    string          `json:"cause"`
 	Source   string          `json:"source"` // the node with the longest history
 	Revision record.Revision `json:"revision"`
-	Missing  []string        `json:"missing"`   // members that don't answer with their data
-	Epoch    record.Epoch    `json:"new_epoch"` // 0: nothing was done
+	Missing  []string        `json:"missing"`   // members that are unreachable or have lost their data
+	Epoch    record.Epoch    `json:"new_epoch"` // 0 if nothing was changed
 }
 
-// rebuild shows the plan, and carries it out if the flags say so.
+// rebuild prints the plan, and executes it if the flags allow.
 func (b *clusterBucket) rebuild(c *cli.Context, p *findings.RebuildPlan) error {
 	result := rebuildResult{
 		Cause: p.Cause.Kind.Cause() + ": " + p.Cause.Detail, Source: p.Source.Registered.NodeID, Revision: p.Source.Answer.Tail.Revision,
 		Missing: append([]string{}, p.Missing...),
 	}
 	agreed := c.Bool("accept-data-loss") || c.Bool("from-nodes") && len(p.Missing) == 0
-	if !agreed || forPeople(c) { // JSON and YAML are one document: with what was done, if anything is
+	if !agreed || isTableOutput(c) { // JSON and YAML output is a single document, printed after any change
 		if err := showChange(c, result, func(w io.Writer) { result.table(c, w, agreed) }); err != nil {
 			return err
 		}

@@ -27,14 +27,14 @@ func startLone(t *testing.T, ctx context.Context, dir string) *devcluster.Cluste
 	return c
 }
 
-// runOn runs a command on the bucket of one cluster, with the admin's certificate of the same or another one.
+// runOn runs a command against the bucket of bucketOf, using the admin certificate of adminOf.
 func runOn(t *testing.T, bucketOf, adminOf *devcluster.Cluster, command string, args ...string) (string, error) {
 	f := adminOf.AdminFiles()
 	line := append(strings.Fields(command), "--config", bucketOf.ConfigFile(), "--tls-ca", f.CA, "--tls-cert", f.Cert, "--tls-key", f.Key)
 	return run(t, append(line, args...)...)
 }
 
-// A bucket is emptied under a real node: status names the cause and the rescue, and the rescue keeps the data.
+// The bucket of a running node is emptied. status reports the cause and the fix, and the fix preserves the data.
 func TestRebuildRealCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the node and its elector to notice")
@@ -47,7 +47,7 @@ func TestRebuildRealCluster(t *testing.T) {
 		testutil.Long(t)
 		key := filepath.Join(t.TempDir(), "master.key")
 		orPanic(keyring.GenerateKeyFile(key))
-		testRebuild(t, key, deleteAll) // its last step, verify, refuses a plain file
+		testRebuild(t, key, deleteAll) // its final verify would reject an unencrypted file
 	})
 	t.Run("the directory is replaced by an empty one", func(t *testing.T) {
 		testRebuild(t, "", func(_ context.Context, _ objectstore.Store, dir string) error {
@@ -91,8 +91,8 @@ func testRebuild(t *testing.T, key string, empty func(ctx context.Context, store
 	mustRun(t, "verify", "--config", c.ConfigFile())
 }
 
-// Somebody with a copy of the cluster file and another CA can neither start a cluster in the bucket, nor deregister or
-// give up a node that runs.
+// A user with a copy of the cluster file but a different CA can't start a cluster in the bucket, deregister a running
+// node, or declare it lost.
 func TestStrangerIsRefused(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realTimeout)
 	defer cancel()

@@ -25,27 +25,27 @@ import (
 func clusterRecoverCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "recover",
-		Usage: "elect without lost voters, or rebuild a lost bucket from the nodes",
-		Description: `netsyctl status prints this command with the flags that a cluster needs.
+		Usage: "recover from lost voters, or rebuild a lost bucket from the nodes",
+		Description: `When a cluster needs recovery, netsyctl status prints this command with the right flags.
 
-For a cluster that can't elect a Primary because too many voters are gone for good. The last seconds of
-acknowledged writes may be on their disks alone: these are lost. Without --accept-data-loss it only
-shows who answers, and what is at risk.
+Lost voters: use this command if no Primary can be elected because too many voters are permanently gone.
+The last few seconds of acknowledged writes may exist only on their disks, and will be lost.
+Without --accept-data-loss, it only shows which nodes respond and which writes are at risk.
 
-Before: bring back every node and disk that you can, and switch the others off, since they may still
-serve clients. After: keep all nodes that answered running until one is Primary.
+First bring back every node and disk that you can. Power off the others, because they may still be
+serving clients. Afterwards, keep all responding nodes running until one becomes Primary.
 
-For a bucket that was emptied or rolled back, --from-nodes copies the history back from the running
-nodes. Nothing is lost if all of them answer; otherwise it takes --accept-data-loss. If objects are damaged,
---from-nodes adds a snapshot of a node's disk while the cluster runs.
+Lost bucket: if the bucket was emptied or rolled back, --from-nodes copies the history back from the
+running nodes. Nothing is lost if all of them respond; otherwise --accept-data-loss is required. If
+objects are damaged, --from-nodes adds a snapshot of a node's disk while the cluster runs.
 
   netsyctl cluster recover --bucket s3://prod/netsy
   netsyctl cluster recover --bucket s3://prod/netsy --from-nodes
   netsyctl cluster recover --bucket s3://prod/netsy --accept-data-loss`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
-			&cli.BoolFlag{Name: "accept-data-loss", Usage: "do it"},
-			&cli.BoolFlag{Name: "from-nodes", Usage: "rebuild a bucket that was emptied, rolled back or damaged, if nothing is lost by that"},
-			&cli.StringFlag{Name: "move-strays", Usage: "move the objects that Netsy didn't make, and that are in its way, into this local `DIRECTORY`"},
+			&cli.BoolFlag{Name: "accept-data-loss", Usage: "recover even though acknowledged writes may be lost"},
+			&cli.BoolFlag{Name: "from-nodes", Usage: "rebuild a bucket that was emptied, rolled back or damaged, provided that no data is lost"},
+			&cli.StringFlag{Name: "move-strays", Usage: "move foreign objects that block Netsy from the bucket into this local `DIRECTORY`"},
 			&cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"}),
 		Action: runRecover,
 	}
@@ -81,20 +81,20 @@ func runRecover(c *cli.Context) error {
 			return err
 		}
 		if o.View.Checks.Bucket.Broken {
-			return b.mend(c, checker, o.View.Answers)
+			return b.repair(c, checker, o.View.Answers)
 		}
 	}
 	return b.giveUpVoters(c, o.Diagnose())
 }
 
-// noticedWithin is how long running nodes take to notice an emptied bucket, and to put their registrations and
-// certificates back. Until then they can't be found.
+// noticedWithin is how long running nodes take to notice an emptied bucket and republish their registrations and
+// certificates. Until then they can't be discovered.
 const noticedWithin = 35 * time.Second
 
 // awaitMembers observes the cluster. For --from-nodes it waits until all members have noticed what happened to the bucket.
 func (b *clusterBucket) awaitMembers(c *cli.Context) (observation, error) {
 	tell := sync.OnceFunc(func() {
-		fmt.Fprintf(c.App.ErrWriter, "waiting up to %v for all nodes to show themselves in the bucket\n", noticedWithin)
+		fmt.Fprintf(c.App.ErrWriter, "waiting up to %v for all nodes to register in the bucket\n", noticedWithin)
 	})
 	for began := time.Now(); ; {
 		o, err := b.observe(c)
@@ -113,7 +113,7 @@ func (b *clusterBucket) awaitMembers(c *cli.Context) (observation, error) {
 	}
 }
 
-// mayRecover returns an error unless every node that runs was heard.
+// mayRecover returns an error unless every running node could be queried.
 func (o observation) mayRecover() error {
 	switch n := o.Unheard(); {
 	case o.Trouble != nil && (o.unasked == nil || errors.Is(o.unasked, target.ErrNeedsCertificate) || !findings.NotBegun(o.Trouble)):
@@ -128,22 +128,23 @@ func (o observation) mayRecover() error {
 	}
 }
 
-// giveUpVoters shows what is at risk, and gives it up if the flags say so. If no voter is lost, it shows what else was found.
+// giveUpVoters prints the writes at risk and, with --accept-data-loss, abandons the lost voters. If no voter is lost,
+// it prints the other findings.
 func (b *clusterBucket) giveUpVoters(c *cli.Context, found []findings.Finding) error {
 	ask, err := asker(c, b.clusterID)
 	if err != nil {
 		return err
 	}
-	// Unlike a status, this look fails unless it can authenticate the end of the log.
-	f, err := recovery.Look(c.Context, b.store, b.reg, ask)
-	if forPeople(c) && (err != nil || f.Decision.Verdict != findings.Needed) {
+	// Unlike status, this fails if it can't authenticate the end of the log.
+	f, err := recovery.Inspect(c.Context, b.store, b.reg, ask)
+	if isTableOutput(c) && (err != nil || f.Decision.Verdict != findings.Needed) {
 		defer findingsTable(c.App.Writer, found)
 	}
 	if err != nil {
 		return err
 	}
 	accepted := c.Bool("accept-data-loss") && f.Decision.Verdict == findings.Needed
-	if !accepted || forPeople(c) { // JSON and YAML are one document: with what was done, if anything is
+	if !accepted || isTableOutput(c) { // JSON and YAML output is a single document, printed after any change
 		if err := showLoss(c, f, nil); err != nil {
 			return err
 		}
@@ -159,29 +160,29 @@ func (b *clusterBucket) giveUpVoters(c *cli.Context, found []findings.Finding) e
 	done, err := recovery.Recover(c.Context, b.reg, f)
 	switch {
 	case errors.Is(err, registry.ErrConflict):
-		return fmt.Errorf("%w: somebody else changed it meanwhile; look with netsyctl cluster show, and run the command again if epoch %d goes on", err, f.Cluster.Epoch)
+		return fmt.Errorf("%w: it was changed concurrently; check netsyctl cluster show, and run the command again if the epoch is still %d", err, f.Cluster.Epoch)
 	case errors.Is(err, registry.ErrUnknownOutcome):
-		return fmt.Errorf("%w: look with netsyctl cluster show, and run the command again if epoch %d goes on", err, f.Cluster.Epoch)
+		return fmt.Errorf("%w: check netsyctl cluster show, and run the command again if the epoch is still %d", err, f.Cluster.Epoch)
 	case err != nil:
 		return err
-	case !forPeople(c):
+	case !isTableOutput(c):
 		return showLoss(c, f, &done)
 	}
 	_, err = fmt.Fprintf(c.App.Writer, "\nDone: epoch %d begins in %s. The elector now chooses a Primary, once all healthy nodes that answered do so again;\nkeep them up until it has.\n", done.Epoch, b.store)
 	return err
 }
 
-// advise says how to go on, or why there is nothing to recover.
+// advise prints the next step, or returns the reason why there is nothing to recover.
 func advise(c *cli.Context, f recovery.Survey) error {
 	err := refusal(f)
-	if err == nil && forPeople(c) {
+	if err == nil && isTableOutput(c) {
 		_, err = fmt.Fprintln(c.App.Writer, "\nBring back every node and disk that can be brought back. To give up what is at risk:",
 			commandLine(c, "cluster", "recover", "--accept-data-loss"))
 	}
 	return err
 }
 
-// refusal says why there is nothing to recover; nil if there is.
+// refusal returns the reason why there is nothing to recover, or nil if recovery is needed.
 func refusal(f recovery.Survey) error {
 	d := f.Decision
 	switch d.Verdict {
@@ -199,7 +200,7 @@ func refusal(f recovery.Survey) error {
 	case findings.Needed:
 		return nil
 	}
-	return recovery.ErrNotNeeded // never reached: each verdict is above
+	return recovery.ErrNotNeeded // unreachable: every verdict is handled above
 }
 
 // confirm asks the user to type the cluster's id. It names the bucket too, because many clusters have the default id.

@@ -15,8 +15,8 @@ import (
 func clusterShowCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "show",
-		Usage: "show what the bucket records: Primary, voters, nodes, end of the log",
-		Description: `netsyctl status also asks the nodes.
+		Usage: "show the state recorded in the bucket: Primary, voters, nodes, end of the log",
+		Description: `Reads only the bucket. To also query the nodes, use netsyctl status.
 
   netsyctl cluster show --bucket s3://prod/netsy`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag()},
@@ -40,13 +40,13 @@ func clusterShowCommand() *cli.Command {
 	}
 }
 
-// view looks at the cluster; without ask, at the bucket alone.
+// view returns the cluster's state. If ask is nil, it reads only the bucket.
 func (b *clusterBucket) view(ctx context.Context, ask clusterview.Ask) (*clusterview.View, error) {
 	v, err := clusterview.Look(ctx, b.store, b.clusterID, ask)
-	return v, b.inWords(ctx, err)
+	return v, b.explainNotFound(ctx, err)
 }
 
-// damagedDocuments fails if something couldn't be read, which has been shown.
+// damagedDocuments returns a summary error if v has problems. The caller has already printed the details.
 func damagedDocuments(v *clusterview.View) error {
 	if n := len(v.Problems); n > 0 {
 		return fmt.Errorf("%s: %s", v.Store, text.Plural(n, "problem"))
@@ -78,7 +78,7 @@ func problemRows(w io.Writer, problems []string) {
 	}
 }
 
-// showOrigin says what history the cluster began with.
+// showOrigin describes the history that the cluster was seeded with.
 func showOrigin(origin record.Revision) string {
 	if origin == 0 {
 		return "nothing"

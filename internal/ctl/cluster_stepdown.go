@@ -13,8 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/transfer"
 )
 
-// handOverWait is how long the commands wait by default for the next Primary: an election
-// that has to be held again takes seconds.
+// handOverWait is the default time to wait for the next Primary. It allows for repeated elections, which take seconds.
 const handOverWait = 30 * time.Second
 
 func handOverFlags() []cli.Flag {
@@ -26,9 +25,9 @@ func clusterStepDownCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "step-down",
 		Usage: "make the Primary hand over to another node",
-		Description: `The Primary goes on as a replica and voter. The elector names the most up-to-date node; among equals,
-another one. Writes wait meanwhile, usually well under a second; watches stay open. Nothing changes if
-no other node could take over, or if object storage doesn't take everything within 5 s.
+		Description: `The old Primary continues as a replica and voter. The elector picks the most up-to-date node, preferring
+a different node in a tie. Writes pause, usually for well under a second, and watches stay open. Nothing
+changes if no other node can take over, or if pending writes can't be uploaded within 5 s.
 
   netsyctl cluster step-down --bucket s3://prod/netsy`,
 		Flags: handOverFlags(),
@@ -44,10 +43,10 @@ no other node could take over, or if object storage doesn't take everything with
 func clusterTransferCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "transfer",
-		Usage:     "make the Primary hand over to the node you name",
+		Usage:     "make the Primary hand over to a specific node",
 		ArgsUsage: "NODE",
-		Description: `As step-down, but the Primary first waits until NODE has everything. The command fails if another node is
-elected after all. Nothing changes if NODE isn't a healthy voter that has caught up.
+		Description: `Like step-down, but the Primary first waits until NODE has every write. The command fails if a different
+node is elected. Nothing changes unless NODE is a healthy voter that has caught up.
 
   netsyctl cluster transfer --bucket s3://prod/netsy node-2`,
 		Flags: handOverFlags(),
@@ -90,18 +89,18 @@ func runHandOver(c *cli.Context, to string) error {
 			return serr
 		}
 	}
-	return inContext(c, err)
+	return explainHandOver(c, err)
 }
 
-// inContext says what an error of a hand-over means for whoever asked for it.
-func inContext(c *cli.Context, err error) error {
+// explainHandOver adds the operator's next step to a handover error.
+func explainHandOver(c *cli.Context, err error) error {
 	switch {
 	case errors.Is(err, transfer.ErrNobody):
-		return fmt.Errorf("%w: look with netsyctl status, and at the elector's log", err)
+		return fmt.Errorf("%w: check netsyctl status and the elector's log", err)
 	case errors.Is(err, transfer.ErrUnknown):
-		return fmt.Errorf("%w: look with netsyctl status", err)
+		return fmt.Errorf("%w: check netsyctl status", err)
 	case c.Context.Err() != nil && err != nil:
-		return fmt.Errorf("%w (interrupted: the Primary may have stepped down; look with netsyctl status)", err)
+		return fmt.Errorf("%w (interrupted: the Primary may have stepped down; check netsyctl status)", err)
 	}
 	return err
 }

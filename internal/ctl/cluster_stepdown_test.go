@@ -19,8 +19,8 @@ import (
 	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// A real cluster's Primary is passed on, and then to a node by name; what can't be is
-// refused, and changes nothing.
+// The Primary of a real cluster hands over to any node, then to a named one. Impossible requests are refused and change
+// nothing.
 func TestStepDownRealCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
 	defer cancel()
@@ -45,8 +45,7 @@ func TestStepDownRealCluster(t *testing.T) {
 		flags := []string{"cluster", command, "--config", config, "--tls-ca", filepath.Join(certs, "ca.crt"), "--tls-cert", filepath.Join(certs, "admin.crt"), "--tls-key", filepath.Join(certs, "admin.key")}
 		return split(t, append(flags, args...)...)
 	}
-	// A node that has just begun to follow, or whose acks are late, is refused as successor, and
-	// the Primary goes on.
+	// The Primary refuses a successor that has only just started following or whose acks are late, so ask again.
 	askUntilFit := func(command string, args ...string) (out string, err error) {
 		eventually(t, ctx, "somebody can take over", func() error {
 			out, err = ask(command, args...)
@@ -84,7 +83,7 @@ func TestStepDownRealCluster(t *testing.T) {
 			t.Errorf("%s: %v", node, err)
 		}
 	}
-	if _, err := ask("transfer"); ExitStatus(err) != exitUnjudged {
+	if _, err := ask("transfer"); ExitStatus(err) != exitInconclusive {
 		t.Error(err)
 	}
 	if now := quorum(); now.Epoch != after.Epoch {
@@ -92,7 +91,7 @@ func TestStepDownRealCluster(t *testing.T) {
 	}
 }
 
-// What the Primary refuses is said with its reason, and who is Primary, if it isn't.
+// A refusal is reported with its reason. A node that is not the Primary reports which node is.
 func TestStepDownOfOther(t *testing.T) {
 	l := newLab(t)
 	if _, err := l.run("", "step-down"); !errors.Is(err, transfer.ErrNoPrimary) {
@@ -112,7 +111,7 @@ func TestStepDownOfOther(t *testing.T) {
 	if _, err := l.run("", "step-down"); ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "n1 is not the active Primary of epoch 4") || !strings.Contains(err.Error(), "n3/i-n3 is") {
 		t.Error(err)
 	}
-	// It has stepped down, and nobody takes its place; then another than was wished for does.
+	// The Primary steps down and no node takes over. Then a node other than the requested one does.
 	l.nodes["n1"].refusal = nil
 	out, err := l.transferTimesOut("n2", "it has stepped down at")
 	if !errors.Is(err, transfer.ErrNobody) || !strings.Contains(out, "nobody yet") {
@@ -128,7 +127,7 @@ func TestStepDownOfOther(t *testing.T) {
 	if out, err = l.run("", "transfer", "n3"); err != nil {
 		t.Error(err, out)
 	}
-	// A question without an answer may still have been heard.
+	// A request may take effect even though its response is lost.
 	l.nodes["n1"].broken = true
 	if out, err = l.run("", "transfer", "n3"); err != nil || !strings.Contains(out, "no clear answer") {
 		t.Error(err, out)
@@ -137,13 +136,13 @@ func TestStepDownOfOther(t *testing.T) {
 	if out, err = l.transferTimesOut("n3", "no clear answer"); !errors.Is(err, transfer.ErrUnknown) {
 		t.Error(err, out)
 	}
-	if _, err = l.run("", "step-down", "--timeout", "0s"); ExitStatus(err) != exitUnjudged {
+	if _, err = l.run("", "step-down", "--timeout", "0s"); ExitStatus(err) != exitInconclusive {
 		t.Error(err)
 	}
 }
 
-// transferTimesOut runs a transfer whose time ends after the command has printed progress. The timeout also covers connecting
-// and asking, so a busy machine needs a longer one.
+// transferTimesOut runs a transfer that times out after printing progress. The timeout also covers dialing and the
+// request, so it is doubled until it is long enough for a busy machine.
 func (l *lab) transferTimesOut(to, progress string) (out string, err error) {
 	for timeout := 100 * time.Millisecond; timeout < handOverWait && !strings.Contains(out, progress); timeout *= 2 {
 		out, err = l.run("", "transfer", "--timeout", timeout.String(), to)

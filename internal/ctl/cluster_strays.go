@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 )
 
-// moveStrays is cluster recover --move-strays.
+// moveStrays implements cluster recover --move-strays.
 func (b *clusterBucket) moveStrays(c *cli.Context, keys []string, dir string) error {
 	if len(keys) > 0 && !c.Bool("yes") {
 		fmt.Fprintf(c.App.ErrWriter, "These objects will be moved from the bucket into %s: %q\n", text.Printable(dir), keys)

@@ -31,8 +31,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// lab is a bucket in a directory, with certificates, and nodes that answer one
-// question over real connections.
+// lab is a directory bucket with certificates and fake nodes, which serve canned responses over real connections.
 type lab struct {
 	t     *testing.T
 	dir   string
@@ -47,8 +46,8 @@ type labNode struct {
 	state *peerpb.NodeState
 	addr  string
 
-	refusal *peerpb.StepDownRefusal // why it doesn't step down; nil: it does
-	broken  bool                    // it says nothing to that
+	refusal *peerpb.StepDownRefusal // if set, StepDown is refused
+	broken  bool                    // StepDown fails without a clear answer
 }
 
 func (n *labNode) StepDown(context.Context, *peerpb.StepDownRequest) (*peerpb.StepDownResponse, error) {
@@ -65,7 +64,7 @@ func (n *labNode) GetNodeState(context.Context, *peerpb.GetNodeStateRequest) (*p
 	return n.state, nil
 }
 
-// newLab makes three voters, of which the first is Primary, in mode quorum; none answers.
+// newLab registers three voters in quorum mode, with the first as Primary. None is started.
 func newLab(t *testing.T) *lab {
 	t.Helper()
 	l := &lab{t: t, dir: t.TempDir(), nodes: map[string]*labNode{}}
@@ -122,7 +121,7 @@ func (l *lab) register(id string) *labNode {
 	return n
 }
 
-// start makes a node answer, as a healthy replica; change may make it say something else.
+// start makes a node respond as a healthy replica. If change is not nil, it modifies the reported state.
 func (l *lab) start(id string, tail record.Revision, change func(*peerpb.NodeState)) {
 	l.t.Helper()
 	n := l.nodes[id]
@@ -149,7 +148,7 @@ func (l *lab) start(id string, tail record.Revision, change func(*peerpb.NodeSta
 	})
 }
 
-// run runs a cluster subcommand as alice, with input to read.
+// run runs a cluster subcommand as alice, with input as stdin.
 func (l *lab) run(input, command string, args ...string) (string, error) {
 	l.t.Helper()
 	line := []string{"netsyctl", "cluster", command, "--config", l.path("cluster.jsonc")}
@@ -201,7 +200,7 @@ func TestClusterShow(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 
-	// A wiped node: its lost life is still a voter. The lock is released.
+	// Wipe a node, whose previous incarnation remains a voter, and release the elector's lock.
 	l.must(l.reg.RegisterNode(t.Context(), registry.Node{NodeID: "n3", Incarnation: "i-new", StartCount: 1, ClientURLs: []string{"https://n3:2378"}, PeerURLs: []string{"https://" + l.nodes["n3"].addr}}))
 	l.must(l.store.Delete(t.Context(), "leader/elector.json", objectstore.IfMatch(lock)))
 	out, err = l.run("", "show")
@@ -276,7 +275,7 @@ func TestClusterRecoverRefuses(t *testing.T) {
 	out, err = l.run("", "recover", "--accept-data-loss", "--yes")
 	l.wants(out, err, "n2/i-n2 answers and says it is starting Primary of epoch 4")
 
-	// A certificate that no node answers to is no reason to think the nodes dead.
+	// A certificate that the nodes reject must not make them appear dead.
 	out, err = l.run("", "recover", "--tls-cert", l.path("client-app.crt"), "--tls-key", l.path("client-app.key"))
 	l.wants(out, err, "make one with netsyctl cert admin")
 	if l.cluster().WriteID != before.WriteID {
@@ -284,12 +283,12 @@ func TestClusterRecoverRefuses(t *testing.T) {
 	}
 }
 
-// A survivor that can't be elected as it is.
+// The surviving node is too unhealthy to be elected.
 func TestClusterRecoverFromIllNode(t *testing.T) {
 	l := newLab(t)
 	l.start("n2", 7, func(s *peerpb.NodeState) { s.Health = peerpb.Health_HEALTH_DEGRADED })
 	out, err := l.run("", "recover")
-	l.wants(out, err, "", "Mend n2 first", "replica, degraded")
+	l.wants(out, err, "", "Repair n2 first", "replica, degraded")
 	l.nodes["n2"].state.Tail.Revision = 1
 	out, err = l.run("", "recover")
 	l.wants(out, err, "", "revision 1 of epoch 4 (object log)")
@@ -309,7 +308,7 @@ func TestClusterForget(t *testing.T) {
 	l.wants(out, err, "", "forgotten", "n3/i-n3")
 	out, err = l.run("", "show")
 	l.wants(out, err, "", "not registered")
-	for _, want := range []string{"", `"n3" isn't registered`} { // what is left goes, too
+	for _, want := range []string{"", `"n3" isn't registered`} { // forgetting the node again deletes the remaining document
 		out, err = l.run("", "forget", "n3")
 		l.wants(out, err, want)
 	}

@@ -14,10 +14,11 @@ import (
 func clusterTrustCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "trust",
-		Usage:     "change a stopped cluster from a CA to trust through the bucket, or back",
+		Usage:     "switch a stopped cluster between CA-based and bucket-based trust",
 		ArgsUsage: "ca|bucket",
-		Description: `A cluster's processes know each other either by a CA's certificates or by those in its bucket. Stop all
-nodes and electors, run this, and start them with NETSY_TLS_* (ca), or with --bucket and without them (bucket).
+		Description: `Processes authenticate each other with certificates that are either signed by a CA or published in the
+bucket. Stop all nodes and electors, and run this command. For "ca", restart them with NETSY_TLS_* set.
+For "bucket", restart them with --bucket and without those variables.
 
   netsyctl cluster trust --bucket s3://name/prefix ca`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag()},

@@ -11,7 +11,7 @@ import (
 func completionCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "completion",
-		Usage:     "print a script that completes commands and flags in a shell",
+		Usage:     "print a shell completion script",
 		ArgsUsage: "bash|zsh|fish",
 		Description: `  source <(netsyctl completion bash)         # in ~/.bashrc
   source <(netsyctl completion zsh)          # in ~/.zshrc, after compinit
@@ -46,8 +46,8 @@ func completionScript(app *cli.App, shell string) (string, error) {
 	return "", wrongUse("SHELL must be bash, zsh or fish (got %q)", shell)
 }
 
-// The shells ask the program itself, by a last argument that the CLI library answers: what
-// is offered can't be of another version. Where it has nothing to offer, files are.
+// The scripts get completions by running netsyctl with --generate-bash-completion, so they always match the installed
+// version. They fall back to file names.
 const bashCompletion = `# bash completion of netsyctl
 _netsyctl() {
   local cur="${COMP_WORDS[COMP_CWORD]}" words=("${COMP_WORDS[@]:0:COMP_CWORD}")

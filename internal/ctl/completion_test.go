@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// asNetsyctl makes the test's own binary the program.
+// asNetsyctl is an environment variable that makes the test binary run as netsyctl.
 const asNetsyctl = "NETSYCTL_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(ExitStatus(err))
 	}
-	// What is set around the tests is not theirs.
+	// Isolate the tests from the caller's environment.
 	for _, name := range []string{"NETSY_CONFIG", "NETSY_CONTEXT", "NETSY_TLS_CA", "NETSY_TLS_CERT", "NETSY_TLS_KEY"} {
 		os.Unsetenv(name)
 	}
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// bash itself completes command lines with the script.
+// TestBashCompletion runs the script in a real bash.
 func TestBashCompletion(t *testing.T) {
 	bash, err := exec.LookPath("bash")
 	if err != nil {
@@ -79,7 +79,7 @@ func TestCompletionScripts(t *testing.T) {
 	if out := mustRun(t, "completion", "fish"); !strings.Contains(out, "complete -c netsyctl") || !strings.Contains(out, "snapshot") {
 		t.Errorf("got\n%s", out)
 	}
-	if _, err := run(t, "completion", "tcsh"); ExitStatus(err) != exitUnjudged {
+	if _, err := run(t, "completion", "tcsh"); ExitStatus(err) != exitInconclusive {
 		t.Error(err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 func configExplainCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "explain",
-		Usage:     "explain all settings, a section's or one",
+		Usage:     "explain one setting, one section, or all settings",
 		ArgsUsage: "[SETTING]",
 		Description: `  netsyctl config explain storage.kms_key_id
   netsyctl config explain NETSY_ADVERTISE_CLIENT`,

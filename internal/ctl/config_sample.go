@@ -11,7 +11,7 @@ import (
 func configSampleCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "sample",
-		Usage: "print a cluster file with every default, explained",
+		Usage: "print a commented cluster file with all defaults",
 		Description: `Change cluster_id and storage; keep or delete the rest.
 
   netsyctl config sample > cluster.jsonc`,

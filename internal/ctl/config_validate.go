@@ -15,13 +15,13 @@ import (
 func configValidateCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "validate",
-		Usage:     "find every mistake in a cluster file",
+		Usage:     "check a cluster file and report all errors",
 		ArgsUsage: "FILE",
 		Description: `netsy-node --validate also checks a node's environment.
 
   netsyctl config validate cluster.jsonc
   netsyctl config validate --bucket s3://name/prefix overrides.jsonc`,
-		Flags: []cli.Flag{outputFlag(), &cli.StringFlag{Name: "bucket", Usage: "the file only overrides the defaults of this bucket, as with netsy-node --bucket"}},
+		Flags: []cli.Flag{outputFlag(), &cli.StringFlag{Name: "bucket", Usage: "treat FILE as overrides for this bucket's defaults, as netsy-node --bucket does"}},
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "FILE")
 			if err != nil {
@@ -29,7 +29,7 @@ func configValidateCommand() *cli.Command {
 			}
 			b, err := os.ReadFile(name)
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			if bucket := c.String("bucket"); bucket != "" {
 				_, err = config.ForBucket(bucket, name)
@@ -47,12 +47,11 @@ type validation struct {
 	Problems config.Problems `json:"problems"`
 }
 
-// showValidation prints the problems, or that there are none. With problems it
-// also fails, in few words since they have been shown.
+// showValidation prints the validation result. If there are problems, it also returns a summary error.
 func showValidation(c *cli.Context, name string, err error) error {
 	v := validation{File: name, Valid: err == nil, Problems: config.Problems{}}
 	if err != nil && !errors.As(err, &v.Problems) {
-		return &unjudgedError{err}
+		return &inconclusiveError{err}
 	}
 	shown := show(c, v, func(w io.Writer) {
 		for _, p := range v.Problems {

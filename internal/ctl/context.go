@@ -15,10 +15,10 @@ import (
 func contextCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "context",
-		Usage: "name clusters, and choose one",
-		Description: `A context is a bucket or a cluster file and, if the cluster has a CA, an admin's certificate; encryption_key
-names the master key of an encrypted cluster. Write them to ~/.config/netsy/contexts.json, or where
-NETSY_CONTEXTS says; paths are relative to that file:
+		Usage: "list saved clusters and switch between them",
+		Description: `A context holds a bucket or a cluster file, plus an admin certificate if the cluster has a CA, and an
+encryption_key if it is encrypted. Define contexts in ~/.config/netsy/contexts.json, or in the file that
+NETSY_CONTEXTS points to. Paths are relative to that file:
 
   {
     "current": "prod",
@@ -28,8 +28,8 @@ NETSY_CONTEXTS says; paths are relative to that file:
     }
   }
 
-Commands use --context, --bucket or --config, else NETSY_CONTEXT, else NETSY_BUCKET or NETSY_CONFIG, else
-the current context.
+Commands select the cluster in this order: --context, --bucket or --config; NETSY_CONTEXT; NETSY_BUCKET
+or NETSY_CONFIG; the current context.
 
   netsyctl context use prod`,
 		Subcommands: []*cli.Command{contextListCommand(), contextUseCommand()},

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 )
 
-// withContexts writes a contexts file and makes it the one that is used.
+// withContexts writes a contexts file and points NETSY_CONTEXTS at it.
 func withContexts(t *testing.T, body string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "contexts.json")
@@ -22,7 +22,7 @@ func withContexts(t *testing.T, body string) string {
 
 func TestContexts(t *testing.T) {
 	a, b := keep(t), keep(t)
-	if err := os.Truncate(filepath.Join(b.dir, objectlog.SnapshotKey(12)), 10); err != nil { // tells b from a
+	if err := os.Truncate(filepath.Join(b.dir, objectlog.SnapshotKey(12)), 10); err != nil { // makes b distinguishable from a
 		t.Fatal(err)
 	}
 	rel, err := filepath.Rel(filepath.Dir(a.config), a.config)
@@ -39,7 +39,7 @@ func TestContexts(t *testing.T) {
 	isA := func(err error) bool { return err == nil }
 	isB := func(err error) bool { return err != nil && strings.Contains(err.Error(), "1 snapshot damaged") }
 
-	if err := list(); ExitStatus(err) != exitUnjudged || !strings.Contains(err.Error(), "which cluster?") {
+	if err := list(); ExitStatus(err) != exitInconclusive || !strings.Contains(err.Error(), "which cluster?") {
 		t.Errorf("no context is current: %v", err)
 	}
 	if !isA(list("--context", "a")) || !isB(list("--context", "b")) {
@@ -72,11 +72,11 @@ func TestContexts(t *testing.T) {
 		`no context "x"`: {"--context", "x"}, "names no cluster file": {"--context", "none"},
 		"both name a cluster": {"--context", "a", "--config", b.config}, "give one": {"--dir", a.dir, "--context", "a"},
 	} {
-		if err := list(args...); ExitStatus(err) != exitUnjudged || !strings.Contains(err.Error(), says) {
+		if err := list(args...); ExitStatus(err) != exitInconclusive || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v: %v", args, err)
 		}
 	}
-	if _, err := run(t, "context", "use", "x"); ExitStatus(err) != exitUnjudged {
+	if _, err := run(t, "context", "use", "x"); ExitStatus(err) != exitInconclusive {
 		t.Error(err)
 	}
 	if left, _ := filepath.Glob(filepath.Dir(path) + "/.*"); len(left) > 0 {

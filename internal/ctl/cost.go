@@ -23,7 +23,7 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// defaultHealthPort is that of NETSY_BIND_HEALTH.
+// defaultHealthPort matches the default of NETSY_BIND_HEALTH.
 const defaultHealthPort = 8080
 
 func costCommand() *cli.Command {
@@ -32,56 +32,57 @@ func costCommand() *cli.Command {
 	}
 	return &cli.Command{
 		Name:  "cost",
-		Usage: "estimate a month's cost of object storage",
-		Description: `Watches the metrics of each process for --window, lists what the bucket stores, and estimates a month
-(730 h). Measure an hour of usual load. Nodes, the leading elector and a compactor with a port are
-found; name others with --metrics. Those that don't answer are listed and left out. It also says how far
-back the bucket can be restored, and what keeping that costs.
+		Usage: "estimate the monthly cost of object storage",
+		Description: `Samples each process's metrics for --window, lists the bucket, and extrapolates to a month (730 h). For a
+good estimate, measure an hour of typical load. Nodes, the leading elector and a compactor with a port
+are discovered automatically; add others with --metrics. Unreachable processes are reported and excluded.
+The output also shows how far back you can restore, and the cost of that history.
 
-The default prices are S3's in us-east-1, in US dollars. A file of prices is JSON such as
+The default prices are those of S3 in us-east-1, in US dollars. A price file is JSON, such as
 {"put_per_1000": 0.005, "storage_gb_month": 0.023}. A GB is 2^30 bytes. Old versions and soft-deleted
-objects count where the credentials may list them (s3:ListBucketVersions). Not counted: uploads in parts,
-retries, minimum sizes and terms of storage classes, KMS, and traffic between zones.
+objects are included if the credentials can list them (s3:ListBucketVersions). Not included: the extra
+requests of multipart uploads, retries, minimum sizes and durations of storage classes, KMS, and
+cross-zone traffic.
 
   netsyctl cost --bucket s3://prod/netsy --window 1h
   netsyctl cost --bucket s3://prod/netsy --since-start --prices prices.json`,
 		Flags: []cli.Flag{clusterFileFlag(), outputFlag(),
 			&cli.DurationFlag{Name: "window", Value: time.Minute, DefaultText: "1m0s", Usage: "how long to watch the counters"},
-			&cli.BoolFlag{Name: "since-start", Usage: "instead: count since each process's start"},
+			&cli.BoolFlag{Name: "since-start", Usage: "use the totals since each process started, instead of --window"},
 			&cli.StringSliceFlag{Name: "metrics", Usage: "a process's health port (`HOST:PORT` or URL); may be repeated"},
-			&cli.IntFlag{Name: "health-port", Value: defaultHealthPort, Usage: "where processes are looked for; 0: only at --metrics"},
+			&cli.IntFlag{Name: "health-port", Value: defaultHealthPort, Usage: "health port of discovered processes; 0 uses only --metrics"},
 			&cli.StringFlag{Name: "prices", Usage: "a JSON `FILE` of prices; flags override it"},
-			price("price-put-per-1000", cost.Examples.PutPer1000, "of 1000 writes"),
-			price("price-list-per-1000", cost.Examples.ListPer1000, "of 1000 listings"),
-			price("price-get-per-1000", cost.Examples.GetPer1000, "of 1000 reads, also of metadata"),
-			price("price-delete-per-1000", cost.Examples.DeletePer1000, "of 1000 deletions"),
-			price("price-storage-gb-month", cost.Examples.StorageGBMonth, "of a GB stored for a month"),
-			price("price-read-gb", cost.Examples.ReadGB, "of a GB read; usually nothing within a region"),
+			price("price-put-per-1000", cost.Examples.PutPer1000, "price per 1000 writes"),
+			price("price-list-per-1000", cost.Examples.ListPer1000, "price per 1000 listings"),
+			price("price-get-per-1000", cost.Examples.GetPer1000, "price per 1000 reads, including metadata reads"),
+			price("price-delete-per-1000", cost.Examples.DeletePer1000, "price per 1000 deletions"),
+			price("price-storage-gb-month", cost.Examples.StorageGBMonth, "price per GB stored for a month"),
+			price("price-read-gb", cost.Examples.ReadGB, "price per GB read; usually free within a region"),
 		},
 		Action: runCost,
 	}
 }
 
-// costOutput is what the command shows.
+// costOutput is the output of cost.
 type costOutput struct {
 	ClusterID string       `json:"cluster_id"`
 	Store     string       `json:"store"`
-	Window    float64      `json:"window_seconds"` // 0: since each process's start
+	Window    float64      `json:"window_seconds"` // 0 with --since-start
 	Processes []processRow `json:"processes"`
 	Prices    cost.Prices  `json:"prices"`
-	Uncounted string       `json:"uncounted,omitempty"` // why old versions and soft-deleted objects aren't in it
+	Uncounted string       `json:"uncounted,omitempty"` // why old versions and soft-deleted objects are excluded
 	cost.Estimate
 
 	Reach       *clusterview.RestoreWindow `json:"reach"`
-	ForRestores cost.Stored                `json:"for_restores"`      // a part of what is stored
-	Checks      float64                    `json:"checks_cost_month"` // a part of the requests and reads, if a day was measured
+	ForRestores cost.Stored                `json:"for_restores"`      // the share of storage kept only for restores
+	Checks      float64                    `json:"checks_cost_month"` // included in the requests and reads only if a full day was measured
 }
 
 type processRow struct {
 	Metrics   string  `json:"metrics"`
-	Seconds   float64 `json:"seconds"` // measured
+	Seconds   float64 `json:"seconds"` // length of the measurement
 	Restarted bool    `json:"restarted"`
-	Error     string  `json:"error,omitempty"` // why it is left out
+	Error     string  `json:"error,omitempty"` // why the process is excluded
 }
 
 func runCost(c *cli.Context) error {
@@ -123,13 +124,13 @@ func runCost(c *cli.Context) error {
 	if err != nil {
 		x.Uncounted = err.Error()
 	}
-	x.Estimate = cost.Reckon(did, append(cost.ByKind(contents), retained...), prices)
+	x.Estimate = cost.Project(did, append(cost.ByKind(contents), retained...), prices)
 	x.Reach, x.ForRestores = v.Reach, cost.ForRestores(contents, prices)
 	x.Checks = cost.Checks(contents, prices)
 	return show(c, x, x.table)
 }
 
-// pricesOf are the defaults, changed by the file, changed by flags.
+// pricesOf returns the default prices, overridden by the price file and then by flags.
 func pricesOf(c *cli.Context) (cost.Prices, error) {
 	p := cost.Examples
 	if path := c.String("prices"); path != "" {
@@ -155,7 +156,7 @@ func pricesOf(c *cli.Context) (cost.Prices, error) {
 	return p, nil
 }
 
-// costTargets are the URLs of the metrics of all processes that are known or named, each once.
+// costTargets returns the deduplicated metrics URLs of all discovered and named processes.
 func costTargets(v *clusterview.View, port int, named []string) ([]string, error) {
 	var urls []string
 	add := func(u string) {
@@ -198,7 +199,7 @@ func costTargets(v *clusterview.View, port int, named []string) ([]string, error
 	return urls, nil
 }
 
-// metricsURL completes what --metrics was given.
+// metricsURL expands a --metrics value to a full URL.
 func metricsURL(s string) (string, error) {
 	full := s
 	if !strings.Contains(s, "://") {
@@ -214,7 +215,7 @@ func metricsURL(s string) (string, error) {
 	return u.String(), nil
 }
 
-// measure reads every target's counters, and again after window, unless that is 0.
+// measure scrapes every target, and scrapes it again after window unless window is 0.
 func (x *costOutput) measure(ctx context.Context, targets []string, window time.Duration, p *progress) ([]cost.Measured, error) {
 	before, failed := scrapeAll(ctx, targets)
 	after := before
@@ -247,7 +248,7 @@ func (x *costOutput) measure(ctx context.Context, targets []string, window time.
 	return did, ctx.Err()
 }
 
-// scrapeAll asks all at once; each is in one of the maps.
+// scrapeAll scrapes the URLs concurrently. Each URL appears in exactly one of the returned maps.
 func scrapeAll(ctx context.Context, urls []string) (map[string]*cost.Sample, map[string]error) {
 	samples, failed := map[string]*cost.Sample{}, map[string]error{}
 	var mu sync.Mutex
@@ -279,7 +280,7 @@ func (x *costOutput) table(w io.Writer) {
 		case p.Error != "":
 			row(w, "left out", p.Metrics+": "+p.Error)
 		case p.Restarted:
-			row(w, "restarted", p.Metrics+": what it did before is not in it")
+			row(w, "restarted", p.Metrics+": requests before the restart are not counted")
 		}
 	}
 	row(w)

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// A process that asks ten things more each time that it is looked at.
+// The fake process reports ten more requests on each scrape.
 func TestCost(t *testing.T) {
 	l := newLab(t)
 	var looks atomic.Int64
@@ -40,7 +40,7 @@ func TestCost(t *testing.T) {
 	}
 }
 
-// The bucket alone says what is stored.
+// Storage costs are estimated even if no process responds.
 func TestCostOfBucket(t *testing.T) {
 	l := newLab(t)
 	out, err := l.top("cost", "--health-port", "1", "--prices", prices(t, `{"storage_gb_month": 1000000}`))
@@ -49,12 +49,12 @@ func TestCostOfBucket(t *testing.T) {
 	if !strings.Contains(out[:i], "no process answers") || strings.Count(out[:i], "left out") != 1 { // all are on one host
 		t.Errorf("%s", out)
 	}
-	varies := regexp.MustCompile(`(documents +\d+ +)\d+ B +\S+|(a month +)\S+`) // with what the documents say of time
+	varies := regexp.MustCompile(`(documents +\d+ +)\d+ B +\S+|(a month +)\S+`) // document sizes vary with their timestamps
 	golden(t, "cost_bucket.txt", varies.ReplaceAllString(out[i:], "${1}${2}SOME"))
 	for _, bad := range [][]string{
 		{"--window", "1ms"}, {"--metrics", "ftp://x"}, {"--prices", l.path("none.json")}, {"--prices", prices(t, `{"x": 1}`)}, {"--price-read-gb", "-1"}, {"argument"},
 	} {
-		if _, err := l.top(append([]string{"cost"}, bad...)...); ExitStatus(err) != exitUnjudged {
+		if _, err := l.top(append([]string{"cost"}, bad...)...); ExitStatus(err) != exitInconclusive {
 			t.Errorf("%v: %v", bad, err)
 		}
 	}

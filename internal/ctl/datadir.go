@@ -15,18 +15,19 @@ func dataDirCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "data-dir",
 		Usage: "work on the data directory of a stopped node",
-		Description: `The data directory is the one that the node has as --data-dir. These commands need no bucket and no certificate.
+		Description: `The data directory is the node's --data-dir. These commands need no bucket and no certificate.
 
   netsyctl data-dir downgrade /var/lib/netsy`,
 		Subcommands: []*cli.Command{{
 			Name:      "downgrade",
 			Usage:     "convert a data directory so that an earlier version of netsy-node can open it",
 			ArgsUsage: "DIRECTORY",
-			Description: `This version converts a data directory at its first start, and earlier versions then refuse it ("written by a
-newer version"). To go back, stop the node, run this command on its machine, and start the earlier version.
+			Description: `This version converts a data directory on first start, after which earlier versions reject it ("written
+by a newer version"). To roll back, stop the node, run this command on its machine, and start the earlier
+version.
 
-The node keeps all its records, also those that the bucket doesn't have yet, and it remains a voter. The file is
-converted in place and may grow to twice its size: the command first checks that the disk has room. If it is
+The node remains a voter and keeps all its records, including those not yet in the bucket. The file is
+converted in place and may double in size, so the command checks for free disk space first. If it is
 interrupted, run it again, or start this version of the node.
 
   netsyctl data-dir downgrade /var/lib/netsy`,
@@ -38,7 +39,7 @@ interrupted, run it again, or start this version of the node.
 
 type downgradeResult struct {
 	Directory string `json:"directory"`
-	Converted bool   `json:"converted"` // false: it had the layout of an earlier version already
+	Converted bool   `json:"converted"` // false if the directory already had the earlier layout
 }
 
 func runDowngrade(c *cli.Context) (err error) {

@@ -19,13 +19,13 @@ import (
 func datafileCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "datafile",
-		Usage: "look into chunks and snapshots: files, and objects of a bucket",
-		Description: `FILE is a path or, after bucket:, a key in the bucket that --bucket, --config or --context names.
-netsyctl bucket log and netsyctl bucket snapshot list show the keys.
+		Usage: "inspect chunks and snapshots, on disk or in a bucket",
+		Description: `FILE is a local path, or bucket:KEY for an object in the bucket selected by --bucket, --config
+or --context. To find keys, use netsyctl bucket log and netsyctl bucket snapshot list.
 
-An encrypted file needs the master key, and a keyring: for a path, FILE.keyring.json, or that of the
-directory in which it lies as in a bucket, or --keyring, or that of --config. Without them, inspect
-shows the header.
+An encrypted file needs the master key and a keyring. For a local path, the keyring is the first
+of: --keyring, FILE.keyring.json, the keyring of an enclosing bucket directory, and the keyring of the
+selected cluster. Without them, inspect shows only the header.
 
   netsyctl bucket datafile inspect backup/chunks/0000000000000000001.netsy
   netsyctl bucket datafile cat --bucket s3://prod/netsy bucket:chunks/0000000000000000001.netsy`,
@@ -35,7 +35,7 @@ shows the header.
 
 const bucketPrefix = "bucket:"
 
-// dataFile is one that is being read.
+// dataFile is a chunk or snapshot that is open for reading.
 type dataFile struct {
 	name string
 	size int64
@@ -43,8 +43,7 @@ type dataFile struct {
 	io.Closer
 }
 
-// openDataFile opens a path, or a key of a bucket. That the header is damaged is an error like
-// any other; isDamage tells.
+// openDataFile opens a local path or a "bucket:" key. Use isDamage to distinguish a damaged header from other errors.
 func openDataFile(c *cli.Context, name string) (*dataFile, error) {
 	f := &dataFile{name: name}
 	var body io.ReadCloser
@@ -78,7 +77,7 @@ func openDataFile(c *cli.Context, name string) (*dataFile, error) {
 	if err != nil && err != io.EOF {
 		return nil, errors.Join(fmt.Errorf("%s: %w", name, err), body.Close())
 	}
-	header, _ := datafile.DecodeHeader(head) // the reader reports what is wrong with it
+	header, _ := datafile.DecodeHeader(head) // the reader below reports a damaged header
 	if f.Reader, err = datafile.NewReaderWithKeys(buffered, keys); err != nil {
 		if errors.Is(err, datafile.ErrKey) {
 			err = &lockedError{err, header, f.size}
@@ -88,7 +87,7 @@ func openDataFile(c *cli.Context, name string) (*dataFile, error) {
 	return f, nil
 }
 
-// lockedError is a datafile.ErrKey, together with what can be read of the file without its key.
+// lockedError wraps datafile.ErrKey with the metadata that is readable without the key.
 type lockedError struct {
 	error
 	header datafile.Header
@@ -97,14 +96,13 @@ type lockedError struct {
 
 func (e *lockedError) Unwrap() error { return e.error }
 
-// Close ends the reading.
+// Close closes the reader and the underlying file or object.
 func (f *dataFile) Close() error {
 	f.Reader.Close()
 	return f.Closer.Close()
 }
 
-// wholeBody is the body of an object. One that a connection cut short is an error of the
-// store, not a damaged file.
+// wholeBody wraps an object's body so that a truncated download is reported as a store error, not as a damaged file.
 type wholeBody struct {
 	io.ReadCloser
 	key  string
@@ -120,21 +118,21 @@ func (b *wholeBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// isDamage says whether a file was read and found not to be sound.
+// isDamage reports whether err means that a file is corrupt or in an unsupported format.
 func isDamage(err error) bool {
 	return errors.Is(err, datafile.ErrCorrupt) || errors.Is(err, datafile.ErrUnsupported)
 }
 
-// judged makes of an error one with the exit status of what judges: damage is a verdict,
-// everything else keeps from one.
-func judged(err error) error {
+// checkError maps err to the exit status of a checking command. Damage fails the check, and any other error makes it
+// inconclusive.
+func checkError(err error) error {
 	if err == nil || isDamage(err) {
 		return err
 	}
-	return &unjudgedError{err}
+	return &inconclusiveError{err}
 }
 
-// each calls fn for every record up to the end of a sound file.
+// each calls fn for every record, stopping at the first error.
 func (f *dataFile) each(fn func(*record.Record) error) error {
 	for {
 		r, err := f.Next()

@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// How cat writes values.
+// Values of the --values flag.
 const (
 	valuesBase64 = "base64"
 	valuesText   = "text"
@@ -29,15 +29,16 @@ var valueStyles = []string{valuesBase64, valuesText, valuesNone}
 func datafileCatCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "cat",
-		Usage:     "print the records of a data file, one JSON object a line",
+		Usage:     "print the records of a data file, one JSON object per line",
 		ArgsUsage: "FILE",
-		Description: `Values are base64, in value_base64; with --values text, those that are UTF-8 are strings, in value. Keys
-that aren't UTF-8 are in key_base64. If the file is damaged, prints the records before the damage.
+		Description: `Values are printed as base64 in value_base64. With --values text, UTF-8 values are printed as strings in
+value. Keys that aren't UTF-8 are printed in key_base64. If the file is damaged, output stops at the
+damage.
 
   netsyctl bucket datafile cat --values text --prefix /registry/pods/ snapshot.netsy`,
 		Flags: append(datafileFlags(),
 			flags.AnyCase(&cli.StringFlag{Name: "values", Value: valuesBase64, Usage: strings.Join(valueStyles, ", ")}),
-			&cli.StringFlag{Name: "prefix", Usage: "only records whose key begins with it"}, olderFlag("key-prefix", "prefix")),
+			&cli.StringFlag{Name: "prefix", Usage: "only records whose key has this prefix"}, olderFlag("key-prefix", "prefix")),
 		Action: func(c *cli.Context) error {
 			name, err := oneArg(c, "FILE")
 			if err != nil {
@@ -46,12 +47,12 @@ that aren't UTF-8 are in key_base64. If the file is damaged, prints the records 
 			if !slices.Contains(valueStyles, c.String("values")) {
 				return wrongUse("--values must be one of %s (got %q)", strings.Join(valueStyles, ", "), c.String("values"))
 			}
-			return judged(catDataFile(c, name))
+			return checkError(catDataFile(c, name))
 		},
 	}
 }
 
-// recordRow is one line of cat.
+// recordRow is one line of cat's output.
 type recordRow struct {
 	Revision       record.Revision `json:"revision"`
 	Sub            int32           `json:"sub"`
@@ -79,7 +80,7 @@ func catDataFile(c *cli.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close() // it was read only
+	defer f.Close() // opened read-only
 	w := bufio.NewWriter(c.App.Writer)
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

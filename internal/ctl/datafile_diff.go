@@ -17,9 +17,10 @@ func datafileDiffCommand() *cli.Command {
 		Name:      "diff",
 		Usage:     "compare the records of two data files",
 		ArgsUsage: "FILE FILE",
-		Description: `Compares by revision: "-" is only in the first file, "+" only in the second, "~" differs. Kind,
-compression, uploader and checksums don't count. Exit status: 0 the same, 1 different, 2 one is
-damaged or unreadable.
+		Description: `Compares records by revision: "-" is only in the first file, "+" is only in the second, and "~" differs.
+File kind, compression, uploader and checksums are ignored.
+
+Exit status: 0 identical, 1 different, 2 a file is damaged or unreadable.
 
   netsyctl bucket datafile diff old.netsy new.netsy`,
 		Flags: append(datafileFlags(), outputFlag(), &cli.IntFlag{Name: "limit", Value: 100, Usage: "how many differences to show; all are counted"}),
@@ -32,7 +33,7 @@ damaged or unreadable.
 			}
 			d, err := diffDataFiles(c)
 			if err != nil {
-				return &unjudgedError{err}
+				return &inconclusiveError{err}
 			}
 			if err := show(c, d, d.table); err != nil {
 				return err
@@ -59,10 +60,10 @@ type differenceRow struct {
 	Sub      int32           `json:"sub"`
 	Key      *string         `json:"key,omitempty"`
 	KeyBytes []byte          `json:"key_base64,omitempty"`
-	Fields   []string        `json:"fields,omitempty"` // that differ
+	Fields   []string        `json:"fields,omitempty"` // names of the fields that differ
 }
 
-// cursor is the next record of a file; nil at its end.
+// cursor holds the next record of a file. rec is nil at the end of the file.
 type cursor struct {
 	file *dataFile
 	rec  *record.Record
@@ -81,7 +82,7 @@ func (c *cursor) next() error {
 	return nil
 }
 
-// diffDataFiles holds one record of each file at a time: both ascend by revision.
+// diffDataFiles compares two files. Both are sorted by revision, so it holds only one record of each at a time.
 func diffDataFiles(c *cli.Context) (*diffOutput, error) {
 	d := &diffOutput{Differences: []differenceRow{}, limit: c.Int("limit")}
 	var at [2]cursor
@@ -90,7 +91,7 @@ func diffDataFiles(c *cli.Context) (*diffOutput, error) {
 		if err != nil {
 			return nil, err
 		}
-		defer f.Close() // it was read only
+		defer f.Close() // opened read-only
 		d.Files[i], at[i].file = name, f
 		if err := at[i].next(); err != nil {
 			return nil, err
@@ -122,7 +123,7 @@ func diffDataFiles(c *cli.Context) (*diffOutput, error) {
 	return d, nil
 }
 
-// inOrder compares places; no record is behind all.
+// inOrder compares two records by position. A nil record sorts last.
 func inOrder(a, b *record.Record) int {
 	switch {
 	case a == nil:
@@ -139,7 +140,7 @@ func inOrder(a, b *record.Record) int {
 	return 0
 }
 
-// differing are the names, as of cat, of the fields that two records at one place differ in.
+// differing returns the fields in which two records differ, named as in cat's output.
 func differing(a, b *record.Record) (names []string) {
 	for _, f := range []struct {
 		name string

@@ -22,7 +22,7 @@ func datafileInspectCommand() *cli.Command {
 		Name:      "inspect",
 		Usage:     "show a data file's header and a summary of its records",
 		ArgsUsage: "FILE",
-		Description: `If the file is damaged, shows what comes before the damage.
+		Description: `If the file is damaged, summarizes the records before the damage.
 
   netsyctl bucket datafile inspect chunk.netsy
   netsyctl bucket datafile inspect --bucket s3://prod/netsy bucket:snapshots/0000000000000000012.netsy`,
@@ -36,9 +36,9 @@ func datafileInspectCommand() *cli.Command {
 			if locked, ok := errors.AsType[*lockedError](err); ok {
 				x = describeHeader(name, locked.size, &locked.header)
 				x.Unread = locked.Error()
-				return judged(errors.Join(err, show(c, x, x.table)))
+				return checkError(errors.Join(err, show(c, x, x.table)))
 			} else if err != nil {
-				return judged(err)
+				return checkError(err)
 			}
 			if err := show(c, x, x.table); err != nil {
 				return err
@@ -48,30 +48,31 @@ func datafileInspectCommand() *cli.Command {
 	}
 }
 
-// fileOutput is a data file.
+// fileOutput is the output of datafile inspect.
 type fileOutput struct {
 	File        string          `json:"file"`
 	Size        int64           `json:"size"` // bytes as stored
 	Kind        string          `json:"kind"`
 	Compression string          `json:"compression"`
-	Records     int64           `json:"records"` // as the header says
+	Records     int64           `json:"records"` // according to the header
 	Epoch       record.Epoch    `json:"epoch"`
 	Leader      string          `json:"leader_id,omitempty"`
 	ChunkID     string          `json:"chunk_id,omitempty"`
 	Created     *time.Time      `json:"created_at,omitempty"`
 	Purged      record.Revision `json:"purged_revision,omitempty"`
-	DataKey     datafile.KeyID  `json:"data_key,omitzero"` // absent: the file is plain
+	DataKey     datafile.KeyID  `json:"data_key,omitzero"` // zero if unencrypted
 
 	First    record.Revision `json:"first_revision"`
 	Last     record.Revision `json:"last_revision"`
 	Deletes  int64           `json:"deletes"`
 	Contents int64           `json:"contents"`              // bytes of keys and values
-	CRC      string          `json:"records_crc,omitempty"` // of the footer
+	CRC      string          `json:"records_crc,omitempty"` // from the footer
 	Problem  string          `json:"problem,omitempty"`
 	Unread   string          `json:"unread,omitempty"` // which key is missing, if only the header was read
 }
 
-// describeHeader returns what a file's header says. Only an encrypted file has its revisions there.
+// describeHeader returns the output fields that come from the header. Only an encrypted file's header has the revision
+// range.
 func describeHeader(name string, size int64, h *datafile.Header) *fileOutput {
 	x := &fileOutput{File: name, Size: size, Kind: h.Kind.String(), Compression: h.Compression.String(), Records: h.RecordsCount,
 		Epoch: h.Epoch, Leader: h.LeaderID, ChunkID: h.ChunkID.String(), Purged: h.Purged, DataKey: h.KeyID, First: h.First, Last: h.Last}
@@ -84,14 +85,13 @@ func describeHeader(name string, size int64, h *datafile.Header) *fileOutput {
 	return x
 }
 
-// inspectDataFile reads a file to its end, or to the damage. An error says that there is
-// nothing to show.
+// inspectDataFile reads a file to its end or to the first damage. It returns an error only if there is nothing to show.
 func inspectDataFile(c *cli.Context, name string) (*fileOutput, error) {
 	f, err := openDataFile(c, name)
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() // it was read only
+	defer f.Close() // opened read-only
 	h := f.Header()
 	x := describeHeader(name, f.size, &h)
 	err = f.each(func(r *record.Record) error {
@@ -118,12 +118,11 @@ func inspectDataFile(c *cli.Context, name string) (*fileOutput, error) {
 	return x, nil
 }
 
-// misplaced says what is wrong with the name of a file: under a key of Netsy's it must be
-// what the key says.
+// misplaced describes a mismatch between an object's key and its contents, or returns "" if there is none.
 func misplaced(name string, h *datafile.Header, x *fileOutput) string {
 	key, ok := strings.CutPrefix(name, bucketPrefix)
 	if !ok {
-		return "" // a file may be called anything
+		return "" // a local file can have any name
 	}
 	rev, err := record.ParseRevisionKey(strings.TrimSuffix(path.Base(key), ".netsy"))
 	switch {

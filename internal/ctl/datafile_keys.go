@@ -20,20 +20,20 @@ import (
 )
 
 func keyringFlag() cli.Flag {
-	return &cli.StringFlag{Name: "keyring", Usage: "the keyring `FILE` of an encrypted file on disk (default: the one beside or above it, else the bucket's)"}
+	return &cli.StringFlag{Name: "keyring", Usage: "the keyring `FILE` of an encrypted file on disk (default: next to the file, in a parent directory, or in the bucket)"}
 }
 
-// datafileFlags name the bucket and the keys of the files that a command reads.
+// datafileFlags returns the flags that locate the bucket and the encryption keys.
 func datafileFlags() []cli.Flag { return append(sourceFlags(), keyringFlag()) }
 
-// fileKeys are the keys of a data file on disk. They are looked for only if the file is encrypted.
+// fileKeys supplies the keys of a local data file. The keyring is looked up only if the file is encrypted.
 type fileKeys struct {
 	c      *cli.Context
 	path   string
-	master string // the setting
+	master string // master key, in the form of --encryption-key
 }
 
-// EncryptedFrom accepts every plain file, because a file on disk has no place in a history.
+// EncryptedFrom accepts every unencrypted file, because a local file is not part of a bucket's history.
 func (fileKeys) EncryptedFrom() record.Revision { return 0 }
 
 func (k fileKeys) Key(id datafile.KeyID) (*datafile.Key, error) {
@@ -72,7 +72,7 @@ func openKeyringFile(ctx context.Context, path, setting string) (*keyring.Ring, 
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() // it is only read
+	defer f.Close() // opened read-only
 	doc, err := io.ReadAll(io.LimitReader(f, keyring.MaxSize+1))
 	if err != nil {
 		return nil, err
@@ -88,7 +88,7 @@ func openKeyringFile(ctx context.Context, path, setting string) (*keyring.Ring, 
 	return ring, nil
 }
 
-// bucketAround returns the directory that holds a file as a bucket or a copy with a keyring does, or "".
+// bucketAround returns the nearest parent directory of file that is a bucket or copy with a keyring, or "".
 func bucketAround(file string) string {
 	dir, err := filepath.Abs(file)
 	if err != nil {

@@ -39,7 +39,7 @@ func TestDatafileInspect(t *testing.T) {
 	}
 }
 
-// What can be wrong, each with its status.
+// Each kind of failure has the right exit status.
 func TestDatafileStatuses(t *testing.T) {
 	k := keep(t)
 	good, moved := filepath.Join(k.dir, objectlog.ChunkKey(16)), objectlog.ChunkKey(18)
@@ -54,7 +54,7 @@ func TestDatafileStatuses(t *testing.T) {
 	}{
 		{exitDone, []string{good}}, {exitDone, []string{in(moved)}},
 		{exitFailed, []string{"bucket:" + moved}}, {exitFailed, []string{in("empty")}}, {exitFailed, []string{in("cut")}}, {exitFailed, []string{in("more")}},
-		{exitUnjudged, []string{in("none")}}, {exitUnjudged, []string{k.dir}}, {exitUnjudged, []string{"bucket:chunks/none"}}, {exitUnjudged, nil},
+		{exitInconclusive, []string{in("none")}}, {exitInconclusive, []string{k.dir}}, {exitInconclusive, []string{"bucket:chunks/none"}}, {exitInconclusive, nil},
 	} {
 		for _, command := range []string{"verify", "inspect"} {
 			out, err := split(t, append([]string{"datafile", command, "--dir", k.dir}, c.args...)...)
@@ -68,12 +68,12 @@ func TestDatafileStatuses(t *testing.T) {
 	if ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "2 of 3 files") || len(list) != 3 || !list[0].Sound || list[1].Sound || !strings.Contains(list[2].Problem, "from revision 16 on, under the key of a chunk from revision 18 on") {
 		t.Errorf("%v: %+v", err, list)
 	}
-	if _, err := split(t, "datafile", "verify", "bucket:"+moved); ExitStatus(err) != exitUnjudged || !strings.Contains(err.Error(), "which cluster?") {
+	if _, err := split(t, "datafile", "verify", "bucket:"+moved); ExitStatus(err) != exitInconclusive || !strings.Contains(err.Error(), "which cluster?") {
 		t.Error(err)
 	}
 }
 
-// A body that a connection cut short is no damaged file.
+// A truncated download is not reported as a damaged file.
 func TestWholeBody(t *testing.T) {
 	for _, c := range []struct {
 		size int64
@@ -131,16 +131,16 @@ func TestDatafileCat(t *testing.T) {
 	if out, err := split(t, "datafile", "cat", "--values", "none", "--key-prefix", "a/", bin); err != nil || strings.Contains(out, `"value_base64"`) || strings.Contains(out, `"value":`) || strings.Count(out, "\n") != 1 {
 		t.Errorf("%v\n%s", err, out)
 	}
-	// What comes before the damage is printed.
+	// The records before the damage are printed.
 	b := k.bed.Get(objectlog.ChunkKey(13))
 	k.write("cut", b[:len(b)-20])
 	if out, err := split(t, "datafile", "cat", filepath.Join(k.dir, "cut")); ExitStatus(err) != exitFailed || strings.Count(out, "\n") != 3 {
 		t.Errorf("%v\n%s", err, out)
 	}
-	if _, err := split(t, "datafile", "cat", "--values", "hex", bin); ExitStatus(err) != exitUnjudged {
+	if _, err := split(t, "datafile", "cat", "--values", "hex", bin); ExitStatus(err) != exitInconclusive {
 		t.Error(err)
 	}
-	if _, err := split(t, "datafile", "cat", bin+"x"); ExitStatus(err) != exitUnjudged {
+	if _, err := split(t, "datafile", "cat", bin+"x"); ExitStatus(err) != exitInconclusive {
 		t.Error(err)
 	}
 }
@@ -169,7 +169,7 @@ func TestDatafileDiff(t *testing.T) {
 			t.Errorf("%v: %v\n%q, want\n%q", files, err, got, want)
 		}
 	}
-	// A file and an object, also of a snapshot.
+	// Compare a local snapshot file with an object in the bucket.
 	k := keep(t)
 	if _, err := split(t, "datafile", "diff", "--dir", k.dir, filepath.Join(k.dir, objectlog.SnapshotKey(12)), "bucket:"+objectlog.SnapshotKey(12)); err != nil {
 		t.Error(err)
@@ -179,10 +179,10 @@ func TestDatafileDiff(t *testing.T) {
 	if ExitStatus(err) != exitFailed || d.Total == 0 || d.Total != len(d.Differences) {
 		t.Errorf("%v: %+v", err, d)
 	}
-	// With a damaged one there is no verdict.
+	// A damaged file makes the comparison inconclusive.
 	k.damage(objectlog.SnapshotKey(12))
 	for _, args := range [][]string{{a}, {a, b, c}, {a, a + "x"}, {a, filepath.Join(k.dir, objectlog.SnapshotKey(12))}, {"--limit", "-1", a, b}} {
-		if out, err := split(t, append([]string{"datafile", "diff"}, args...)...); ExitStatus(err) != exitUnjudged || out != "" {
+		if out, err := split(t, append([]string{"datafile", "diff"}, args...)...); ExitStatus(err) != exitInconclusive || out != "" {
 			t.Errorf("%v: %v\n%s", args, err, out)
 		}
 	}

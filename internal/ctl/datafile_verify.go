@@ -12,9 +12,9 @@ import (
 func datafileVerifyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "verify",
-		Usage:     "check that data files are sound",
+		Usage:     "check the integrity of data files",
 		ArgsUsage: "FILE...",
-		Description: `Checks each file by itself; netsyctl bucket verify also checks that they follow each other.
+		Description: `Checks each file independently. To also check for gaps between files, use netsyctl bucket verify.
 
   netsyctl bucket datafile verify chunks/*.netsy`,
 		Flags: append(datafileFlags(), outputFlag()),
@@ -42,7 +42,7 @@ func verifyDataFiles(c *cli.Context) error {
 		case isDamage(err):
 			v.Problem = err.Error()
 		case err != nil:
-			return &unjudgedError{err}
+			return &inconclusiveError{err}
 		default:
 			v.Problem = x.Problem
 		}

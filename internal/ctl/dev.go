@@ -23,24 +23,24 @@ import (
 // startTimeout bounds the start of a local cluster, which takes well under a second.
 const startTimeout = time.Minute
 
-// maxDevNodes is as many as one machine can sensibly pretend to be.
+// maxDevNodes is the largest cluster that is practical on one machine.
 const maxDevNodes = 9
 
 func devCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "dev",
 		Usage: "run a local cluster until Ctrl-C",
-		Description: `Nodes and an elector run on loopback, with a directory as object storage. The command prints how to use
-them. The data stays in --dir.
+		Description: `Runs nodes and an elector on loopback, with a directory as object storage, and prints how to connect. The
+data persists in --dir.
 
   netsyctl dev
   netsyctl dev --nodes 3 --etcd-api kubernetes`,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "dir", Value: "dev-data", Usage: "directory that holds everything"},
+			&cli.StringFlag{Name: "dir", Value: "dev-data", Usage: "directory for the bucket, data and certificates"},
 			&cli.IntFlag{Name: "nodes", Value: 1, Usage: "number of nodes"},
 			&cli.IntFlag{Name: "client-port", Value: 2378, Usage: "port for etcd clients"},
-			&cli.IntFlag{Name: "peer-port", Value: 2381, Usage: "port between the processes"},
-			&cli.IntFlag{Name: "health-port", Value: 8080, Usage: "port for the status page, health and metrics; another if it is taken, 0 for none"},
+			&cli.IntFlag{Name: "peer-port", Value: 2381, Usage: "port for traffic between nodes"},
+			&cli.IntFlag{Name: "health-port", Value: 8080, Usage: "port for the status page, health and metrics; a free one is used if it is taken; 0 disables it"},
 			flags.AnyCase(&cli.StringFlag{Name: "etcd-api", Value: string(etcdapi.ProfileEtcd), Usage: "etcd (for etcdctl, too) or kubernetes (for kube-apiserver)"}),
 			masterKeyFlag(),
 			flags.AnyCase(&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "trace, debug, info, warn or error"}),
@@ -89,7 +89,7 @@ func runDev(c *cli.Context) error {
 	case <-c.Context.Done():
 		fmt.Fprintln(out, "\nstopping ...")
 		if level == hclog.Warn {
-			log.SetLevel(hclog.Error) // the parts miss each other as they stop, which is no trouble
+			log.SetLevel(hclog.Error) // warnings about lost connections are expected during shutdown
 		}
 	case <-cluster.Done():
 	}
@@ -100,13 +100,13 @@ func runDev(c *cli.Context) error {
 	return nil
 }
 
-// environment is what a shell needs for etcdctl and netsyctl to find the cluster.
+// environment returns a shell script that points etcdctl and netsyctl at the cluster.
 func environment(c *devcluster.Cluster) string {
 	var b strings.Builder
 	set := func(name, value string) {
 		fmt.Fprintf(&b, "export %s=%s\n", name, text.Command(value))
 	}
-	b.WriteString("unset NETSY_CONTEXT NETSY_BUCKET\n") // they would go before NETSY_CONFIG
+	b.WriteString("unset NETSY_CONTEXT NETSY_BUCKET\n") // they take precedence over NETSY_CONFIG
 	admin := c.AdminFiles()
 	set("ETCDCTL_ENDPOINTS", strings.Join(c.Endpoints(), ","))
 	set("ETCDCTL_CACERT", admin.CA)
@@ -119,7 +119,7 @@ func environment(c *devcluster.Cluster) string {
 	return b.String()
 }
 
-// printUse shows lines that can be pasted as they are.
+// printUse prints connection instructions that can be pasted into a shell.
 func printUse(w io.Writer, c *devcluster.Cluster, env string) {
 	fmt.Fprintf(w, "\nThe cluster is ready. Ctrl-C stops it; its data stays in %s.\n\n", filepath.Dir(env))
 	if pages := c.StatusPages(); len(pages) > 0 {

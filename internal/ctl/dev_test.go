@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// The local cluster says in a screen how to use it, serves its status page, and stops without a complaint.
+// dev prints instructions that fit on one screen, serves its status page, and stops without warnings.
 func TestDev(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -17,17 +17,17 @@ import (
 func diffCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "diff",
-		Usage:     "list the keys that were created, changed or deleted since a moment",
+		Usage:     "list the keys created, changed or deleted since a point in time",
 		ArgsUsage: "[KEY | TYPE/NAME]",
-		Description: `Compares two moments, and shows the changed fields of Kubernetes' objects. A key that has its old value
-again is not listed. Reads the bucket, so it also works when all nodes are down.
+		Description: `Compares two points in time, and shows the changed fields of Kubernetes objects. Keys that are back at
+their old value are not listed. Reads the bucket, so it works even when all nodes are down.
 
   netsyctl diff --bucket s3://prod/netsy --since "10m ago"
   netsyctl diff --bucket s3://prod/netsy --since before-upgrade --namespace shop`,
 		Flags: pastFlags(append(selectionFlags(), showSecretsFlag(),
-			&cli.StringFlag{Name: "since", Required: true, Usage: "the first moment: " + replay.MomentForms},
-			&cli.StringFlag{Name: "until", Usage: "the second moment (default: now)"},
-			&cli.IntFlag{Name: "limit", Value: 1000, Usage: "rows of the table, and changes that show their fields; 0: all"})...),
+			&cli.StringFlag{Name: "since", Required: true, Usage: "the start of the comparison: " + replay.MomentForms},
+			&cli.StringFlag{Name: "until", Usage: "the end of the comparison (default: now)"},
+			&cli.IntFlag{Name: "limit", Value: 1000, Usage: "maximum number of table rows, and of changes shown with their fields; 0 shows all"})...),
 		Action: runDiff,
 	}
 }
@@ -79,7 +79,7 @@ func runDiff(c *cli.Context) error {
 		Since: read.Since, Until: read.At, Warnings: readWarnings(read), Changes: changes, Fleeting: fleeting,
 		Created: counts[query.Created], Changed: counts[query.Changed], Deleted: counts[query.Deleted],
 	}
-	defer warnPeople(c, out.Warnings)
+	defer printWarnings(c, out.Warnings)
 	return show(c, out, func(w io.Writer) { out.table(w, c.Int("limit")) })
 }
 

@@ -12,10 +12,10 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// docsMark ends what is written by hand in docs/netsyctl.md; the rest comes from the commands' help.
+// docsMark separates the hand-written part of docs/netsyctl.md from the part generated from the help texts.
 const docsMark = "<!-- Written from the commands' help: go test ./internal/ctl -run TestDocsAreCurrent -update -->\n\n"
 
-// reference is docs/netsyctl.md behind the mark.
+// reference generates the part of docs/netsyctl.md after docsMark.
 func reference(app *cli.App) string {
 	var b strings.Builder
 	var walk func(path string, list []*cli.Command, fn func(string, *cli.Command))
@@ -73,8 +73,8 @@ func reference(app *cli.App) string {
 	return b.String()
 }
 
-// markdown makes paragraphs of the help text of a command, and code of what is indented in it. It leaves out an example
-// that shows no more than the command's name. A group has no name here: its examples are those of its commands.
+// markdown converts a help text to Markdown, with indented text as code blocks. It omits examples that show only the
+// command's name. For a command group, name is empty and all examples are omitted, because its subcommands repeat them.
 func markdown(help, name string) string {
 	plain := regexp.MustCompile(`^  ` + name + `( --(bucket|config|context) \S+)?$`)
 	var b strings.Builder
@@ -99,10 +99,10 @@ var (
 	pageInText = regexp.MustCompile(`docs/([a-z-]+\.md)`)
 )
 
-// commonFrom is how many commands have a flag, word for word, that is explained once for all.
+// commonFrom is the number of commands that must share an identical flag for it to be listed under "Common flags".
 const commonFrom = 2
 
-// mostly is how many commands have one of the flags that are too common to name with each.
+// mostly is the number of commands at which a flag becomes too common to mention under each of them.
 const mostly = 20
 
 func flagItem(f cli.Flag) string {

@@ -16,17 +16,17 @@ import (
 func duCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "du",
-		Usage: "show what takes the space: live data and history, by prefix, kind, namespace and key",
-		Description: `Sizes are the bytes of keys and values, before compression. History is the versions that were replaced
-or deleted. By default it counts as far back as the newest snapshot has it, which is about what the
-nodes' disks hold; --since counts from another moment. Works when all nodes are down.
+		Usage: "show the size of live data and history by prefix, kind, namespace and key",
+		Description: `Sizes are the uncompressed bytes of keys and values. History means versions that have been replaced or
+deleted. By default it is counted as far back as the newest snapshot reaches, which roughly matches the
+nodes' disks; use --since for a different start. Works even when all nodes are down.
 
   netsyctl du --bucket s3://prod/netsy
   netsyctl du --bucket s3://prod/netsy --since "12h ago" --prefix /registry/ --depth 1`,
 		Flags: pastFlags(append(selectionFlags(),
-			&cli.StringFlag{Name: "since", Usage: "count history from this moment on: " + replay.MomentForms},
-			&cli.IntFlag{Name: "depth", Value: 2, Usage: "how many segments of a key, after --prefix, make its prefix"},
-			&cli.IntFlag{Name: "limit", Value: 20, Usage: "entries of each list; 0 lists all groups, and 100 keys"})...),
+			&cli.StringFlag{Name: "since", Usage: "count history from this point in time: " + replay.MomentForms},
+			&cli.IntFlag{Name: "depth", Value: 2, Usage: "number of key segments after --prefix to group by"},
+			&cli.IntFlag{Name: "limit", Value: 20, Usage: "maximum entries per list; 0 lists all groups and 100 keys"})...),
 		Action: runDu,
 	}
 }
@@ -38,7 +38,7 @@ type duOutput struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// maxDepth is more segments than anybody groups keys by.
+// maxDepth is a generous upper bound for --depth.
 const maxDepth = 100
 
 func runDu(c *cli.Context) error {
@@ -62,7 +62,7 @@ func runDu(c *cli.Context) error {
 		return err
 	}
 	out := duOutput{At: read.At, HistorySince: cmp.Or(read.Since, read.First), Report: report, Warnings: readWarnings(read)}
-	defer warnPeople(c, out.Warnings)
+	defer printWarnings(c, out.Warnings)
 	return show(c, out, out.table)
 }
 

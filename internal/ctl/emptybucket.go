@@ -14,13 +14,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A cluster that begins with a history begins with a lone snapshot: one object, and nothing
-// beside it but its keyring.
+// Restore, rescue and import seed an empty bucket with a single snapshot, plus a keyring if it is encrypted.
 
-// errNotEmpty means that a new history can't begin where there is something.
+// errNotEmpty means that the bucket can't be seeded because it already contains objects.
 var errNotEmpty = errors.New("there is something in the bucket already")
 
-// fill makes a finished draft the only snapshot of an empty bucket.
+// fill publishes a finished draft as the only snapshot of an empty bucket.
 func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *progress) error {
 	claims, err := b.checkEmpty(ctx) // again, because building the draft took time
 	if err != nil {
@@ -40,12 +39,12 @@ func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKey
 		return err
 	}
 	if there, _, err := b.soleSnapshot(ctx); err != nil || there != info.Last.Revision || !created {
-		return errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty this place, and run the command again", b.store), err)
+		return errors.Join(fmt.Errorf("something else began to write into %s meanwhile: stop it, empty the destination, and run the command again", b.store), err)
 	}
 	return nil
 }
 
-// checkEmpty returns errNotEmpty if the bucket holds anything but leftovers. claims is as in staleClaims.
+// checkEmpty returns errNotEmpty if the bucket holds anything but leftovers. See staleClaims for claims.
 func (b *clusterBucket) checkEmpty(ctx context.Context) (claims []string, err error) {
 	rev, claims, err := b.soleSnapshot(ctx)
 	if err == nil && rev != 0 {

@@ -14,11 +14,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/devcluster"
 )
 
-// encryptedLab is an encrypted cluster whose cluster file, as netsyctl gets it, names no key.
+// encryptedLab is an encrypted cluster. The cluster file passed to netsyctl does not configure a key.
 type encryptedLab struct {
 	*pastLab
 	dir                  string
-	key, recovery, other string // files; other opens nothing
+	key, recovery, other string // key files; other is not in the keyring
 	keyID                string
 	first                string // the revision of the first write
 }
@@ -67,8 +67,8 @@ func TestCommandsWithAndWithoutTheKey(t *testing.T) {
 	for _, tc := range []struct {
 		command string
 		args    []string
-		shows   string // with the key
-		keyless string // what it shows without; "-": it needs no key
+		shows   string // expected output with the key
+		keyless string // expected output without the key, or "-" if none is needed
 	}{
 		{"verify", nil, "sound: 0 errors, 0 warnings", "unknown without the key: 0 errors"},
 		{"history", []string{"/a/key"}, "second", ""},
@@ -111,7 +111,7 @@ func TestCommandsWithAndWithoutTheKey(t *testing.T) {
 			if text := strings.ToLower(out + err.Error()); strings.Contains(text, "damage") || strings.Contains(text, "corrupt") {
 				t.Errorf("%s with the key %q speaks of damage: %v\n%s", tc.command, key, err, out)
 			}
-			if strings.HasSuffix(tc.command, "verify") && ExitStatus(err) != exitUnjudged {
+			if strings.HasSuffix(tc.command, "verify") && ExitStatus(err) != exitInconclusive {
 				t.Errorf("%s with the key %q has the exit status %d", tc.command, key, ExitStatus(err))
 			}
 		}
@@ -134,7 +134,7 @@ func TestWhatANewBucketIsEncryptedWith(t *testing.T) {
 	both := []string{l.key, l.recovery}
 	for name, tc := range map[string]struct {
 		args  []string
-		opens []string // nil: the result is plain
+		opens []string // nil if the result is unencrypted
 		fails string
 	}{
 		"restore":                {args: restore, opens: both},

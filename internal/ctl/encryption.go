@@ -16,8 +16,9 @@ func keysCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "encryption",
 		Usage: "list, add, rotate and retire the keys that encrypt the bucket",
-		Description: `Data keys encrypt the files. They are in the bucket's keyring, sealed for every master key: a key file,
-a recovery key or a KMS. To switch encryption on, generate a key and restart each process with it.
+		Description: `Files are encrypted with data keys. The data keys are stored in the bucket's keyring, which any master
+key can open. A master key is a key file, a recovery key or a KMS. To enable encryption, generate a key
+and restart each process with it.
 
   netsyctl encryption generate /etc/netsy/master.key
   netsyctl encryption add --context prod --recovery recovery.key
@@ -30,8 +31,9 @@ a recovery key or a KMS. To switch encryption on, generate a key and restart eac
 func keysListCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "list",
-		Usage: "show the master keys, the data keys, and what needs each",
-		Description: `Needs no key. With one, it also proves that the key opens the keyring, and that nobody has forged it.
+		Usage: "list the master keys and data keys, and where they are used",
+		Description: `Works without a master key. If you pass one, also verifies that it opens the keyring and that the keyring
+is authentic.
 
   netsyctl encryption list --bucket s3://name/prefix
   netsyctl encryption list --context prod --encryption-key recovery.key`,
@@ -46,7 +48,7 @@ type keysOutput struct {
 	*keyring.Status
 	OpenedWith string `json:"opened_with,omitempty"` // the id of the command's master key
 	Key        string `json:"key,omitempty"`         // the id of the key that was added, made or retired
-	done       string // for people
+	done       string // summary line, shown only in table output
 }
 
 var errNotEncrypted = errors.New("the bucket is not encrypted: make a key with netsyctl encryption generate, and restart each process with --encryption-key")
@@ -75,7 +77,7 @@ func runKeysList(c *cli.Context) error {
 	return openErr
 }
 
-// show reads the keyring's present state, and shows it.
+// show reads and prints the keyring's current state.
 func (o *keysOutput) show(c *cli.Context, b *clusterBucket) (err error) {
 	o.Store = b.store.String()
 	if o.Status, err = clusterview.NewReader(b.store, b.clusterID).Encryption(c.Context); err != nil {
@@ -137,7 +139,7 @@ func neededBy(u *keyring.Use) string {
 	return u.String()
 }
 
-// hints are the steps that are the operator's to take.
+// hints returns the operator's next steps.
 func (o *keysOutput) hints() (hints []string) {
 	switch o.State {
 	case keyring.StateOff:

@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// plainKey stands for plain files where a data key's id is expected.
+// plainKey is accepted in place of a data key id to refer to unencrypted files.
 const plainKey = "plain"
 
 func keysGenerateCommand() *cli.Command {
@@ -51,7 +51,7 @@ func runKeysGenerate(c *cli.Context) error {
 	})
 }
 
-// keyringArg is oneArg for an argument that somebody may take to be the key itself.
+// keyringArg is like oneArg, but rejects key material passed in place of a name.
 func keyringArg(c *cli.Context, name string) (string, error) {
 	arg, err := oneArg(c, name)
 	switch {
@@ -68,10 +68,11 @@ func keyringArg(c *cli.Context, name string) (string, error) {
 func keysAddCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "add",
-		Usage:     "let another master key open the keyring",
+		Usage:     "add a master key to the keyring",
 		ArgsUsage: "FILE | unix://SOCKET",
-		Description: `Takes a master key that opens the keyring already. No data is rewritten. To replace a master key, add the
-new one, restart each process with it, and retire the old one. The same goes after a KMS has rotated its key.
+		Description: `Requires a master key that already opens the keyring. No data is rewritten. To replace a master key, add
+the new one, restart each process with it, and retire the old one. Do the same after a KMS has rotated
+its key.
 
   netsyctl encryption add --context prod --recovery recovery.key
   netsyctl encryption add --context prod --encryption-key old.key new.key
@@ -140,12 +141,13 @@ func keysRotateCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "rotate",
 		Usage: "encrypt new files with a new data key",
-		Description: `Adds a data key, and waits until every process has read it and uses it: about a minute. The compactor then
-writes two snapshots with it. Older files keep their key until they are deleted; netsyctl encryption list shows
-when that key can be retired. If the command is interrupted, the nodes finish the rotation.
+		Description: `Adds a data key and waits until every process uses it, which takes about a minute. The compactor then
+writes two snapshots with the new key. Older files keep their key until they are deleted; netsyctl
+encryption list shows when that key can be retired. If the command is interrupted, the nodes finish the
+rotation.
 
   netsyctl encryption rotate --context prod`,
-		Flags:  []cli.Flag{clusterFileFlag(), outputFlag(), &cli.BoolFlag{Name: "no-wait", Usage: "add the key, and leave the rest to the nodes"}},
+		Flags:  []cli.Flag{clusterFileFlag(), outputFlag(), &cli.BoolFlag{Name: "no-wait", Usage: "add the key and return; the nodes finish the rotation"}},
 		Action: runKeysRotate,
 	}
 }
@@ -183,11 +185,12 @@ func runKeysRotate(c *cli.Context) error {
 func keysRetireCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "retire",
-		Usage:     "remove a master key or a data key that nothing needs",
+		Usage:     "remove an unused master key or data key",
 		ArgsUsage: "ID | plain",
-		Description: `Refuses the last master key, one that a running process or this command uses, and a data key that a chunk,
-a snapshot, a pin or the second bucket needs. After retiring a master key, rotate the data key: the old
-master key then opens no new data. Retiring "plain" has plain files refused at every revision.
+		Description: `Refuses to remove the last master key, a master key in use by a running process or by this command, or a
+data key needed by a chunk, snapshot, pin or the second bucket. After retiring a master key, rotate the
+data key so that the old master key can't decrypt new data. After you retire "plain", unencrypted files
+are rejected at every revision.
 
   netsyctl encryption retire --context prod 3f2a9c0d5e7b8146
   netsyctl encryption retire --context prod plain`,
@@ -235,15 +238,15 @@ func retireDataKey(c *cli.Context, b *clusterBucket, ring *keyring.Ring, id data
 	}
 	return ring.RetireData(c.Context, id, func() (keyring.Use, error) {
 		use, err := scan(b.store)
-		if err == nil { // after the bucket: once that has no such file, the copy gets none
+		if err == nil { // check the copy second: once the source has no such file, none can be copied
 			use.Copy, err = copyNeeds(c, b, ring.Document(), id, scan)
 		}
 		return use, err
 	})
 }
 
-// copyNeeds reports whether the second bucket needs a data key. It looks into that bucket if it can, and otherwise goes
-// by the copier's report.
+// copyNeeds reports whether the second bucket needs a data key. It scans that bucket if possible, and otherwise relies
+// on the copier's report.
 func copyNeeds(c *cli.Context, b *clusterBucket, d *keyring.Document, id datafile.KeyID, scan func(objectstore.Store) (keyring.Use, error)) (bool, error) {
 	report, err := backup.ReadReport(c.Context, b.store)
 	if err != nil {
@@ -265,7 +268,7 @@ func copyNeeds(c *cli.Context, b *clusterBucket, d *keyring.Document, id datafil
 	switch {
 	case err != nil && report == nil:
 		return false, fmt.Errorf("the second bucket may need the key, and can't be read: %w", err)
-	case err != nil || report != nil && report.Store != second.String(): // the report may be about yet another copy
+	case err != nil || report != nil && report.Store != second.String(): // the report may describe a different copy
 		return use.Any() || report.Keys.Blocks(d, id), nil
 	}
 	return use.Any(), nil

@@ -11,10 +11,11 @@ import (
 func encryptionEnableCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "enable",
-		Usage: "let new machines bring a master key to a plain cluster",
-		Description: `A new node with a key is refused by a plain cluster, because its key or its bucket may be a mistake. Run
-this before you replace the machines by new ones that have the key. Encryption begins, for good, once
-every process has it. If you restart the nodes under their names, you don't need this command.
+		Usage: "allow new nodes with a master key to join an unencrypted cluster",
+		Description: `An unencrypted cluster rejects a new node that has a master key, because the key or the bucket may be
+misconfigured. Run this command before replacing the machines with new ones that have the key. Encryption
+starts, irreversibly, once every process has the key. You don't need this command if you restart the
+nodes under their existing names.
 
   netsyctl encryption enable --bucket s3://name/prefix --encryption-key master.key`,
 		Flags:  []cli.Flag{clusterFileFlag(), outputFlag()},
@@ -23,7 +24,7 @@ every process has it. If you restart the nodes under their names, you don't need
 }
 
 func runEncryptionEnable(c *cli.Context) error {
-	b, err := openHome(c)
+	b, err := openActiveBucket(c)
 	if err != nil {
 		return err
 	}
@@ -46,9 +47,9 @@ func encryptionCancelCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "cancel",
 		Usage: "remove the keyring of a bucket in which no file is encrypted",
-		Description: `Gives up encryption that is pending, or removes a keyring that came into a plain cluster by mistake. It
-needs no key, and refuses if a file is encrypted or a process with a key runs. The credentials must be
-allowed to delete keyring.json and the locks in leader/.
+		Description: `Cancels pending encryption, or removes a keyring that was added to an unencrypted cluster by mistake. No
+key is needed. The command fails if any file is encrypted or a process is running with a key. The
+credentials must allow deleting keyring.json and the locks in leader/.
 
   netsyctl encryption cancel --bucket s3://name/prefix`,
 		Flags:  []cli.Flag{clusterFileFlag(), outputFlag()},
@@ -57,7 +58,7 @@ allowed to delete keyring.json and the locks in leader/.
 }
 
 func runEncryptionCancel(c *cli.Context) error {
-	b, err := openHome(c)
+	b, err := openActiveBucket(c)
 	if err != nil {
 		return err
 	}
@@ -68,8 +69,9 @@ func runEncryptionCancel(c *cli.Context) error {
 	return out.show(c, b)
 }
 
-// openHome opens the chosen bucket for a command without arguments. It refuses a copy, and an empty or retired bucket.
-func openHome(c *cli.Context) (*clusterBucket, error) {
+// openActiveBucket opens the chosen bucket for a command without arguments. It rejects copies and empty or retired
+// buckets.
+func openActiveBucket(c *cli.Context) (*clusterBucket, error) {
 	if err := noArgs(c); err != nil {
 		return nil, err
 	}

@@ -12,26 +12,26 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Statuses that the program ends with. Docs: docs/netsyctl.md.
+// Exit statuses, documented in docs/netsyctl.md.
 const (
-	exitDone     = 0 // done; of what judges: all is in order
-	exitFailed   = 1 // the command failed; of what judges: something is not in order
-	exitUnjudged = 2 // wrong use, nothing was done; of what judges: it couldn't be read to the end
-	exitTrouble  = 3 // of status: the cluster was shown, and requests fail or wait
+	exitDone         = 0 // success, or the check passed
+	exitFailed       = 1 // the command failed, or the check found a problem
+	exitInconclusive = 2 // usage error, or the check could not be completed
+	exitTrouble      = 3 // status only: client requests are failing or blocked
 )
 
-// errTrouble: the cluster is in trouble, as was shown.
-var errTrouble = errors.New("something is wrong with the cluster: see above what it is, and what to do next")
+// errTrouble is returned by status after it has printed a serious finding.
+var errTrouble = errors.New("something is wrong with the cluster: see above for the cause and the next step")
 
-// unjudgedError: what was to be judged couldn't be read to the end.
-type unjudgedError struct{ err error }
+// inconclusiveError wraps an error that prevented a check from completing.
+type inconclusiveError struct{ err error }
 
-func (e *unjudgedError) Error() string { return e.err.Error() }
-func (e *unjudgedError) Unwrap() error { return e.err }
+func (e *inconclusiveError) Error() string { return e.err.Error() }
+func (e *inconclusiveError) Unwrap() error { return e.err }
 
 func wrongUse(format string, args ...any) error { return flags.WrongUse(format, args...) }
 
-// Message returns what a program prints, without secrets, after the command line args returned err.
+// Message formats err for printing, with secrets redacted. args is the command line that failed.
 func Message(err error, args []string) string {
 	text := objectstore.Message(err)
 	byURL := slices.ContainsFunc(args, func(a string) bool { return strings.HasPrefix(a, "--bucket") }) || os.Getenv("NETSY_BUCKET") != ""
@@ -41,15 +41,15 @@ func Message(err error, args []string) string {
 	return redact.Text(flags.RedactPasswords(text, args))
 }
 
-// ExitStatus is the status that a program ends with whose command returned err.
+// ExitStatus returns the process exit status for a command's error.
 func ExitStatus(err error) int {
-	var unjudged *unjudgedError
+	var inconclusive *inconclusiveError
 	var usage *flags.UsageError
 	switch {
 	case err == nil:
 		return exitDone
-	case errors.As(err, &unjudged), errors.As(err, &usage), isMissingFlag(err):
-		return exitUnjudged
+	case errors.As(err, &inconclusive), errors.As(err, &usage), isMissingFlag(err):
+		return exitInconclusive
 	case errors.Is(err, errTrouble):
 		return exitTrouble
 	default:
@@ -57,6 +57,6 @@ func ExitStatus(err error) int {
 	}
 }
 
-// isMissingFlag knows the CLI library's complaint about a required flag: its type is the
-// library's own, so its words have to do (a test holds them).
+// isMissingFlag reports whether err is the CLI library's error for a missing required flag. Its type is unexported, so
+// this matches the text, which a test pins.
 func isMissingFlag(err error) bool { return strings.HasPrefix(err.Error(), "Required flag") }

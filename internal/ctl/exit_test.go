@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 )
 
-// Each command that judges tells a bad verdict from none.
+// Each checking command distinguishes a failed check from an inconclusive one.
 func TestExitStatuses(t *testing.T) {
 	good, bad := keep(t), keep(t)
 	bad.remove(objectlog.ChunkKey(13))
@@ -29,26 +29,26 @@ func TestExitStatuses(t *testing.T) {
 	}{
 		{exitDone, []string{"verify", "--dir", good.dir}},
 		{exitFailed, []string{"verify", "--dir", bad.dir}},
-		{exitUnjudged, []string{"verify", "--dir", none}},
+		{exitInconclusive, []string{"verify", "--dir", none}},
 		{exitDone, []string{"log", "--dir", good.dir}},
 		{exitFailed, []string{"log", "--dir", bad.dir}},
-		{exitUnjudged, []string{"log", "--dir", none}},
+		{exitInconclusive, []string{"log", "--dir", none}},
 		{exitDone, []string{"snapshot", "list", "--dir", good.dir}},
 		{exitFailed, []string{"snapshot", "list", "--dir", bad.dir}},
-		{exitUnjudged, []string{"snapshot", "list", "--dir", none}},
+		{exitInconclusive, []string{"snapshot", "list", "--dir", none}},
 		{exitDone, []string{"snapshot", "verify", "--dir", good.dir, "--all"}},
 		{exitFailed, []string{"snapshot", "verify", "--dir", bad.dir, "--all"}},
-		{exitUnjudged, []string{"snapshot", "verify", "--dir", good.dir, "99"}},
-		{exitUnjudged, []string{"snapshot", "verify", "--dir", none, "--all"}},
+		{exitInconclusive, []string{"snapshot", "verify", "--dir", good.dir, "99"}},
+		{exitInconclusive, []string{"snapshot", "verify", "--dir", none, "--all"}},
 		{exitDone, []string{"config", "validate", good.config}},
 		{exitFailed, []string{"config", "validate", filepath.Join(bad.dir, "bad.jsonc")}},
-		{exitUnjudged, []string{"config", "validate", none}},
+		{exitInconclusive, []string{"config", "validate", none}},
 		{exitDone, []string{"cert", "inspect", "--ca", crt("ca.crt"), crt("n1.crt")}},
 		{exitFailed, []string{"cert", "inspect", "--ca", crt("y/ca.crt"), crt("n1.crt")}},
-		{exitUnjudged, []string{"cert", "inspect", crt("no.crt")}},
+		{exitInconclusive, []string{"cert", "inspect", crt("no.crt")}},
 		{exitDone, []string{"status", "--config", good.config}},
 		{exitFailed, []string{"status", "--config", none}},
-		{exitUnjudged, []string{"status"}},
+		{exitInconclusive, []string{"status"}},
 	} {
 		if out, err := split(t, c.args...); ExitStatus(err) != c.status {
 			t.Errorf("%v: status %d, want %d: %v\n%s", c.args, ExitStatus(err), c.status, err, out)

@@ -24,16 +24,16 @@ func exportEtcdCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "etcd",
 		Usage: "write a cluster's contents as an etcd snapshot",
-		Description: `For etcdutl snapshot restore (etcd 3.5 or 3.6). First stop what writes, then the nodes, which upload
-their last writes when they stop. docs/migration.md has all steps.
+		Description: `Writes a file for etcdutl snapshot restore (etcd 3.5 or 3.6). First stop all clients that write. Then
+stop the nodes, so that they upload their last writes. See docs/migration.md for the full procedure.
 
   netsyctl export etcd --out backup.db --bucket s3://prod/netsy`,
 		Flags: append(tlsFlags(),
 			clusterFileFlag(),
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
-			&cli.StringFlag{Name: "at", Usage: "the moment: " + replay.MomentForms + " (default: now)"},
+			&cli.StringFlag{Name: "at", Usage: "the point in time: " + replay.MomentForms + " (default: now)"},
 			toRevisionFlag(),
-			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files; needs room for a copy of the data (default: the system's)"},
 			outputFlag()),
 		Action: func(c *cli.Context) error {
 			if err := noArgs(c); err != nil {
@@ -63,7 +63,7 @@ their last writes when they stop. docs/migration.md has all steps.
 	}
 }
 
-// etcdExport is one export.
+// etcdExport holds the state of an export etcd command.
 type etcdExport struct {
 	*clusterBucket
 	*past
@@ -73,14 +73,14 @@ type etcdExport struct {
 type exportResult struct {
 	File     string          `json:"file"`
 	Store    string          `json:"store"`
-	Base     record.Revision `json:"base"` // the snapshot that it was made from; 0 is none
+	Base     record.Revision `json:"base"` // revision of the base snapshot, or 0 if none
 	Warnings []string        `json:"warnings,omitempty"`
 	etcdsnap.ExportSummary
 }
 
 func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (result exportResult, err error) {
 	cluster, err := ex.reg.Cluster(ctx)
-	if err != nil && !errors.Is(err, registry.ErrNotFound) { // a cluster that was imported and never started has none
+	if err != nil && !errors.Is(err, registry.ErrNotFound) { // an imported cluster has no cluster.json until it first starts
 		return result, err
 	}
 	merged, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
@@ -112,8 +112,8 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	return result, nil
 }
 
-// revisionAt returns the last revision at a moment, or 0 for now. A time costs an extra reading of the history, because
-// merge has to know its last revision from the start.
+// revisionAt returns the last revision at a moment, or 0 for now. Resolving a time takes an extra pass over the
+// history, because merge needs the final revision in advance.
 func (ex *etcdExport) revisionAt(ctx context.Context, at replay.Moment) (_ record.Revision, warnings []string, err error) {
 	if at == (replay.Moment{}) {
 		return 0, nil, nil
@@ -129,7 +129,7 @@ func (ex *etcdExport) revisionAt(ctx context.Context, at replay.Moment) (_ recor
 	return read.At.Revision, readWarnings(read), err
 }
 
-// merge reads the history up to the revision to, and drops what the cluster has compacted.
+// merge reads the history up to revision to, dropping the versions that the cluster has compacted.
 func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision) (*snapshot.Reduction, replay.Result, error) {
 	o := snapshot.MergeOptions{
 		To: to, Compaction: compaction, LeaderID: "export",
@@ -153,7 +153,7 @@ func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision)
 	return r, read, nil
 }
 
-// write passes the draft on as a stream of records.
+// write streams the draft's records into the etcd snapshot file out.
 func (ex *etcdExport) write(ctx context.Context, out string, d *snapshot.Draft) (s etcdsnap.ExportSummary, err error) {
 	r, w := io.Pipe()
 	var g errgroup.Group
@@ -162,7 +162,7 @@ func (ex *etcdExport) write(ctx context.Context, out string, d *snapshot.Draft) 
 		return w.CloseWithError(err)
 	})
 	s, err = ex.read(ctx, out, r)
-	r.CloseWithError(errors.Join(err, io.ErrClosedPipe)) // ends WriteTo, if it hasn't
+	r.CloseWithError(errors.Join(err, io.ErrClosedPipe)) // unblocks WriteTo if it is still running
 	return s, errors.Join(err, g.Wait())
 }
 

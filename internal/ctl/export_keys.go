@@ -19,18 +19,19 @@ import (
 func exportKeysCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "keys",
-		Usage: "write the keys of one prefix or namespace to a file, such as those of one tenant",
-		Description: `The file has each key's value at one moment, Secrets too, and is for netsyctl import keys. It has no
-users, roles or quotas. netsyctl bucket datafile cat reads it. Works when all nodes are down.
+		Usage: "write the keys of one prefix or namespace to a file",
+		Description: `Writes the value of each key at one point in time, for example to move a tenant. The file includes
+Secrets, but not users, roles or quotas. Load it with netsyctl import keys, or view it with netsyctl
+bucket datafile cat. Works even when all nodes are down.
 
-The file of an encrypted cluster is encrypted, too. Keep FILE.keyring.json with it.
+If the cluster is encrypted, so is the file. Keep FILE.keyring.json with it.
 
   netsyctl export keys --bucket s3://prod/netsy --prefix /tenant-a/ --out tenant-a.netsy
   netsyctl export keys --bucket s3://prod/netsy --namespace shop --at "1h ago" --out shop.netsy`,
 		Flags: pastFlags(append(slices.Concat(selectionFlags(), newKeysFlags()),
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
-			&cli.StringFlag{Name: "at", Usage: "the moment: " + replay.MomentForms + " (default: now)"},
-			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"})...),
+			&cli.StringFlag{Name: "at", Usage: "the point in time: " + replay.MomentForms + " (default: now)"},
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files; needs room for a copy of the data (default: the system's)"})...),
 		Action: runExportKeys,
 	}
 }
@@ -42,7 +43,7 @@ type exportedKeys struct {
 	Size     int64        `json:"size"`
 	Warnings []string     `json:"warnings,omitempty"`
 
-	Encrypted string `json:"encrypted,omitempty"` // for which master keys; absent: it is plain
+	Encrypted string `json:"encrypted,omitempty"` // describes the master keys; empty if unencrypted
 }
 
 func runExportKeys(c *cli.Context) (err error) {
@@ -75,7 +76,7 @@ func runExportKeys(c *cli.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
 	out := exportedKeys{File: path, At: state.Read.At, Keys: state.Len(), Warnings: append(state.Warnings, readWarnings(state.Read)...)}
-	defer warnPeople(c, out.Warnings)
+	defer printWarnings(c, out.Warnings)
 	if out.Keys == 0 {
 		return fmt.Errorf("%v has no keys at %s: netsyctl du shows which prefixes and namespaces there are", sel, pointText(out.At))
 	}

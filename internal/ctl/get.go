@@ -20,16 +20,16 @@ import (
 func getCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "get",
-		Usage:     "show a key as it was at some moment",
+		Usage:     "show a key as it was at a point in time",
 		ArgsUsage: "KEY | TYPE/NAME",
-		Description: `Reads the bucket, so it also works when all nodes are down, and after a compaction. It fails if the key
-did not exist at that moment. --manifest prints a Kubernetes object for kubectl apply: without its
-status, UID and owners.
+		Description: `Reads the bucket, so it works even after a compaction or when all nodes are down. Fails if the key did
+not exist at that time. With --manifest, prints a Kubernetes object without its status, UID and owners,
+ready for kubectl apply.
 
   netsyctl get --bucket s3://prod/netsy --at "10m ago" --manifest deployment/web -n shop > web.yaml
   netsyctl get --bucket s3://prod/netsy --at 4711 --raw /app/config > config.old`,
 		Flags: pastFlags(
-			&cli.StringFlag{Name: "at", Usage: "the moment: " + replay.MomentForms + " (default: now)"},
+			&cli.StringFlag{Name: "at", Usage: "the point in time: " + replay.MomentForms + " (default: now)"},
 			&cli.BoolFlag{Name: "raw", Usage: "print only the value, byte for byte"},
 			&cli.BoolFlag{Name: "manifest", Usage: "print only the Kubernetes object, as YAML that kubectl accepts"},
 			objectNamespaceFlag(), showSecretsFlag()),
@@ -50,7 +50,7 @@ func runGet(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.Bool("raw") && !forPeople(c) {
+	if c.Bool("raw") && !isTableOutput(c) {
 		return wrongUse("--raw and --output don't go together: give one")
 	}
 	if c.Bool("raw") && c.Bool("manifest") {
@@ -65,7 +65,7 @@ func runGet(c *cli.Context) error {
 		return err
 	}
 	name, v, read, err := query.Get(c.Context, p.src, sel, at)
-	defer warnPeople(c, readWarnings(read))
+	defer printWarnings(c, readWarnings(read))
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func runGet(c *cli.Context) error {
 	case c.Bool("manifest"):
 		return out.printManifest(c)
 	}
-	out.Object, _ = query.ObjectJSON(out.Value) // the table says why there is none
+	out.Object, _ = query.ObjectJSON(out.Value) // on failure, the table explains why the value isn't decoded
 	return show(c, out, out.table)
 }
 
@@ -132,7 +132,7 @@ func (o *getOutput) table(w io.Writer) {
 	}
 }
 
-// valueRows writes a value in the second column, so that none of its lines can pass for a row of the table.
+// valueRows writes every line of a value in the second column, so that no line can be mistaken for a table row.
 func valueRows(w io.Writer, label, value string) {
 	for line := range strings.SplitSeq(strings.TrimSuffix(value, "\n"), "\n") {
 		row(w, label, text.Printable(line))

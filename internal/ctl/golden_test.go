@@ -10,7 +10,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite testdata and docs/netsyctl.md")
 
-// golden compares out, from which what differs from run to run (old, new, ...) is replaced.
+// golden compares out with a golden file. replace holds old, new pairs for text that varies between runs.
 func golden(t *testing.T, name, out string, replace ...string) {
 	t.Helper()
 	out = strings.NewReplacer(replace...).Replace(out)

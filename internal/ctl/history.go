@@ -18,16 +18,16 @@ import (
 func historyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "history",
-		Usage:     "list the changes of a key, as far back as the bucket has them",
+		Usage:     "list all changes to a key that the bucket retains",
 		ArgsUsage: "KEY | TYPE/NAME",
-		Description: `Reads the bucket, so it also works when all nodes are down, and after a compaction. For a Kubernetes
-object it shows the fields that changed, and who wrote them: the field manager, such as kubectl-edit.
-Values of up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
+		Description: `Reads the bucket, so it works even after a compaction or when all nodes are down. For a Kubernetes
+object, shows the changed fields and the field manager that wrote them, such as kubectl-edit. Values of
+up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 
   netsyctl history --bucket s3://prod/netsy /app/config
   netsyctl history --bucket s3://prod/netsy deployment/web -n shop`,
 		Flags: pastFlags(objectNamespaceFlag(),
-			&cli.IntFlag{Name: "limit", Value: 10_000, Usage: "list only so many of the newest changes; 0 lists all"}, showSecretsFlag()),
+			&cli.IntFlag{Name: "limit", Value: 10_000, Usage: "list only this many of the newest changes; 0 lists all"}, showSecretsFlag()),
 		Action: func(c *cli.Context) error {
 			sel, err := objectArg(c)
 			if err := cmp.Or(err, notNegative(c, "limit")); err != nil {
@@ -52,7 +52,7 @@ Values of up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 				out.Warnings = append(out.Warnings, damage+" (see netsyctl bucket verify)")
 			}
 			out.Warnings = append(out.Warnings, tailWarnings(covered.TailErr)...)
-			defer warnPeople(c, out.Warnings)
+			defer printWarnings(c, out.Warnings)
 			return show(c, out, out.table)
 		},
 	}
@@ -62,17 +62,17 @@ type historyOutput struct {
 	query.Name
 	Changes  []versionRow     `json:"changes"` // oldest first
 	Omitted  int              `json:"omitted"` // older changes, beyond --limit
-	Covered  []replay.Segment `json:"covered"` // the parts of the history of which the bucket has every change
+	Covered  []replay.Segment `json:"covered"` // ranges for which the bucket has every change
 	Warnings []string         `json:"warnings,omitempty"`
 }
 
-// versionRow is a version with as much of its value as may be shown.
+// versionRow is one version of a key, with its value unless that is hidden.
 type versionRow struct {
 	query.Version
 	Text   *string           `json:"value,omitempty"`
 	Bytes  []byte            `json:"value_base64,omitempty"`
 	Hidden bool              `json:"value_hidden,omitempty"`
-	Data   map[string]string `json:"data,omitempty"` // of a ConfigMap or Secret that is stored as protobuf
+	Data   map[string]string `json:"data,omitempty"` // set for a ConfigMap or Secret stored as protobuf
 }
 
 func versionRowOf(v query.Version, showSecrets bool) versionRow {

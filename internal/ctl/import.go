@@ -5,7 +5,7 @@ import "github.com/urfave/cli/v2"
 func importCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "import",
-		Usage:       "begin a cluster with data from elsewhere, or add exported keys to one",
+		Usage:       "create a cluster from etcd data, or load exported keys",
 		Description: `  netsyctl import etcd --snapshot backup.db --bucket s3://prod/netsy`,
 		Subcommands: []*cli.Command{importEtcdCommand(), importKeysCommand()},
 	}
@@ -14,7 +14,7 @@ func importCommand() *cli.Command {
 func exportCommand() *cli.Command {
 	return &cli.Command{
 		Name:        "export",
-		Usage:       "write a cluster's data for others",
+		Usage:       "export data as an etcd snapshot or a file of keys",
 		Description: `  netsyctl export etcd --out backup.db --bucket s3://prod/netsy`,
 		Subcommands: []*cli.Command{exportEtcdCommand(), exportKeysCommand()},
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// compareJumped finds out whether the snapshot that is there is an import of this very file that has jumped.
+// compareJumped checks whether the bucket's existing snapshot is an import of f with a revision jump.
 func (im *etcdImport) compareJumped(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, there record.Revision) (result importResult, err error) {
 	r, err := snapshot.New(im.store, snapshot.Options{}).Open(ctx, there)
 	if err != nil {
@@ -21,7 +21,7 @@ func (im *etcdImport) compareJumped(ctx context.Context, f *etcdsnap.File, plan 
 	}
 	defer r.Close()
 	occupied := notEmpty(im.store, []string{fmt.Sprintf("a snapshot at revision %d", there)})
-	if r.Header().Epoch == etcdsnap.Epoch { // it has not jumped
+	if r.Header().Epoch == etcdsnap.Epoch { // the existing snapshot has no jump
 		return result, fmt.Errorf("%w (%w: it ends at revision %d, not %d)", occupied, etcdsnap.ErrDiffers, there, plan.Start)
 	}
 	d, result, err := im.draft(ctx, f, plan)
@@ -29,7 +29,7 @@ func (im *etcdImport) compareJumped(ctx context.Context, f *etcdsnap.File, plan 
 		return result, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	im.step("comparing with the snapshot that is there, at revision %d", there)
+	im.step("comparing with the existing snapshot at revision %d", there)
 	want, err := restore.JumpTo(d, record.Pos{Epoch: r.Header().Epoch, Revision: there}, im.dir)
 	if err == nil {
 		err = errors.Join(sameImport(want, r), want.Close())
@@ -42,7 +42,7 @@ func (im *etcdImport) compareJumped(ctx context.Context, f *etcdsnap.File, plan 
 	return result, nil
 }
 
-// sameImport compares two imports. Their times differ, and so may their leases: each import draws new ids.
+// sameImport compares two imports. It ignores timestamps and lease ids, because each import generates new ones.
 func sameImport(want *snapshot.Draft, there *snapshot.Reader) error {
 	isLease := func(r *record.Record) bool { return bytes.HasPrefix(r.Key, []byte(record.LeasesKey)) }
 	err := want.Each(func(w *record.Record) error {
@@ -64,7 +64,7 @@ func sameImport(want *snapshot.Draft, there *snapshot.Reader) error {
 	if err != nil {
 		return err
 	}
-	if _, err := there.Next(); err != io.EOF { // only the end shows that the snapshot is intact
+	if _, err := there.Next(); err != io.EOF { // the snapshot's integrity is verified only at EOF
 		return errors.Join(etcdsnap.ErrDiffers, err)
 	}
 	return nil

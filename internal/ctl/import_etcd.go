@@ -26,29 +26,29 @@ import (
 func importEtcdCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "etcd",
-		Usage: "begin a cluster with the contents of an etcd or a similar server",
-		Description: `Takes a snapshot of etcd 3.5 or 3.6 with its history, or reads what a running server has now, such as etcd
-or kine. The bucket must be empty. First stop what writes to the old server. You may repeat the import.
-docs/migration.md has all steps, and what is kept.
+		Usage: "create a cluster from the data of etcd or a compatible server",
+		Description: `Imports an etcd 3.5 or 3.6 snapshot with its history, or the current state of a running server such as
+etcd or kine. The bucket must be empty. First stop all clients that write to the old server. Repeating
+the import is safe. See docs/migration.md for the full procedure and what is preserved.
 
-If the data holds Kubernetes' keys, the cluster's revisions jump far above the old server's, so that a
-kube-apiserver which has seen later revisions lists again. For other clients, give --bump-revision.
+If the data contains Kubernetes keys, the new cluster's revisions jump far above the old server's, which
+forces a kube-apiserver that has seen later revisions to relist. For other clients, pass --bump-revision.
 
   netsyctl import etcd --snapshot backup.db --bucket s3://prod/netsy
   netsyctl import etcd --from https://old:2379 --cacert ca.crt --cert client.crt --key client.key --bucket s3://prod/netsy
   netsyctl import etcd --from unix:///run/kine.sock --bucket s3://prod/netsy`,
 		Flags: append([]cli.Flag{
 			clusterFileFlag(),
-			&cli.StringFlag{Name: "snapshot", Usage: "the file of etcdctl snapshot save; it may be compressed with gzip"},
+			&cli.StringFlag{Name: "snapshot", Usage: "a file from etcdctl snapshot save, optionally gzipped"},
 			&cli.StringFlag{Name: "from", Usage: "instead of a snapshot: the `URL` of a running server"},
 			&cli.StringFlag{Name: "cacert", Usage: "with --from: its CA (default: the system's)"},
 			&cli.StringFlag{Name: "cert", Usage: "with --from: the client's certificate"},
 			&cli.StringFlag{Name: "key", Usage: "with --from: the key of --cert"},
-			&cli.StringFlag{Name: "user", Usage: "with --from: `NAME:PASSWORD`, where etcd has users"},
-			&cli.Int64Flag{Name: "revision", Usage: "with --from: leave out what came after this revision"},
+			&cli.StringFlag{Name: "user", Usage: "with --from: `NAME:PASSWORD`, if etcd has Auth enabled"},
+			&cli.Int64Flag{Name: "revision", Usage: "with --from: ignore writes after this revision"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "read and check everything, write nothing"},
-			&cli.BoolFlag{Name: "skip-hash-check", Usage: "take a file without a hash: a stopped member's own member/snap/db"},
-			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
+			&cli.BoolFlag{Name: "skip-hash-check", Usage: "accept a file without a hash, such as a stopped member's member/snap/db"},
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files; needs room for a copy of the data (default: the system's)"},
 			outputFlag(),
 		}, jumpFlags()...),
 		Action: func(c *cli.Context) error {
@@ -84,7 +84,7 @@ kube-apiserver which has seen later revisions lists again. For other clients, gi
 	}
 }
 
-// etcdImport is one import.
+// etcdImport holds the state of an import etcd command.
 type etcdImport struct {
 	*clusterBucket
 	*progress
@@ -94,11 +94,11 @@ type etcdImport struct {
 	jump   jumpChoice
 	keys   newKeys
 
-	memberFile string // the source, if it may be a member's own database
-	kubernetes bool   // convert has seen a key of Kubernetes
+	memberFile string // source path, if it may be a member's database file
+	kubernetes bool   // whether convert has seen a Kubernetes key
 }
 
-// What became of an import.
+// Values of importResult.Result.
 const (
 	imported        = "imported"
 	alreadyImported = "already imported"
@@ -108,13 +108,13 @@ const (
 type importResult struct {
 	Result   string          `json:"result"`
 	Store    string          `json:"store"`
-	Key      string          `json:"key,omitempty"`       // of the snapshot
-	Size     int64           `json:"size,omitempty"`      // of the snapshot, in bytes
-	JumpedTo record.Revision `json:"jumped_to,omitempty"` // absent: etcd's revisions go on
+	Key      string          `json:"key,omitempty"`       // the snapshot's object key
+	Size     int64           `json:"size,omitempty"`      // snapshot size in bytes
+	JumpedTo record.Revision `json:"jumped_to,omitempty"` // zero if revisions continue from etcd's
 	Warnings []string        `json:"warnings,omitempty"`
 	etcdsnap.Summary
 
-	Encrypted string `json:"encrypted,omitempty"` // for which master key; absent: it is plain, or was there already
+	Encrypted string `json:"encrypted,omitempty"` // describes the master key; empty if unencrypted or already imported
 }
 
 // jumped notes that the cluster starts at rev, with no history before it.
@@ -166,14 +166,14 @@ func (im *etcdImport) options() etcdsnap.Options {
 	}
 }
 
-// compare finds out whether the snapshot that is there is of this very file.
+// compare checks whether the bucket's existing snapshot is an import of f.
 func (im *etcdImport) compare(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, there record.Revision) (result importResult, err error) {
 	st := snapshot.New(im.store, snapshot.Options{})
 	r, err := st.Open(ctx, there)
 	if err != nil {
 		return result, err
 	}
-	im.step("comparing with the snapshot that is there, at revision %d", there)
+	im.step("comparing with the existing snapshot at revision %d", there)
 	if there == plan.Start {
 		err = f.Same(ctx, plan, im.options(), r)
 	} else {
@@ -196,7 +196,7 @@ func (im *etcdImport) convert(ctx context.Context, f *etcdsnap.File, plan etcdsn
 	return importResult{Summary: s}, err
 }
 
-// rehearse converts everything, and writes nothing.
+// rehearse performs a dry run: it converts every record but writes nothing.
 func (im *etcdImport) rehearse(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (importResult, error) {
 	result, err := im.convert(ctx, f, plan, func(*record.Record) error { return nil })
 	if result.Result = dryRun; err != nil || !im.jump.when.Due(im.kubernetes) {
@@ -207,7 +207,8 @@ func (im *etcdImport) rehearse(ctx context.Context, f *etcdsnap.File, plan etcds
 	return result, err
 }
 
-// past is what is known of the old server. Its terms are not, but they are far below any that follow the clock.
+// past returns the highest position known from the old server. Its Raft terms are unknown, but are far below any epoch
+// derived from the clock.
 func (im *etcdImport) past(plan etcdsnap.Plan) restore.Past {
 	return im.jump.past.With(record.Pos{Epoch: etcdsnap.Epoch, Revision: plan.Start})
 }
@@ -252,19 +253,19 @@ func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsn
 	return result, nil
 }
 
-// warnings says what isn't as it was in etcd, beside what docs/migration.md says of all imports.
+// warnings describes how this import differs from the etcd source, beyond the general differences in docs/migration.md.
 func warnings(s *etcdsnap.Summary) (w []string) {
 	if s.Auth {
-		w = append(w, "etcd's users and roles are in force: they are here, too, with etcd_api etcd, beside certificates of role client and admin")
+		w = append(w, "etcd's users and roles are in force: with etcd_api etcd they also apply here, alongside client and admin certificates")
 	}
 	if s.KeysWithoutLease > 0 {
-		w = append(w, fmt.Sprintf("%d keys have a lease that etcd doesn't know any more: they are taken over without one and never expire", s.KeysWithoutLease))
+		w = append(w, fmt.Sprintf("%d keys have a lease that etcd doesn't know any more: they are imported without one and never expire", s.KeysWithoutLease))
 	}
 	if s.LeasesLeftOut > 0 {
 		w = append(w, fmt.Sprintf("%d leases have no keys and are left out, which does Kubernetes no harm: with etcd_api etcd all leases are kept, with their ids", s.LeasesLeftOut))
 	}
 	if s.Gaps > 0 && s.Start == s.Revision+1 { // after a jump no history is left anyway
-		w = append(w, fmt.Sprintf("the history has gaps (etcdutl snapshot restore --bump-revision makes them): it begins behind the last of them, at revision %d", s.Purged+1))
+		w = append(w, fmt.Sprintf("the history has gaps (etcdutl snapshot restore --bump-revision makes them): it begins after the last gap, at revision %d", s.Purged+1))
 	}
 	return w
 }

@@ -46,7 +46,7 @@ func etcdFile(t *testing.T, keys ...string) string {
 	return path
 }
 
-// emptyPlace is a cluster file and its empty bucket.
+// emptyPlace returns a cluster file and its empty bucket.
 func emptyPlace(t *testing.T) (config string, st objectstore.Store) {
 	t.Helper()
 	dir := t.TempDir()
@@ -101,7 +101,7 @@ func TestImportEtcd(t *testing.T) {
 	}
 }
 
-// TestImportNeedsAnEmptyBucket: whatever is there, it is named and nothing is written.
+// TestImportNeedsAnEmptyBucket checks that the error names any existing object, and that nothing is written.
 func TestImportNeedsAnEmptyBucket(t *testing.T) {
 	path := etcdFile(t, "a")
 	for _, there := range []string{
@@ -119,7 +119,7 @@ func TestImportNeedsAnEmptyBucket(t *testing.T) {
 			t.Errorf("with %s: %v", there, got)
 		}
 	}
-	// A snapshot alone, but a damaged one.
+	// The bucket holds only a damaged snapshot.
 	config, st := emptyPlace(t)
 	if _, err := st.Put(t.Context(), "snapshots/0000000000000000003.netsy", []byte("x"), objectstore.IfAbsent()); err != nil {
 		t.Fatal(err)
@@ -177,7 +177,7 @@ func TestExportEtcd(t *testing.T) {
 	}
 }
 
-// TestImportFromWhere: what can't be meant is refused before anything is read.
+// TestImportFromWhere checks that invalid source flags are rejected before anything is read.
 func TestImportFromWhere(t *testing.T) {
 	config, _ := emptyPlace(t)
 	for args, want := range map[string]string{
@@ -193,7 +193,7 @@ func TestImportFromWhere(t *testing.T) {
 		"--from https://old --user without-one": "NAME:PASSWORD",
 	} {
 		_, err := run(t, append([]string{"import", "etcd", "--config", config}, strings.Fields(args)...)...)
-		if err == nil || !strings.Contains(err.Error(), want) || ExitStatus(err) != exitUnjudged {
+		if err == nil || !strings.Contains(err.Error(), want) || ExitStatus(err) != exitInconclusive {
 			t.Errorf("%q: %v", args, err)
 		}
 	}

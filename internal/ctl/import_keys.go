@@ -20,9 +20,10 @@ func importKeysCommand() *cli.Command {
 		Name:      "keys",
 		Usage:     "write the keys of an exported file into a running cluster",
 		ArgsUsage: "FILE",
-		Description: `FILE comes from netsyctl export keys. The import shows a plan and asks, as netsyctl undo does. By default
-it only creates the keys that are missing. Keys keep their names, because Kubernetes binds encrypted
-values to them. Keys with a lease are left out. If it is interrupted, run it again.
+		Description: `FILE comes from netsyctl export keys. Like netsyctl undo, the command shows a plan and asks for
+confirmation. By default it only creates missing keys. Keys can't be renamed, because Kubernetes binds
+encrypted values to their key. Keys with a lease are skipped. If the command is interrupted, run it
+again.
 
   netsyctl import keys --bucket s3://staging/netsy tenant-a.netsy
   netsyctl import keys --bucket s3://staging/netsy --overwrite --dry-run tenant-a.netsy`,
@@ -49,12 +50,12 @@ func runImportKeys(c *cli.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	defer file.Close() // it is only read
+	defer file.Close() // opened read-only
 	fmt.Fprintf(c.App.ErrWriter, "reading %s\n", text.Printable(path))
 	keys := fileKeys{c, path, cmp.Or(c.String("from-encryption-key"), b.key)}
 	state, err := undo.LoadState(c.Context, file, keys, sel, c.String("temp-dir"))
 	if errors.Is(err, datafile.ErrKey) {
-		return fmt.Errorf("%s: %w; if the file has another master key than the cluster, give that as --from-encryption-key", path, err)
+		return fmt.Errorf("%s: %w; if the file has a different master key from the cluster, give that as --from-encryption-key", path, err)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

@@ -27,7 +27,7 @@ import (
 // opener opens the data of an import.
 type opener func(context.Context, *progress) (*etcdsnap.File, error)
 
-// etcdSource returns what opens the data that the flags name: a file, or a running server.
+// etcdSource returns an opener for the snapshot file or running server that the flags select.
 func etcdSource(c *cli.Context) (opener, error) {
 	path, from := c.String("snapshot"), c.String("from")
 	if (path == "") == (from == "") {
@@ -53,13 +53,13 @@ func etcdSource(c *cli.Context) (opener, error) {
 	}, nil
 }
 
-// retries are for a server that is away for a moment: all requests only read.
+// retries is a gRPC service config that tolerates brief outages. Retrying is safe because all requests are reads.
 const retries = `{"methodConfig": [{"name": [{}], "retryPolicy": {
 	"maxAttempts": 5, "initialBackoff": "0.5s", "maxBackoff": "5s", "backoffMultiplier": 3, "retryableStatusCodes": ["UNAVAILABLE"]}}]}`
 
-// liveEtcd returns what reads a running server.
+// liveEtcd returns an opener that reads from a running server.
 func liveEtcd(c *cli.Context, from string) (opener, error) {
-	target, creds, err := dialed(from, c.String("cacert"), c.String("cert"), c.String("key"))
+	target, creds, err := dialTarget(from, c.String("cacert"), c.String("cert"), c.String("key"))
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,7 @@ func liveEtcd(c *cli.Context, from string) (opener, error) {
 		o.Progress = func(n, of int64) { p.at("keys", n, of) }
 		f, err := etcdsnap.Fetch(ctx, conn, o)
 		if errors.Is(err, etcdsnap.ErrWentOn) {
-			err = fmt.Errorf("%w: stop what writes to it and import again, or leave out what came later with --revision", err)
+			err = fmt.Errorf("%w: stop all clients that write to it and import again, or ignore later writes with --revision", err)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", from, err)
@@ -95,8 +95,8 @@ func liveEtcd(c *cli.Context, from string) (opener, error) {
 	}, nil
 }
 
-// dialed returns gRPC's name for a server's URL, and with what its connection is protected.
-func dialed(from, caFile, certFile, keyFile string) (target string, _ credentials.TransportCredentials, _ error) {
+// dialTarget returns the gRPC target and transport credentials for a server's URL.
+func dialTarget(from, caFile, certFile, keyFile string) (target string, _ credentials.TransportCredentials, _ error) {
 	u, err := url.Parse(from)
 	switch {
 	case err != nil || u.Host == "" && u.Scheme != "unix":

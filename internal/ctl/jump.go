@@ -9,26 +9,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// jumpFlags say whether the revisions of a new cluster jump.
+// jumpFlags returns the flags that control whether a new cluster's revisions jump.
 func jumpFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.BoolFlag{Name: "bump-revision", Usage: "go on far above every revision that clients have seen, with all history compacted (the default for Kubernetes' keys)"},
-		&cli.BoolFlag{Name: "keep-revisions", Usage: "go on right after the last revision, and keep the history; every client that watches must be restarted"},
+		&cli.BoolFlag{Name: "bump-revision", Usage: "continue far above every revision that clients have seen, with all history compacted (the default for Kubernetes data)"},
+		&cli.BoolFlag{Name: "keep-revisions", Usage: "continue right after the last revision, and keep the history; every client that watches must be restarted"},
 		aboveRevisionFlag(),
 	}
 }
 
 func aboveRevisionFlag() cli.Flag {
-	return &cli.Int64Flag{Name: "above-revision", Usage: "jump, and above this `REVISION` too, which clients have seen elsewhere"}
+	return &cli.Int64Flag{Name: "above-revision", Usage: "make revisions jump above this `REVISION` too, if clients have seen it elsewhere"}
 }
 
-// jumpChoice is what jumpFlags say.
+// jumpChoice holds the parsed jumpFlags.
 type jumpChoice struct {
 	when restore.Jump
 	past restore.Past
 }
 
-// noArgsAfterBump is noArgs for a command with jumpFlags. It explains a habit from etcdutl, whose flag takes a number.
+// noArgsAfterBump is noArgs for commands with jumpFlags. It has a specific error for "--bump-revision N", which is
+// etcdutl's syntax.
 func noArgsAfterBump(c *cli.Context) error {
 	if c.Bool("bump-revision") && c.Args().Present() {
 		return wrongUse("--bump-revision takes no number (got %q), because Netsy finds out how far to jump; "+
@@ -53,11 +54,11 @@ func chosenJump(c *cli.Context) (jumpChoice, error) {
 	return j, nil
 }
 
-// warn tells somebody who has made no choice what it means that revisions did not jump.
+// warn explains the risk if revisions did not jump and the user did not ask for that.
 func (j jumpChoice) warn(c *cli.Context, jumpedTo record.Revision) {
 	if jumpedTo == 0 && j.when != restore.JumpNever {
 		fmt.Fprintln(c.App.ErrWriter, "warning: revisions don't jump. A client that has seen later ones may miss changes: restart all clients that watch, "+
-			"or begin again in an empty place with --bump-revision. --keep-revisions ends this warning.")
+			"or start over in an empty bucket with --bump-revision. --keep-revisions silences this warning.")
 	}
 }
 

@@ -39,7 +39,7 @@ func TestRestoreJumpFlags(t *testing.T) {
 		verifytest.SoundDir(t, into)
 	}
 	for _, flags := range []string{"--to-revision 9 --keep-revisions --bump-revision", "--to-revision 9 --above-revision -1", "--to-time 1700000000"} {
-		if _, err := run(t, append([]string{"restore", "--config", k.config, "--dry-run"}, strings.Fields(flags)...)...); ExitStatus(err) != exitUnjudged {
+		if _, err := run(t, append([]string{"restore", "--config", k.config, "--dry-run"}, strings.Fields(flags)...)...); ExitStatus(err) != exitInconclusive {
 			t.Errorf("%q: %v", flags, err)
 		}
 	}

@@ -21,24 +21,24 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// How restore, rescue, import and export encrypt what they make.
+// Encryption of the output of restore, rescue, import and export.
 
 func newKeysFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "into-encryption-key",
 			Usage: "encrypt the result with this master key: a key `FILE` or unix://SOCKET (default: with the source's master keys)"},
-		&cli.BoolFlag{Name: "into-plain", Usage: "don't encrypt the result, although the source is encrypted"},
+		&cli.BoolFlag{Name: "into-plain", Usage: "don't encrypt the result, even if the source is encrypted"},
 	}
 }
 
-// newKeys says which master keys open a new history. With neither field it is plain.
+// newKeys selects the master keys of a new history. The zero value means no encryption.
 type newKeys struct {
-	inherited *keyring.Ring  // the source's, all of whose master keys open the result
-	master    keyring.Master // the only one that opens the result
+	inherited *keyring.Ring  // the source's keyring; all its master keys open the result
+	master    keyring.Master // the only master key of the result
 }
 
-// chooseKeys decides how a result is encrypted. source is the keyring of what the result is made from, or nil, and
-// sourceKey is the setting that was given for it. configured is the master key in the new cluster's own file.
+// chooseKeys decides how a result is encrypted. source is the source's keyring, or nil, and sourceKey is the master key
+// given for it. configured is the master key in the new cluster file.
 func chooseKeys(c *cli.Context, source *keyring.Ring, sourceKey, configured string) (k newKeys, err error) {
 	own := cmp.Or(c.String("into-encryption-key"), configured)
 	switch plain := c.Bool("into-plain"); {
@@ -54,7 +54,7 @@ func chooseKeys(c *cli.Context, source *keyring.Ring, sourceKey, configured stri
 		return k, fmt.Errorf("%w; or name another key for the result with --into-encryption-key, or choose --into-plain",
 			&keyring.WrongKeyError{Needed: source.Document().Masters})
 	}
-	// A master key that the source knows brings the others along, above all the recovery key.
+	// If the key opens the source's keyring, inherit all of its master keys, most importantly the recovery key.
 	switch ring, err := keyring.OpenBytes(c.Context, source.Document().Bytes(), k.master); {
 	case err == nil:
 		return newKeys{inherited: ring}, nil
@@ -73,7 +73,7 @@ func keysLike(c *cli.Context, source objectstore.Store, configured string) (newK
 		ring = nil
 	case err != nil:
 		return newKeys{}, err
-	case ring.MasterID() == "": // without a master key the source can't be read, whatever the result is to be
+	case ring.MasterID() == "": // the source is unreadable without a master key, even for an unencrypted result
 		return newKeys{}, &keyring.WrongKeyError{Needed: ring.Document().Masters}
 	}
 	return chooseKeys(c, ring, chosen(c).MasterKey(), configured)
@@ -91,7 +91,7 @@ func keysLikeDisk(c *cli.Context, disk recovery.Disk, configured string) (newKey
 	return chooseKeys(c, ring, chosen(c).GivenKey(), configured)
 }
 
-// String says which master keys open the result, or "" if it is plain.
+// String describes the result's master keys. It returns "" if the result is unencrypted.
 func (k newKeys) String() string {
 	switch {
 	case k.inherited != nil:
@@ -102,7 +102,7 @@ func (k newKeys) String() string {
 	return ""
 }
 
-// install makes the keyring in an empty bucket, and returns the bucket with its keys.
+// install creates the keyring in an empty bucket, and returns a store that uses it.
 func (k newKeys) install(ctx context.Context, st objectstore.Store) (objectstore.Store, error) {
 	var ring *keyring.Ring
 	var err error
@@ -112,7 +112,7 @@ func (k newKeys) install(ctx context.Context, st objectstore.Store) (objectstore
 	case k.master != nil:
 		ring, err = keyring.Create(ctx, st, k.master)
 	default:
-		return keyring.OpenReadOnly(ctx, st, ""), nil // which refuses a plain file beside a keyring
+		return keyring.OpenReadOnly(ctx, st, ""), nil // rejects unencrypted files if the bucket has a keyring
 	}
 	if err != nil {
 		return nil, fmt.Errorf("making the keyring of %s: %w", st, err)
@@ -123,7 +123,7 @@ func (k newKeys) install(ctx context.Context, st objectstore.Store) (objectstore
 	return encryption.With(st, ring), nil
 }
 
-// keyringSuffix, after the name of an encrypted data file that lies outside a bucket, names the file's keyring.
+// keyringSuffix is appended to the path of a standalone encrypted data file to name its keyring.
 const keyringSuffix = target.KeyringSuffix
 
 // writeFile writes a draft to a new file, and its keyring beside it. It returns the size of the file.

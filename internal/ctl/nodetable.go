@@ -24,7 +24,7 @@ func nodeTable(w io.Writer, nodes []clusterview.Node, columns ...string) {
 	}
 }
 
-// nodeCells returns what is known about a node, by the columns' headings.
+// nodeCells returns a node's table cells, keyed by column heading.
 func nodeCells(n *clusterview.Node) map[string]string {
 	cells := map[string]string{
 		"NODE": n.NodeID, "INCARNATION": n.Incarnation, "ROLE": roles(n), "VERSION": n.Version,
@@ -44,8 +44,8 @@ func nodeCells(n *clusterview.Node) map[string]string {
 	return cells
 }
 
-// clientURLs returns where etcd's clients reach a node. Client listeners go first, because the client port takes only
-// Netsy's own certificates, and without a CA no client has one.
+// clientURLs returns the URLs for etcd clients. It prefers client listeners, because the client port accepts only Netsy
+// certificates, which no client has in a cluster without a CA.
 func clientURLs(n *clusterview.Node) string {
 	if !n.Registered {
 		return "not registered"
@@ -53,7 +53,7 @@ func clientURLs(n *clusterview.Node) string {
 	return cmp.Or(strings.Join(n.ListenerURLs, ","), strings.Join(n.ClientURLs, ","))
 }
 
-// nodeHealth returns what a node says about itself, or why it says nothing.
+// nodeHealth returns the health that a node reports, or the reason why it is unknown.
 func nodeHealth(n *clusterview.Node) (health, note string) {
 	switch s := n.State; {
 	case !n.Registered:

@@ -25,13 +25,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// observation is what status, verify and recover give to the diagnosis.
+// observation is the input to the diagnosis in status, verify and recover.
 type observation struct {
 	*findings.Observation
-	unasked error // why the nodes were not asked; nil: they were
+	unasked error // why the nodes were not queried, or nil if they were
 }
 
-// observe reads the bucket's documents, and asks the nodes if it may. A bucket without a cluster is no error.
+// observe reads the bucket's documents, and queries the nodes if it has credentials. A bucket without a cluster is not
+// an error.
 func (b *clusterBucket) observe(c *cli.Context) (o observation, err error) {
 	var ask clusterview.Ask
 	d, unasked := dialer(c, b.clusterID)
@@ -67,8 +68,8 @@ func (b *clusterBucket) observe(c *cli.Context) (o observation, err error) {
 	return o, nil
 }
 
-// compareClocks measures the clocks of this machine and of the nodes that refuse it. A clock that can't be measured
-// counts as right.
+// compareClocks measures the clock skew of this machine and of the nodes that reject its certificate. Skew that can't
+// be measured is treated as zero.
 func (b *clusterBucket) compareClocks(ctx context.Context, o *findings.Observation, own identity.Identity) {
 	o.OwnClockAhead, _ = trust.ClockAhead(ctx, b.store, own)
 	o.ClockAhead = map[string]time.Duration{}
@@ -95,7 +96,7 @@ func (b *clusterBucket) asCopy(ctx context.Context) *findings.Copy {
 	return &findings.Copy{Source: marker.Source, Moving: moving}
 }
 
-// observeDisk reads what the data directory of a stopped node remembers of its bucket.
+// observeDisk reads the last bucket state recorded in a stopped node's data directory.
 func observeDisk(ctx context.Context, dir string) (d *findings.Disk, err error) {
 	d = &findings.Disk{}
 	if d.Dir, err = filepath.Abs(dir); err != nil {
@@ -118,7 +119,7 @@ func findingsTable(w io.Writer, found []findings.Finding) {
 	}
 }
 
-// diagnosedError is the error of a command that can't go on because of a finding.
+// diagnosedError reports a finding that prevents a command from continuing.
 type diagnosedError struct{ findings.Finding }
 
 func (e *diagnosedError) Error() string { return e.String() }

@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// What -o takes.
+// Values of the --output flag.
 const (
 	formatTable = "table"
 	formatJSON  = "json"
@@ -26,7 +26,6 @@ const (
 
 var outputFormats = []string{formatTable, formatJSON, formatYAML}
 
-// outputFlag is on every command that has something to show.
 func outputFlag() cli.Flag {
 	return flags.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: formatTable, Usage: "table, json or yaml",
 		Action: func(_ *cli.Context, v string) error {
@@ -37,11 +36,11 @@ func outputFlag() cli.Flag {
 		}})
 }
 
-// forPeople says whether the output is the table. What is for programs is one document,
-// and nothing beside it.
-func forPeople(c *cli.Context) bool { return c.String("output") == formatTable }
+// isTableOutput reports whether the output format is a table. JSON and YAML output must be a single document with no
+// other text.
+func isTableOutput(c *cli.Context) bool { return c.String("output") == formatTable }
 
-// show writes v as JSON or YAML, or as the table that the function makes of it.
+// show prints v as JSON or YAML, or calls table, depending on --output.
 func show(c *cli.Context, v any, table func(w io.Writer)) error {
 	switch c.String("output") {
 	case formatJSON:
@@ -68,8 +67,7 @@ func writeJSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// writeYAML writes what the JSON says, field by field in the same order. Numbers keep all
-// digits.
+// writeYAML writes v's JSON encoding as YAML, preserving field order and numeric precision.
 func writeYAML(w io.Writer, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -89,7 +87,7 @@ func writeYAML(w io.Writer, v any) error {
 	return out.Close()
 }
 
-// yamlOf makes a node of the next JSON value.
+// yamlOf converts the next JSON value to a YAML node.
 func yamlOf(d *json.Decoder) (*yaml.Node, error) {
 	t, err := d.Token()
 	if err != nil {
@@ -102,13 +100,13 @@ func yamlOf(d *json.Decoder) (*yaml.Node, error) {
 			n.Kind = yaml.SequenceNode
 		}
 		for d.More() {
-			x, err := yamlOf(d) // of an object: keys and values in turn
+			x, err := yamlOf(d) // in an object, keys and values alternate
 			if err != nil {
 				return nil, err
 			}
 			n.Content = append(n.Content, x)
 		}
-		_, err := d.Token() // the end
+		_, err := d.Token() // closing delimiter
 		return n, err
 	case json.Number:
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: t.String()}, nil
@@ -119,8 +117,8 @@ func yamlOf(d *json.Decoder) (*yaml.Node, error) {
 	return n, n.Encode(t)
 }
 
-// yamlString leaves the quotes to the library, which knows what would read as something
-// else; what can't be seen is written with escapes.
+// yamlString escapes strings with unprintable characters. For other strings, the library decides whether quotes are
+// needed.
 func yamlString(s string) (*yaml.Node, error) {
 	n := &yaml.Node{}
 	if strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {

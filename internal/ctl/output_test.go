@@ -33,7 +33,7 @@ func TestYAMLIsTheJSON(t *testing.T) {
 	}
 }
 
-// Whatever is shown, YAML and JSON say the same.
+// YAML and JSON output decode to the same value.
 func TestYAMLRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		v := rapid.MapOf(rapid.String(), rapid.SliceOf(rapid.String())).Draw(t, "v")
@@ -51,7 +51,7 @@ func TestYAMLRoundTrip(t *testing.T) {
 		if err := json.Unmarshal(j.Bytes(), &fromJ); err != nil {
 			t.Fatal(err)
 		}
-		for k := range fromJ { // nil and empty are told apart by neither test
+		for k := range fromJ { // treat nil and empty slices as equal
 			if len(fromJ[k]) == 0 && len(fromY[k]) == 0 {
 				delete(fromJ, k)
 				delete(fromY, k)

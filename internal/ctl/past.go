@@ -24,7 +24,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What the commands share that read a cluster's past: history, get, diff, du, undo and export.
+// Helpers for the commands that read a cluster's history: history, get, diff, du, undo and export.
 
 // pastFlags returns a command's own flags, followed by those that name the bucket and reach the nodes.
 func pastFlags(own ...cli.Flag) []cli.Flag {
@@ -33,7 +33,7 @@ func pastFlags(own ...cli.Flag) []cli.Flag {
 
 func selectionFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "prefix", Usage: "only the keys that begin with it"},
+		&cli.StringFlag{Name: "prefix", Usage: "only keys with this prefix"},
 		&cli.StringFlag{Name: "namespace", Aliases: []string{"n"}, Usage: "only the objects of this Kubernetes namespace"},
 	}
 }
@@ -57,7 +57,7 @@ func refuseReserved(key string) error {
 }
 
 func showSecretsFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "show-secrets", Usage: "also show the values of Kubernetes' Secrets"}
+	return &cli.BoolFlag{Name: "show-secrets", Usage: "also show the values of Kubernetes Secrets"}
 }
 
 // notNegative refuses a negative number in any of the flags.
@@ -70,7 +70,7 @@ func notNegative(c *cli.Context, flags ...string) error {
 	return nil
 }
 
-// past is a history that a command reads.
+// past gives a command access to a cluster's history.
 type past struct {
 	*progress
 	c   *cli.Context
@@ -95,7 +95,7 @@ func pastOf(c *cli.Context, st objectstore.Store, clusterID string) *past {
 	return p
 }
 
-// moment resolves the value of a flag. A flag that is not given, like "now", is the end of the history.
+// moment resolves a flag's value. An unset flag and "now" both mean the end of the history.
 func (p *past) moment(flag string) (t replay.Target, err error) {
 	if !p.c.IsSet(flag) {
 		return t, nil
@@ -117,8 +117,8 @@ func warnIfFuture(c *cli.Context, m replay.Moment, st objectstore.Store) {
 	}
 }
 
-// nodesTail returns what asks a cluster's nodes for the writes that are not in the bucket yet. It returns nil if there
-// can be none. Call it before the bucket is listed, because it reads how the cluster commits.
+// nodesTail returns a Tail that fetches writes not yet in the bucket from the nodes, or nil if the durability mode
+// rules out such writes. Call it before listing the bucket, because it reads that mode.
 func nodesTail(c *cli.Context, st objectstore.Store, clusterID string) replay.Tail {
 	cluster, err := sourceCluster(c.Context, st, clusterID)
 	if errors.Is(err, registry.ErrNotFound) || err == nil && cluster.Durability.Mode != registry.ModeQuorum {
@@ -153,7 +153,7 @@ func nodesTail(c *cli.Context, st objectstore.Store, clusterID string) replay.Ta
 	}
 }
 
-// primaryFirst returns the registered nodes, of which there is at least one.
+// primaryFirst returns the registered nodes, with the Primary first. It fails if there are none.
 func primaryFirst(ctx context.Context, reg *registry.Registry, cluster registry.Cluster) ([]registry.Node, error) {
 	nodes, _, err := reg.NewNodeList().Refresh(ctx) // netsyctl status reports the registrations that can't be read
 	if err == nil && len(nodes) == 0 {
@@ -202,7 +202,7 @@ func recordsAfter(ctx context.Context, d peer.Dialer, n registry.Node, after rec
 	return err
 }
 
-// tailWarnings warns if a read has needed the nodes' last writes, and couldn't get them.
+// tailWarnings returns a warning if the latest writes could not be fetched from the nodes.
 func tailWarnings(err error) []string {
 	if err == nil {
 		return nil
@@ -215,10 +215,10 @@ func readWarnings(read replay.Result) []string {
 	return append(read.Warnings, tailWarnings(read.TailErr)...)
 }
 
-// warnPeople writes warnings after a table. JSON and YAML have them in a field.
-func warnPeople(c *cli.Context, warnings []string) {
+// printWarnings writes warnings to stderr for table output. JSON and YAML output has a field for them.
+func printWarnings(c *cli.Context, warnings []string) {
 	for _, warning := range warnings {
-		if forPeople(c) {
+		if isTableOutput(c) {
 			fmt.Fprintln(c.App.ErrWriter, "warning:", complete(c, text.Printable(warning)))
 		}
 	}
@@ -239,7 +239,7 @@ func pointText(p replay.Point) string {
 	return fmt.Sprintf("revision %d (%s)", p.Revision, showTime(p.Time))
 }
 
-// objectText returns a Kubernetes object as kubectl's users name it, and any other key as it is.
+// objectText formats a Kubernetes object as "Kind namespace/name", and any other key verbatim.
 func objectText(n query.Name) string {
 	switch {
 	case n.Kind == "":
@@ -250,7 +250,7 @@ func objectText(n query.Name) string {
 	return text.Printable(n.Kind + " " + n.Namespace + "/" + n.Name)
 }
 
-// limited returns the first items, and how many it has left off. A limit of 0 means all.
+// limited returns the first limit items and the number omitted. A limit of 0 means no limit.
 func limited[T any](items []T, limit int) ([]T, int) {
 	if limit == 0 || len(items) <= limit {
 		return items, 0

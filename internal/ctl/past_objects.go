@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
-// How history, get, diff and undo take the name of an object, and show its fields.
+// Object arguments and field output for history, get, diff and undo.
 
 func objectNamespaceFlag() cli.Flag {
 	return &cli.StringFlag{Name: "namespace", Aliases: []string{"n"}, Usage: `the namespace of TYPE/NAME (default: "default")`}
@@ -46,8 +46,8 @@ func selectionWithObject(c *cli.Context) (query.Selection, error) {
 // fieldsShown is the number of changed fields that a table shows for one change.
 const fieldsShown = 20
 
-// fieldLines returns lines such as "spec.replicas: 3 → 0". A status with many changes gets one line, or it would bury
-// what a person has changed.
+// fieldLines returns lines such as "spec.replicas: 3 → 0". Numerous status changes are collapsed into one line, so that
+// they don't bury the user's edits.
 func fieldLines(all []query.Field) (lines []string) {
 	const statusShown = 2
 	fields := slices.DeleteFunc(slices.Clone(all), func(f query.Field) bool { return strings.HasPrefix(f.Path, "status.") })

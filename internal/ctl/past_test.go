@@ -27,13 +27,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// pastLab is a real cluster to look back on.
+// pastLab is a real cluster for testing the history commands.
 type pastLab struct {
 	t     *testing.T
 	c     *devcluster.Cluster
 	kv    pb.KVClient
 	flags []string
-	input io.Reader // of the next command
+	input io.Reader // stdin of the next command
 }
 
 func newPastLab(t *testing.T, nodes int, profile etcdapi.Profile) *pastLab {
@@ -135,7 +135,7 @@ func (l *pastLab) fails(says, command string, args ...string) {
 	}
 }
 
-// takeBack runs the command line with which an undo or an import has ended.
+// takeBack runs the take-back command printed by an undo or an import.
 func (l *pastLab) takeBack(out string) {
 	l.t.Helper()
 	_, line, _ := strings.Cut(out, "To take this back: netsyctl undo ")
@@ -387,7 +387,7 @@ func TestUndoLongDeletion(t *testing.T) {
 	l.has(map[string]string{key: intact, "/other": "2"})
 }
 
-// A pin is all that is left of its moment.
+// Only the pin still covers the requested moment.
 func TestDiffSincePin(t *testing.T) {
 	k := keep(t)
 	mustRun(t, "pin", "add", "--config", k.config, "--at", "6", "before")
@@ -410,7 +410,7 @@ func TestPastWrongUse(t *testing.T) {
 		{"undo", "--prefix", "/a", "--to-revision", "0"}, {"undo", "/a", "--delete-new"}, {"undo", "/a", "--at", "3", "--deletion", "4"},
 		{"undo", "/a", "--deletion", "5-4"}, {"undo", "/a", "--take-back", "4"}, {"undo", "--take-back", "4,3"}, {"undo", "--since", "now"},
 	} {
-		if _, err := run(t, slices.Concat(args[:1], []string{"--config", config}, args[1:])...); ExitStatus(err) != exitUnjudged {
+		if _, err := run(t, slices.Concat(args[:1], []string{"--config", config}, args[1:])...); ExitStatus(err) != exitInconclusive {
 			t.Errorf("%q: %v", args, err)
 		}
 	}

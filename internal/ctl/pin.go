@@ -24,8 +24,9 @@ import (
 func pinCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "pin",
-		Usage: "keep a moment under a name, for longer than other history",
-		Description: `A pin is a snapshot of its own in the bucket. Its name serves wherever a command takes a moment.
+		Usage: "keep a named point in time beyond the normal retention",
+		Description: `A pin is a separate snapshot in the bucket. You can use its name wherever a command takes a point in
+time.
 
   netsyctl pin add --bucket s3://prod/netsy before-upgrade
   netsyctl restore --bucket s3://prod/netsy --at before-upgrade --dry-run`,
@@ -36,18 +37,18 @@ func pinCommand() *cli.Command {
 func pinAddCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "add",
-		Usage:     "pin the present moment, or an earlier one",
+		Usage:     "pin the current state or an earlier one",
 		ArgsUsage: "NAME",
-		Description: `Writes the data as it was at that moment into one object, and reads it back. The compactor deletes the
-pin once it has expired by the object store's clock. The newest writes come from a node, if one
-can be asked; otherwise there is a warning.
+		Description: `Writes the state at that time to a single object, and verifies it by reading it back. The compactor
+deletes the pin once it has expired, according to the object store's clock. The newest writes are fetched
+from a node; if none is reachable, the command prints a warning.
 
   netsyctl pin add --bucket s3://prod/netsy before-upgrade
   netsyctl pin add --bucket s3://prod/netsy --at "2h ago" --expires-in 90d incident-4711`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
 			&cli.StringFlag{Name: "at", Value: "now", Usage: "the `MOMENT`: " + replay.MomentForms},
 			&cli.StringFlag{Name: "expires-in", Value: "30d", Usage: "how long the pin is kept, such as 12h or 90d"},
-			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of three times the size of the data (default: the system's)"}),
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files; needs room for three copies of the data (default: the system's)"}),
 		Action: runPinAdd,
 	}
 }
@@ -56,7 +57,7 @@ can be asked; otherwise there is a warning.
 type pinRow struct {
 	Name     string          `json:"name"`
 	Revision record.Revision `json:"revision"`
-	Time     time.Time       `json:"time"`       // of that revision
+	Time     time.Time       `json:"time"`       // timestamp of Revision
 	Expires  time.Time       `json:"expires_at"` // by the store's clock
 	Expired  bool            `json:"expired"`    // the compactor will delete it
 	Size     int64           `json:"size"`
@@ -91,7 +92,7 @@ func (o *pinsOutput) table(w io.Writer) {
 	}
 }
 
-// pinName returns a name as pins have it. Case doesn't matter.
+// pinName validates a pin name and converts it to lower case.
 func pinName(text string) (string, error) {
 	name := strings.ToLower(text)
 	if err := bucket.CheckPinName(name); err != nil {
@@ -146,8 +147,8 @@ func runPinAdd(c *cli.Context) error {
 	return showChange(c, out, out.table)
 }
 
-// addPin makes a pin as a restore makes its snapshot. So the pin holds exactly its moment, or there is an error,
-// whatever the compactor frees meanwhile.
+// addPin builds a pin the same way restore builds a snapshot. Even if the compactor frees chunks concurrently, it
+// either captures exactly the requested moment or fails.
 func (b *clusterBucket) addPin(c *cli.Context, name string, at replay.Moment, lifetime time.Duration) (_ bucket.Pin, warnings []string, err error) {
 	ctx, p := c.Context, &progress{w: c.App.ErrWriter}
 	cluster, err := b.readCluster(ctx)

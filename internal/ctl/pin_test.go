@@ -37,7 +37,7 @@ func TestPins(t *testing.T) {
 		t.Errorf("status:\n%s", out)
 	}
 
-	// Whatever a compactor frees, the pin is left.
+	// The pin survives the deletion of all chunks and snapshots.
 	if err := errors.Join(os.RemoveAll(filepath.Join(k.dir, "chunks")), os.RemoveAll(filepath.Join(k.dir, "snapshots"))); err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func TestPins(t *testing.T) {
 		}
 	}
 	for _, bad := range [][]string{{"../x"}, {"4711"}, {"now"}, {"--expires-in", "0s", "a"}, {"--expires-in", "99999d", "a"}, {"--at", "10m", "a"}, {}} {
-		if _, err := run(t, append([]string{"pin", "add", "--config", k.config}, bad...)...); ExitStatus(err) != exitUnjudged {
+		if _, err := run(t, append([]string{"pin", "add", "--config", k.config}, bad...)...); ExitStatus(err) != exitInconclusive {
 			t.Errorf("%v: %v", bad, err)
 		}
 	}
@@ -90,7 +90,7 @@ func TestVerifyRecentLeavesOutWhatOnlyRestoresNeed(t *testing.T) {
 	}
 }
 
-// Each moment that status shows can be restored by the time that it prints.
+// Every time that status prints as restorable is accepted by restore.
 func TestMomentsOfStatusCanBeRestored(t *testing.T) {
 	k := keep(t)
 	mustRun(t, "pin", "add", "--config", k.config, "--at", "5", "early")

@@ -7,18 +7,17 @@ import (
 	"time"
 )
 
-// progressInterval is how often a long command says how far it is.
+// progressInterval is the minimum time between progress updates.
 const progressInterval = 2 * time.Second
 
-// progress writes lines for people about how far a command is, not too many of them. It
-// may be used concurrently.
+// progress prints rate-limited progress messages. It is safe for concurrent use.
 type progress struct {
 	w    io.Writer
 	mu   sync.Mutex
 	last time.Time
 }
 
-// step says what begins now.
+// step announces a new step.
 func (p *progress) step(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -26,7 +25,7 @@ func (p *progress) step(format string, args ...any) {
 	fmt.Fprintf(p.w, format+"\n", args...)
 }
 
-// at says how far the step is.
+// at reports that n items are done. of is the total, or 0 if unknown.
 func (p *progress) at(what string, n, of int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

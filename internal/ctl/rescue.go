@@ -22,26 +22,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// defaultPeerPort is that of NETSY_BIND_PEER.
+// defaultPeerPort matches the default of NETSY_BIND_PEER.
 const defaultPeerPort = "2381"
 
 func rescueCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "rescue",
-		Usage: "make a new bucket from one node's disk, when the old bucket is gone",
-		Description: `Copies all that one node holds, with leases, users and quotas, into an empty bucket or prefix; a cluster
-that you start there begins with it. It needs no data of the old bucket, and changes nothing on the node.
+		Usage: "seed a new bucket from one node's disk when the old bucket is lost",
+		Description: `Copies all of one node's data, including leases, users and quotas, into an empty bucket or prefix, where
+you can then start a new cluster. It needs no data from the old bucket, and does not modify the node. If
+all nodes are still running, use netsyctl cluster recover instead, which rebuilds the old bucket in place
+without data loss.
 
-Writes that this node had not received are missing. If several disks are left, look at each with
---dry-run, and take the one with the highest epoch, and among those the highest revision. Revisions
-jump far above all that clients have seen, so kube-apiserver may keep running.
+Writes that this node never received are missing. If several disks survive, inspect each with --dry-run
+and pick the highest epoch, then the highest revision. Revisions jump far above any that clients have
+seen, so kube-apiserver can keep running.
 
---from-node needs an admin's certificate, or without a CA the node's bucket, which may be empty.
---from-data-dir needs only permission to read the directory,
-whose node may be stopped, or running without a bucket. If all nodes still run, netsyctl cluster recover
-rebuilds the old bucket in place, and loses nothing.
+With --from-node, you need an admin certificate or, in a cluster without a CA, access to the node's
+bucket, which may be empty. With --from-data-dir, you only need read access to the directory. Its node
+can be stopped, or running without a bucket.
 
-A node's disk is not encrypted. If its bucket was, give the master key: the new bucket is encrypted, too.
+A node's disk is not encrypted. If the old bucket was, pass the master key to encrypt the new one too.
 
   netsyctl rescue --from-data-dir /var/lib/netsy --into s3://netsy-2/prod
   netsyctl rescue --bucket s3://prod/netsy --from-node node-2:2381 --into s3://prod/netsy-2`,
@@ -52,7 +53,7 @@ A node's disk is not encrypted. If its bucket was, give the master key: the new 
 			clusterFileFlag(),
 			aboveRevisionFlag(),
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what the disk holds, and write nothing"},
-			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of three times the size of the data (default: the system's)"},
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files; needs room for three copies of the data (default: the system's)"},
 			outputFlag(),
 		}),
 		Action: runRescue,
@@ -63,21 +64,21 @@ type rescueResult struct {
 	Result   string          `json:"result"`
 	NodeID   string          `json:"node_id"`
 	Into     string          `json:"into,omitempty"`
-	Key      string          `json:"key,omitempty"` // of the snapshot; of a file: that it would have in a bucket
-	Revision record.Revision `json:"revision"`      // the last one on the disk
+	Key      string          `json:"key,omitempty"` // the snapshot's object key, even if it was written to a file
+	Revision record.Revision `json:"revision"`      // the last revision on the disk
 	Epoch    record.Epoch    `json:"epoch"`
 	Time     time.Time       `json:"time"`
 	JumpedTo record.Revision `json:"jumped_to"`
 	Keys     int             `json:"keys"`
 	Leases   int             `json:"leases"`
 	Users    int             `json:"users"`
-	Quotas   int             `json:"quotas"` // of roles
+	Quotas   int             `json:"quotas"` // number of roles with a quota
 	Missing  string          `json:"may_be_missing"`
 	Warnings []string        `json:"warnings,omitempty"`
 
-	Encrypted string `json:"encrypted,omitempty"` // for which master keys; absent: it is plain
+	Encrypted string `json:"encrypted,omitempty"` // describes the master keys; empty if unencrypted
 
-	file bool // it went into a file
+	file bool // the destination is a file
 }
 
 func runRescue(c *cli.Context) (err error) {
@@ -104,7 +105,7 @@ func runRescue(c *cli.Context) (err error) {
 		return err
 	}
 	result, err := describeDisk(disk)
-	if err == nil && !c.Bool("dry-run") { // disks are compared without a key
+	if err == nil && !c.Bool("dry-run") { // a dry run needs no key
 		into.keys, err = keysLikeDisk(c, disk, into.key)
 	}
 	if err != nil {
@@ -168,7 +169,7 @@ func rescueDialer(c *cli.Context) (d peer.Dialer, err error) {
 		"or create the bucket again, wait 30 s, and name it with --bucket. With a CA, give --tls-ca, --tls-cert and --tls-key", cause)
 }
 
-// readNode asks whichever node of the cluster answers at an address.
+// readNode copies the disk of whichever cluster node listens at address.
 func readNode(c *cli.Context, address string) (recovery.Disk, error) {
 	d, err := rescueDialer(c)
 	if err != nil {
@@ -190,7 +191,7 @@ func readNode(c *cli.Context, address string) (recovery.Disk, error) {
 	return disk, nil
 }
 
-// describeDisk says where a disk's history ends, and what may lie beyond.
+// describeDisk reports where a disk's history ends and which writes may be missing.
 func describeDisk(disk recovery.Disk) (*rescueResult, error) {
 	last := disk.Info().Last
 	r := &rescueResult{Result: dryRun, NodeID: disk.NodeID, Revision: last.Revision, Epoch: last.Epoch}
@@ -205,7 +206,7 @@ func describeDisk(disk recovery.Disk) (*rescueResult, error) {
 	return r, err
 }
 
-// count counts what the new cluster begins with. d has jumped, so it holds each key once.
+// count tallies the keys, leases, users and quotas in d. After the jump, d holds only one version of each key.
 func (r *rescueResult) count(d *snapshot.Draft) error {
 	leases := map[int64]bool{}
 	err := d.Each(func(rec *record.Record) error {

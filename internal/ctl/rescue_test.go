@@ -42,12 +42,12 @@ func orPanic[T any](v T, err error) T {
 	return v
 }
 
-// filesIn returns the time and the contents of everything in a directory.
+// filesIn returns the modification time and contents of every entry under dir.
 func filesIn(t *testing.T, dir string) map[string]string {
 	files := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if err == nil {
-			b, _ := os.ReadFile(path) // a directory has none
+			b, _ := os.ReadFile(path) // fails for directories, which is fine
 			files[path] = fmt.Sprint(orPanic(e.Info()).ModTime(), string(b))
 		}
 		return err
@@ -68,7 +68,7 @@ func TestRescue(t *testing.T) {
 	orPanic(auth.RoleAdd(ctx, &clientpb.AuthRoleAddRequest{Name: "tenant"}))
 	orPanic(auth.UserAdd(ctx, &clientpb.AuthUserAddRequest{Name: "alice", Password: "secret"}))
 	orPanic(runOn(t, old, old, "quota set", "--writes", "5", "tenant"))
-	// So much is overwritten and compacted at once that the node drops it early.
+	// Overwrite and compact enough data that the node purges it early.
 	orPanic(keys.Put(ctx, &clientpb.PutRequest{Key: []byte("k"), Value: make([]byte, 1<<20)}))
 	compacted := orPanic(keys.Put(ctx, &clientpb.PutRequest{Key: []byte("k"), Value: []byte("v")})).Header.Revision
 	orPanic(keys.Compact(ctx, &clientpb.CompactionRequest{Revision: compacted, Physical: true}))
@@ -94,7 +94,7 @@ func TestRescue(t *testing.T) {
 	fromNode := rescue("--from-node", nodes[0].PeerURLs[0], "--tls-ca", admin.CA, "--tls-cert", admin.Cert, "--tls-key", admin.Key)
 	rescue("--from-data-dir", data)
 	conn.Close()
-	_ = old.Close() // it misses its bucket
+	_ = old.Close() // may fail, because its bucket is gone
 	before := filesIn(t, data)
 	fromDir := rescue("--from-data-dir", data)
 	if !maps.Equal(before, filesIn(t, data)) {
@@ -132,7 +132,7 @@ func TestRescueRefuses(t *testing.T) {
 	}
 	for says, args := range map[string][]string{
 		"from which disk":      {"--dry-run"},
-		"where to":             {"--from-data-dir", garbage},
+		"no destination":       {"--from-data-dir", garbage},
 		"there is no netsy.db": {"--dry-run", "--from-data-dir", t.TempDir()},
 		"not a database":       {"--dry-run", "--from-data-dir", garbage},
 		"with --from-data-dir": {"--dry-run", "--from-node", "127.0.0.1:1"},

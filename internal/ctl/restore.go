@@ -30,21 +30,21 @@ import (
 func restoreCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "restore",
-		Usage: "begin a new cluster with a cluster's history up to a revision or a time",
-		Description: `Writes one snapshot into an empty bucket or prefix; a cluster that you start there begins with it. The
-source is only read, and its cluster may run, but the two must never serve the same clients.
+		Usage: "create a new cluster from the history up to a revision or a time",
+		Description: `Writes one snapshot into an empty bucket or prefix, where you can then start a new cluster. The source is
+only read and its cluster can keep running, but the two clusters must never serve the same clients.
 
-The result ends before the first record that was written after the time. Times are by the Primaries'
-clocks, checked against the object store's: where they disagree there is a warning. Writes that aren't
-in the bucket yet come from a node; if none can be asked, they are left out with a warning. If history no
-longer reaches the point that you want, the message names the nearest ones left.
+The result ends before the first record written after the given time. Timestamps come from the Primaries'
+clocks; the command warns if they disagree with the object store's clock. Writes not yet in the bucket
+are fetched from a node, or omitted with a warning if none is reachable. If the requested point is no
+longer retained, the error lists the nearest available ones.
 
-If the history holds Kubernetes' keys, the new cluster's revisions jump far above all that clients have
-seen, so that kube-apiserver may keep running. For other clients that watch, give --bump-revision.
-The copy in a second bucket is restored to its end, unless you name a moment, and jumps by default.
---bucket also takes a file that --out has written.
+If the history contains Kubernetes keys, the new cluster's revisions jump far above any that clients have
+seen, so kube-apiserver can keep running. For other clients that watch, pass --bump-revision.
 
-An encrypted source gives an encrypted result, which the same master keys open.
+A copy in a second bucket is restored to its end by default, with a revision jump. You can also pass a
+file written by --out as --bucket. If the source is encrypted, the result is encrypted with the same
+master keys.
 
   netsyctl restore --bucket s3://prod/netsy --at "10m ago" --dry-run
   netsyctl restore --bucket s3://prod/netsy --at before-upgrade --into s3://prod/netsy-2
@@ -54,37 +54,37 @@ An encrypted source gives an encrypted result, which the same master keys open.
 			toRevisionFlag(), olderFlag("to-time", "at"), olderFlag("to-pin", "at"),
 		}, intoFlags(), jumpFlags(), tlsFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show where the result would end, and write nothing"},
-			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files of the size of the data (default: the system's)"},
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for temporary files; needs room for a copy of the data (default: the system's)"},
 			outputFlag(),
 		}),
 		Action: runRestore,
 	}
 }
 
-// intoFlags name the place where a new cluster begins.
+// intoFlags returns the flags that select the destination of a restore or rescue.
 func intoFlags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.StringFlag{Name: "into", Usage: "the `URL` of an empty bucket or prefix, or a directory"},
 		&cli.StringFlag{Name: "into-config", Usage: "instead of --into: the cluster file of the new cluster, whose bucket or key prefix is empty"},
-		&cli.StringFlag{Name: "out", Usage: "instead of --into: a new `FILE` for the snapshot alone"},
+		&cli.StringFlag{Name: "out", Usage: "instead of --into: write the snapshot to this new `FILE`"},
 		olderFlag("into-bucket", "into"), olderFlag("into-dir", "into"), olderFlag("into-file", "out"),
 	}, newKeysFlags()...)
 }
 
-// restoring is one restore.
-type restoring struct {
+// restoreJob holds the state of a restore command.
+type restoreJob struct {
 	*progress
 	source    objectstore.Store
-	clusterID string // of the source; empty: it says so itself
+	clusterID string // the source's id; if empty, it is read from cluster.json
 	tail      replay.Tail
 	target    restore.Target
 	dir       string
-	into      place
+	into      destination
 	jump      jumpChoice
 }
 
-// place is where the snapshot goes: into a bucket, into a file, or nowhere.
-type place struct {
+// destination is the bucket or file that receives the snapshot. In a dry run, neither is set.
+type destination struct {
 	bucket *clusterBucket
 	file   string
 	key    string // the master key in the new cluster's file
@@ -95,22 +95,22 @@ type restoreResult struct {
 	Result   string          `json:"result"`
 	Source   string          `json:"source"`
 	Into     string          `json:"into,omitempty"`
-	Key      string          `json:"key,omitempty"` // of the snapshot; of a file: that it would have in a bucket
+	Key      string          `json:"key,omitempty"` // the snapshot's object key, even if it was written to a file
 	Revision record.Revision `json:"revision"`
 	Epoch    record.Epoch    `json:"epoch"`
-	Time     time.Time       `json:"time"`           // of the last record
+	Time     time.Time       `json:"time"`           // timestamp of the last record
 	Next     *restore.Point  `json:"next,omitempty"` // the first record that is left out
 	Purged   record.Revision `json:"purged_revision"`
 	Records  int64           `json:"records"`
 	Size     int64           `json:"size"`
-	Base     record.Revision `json:"base"` // the snapshot that it was made from; 0 is none
+	Base     record.Revision `json:"base"` // revision of the base snapshot, or 0 if none
 	Chunks   int             `json:"chunks_read"`
-	JumpedTo record.Revision `json:"jumped_to,omitempty"` // the new cluster goes on from here; absent: from Revision
+	JumpedTo record.Revision `json:"jumped_to,omitempty"` // where the new cluster continues; if zero, at Revision
 	Warnings []string        `json:"warnings,omitempty"`
 
-	Encrypted string `json:"encrypted,omitempty"` // for which master keys; absent: it is plain
+	Encrypted string `json:"encrypted,omitempty"` // describes the master keys; empty if unencrypted
 
-	file  bool // it went into a file
+	file  bool // the destination is a file
 	later bool // the source has later revisions, even if Next isn't known
 }
 
@@ -118,7 +118,7 @@ func runRestore(c *cli.Context) error {
 	if err := noArgsAfterBump(c); err != nil {
 		return err
 	}
-	r := restoring{progress: &progress{w: c.App.ErrWriter}, dir: c.String("temp-dir")}
+	r := restoreJob{progress: &progress{w: c.App.ErrWriter}, dir: c.String("temp-dir")}
 	to, err := restoreTarget(c)
 	if err != nil {
 		return err
@@ -155,7 +155,7 @@ func restoreTarget(c *cli.Context) (replay.Moment, error) {
 	if given || err != nil {
 		return m, err
 	}
-	if isCopy, err := sourceIsCopy(c); isCopy || err != nil { // after a lost region, everybody wants the copy's end
+	if isCopy, err := sourceIsCopy(c); isCopy || err != nil { // a copy defaults to its end, the usual choice after losing a region
 		return m, err
 	}
 	return m, wrongUse("up to where? give --at with a moment: %s", replay.MomentForms)
@@ -170,8 +170,8 @@ func targetOf(ctx context.Context, m replay.Moment, st objectstore.Store) (t res
 	return t, err
 }
 
-// restoreInto opens the place that the flags name.
-func restoreInto(c *cli.Context) (p place, err error) {
+// restoreInto opens the destination that the flags select.
+func restoreInto(c *cli.Context) (p destination, err error) {
 	flag, err := oneOf(c, "into", "into-config", "out", "into-bucket", "into-dir", "into-file")
 	switch {
 	case err != nil:
@@ -179,21 +179,21 @@ func restoreInto(c *cli.Context) (p place, err error) {
 		p.file = c.String(flag)
 		err = checkNewDataFile(p.file)
 	case flag != "":
-		p, err = openPlace(c, flag)
+		p, err = openDestination(c, flag)
 	case !c.Bool("dry-run"):
-		err = wrongUse("where to? give --into, --into-config or --out, or --dry-run to look only")
+		err = wrongUse("no destination: give --into, --into-config or --out, or --dry-run for a preview")
 	}
 	if err != nil {
 		return p, err
 	}
-	if c.Bool("dry-run") { // the place is looked at, and that is all
-		return place{key: p.key}, p.empty(c.Context)
+	if c.Bool("dry-run") { // only check that the destination is empty
+		return destination{key: p.key}, p.empty(c.Context)
 	}
 	return p, nil
 }
 
-// openPlace opens the bucket that one of intoFlags names.
-func openPlace(c *cli.Context, flag string) (p place, err error) {
+// openDestination opens the bucket given by flag, which is one of intoFlags.
+func openDestination(c *cli.Context, flag string) (p destination, err error) {
 	names := target.Names{Bucket: c.String(flag)}
 	switch flag {
 	case "into-config":
@@ -209,19 +209,19 @@ func openPlace(c *cli.Context, flag string) (p place, err error) {
 	}
 	// A rescue reads no bucket, and may go into one whose cluster is lost.
 	if source, err := chosen(c).Settings(); err == nil && c.Command.Name != "rescue" && inside(settings.Storage, source.Storage) {
-		return p, wrongUse("%s lies inside the cluster's own bucket and prefix, %s: name a place beside it", settings.Storage.URL(), source.Storage.URL())
+		return p, wrongUse("%s lies inside the cluster's own bucket and prefix, %s: choose a destination outside it", settings.Storage.URL(), source.Storage.URL())
 	}
 	st, err := target.OpenStore(c.Context, settings.Storage.Open(), toFill(c))
-	return place{bucket: &clusterBucket{store: st}, key: settings.Encryption.Key}, err
+	return destination{bucket: &clusterBucket{store: st}, key: settings.Encryption.Key}, err
 }
 
-// inside reports whether the objects of one bucket would be listed among those of another, under longer keys.
+// inside reports whether inner is nested under outer's bucket and prefix.
 func inside(inner, outer config.Storage) bool {
 	return inner.Endpoint == outer.Endpoint && strings.HasPrefix(inner.URL(), outer.URL()+"/")
 }
 
-// empty refuses a bucket in which there is something.
-func (p place) empty(ctx context.Context) error {
+// empty returns an error if the destination bucket is not empty.
+func (p destination) empty(ctx context.Context) error {
 	if p.bucket == nil {
 		return nil
 	}
@@ -229,13 +229,13 @@ func (p place) empty(ctx context.Context) error {
 	return err
 }
 
-func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
+func (r *restoreJob) run(ctx context.Context) (result restoreResult, err error) {
 	if err := r.into.empty(ctx); err != nil {
 		return result, err
 	}
 	cluster, unknown := sourceCluster(ctx, r.source, r.clusterID)
 	if errors.Is(unknown, registry.ErrNotFound) {
-		unknown = nil // it was imported, and never started
+		unknown = nil // the source was imported but never started
 	}
 	marker, err := r.fromCopy(ctx)
 	if err != nil {
@@ -272,16 +272,16 @@ func (r *restoring) run(ctx context.Context) (result restoreResult, err error) {
 	return result, r.into.put(ctx, d, r.progress)
 }
 
-// String returns the name of the place, or "" for nowhere.
-func (p place) String() string {
+// String returns the destination's name, or "" in a dry run.
+func (p destination) String() string {
 	if p.bucket != nil {
 		return p.bucket.store.String()
 	}
 	return p.file
 }
 
-// put writes a finished draft to the place.
-func (p place) put(ctx context.Context, d *snapshot.Draft, progress *progress) error {
+// put writes a finished draft to the destination.
+func (p destination) put(ctx context.Context, d *snapshot.Draft, progress *progress) error {
 	info, into := d.Info(), p.bucket
 	if p.file != "" {
 		progress.step("writing %s, %s", p.file, text.Size(info.Size))
@@ -297,13 +297,13 @@ func (p place) put(ctx context.Context, d *snapshot.Draft, progress *progress) e
 	return into.fill(ctx, d, p.keys, progress)
 }
 
-// records reports how far the reading of a history is.
+// records reports progress in reading a history.
 func (p *progress) records(at restore.Progress) { p.at("records, from "+at.From, at.Records, 0) }
 
-// bytes reports how far the upload of a snapshot is.
+// bytes reports progress in uploading a snapshot.
 func (p *progress) bytes(at snapshot.Progress) { p.at("bytes ("+at.Phase+")", at.Bytes, at.OfBytes) }
 
-// nextStep says how a cluster begins with the snapshot of that key, which went into a file or into a bucket.
+// nextStep explains how to start a cluster from the snapshot with the given key.
 func nextStep(key string, file, encrypted bool) string {
 	switch {
 	case file && encrypted:
@@ -317,7 +317,7 @@ func nextStep(key string, file, encrypted bool) string {
 	return "start electors and nodes there, with empty data directories"
 }
 
-// checkNewDataFile refuses a path under which there is a file, or a keyring that would be taken for the new file's.
+// checkNewDataFile returns an error if path exists, or if a keyring exists that would be mistaken for the new file's.
 func checkNewDataFile(path string) error {
 	for _, name := range []string{path, path + keyringSuffix} {
 		if _, err := os.Lstat(name); err == nil {
@@ -329,7 +329,7 @@ func checkNewDataFile(path string) error {
 	return nil
 }
 
-// writeNew writes a new file, whole or not at all.
+// writeNew creates a file atomically.
 func writeNew(path string, content io.WriterTo) error {
 	d, err := fsutil.NewDraft(filepath.Dir(path))
 	if err != nil {

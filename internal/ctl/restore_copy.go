@@ -21,9 +21,9 @@ func sourceIsCopy(c *cli.Context) (bool, error) {
 	return marker != nil || target.IsSnapshotFile(b.settings.Storage.Open()), err
 }
 
-// fromCopy returns the marker of a source that is a copy, or nil. Clients have seen revisions that a copy lacks, so its
-// history jumps by default, whoever those clients are.
-func (r *restoring) fromCopy(ctx context.Context) (*backup.Marker, error) {
+// fromCopy returns the source's copy marker, or nil if it is not a copy. Clients may have seen revisions that a copy
+// lacks, so a copy jumps by default even without Kubernetes keys.
+func (r *restoreJob) fromCopy(ctx context.Context) (*backup.Marker, error) {
 	marker, err := backup.ReadMarker(ctx, r.source)
 	if marker != nil && r.jump.when == restore.JumpIfKubernetes {
 		r.jump.when = restore.JumpAlways
@@ -31,7 +31,7 @@ func (r *restoring) fromCopy(ctx context.Context) (*backup.Marker, error) {
 	return marker, err
 }
 
-// missingFromCopy says what a restore up to the end of a copy lacks.
+// missingFromCopy describes the writes that are missing after restoring a whole copy.
 func missingFromCopy(marker *backup.Marker, r *restoreResult) string {
 	return fmt.Sprintf("missing: all writes after revision %d, of %s, which is the last that was copied from %s", r.Revision, showTime(r.Time), marker.Source)
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestRestoreDryRun: whatever place is named, nothing is written there, and nothing made.
+// TestRestoreDryRun checks that a dry run neither creates nor writes to any kind of destination.
 func TestRestoreDryRun(t *testing.T) {
 	k := keep(t)
 	dir := filepath.Join(t.TempDir(), "new")

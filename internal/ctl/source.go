@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// sourceCluster reads a source's cluster.json, which says itself whose it is if clusterID is empty.
+// sourceCluster reads a source's cluster.json. If clusterID is empty, any cluster id is accepted.
 func sourceCluster(ctx context.Context, st objectstore.Store, clusterID string) (registry.Cluster, error) {
 	if clusterID == "" {
 		head, err := registry.ReadHead(ctx, st)
@@ -24,22 +24,21 @@ func sourceCluster(ctx context.Context, st objectstore.Store, clusterID string) 
 	return registry.New(st, clusterID).ClusterEvenIfRetired(ctx)
 }
 
-// onNodesOnly warns of writes that a cluster has acknowledged and may not have in its bucket, so
-// that they are missing in what was made of the log up to its end. c is as it was before the
-// log was read; again says what to do again.
+// onNodesOnly warns that acknowledged writes may not have reached the bucket, and so may be missing from a result built
+// from the log. c must have been read before the log. again is the verb for the operation to repeat.
 func onNodesOnly(c registry.Cluster, again string) (warnings []string) {
 	if c.Durability.Mode != registry.ModeQuorum {
 		return nil
 	}
 	if l := c.Durability.Alone(); l != nil {
-		return []string{fmt.Sprintf("%s acknowledges from its own disk: what it took in the last %v may not be in the bucket, and is left out; if it is running, stop it and %s again", l.Node.NodeID, l.Window, again)}
+		return []string{fmt.Sprintf("%s acknowledges from its own disk: writes from the last %v may not be in the bucket, and are left out; if it is running, stop it and %s again", l.Node.NodeID, l.Window, again)}
 	}
 	return []string{"the cluster acknowledges on a quorum of nodes: what reached them in the last seconds may not be in the bucket, " +
 		"and is left out; if nodes are running, run netsyctl cluster step-down, which uploads it, and " + again + " again"}
 }
 
-// warnIfUnproven warns if a master key is given for a bucket without a usable keyring. Whoever replaces all files by plain
-// ones would also remove the keyring, which is what has plain files refused.
+// warnIfUnproven warns if a master key is given for a bucket without a usable keyring. Unencrypted files are rejected
+// only if there is a keyring, so an attacker who replaced the files would also remove it.
 func warnIfUnproven(c *cli.Context, st objectstore.Store) {
 	if chosen(c).MasterKey() == "" {
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/target"
 )
 
-// A directory that is mistyped or not mounted is no empty bucket, and only what fills a bucket makes it.
+// A mistyped or unmounted directory is not treated as an empty bucket. Only commands that seed a bucket create it.
 func TestMissingDirectory(t *testing.T) {
 	etcd, kept := etcdFile(t, "a"), keep(t).dir
 	const refused, dry, made = "refused", "dry", "made"
@@ -50,7 +50,7 @@ func TestStatusWatchWaitsForTheDirectory(t *testing.T) {
 	defer cancel()
 	seen, app := make(notify), App()
 	app.Writer = seen
-	go func() { // ends by ctx
+	go func() { // exits when ctx is canceled
 		defer close(seen)
 		if err := app.RunContext(ctx, []string{"netsyctl", "status", "--watch", "--interval", "100ms", "--config", l.path("cluster.jsonc")}); err != nil {
 			t.Error(err)

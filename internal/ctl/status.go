@@ -24,15 +24,15 @@ import (
 func statusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
-		Usage: "show whether the cluster is healthy, what is wrong, and the nodes",
-		Description: `The first line is the verdict: healthy, degraded, down or unknown. Then come the problems, each with its
-cause and its fix, the nodes, and the details.
+		Usage: "show the cluster's health, problems and nodes",
+		Description: `The first line is the verdict: healthy, degraded, down or unknown. It is followed by each problem with
+its cause and fix, then the nodes and the details.
 
-It asks every registered node if it can: with an admin's certificate, or in a cluster without a CA with
-the right to write to the bucket. Otherwise it only reads the bucket, and never reports healthy.
+Querying the nodes requires an admin certificate or, in a cluster without a CA, write access to the
+bucket. Otherwise the command only reads the bucket, and never reports healthy.
 
-Exit status: 0 no trouble was found, 1 it failed, or a document can't be understood, 2 wrong use,
-3 requests fail or wait, or the present can't be restored.
+Exit status: 0 no serious problem, 1 the command failed or a document is unreadable, 2 usage error, 3
+client requests are failing or blocked, or the current state can't be restored.
 
   netsyctl status --bucket s3://name/prefix
   netsyctl status --bucket s3://name/prefix --data-dir /var/lib/netsy
@@ -41,9 +41,9 @@ Exit status: 0 no trouble was found, 1 it failed, or a document can't be underst
   netsyctl status --context prod --watch`,
 		Flags: append(tlsFlags(), clusterFileFlag(), backupBucketFlag(), outputFlag(),
 			&cli.StringFlag{Name: "data-dir", Usage: "also compare the data `DIRECTORY` of a stopped node with the bucket"},
-			&cli.BoolFlag{Name: "check", Usage: "download and check all that a new node would load, instead of trusting the cluster's last check"},
+			&cli.BoolFlag{Name: "check", Usage: "download and check everything a new node would load, instead of trusting the cluster's last check"},
 			&cli.BoolFlag{Name: "watch", Usage: "repeat until Ctrl-C"},
-			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "how long --watch pauses"}),
+			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "time between refreshes with --watch"}),
 		Action: runStatus,
 	}
 }
@@ -52,13 +52,13 @@ func runStatus(c *cli.Context) error {
 	if err := noArgs(c); err != nil {
 		return err
 	}
-	const least = 100 * time.Millisecond // each look lists the bucket, which costs
+	const least = 100 * time.Millisecond // each refresh lists the bucket, which costs money
 	if d := c.Duration("interval"); d < least {
 		return wrongUse("--interval must be at least %s (got %s)", least, d)
 	}
 	b, err := openBucket(c)
 	if err == nil && chosen(c).NamesCertificate() {
-		_, _, err = mayAsk(c, b.clusterID) // a wrong certificate is a mistake, and no reason to leave the nodes unasked
+		_, _, err = mayAsk(c, b.clusterID) // report a wrong certificate instead of silently skipping the nodes
 	}
 	switch {
 	case c.Bool("watch") && (err == nil || errors.Is(err, target.ErrNoDirectory)): // the first node may make the directory
@@ -93,21 +93,21 @@ func showStatus(c *cli.Context) error {
 		return err
 	}
 	s := statusOutput{o.View, o.Report(), o.unasked}
-	if o.Trouble != nil { // there is no cluster to show, so people get only the verdict and the finding
+	if o.Trouble != nil { // there is no cluster, so the table has only the verdict and the finding
 		return cmp.Or[error](show(c, s, s.writeVerdict), &diagnosedError{s.Findings[0]})
 	}
 	return cmp.Or(show(c, s, func(w io.Writer) { statusTable(w, &s) }), damagedDocuments(o.View), s.trouble())
 }
 
-// unobserved gives people the verdict on a cluster that err kept from being observed, and returns err.
+// unobserved prints the verdict "unknown" if err is a store error and the output is a table. It returns err.
 func unobserved(c *cli.Context, err error) error {
-	if forPeople(c) && errors.As(err, new(*objectstore.Error)) {
+	if isTableOutput(c) && errors.As(err, new(*objectstore.Error)) {
 		fmt.Fprintf(c.App.Writer, "%s: The bucket can't be read from here. A node's status page works without it.\n", findings.Unknown)
 	}
 	return err
 }
 
-// statusOutput is what is shown.
+// statusOutput is the output of status.
 type statusOutput struct {
 	*clusterview.View
 	findings.Report
@@ -126,11 +126,11 @@ func (s *statusOutput) trouble() error {
 	return nil
 }
 
-// mayAsk returns the questions to nodes and the certificate that they are asked with, or nil if
-// there is none: no flag names one, and no key can be published in the bucket.
+// mayAsk returns a function that queries nodes, and the certificate that it uses. Both are nil if no certificate is
+// configured and no key can be published in the bucket.
 func mayAsk(c *cli.Context, clusterID string) (clusterview.Ask, *identity.Source, error) {
 	d, err := dialer(c, clusterID)
-	if err != nil && !chosen(c).NamesCertificate() { // the caller reads the bucket next, and reports what is wrong with it
+	if err != nil && !chosen(c).NamesCertificate() { // the caller reads the bucket next, and reports any error then
 		return nil, nil, nil
 	}
 	if err != nil {
@@ -139,24 +139,24 @@ func mayAsk(c *cli.Context, clusterID string) (clusterview.Ask, *identity.Source
 	return clusterview.AskBy(d), d.Source, nil
 }
 
-// Of terminals: to the upper left, and to clear from there.
+// toTop is the ANSI sequence that moves the cursor home and clears the screen.
 const toTop = "\x1b[H\x1b[J"
 
-// watchStatus shows each look in the place of the last one. What is wrong for a while is shown
-// in its place, too. For programs it writes one document after the other.
-func watchStatus(c *cli.Context, look func(context.Context) error) error {
+// watchStatus calls render periodically and redraws the screen with its output. Errors are displayed and don't stop the
+// loop. For JSON and YAML it writes a stream of documents.
+func watchStatus(c *cli.Context, render func(context.Context) error) error {
 	out := c.App.Writer
 	defer func() { c.App.Writer = out }()
 	return every(c.Context, c.Duration("interval"), func(ctx context.Context) error {
-		var b bytes.Buffer // written at once, lest it flicker
-		if c.App.Writer = &b; forPeople(c) {
+		var b bytes.Buffer // buffered to avoid flicker
+		if c.App.Writer = &b; isTableOutput(c) {
 			fmt.Fprintf(&b, "%severy %s, %s; Ctrl-C ends it\n\n", toTop, c.Duration("interval"), showTime(time.Now()))
 		} else if c.String("output") == formatYAML {
 			b.WriteString("---\n")
 		}
-		if err := look(ctx); ctx.Err() != nil {
-			return err // what is half seen isn't shown
-		} else if err != nil && forPeople(c) {
+		if err := render(ctx); ctx.Err() != nil {
+			return err // discard partial output
+		} else if err != nil && isTableOutput(c) {
 			fmt.Fprintf(&b, "\n%v\n", err)
 		} else if err != nil {
 			fmt.Fprintln(c.App.ErrWriter, "netsyctl:", err)
@@ -166,8 +166,7 @@ func watchStatus(c *cli.Context, look func(context.Context) error) error {
 	})
 }
 
-// every calls fn at once and then with a pause between two calls, until ctx ends, which is
-// no error, or fn fails.
+// every calls fn repeatedly with a pause between calls. It returns fn's first error, or nil once ctx is done.
 func every(ctx context.Context, pause time.Duration, fn func(context.Context) error) error {
 	for {
 		if err := fn(ctx); ctx.Err() != nil {
@@ -209,7 +208,7 @@ func detailsTable(w io.Writer, v *clusterview.View) {
 	} else {
 		row(w, "compactor", v.Compactor.String())
 	}
-	if v.Encryption != nil || len(v.Problems) == 0 { // else it may not have been read
+	if v.Encryption != nil || len(v.Problems) == 0 { // otherwise the keyring may have been unreadable
 		row(w, "encryption", v.Encryption.String())
 	}
 	if v.Backup != nil {
@@ -238,7 +237,7 @@ func restorable(v *clusterview.View) string {
 	}
 }
 
-// readWhole says when a check last read every object.
+// readWhole returns the time of the last check that read every object.
 func readWhole(r *scrub.Record) string {
 	if r == nil || r.ReadWhole.IsZero() {
 		return "not yet"
@@ -246,7 +245,7 @@ func readWhole(r *scrub.Record) string {
 	return showTime(r.ReadWhole)
 }
 
-// unflushed says what is acknowledged and not in the object log yet.
+// unflushed describes the acknowledged writes that are not yet in the object log.
 func unflushed(v *clusterview.View) string {
 	switch {
 	case v.Unflushed == nil:

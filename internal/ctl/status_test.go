@@ -43,7 +43,7 @@ func (l *lab) tls() []string {
 	return []string{"--tls-ca", l.path("ca.crt"), "--tls-cert", l.path("admin-alice.crt"), "--tls-key", l.path("admin-alice.key")}
 }
 
-// hidden are what differs from run to run: the directory, ports and member ids.
+// hidden returns replacements for values that vary between runs: the directory, ports and member ids.
 func (l *lab) hidden() []string {
 	hide := []string{l.dir, "/LAB"}
 	for id, n := range l.nodes {
@@ -91,8 +91,8 @@ func TestStatus(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 
-	// Half a certificate, or a wrong one, is a mistake, and no reason to think the nodes dead.
-	if _, err = l.top("status", "--tls-ca", l.path("ca.crt")); ExitStatus(err) != exitUnjudged {
+	// An incomplete or wrong certificate is an error. It must not make the nodes appear dead.
+	if _, err = l.top("status", "--tls-ca", l.path("ca.crt")); ExitStatus(err) != exitInconclusive {
 		t.Error(err)
 	}
 	if _, err = l.top("status", "--tls-ca", l.path("ca.crt"), "--tls-cert", l.path("client-app.crt"), "--tls-key", l.path("client-app.key")); err == nil {
@@ -113,8 +113,8 @@ func TestStatusByContext(t *testing.T) {
 	}
 }
 
-// What is wrong is said with the next step, and by the exit status; a node that calls itself healthy and
-// can't serve writes isn't shown as healthy.
+// Problems are reported with a next step and in the exit status. A node that can't serve writes is not shown as
+// healthy, even if it claims to be.
 func TestStatusOfTrouble(t *testing.T) {
 	l := newLab(t)
 	l.start("n1", 9, func(s *peerpb.NodeState) {
@@ -135,7 +135,7 @@ func TestStatusOfTrouble(t *testing.T) {
 	}
 }
 
-// An answer of another life of the node isn't that of the registered one.
+// A response from a different incarnation doesn't count for the registered node.
 func TestStatusOfAnotherLife(t *testing.T) {
 	l := newLab(t)
 	l.start("n2", 5, func(s *peerpb.NodeState) { s.Incarnation = "i-new" })
@@ -217,12 +217,12 @@ func TestEvery(t *testing.T) {
 	})
 }
 
-// notify is a writer that says when it was written to.
+// notify is a writer that sends each write on a channel.
 type notify chan string
 
 func (n notify) Write(b []byte) (int, error) { n <- string(b); return len(b), nil }
 
-// The picture is replaced, also by what is wrong for a while, and Ctrl-C is a good end.
+// Each refresh replaces the screen, even on a transient error, and Ctrl-C exits cleanly.
 func TestStatusWatch(t *testing.T) {
 	l := newLab(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -230,7 +230,7 @@ func TestStatusWatch(t *testing.T) {
 	seen, done := make(notify), make(chan error, 1)
 	app := App()
 	app.Writer = seen
-	go func() { // ends by ctx
+	go func() { // exits when ctx is canceled
 		done <- app.RunContext(ctx, []string{"netsyctl", "status", "--watch", "--interval", "100ms", "--config", l.path("cluster.jsonc")})
 	}()
 	if s := <-seen; !strings.HasPrefix(s, toTop) || !strings.Contains(s, "n1/i-n1") {
@@ -262,7 +262,7 @@ func TestStatusWatch(t *testing.T) {
 	}
 }
 
-// A real cluster, while it runs and after.
+// TestStatusRealCluster checks a real cluster while it runs and after it has stopped.
 func TestStatusRealCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
 	defer cancel()

@@ -16,26 +16,26 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// How commands name and open their cluster. Package target has the rules.
+// Flags and helpers that select and open a cluster. Package target implements the rules.
 
 func bucketFlag() cli.Flag {
-	return &cli.StringFlag{Name: "bucket", EnvVars: []string{"NETSY_BUCKET"}, Usage: "the cluster's bucket, as netsy-node --bucket takes it"}
+	return &cli.StringFlag{Name: "bucket", EnvVars: []string{"NETSY_BUCKET"}, Usage: "the cluster's bucket, in the same form as netsy-node --bucket"}
 }
 
 func contextFlag() cli.Flag {
-	return &cli.StringFlag{Name: "context", EnvVars: []string{"NETSY_CONTEXT"}, Usage: "instead of --bucket: a cluster of contexts.json (see netsyctl context)"}
+	return &cli.StringFlag{Name: "context", EnvVars: []string{"NETSY_CONTEXT"}, Usage: "instead of --bucket: a cluster from contexts.json (see netsyctl context)"}
 }
 
 func clusterFileFlag() cli.Flag {
 	return &cli.StringFlag{Name: "config", EnvVars: []string{"NETSY_CONFIG"}, Usage: "the cluster file"}
 }
 
-// tlsFlags name the certificate with which nodes are asked.
+// tlsFlags returns the flags for the certificate used to contact nodes.
 func tlsFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "tls-ca", EnvVars: []string{"NETSY_TLS_CA"}, Usage: "PEM file of the cluster's CA"},
 		&cli.StringFlag{Name: "tls-cert", EnvVars: []string{"NETSY_TLS_CERT"}, Usage: "PEM file of an admin's certificate (netsyctl cert admin)"},
-		&cli.StringFlag{Name: "tls-key", EnvVars: []string{"NETSY_TLS_KEY"}, Usage: "PEM file of its key"},
+		&cli.StringFlag{Name: "tls-key", EnvVars: []string{"NETSY_TLS_KEY"}, Usage: "PEM file of the certificate's private key"},
 	}
 }
 
@@ -44,17 +44,18 @@ func masterKeyFlag() cli.Flag {
 		Usage: "the master key of an encrypted cluster: a key `FILE`, or unix:// and the socket of a KMS plugin"}
 }
 
-// sourceFlags are for a command that only reads a bucket.
+// sourceFlags returns the flags of a command that only reads a bucket.
 func sourceFlags() []cli.Flag {
 	return []cli.Flag{
 		clusterFileFlag(),
-		&cli.StringFlag{Name: "dir", Category: olderSpellings, Usage: "as --bucket with a directory, but no node is asked"},
+		&cli.StringFlag{Name: "dir", Category: olderSpellings, Usage: "like --bucket with a directory, but never contacts nodes"},
 	}
 }
 
 type targetKey struct{}
 
-// withTarget resolves the command's target before action runs, and adds it to the commands that action's error advises.
+// withTarget resolves the target cluster before running action, and adds its flags to any command suggested in action's
+// error.
 func withTarget(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		in := target.Input{
@@ -73,13 +74,13 @@ func withTarget(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// chosen returns the cluster that the command is about.
+// chosen returns the command's target cluster.
 func chosen(c *cli.Context) *target.Target { return c.Context.Value(targetKey{}).(*target.Target) }
 
-// clusterBucket is a cluster seen from its object storage.
+// clusterBucket is a cluster's open bucket and its settings.
 type clusterBucket struct {
 	clusterID string // empty with --dir
-	key       string // the setting that names the master key; empty: none
+	key       string // master key in the form of --encryption-key, if any
 	settings  *config.Cluster
 	store     objectstore.Store
 	reg       *registry.Registry
@@ -111,7 +112,7 @@ func openSource(c *cli.Context) (st objectstore.Store, clusterID string, err err
 	return b.store, b.clusterID, nil
 }
 
-// toFill says how a destination is opened: a missing directory is made, except in a dry run.
+// toFill returns the policy for a missing destination directory: create it, except in a dry run.
 func toFill(c *cli.Context) target.IfMissing {
 	if c.Bool("dry-run") {
 		return target.Pretend

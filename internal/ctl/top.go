@@ -29,22 +29,22 @@ import (
 func topCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "top",
-		Usage: "show who writes what right now, by prefix and by client",
-		Description: `Every node counts the writes of its clients for one --interval, and top shows the sum. It needs an admin.
-Kubernetes' keys are grouped by kind. A client is named by its user, or else by its certificate.
+		Usage: "show live write rates by prefix and by client",
+		Description: `Each node counts its clients' writes for one --interval, and top shows the totals. Requires admin access.
+Kubernetes keys are grouped by kind. Clients are identified by user name, or else by certificate.
 
-In a terminal the table refreshes until Ctrl-C. In a pipe, and with -o json, top counts once.
+In a terminal, the table refreshes until Ctrl-C. In a pipe, or with -o json, it is printed once.
 
   netsyctl top --bucket s3://prod/netsy
   netsyctl top --bucket s3://prod/netsy --prefix /registry/configmaps/     one kind, by namespace
   netsyctl top --bucket s3://prod/netsy --interval 1m --sort bytes -o json`,
 		Flags: append(tlsFlags(), clusterFileFlag(), outputFlag(),
-			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "how long to count for one table"},
-			&cli.IntFlag{Name: "count", DefaultText: "0 in a terminal, else 1", Usage: "how many tables to show; 0: until Ctrl-C"},
-			&cli.StringFlag{Name: "prefix", Usage: "count only the keys that begin with this"},
-			&cli.IntFlag{Name: "depth", Value: 2, Usage: "how many segments of a key, after --prefix, name its row"},
+			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "sampling time for each table"},
+			&cli.IntFlag{Name: "count", DefaultText: "0 in a terminal, else 1", Usage: "how many tables to show; 0 runs until Ctrl-C"},
+			&cli.StringFlag{Name: "prefix", Usage: "count only keys with this prefix"},
+			&cli.IntFlag{Name: "depth", Value: 2, Usage: "number of key segments after --prefix to group by"},
 			flags.AnyCase(&cli.StringFlag{Name: "sort", Value: "writes", Usage: "writes or bytes"}),
-			&cli.IntFlag{Name: "limit", Value: 10, Usage: "rows to show before the rest is summed; 0: all"}),
+			&cli.IntFlag{Name: "limit", Value: 10, Usage: "rows to show before the rest is summed; 0 shows all"}),
 		Action: runTop,
 	}
 }
@@ -81,7 +81,7 @@ func runTop(c *cli.Context) error {
 		ask: usage.Remote{Dialer: d}.Top, list: b.reg.NewNodeList(), byBytes: c.String("sort") == "bytes", limit: c.Int("limit"),
 		interval: c.Duration("interval"), prefix: c.String("prefix"), depth: c.Int("depth"),
 	}
-	live, count := forPeople(c) && showsOnTerminal(c.App.Writer), c.Int("count")
+	live, count := isTableOutput(c) && showsOnTerminal(c.App.Writer), c.Int("count")
 	if !live && !c.IsSet("count") {
 		count = 1
 	}
@@ -96,7 +96,7 @@ func runTop(c *cli.Context) error {
 			return nil
 		case err != nil:
 			return err
-		case report.Nodes == 0 && i == 0: // later it is an outage to sit through
+		case report.Nodes == 0 && i == 0: // after the first table, keep running through outages
 			return fmt.Errorf("no node counts (see netsyctl status): %s", strings.Join(report.Problems, "; "))
 		}
 		if err := showTop(c, report, live, i == 0); err != nil {
@@ -125,7 +125,7 @@ func showTop(c *cli.Context, r *topReport, live, first bool) error {
 	case live:
 		b.WriteString(toTop)
 	case first:
-	case forPeople(c):
+	case isTableOutput(c):
 		b.WriteString("\n")
 	case c.String("output") == formatYAML:
 		b.WriteString("---\n")
@@ -140,7 +140,7 @@ func showTop(c *cli.Context, r *topReport, live, first bool) error {
 const (
 	// topListInterval is how often top looks in the bucket for nodes that have joined or left.
 	topListInterval = 30 * time.Second
-	// topGrace is how long after the interval a node's counts are waited for.
+	// topGrace is how long to wait for a node's counts after the interval ends.
 	topGrace = 3 * time.Second
 )
 
@@ -157,7 +157,7 @@ type top struct {
 	listed time.Time
 }
 
-// listNodes refreshes t.nodes when that is due. While the bucket is unavailable, the last list serves.
+// listNodes refreshes t.nodes if the list is stale. It keeps the previous list while the bucket is unavailable.
 func (t *top) listNodes(ctx context.Context) error {
 	if time.Since(t.listed) < topListInterval {
 		return nil
@@ -221,11 +221,11 @@ func (t *top) measure(ctx context.Context) (*topReport, error) {
 	return r, ctx.Err()
 }
 
-// topReport is the writes of one interval. Names are escaped as in Go's strings, so that any key can be printed.
+// topReport holds the write rates of one interval. Names use Go string escapes, so that any key can be printed.
 type topReport struct {
 	At       time.Time   `json:"at"`
 	Seconds  float64     `json:"interval_seconds"`
-	Nodes    int         `json:"nodes"` // that have counted
+	Nodes    int         `json:"nodes"` // number of nodes that responded
 	Total    topRates    `json:"total"`
 	Prefixes []topPrefix `json:"prefixes"`
 	Clients  []topClient `json:"clients"`
@@ -307,7 +307,7 @@ func (s topSums) sorted(byBytes bool, limit int) (rows []topRow) {
 	return rows
 }
 
-// escapeTopText keeps a user's text from steering the terminal or breaking the table.
+// escapeTopText escapes user data so that it can't control the terminal or break the table.
 func escapeTopText(s string) string {
 	quoted := strconv.Quote(s)
 	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)

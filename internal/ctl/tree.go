@@ -6,15 +6,15 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// olderSpellings is the category of flags and commands that remain for the scripts that use them. Help lists them last.
+// olderSpellings is the category of flags and commands kept for backward compatibility. Help lists them last.
 const olderSpellings = "Older spellings"
 
 // commandTree returns the top-level commands in the order of the help.
 func commandTree() []*cli.Command {
 	return slices.Concat(
-		under("Look", statusCommand(), topCommand(), costCommand()),
-		under("The past", historyCommand(), getCommand(), diffCommand(), duCommand(), undoCommand(), pinCommand()),
-		under("Copies", backupCommand(), restoreCommand(), rescueCommand(), importCommand(), exportCommand()),
+		under("Monitor", statusCommand(), topCommand(), costCommand()),
+		under("History", historyCommand(), getCommand(), diffCommand(), duCommand(), undoCommand(), pinCommand()),
+		under("Back up and migrate", backupCommand(), restoreCommand(), rescueCommand(), importCommand(), exportCommand()),
 		under("Manage", clusterCommand(), bucketCommand()),
 		under("Set up", devCommand(), configCommand(), contextCommand(), certCommand(), keysCommand(), dataDirCommand(),
 			completionCommand(), versionCommand()),
@@ -37,18 +37,18 @@ func under(heading string, commands ...*cli.Command) []*cli.Command {
 	return commands
 }
 
-// older gives a second instance of a command the name that it had in earlier releases.
+// older turns c into an alias with the name that it had in earlier releases.
 func older(name, present string, c *cli.Command) *cli.Command {
 	c.Name, c.Usage = name, "= "+present
 	return c
 }
 
-// olderFlag is an earlier name of the flag present.
+// olderFlag returns a flag that is a former name of the flag named present.
 func olderFlag(name, present string) cli.Flag {
 	return &cli.StringFlag{Name: name, Category: olderSpellings, Usage: "= --" + present}
 }
 
-// oneOf returns the name of the only one of the flags that has a value, or "" if none has.
+// oneOf returns the name of the flag that is set, or "" if none is. It fails if more than one is set.
 func oneOf(c *cli.Context, flags ...string) (given string, err error) {
 	for _, name := range flags {
 		switch {
@@ -62,7 +62,7 @@ func oneOf(c *cli.Context, flags ...string) (given string, err error) {
 	return given, nil
 }
 
-// The CLI library's own templates would sort headings and flags by the alphabet.
+// These templates replace the CLI library's, which sort headings and flags alphabetically.
 const (
 	helpHead = `NAME:
    {{template "helpNameTemplate" .}}

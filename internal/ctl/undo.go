@@ -19,14 +19,15 @@ import (
 func undoCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "undo",
-		Usage:     "bring back what was deleted, while the cluster runs",
+		Usage:     "restore deleted keys or objects in a running cluster",
 		ArgsUsage: "[KEY | TYPE/NAME]",
-		Description: `Name a namespace, a Kubernetes object, a key or a prefix. Undo finds its latest deletion, and brings back
-what that removed, in the last versions and with the same UIDs. With --at it goes back to that moment
-instead. It shows a plan, and asks before it writes. Without a selection it only lists recent deletions.
+		Description: `Specify a namespace, Kubernetes object, key or prefix. Undo finds its latest deletion, and restores the
+last version of everything that it removed, with the same UIDs. With --at, it restores the state at that
+time instead. It shows a plan and asks for confirmation before writing. With no selection, it only lists
+recent deletions.
 
 Undo skips keys with an etcd lease, all Events, all Lease objects, and any Pod that has a controller. If
-it is interrupted, run it again: it writes what is left. See docs/guides/undo.md.
+it is interrupted, run it again to resume. See docs/guides/undo.md.
 
   netsyctl undo
   netsyctl undo --namespace shop
@@ -34,19 +35,19 @@ it is interrupted, run it again: it writes what is left. See docs/guides/undo.md
   netsyctl undo crd/certificates.cert-manager.io
   netsyctl undo --prefix /tenant-a/ --at "10m ago" --overwrite --dry-run`,
 		Flags: slices.Concat(selectionFlags(), []cli.Flag{
-			&cli.StringFlag{Name: "at", Usage: "go back to this moment: " + replay.MomentForms},
+			&cli.StringFlag{Name: "at", Usage: "restore the state at this point in time: " + replay.MomentForms},
 			&cli.StringFlag{Name: "deletion", Usage: "undo the deletion that began in these `REVISIONS`, such as 4711 or 4711-4790 (default: the latest)"},
 			&cli.BoolFlag{Name: "cancel-deletion", Usage: "also stop the deletion of objects that are still terminating"},
-			&cli.StringFlag{Name: "since", Usage: "list the deletions since this moment (default: an hour ago, or all if that hour has none)"},
-			&cli.StringFlag{Name: "take-back", Usage: "reverse the writes of an undo or an import, by the `REVISIONS` or the @FILE that it printed"},
-			&cli.StringFlag{Name: "to-time", Category: olderSpellings, Usage: "as --at"},
-			&cli.Int64Flag{Name: "to-revision", Category: olderSpellings, Usage: "as --at with a revision"},
+			&cli.StringFlag{Name: "since", Usage: "list the deletions since this point in time (default: an hour ago, or all if that hour has none)"},
+			&cli.StringFlag{Name: "take-back", Usage: "reverse the writes of an undo or an import, given the `REVISIONS` or the @FILE that it printed"},
+			&cli.StringFlag{Name: "to-time", Category: olderSpellings, Usage: "like --at"},
+			&cli.Int64Flag{Name: "to-revision", Category: olderSpellings, Usage: "like --at with a revision"},
 		}, planFlags()),
 		Action: runUndo,
 	}
 }
 
-// undoMode returns the flag that says what undo is to do, or "" if there is none.
+// undoMode returns the name of the flag that selects undo's mode, or "" if none is set.
 func undoMode(c *cli.Context, selected bool) (string, error) {
 	modes := []string{"at", "to-time", "to-revision", "deletion", "take-back", "since"}
 	given := slices.DeleteFunc(modes, func(flag string) bool { return !c.IsSet(flag) })
@@ -154,7 +155,7 @@ func (p *past) atMoment(sel query.Selection, flag string) (_ *undo.State, out pl
 		return nil, out, errors.Join(err, state.Close())
 	}
 	state.Warnings = append(state.Warnings, state.Read.Warnings...)
-	// The line names a revision, because "10m ago" would be another moment by the time that it is run.
+	// Suggest a revision, because a relative time such as "10m ago" will have moved when the command is rerun.
 	return state, planOutput{To: &at, Again: undoLine(p.c, sel, "--at", fmt.Sprintf("%d", at.Revision))}, nil
 }
 
@@ -207,7 +208,7 @@ func takeBackLine(c *cli.Context, writes undo.Revisions) string {
 		return ""
 	}
 	if len(text) > longest {
-		if path, err := saveTemporary(c.String("temp-dir"), text); err == nil { // else the long line is better than none
+		if path, err := saveTemporary(c.String("temp-dir"), text); err == nil { // on failure, fall back to the long line
 			text = "@" + path
 		}
 	}

@@ -45,11 +45,11 @@ func (p *past) listDeletions() error {
 		return err
 	}
 	shown := l.Deletions
-	if forPeople(p.c) {
+	if isTableOutput(p.c) {
 		shown = newestAndLargest(shown, p.c.Int("limit"))
 	}
 	out := deletionsOutput{deletionRows(p.c, shown), l.Routine, append(l.Warnings, tailWarnings(l.TailErr)...)}
-	defer warnPeople(p.c, out.Warnings)
+	defer printWarnings(p.c, out.Warnings)
 	return show(p.c, out, func(w io.Writer) {
 		deletionsTable(w, out.Deletions)
 		if more := len(l.Deletions) - len(shown); more > 0 {
@@ -60,7 +60,8 @@ func (p *past) listDeletions() error {
 	})
 }
 
-// newestAndLargest cuts a list to a limit, so that an application's many small deletions don't push out a large one.
+// newestAndLargest trims a list to limit entries: half are the newest, and half the largest of the rest. This keeps
+// many small deletions from hiding a large one.
 func newestAndLargest(all []undo.Deletion, limit int) []undo.Deletion {
 	if limit == 0 || len(all) <= limit {
 		return all

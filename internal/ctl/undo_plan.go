@@ -20,16 +20,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// What undo and import keys share: a plan is made, shown, confirmed and applied.
+// The steps shared by undo and import keys: build a plan, show it, confirm it and apply it.
 
 func planFlags() []cli.Flag {
 	return append([]cli.Flag{
 		&cli.BoolFlag{Name: "overwrite", Usage: "also replace the values of keys that exist and differ"},
-		&cli.BoolFlag{Name: "delete-new", Usage: "also delete the selected keys that did not exist then"},
+		&cli.BoolFlag{Name: "delete-new", Usage: "also delete the selected keys that are absent from the state being restored"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "show the plan, and write nothing"},
-		&cli.DurationFlag{Name: "watch-for", Value: 10 * time.Second, Usage: "how long to check that Kubernetes' objects stay; 0 doesn't check"},
+		&cli.DurationFlag{Name: "watch-for", Value: 10 * time.Second, Usage: "how long to check that restored Kubernetes objects are not deleted again; 0 skips the check"},
 		&cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"},
-		&cli.IntFlag{Name: "limit", Value: 100, Usage: "rows of the plan's table; 0 lists all, as JSON and YAML always do"},
+		&cli.IntFlag{Name: "limit", Value: 100, Usage: "maximum rows in the plan's table; 0 lists all, as JSON and YAML always do"},
 		&cli.StringFlag{Name: "temp-dir", Usage: "directory for a temporary file with the selected values (default: the system's)"},
 		clusterFileFlag(), outputFlag(),
 	}, tlsFlags()...)
@@ -44,7 +44,8 @@ type keyWriter struct {
 	conns     []*grpc.ClientConn
 }
 
-// connectWriter connects to the nodes' client ports, and makes sure that one of them serves. Close the result.
+// connectWriter connects to the nodes' client ports and checks that at least one is serving. The caller must close the
+// result.
 func connectWriter(c *cli.Context, b *clusterBucket) (*keyWriter, error) {
 	cluster, err := b.readCluster(c.Context)
 	if err != nil {
@@ -85,27 +86,27 @@ func (w *keyWriter) close() {
 
 type planOutput struct {
 	Result   string         `json:"result"`       // "dry run", "nothing to do", "done" or "incomplete"
-	To       *replay.Point  `json:"to,omitempty"` // of an undo to a moment
+	To       *replay.Point  `json:"to,omitempty"` // target of an undo with --at
 	Bucket   string         `json:"bucket"`
-	Deletion *undo.Deletion `json:"deletion,omitempty"` // that is undone
+	Deletion *undo.Deletion `json:"deletion,omitempty"` // the deletion being undone
 	Others   []deletionRow  `json:"other_deletions,omitempty"`
-	Related  []deletionRow  `json:"related_deletions,omitempty"` // that the same command seems to have made
+	Related  []deletionRow  `json:"related_deletions,omitempty"` // deletions that appear to come from the same command
 	File     string         `json:"file,omitempty"`
 	*undo.Plan
 	*undo.Outcome
-	Trouble []undo.LeftOut `json:"trouble,omitempty"` // that the watch has found
+	Trouble []undo.LeftOut `json:"trouble,omitempty"` // problems found during --watch-for
 
-	// Commands:
+	// Suggested follow-up commands.
 	Again           string `json:"again,omitempty"`
 	WithRelated     string `json:"with_related,omitempty"`
 	TakeBack        string `json:"take_back,omitempty"`
-	TakeBackEarlier string `json:"take_back_earlier,omitempty"` // the writes of an earlier run
+	TakeBackEarlier string `json:"take_back_earlier,omitempty"` // reverses the writes of an earlier run
 
 	watched time.Duration
 }
 
-// planAndApply makes the cluster's keys what they are in state. goOn says how to resume after an error.
-func (w *keyWriter) planAndApply(state *undo.State, out planOutput, goOn string) (err error) {
+// planAndApply updates the cluster's keys to match state. resume tells the user how to continue after an error.
+func (w *keyWriter) planAndApply(state *undo.State, out planOutput, resume string) (err error) {
 	c, p := w.c, &progress{w: w.c.App.ErrWriter}
 	p.step("comparing %s with the cluster", text.Plural(state.Len(), "key"))
 	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), CancelDeletion: c.Bool("cancel-deletion"), Progress: p.at}
@@ -131,15 +132,15 @@ func (w *keyWriter) planAndApply(state *undo.State, out planOutput, goOn string)
 	if err := w.confirmPlan(planTable); err != nil {
 		return err
 	}
-	err = out.applyAndWatch(c, p, goOn)
+	err = out.applyAndWatch(c, p, resume)
 	return errors.Join(err, show(c, out, func(w io.Writer) { out.outcomeTable(w, c.Int("limit")) }))
 }
 
-func (o *planOutput) applyAndWatch(c *cli.Context, p *progress, goOn string) error {
+func (o *planOutput) applyAndWatch(c *cli.Context, p *progress, resume string) error {
 	outcome, err := o.Apply(c.Context)
 	o.Result, o.Outcome, o.TakeBack = "incomplete", &outcome, takeBackLine(c, outcome.Writes)
 	if err != nil {
-		return fmt.Errorf("%w; %d of %d keys are written; to go on, %s", err, o.Written, len(o.Steps), goOn)
+		return fmt.Errorf("%w; %d of %d keys are written; to resume, %s", err, o.Written, len(o.Steps), resume)
 	}
 	if n, d := o.Watchable(), c.Duration("watch-for"); n > 0 && d > 0 {
 		p.step("wrote %s; watching for %v", text.Plural(n, "object"), d)
@@ -150,18 +151,19 @@ func (o *planOutput) applyAndWatch(c *cli.Context, p *progress, goOn string) err
 	}
 	switch {
 	case len(o.Failed) > 0:
-		return fmt.Errorf("%s could not be written, see above; for a new plan, %s", text.Plural(len(o.Failed), "key"), goOn)
+		return fmt.Errorf("%s could not be written, see above; for a new plan, %s", text.Plural(len(o.Failed), "key"), resume)
 	case len(o.Trouble) > 0:
-		return fmt.Errorf("trouble with %s, see above; when you have removed the cause, %s", text.Plural(len(o.Trouble), "object"), goOn)
+		return fmt.Errorf("trouble with %s, see above; when you have removed the cause, %s", text.Plural(len(o.Trouble), "object"), resume)
 	}
 	o.Result = "done"
 	return nil
 }
 
-// confirmPlan shows the plan to whoever is there to read it, and asks.
+// confirmPlan prints the plan and asks for confirmation unless --yes is set. For JSON and YAML output, the plan goes to
+// stderr, and only if confirmation is needed.
 func (w *keyWriter) confirmPlan(planTable func(io.Writer)) error {
 	to := w.c.App.Writer
-	if !forPeople(w.c) {
+	if !isTableOutput(w.c) {
 		if w.c.Bool("yes") {
 			return nil
 		}

@@ -97,7 +97,7 @@ func (o *planOutput) actions() map[undo.Action]int {
 	return counts
 }
 
-// leftOutTable has one row for each reason.
+// leftOutTable writes one row per reason.
 func leftOutTable(w io.Writer, all []undo.LeftOut) {
 	counts, examples := map[string]int{}, map[string]string{}
 	for _, l := range all {
@@ -129,7 +129,7 @@ func laterTable(w io.Writer, all []undo.Later, limit int) {
 	}
 }
 
-// reasonsTable has one row for each key.
+// reasonsTable writes one row per key.
 func reasonsTable(w io.Writer, heading string, all []undo.LeftOut, limit int) {
 	keys, more := limited(all, limit)
 	if len(keys) > 0 {
@@ -151,7 +151,7 @@ func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 	}
 	fmt.Fprintf(w, "\nWrote %d of %s.\n", o.Written, text.Plural(len(o.Steps), "key"))
 	if o.Regenerated > 0 {
-		fmt.Fprintf(w, "Kubernetes' controllers were faster with %d, and have made them anew.\n", o.Regenerated)
+		fmt.Fprintf(w, "Kubernetes controllers had already recreated %d.\n", o.Regenerated)
 	}
 	if o.watched > 0 && len(o.Trouble) == 0 {
 		fmt.Fprintf(w, "No object was removed again within %v.\n", o.watched)

@@ -54,7 +54,7 @@ func TestUndoWithoutMoment(t *testing.T) {
 	if l.json(&list, "undo"); len(list.Deletions) != 1 || list.Deletions[0].Keys != 3 {
 		t.Fatalf("%+v", list)
 	}
-	l.write(shopKey, before[shopKey]) // as by an undo that was killed
+	l.write(shopKey, before[shopKey]) // simulate an interrupted undo
 	l.says(l.run("undo", "ns/shop", "--dry-run"), "2 to create", "1 unchanged", "back already")
 	l.says(l.run("undo", append(strings.Fields(list.Deletions[0].Command)[2:], "--yes", "--watch-for", "1ms")...), "No object was removed again")
 	l.has(before)
@@ -100,7 +100,7 @@ func TestTakeBackTouchesOnlyItsKeys(t *testing.T) {
 	l.has(want)
 }
 
-// whenWatching runs a function when a command says that it begins to watch.
+// whenWatching is a writer that calls itself when the command reports that it has started watching.
 type whenWatching func()
 
 func (w whenWatching) Write(b []byte) (int, error) {

@@ -11,8 +11,8 @@ import (
 func versionCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "version",
-		Usage: "print which build of netsyctl this is",
-		Description: `netsyctl status shows what nodes run.
+		Usage: "print the version of netsyctl",
+		Description: `To see the nodes' versions, use netsyctl status.
 
   netsyctl version`,
 		Flags: []cli.Flag{outputFlag()},

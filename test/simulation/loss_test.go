@@ -152,7 +152,7 @@ func (l *loss) put(m *machine, key string) int64 {
 func (l *loss) accept() {
 	time.Sleep(5 * time.Second) // nodes that were just started register
 	reg := registry.New(l.w.bucket.mem, clusterID)
-	f, err := recovery.Look(l.t.Context(), l.w.bucket.mem, reg, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
+	f, err := recovery.Inspect(l.t.Context(), l.w.bucket.mem, reg, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
 		for _, m := range l.w.nodes {
 			if m.name == n.NodeID && m.up() {
 				return m.node.Load().PeerServer().GetNodeState(ctx, &peerpb.GetNodeStateRequest{})

@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Checks estimates what a month of the Primary's checks costs, if the bucket stays as large as it is, and grows as it
-// did on its last day. A measurement of less than a day misses most of that.
+// Checks estimates the monthly cost of the Primary's bucket checks, assuming that the bucket's size and the last day's
+// write volume stay constant. A measurement shorter than a day misses most of this cost.
 func Checks(c bucket.Contents, p Prices) float64 {
 	const (
 		page      = 1000    // keys in a listing

@@ -21,8 +21,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// A proxy of the environment is the way to object storage, not to processes of the cluster. This test
-// comes first, since Go reads the variable once.
+// HTTP_PROXY applies to object storage, not to cluster processes. This test must run first, because Go reads the
+// variable only once.
 func TestScrapeGoesDirectly(t *testing.T) {
 	t.Setenv("HTTP_PROXY", "http://127.0.0.1:1")
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -35,7 +35,7 @@ func TestScrapeGoesDirectly(t *testing.T) {
 	}
 }
 
-// What a real process's counters say is what was asked of the store.
+// The scraped counters match the requests made to an instrumented store.
 func TestScrape(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -85,7 +85,7 @@ func TestScrape(t *testing.T) {
 	}
 }
 
-// A process that began anew has done what its counters say, and no less than nothing.
+// After a restart, the counters are taken as they are. Differences are never negative.
 func TestBetweenRestarts(t *testing.T) {
 	at := time.Unix(1000, 0)
 	a := &Sample{Counts{map[string]float64{"get": 100}, nil}, at, at.Add(-time.Hour)}
@@ -103,10 +103,10 @@ func TestReckon(t *testing.T) {
 	p := Prices{PutPer1000: 5, ListPer1000: 7, GetPer1000: 1, DeletePer1000: 0.5, StorageGBMonth: 2, ReadGB: 3}
 	did := []Measured{
 		{Counts{map[string]float64{"put": 10, "get": 4, "stat": 2, "delete": 1, "list": 3, "copy": 1}, map[string]float64{"get": gb / 73, "put": 99}}, 3600, false},
-		{Counts{map[string]float64{"put": 1}, nil}, 360, false}, // ten times as fast as its one request looks
+		{Counts{map[string]float64{"put": 1}, nil}, 360, false}, // a shorter window, so this request weighs ten times as much
 		{Counts{map[string]float64{"put": 1000}, nil}, 0, false},
 	}
-	e := Reckon(did, []Stored{{Kind: "chunks", Objects: 2, Bytes: gb / 2}, {Kind: "snapshots", Bytes: gb}}, p)
+	e := Project(did, []Stored{{Kind: "chunks", Objects: 2, Bytes: gb / 2}, {Kind: "snapshots", Bytes: gb}}, p)
 	want := map[string]Operation{
 		"put":    {"put", "put", 11, 14600, 73},
 		"get":    {"get", "get", 4, 2920, 2.92},
@@ -126,7 +126,7 @@ func TestReckon(t *testing.T) {
 	if len(e.Operations) != len(want) || !near(e.Requests, total) || !near(e.Storage, 3) || !near(e.ReadCost, 30) || !near(e.Total, total+33) || e.WrittenBytes != 99 {
 		t.Errorf("%+v", e)
 	}
-	if e := Reckon(nil, nil, p); len(e.Operations) != 0 || e.Total != 0 {
+	if e := Project(nil, nil, p); len(e.Operations) != 0 || e.Total != 0 {
 		t.Errorf("%+v", e)
 	}
 }
@@ -178,7 +178,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// keeper is a store that keeps what was deleted.
+// keeper is a store that retains deleted objects.
 type keeper struct{ objectstore.Store }
 
 func (keeper) Retained(_ context.Context, fn func(string, objectstore.Info)) error {

@@ -1,9 +1,7 @@
-// Package cost measures what a cluster asks of object storage, and estimates what that
-// costs.
+// Package cost measures a cluster's use of object storage and estimates its cost.
 //
-// Measured: requests and bytes, by the counters at /metrics of every process that answers,
-// over a window or since each process started; and what is stored, by a listing. All else is
-// extrapolated: the same rate for a month of 730 hours, and what is stored now for all of it.
-// A counted operation is one request but for two cases: an upload in parts is several, and so
-// is what the provider's own client repeats.
+// Requests and bytes come from the /metrics counters of each reachable process, over a window or since the process
+// started. Stored bytes come from a listing. The estimate assumes that both the rates and the stored size stay constant
+// for a month of 730 hours. Each operation counts as one request, which undercounts multipart uploads and retries
+// inside the provider's SDK.
 package cost

@@ -10,12 +10,12 @@ const monthSeconds = 730 * 3600
 
 const gb = 1 << 30
 
-// stored returns what it costs to store so many bytes for a month.
+// stored returns the monthly cost of storing the given number of bytes.
 func (p Prices) stored(bytes int64) float64 { return float64(bytes) / gb * p.StorageGBMonth }
 
-// Estimate is what was measured and what follows for a month.
+// Estimate holds the measured usage and its monthly projection.
 type Estimate struct {
-	Operations   []Operation `json:"operations"`    // empty: no process answered
+	Operations   []Operation `json:"operations"`    // empty if no process responded
 	ReadBytes    float64     `json:"read_bytes"`    // measured
 	WrittenBytes float64     `json:"written_bytes"` // measured
 	ReadMonth    float64     `json:"read_bytes_month"`
@@ -26,7 +26,7 @@ type Estimate struct {
 	Total        float64     `json:"total_cost_month"`
 }
 
-// Operation is one kind of request.
+// Operation is the count and cost of one kind of request.
 type Operation struct {
 	Operation string  `json:"operation"`
 	Class     string  `json:"billed_as"`
@@ -35,7 +35,7 @@ type Operation struct {
 	Cost      float64 `json:"cost_month"`
 }
 
-// Stored is one kind of object.
+// Stored is the size and cost of one kind of object.
 type Stored struct {
 	Kind    string  `json:"kind"`
 	Objects int     `json:"objects"`
@@ -43,13 +43,13 @@ type Stored struct {
 	Cost    float64 `json:"cost_month"`
 }
 
-// Reckon sums up what processes did, each over its own time, and what is stored, and prices it.
-func Reckon(did []Measured, stored []Stored, p Prices) Estimate {
+// Project extrapolates each process's usage from its own window to a month, adds storage, and applies the prices.
+func Project(did []Measured, stored []Stored, p Prices) Estimate {
 	e := Estimate{Operations: []Operation{}, Stored: slices.Clone(stored)}
 	measured, month := map[string]float64{}, map[string]float64{}
 	for _, m := range did {
 		if m.Seconds <= 0 {
-			continue // nothing can be said of no time
+			continue // an empty window has no rate
 		}
 		for op, n := range m.Requests {
 			measured[op] += n

@@ -7,21 +7,21 @@ import (
 	"math"
 )
 
-// Prices are in any one currency.
+// Prices holds a provider's prices, all in the same currency.
 type Prices struct {
 	PutPer1000     float64 `json:"put_per_1000"`
 	ListPer1000    float64 `json:"list_per_1000"`
-	GetPer1000     float64 `json:"get_per_1000"` // also of stat: a HEAD request, or a get of metadata
+	GetPer1000     float64 `json:"get_per_1000"` // also applies to stat (a HEAD or metadata request)
 	DeletePer1000  float64 `json:"delete_per_1000"`
-	StorageGBMonth float64 `json:"storage_gb_month"` // of 2^30 bytes
-	ReadGB         float64 `json:"read_gb"`          // of 2^30 bytes that leave the store; 0 within a region
+	StorageGBMonth float64 `json:"storage_gb_month"` // per 2^30 bytes
+	ReadGB         float64 `json:"read_gb"`          // per 2^30 bytes of egress; 0 within a region
 }
 
-// Examples are S3's list prices in US dollars in us-east-1, class STANDARD, as they were
-// when this was written. They are an example: see the provider's page.
+// Examples holds S3's list prices for the STANDARD class in us-east-1, in US dollars. They may be out of date; check
+// the provider's price list.
 var Examples = Prices{PutPer1000: 0.005, ListPer1000: 0.005, GetPer1000: 0.0004, StorageGBMonth: 0.023}
 
-// ParsePrices changes those of p that b, a JSON object, names.
+// ParsePrices returns p with the overrides in the JSON object b applied.
 func ParsePrices(b []byte, p Prices) (Prices, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
@@ -34,7 +34,7 @@ func ParsePrices(b []byte, p Prices) (Prices, error) {
 	return p, p.Validate()
 }
 
-// Validate refuses what can't be a price.
+// Validate rejects negative, infinite and NaN prices.
 func (p Prices) Validate() error {
 	for name, v := range map[string]float64{"put_per_1000": p.PutPer1000, "list_per_1000": p.ListPer1000, "get_per_1000": p.GetPer1000,
 		"delete_per_1000": p.DeletePer1000, "storage_gb_month": p.StorageGBMonth, "read_gb": p.ReadGB} {
@@ -45,10 +45,10 @@ func (p Prices) Validate() error {
 	return nil
 }
 
-// classes say what each of Netsy's operations is billed as.
+// classes maps each store operation to its billing class.
 var classes = map[string]string{"put": "put", "list": "list", "get": "get", "stat": "get", "delete": "delete"}
 
-// per1000 is the price of an operation; one that is not known costs as much as a put.
+// per1000 returns the price of 1000 requests of a class. Unknown classes are priced as puts.
 func (p Prices) per1000(class string) float64 {
 	switch class {
 	case "list":

@@ -23,16 +23,16 @@ type Counts struct {
 type Sample struct {
 	Counts
 	At      time.Time
-	Started time.Time // of the process, by its machine's clock
+	Started time.Time // process start time, by its machine's clock
 }
 
-// maxPage bounds what is read of a page of metrics: a busy node's has some 200 KiB.
+// maxPage limits the size of a metrics response. A busy node's is about 200 KiB.
 const maxPage = 16 << 20
 
 // scrapeTimeout bounds one scrape, as Prometheus' own default does.
 const scrapeTimeout = 10 * time.Second
 
-// direct leaves out a proxy of the environment: that one is the way to object storage.
+// direct ignores proxy environment variables, which are meant for object storage.
 var direct = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
 // Scrape reads a process's counters at url.
@@ -60,7 +60,7 @@ func Scrape(ctx context.Context, url string) (*Sample, error) {
 	return s, nil
 }
 
-// Names of the metrics, as pkg/objectstore/instrumented and client_golang have them.
+// Metric names, as defined by pkg/objectstore/instrumented and client_golang.
 const (
 	operationsMetric = "netsy_objectstore_operations_total"
 	bytesMetric      = "netsy_objectstore_bytes_total"
@@ -99,16 +99,16 @@ func byOperation(f *dto.MetricFamily) map[string]float64 {
 	return sums
 }
 
-// Measured is what a process did in some time.
+// Measured is one process's usage over a time window.
 type Measured struct {
 	Counts
 	Seconds   float64
-	Restarted bool // it began anew meanwhile: what it did before that isn't in it
+	Restarted bool // the process restarted, so earlier usage is missing
 }
 
-// Between is what a process did between two samples.
+// Between returns a process's usage between two samples.
 func Between(a, b *Sample) Measured {
-	m := Measured{Seconds: b.At.Sub(a.At).Seconds(), Restarted: b.Started.After(a.Started.Add(time.Second))} // the clock may be set
+	m := Measured{Seconds: b.At.Sub(a.At).Seconds(), Restarted: b.Started.After(a.Started.Add(time.Second))} // tolerate small clock adjustments
 	if m.Restarted {
 		m.Counts = b.Counts
 		return m
@@ -117,7 +117,7 @@ func Between(a, b *Sample) Measured {
 	return m
 }
 
-// SinceStart is what a process did in all its life.
+// SinceStart returns a process's usage since it started.
 func SinceStart(s *Sample) Measured {
 	return Measured{Counts: s.Counts, Seconds: s.At.Sub(s.Started).Seconds()}
 }

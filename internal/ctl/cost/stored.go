@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Retained lists what the bucket keeps of objects that were overwritten or deleted: old versions and
-// soft-deleted objects are billed like any other. Nothing is returned for stores that keep none.
+// Retained sums the bucket's old object versions and soft-deleted objects, which are billed like live ones. It returns
+// nil for stores that retain neither.
 func Retained(ctx context.Context, st objectstore.Store) ([]Stored, error) {
 	r, ok := st.(objectstore.Retainer)
 	if !ok {
@@ -31,8 +31,8 @@ func Retained(ctx context.Context, st objectstore.Store) ([]Stored, error) {
 	return found, err
 }
 
-// ForRestores returns the part of a bucket that a cluster doesn't need to run: the pins, the snapshots before the two
-// newest, and the chunks that those two cover. It is what going back in time costs.
+// ForRestores returns the size and cost of the objects kept only for restores: pins, all snapshots but the newest two,
+// and the chunks that both of those cover.
 func ForRestores(c bucket.Contents, p Prices) Stored {
 	s := Stored{Kind: "for restores"}
 	add := func(size int64) { s.Objects, s.Bytes = s.Objects+1, s.Bytes+size }

@@ -12,10 +12,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// sumTimeout bounds a node's reading of its whole copy.
+// sumTimeout bounds the time for a node to checksum all its data.
 const sumTimeout = 2 * time.Minute
 
-// trustedAt has the nodes sum their copies at a position, and returns those from which the bucket may be repaired.
+// trustedAt asks the nodes to checksum their data at a position, and returns the nodes from which the bucket may be
+// repaired.
 func trustedAt(ctx context.Context, dialer clusterview.Dialer, nodes []clusterview.Asked, at record.Pos) (trusted []clusterview.Asked) {
 	ctx, cancel := context.WithTimeout(ctx, sumTimeout)
 	defer cancel()
@@ -29,7 +30,7 @@ func trustedAt(ctx context.Context, dialer clusterview.Dialer, nodes []clustervi
 		wg.Go(func() {
 			if client, conn, err := clusterview.Dial(ctx, dialer, n.Registered); err == nil {
 				defer conn.Close()
-				states[i], _ = client.GetNodeState(ctx, request) // a node that doesn't answer is no source
+				states[i], _ = client.GetNodeState(ctx, request) // an unresponsive node can't be a source
 			}
 		})
 	}

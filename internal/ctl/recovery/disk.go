@@ -23,11 +23,11 @@ type Disk struct {
 	*snapshot.Draft // finished; the caller closes it
 	NodeID          string
 	Promised        record.Epoch // the highest epoch that the node has heard of
-	Damage          string       // why the node had stopped trusting its file; empty: it had not
-	Keyring         []byte       // the node's copy of the keyring; empty: the node has no master key
+	Damage          string       // why the node marked its database as damaged, if it did
+	Keyring         []byte       // the node's copy of the keyring; empty if it has no master key
 }
 
-// ReadNode copies the disk of a running node, which need not be ready. temp is for the draft.
+// ReadNode copies the disk of a running node, which need not be ready. The draft is created in the directory temp.
 func ReadNode(ctx context.Context, client peerpb.PeerClient, temp string) (Disk, error) {
 	state, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 	if err != nil {
@@ -44,7 +44,8 @@ func ReadNode(ctx context.Context, client peerpb.PeerClient, temp string) (Disk,
 	return disk, err
 }
 
-// ReadDir copies a node's data directory, without changing it. temp is for the draft, and a copy of the directory.
+// ReadDir reads a node's data directory without modifying it. The draft and a private copy of dir are created in the
+// directory temp.
 func ReadDir(ctx context.Context, dir, temp string) (Disk, error) {
 	s, err := mvcc.Salvage(ctx, dir, temp)
 	if err != nil {
@@ -82,7 +83,7 @@ func ReadDir(ctx context.Context, dir, temp string) (Disk, error) {
 
 var errNoRecords = errors.New("it holds no record: try another node's disk")
 
-// fill returns a finished draft of the records that write puts into it. write returns up to where they are reduced.
+// fill creates a draft, calls write to add the records, and finishes it. write returns the purged revision.
 func fill(temp string, write func(*snapshot.Draft) (record.Revision, error)) (*snapshot.Draft, error) {
 	d, err := snapshot.NewDraft(temp)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package recovery carries out the cures of netsyctl cluster recover and netsyctl rescue. It gives up lost voters
-// (Recover), rebuilds a bucket from the nodes (Rebuilder), moves stray objects away (MoveStray), and copies a node's disk
-// (ReadDir, ReadNode). Package findings decides which cure a cluster needs.
+// Package recovery implements the repairs of netsyctl cluster recover and netsyctl rescue. It abandons lost voters
+// (Recover), rebuilds a bucket from the nodes (Rebuilder), removes stray objects (MoveStray), and copies a node's disk
+// (ReadDir, ReadNode). Package findings decides which repair a cluster needs.
 package recovery

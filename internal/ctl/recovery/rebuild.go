@@ -26,8 +26,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// epochGap is how many epochs a rebuilt bucket leaves out. Nodes that don't answer may have seen later epochs than
-// those that do, and no epoch may have two Primaries.
+// epochGap is the number of epochs that a rebuild skips. Unreachable nodes may have seen later epochs than the others,
+// and no epoch may have two Primaries.
 const epochGap = 1000
 
 // Rebuilder carries out a RebuildPlan.
@@ -35,12 +35,13 @@ type Rebuilder struct {
 	Store    objectstore.Store
 	Registry *registry.Registry
 	Dialer   clusterview.Dialer
-	TempDir  string // for a file of the size of the data; empty: the system's
+	TempDir  string // needs room for a copy of the data; empty means the system default
 }
 
-// Rebuild makes the bucket whole again. Unless the object log holds all that the nodes do, it writes a snapshot of the
-// source's disk, with which the history then begins. Then it writes a cluster.json of a later epoch, whose election
-// needs all holders; if members are missing, revisions jump. It deletes nothing, and can be run again after any error.
+// Rebuild restores the bucket from the nodes. If the object log lacks records that the nodes have, it writes a snapshot
+// of the source's disk as the new start of the history. It then writes a cluster.json with a later epoch, whose
+// election requires all nodes that hold the data. If members are missing, revisions jump. Rebuild deletes nothing, and
+// can be retried after any error.
 func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (registry.Cluster, error) {
 	c, tail := p.Cluster, p.Source.Answer.Tail
 	log, err := r.readLog(ctx)
@@ -69,7 +70,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 		}
 	}
 	switch {
-	case log.snapshot == tail.Revision: // also if an earlier attempt wrote it
+	case log.snapshot == tail.Revision: // possibly written by an earlier attempt
 		c.Origin = log.snapshot
 	case c.Seq == 0:
 		c.Origin = max(log.firstSlot-1, 0) // the slot of the first term is never freed
@@ -77,7 +78,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 	if log.purged > 0 {
 		c.CompactionRevision = max(c.CompactionRevision, log.purged+1)
 	}
-	c.Trust = registry.TrustOf(r.Dialer) // the nodes have accepted it
+	c.Trust = registry.TrustOf(r.Dialer) // the nodes accepted this dialer, so they use the same kind of trust
 	c.HistoryID = cmp.Or(p.Seen.ID, c.HistoryID, registry.LateHistoryID())
 	c.Epoch, c.ElectorTerm, c.Seq = max(p.Seen.Epoch, log.end.Epoch)+epochGap, p.Seen.ElectorTerm+1, p.Seen.Seq
 	c.Primary, c.Durability = registry.NodeRef{}, registry.Durability{}.WithoutDisk(p.Holders)
@@ -92,12 +93,12 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 	return c, nil
 }
 
-// logState is what a node with an empty disk would find in the bucket.
+// logState describes the log as a node with an empty disk would see it.
 type logState struct {
 	whole            bool       // the chain can be followed from the newest snapshot to its end
-	end              record.Pos // of a whole log
+	end              record.Pos // valid only if whole
 	firstSlot        record.Revision
-	snapshot, purged record.Revision // the newest one, and up to where it is reduced
+	snapshot, purged record.Revision // the newest snapshot's revision and purged revision
 }
 
 func (r *Rebuilder) readLog(ctx context.Context) (s logState, err error) {
@@ -154,8 +155,8 @@ func (r *Rebuilder) copySnapshot(ctx context.Context, from clusterview.Asked) (e
 	return err
 }
 
-// putKeyringBack gives a bucket that has lost its keyring the node's, if the node has one. The snapshot would be plain
-// otherwise, unless a node happened to be faster.
+// putKeyringBack restores a lost keyring from the node's copy, if it has one. Otherwise the snapshot would be written
+// unencrypted, unless a node happened to restore the keyring first.
 func (r *Rebuilder) putKeyringBack(ctx context.Context, document []byte) error {
 	if len(document) == 0 {
 		return nil
@@ -167,13 +168,12 @@ func (r *Rebuilder) putKeyringBack(ctx context.Context, document []byte) error {
 	return ring.CopyTo(ctx, r.Store)
 }
 
-// receive writes a node's records into a draft. It returns up to where they are reduced to the state, and the node's
-// keyring if it has one.
+// receive writes a node's records into a draft. It returns their purged revision and the node's keyring, if any.
 func receive(ctx context.Context, client peerpb.PeerClient, draft *snapshot.Draft) (purged record.Revision, keys []byte, err error) {
 	return eachRecord(ctx, client, func(r *record.Record, _ record.Revision) error { return draft.Write(r) })
 }
 
-// eachRecord is receive for a function, as snapshot.DiskRecords calls it.
+// eachRecord is like receive, but passes each record and the purged revision to fn, as snapshot.DiskRecords requires.
 func eachRecord(ctx context.Context, client peerpb.PeerClient, fn func(*record.Record, record.Revision) error) (purged record.Revision, keys []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -11,19 +11,20 @@ import (
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
-// ErrNotNeeded: the findings don't call for it.
+// ErrNotNeeded means that the survey found no need for recovery.
 var ErrNotNeeded = errors.New("recovery: not needed")
 
-// Recover gives up what only nodes that don't answer hold. It makes one
-// compare-and-swap from exactly the cluster.json that was looked at: as voters the
-// survivors, with a rule by which an election needs them all (quorum 0: no acks ever
-// commit under it, so no voter is too many to ask); and the next epoch without a Primary,
-// so that the lost term can't swap anything any more. Without survivors there is only the
-// object log, and any node may be elected. The elector does the rest, and the next
-// Primary jumps over the revisions that may be lost (registry.Loss) and records its own rule.
+// Recover abandons the writes that exist only on unreachable nodes. It makes one compare-and-swap against the
+// cluster.json in the survey, with two changes:
+//   - The survivors become the voters, with quorum 0. No write commits by acks under that rule, and an election
+//     requires all of them. With no survivors, only the object log remains and any node may be elected.
+//   - The epoch advances without a Primary, so that the lost Primary can no longer update cluster.json.
 //
-// registry.ErrConflict: something changed since the look; most likely nothing was done.
-// registry.ErrUnknownOutcome: it may have been done, or may be yet.
+// The elector then holds an election. The next Primary jumps over the revisions that may be lost (registry.Loss) and
+// records its own durability rule.
+//
+// Recover returns registry.ErrConflict if cluster.json changed after the survey, in which case it most likely had no
+// effect. It returns registry.ErrUnknownOutcome if the swap may have been applied, or may still be.
 func Recover(ctx context.Context, reg *registry.Registry, f Survey) (registry.Cluster, error) {
 	if f.Decision.Verdict != findings.Needed {
 		return registry.Cluster{}, ErrNotNeeded

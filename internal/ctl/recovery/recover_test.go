@@ -23,10 +23,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// bed is a cluster of documents and answers.
+// bed is a fake cluster: documents in a bucket, and canned node responses.
 type bed struct {
 	bucket *buckettest.Fixture
-	store  *fault.Store // of the bucket
+	store  *fault.Store // wraps the bucket
 	reg    *registry.Registry
 	states map[string]*peerpb.NodeState
 }
@@ -76,9 +76,9 @@ func (b *bed) ask(_ context.Context, n registry.Node) (*peerpb.NodeState, error)
 	return nil, errSilent
 }
 
-func (b *bed) look(t *testing.T) Survey {
+func (b *bed) inspect(t *testing.T) Survey {
 	t.Helper()
-	f, err := Look(t.Context(), b.store, b.reg, b.ask)
+	f, err := Inspect(t.Context(), b.store, b.reg, b.ask)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func (b *bed) look(t *testing.T) Survey {
 
 func TestRecover(t *testing.T) {
 	b := newBed(t)
-	f := b.look(t)
+	f := b.inspect(t)
 	if f.Decision.Verdict != findings.Needed || f.Held() != (record.Pos{Epoch: 4, Revision: 7}) || f.End.Last.Revision != 5 {
 		t.Fatalf("%+v", f)
 	}
@@ -106,11 +106,11 @@ func TestRecover(t *testing.T) {
 	if l := now.Loss; l.Node != ref(1, "1") || l.After != 7 || l.Until != 7+registry.MostAheadByQuorum || l.Epoch != 5 {
 		t.Errorf("the next Primary isn't told to jump: %+v", l)
 	}
-	// The lost term can't swap anything any more.
+	// The lost Primary can no longer update cluster.json.
 	if _, err := b.reg.UpdateAsPrimary(t.Context(), 4, ref(1, "1"), func(*registry.Cluster) error { return nil }); !errors.Is(err, registry.ErrDeposed) {
 		t.Errorf("the lost Primary: %v", err)
 	}
-	if f := b.look(t); f.Decision.Verdict != findings.EnoughAnswer {
+	if f := b.inspect(t); f.Decision.Verdict != findings.EnoughAnswer {
 		t.Errorf("afterwards: %+v", f.Decision)
 	}
 }
@@ -120,7 +120,7 @@ func TestRebuildJumpsOnlyWithoutAMember(t *testing.T) {
 	for _, missing := range [][]string{nil, {"node-3"}} {
 		b := newBed(t)
 		b.answer(ref(2, "1"), record.Pos{Epoch: 4, Revision: 5})
-		f := b.look(t)
+		f := b.inspect(t)
 		plan := &findings.RebuildPlan{Source: f.Nodes[1], Holders: []registry.NodeRef{ref(2, "1")}, Missing: missing, Cluster: f.Cluster}
 		c, err := (&Rebuilder{Store: b.store, Registry: b.reg}).Rebuild(t.Context(), plan)
 		if err != nil {
@@ -133,7 +133,7 @@ func TestRebuildJumpsOnlyWithoutAMember(t *testing.T) {
 	}
 }
 
-// A lone node's disk is lost: the next Primary is told, so that it uses no lost revision again.
+// The loss of a single node's disk is recorded, so that the next Primary doesn't reuse the lost revisions.
 func TestRecoverWithoutALoneNodesDisk(t *testing.T) {
 	b := newBed(t)
 	lost := registry.Local{Node: ref(1, "1"), Epoch: 4, Window: time.Second}
@@ -143,7 +143,7 @@ func TestRecoverWithoutALoneNodesDisk(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	c, err := Recover(t.Context(), b.reg, b.look(t))
+	c, err := Recover(t.Context(), b.reg, b.inspect(t))
 	if err != nil || c.Durability.Alone() != nil || !slices.Equal(c.Durability.Voters, []registry.NodeRef{ref(2, "1")}) {
 		t.Errorf("%+v, %v", c.Durability, err)
 	}
@@ -152,11 +152,11 @@ func TestRecoverWithoutALoneNodesDisk(t *testing.T) {
 	}
 }
 
-// Nobody is left: any new node will do.
+// With no survivors, any new node can be elected.
 func TestRecoverWithNobodyLeft(t *testing.T) {
 	b := newBed(t)
 	b.states = nil
-	c, err := Recover(t.Context(), b.reg, b.look(t))
+	c, err := Recover(t.Context(), b.reg, b.inspect(t))
 	if err != nil || len(c.Durability.Voters) != 0 || c.Durability.Mode != registry.ModeObjectStorage {
 		t.Errorf("%+v, %v", c, err)
 	}
@@ -180,7 +180,7 @@ func TestRecoverRefuses(t *testing.T) {
 		b := newBed(t)
 		change(b)
 		before, _ := b.reg.Cluster(t.Context())
-		if _, err := Recover(t.Context(), b.reg, b.look(t)); !errors.Is(err, ErrNotNeeded) {
+		if _, err := Recover(t.Context(), b.reg, b.inspect(t)); !errors.Is(err, ErrNotNeeded) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if now, _ := b.reg.Cluster(t.Context()); now.WriteID != before.WriteID {
@@ -189,10 +189,10 @@ func TestRecoverRefuses(t *testing.T) {
 	}
 }
 
-// Whatever changed since the look, nothing is done.
+// Recover does nothing if cluster.json changed after the survey.
 func TestRecoverAfterAChange(t *testing.T) {
 	b := newBed(t)
-	f := b.look(t)
+	f := b.inspect(t)
 	if _, err := b.reg.UpdateCluster(t.Context(), func(*registry.Cluster) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
@@ -204,17 +204,17 @@ func TestRecoverAfterAChange(t *testing.T) {
 func TestRecoverWithUnknownOutcome(t *testing.T) {
 	b := newBed(t)
 	b.store.Inject(fault.Once(fault.Puts(registry.ClusterKey), fault.Fail(objectstore.ErrUnknownOutcome)))
-	if _, err := Recover(t.Context(), b.reg, b.look(t)); !errors.Is(err, registry.ErrUnknownOutcome) {
+	if _, err := Recover(t.Context(), b.reg, b.inspect(t)); !errors.Is(err, registry.ErrUnknownOutcome) {
 		t.Errorf("%v", err)
 	}
 }
 
-// An answer that isn't the node's own is no answer.
+// A response from a different node is ignored.
 func TestStrangersAnswer(t *testing.T) {
 	b := newBed(t)
 	b.states["n1"] = &peerpb.NodeState{NodeId: "n7", Incarnation: "1"}
 	b.states["n3"] = &peerpb.NodeState{NodeId: "n3"}
-	f := b.look(t)
+	f := b.inspect(t)
 	if f.Nodes[0].Err == nil || f.Nodes[2].Err == nil || f.Decision.Verdict != findings.Needed {
 		t.Errorf("%+v", f)
 	}
@@ -227,7 +227,7 @@ func TestStrangersAnswer(t *testing.T) {
 func TestDamagedRegistration(t *testing.T) {
 	b := newBed(t)
 	b.bucket.Put(registry.NodeKey("n3"), []byte("{"))
-	if f := b.look(t); len(f.Problems) != 1 || len(f.Nodes) != 2 {
+	if f := b.inspect(t); len(f.Problems) != 1 || len(f.Nodes) != 2 {
 		t.Errorf("%+v", f)
 	}
 }

@@ -30,7 +30,7 @@ func MoveStray(ctx context.Context, st objectstore.Store, key, dir string) error
 	if err := fsutil.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	// Escaped, a key is one file name, and can't lead out of dir.
+	// Escaping turns the key into a single file name, which prevents path traversal.
 	if err := fsutil.Create(filepath.Join(dir, url.PathEscape(key)), o.Body, 0o600); err != nil {
 		return err
 	}

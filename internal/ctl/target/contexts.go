@@ -24,7 +24,7 @@ type Contexts struct {
 	path string
 }
 
-// Names says how one cluster is reached. In Contexts, paths are relative to the file's directory.
+// Names holds the settings needed to reach one cluster. In Contexts, paths are relative to the file's directory.
 type Names struct {
 	Config  string `json:"config"`
 	Bucket  string `json:"bucket,omitempty"`
@@ -32,7 +32,7 @@ type Names struct {
 	TLSCert string `json:"tls_cert,omitempty"`
 	TLSKey  string `json:"tls_key,omitempty"`
 
-	EncryptionKey string `json:"encryption_key,omitempty"` // as --encryption-key takes it
+	EncryptionKey string `json:"encryption_key,omitempty"` // in the form of --encryption-key
 }
 
 func (x Names) namesCluster() bool { return x.Config != "" || x.Bucket != "" }
@@ -41,7 +41,7 @@ func (x Names) namesCertificate() bool {
 	return x.TLSCA != "" || x.TLSCert != "" || x.TLSKey != ""
 }
 
-// contextsPath is where the contexts are: $NETSY_CONTEXTS, or in the user's configuration.
+// contextsPath returns $NETSY_CONTEXTS, or the default path in the user's configuration directory.
 func contextsPath() (string, error) {
 	if p := os.Getenv("NETSY_CONTEXTS"); p != "" {
 		return p, nil
@@ -57,7 +57,7 @@ func contextsPath() (string, error) {
 	return filepath.Join(dir, "netsy", "contexts.json"), nil
 }
 
-// ReadContexts reads the file; without one there are no contexts.
+// ReadContexts reads the contexts file. A missing file is treated as empty.
 func ReadContexts() (*Contexts, error) {
 	path, err := contextsPath()
 	if err != nil {
@@ -82,7 +82,7 @@ func ReadContexts() (*Contexts, error) {
 	return f, nil
 }
 
-// get returns a context, its paths made absolute.
+// get returns the named context with its relative paths resolved.
 func (f *Contexts) get(name string) (Names, error) {
 	x, ok := f.Contexts[name]
 	switch {
@@ -109,7 +109,7 @@ func (f *Contexts) get(name string) (Names, error) {
 	return x, nil
 }
 
-// write replaces the file in one step.
+// write replaces the file atomically.
 func (f *Contexts) write() error {
 	b, err := json.MarshalIndent(f, "", "  ")
 	if err != nil {

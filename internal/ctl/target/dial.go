@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// NamesCertificate reports whether any of a certificate's files is named.
+// NamesCertificate reports whether a CA, certificate or key file is configured.
 func (t *Target) NamesCertificate() bool { return t.names.namesCertificate() }
 
 // Certificate reads the admin's certificate. It needs no bucket.

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Flags returns the flags that make another command reach this cluster, whatever its shell's directory, NETSY_ variables
-// and contexts are. takes reports whether that command has a flag. Flags returns nil until the bucket has been opened.
+// Flags returns the flags that point another command at this cluster, regardless of working directory, NETSY_ variables
+// and contexts. takes reports whether that command accepts a flag. Flags returns nil until the bucket has been opened.
 func (t *Target) Flags(takes func(flag string) bool) (words []string) {
 	if t.store == nil {
 		return nil
@@ -39,7 +39,7 @@ func (t *Target) Flags(takes func(flag string) bool) (words []string) {
 	return words
 }
 
-// URL returns the opened bucket as --bucket takes it, also if a cluster file has named it.
+// URL returns the opened bucket in the form of --bucket, even if it came from a cluster file.
 func (t *Target) URL() string {
 	s := t.settings.Storage
 	if t.names.Bucket != "" {
@@ -54,7 +54,8 @@ func (t *Target) URL() string {
 	return s.FullURL(strings.TrimSuffix(s.URL()+"?"+options.Encode(), "?"))
 }
 
-// existing returns the absolute path of a file, or "" if there is no such file: the setting may then be a misplaced secret.
+// existing returns the absolute path of a file, or "" if it doesn't exist. In that case the value may be a secret
+// passed by mistake, and must not be printed.
 func existing(file string) string {
 	if _, err := os.Stat(file); err != nil {
 		return ""
@@ -63,5 +64,5 @@ func existing(file string) string {
 	return cmp.Or(abs, file)
 }
 
-// isSocket reports whether a master key is a KMS plugin, and no file.
+// isSocket reports whether a master key setting refers to a KMS plugin rather than a file.
 func isSocket(key string) bool { return strings.HasPrefix(strings.ToLower(key), "unix:") }

@@ -16,20 +16,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
-// IfMissing says what to do about a bucket that is a directory which doesn't exist.
+// IfMissing is the policy for a directory bucket that doesn't exist.
 type IfMissing int
 
 const (
-	Refuse  IfMissing = iota // if a reader made the directory, a node would begin a new cluster there without its warning
+	Refuse  IfMissing = iota // for readers: creating the directory would suppress a node's warning about starting a new cluster
 	Create                   // for a bucket that will be filled
-	Pretend                  // for a dry run: the store is empty, and nothing is made
+	Pretend                  // for a dry run: return an empty store, and create nothing
 )
 
-// ErrNoDirectory is the error of Refuse.
+// ErrNoDirectory is returned for a missing directory under the Refuse policy.
 var ErrNoDirectory = errors.New("the bucket's directory doesn't exist")
 
-// Open returns the bucket with its keys, and the cluster's id, which is empty for --dir. It doesn't probe the store,
-// because looking must work with read permission alone. Later calls return the same store.
+// Open returns the bucket with its keys, and the cluster id, which is empty for --dir. It doesn't probe the store,
+// because read-only commands must work without write permission. Later calls return the same store.
 func (t *Target) Open(ctx context.Context, missing IfMissing) (st objectstore.Store, clusterID string, err error) {
 	settings, err := t.Settings()
 	if err != nil {
@@ -47,7 +47,7 @@ func (t *Target) Open(ctx context.Context, missing IfMissing) (st objectstore.St
 	return t.store, settings.ClusterID, nil
 }
 
-// readClusterID replaces the default id of a cluster that is named by its URL with the id in the bucket.
+// readClusterID replaces the default cluster id with the one stored in the bucket, if the cluster was selected by URL.
 func (t *Target) readClusterID(ctx context.Context, st objectstore.Store) error {
 	id := &t.settings.ClusterID
 	if t.dir {
@@ -83,7 +83,7 @@ func OpenStore(ctx context.Context, cfg open.Config, missing IfMissing) (objects
 		cfg.Bucket, ErrNoDirectory)
 }
 
-// unmade is an empty store with the name of a directory that isn't there.
+// unmade is an empty store that stands in for a missing directory.
 type unmade struct {
 	objectstore.Store
 	dir string

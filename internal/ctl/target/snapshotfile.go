@@ -17,19 +17,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// KeyringSuffix, after the name of an encrypted data file, names the file with its keyring.
+// KeyringSuffix is appended to the path of an encrypted data file to name its keyring.
 const KeyringSuffix = "." + keyring.Key
 
-// IsSnapshotFile reports whether a bucket's name is that of a file, such as restore --out writes.
+// IsSnapshotFile reports whether cfg points to a regular file, such as one written by restore --out.
 func IsSnapshotFile(cfg open.Config) bool {
 	info, err := os.Stat(cfg.Bucket)
 	return cfg.Provider == open.ProviderFile && err == nil && info.Mode().IsRegular()
 }
 
-// snapshotFile is a bucket that can only be read. It holds one snapshot, and its keyring if it has one.
+// snapshotFile presents a snapshot file and its keyring, if any, as a read-only bucket.
 type snapshotFile struct {
 	path string
-	key  string // of the snapshot
+	key  string // the snapshot's object key
 }
 
 func openSnapshotFile(path string) (objectstore.Store, error) {
@@ -40,7 +40,8 @@ func openSnapshotFile(path string) (objectstore.Store, error) {
 	return snapshotFile{path, objectlog.SnapshotKey(last)}, nil
 }
 
-// lastRevision has to read a plain snapshot to its end. An encrypted one names the revision in its header.
+// lastRevision returns a snapshot's last revision. An encrypted snapshot has it in the header; an unencrypted one must
+// be read to the end.
 func lastRevision(path string) (last record.Revision, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -75,7 +76,7 @@ func lastRevision(path string) (last record.Revision, err error) {
 
 func (s snapshotFile) String() string { return "file://" + s.path }
 
-// pathOf returns the file that stands for a key, or "".
+// pathOf returns the path of the file that backs key, or "".
 func (s snapshotFile) pathOf(key string) string {
 	return map[string]string{s.key: s.path, keyring.Key: s.path + KeyringSuffix}[key]
 }

@@ -1,4 +1,5 @@
-// Package target decides which cluster a netsyctl command is about, and opens that cluster's bucket, keys and nodes.
+// Package target selects the cluster that a netsyctl command operates on, and provides access to its bucket, keys and
+// nodes.
 package target
 
 import (
@@ -12,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Input is what a command was given, by the names of its flags.
+// Input holds a command's settings, keyed by flag name.
 type Input struct {
 	Typed     map[string]string // on the command line
 	Variables map[string]string // in the environment
@@ -25,8 +26,8 @@ type Target struct {
 	dir   bool  // names.Bucket is a directory that is read without asking nodes
 	err   error // why the names can't be used
 
-	origin           string // the variable or context that named the cluster; empty: the command line did
-	strayCertificate bool   // the cluster was typed, and the certificate comes from variables that may be another cluster's
+	origin           string // the variable or context that selected the cluster; empty for a flag
+	strayCertificate bool   // a flag selected the cluster, but the certificate is from the environment and may not match
 	warn             func(error)
 
 	settings *config.Cluster   // nil until Settings has succeeded
@@ -37,8 +38,9 @@ type Target struct {
 // ErrUnnamed means that no flag, variable or context names a cluster.
 var ErrUnnamed = errors.New("no cluster is named")
 
-// Resolve chooses the cluster. The command line goes first, then NETSY_CONTEXT, then NETSY_BUCKET and NETSY_CONFIG, and
-// last the current context. A mistake is reported when the Target is used, because some commands need no cluster.
+// Resolve selects the cluster. The order of precedence is the command line, NETSY_CONTEXT, NETSY_BUCKET and
+// NETSY_CONFIG, and the current context. Errors are deferred until the Target is used, because some commands need no
+// cluster.
 func Resolve(in Input) *Target {
 	t := &Target{warn: in.Warn}
 	t.err = t.chooseCluster(in)
@@ -79,7 +81,8 @@ func (t *Target) chooseCluster(in Input) (err error) {
 	return err
 }
 
-// variable returns the value of a flag's variable. Typing the flag switches the variable off, even with an empty value.
+// variable returns the value of a flag's environment variable. Passing the flag, even with an empty value, disables the
+// variable.
 func (in Input) variable(flag string) string {
 	if _, typed := in.Typed[flag]; typed {
 		return ""
@@ -91,8 +94,8 @@ func clusterIn(values map[string]string) Names {
 	return Names{Bucket: values["bucket"], Config: values["config"]}
 }
 
-// withPartner handles an environment that names a bucket together with a cluster file that overrides its defaults.
-// Typing just one of the two means that same pair.
+// withPartner handles an environment that sets both a bucket and a cluster file of overrides. If the command line
+// repeats just one of them, the other still applies.
 func withPartner(typed, pair Names) Names {
 	if typed == (Names{Bucket: pair.Bucket}) || typed == (Names{Config: pair.Config}) {
 		if _, err := config.ForBucket(pair.Bucket, pair.Config); err == nil {
@@ -118,8 +121,8 @@ func (t *Target) useContext(name string) (string, error) {
 	return name, err
 }
 
-// chooseCredentials lets flags replace the context's certificate and master key. Variables fill the gaps, and also
-// replace the certificate of a context that was not typed.
+// chooseCredentials selects the certificate and master key. Flags override the context. Environment variables fill in
+// unset values, and also override the context's certificate unless --context was passed.
 func (t *Target) chooseCredentials(in Input) {
 	x := &t.names
 	x.EncryptionKey = cmp.Or(in.Typed["encryption-key"], x.EncryptionKey, in.variable("encryption-key"))
@@ -165,7 +168,7 @@ func (t *Target) MasterKey() string {
 	return t.GivenKey()
 }
 
-// String names the bucket that was opened, and says what chose it unless it was typed.
+// String returns the opened bucket's name, and the variable or context that selected it, if any.
 func (t *Target) String() string { return t.withOrigin(fmt.Sprint(t.store)) }
 
 func (t *Target) withOrigin(text string) string {

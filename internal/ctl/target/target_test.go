@@ -21,7 +21,7 @@ func write(t *testing.T, name, text string) string {
 	return path
 }
 
-// TestTypedWins crosses each way to type a cluster with every state of the three variables.
+// TestTypedWins combines each flag that selects a cluster with every state of the three environment variables.
 func TestTypedWins(t *testing.T) {
 	t.Setenv("NETSY_CONTEXTS", write(t, "contexts.json",
 		`{"current": "c", "contexts": {"a": {"bucket": "/a"}, "b": {"bucket": "/b"}, "c": {"bucket": "/c"}}}`))
@@ -50,7 +50,7 @@ func TestTypedWins(t *testing.T) {
 	}
 }
 
-// Relative paths belong to the contexts' file. A typed context goes before variables, and typed files before both.
+// Paths are relative to the contexts file. --context overrides environment variables, and file flags override both.
 func TestCredentials(t *testing.T) {
 	path := write(t, "contexts.json", `{"contexts": {"a": {"config": "x.jsonc", "tls_cert": "/a.crt", "tls_key": "/a.key", "encryption_key": "/a"}}}`)
 	t.Setenv("NETSY_CONTEXTS", path)

@@ -19,16 +19,16 @@ import (
 )
 
 var (
-	// ErrNeedsCertificate means that the nodes can be asked only with a certificate, and none is named.
+	// ErrNeedsCertificate means that the nodes require a certificate, and none is configured.
 	ErrNeedsCertificate = errors.New("nodes answer to an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, " +
 		"or in a context (see netsyctl cert admin --help)")
-	// errNeedsKey means that the cluster has no CA and is encrypted, and that its master key is not named.
+	// errNeedsKey means that no master key was given for an encrypted cluster without a CA.
 	errNeedsKey = errors.New("nodes answer only to those who have the cluster's master key (--encryption-key)")
 
 	errMayNotJoin = errors.New("nodes answer only to those who may write " + trust.Prefix + "admin/ in the bucket, and have its master key if it is encrypted")
 )
 
-// UnwritableError means that the command's key could not be written to the bucket, and not for lack of permission.
+// UnwritableError means that publishing the command's key failed for a reason other than permissions.
 type UnwritableError struct{ error }
 
 func (e *UnwritableError) Unwrap() error { return e.error }
@@ -37,9 +37,9 @@ func (e *UnwritableError) Unwrap() error { return e.error }
 // when the command first needs it, and deleted from the bucket when the command ends.
 type adminKey struct {
 	mu      sync.Mutex
-	member  *trust.Member // nil: not published
-	refusal error         // why it never will be
-	stop    func()        // ends member's renewals
+	member  *trust.Member // nil until published
+	refusal error         // permanent reason why the key can't be published
+	stop    func()        // stops member's renewals
 }
 
 // adminSource returns the command's key. It returns ErrNeedsCertificate if the cluster has a CA or hasn't begun, and
@@ -59,7 +59,7 @@ func (t *Target) adminSource(ctx context.Context) (*identity.Source, error) {
 	return k.member.Source, nil
 }
 
-// publish sets member or refusal, or returns an error that may pass.
+// publish sets member or refusal, or returns an error that may be transient.
 func (k *adminKey) publish(ctx context.Context, t *Target) error {
 	if t.dir {
 		k.refusal = ErrNeedsCertificate
@@ -144,8 +144,8 @@ func (t *Target) Close(ctx context.Context) {
 	}
 }
 
-// kindOfTrust returns the kind of trust that the bucket's cluster uses. Where cluster.json is lost or damaged, the nodes'
-// certificates tell; without those it returns ErrNeedsCertificate.
+// kindOfTrust returns the cluster's kind of trust. If cluster.json is missing or damaged, node certificates in the
+// bucket imply TrustBucket. If there are none, it returns ErrNeedsCertificate.
 func kindOfTrust(ctx context.Context, st objectstore.Store) (registry.Trust, error) {
 	head, err := registry.ReadHead(ctx, st)
 	if !errors.Is(err, registry.ErrNotFound) && !errors.As(err, new(*registry.DamagedError)) {
@@ -158,7 +158,7 @@ func kindOfTrust(ctx context.Context, st objectstore.Store) (registry.Trust, err
 	return registry.TrustBucket, nil
 }
 
-// AdminName returns a name that tells the nodes' logs who asked, and that no other command has.
+// AdminName returns a unique name for this invocation that identifies the user in the nodes' logs.
 func AdminName() string {
 	const random = 8
 	name := "admin"

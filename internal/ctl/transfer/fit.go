@@ -11,12 +11,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// ErrUnfit: whoever was to take over isn't healthy, or can't be asked. The Primary, which
-// sees only that others follow, was not asked to step down.
+// ErrUnfit means that the successor is unhealthy or unreachable, so the Primary was not asked to step down. The Primary
+// can't check this itself: it only knows which nodes follow it.
 var ErrUnfit = errors.New("nothing was done: the node that was to take over is not known to be healthy")
 
-// successors are the nodes that may take over: the one named, or else all but the Primary.
-// There are none if the Primary will refuse in any case: it knows better why.
+// successors returns the candidates: the named node, or else all nodes but the Primary. It returns none if the Primary
+// is certain to refuse, because the Primary gives a more precise reason.
 func successors(peers map[string]*nodeConn, primary, named string) (out []*nodeConn) {
 	for id, p := range peers {
 		if id != primary && (named == "" || id == named) {
@@ -26,7 +26,7 @@ func successors(peers map[string]*nodeConn, primary, named string) (out []*nodeC
 	return out
 }
 
-// oneFit asks all of them at once, and returns nil as soon as one is fit, or if there are none.
+// oneFit queries the successors concurrently. It returns nil as soon as one is fit, or if there are none.
 func oneFit(ctx context.Context, successors []*nodeConn) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	said := make(chan error, len(successors))
@@ -51,7 +51,7 @@ func oneFit(ctx context.Context, successors []*nodeConn) error {
 	return fmt.Errorf("%w: %s", ErrUnfit, strings.Join(why, "; "))
 }
 
-// fit: the node says that it could be elected.
+// fit returns nil if the node reports a state in which it can be elected.
 func (p *nodeConn) fit(ctx context.Context) error {
 	s, err := p.client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 	switch {

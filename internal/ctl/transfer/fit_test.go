@@ -20,13 +20,13 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// says is a node that answers how it is; nil: it doesn't answer, as long as it is asked.
-type says struct {
+// fakePeer is a node that reports a fixed state. If state is nil, requests hang until canceled.
+type fakePeer struct {
 	peerpb.PeerClient
 	state *peerpb.NodeState
 }
 
-func (s says) GetNodeState(ctx context.Context, _ *peerpb.GetNodeStateRequest, _ ...grpc.CallOption) (*peerpb.NodeState, error) {
+func (s fakePeer) GetNodeState(ctx context.Context, _ *peerpb.GetNodeStateRequest, _ ...grpc.CallOption) (*peerpb.NodeState, error) {
 	if s.state == nil {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -34,18 +34,18 @@ func (s says) GetNodeState(ctx context.Context, _ *peerpb.GetNodeStateRequest, _
 	return s.state, nil
 }
 
-// StepDown is what the Primary must not be asked for; it refuses with an error of its own.
-func (s says) StepDown(context.Context, *peerpb.StepDownRequest, ...grpc.CallOption) (*peerpb.StepDownResponse, error) {
+// StepDown returns errAsked, so that tests can tell that it was called.
+func (s fakePeer) StepDown(context.Context, *peerpb.StepDownRequest, ...grpc.CallOption) (*peerpb.StepDownResponse, error) {
 	return nil, errAsked
 }
 
 var errAsked = errors.New("asked")
 
-// nodes are what a Dialer finds.
+// nodes is a Dialer for fake nodes, keyed by node id.
 type nodes map[string]*peerpb.NodeState
 
 func (n nodes) Dial(_ context.Context, ref registry.NodeRef, _ string) (peerpb.PeerClient, io.Closer, error) {
-	return says{state: n[ref.NodeID]}, io.NopCloser(nil), nil
+	return fakePeer{state: n[ref.NodeID]}, io.NopCloser(nil), nil
 }
 
 func (n nodes) run(t *testing.T, successor string) error {
@@ -66,8 +66,8 @@ func (n nodes) run(t *testing.T, successor string) error {
 	return err
 }
 
-// Every pair of nodes besides the Primary, in every state, with one of them named or none:
-// the Primary is asked exactly if who is meant could be elected, or isn't there to be asked.
+// For every combination of two replicas' states, with or without a named successor, the Primary is asked to step down
+// if and only if a candidate is fit or there is no candidate to query.
 func TestAskedOnlyForTheFit(t *testing.T) {
 	const healthy, degraded = peerpb.Health_HEALTH_HEALTHY, peerpb.Health_HEALTH_DEGRADED
 	states := map[string]*peerpb.NodeState{
@@ -100,8 +100,8 @@ func TestAskedOnlyForTheFit(t *testing.T) {
 	}
 }
 
-// strict are nodes that take orders from admins only.
-type strict struct{ says }
+// strict is a node that rejects StepDown with a permission error.
+type strict struct{ fakePeer }
 
 func (strict) StepDown(context.Context, *peerpb.StepDownRequest, ...grpc.CallOption) (*peerpb.StepDownResponse, error) {
 	return nil, status.Error(codes.PermissionDenied, "wrong role")
@@ -111,9 +111,9 @@ func (s strict) Dial(context.Context, registry.NodeRef, string) (peerpb.PeerClie
 	return s, io.NopCloser(nil), nil
 }
 
-// TestWrongCertificate: whoever may not ask hears it at once, and what to do.
+// TestWrongCertificate checks that a permission error is reported immediately, with the fix.
 func TestWrongCertificate(t *testing.T) {
-	req := Request{Dialer: strict{says{state: &peerpb.NodeState{Health: peerpb.Health_HEALTH_HEALTHY}}}, Progress: t.Logf}
+	req := Request{Dialer: strict{fakePeer{state: &peerpb.NodeState{Health: peerpb.Health_HEALTH_HEALTHY}}}, Progress: t.Logf}
 	req.Cluster.Primary, req.Cluster.Epoch = registry.NodeRef{NodeID: "n1", Incarnation: "i"}, 4
 	for _, id := range []string{"n1", "n2"} {
 		req.Nodes = append(req.Nodes, registry.Node{NodeID: id, Incarnation: "i", PeerURLs: []string{"https://" + id + ":2381"}})

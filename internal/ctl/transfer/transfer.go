@@ -1,5 +1,4 @@
-// Package transfer asks a cluster's Primary to step down and follows what becomes of it,
-// from outside: for admins.
+// Package transfer is the admin's side of a handover: it asks the Primary to step down and waits for a successor.
 package transfer
 
 import (
@@ -18,54 +17,54 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What can become of it besides a refusal, which is a *peer.StepDownRefused.
+// Errors returned by Run. A refusal by the Primary is a *peer.StepDownRefused instead.
 var (
-	// ErrDenied: whoever asks has no admin's certificate. Nothing was done.
+	// ErrDenied means that the caller has no admin certificate. Nothing was changed.
 	ErrDenied = errors.New("permission denied: use an admin certificate (netsyctl cert admin NAME)")
-	// ErrNoPrimary: there is none that could be asked.
+	// ErrNoPrimary means that there is no reachable Primary.
 	ErrNoPrimary = errors.New("there is no Primary that could step down")
-	// ErrUnknown: the Primary didn't answer, and goes on as far as nodes tell.
-	ErrUnknown = errors.New("the Primary was asked to step down and did not answer in time; it may yet")
-	// ErrNobody: the Primary stepped down, and nobody is active in its place in time.
+	// ErrUnknown means that the Primary didn't respond, and no node reports a new term.
+	ErrUnknown = errors.New("the Primary was asked to step down and did not answer in time; it may still step down")
+	// ErrNobody means that the Primary stepped down, but no successor became active in time.
 	ErrNobody = errors.New("the Primary has stepped down, and no other is active yet")
-	// ErrAnother: another node than the one wished for was elected.
-	ErrAnother = errors.New("another node than the one asked for was elected")
+	// ErrAnother means that a node other than the requested one was elected.
+	ErrAnother = errors.New("a node other than the requested one was elected")
 )
 
-// Request is what Run is asked for.
+// Request holds the arguments of Run.
 type Request struct {
-	Cluster   registry.Cluster // as cluster.json says now
-	Nodes     []registry.Node  // all that are registered
-	Successor string           // node id; empty: any other than the Primary
+	Cluster   registry.Cluster // the current cluster.json
+	Nodes     []registry.Node  // all registered nodes
+	Successor string           // node id; empty means any other node
 	Dialer    Dialer
 	Progress  func(format string, args ...any)
 }
 
-// Dialer connects to nodes' peer ports; peer.Dialer in life.
+// Dialer connects to nodes' peer ports. peer.Dialer implements it.
 type Dialer interface {
 	Dial(ctx context.Context, node registry.NodeRef, address string) (peerpb.PeerClient, io.Closer, error)
 }
 
-// Term is who was Primary of which epoch.
+// Term identifies an epoch and its Primary.
 type Term struct {
 	Epoch   record.Epoch     `json:"epoch"`
 	Primary registry.NodeRef `json:"primary"`
 }
 
-// Result is what happened.
+// Result describes the outcome of a handover.
 type Result struct {
 	Before       Term            `json:"before"`
-	Wished       string          `json:"wished"` // node id; empty: any other
+	Wished       string          `json:"wished"` // the requested successor, if any
 	SteppedDown  bool            `json:"stepped_down"`
-	Revision     record.Revision `json:"revision"`      // the last one of the term before; 0: not known
-	DrainSeconds float64         `json:"drain_seconds"` // until it had stepped down
-	After        *Term           `json:"after"`         // null: nobody was active in time
+	Revision     record.Revision `json:"revision"`      // last revision of the old term, or 0 if unknown
+	DrainSeconds float64         `json:"drain_seconds"` // time until the Primary stepped down
+	After        *Term           `json:"after"`         // nil if no successor became active in time
 	AsWished     bool            `json:"as_wished"`
-	Seconds      float64         `json:"seconds"` // from the question until the next one was seen to be active
+	Seconds      float64         `json:"seconds"` // time from the request until a successor was seen active
 }
 
-// Run asks the Primary to step down and waits until another term is active, or ctx ends.
-// The result tells how far it came; it is nil if nothing was changed.
+// Run asks the Primary to step down, and waits until a new term is active or ctx is done. Even on error, the result
+// reports how far the handover got. It is nil if nothing was changed.
 func Run(ctx context.Context, req Request) (*Result, error) {
 	if req.Cluster.Primary.IsZero() {
 		return nil, fmt.Errorf("%w: cluster.json names none in epoch %d", ErrNoPrimary, req.Cluster.Epoch)
@@ -92,7 +91,7 @@ func Run(ctx context.Context, req Request) (*Result, error) {
 	began := time.Now()
 	resp, err := primary.client.StepDown(ctx, &peerpb.StepDownRequest{Successor: req.Successor, Epoch: int64(r.Before.Epoch)})
 	if refused, ok := peer.Refusal(err); ok {
-		return nil, inWords(refused, r.Before)
+		return nil, explainRefusal(refused, r.Before)
 	}
 	if denied(err) {
 		return nil, ErrDenied
@@ -101,7 +100,7 @@ func Run(ctx context.Context, req Request) (*Result, error) {
 		r.SteppedDown, r.Revision, r.DrainSeconds = true, record.Revision(resp.GetTail().GetRevision()), time.Since(began).Seconds()
 		req.Progress("it has stepped down at revision %d, after %s", r.Revision, time.Since(began).Round(time.Millisecond))
 	} else {
-		req.Progress("no clear answer (%v): looking whether it has stepped down", err)
+		req.Progress("no clear answer (%v): checking whether it has stepped down", err)
 	}
 	return r.await(ctx, peers, began, err, req.Progress)
 }
@@ -115,14 +114,14 @@ func inFavourOf(successor string) string {
 	return " in favour of " + successor
 }
 
-// inWords adds what the Primary can't know: which one the question was for.
-func inWords(r *peer.StepDownRefused, before Term) error {
+// explainRefusal adds the node and epoch that the request was addressed to.
+func explainRefusal(r *peer.StepDownRefused, before Term) error {
 	switch r.Reason {
-	case peerpb.StepDownRefusal_REASON_NOT_PRIMARY: // below
-	case peerpb.StepDownRefusal_REASON_BUSY: // it may not go on
+	case peerpb.StepDownRefusal_REASON_NOT_PRIMARY: // handled below
+	case peerpb.StepDownRefusal_REASON_BUSY: // the node may not remain Primary
 		return fmt.Errorf("%s, Primary of epoch %d, refuses: %w", before.Primary.NodeID, before.Epoch, r)
 	default:
-		return fmt.Errorf("%s refuses, and goes on as Primary of epoch %d: %w", before.Primary.NodeID, before.Epoch, r)
+		return fmt.Errorf("%s refuses, and remains Primary of epoch %d: %w", before.Primary.NodeID, before.Epoch, r)
 	}
 	who := "it knows of no other"
 	if r.Primary != nil {
@@ -131,7 +130,7 @@ func inWords(r *peer.StepDownRefused, before Term) error {
 	return fmt.Errorf("%s is not the active Primary of epoch %d; %s; nothing was done: %w", before.Primary.NodeID, before.Epoch, who, r)
 }
 
-// await follows what becomes of it. asked is why the question had no answer; nil: it had.
+// await waits for the next term and completes r. asked is the error of the StepDown call, if any.
 func (r *Result) await(ctx context.Context, peers map[string]*nodeConn, began time.Time, asked error, progress func(string, ...any)) (*Result, error) {
 	after, err := nextTerm(ctx, peers, r.Before.Epoch)
 	if err != nil {
@@ -174,6 +173,6 @@ func connect(ctx context.Context, req Request) (map[string]*nodeConn, error) {
 
 func closeAll(peers map[string]*nodeConn) {
 	for _, p := range peers {
-		_ = p.conn.Close() // it says only that it was closed already
+		_ = p.conn.Close() // fails only if already closed
 	}
 }

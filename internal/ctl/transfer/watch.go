@@ -10,13 +10,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// pollInterval is how often each node is asked: a small part of what a hand-over takes.
+// pollInterval is how often each node is polled. It is short compared with a handover.
 const pollInterval = 20 * time.Millisecond
 
-// askTimeout bounds one question, so that a node that is gone is asked again.
+// askTimeout bounds one poll, so that a hung request is retried.
 const askTimeout = time.Second
 
-// nextTerm asks all nodes until one says that it is active in an epoch above old.
+// nextTerm polls all nodes until one reports that it is the active Primary of an epoch above old.
 func nextTerm(ctx context.Context, peers map[string]*nodeConn, old record.Epoch) (*Term, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	found := make(chan *Term, len(peers))
@@ -38,7 +38,7 @@ func nextTerm(ctx context.Context, peers map[string]*nodeConn, old record.Epoch)
 	}
 }
 
-// term asks until the node is active in an epoch above old; nil: ctx ended first.
+// term polls the node until it is the active Primary of an epoch above old. It returns nil if ctx is done first.
 func (p *nodeConn) term(ctx context.Context, old record.Epoch) *Term {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
@@ -54,10 +54,10 @@ func (p *nodeConn) term(ctx context.Context, old record.Epoch) *Term {
 	return nil
 }
 
-// reachTimeout bounds the first question, with all that a new connection needs.
+// reachTimeout bounds the first request to a node, including connection setup.
 const reachTimeout = 5 * time.Second
 
-// reachable: the node answers.
+// reachable returns nil if the node responds.
 func (p *nodeConn) reachable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
 	defer cancel()
@@ -65,7 +65,7 @@ func (p *nodeConn) reachable(ctx context.Context) error {
 	return err
 }
 
-// state is nil if there is no answer, which may come yet.
+// state returns the node's state, or nil if the request fails.
 func (p *nodeConn) state(ctx context.Context) *peerpb.NodeState {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

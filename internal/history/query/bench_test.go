@@ -36,8 +36,8 @@ func dayKey(i int) string {
 	return fmt.Sprintf("/registry/configmaps/namespace-%d/object-%d", i%500, i)
 }
 
-// writeDay writes a snapshot of values of 1 KiB, a day of random changes in chunks of a minute at 100 writes a second,
-// and a snapshot ten minutes before the end. Then it deletes the last of the 500 namespaces.
+// writeDay writes a snapshot with 1 KiB values, then a day of random changes at 100 writes per second in one-minute
+// chunks, with a second snapshot ten minutes before the end. Finally it deletes the last of the 500 namespaces.
 func writeDay(b *testing.B, st objectstore.Store, keys int) {
 	must := func(err error) {
 		if err != nil {
@@ -111,7 +111,7 @@ func writeDay(b *testing.B, st objectstore.Store, keys int) {
 	writeChunk(deletion)
 }
 
-// noKeys stands in for the node that a plan asks for each deleted key.
+// noKeys is a fake node on which no key exists.
 type noKeys struct{ pb.KVClient }
 
 func (noKeys) Range(context.Context, *pb.RangeRequest, ...grpc.CallOption) (*pb.RangeResponse, error) {

@@ -14,11 +14,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Difference is a key whose value at the end of a span is not the one that it had at the beginning.
+// Difference describes how a key changed between the start and the end of a span.
 type Difference struct {
 	Name
 	Change     Change          `json:"change"`
-	Revision   record.Revision `json:"revision,omitempty"` // of the last change; 0 for a deletion in a gap of the history
+	Revision   record.Revision `json:"revision,omitempty"` // revision of the last change; 0 if deleted during a gap in the history
 	Time       time.Time       `json:"time,omitzero"`
 	SizeBefore int             `json:"size_before"`
 	Size       int             `json:"size"`
@@ -28,11 +28,11 @@ type Difference struct {
 	Fields []Field `json:"fields,omitempty"`
 	Secret bool    `json:"secret,omitempty"`
 
-	readable bool // the key ends as a Kubernetes object that is not encrypted
+	readable bool // the final value is an unencrypted Kubernetes object
 }
 
-// Diff returns the differences between two moments, ordered by key. A key that has its first value again is not among
-// them. Nor is a Fleeting key with a lease, such as a lock or an Event: a day may have millions.
+// Diff returns the differences between two moments, ordered by key. It omits keys that are back at their original
+// value. It also omits Fleeting keys with a lease, such as locks and Events, because there can be millions per day.
 func Diff(ctx context.Context, src replay.Source, sel Selection, since, until replay.Target) ([]Difference, replay.Result, error) {
 	d := &differ{sel: sel}
 	read, err := ReadSpan(ctx, src, since, until, replay.Visitor{Reset: d.reset, Record: d.take, Since: d.begin})
@@ -49,7 +49,7 @@ type differ struct {
 	sel   Selection
 	keys  map[string]*keyDiff
 	begun bool            // the state at the span's beginning is complete
-	since record.Revision // of that state, if the records up to it may be read a second time
+	since record.Revision // revision of the starting state; set only if earlier records may be read again
 }
 
 type keyDiff struct {
@@ -61,10 +61,10 @@ type keyDiff struct {
 	leased        bool
 }
 
-// listed reports whether the key is a Difference.
+// listed reports whether the key belongs in Diff's result.
 func (k *keyDiff) listed() bool { return k.before != k.after || !k.before.exists && k.revision > 0 }
 
-// content stands for a value. It is zero if the key doesn't exist.
+// content is the fingerprint of a value. It is zero if the key doesn't exist.
 type content struct {
 	sum    uint64
 	size   int32

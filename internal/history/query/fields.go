@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// AddFields fills in the Fields of the Kubernetes objects among the differences that a Diff has returned, and checks their
-// writers. Diff keeps no values, so AddFields reads both moments again. It keeps two values for each difference in memory.
+// AddFields sets Fields and corrects Writer for the Kubernetes objects in a Diff result. Diff keeps no values, so
+// AddFields reads both moments again, and holds two values per difference in memory.
 func AddFields(ctx context.Context, src replay.Source, read replay.Result, diffs []Difference) error {
 	objects := map[string]*Difference{}
 	for i := range diffs {
@@ -36,7 +36,7 @@ func AddFields(ctx context.Context, src replay.Source, read replay.Result, diffs
 	return nil
 }
 
-// versionsAt returns the versions that some keys had at a revision, with their values.
+// versionsAt returns the given keys' versions at a revision, including values.
 func versionsAt(ctx context.Context, src replay.Source, at record.Revision, keys map[string]*Difference) (map[string]Version, error) {
 	versions, written := map[string]Version{}, map[string]*writers{}
 	_, err := replay.Read(ctx, src, replay.Target{Revision: at}, replay.Visitor{

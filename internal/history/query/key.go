@@ -13,10 +13,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// MaxListedValue is the size up to which History keeps values.
+// MaxListedValue is the size of the largest value that History returns.
 const MaxListedValue = 1 << 10
 
-// KeyHistory is what the bucket knows about the changes of one key.
+// KeyHistory lists the retained changes to one key.
 type KeyHistory struct {
 	Name
 	Versions []Version // oldest first
@@ -25,7 +25,7 @@ type KeyHistory struct {
 
 // History returns the newest versions of the key that a selection names: at most limit, or all if limit is 0.
 func History(ctx context.Context, src replay.Source, sel Selection, limit int) (KeyHistory, replay.Coverage, error) {
-	m := &matches{sel: sel, blank: historian{limit: limit, withFields: true}}
+	m := &matches{sel: sel, blank: keyTracker{limit: limit, withFields: true}}
 	covered, err := replay.Walk(ctx, src, m.visitor())
 	if err != nil {
 		return KeyHistory{}, covered, err
@@ -38,18 +38,18 @@ func History(ctx context.Context, src replay.Source, sel Selection, limit int) (
 	return KeyHistory{Name: NameOf(h.key, h.kube), Versions: h.versions, Omitted: h.omitted}, covered, nil
 }
 
-// matches follows each key that a selection names. Only the whole history shows whether "deployment/web" is a key, or
-// the name of one object, or of objects in several Kubernetes clusters.
+// matches tracks every key that matches a selection. Only after reading the whole history is it known whether
+// "deployment/web" is a literal key, one object, or objects in several Kubernetes clusters.
 type matches struct {
 	sel   Selection
-	blank historian
-	keys  map[string]*historian
+	blank keyTracker
+	keys  map[string]*keyTracker
 }
 
 func (m *matches) visitor() replay.Visitor {
 	return replay.Visitor{
 		Reset: func(replay.Base) error {
-			m.keys = map[string]*historian{}
+			m.keys = map[string]*keyTracker{}
 			return nil
 		},
 		Record: m.take,
@@ -72,7 +72,7 @@ func (m *matches) take(r *record.Record) error {
 	return nil
 }
 
-func (m *matches) of(key string) *historian {
+func (m *matches) of(key string) *keyTracker {
 	if m.keys[key] == nil {
 		h := m.blank
 		h.key, m.keys[key] = key, &h
@@ -80,7 +80,7 @@ func (m *matches) of(key string) *historian {
 	return m.keys[key]
 }
 
-func (m *matches) only() (*historian, error) {
+func (m *matches) only() (*keyTracker, error) {
 	keys := slices.Sorted(maps.Keys(m.keys))
 	switch {
 	case len(keys) == 0 || m.keys[m.sel.Object] != nil:
@@ -91,8 +91,8 @@ func (m *matches) only() (*historian, error) {
 	return m.keys[keys[0]], nil
 }
 
-// historian collects the versions of one key.
-type historian struct {
+// keyTracker collects the versions of one key.
+type keyTracker struct {
 	key        string
 	limit      int
 	withFields bool
@@ -101,13 +101,13 @@ type historian struct {
 	omitted    int
 
 	writers writers
-	value   []byte          // of the last version
-	created record.Revision // of the key's present life; 0 if the key doesn't exist
-	gapEnd  record.Revision // of the last gap
+	value   []byte          // value of the last version
+	created record.Revision // the key's create revision, or 0 if it doesn't exist
+	gapEnd  record.Revision // last revision of the most recent gap
 	unseen  *Version        // the deletion to report unless the state after a gap has the key
 }
 
-func (h *historian) take(r *record.Record) {
+func (h *keyTracker) take(r *record.Record) {
 	if h.unseen != nil && r.Revision <= h.unseen.Revision {
 		if r.CreateRevision == h.created {
 			h.unseen = nil
@@ -117,7 +117,7 @@ func (h *historian) take(r *record.Record) {
 	}
 	h.closeGap()
 	if n := len(h.versions); n > 0 && r.Revision <= min(h.versions[n-1].Revision, h.gapEnd) {
-		return // the state after a gap repeats it
+		return // already seen; the state after a gap repeats this version
 	}
 	if h.created = 0; !r.Deleted {
 		h.created = r.CreateRevision
@@ -133,21 +133,21 @@ func (h *historian) take(r *record.Record) {
 	h.add(v)
 }
 
-func (h *historian) gap(after, until record.Revision) {
+func (h *keyTracker) gap(after, until record.Revision) {
 	h.gapEnd = until
 	if h.closeGap(); h.created > 0 {
 		h.unseen = &Version{Change: Deleted, After: after, Revision: until}
 	}
 }
 
-func (h *historian) closeGap() {
+func (h *keyTracker) closeGap() {
 	if h.unseen != nil {
 		h.add(*h.unseen)
 		h.unseen, h.created = nil, 0
 	}
 }
 
-func (h *historian) add(v Version) {
+func (h *keyTracker) add(v Version) {
 	if h.versions = append(h.versions, v); h.limit > 0 && len(h.versions) > h.limit {
 		h.versions, h.omitted = h.versions[1:], h.omitted+1
 	}
@@ -167,10 +167,10 @@ func (e *NotFoundError) Error() string {
 	return fmt.Sprintf("there is no key %q at %v: netsyctl history KEY shows when it existed", e.Key, &e.At)
 }
 
-// Get returns the version that the key which a selection names had at a moment, with its value. Its own error is
-// *NotFoundError.
+// Get returns the version and value of the selected key at a moment. It returns *NotFoundError if the key did not exist
+// then.
 func Get(ctx context.Context, src replay.Source, sel Selection, at replay.Target) (Name, Version, replay.Result, error) {
-	m := &matches{sel: sel, blank: historian{limit: 1}}
+	m := &matches{sel: sel, blank: keyTracker{limit: 1}}
 	read, err := replay.Read(ctx, src, at, m.visitor())
 	if err != nil {
 		return Name{}, Version{}, read, err

@@ -1,6 +1,6 @@
 package query
 
-// ForKubectl removes the fields that tie an object to its earlier life, so that kubectl can create or apply it.
+// ForKubectl removes the server-generated fields from an object, so that kubectl can create or apply it.
 func ForKubectl(o Object) {
 	remove(o, "status")
 	remove(at(o, "metadata"), "uid", "resourceVersion", "selfLink", "generation", "managedFields", "ownerReferences",

@@ -8,8 +8,6 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
-// This file reads all fields of a stored Kubernetes object, to show how it has changed, or to hand it to kubectl.
-
 // Object is an object as encoding/json decodes it, with numbers as json.Number.
 type Object = map[string]any
 
@@ -25,7 +23,7 @@ func DecodeObject(value []byte) (o Object, _ error) {
 	return o, err
 }
 
-// ObjectJSON returns a stored object as JSON.
+// ObjectJSON converts a stored Kubernetes object to JSON.
 func ObjectJSON(value []byte) ([]byte, error) {
 	switch value = kube.Decompress(value); kube.EncodingOf(value) {
 	case kube.Encrypted:

@@ -14,7 +14,7 @@ type Field struct {
 	Path   string `json:"path"`             // such as spec.template.spec.containers[web].image
 	Before any    `json:"before,omitempty"` // nil if the field was absent
 	After  any    `json:"after,omitempty"`
-	Hidden bool   `json:"hidden,omitempty"` // see Hide
+	Hidden bool   `json:"hidden,omitempty"` // see HideFields
 }
 
 // HideFields returns the fields without their values.
@@ -25,8 +25,8 @@ func HideFields(fields []Field) (hidden []Field) {
 	return hidden
 }
 
-// ChangedFields compares two stored versions of an object. It skips the bookkeeping that changes with every write, and cuts
-// long texts to the part where they begin to differ. It returns nil if a version can't be decoded.
+// ChangedFields compares two stored versions of an object. It ignores metadata that changes on every write, and trims
+// long strings to the area around the first difference. It returns nil if a version can't be decoded.
 func ChangedFields(before, after []byte) []Field {
 	var versions [2]Object
 	for i, value := range [][]byte{before, after} {
@@ -59,12 +59,12 @@ func compare(path string, before, after any) (fields []Field) {
 	if len(fields) > 0 {
 		return fields
 	}
-	// The values have no parts, or differ only in their order.
+	// The values can't be split further, or are lists that differ only in order.
 	return []Field{{Path: strings.TrimPrefix(path, "."), Before: excerpt(before, after), After: excerpt(after, before)}}
 }
 
-// parts returns the fields of an object, or the items of a list of objects, each under the next piece of its path. Items
-// go by their names if they have any, so that inserting a container doesn't seem to change those after it.
+// parts returns the fields of an object, or the items of a list of objects, keyed by path segment. List items are keyed
+// by name where possible, so that inserting a container doesn't appear to change the ones after it.
 func parts(v any) (all map[string]any, ok bool) {
 	all = map[string]any{}
 	switch v := v.(type) {
@@ -81,7 +81,7 @@ func parts(v any) (all map[string]any, ok bool) {
 		for i, item := range objects(v) {
 			name, _ := item["name"].(string)
 			if name == "" {
-				name, _ = item["type"].(string) // of a condition
+				name, _ = item["type"].(string) // conditions are identified by type
 			}
 			if name == "" || all["["+name+"]"] != nil {
 				name = fmt.Sprint(i)
@@ -93,7 +93,8 @@ func parts(v any) (all map[string]any, ok bool) {
 	return nil, v == nil
 }
 
-// excerpt cuts a long text to the part where it begins to differ from another. A ConfigMap may hold a megabyte in one field.
+// excerpt trims a long string to the area where it first differs from other. A single ConfigMap field can hold a
+// megabyte.
 func excerpt(v, other any) any {
 	const length, context = 200, 30 // in bytes
 	text, _ := v.(string)

@@ -13,7 +13,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
-// protobufAsJSON returns the JSON that Kubernetes' own types give for a stored object. Like them, it skips unknown fields.
+// protobufAsJSON converts a stored object to the same JSON that the Kubernetes types would produce. Like them, it skips
+// unknown fields.
 func protobufAsJSON(value []byte) ([]byte, error) {
 	s, err := loadSchema()
 	if err != nil {
@@ -94,7 +95,7 @@ func (c *converter) list(typ string, all []occurrence) json.RawMessage {
 	return c.marshal(items)
 }
 
-// value converts a single value. Without an occurrence, it is the type's zero value.
+// value converts a single value. An absent field yields the type's zero value.
 func (c *converter) value(typ string, all []occurrence) json.RawMessage {
 	switch typ {
 	case "string":
@@ -107,7 +108,7 @@ func (c *converter) value(typ string, all []occurrence) json.RawMessage {
 		return c.marshal(c.number(all))
 	}
 	m := c.message(all)
-	switch typ { // the messages with a JSON form of their own
+	switch typ { // messages with a custom JSON encoding
 	case "ExtraValue":
 		return c.list("string", m[1])
 	case "Quantity":
@@ -152,7 +153,7 @@ func (c *converter) marshal(v any) json.RawMessage {
 	return text
 }
 
-// message has the occurrences of each field of a protobuf message.
+// message maps each field number of a protobuf message to its occurrences.
 type message map[protowire.Number][]occurrence
 
 // occurrence is an encoded field, with its tag.
@@ -180,7 +181,7 @@ func (c *converter) message(all []occurrence) message {
 	return c.parse(merged)
 }
 
-// last returns the occurrence that counts for a scalar, without its tag, or nil.
+// last returns the last occurrence of a scalar field without its tag, or nil. In protobuf, the last one wins.
 func (c *converter) last(all []occurrence, want protowire.Type) []byte {
 	if len(all) == 0 {
 		return nil

@@ -1,5 +1,6 @@
-// Package query answers questions about a cluster's past: how a key changed, what it held, what changed since a
-// moment, and what takes the space. Each answer is a replay.Visitor whose memory grows with the keys, not the values.
+// Package query implements queries over a cluster's history: a key's changes, its value at a moment, the differences
+// between two moments, and space usage. Each query is a replay.Visitor whose memory use depends on the number of keys,
+// not on the size of the values.
 package query
 
 import (
@@ -23,7 +24,7 @@ func ReadSpan(ctx context.Context, src replay.Source, since, until replay.Target
 	return read, err
 }
 
-// Name is a key, with its meaning if it is one of Kubernetes' keys.
+// Name is a key, plus the kind, namespace and name if it is a Kubernetes key.
 type Name struct {
 	Key       string `json:"key"`
 	KeyBase64 []byte `json:"key_base64,omitempty"` // if the key isn't UTF-8, which JSON's strings can't hold
@@ -32,7 +33,7 @@ type Name struct {
 	Name      string `json:"name,omitempty"`
 }
 
-// NameOf returns the Name of a key. k is zero unless the key is Kubernetes'.
+// NameOf returns the Name of a key. k is zero for a non-Kubernetes key.
 func NameOf(key string, k kube.Key) Name {
 	n := Name{Key: key, Kind: k.Kind(), Namespace: k.Namespace, Name: k.Name}
 	if !utf8.ValidString(key) {
@@ -41,8 +42,8 @@ func NameOf(key string, k kube.Key) Name {
 	return n
 }
 
-// kubePrefix remembers what kube.Recognize has said about a key, in less memory than a kube.Key. It is the length of
-// the key's prefix plus one, or 0 if the key isn't Kubernetes'.
+// kubePrefix is a compact form of kube.Recognize's result: the length of the key's prefix plus one, or 0 for a
+// non-Kubernetes key.
 type kubePrefix int32
 
 func kubePrefixOf(k kube.Key) kubePrefix {
@@ -60,7 +61,7 @@ func (p kubePrefix) name(key string) Name {
 	return NameOf(key, k)
 }
 
-// Change is what happened to a key.
+// Change is the kind of change made to a key.
 type Change string
 
 const (
@@ -76,23 +77,24 @@ type Version struct {
 	Revision record.Revision `json:"revision"`
 	Time     time.Time       `json:"time,omitzero"` // by the Primary's clock; imported records have none
 	Change   Change          `json:"change"`
-	Size     int             `json:"size"` // of the value
+	Size     int             `json:"size"` // value size in bytes
 	Lease    int64           `json:"lease,omitempty"`
-	// After is set if the deletion lies in a gap of the history: it happened after this revision, and by Revision.
+	// After is set if the key was deleted during a gap in the history. The deletion then happened after this revision,
+	// and no later than Revision.
 	After record.Revision `json:"after_revision,omitempty"`
 
-	// Of Kubernetes' objects:
+	// Set only for Kubernetes objects.
 	Encoding kube.Encoding `json:"encoding,omitempty"`
 	UID      string        `json:"uid,omitempty"`
 	Writer   string        `json:"written_by,omitempty"` // the field manager
 	Deleting bool          `json:"deleting,omitempty"`
 	Secret   bool          `json:"secret,omitempty"`
-	Fields   []Field       `json:"fields,omitempty"` // that differ from the version before; only in a KeyHistory
+	Fields   []Field       `json:"fields,omitempty"` // changes from the previous version; set only by History
 
 	Value []byte `json:"-"` // nil if it was not kept
 }
 
-// describe returns a record's Version without the value. w has followed the key's earlier records.
+// describe returns a record's Version without the value. w must have seen the key's earlier records.
 func describe(r *record.Record, k kube.Key, w *writers) Version {
 	v := Version{Revision: r.Revision, Time: r.CreatedAt, Change: Changed, Size: len(r.Value), Lease: r.Lease}
 	switch {
@@ -103,7 +105,7 @@ func describe(r *record.Record, k kube.Key, w *writers) Version {
 	}
 	o, _ := kube.ParseObject(r.Value)
 	v.Encoding, v.UID, v.Writer, v.Deleting = o.Encoding, o.UID, w.next(r, o), o.Deleting
-	// The key alone is reason enough to hide a value, even if the value is nothing that Kubernetes would write.
+	// A value under a Secret's key is hidden even if it is not a valid Kubernetes object.
 	if k.Name == "" {
 		k, _ = kube.ParseKey(string(r.Key))
 	}

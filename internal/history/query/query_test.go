@@ -89,7 +89,7 @@ func TestGetAndDiffAgainstModel(t *testing.T) {
 	}
 }
 
-// History lists only true versions, all that the bucket has, and a deletion wherever one must have been in a gap.
+// History lists exactly the versions that the bucket has, plus any deletion that must have happened during a gap.
 func TestHistoryAgainstModel(t *testing.T) {
 	for seed := range uint64(testutil.Effort(30)) {
 		gap := seed%4 > 0

@@ -15,13 +15,13 @@ import (
 var schemaFile []byte
 
 type schema struct {
-	Kinds    map[string]string        // the message of each "APIVERSION KIND"
+	Kinds    map[string]string        // maps "APIVERSION KIND" to a message name
 	Messages map[string][]schemaField // no message contains itself, which bounds the depth of an object
 }
 
 type schemaField struct {
 	Number protowire.Number
-	Name   string // in JSON; empty for a message whose fields are inlined
+	Name   string // JSON name; empty if the message's fields are inlined
 	Type   string // a message, or one of the cases in converter.value
 	Shape  string // "pointer", "list", "map", or empty for a plain value
 	Keep   bool   // JSON has the field even when it is empty

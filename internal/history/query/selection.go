@@ -13,22 +13,23 @@ import (
 // Selection is a set of keys. The zero Selection is all keys that clients can see.
 type Selection struct {
 	Prefix string
-	// Namespace narrows the selection to the objects of one of Kubernetes' namespaces, and the Namespace object itself.
+	// Namespace narrows the selection to the objects in a Kubernetes namespace, and the Namespace object itself.
 	Namespace string
-	// Object narrows the selection to one key, which is given as it is, or as a kube.Ref. The Ref of a
-	// CustomResourceDefinition also selects the objects that it defines.
+	// Object narrows the selection to one key, given literally or as a kube.Ref. The Ref of a CustomResourceDefinition
+	// also selects its custom resources.
 	Object string
 }
 
 // MayContain is a quick test that rules out most keys outside the selection.
 func (s Selection) MayContain(key []byte) bool {
-	// The keys of a definition and of its objects have only the first word of its name in common.
+	// The keys of a CRD and of its custom resources share only the first component of its name.
 	word, _, _ := strings.Cut(s.Object[strings.LastIndexByte(s.Object, '/')+1:], ".")
 	return len(key) >= len(s.Prefix) && string(key[:len(s.Prefix)]) == s.Prefix &&
 		bytes.Contains(key, []byte(s.Namespace)) && bytes.Contains(key, []byte(word)) && !record.IsReserved(key)
 }
 
-// Contains reports whether the selection has a key for which MayContain is true. k is zero unless the key is Kubernetes'.
+// Contains reports whether the selection includes key, which must already have passed MayContain. k is zero for a
+// non-Kubernetes key.
 func (s Selection) Contains(key string, k kube.Key) bool {
 	if s.Names(key, k) {
 		return true

@@ -11,11 +11,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Usage is the space that some keys take, counted as the bytes of keys and values before compression.
+// Usage is the space used by a set of keys, in uncompressed bytes of keys and values.
 type Usage struct {
 	Keys         int64 `json:"keys"`
 	LiveBytes    int64 `json:"live_bytes"`
-	OldVersions  int64 `json:"old_versions"` // that were replaced or deleted
+	OldVersions  int64 `json:"old_versions"` // replaced or deleted versions
 	HistoryBytes int64 `json:"history_bytes"`
 }
 
@@ -36,7 +36,7 @@ type KeyUsage struct {
 	Usage
 }
 
-// Report says what takes the space. Each list has the largest entries, largest first.
+// Report breaks down space usage. Each list holds the largest entries in descending order.
 type Report struct {
 	Total       Usage      `json:"total"`
 	Internal    Usage      `json:"internal"` // Netsy's own records of leases, users and terms; not part of Total
@@ -47,12 +47,12 @@ type Report struct {
 	MostHistory []KeyUsage `json:"most_history"` // by HistoryBytes, among the keys that exist
 }
 
-// UsageOptions say what Measure counts.
+// UsageOptions configures Measure.
 type UsageOptions struct {
 	Selection
-	Since replay.Target // from when on history counts; zero: as far back as the newest snapshot has it
-	Depth int           // the segments of a key, after the selection's prefix, that make its prefix
-	Top   int           // the length of each list; 0: all groups, and defaultTopKeys keys
+	Since replay.Target // start of the counted history; zero means as far back as the newest snapshot reaches
+	Depth int           // number of key segments after the selection's prefix to group by
+	Top   int           // maximum length of each list; 0 means all groups and defaultTopKeys keys
 }
 
 const defaultTopKeys = 100
@@ -72,11 +72,11 @@ func Measure(ctx context.Context, src replay.Source, o UsageOptions) (Report, re
 
 type meter struct {
 	o     UsageOptions
-	keys  map[string]*meteredKey // that exist
+	keys  map[string]*meteredKey // live keys only
 	cells map[cellName]*Usage
 }
 
-// cellName is all that the groups of a report can tell about a key.
+// cellName is the combination of all attributes by which a report groups keys.
 type cellName struct {
 	prefix, group, resource, namespace string
 	internal                           bool
@@ -124,7 +124,7 @@ func (m *meter) take(r *record.Record) error {
 	return nil
 }
 
-// newKey begins to count a key. It returns nil if the key is not to be counted.
+// newKey starts tracking r's key. It returns nil for a tombstone or a key outside the selection.
 func (m *meter) newKey(r *record.Record) *meteredKey {
 	key := string(r.Key)
 	meaning, _ := kube.Recognize(key, r.Value)
@@ -144,8 +144,8 @@ func (m *meter) newKey(r *record.Record) *meteredKey {
 	return k
 }
 
-// prefixOf returns key up to the end of the depth-th segment after its first from bytes. The last segment is the key's
-// own name, and never part of the prefix.
+// prefixOf returns key[:from] plus up to depth further segments. The last segment is the key's own name, and is never
+// included.
 func prefixOf(key string, from, depth int) string {
 	end := from
 	if strings.HasPrefix(key[end:], "/") {
@@ -199,7 +199,7 @@ func (m *meter) groups(groupOf func(cellName) (string, bool)) []Group {
 	return all
 }
 
-// topKeys returns the keys of the greatest weight.
+// topKeys returns the keys with the highest weights.
 func (m *meter) topKeys(weight func(*meteredKey) int64) []KeyUsage {
 	type weighed struct {
 		key    string

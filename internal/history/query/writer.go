@@ -9,16 +9,18 @@ import (
 )
 
 const (
-	// writerUndo is the writer of an object that was created with the UID of a deleted one. kube-apiserver never does that.
+	// writerUndo is reported as the writer of an object created with the UID of a deleted one, because kube-apiserver
+	// never reuses a UID.
 	writerUndo = "netsyctl undo"
-	// managerLag is how much older than its record a field manager's entry may be: kube-apiserver's timeout for requests.
+	// managerLag is the maximum delay between a field manager's timestamp and the resulting record. It matches
+	// kube-apiserver's request timeout.
 	managerLag = time.Minute
 )
 
 var seed = maphash.MakeSeed()
 
-// writers follows the versions of one key, and tells who wrote each. An object's newest field manager is not always
-// its writer, because undo and import store old bytes with their old managers.
+// writers determines who wrote each version of one key. The newest field manager is not always the writer, because undo
+// and import write old values with their old managers.
 type writers struct {
 	previous kube.Object
 	seen     map[uint64]bool // the hashes of earlier versions

@@ -9,19 +9,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// KeyState is what is known of a key that exists.
+// KeyState summarizes the newest record of a live key.
 type KeyState struct {
 	Revision, Create record.Revision
 	Sub              int32
 	Version          int64
-	Hash             uint64 // of the whole record, see Sum
+	Hash             uint64 // Sum of the record
 }
 
-// seed is the process's own: sums are compared, never stored.
+// seed can differ between processes, because hashes are never stored.
 var seed = maphash.MakeSeed()
 
-// Sum is a sum over a record as history has it: without what is noted later about its
-// copies. buf is scratch space, returned for the next call.
+// Sum hashes a record, ignoring CompactedAt and ReplicatedAt, which are set later and can differ between copies. buf is
+// scratch space, returned for the next call.
 func Sum(r *record.Record, buf []byte) (sum uint64, scratch []byte) {
 	c := *r
 	c.CompactedAt, c.ReplicatedAt = time.Time{}, time.Time{}
@@ -29,64 +29,63 @@ func Sum(r *record.Record, buf []byte) (sum uint64, scratch []byte) {
 	return maphash.Bytes(seed, buf), buf
 }
 
-// Checker follows a history record by record and holds the state that it leads to:
-// memory for each key that exists. It is not safe for concurrent use. A record that
-// doesn't fit is reported once and then taken as it is.
+// Checker checks each record of a history against the previous record of the same key. It keeps an entry in memory for
+// every live key. An inconsistent record is reported once and then accepted as the key's state. A Checker is not safe
+// for concurrent use.
 type Checker struct {
 	purged record.Revision
-	loose  bool // nothing is known of what was left out: records are taken as they are
+	loose  bool // the purged revision is unknown, so records are not checked
 	keys   map[string]KeyState
 	last   record.Pos
 	buf    []byte
 }
 
-// NewChecker makes a Checker of a history that is reduced to its state at or below purged.
+// NewChecker returns a Checker for a history that, at or below purged, holds only the newest record of each live key.
 func NewChecker(purged record.Revision) *Checker {
 	return &Checker{purged: purged, keys: map[string]KeyState{}}
 }
 
-// newLooseChecker makes one for the snapshots of other writers, which don't say up to where
-// they are reduced.
+// newLooseChecker returns a Checker for snapshots from other programs, which don't record their purged revision.
 func newLooseChecker() *Checker { return &Checker{loose: true, keys: map[string]KeyState{}} }
 
-// NewSourceChecker makes a Checker for a snapshot's records and what comes after them. first is
-// its first record, purged its header's.
+// NewSourceChecker returns a Checker for a snapshot's records and those that follow. purged comes from the snapshot's
+// header, and first is its first record.
 func NewSourceChecker(purged record.Revision, first *record.Record) *Checker {
-	if silent(purged, first) {
+	if purgedUnknown(purged, first) {
 		return newLooseChecker()
 	}
 	return NewChecker(purged)
 }
 
-// silent says whether a snapshot is one of those that are reduced and don't say so: Netsy's
-// own know epochs.
-func silent(purged record.Revision, first *record.Record) bool {
+// purgedUnknown reports whether a snapshot omits old records without declaring a purged revision. Only other programs
+// write such snapshots, and their records have no epoch.
+func purgedUnknown(purged record.Revision, first *record.Record) bool {
 	return purged == 0 && first != nil && first.Revision > 1 && first.Epoch == 0
 }
 
-// Loose says whether what was left out isn't known.
+// Loose reports whether checks are disabled because the purged revision is unknown.
 func (c *Checker) Loose() bool { return c.loose }
 
-// Strict says that what follows comes from chunks: nothing is left out from now on.
+// Strict enables all checks. Call it after the snapshot's records, because chunks omit nothing.
 func (c *Checker) Strict() {
 	if c.loose {
 		c.loose, c.purged = false, c.last.Revision
 	}
 }
 
-// Last is the position of the last record; zero before the first.
+// Last returns the position of the last record added, or zero if there is none.
 func (c *Checker) Last() record.Pos { return c.last }
 
-// Keys is the number of keys that exist.
+// Keys returns the number of live keys.
 func (c *Checker) Keys() int { return len(c.keys) }
 
-// Of is the state of a key; false if it doesn't exist.
+// Of returns the state of a key, and whether the key exists.
 func (c *Checker) Of(key []byte) (KeyState, bool) {
 	s, ok := c.keys[string(key)]
 	return s, ok
 }
 
-// RecordError says that a record doesn't fit the history before it.
+// RecordError reports a record that is inconsistent with the history before it.
 type RecordError struct {
 	Key []byte
 	At  record.Pos
@@ -100,10 +99,10 @@ func (e *RecordError) Error() string {
 
 func (e *RecordError) Unwrap() error { return e.Err }
 
-// clip keeps messages short: keys may be long.
+// clip truncates a long key for use in messages.
 func clip(key []byte) []byte { return key[:min(len(key), 128)] }
 
-// Add takes the next record. The error, if any, is a *RecordError.
+// Add checks and applies the next record. The error, if any, is a *RecordError.
 func (c *Checker) Add(r *record.Record) error {
 	was, existed := c.keys[string(r.Key)]
 	var err error
@@ -121,7 +120,7 @@ func (c *Checker) Add(r *record.Record) error {
 	return nil
 }
 
-// take makes the record its key's newest.
+// take applies r to the state.
 func (c *Checker) take(r *record.Record) {
 	c.last = r.Pos()
 	if r.Deleted {
@@ -133,8 +132,8 @@ func (c *Checker) take(r *record.Record) {
 	c.keys[string(r.Key)] = s
 }
 
-// reduced checks a record at or below the purged revision: alone of its key, and alive.
-// What was before it is gone, so that only its own numbers can be held against each other.
+// reduced checks a record at or below the purged revision. It must be a put, and its key's only record. Earlier records
+// are gone, so its fields can only be checked against each other.
 func (c *Checker) reduced(r *record.Record, existed bool) error {
 	switch {
 	case r.Deleted:
@@ -142,11 +141,11 @@ func (c *Checker) reduced(r *record.Record, existed bool) error {
 	case existed:
 		return fmt.Errorf("a second record of the key, though history up to revision %d is reduced to the state", c.purged)
 	}
-	return own(r)
+	return checkFields(r)
 }
 
-// own holds a put's numbers against each other.
-func own(r *record.Record) error {
+// checkFields checks that a put's version and revisions are consistent with each other.
+func checkFields(r *record.Record) error {
 	switch {
 	case r.Version < 1:
 		return fmt.Errorf("its version is %d", r.Version)
@@ -160,7 +159,7 @@ func own(r *record.Record) error {
 	return nil
 }
 
-// follows checks a record whose key's whole past is known.
+// follows checks a record above the purged revision against its key's previous state.
 func (c *Checker) follows(r *record.Record, was KeyState, existed bool) error {
 	switch {
 	case r.Deleted && !existed:

@@ -12,21 +12,21 @@ import (
 )
 
 const (
-	// maxSkew is how far clocks may differ without counting as wrong. Some stores give times in whole seconds, and the
-	// time at which an upload began.
+	// maxSkew is the largest clock difference that is tolerated. Some stores round times to whole seconds, and report
+	// when an upload began.
 	maxSkew = 10 * time.Second
-	// maxUploadLag is how long a record usually waits for its upload at most: twice the default of a minute.
+	// maxUploadLag is the longest expected delay between a write and its upload: twice the default of a minute.
 	maxUploadLag = 2 * time.Minute
 )
 
-// storeTimes says by when each revision was in the bucket, by the object store's own clock. No record was written later
-// than that, whatever its stamp says.
+// storeTimes gives an upper bound on when each revision reached the bucket, by the object store's clock. A record can't
+// have been written later than that, whatever its timestamp claims.
 type storeTimes struct {
 	bounds []bound         // ascending by revision, and so by time
-	chunks record.Revision // from here on the chunks are all there, so bounds are close to the times of the writes
+	chunks record.Revision // all chunks from this revision on exist, so their bounds are tight
 }
 
-// bound says that all revisions up to one were stored by a time.
+// bound records that all revisions through upTo were stored no later than at.
 type bound struct {
 	upTo record.Revision
 	at   time.Time
@@ -60,14 +60,14 @@ func newStoreTimes(c bucket.Contents, freed record.Revision) *storeTimes {
 	return t
 }
 
-// endAt says where the last chunk ends, which a listing doesn't show. The store has no time for later revisions.
+// endAt sets the last revision of the last chunk, which a listing doesn't reveal. Later revisions have no bound.
 func (t *storeTimes) endAt(rev record.Revision) {
 	if n := len(t.bounds); n > 0 {
 		t.bounds[n-1].upTo = min(t.bounds[n-1].upTo, rev)
 	}
 }
 
-// storedBy returns the time by which rev was in the bucket, or zero if the store doesn't tell.
+// storedBy returns the time by which rev was in the bucket, or zero if unknown.
 func (t *storeTimes) storedBy(rev record.Revision) time.Time {
 	i, _ := slices.BinarySearchFunc(t.bounds, rev, func(b bound, rev record.Revision) int { return cmp.Compare(b.upTo, rev) })
 	if i == len(t.bounds) {
@@ -76,13 +76,13 @@ func (t *storeTimes) storedBy(rev record.Revision) time.Time {
 	return t.bounds[i].at
 }
 
-// ahead reports whether a record's stamp is later than the time at which the record was stored.
+// ahead reports whether a record's timestamp is more than maxSkew after the time it was stored.
 func (t *storeTimes) ahead(r *record.Record) bool {
 	stored := t.storedBy(r.Revision)
 	return !stored.IsZero() && r.CreatedAt.Sub(stored) > maxSkew
 }
 
-// late reports whether a record's own chunk was stored much later than its stamp says.
+// late reports whether a record's chunk was stored more than maxUploadLag after the record's timestamp.
 func (t *storeTimes) late(r *record.Record) bool {
 	return r.Revision >= t.chunks && t.storedBy(r.Revision).Sub(r.CreatedAt) > maxUploadLag
 }
@@ -93,7 +93,7 @@ func (t *storeTimes) reachBackTo(moment time.Time) bool {
 	return len(t.bounds) > 0 && !t.bounds[0].at.After(moment)
 }
 
-// writtenAt returns a record's stamp, or the time at which it was stored if the stamp is ahead of that.
+// writtenAt returns a record's timestamp, or the time it was stored if the timestamp is ahead of that.
 func (t *storeTimes) writtenAt(r *record.Record) time.Time {
 	if t.ahead(r) {
 		return t.storedBy(r.Revision)
@@ -101,13 +101,13 @@ func (t *storeTimes) writtenAt(r *record.Record) time.Time {
 	return r.CreatedAt
 }
 
-// clockCheck looks at the records of a read up to a time, and remembers the first of each kind whose place on its side of
-// the cut depends on a clock that seems wrong.
+// clockCheck detects clock errors that may have put a record on the wrong side of a target time. It remembers the first
+// case of each kind.
 type clockCheck struct {
-	target time.Time // zero: the target is a revision, and nothing is checked
+	target time.Time // zero if the target is not a time, which disables the check
 	times  *storeTimes
 
-	latest time.Time // the latest stamp so far that isn't ahead
+	latest time.Time // the latest timestamp so far that isn't ahead of the store
 	cut    *Point    // the first record that is left out
 
 	keptAhead  *Point // stamped after the target, and kept because it was stored before
@@ -139,8 +139,8 @@ func (c *clockCheck) cutAt(r *record.Record) {
 	c.cut, c.cutAhead = pointOf(r), !c.target.IsZero() && c.times.ahead(r)
 }
 
-// leftOut takes the records beyond the cut that are read anyway. Where the chunks are gone, they are the only witnesses
-// of a clock that was ahead.
+// leftOut examines a record after the cut. If the chunks have been freed, such records are the only evidence of a clock
+// that was ahead.
 func (c *clockCheck) leftOut(r *record.Record) {
 	if !c.target.IsZero() && !r.CreatedAt.After(c.target) && c.cut.Time.Sub(r.CreatedAt) > maxSkew {
 		c.cutAhead = true

@@ -9,33 +9,30 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Stream is the records of a snapshot: io.EOF comes only when the whole is sound.
+// Stream yields a snapshot's records. Next returns io.EOF only if the whole snapshot is intact.
 type Stream interface {
 	Next() (record.Record, error)
 }
 
-// most bounds how many differences between one snapshot and the history are told: more
-// would say the same thing again.
-const most = 10
+// maxDifferences limits the differences reported per snapshot. Further ones usually have the same cause.
+const maxDifferences = 10
 
-// Comparer holds a snapshot, the target, against a history: the snapshot before it and
-// the chunks between them. It reads the target as the history comes, so that memory
-// holds each key's state twice and nothing else.
+// Comparer checks a snapshot, the target, against the history formed by the previous snapshot and the chunks between
+// the two. It streams the target in step with the history, so it holds only two state entries per key in memory.
 //
-// Up to revision Q, to which at least one of both is reduced, their states must be equal,
-// key by key; above it their records, one by one. If the history ends before the target
-// does, since the chunks between are gone, what can be said without them is checked: of
-// what the target has from before, nothing may be unknown.
+// Let q be the higher of the two purged revisions. At q, both sides must have the same state. Above q, they must have
+// the same records. If the history ends early because chunks were freed, Comparer only checks that the target's records
+// are consistent with the last known state.
 type Comparer struct {
-	source *Checker // holds the history so far; its owner adds to it
+	source *Checker // state of the history so far, updated by the caller
 	target Stream
-	own    *Checker // of the target
+	own    *Checker // state of the target so far
 	ahead  *record.Record
 	eof    bool
-	end    record.Revision // of the target
+	end    record.Revision // the target's last revision
 	q      record.Revision
 	states bool // the states at q have been compared
-	over   bool // the records above q are known to differ: what follows is shifted
+	over   bool // the streams are out of step above q, so records are no longer compared
 
 	faults []error
 	more   int
@@ -44,21 +41,21 @@ type Comparer struct {
 // CompareTarget is a snapshot to be compared.
 type CompareTarget struct {
 	Records Stream
-	Purged  record.Revision // the header's
+	Purged  record.Revision // from the header
 	Last    record.Revision
 }
 
-// NewComparer begins. source holds nothing yet; it begins with a snapshot that goes up to
-// base (0: none).
+// NewComparer starts a comparison. source must be empty. base is the last revision of the snapshot that the history
+// starts with, or 0 if there is none.
 func NewComparer(source *Checker, base record.Revision, t CompareTarget) (*Comparer, error) {
 	c := &Comparer{source: source, target: t.Records, end: t.Last}
-	if err := c.look(); err != nil {
+	if err := c.readAhead(); err != nil {
 		return nil, err
 	}
 	purged := t.Purged
 	c.own = NewChecker(purged)
-	if silent(purged, c.ahead) {
-		// Other writers don't say up to where they reduce: only the outcome counts.
+	if purgedUnknown(purged, c.ahead) {
+		// The purged revision is unknown, so only the final states can be compared.
 		purged = t.Last
 		c.own = newLooseChecker()
 	}
@@ -69,8 +66,8 @@ func NewComparer(source *Checker, base record.Revision, t CompareTarget) (*Compa
 	return c, nil
 }
 
-// look reads the target's next record into ahead.
-func (c *Comparer) look() error {
+// readAhead reads the target's next record into c.ahead.
+func (c *Comparer) readAhead() error {
 	rec, err := c.target.Next()
 	switch {
 	case err == io.EOF:
@@ -92,11 +89,11 @@ func (c *Comparer) take(fn func(*record.Record)) error {
 	if fn != nil {
 		fn(rec)
 	}
-	return c.look()
+	return c.readAhead()
 }
 
-// Feed takes the history's next record, before its Checker does. An error is the target's,
-// as its Next returned it.
+// Feed compares the history's next record with the target. Call it before adding the record to the source Checker. It
+// returns only errors from reading the target.
 func (c *Comparer) Feed(r *record.Record) error {
 	if r.Revision <= c.q {
 		return nil
@@ -126,7 +123,7 @@ func (c *Comparer) Feed(r *record.Record) error {
 	}
 }
 
-// compareStates reads the target up to q and compares what both say then.
+// compareStates reads the target up to q, and compares the two states at that revision.
 func (c *Comparer) compareStates() error {
 	c.states = true
 	for c.ahead != nil && c.ahead.Revision <= c.q {
@@ -154,8 +151,8 @@ func (c *Comparer) compareStates() error {
 	return nil
 }
 
-// Finish ends the comparison where the history ends, and reads the target to its end. It
-// returns what is wrong; complete says whether everything was compared.
+// Finish reads the rest of the target after the history has ended, and returns the differences. complete reports
+// whether the history reached the target's last revision.
 func (c *Comparer) Finish() (faults []error, complete bool, err error) {
 	at := c.source.last.Revision
 	complete = at >= c.end
@@ -178,8 +175,7 @@ func (c *Comparer) Finish() (faults []error, complete bool, err error) {
 	return c.faults, complete, err
 }
 
-// withoutChunks reads the target up to q, which is beyond at, where the history is known
-// no further.
+// withoutChunks checks the target up to q when the history ends earlier, at revision at.
 func (c *Comparer) withoutChunks(at record.Revision) error {
 	c.states = true
 	for c.ahead != nil && c.ahead.Revision <= c.q {
@@ -190,7 +186,7 @@ func (c *Comparer) withoutChunks(at record.Revision) error {
 	return nil
 }
 
-// descends checks that what a record says of the time up to at is what was so.
+// descends checks that the target's record t is consistent with its key's state at revision at.
 func (c *Comparer) descends(t *record.Record, at record.Revision) {
 	s, existed := c.source.Of(t.Key)
 	fault := func(kind error, format string, args ...any) {
@@ -211,31 +207,31 @@ func (c *Comparer) descends(t *record.Record, at record.Revision) {
 }
 
 func (c *Comparer) fault(err error) {
-	if len(c.faults) < most {
+	if len(c.faults) < maxDifferences {
 		c.faults = append(c.faults, err)
 	} else {
 		c.more++
 	}
 }
 
-// How a snapshot differs from the history.
+// Kinds of DifferenceError.
 var (
 	ErrLacks   = errors.New("lacking")
 	ErrExtra   = errors.New("too much")
 	ErrDiffers = errors.New("different")
 )
 
-// DifferenceError says how a snapshot isn't what the history leads to.
+// DifferenceError describes a mismatch between a snapshot and the history.
 type DifferenceError struct {
 	Kind     error // one of the sentinels above
 	Key      []byte
 	Revision record.Revision
-	Err      error // the particulars, never nil
+	Err      error // details, never nil
 }
 
 func (e *DifferenceError) Error() string { return fmt.Sprintf("key %q: %v", clip(e.Key), e.Err) }
 
-// Unwrap lets errors.Is and errors.As reach kind and cause.
+// Unwrap returns both the kind and the cause.
 func (e *DifferenceError) Unwrap() []error { return []error{e.Kind, e.Err} }
 
 func (s KeyState) String() string {

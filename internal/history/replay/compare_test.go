@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// compare holds the target's records against a snapshot and what follows it.
+// compare checks the target's records against a base snapshot and the chunks after it.
 func compare(t *testing.T, base []record.Record, basePurged, baseEnd record.Revision, chunks []record.Record, target []record.Record, purged, end record.Revision) ([]error, bool) {
 	t.Helper()
 	var first *record.Record
@@ -41,9 +41,9 @@ func compare(t *testing.T, base []record.Record, basePurged, baseEnd record.Revi
 	return faults, complete
 }
 
-// Every history of four records over two keys; every snapshot of it as what was before
-// (and none); every snapshot as what is judged: it is sound, with the chunks and without
-// them. Then every way to change one record of it: with the chunks it is always found.
+// TestComparerExhaustively tries every history of four records over two keys, with every base snapshot (or none) and
+// every target. A correct target must pass with and without the chunks. With the chunks, every single-record mutation
+// must be detected.
 func TestComparerExhaustively(t *testing.T) {
 	const n = 4
 	cases, holes := 0, 0
@@ -66,7 +66,7 @@ func TestComparerExhaustively(t *testing.T) {
 							}
 							holes++
 						}
-						// The chunks end somewhere between.
+						// The chunks end between the base and the target.
 						for upTo := baseEnd + 1; upTo < end; upTo++ {
 							if faults, complete := compare(t, base, basePurged, baseEnd, recs[baseEnd:upTo], target, purged, end); len(faults) > 0 || complete {
 								t.Fatalf("%s, chunks up to %d: %v, complete %v", at, upTo, faults, complete)
@@ -74,7 +74,7 @@ func TestComparerExhaustively(t *testing.T) {
 							holes++
 						}
 						for _, wrong := range mutants(recs, target, end) {
-							// What the base doesn't hold any more can't be told.
+							// Changes to records that the base has purged are undetectable.
 							if q := max(purged, basePurged); reflect.DeepEqual(snapshotOf(wrong, q, end), snapshotOf(target, q, end)) {
 								continue
 							}
@@ -92,11 +92,10 @@ func TestComparerExhaustively(t *testing.T) {
 	t.Logf("%d comparisons, %d with a hole", cases, holes)
 }
 
-// mutants are the target with one record wrong: lacking, with other contents, an older
-// one of its key in its place, or one too much.
+// mutants returns copies of target with one record missing, altered, replaced by an older version, or added.
 func mutants(recs, target []record.Record, end record.Revision) (out [][]record.Record) {
 	for i := range target {
-		if i < len(target)-1 { // a snapshot without its last record isn't sound
+		if i < len(target)-1 { // a snapshot without its last record is malformed
 			out = append(out, slices.Delete(slices.Clone(target), i, i+1))
 		}
 		other := slices.Clone(target)
@@ -134,8 +133,7 @@ func show(recs []record.Record) (s string) {
 	return s
 }
 
-// What a snapshot says of the time before it is held against that time even when the
-// chunks between are gone.
+// A snapshot's older records are checked against the base even if the chunks between them are gone.
 func TestComparerWithoutChunks(t *testing.T) {
 	p := newScript()
 	p.epoch = 1
@@ -159,7 +157,7 @@ func TestComparerWithoutChunks(t *testing.T) {
 	}
 }
 
-// A base that ends where the target's reduced part does is all that is needed for that.
+// If the base ends at the target's purged revision, the states can be compared without chunks.
 func TestComparerAtTheBase(t *testing.T) {
 	p := newScript()
 	p.epoch = 1
@@ -175,7 +173,7 @@ func TestComparerAtTheBase(t *testing.T) {
 	}
 }
 
-// Another writer's snapshot doesn't say that it is reduced: its outcome counts.
+// Another program's snapshot has no purged revision, so only its final state is compared.
 func TestComparerOfOtherWriters(t *testing.T) {
 	p := newScript()
 	for _, k := range []string{"a", "b", "a", "c"} {

@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// cut finds the place of a target among the records of one replay. It never splits a revision.
+// cut locates a target among the records of one replay. It never splits a revision.
 type cut struct {
 	target Target
 	replay *replay
@@ -21,7 +21,7 @@ func newCut(w *replay, t Target) *cut {
 	return &cut{target: t, replay: w, clocks: clockCheck{target: t.Time, times: w.s.times}}
 }
 
-// ended reports whether the last record that the cut took lies after the target.
+// ended reports whether a record after the target has been seen.
 func (c *cut) ended() bool { return c.next != nil }
 
 func (c *cut) take(r *record.Record) error {
@@ -51,12 +51,13 @@ func (c *cut) take(r *record.Record) error {
 	return err
 }
 
-// done reports whether enough was read, if it is proven up to a revision.
+// done reports whether reading can stop, given that the replay is proven up to that revision.
 func (c *cut) done(proven record.Revision) bool {
 	return c.ended() && proven >= c.needed()
 }
 
-// needed returns the revision that must be proven. The place of a time also depends on the first record after it.
+// needed returns the revision that must be proven. For a time, that includes the first record after it, which
+// determines the cut.
 func (c *cut) needed() record.Revision {
 	switch {
 	case c.target.Revision > 0:
@@ -67,10 +68,10 @@ func (c *cut) needed() record.Revision {
 	return c.last.Revision
 }
 
-// check returns nil if the replay, which has ended, has reached the target.
+// check returns nil if the finished replay reached the target.
 func (c *cut) check() *replayError {
 	w := c.replay
-	open := !c.ended() && (c.target.Revision == 0 || c.last.Revision < c.target.Revision) // more may belong to the target
+	open := !c.ended() && (c.target.Revision == 0 || c.last.Revision < c.target.Revision) // unread records may still precede the target
 	switch {
 	case c.last.Revision == 0 && w.stopped() == nil:
 		return outOfReach("nothing is at or before %v", c.target)
@@ -78,7 +79,7 @@ func (c *cut) check() *replayError {
 		return outOfReach("the log ends at revision %d", c.last.Revision)
 	case open && w.stopped() != nil, w.proven.Revision < c.needed():
 		why := cmp.Or(w.stopped(), errors.New("nothing proves what follows"))
-		err := noReplay("what it leads to is proven only up to revision %d: %w", w.proven.Revision, why)
+		err := noReplay("the history from there is proven only up to revision %d: %w", w.proven.Revision, why)
 		err.expected = w.proven.Revision < w.s.chunksFrom() && (w.stopped() == nil || errors.Is(why, ErrChunkMissing))
 		return err
 	}

@@ -7,23 +7,22 @@ import (
 )
 
 var (
-	// ErrUnreachable: the target isn't in what the bucket still holds. The error is an
-	// *UnreachableError.
+	// ErrUnreachable means that the target is outside the retained history. It is wrapped by *UnreachableError.
 	ErrUnreachable = errors.New("the target can't be reached")
-	// ErrGap: the beginning of a span can be reached, but not all changes from there to its end.
+	// ErrGap means that the start of a span is reachable, but some changes within the span are missing.
 	ErrGap = errors.New("the bucket doesn't have every change")
-	// ErrMoving: the compactor freed what was being read each time it was tried.
+	// ErrMoving means that the compactor freed data during every attempt to read it.
 	ErrMoving = errors.New("snapshots keep changing while they are read: try again, or while no compactor runs")
 )
 
 // maxFaults keeps the message readable when a bucket has many damaged snapshots.
 const maxFaults = 4
 
-// UnreachableError says what can be reached instead.
+// UnreachableError reports an unreachable target, and the nearest reachable points.
 type UnreachableError struct {
 	Target       Target
-	Below, Above *Point   // the nearest that can be; nil: none on that side
-	Faults       []string // what was wrong on the way, such as a damaged object; history that has expired is no fault
+	Below, Above *Point   // nearest reachable point on each side, or nil
+	Faults       []string // problems such as damaged objects; expired history is not a fault
 }
 
 func (e *UnreachableError) Error() string {
@@ -61,12 +60,12 @@ func (p *Point) brief() string {
 
 func (e *UnreachableError) Unwrap() error { return ErrUnreachable }
 
-// replayError says why the target can't be reached from one base. It may be reachable from another.
+// replayError explains why the target can't be reached from one base. It may be reachable from another.
 type replayError struct {
 	err        error
 	tooNew     bool // the base begins after the target, and so does every later base
 	deadEnd    bool // the chunks after the base end too early, as they would after every earlier base
-	expected   bool // nothing is damaged: the target is outside what this base leads to
+	expected   bool // nothing is damaged; this base just doesn't cover the target
 	afterSince bool // the replay has reached the beginning of its span, but not the end
 }
 
@@ -77,7 +76,7 @@ func noReplay(format string, args ...any) *replayError {
 	return &replayError{err: fmt.Errorf(format, args...)}
 }
 
-// outOfReach is noReplay for a target that a sound bucket doesn't have.
+// outOfReach is like noReplay, but for a failure that does not indicate damage.
 func outOfReach(format string, args ...any) *replayError {
 	return &replayError{err: fmt.Errorf(format, args...), expected: true}
 }

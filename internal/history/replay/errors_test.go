@@ -32,7 +32,7 @@ func TestUnreachableSaysWhatIsLeft(t *testing.T) {
 	}
 }
 
-// The message has no account of the search, unless the search has met damage.
+// The message mentions the bases that were tried only if they are damaged.
 func TestUnreachableNamesOnlyFaults(t *testing.T) {
 	b := buckettest.Long(t)
 	message := func(to Target) string {

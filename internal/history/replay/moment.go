@@ -15,10 +15,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// MomentForms lists what Parse accepts, for help texts and messages.
+// MomentForms lists the forms that ParseMoment accepts, for help texts and messages.
 const MomentForms = `"10m ago", "3d ago", 2026-03-01T12:00:00Z, "now", a revision, or a pin's name`
 
-// Moment is a point in history as somebody wrote it. At most one field is set; the zero Moment is "now".
+// Moment is a point in history as the user specified it. At most one field is set; the zero Moment is "now".
 type Moment struct {
 	Revision record.Revision
 	Time     time.Time
@@ -31,7 +31,7 @@ var (
 	dateRE     = regexp.MustCompile(`^\d{4}-\d\d-\d\d|\d:\d\d`)
 )
 
-// ParseMoment reads one of the Forms.
+// ParseMoment parses one of the MomentForms.
 func ParseMoment(text string) (Moment, error) {
 	s := strings.ToLower(strings.TrimSpace(text))
 	if span, ok := strings.CutSuffix(s, " ago"); ok {
@@ -58,11 +58,11 @@ func ParseMoment(text string) (Moment, error) {
 	if _, err := ParseDuration(s); err == nil {
 		return Moment{}, fmt.Errorf("%q is a length of time: write %q, with the quotes", text, s+" ago")
 	}
-	return Moment{}, fmt.Errorf("%q is no moment: write %s", text, MomentForms)
+	return Moment{}, fmt.Errorf("%q is not a point in time: write %s", text, MomentForms)
 }
 
-// timeLayouts are RFC 3339, and the ways in which netsyctl, date, kubectl and git print times. All have a zone, because
-// a guessed zone would silently move a restore by hours.
+// timeLayouts covers RFC 3339 and the formats printed by netsyctl, date, kubectl and git. All require a zone, because
+// guessing one could silently shift a restore by hours.
 var timeLayouts = []string{
 	"2006-01-02T15:04:05ZONE", "2006-01-02 15:04:05ZONE", "2006-01-02T15:04ZONE", "2006-01-02 15:04ZONE",
 	"Mon Jan 2 15:04:05ZONE 2006", "Mon Jan 2 3:04:05 PMZONE 2006", "Mon 2 Jan 15:04:05ZONE 2006",
@@ -71,8 +71,8 @@ var timeLayouts = []string{
 
 var zoneLayouts = []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " Z07", " UTC", " GMT", " MST"}
 
-// parseTime reads a time in one of the timeLayouts. Abbreviations of zones are ambiguous, so beside UTC and GMT it knows
-// only those of the local zone.
+// parseTime parses a time in one of the timeLayouts. Zone abbreviations are ambiguous, so it accepts only UTC, GMT and
+// those of the local zone.
 func parseTime(s string, local *time.Location) (time.Time, bool) {
 	for _, layout := range timeLayouts {
 		for _, zone := range zoneLayouts {
@@ -103,13 +103,13 @@ var (
 	}
 )
 
-// ParseDuration reads a length of time such as 90s, 1h30m, 3d or "2 weeks". A day has 24 hours.
+// ParseDuration parses a duration such as 90s, 1h30m, 3d or "2 weeks". A day is 24 hours.
 func ParseDuration(text string) (time.Duration, error) {
 	var total float64
 	for rest := strings.ToLower(strings.TrimSpace(text)); ; {
 		m := termRE.FindStringSubmatch(rest)
 		if m == nil || units[m[2]] == 0 {
-			return 0, fmt.Errorf("%q is no length of time: write it like 90s, 10m, 1h30m, 3d or 2w", text)
+			return 0, fmt.Errorf("%q is not a duration: write it like 90s, 10m, 1h30m, 3d or 2w", text)
 		}
 		n, _ := strconv.ParseFloat(m[1], 64) // infinite if it is out of range
 		if total += n * float64(units[m[2]]); total >= math.MaxInt64 {
@@ -121,7 +121,7 @@ func ParseDuration(text string) (time.Duration, error) {
 	}
 }
 
-// Resolve returns the revision or the time that the moment stands for in a bucket. The other result is zero.
+// Resolve converts the moment to either a revision or a time in the given bucket. The other result is zero.
 func (m Moment) Resolve(ctx context.Context, st objectstore.Store) (record.Revision, time.Time, error) {
 	switch {
 	case m.Revision > 0:
@@ -141,9 +141,10 @@ func (m Moment) Resolve(ctx context.Context, st objectstore.Store) (record.Revis
 	return 0, BucketTime(ctx, st).Add(-m.Ago), nil
 }
 
-// Warning returns a warning if the moment is in the future, which most often means a wrong zone, and otherwise "".
+// Warning returns a warning if the moment is in the future, which usually means a wrong time zone. Otherwise it returns
+// "".
 func (m Moment) Warning(ctx context.Context, st objectstore.Store) string {
-	const skew = time.Minute // between the clock that a person has read and this machine's
+	const skew = time.Minute // tolerated difference between the user's clock and this machine's
 	if time.Until(m.Time) < skew {
 		return ""
 	}
@@ -154,8 +155,8 @@ func (m Moment) Warning(ctx context.Context, st objectstore.Store) string {
 	return fmt.Sprintf("%s is %v in the future, so it means now: check its time zone", m.Time.Format(time.RFC3339), ahead.Round(time.Minute))
 }
 
-// keptAt returns the revision of the daily snapshot or the pin that netsyctl status shows with the time t, or 0. The
-// chunks after such a moment are gone, so a reader could not tell from the records that it is the last one before t.
+// keptAt returns the revision of the daily snapshot or pin that netsyctl status lists with time t, or 0. The chunks
+// after it have been freed, so the records alone can't show that it is the last revision before t.
 func keptAt(ctx context.Context, st objectstore.Store, t time.Time) (record.Revision, error) {
 	snapshots, err := bucket.DatedSnapshots(ctx, st)
 	if err != nil {
@@ -186,8 +187,8 @@ func keptAt(ctx context.Context, st objectstore.Store, t time.Time) (record.Revi
 	return rev, nil
 }
 
-// BucketTime returns this machine's time, unless the store's clock is known to be further on. A reader can't ask a store for
-// its time, but a running cluster renews the electors' lock every few seconds.
+// BucketTime returns the local time, or the store's time if that is known to be later. A store's clock can't be
+// queried, so it uses the modification time of the elector lock, which a running cluster renews every few seconds.
 func BucketTime(ctx context.Context, st objectstore.Store) time.Time {
 	lock, err := st.Stat(ctx, bucket.ElectorLockKey)
 	now := time.Now()

@@ -43,17 +43,17 @@ func TestParse(t *testing.T) {
 		}
 	}
 	for text, says := range map[string]string{
-		"":                     "is no moment",
+		"":                     "is not a point in time",
 		"10m":                  `write "10m ago"`,
-		"-10m ago":             "no length of time",
-		"10 ago":               "no length of time",
-		"1 month ago":          "no length of time",
+		"-10m ago":             "not a duration",
+		"10 ago":               "not a duration",
+		"1 month ago":          "not a duration",
 		"99999999w ago":        "too long",
 		"0":                    "revisions begin at 1",
 		"99999999999999999999": "63 bits",
 		"2026-03-01T12:00:00":  "with its zone",
 		"2026-03-01":           "with its zone",
-		"../x":                 "is no moment",
+		"../x":                 "is not a point in time",
 	} {
 		if _, err := ParseMoment(text); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v; want it to say %q", text, err, says)

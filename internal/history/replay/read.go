@@ -1,8 +1,8 @@
-// Package replay is the one reader of a cluster's history. It reads the snapshots and chunks of a bucket, or of a copy
-// of one, and then the last writes from a node if one answers. It changes nothing, and keeps no values in memory.
-// DESIGN.md explains which chunks it trusts.
+// Package replay reads a cluster's history for netsyctl. It reads the snapshots and chunks of a bucket or a copy, and
+// then the latest writes from a node if one responds. It never writes, and keeps no values in memory. DESIGN.md
+// explains which chunks it trusts.
 //
-// Three pure rules decide whether records, chunks and snapshots form one history: Checker, Run and Comparer.
+// Checker, Run and Comparer check that records, chunks and snapshots form a single consistent history.
 package replay
 
 import (
@@ -28,10 +28,10 @@ type Source struct {
 // A Tail calls fn with every committed record after a position, in order.
 type Tail func(ctx context.Context, after record.Pos, fn func(*record.Record) error) error
 
-// Progress says how far the reader is.
+// Progress reports the progress of a read.
 type Progress struct {
-	From    string // what is being read
-	Records int64  // that were read from there
+	From    string // the base that the read started from
+	Records int64  // records read since that base
 }
 
 // A Visitor receives a history: first the state at some revision, as one record for each key, and then every record
@@ -58,33 +58,33 @@ type Base struct {
 // Result describes a read that has reached its target.
 type Result struct {
 	Base   Base
-	Chunks int    // that were read after the base, for their records or for the proof
+	Chunks int    // chunks read after the base, including those needed only for the proof
 	First  Point  // the first revision whose changes were read
-	Since  Point  // of ReadSpan: the last revision of the span's first moment
-	At     Point  // the last revision that was passed on
+	Since  Point  // ReadSpan only: the last revision at or before since
+	At     Point  // the last revision passed to the visitor
 	Next   *Point // the first revision after the target; nil if the history ends before it
 
 	// FromNode reports that a node has supplied everything after the end of the object log.
 	FromNode bool
-	// TailErr says why the Tail could not be read, if it was needed.
+	// TailErr is the error from reading the Tail, if it was needed.
 	TailErr error
-	// Warnings say where a wrong clock may have moved a target that is a time.
+	// Warnings describes clock errors that may have shifted a target time.
 	Warnings []string
 }
 
-// Read passes the history up to a target to v. The zero Target is the end of the history. What v has received counts
-// only if Read returns no error. Errors: *UnreachableError, ErrMoving, the object store's, and v's.
+// Read passes the history up to a target to v. The zero Target is the end of the history. The records that v received
+// are valid only if Read succeeds. It fails with *UnreachableError, ErrMoving, or an error from the store or from v.
 func Read(ctx context.Context, src Source, to Target, v Visitor) (Result, error) {
 	return ReadSpan(ctx, src, Target{}, to, v)
 }
 
-// ReadSpan is Read from a base that is old enough to show the state at since, and every change after it. If since is
-// zero, any base will do. It also returns ErrGap.
+// ReadSpan is like Read, but starts from a base old enough to provide the state at since and every later change. If
+// since is zero, any base will do. It can also fail with ErrGap.
 func ReadSpan(ctx context.Context, src Source, since, to Target, v Visitor) (Result, error) {
 	if err := errors.Join(since.validate(), to.validate()); err != nil {
 		return Result{}, err
 	}
-	return settled(ctx, src, func(s *search) (Result, error) { return s.read(ctx, since, to, v) })
+	return readStable(ctx, src, func(s *search) (Result, error) { return s.read(ctx, since, to, v) })
 }
 
 // read tries each base until one leads to the target.
@@ -140,7 +140,7 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 	return Result{}, &UnreachableError{Target: oldest, Faults: s.faults}
 }
 
-// try reads from one base on. A *replayError means that another base may do better.
+// try reads the history starting at base p. After a *replayError, another base may still succeed.
 func (s *search) try(ctx context.Context, p point, since, to Target, v Visitor) (Result, error) {
 	if err := s.listChunks(ctx, p); err != nil {
 		return Result{}, err

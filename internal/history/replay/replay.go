@@ -15,25 +15,25 @@ import (
 // progressEvery is the number of records between two calls of Source.Progress.
 const progressEvery = 10_000
 
-// replay is the history from one point on, as far as it can be followed.
+// replay reads the history forward from one base.
 type replay struct {
 	s     *search
 	base  point
 	state *Checker // nil without Source.Check
 	run   *Run
 
-	epochStart record.Revision // the base's last one
-	first      Point           // the first revision whose changes are there
-	last       Point           // the last revision that was passed on
-	proven     Point           // the last one of those that is known to be in the history
+	epochStart record.Revision // revision of the base's last epoch start
+	first      Point           // the first revision above the base's purged revision
+	last       Point           // the last revision delivered
+	proven     Point           // the last delivered revision that is proven to be in the history
 	lastSlot   record.Revision
 	chunks     int
 	read       int64
 	fromNode   bool
-	broken     error // why the chunks can't be followed further, beside what the run says
+	broken     error // error from an unreadable chunk; chain errors are in run
 }
 
-// stopped returns what ended the replay before the end of the log, or nil.
+// stopped returns the error that stopped the replay before the end of the log, or nil.
 func (w *replay) stopped() error {
 	if w.broken != nil {
 		return w.broken
@@ -43,9 +43,9 @@ func (w *replay) stopped() error {
 
 var errEnough = errors.New("enough was read")
 
-// follow passes the base's records to fn, and then those of the chunks and of the tail. Records of chunks count only as
-// far as w.proven reaches in the end. follow stops when done is content with what is proven, at the end of the history,
-// or where the chain breaks, which is no error. A damaged base is a replayError.
+// follow passes the records of the base, the chunks and the tail to fn. Records from chunks are valid only up to the
+// final value of w.proven. follow returns nil when done returns true, at the end of the history, or at a break in the
+// chain. It returns a *replayError for a damaged base.
 func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done func(proven record.Revision) bool) error {
 	if w.s.src.Check {
 		w.state = NewChecker(0)
@@ -81,7 +81,7 @@ func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done
 	case err != nil:
 		return err
 	case w.run.End() != nil || w.proven != w.last || w.s.src.Tail == nil:
-		return nil // the run keeps its error for stopped
+		return nil // stopped reports the run's error, if any
 	}
 	return w.readTail(ctx, fn)
 }
@@ -93,7 +93,7 @@ func (w *replay) readBase(ctx context.Context, fn func(*record.Record) error) er
 	}
 	r, err := snapshots.Open(ctx, w.base.pos.Revision)
 	if err != nil {
-		return unsound(err)
+		return baseError(err)
 	}
 	defer r.Close()
 	var rec record.Record // outside the loop, because it escapes to fn
@@ -101,11 +101,11 @@ func (w *replay) readBase(ctx context.Context, fn func(*record.Record) error) er
 		if rec, err = r.Next(); err == io.EOF {
 			return nil
 		} else if err != nil {
-			return unsound(err)
+			return baseError(err)
 		}
 		if n == 0 {
 			state := NewSourceChecker(r.Header().Purged, &rec)
-			if state.Loose() { // the snapshot doesn't say what it leaves out, so only its end can be reached
+			if state.Loose() { // the purged revision is unknown, so only the snapshot's last revision is reachable
 				w.base.purged = w.base.pos.Revision - 1
 			}
 			if w.s.src.Check {
@@ -121,11 +121,11 @@ func (w *replay) readBase(ctx context.Context, fn func(*record.Record) error) er
 	}
 }
 
-// take passes one record on, and refuses one that contradicts the records before it.
+// take passes r to fn. With Source.Check, it first checks r against the earlier records.
 func (w *replay) take(r *record.Record, fn func(*record.Record) error) error {
 	if w.state != nil {
 		if err := w.state.Add(r); err != nil {
-			return noReplay("%w; netsyctl bucket verify tells more", err)
+			return noReplay("%w; netsyctl bucket verify shows details", err)
 		}
 	}
 	if w.read++; w.read%progressEvery == 0 {
@@ -138,8 +138,8 @@ func (w *replay) take(r *record.Record, fn func(*record.Record) error) error {
 	return fn(r)
 }
 
-// unsound turns an error that makes a base useless into a replayError.
-func unsound(err error) error {
+// baseError wraps err in a *replayError if it means that the base is damaged or gone.
+func baseError(err error) error {
 	if objectlog.Damaged(err) || bucket.Gone(err) {
 		return noReplay("%w", err)
 	}
@@ -159,17 +159,17 @@ func (w *replay) files() []bucket.File {
 	return all[i:]
 }
 
-// chunk takes the next slot.
+// chunk adds the next slot to the run, and passes its records to fn.
 func (w *replay) chunk(c *bucket.Chunk, fn func(*record.Record) error) error {
 	switch {
 	case c.Err != nil:
 		w.broken = c.Err
 		return nil
 	case c.Revision <= w.base.pos.Revision && (len(c.Records) == 0 || c.Last().Revision <= w.base.pos.Revision):
-		return nil // it ends before the base does
+		return nil // the base already covers this chunk
 	}
 	if w.run.Add(c.Revision, c.Records) != nil {
-		return nil // the run keeps its error for stopped
+		return nil // stopped reports the run's error
 	}
 	w.chunks, w.lastSlot = w.chunks+1, c.Revision
 	for i := range c.Records {
@@ -187,7 +187,7 @@ func (w *replay) chunk(c *bucket.Chunk, fn func(*record.Record) error) error {
 	return nil
 }
 
-// errTailBroke means that only a part of the tail was passed on, so that the read must start over without it.
+// errTailBroke means that the tail failed partway, so the read must start over without it.
 var errTailBroke = errors.New("the node stopped answering")
 
 // readTail passes on the committed records that follow the end of the object log.

@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// collector keeps what a visitor receives.
+// collector records everything that a visitor receives.
 type collector struct {
 	recs  []record.Record
 	marks []string
@@ -154,7 +154,7 @@ func TestTail(t *testing.T) {
 	}
 }
 
-// The time at which the last chunk was stored says nothing about the records that come after it.
+// The last chunk's upload time does not bound the timestamps of the records after it.
 func TestTimeWithinTail(t *testing.T) {
 	b := buckettest.New(t)
 	uploaded := time.Unix(1_700_000_002, 0)

@@ -8,56 +8,55 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What breaks a run of chunks.
+// Kinds of RunError.
 var (
-	// ErrChunkMissing: a slot is missing, or holds a tombstone.
+	// ErrChunkMissing means that a slot is missing or holds a tombstone.
 	ErrChunkMissing = errors.New("gap in the chain of chunks")
-	// ErrOverlap: a chunk begins within the one before it.
+	// ErrOverlap means that a chunk begins inside the previous one.
 	ErrOverlap = errors.New("chunks overlap")
-	// ErrEpochBack: a record is of an older epoch than the one before it.
+	// ErrEpochBack means that a record has a lower epoch than the previous one.
 	ErrEpochBack = errors.New("epochs go back along the chain")
-	// ErrTerm: an epoch begins without its epoch start, or one comes within an epoch.
+	// ErrTerm means that an epoch lacks its epoch start, or has a second one.
 	ErrTerm = errors.New("a term doesn't begin with its epoch start")
-	// ErrEpochStart: an epoch start doesn't follow the one before it.
+	// ErrEpochStart means that an epoch start doesn't refer to the previous epoch start.
 	ErrEpochStart = errors.New("an epoch start doesn't follow the last one")
-	// ErrOther: the record at a snapshot's revision is of another epoch than the snapshot.
+	// ErrOther means that a chunk and a snapshot disagree on the epoch of the snapshot's last revision.
 	ErrOther = errors.New("chunks and snapshot are of different histories")
 )
 
-// RunError says where a run breaks.
+// RunError reports where and why a run is broken.
 type RunError struct {
 	Kind error           // one of the sentinels above
-	Slot record.Revision // that is missing, or whose chunk is wrong
-	Err  error           // the particulars, never nil
+	Slot record.Revision // the missing or invalid slot
+	Err  error           // details, never nil
 }
 
 func (e *RunError) Error() string {
 	return fmt.Sprintf("%v: %q: %v", e.Kind, objectlog.ChunkKey(e.Slot), e.Err)
 }
 
-// Unwrap lets errors.Is and errors.As reach kind and cause.
+// Unwrap returns both the kind and the cause.
 func (e *RunError) Unwrap() []error { return []error{e.Kind, e.Err} }
 
-// Run is the rule by which chunks, joined to a position that is known to be in the
-// history, are part of it too, even where slots may have been freed and taken again by a
-// deposed writer. It is told the chunks in the order of their slots, all that are there.
-// What it was told is proven once it has, unbroken, reached the record that a sound
-// snapshot ends with, or a slot that can't have been freed. DESIGN.md has the proof.
+// Run decides whether the chunks that follow a trusted position belong to the history, even where a deposed Primary may
+// have written into freed slots. The caller adds every existing chunk in slot order. The chunks are proven once the
+// run, without a break, reaches the last record of an intact snapshot or a slot that can't have been freed. DESIGN.md
+// has the proof.
 type Run struct {
 	freed     record.Revision // slots at or below it may have been freed
-	witnesses []record.Pos    // of sound snapshots ahead, ascending
+	witnesses []record.Pos    // ends of the intact snapshots not yet reached, ascending
 	joined    bool            // a chunk was added
 	next      record.Revision
 	last      record.Pos
-	start     record.Revision // of the newest epoch start; 0: there was none
-	passed    record.Revision // of the last witness; proof once its chunk is taken whole
+	start     record.Revision // revision of the newest epoch start, or 0
+	passed    record.Revision // the last witness reached; proven once its whole chunk is accepted
 	proven    record.Revision
 	err       error
 }
 
-// NewRun joins a run to base, the position of a snapshot's last record (zero: the
-// beginning of history), whose newest epoch start is at start (0: it has none). Slots at
-// or below freed may have been freed. witnesses are the ends of the sound snapshots.
+// NewRun starts a run after base, which is the position of a snapshot's last record, or zero for the beginning of the
+// history. start is the revision of that snapshot's newest epoch start, or 0. Slots at or below freed may have been
+// freed. witnesses holds the last positions of the intact snapshots, in ascending order.
 func NewRun(base record.Pos, start, freed record.Revision, witnesses []record.Pos) *Run {
 	for len(witnesses) > 0 && witnesses[0].Revision <= base.Revision {
 		witnesses = witnesses[1:]
@@ -65,24 +64,24 @@ func NewRun(base record.Pos, start, freed record.Revision, witnesses []record.Po
 	return &Run{freed: freed, witnesses: witnesses, next: base.Revision + 1, last: base, start: start, proven: base.Revision}
 }
 
-// Next is the slot that comes next.
+// Next returns the next expected slot.
 func (r *Run) Next() record.Revision { return r.next }
 
-// Last is the position up to which the run goes.
+// Last returns the position of the run's last record.
 func (r *Run) Last() record.Pos { return r.last }
 
-// Proven is the revision up to which the run is known to be in the history.
+// Proven returns the revision up to which the run is known to be in the history.
 func (r *Run) Proven() record.Revision { return r.proven }
 
-// Witnessed is the revision up to which a snapshot has proven the run. That proof holds whichever slots are freed.
+// Witnessed returns the revision up to which a snapshot has proven the run. That proof holds even if more slots are
+// freed.
 func (r *Run) Witnessed() record.Revision { return min(r.passed, r.proven) }
 
-// Err is what broke the run, a *RunError.
+// Err returns the *RunError that broke the run, or nil.
 func (r *Run) Err() error { return r.err }
 
-// Add takes the chunk in the slot first; none of its records means a tombstone. The first
-// one may begin at or below the base, if it goes beyond it. After an error nothing of the
-// chunk may be used, and the run stays broken.
+// Add appends the chunk in slot first. Empty recs means a tombstone. The run's first chunk may begin at or below the
+// base if it extends past it. After an error, none of the chunk's records may be used, and the run stays broken.
 func (r *Run) Add(first record.Revision, recs []record.Record) error {
 	if r.err == nil {
 		r.err = r.add(first, recs)
@@ -95,7 +94,7 @@ func (r *Run) add(first record.Revision, recs []record.Record) error {
 	case first > r.next:
 		return broken(ErrChunkMissing, r.next, "it is missing, but there is %q", objectlog.ChunkKey(first))
 	case first < r.next && (r.joined || len(recs) == 0 || recs[len(recs)-1].Revision < r.next):
-		return broken(ErrOverlap, first, "the chain goes on at revision %d", r.next)
+		return broken(ErrOverlap, first, "the chain continues at revision %d", r.next)
 	case len(recs) == 0:
 		return broken(ErrChunkMissing, first, "it is a tombstone")
 	}
@@ -111,7 +110,7 @@ func (r *Run) add(first record.Revision, recs []record.Record) error {
 	return nil
 }
 
-// record takes one record. That those of a chunk are contiguous is known.
+// record checks one record. The records within a chunk are already known to be contiguous.
 func (r *Run) record(slot record.Revision, rec *record.Record) error {
 	isStart := string(rec.Key) == record.EpochStartKey
 	switch {
@@ -132,11 +131,11 @@ func (r *Run) record(slot record.Revision, rec *record.Record) error {
 	if r.last = rec.Pos(); isStart {
 		r.start = rec.Revision
 	}
-	return r.pass(slot)
+	return r.checkWitness(slot)
 }
 
-// pass holds the run against the snapshot that ends here, if one does.
-func (r *Run) pass(slot record.Revision) error {
+// checkWitness compares the run with the snapshot that ends at its current revision, if any.
+func (r *Run) checkWitness(slot record.Revision) error {
 	if len(r.witnesses) == 0 || r.witnesses[0].Revision > r.last.Revision {
 		return nil
 	}
@@ -149,7 +148,7 @@ func (r *Run) pass(slot record.Revision) error {
 	return nil
 }
 
-// End says that there are no more chunks: none may be missing up to the last snapshot.
+// End marks the end of the chunks. It fails if the run has not reached the newest snapshot.
 func (r *Run) End() error {
 	if n := len(r.witnesses); r.err == nil && n > 0 {
 		r.err = broken(ErrChunkMissing, r.next, "it is missing, but there is %q", objectlog.SnapshotKey(r.witnesses[n-1].Revision))

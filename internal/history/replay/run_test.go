@@ -10,13 +10,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// object is what is in a slot: a chunk's records, or none for a tombstone.
+// object is the content of a slot: a chunk's records, or none for a tombstone.
 type object struct {
 	first record.Revision
 	recs  []record.Record
 }
 
-// world is a true history as its chunks, and what deposed writers may have known of it.
+// world is a valid history and its division into chunks.
 type world struct {
 	recs   []record.Record
 	chunks []object
@@ -60,10 +60,9 @@ func (o object) last() record.Revision { return o.recs[len(o.recs)-1].Revision }
 
 func (o object) seal() bool { return string(o.recs[0].Key) == record.EpochStartKey }
 
-// leftovers are what a deposed writer, a Primary that has read the log up to l and was
-// paused before its first PUT, may write into slot l+1 long after it was freed: its seal;
-// records that it has and that are in the log too; and, after such, records of an epoch
-// that ended there, which nobody else has.
+// leftovers returns the chunks that a deposed Primary could write into the freed slot l+1, if it read the log up to l
+// and then paused before its first PUT. They hold its seal, or records that are also in the log, possibly followed by
+// records of an ended epoch that no other node has.
 func (w world) leftovers(l record.Revision) (out []object) {
 	i := l + 1
 	var epoch record.Epoch
@@ -97,7 +96,7 @@ func (w world) leftovers(l record.Revision) (out []object) {
 	return out
 }
 
-// slots calls fn with every way in which the slots up to freed may look.
+// slots calls fn with every possible content of the slots up to freed.
 func (w world) slots(freed record.Revision, fn func([]object)) {
 	var fill func(i int, have []object)
 	fill = func(i int, have []object) {
@@ -124,8 +123,8 @@ func (w world) slots(freed record.Revision, fn func([]object)) {
 
 var revisions = flag.Int("revisions", 5, "length of the longest histories of TestRunExhaustively")
 
-// Whatever the compactor has freed and deposed writers have left in freed slots: what a
-// Run has proven is the history, and if nothing was freed it proves everything.
+// For any combination of freed slots and leftovers, a Run proves only records of the true history. If nothing was
+// freed, it proves all of them.
 func TestRunExhaustively(t *testing.T) {
 	runs, proofs, lies := 0, 0, 0
 	allWorlds(*revisions, func(w world) {
@@ -141,7 +140,7 @@ func TestRunExhaustively(t *testing.T) {
 				}
 				r := w.at(w.chunks[i].last())
 				witnesses = append(witnesses, r.Pos())
-				for k := -1; k < len(witnesses); k++ { // what is begun with; -1: nothing
+				for k := -1; k < len(witnesses); k++ { // index of the base snapshot, or -1 for none
 					var base record.Pos
 					if k >= 0 {
 						base = witnesses[k]

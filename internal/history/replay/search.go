@@ -20,7 +20,7 @@ import (
 const (
 	// attempts bounds how often a read starts over because slots were freed meanwhile.
 	attempts = 4
-	// headersAtOnce bounds the requests for the headers of snapshots, of which a day may leave hundreds.
+	// headersAtOnce limits concurrent reads of snapshot headers. A day of history can have hundreds of snapshots.
 	headersAtOnce = 16
 )
 
@@ -37,16 +37,17 @@ type search struct {
 	tailErr   error
 	deadEnd   record.Revision // the chunks after this base end before the target, so older bases are of no use
 
-	// unfreed is the lowest slot on which the result depends only because that slot could not have been freed.
+	// unfreed is the lowest slot that the result trusts only because it could not have been freed. If the compactor
+	// reaches it during the read, the read starts over.
 	unfreed record.Revision
 }
 
-// point is where a replay can begin: a snapshot, or (zero) the beginning of the history.
+// point is a base for a replay: a snapshot, or the beginning of the history if zero.
 type point struct {
 	pos    record.Pos
 	purged record.Revision
-	made   time.Time // the snapshot existed by then
-	pin    string    // the key of a pin's snapshot, after which nothing is read; empty: an ordinary snapshot
+	made   time.Time // upper bound on the snapshot's creation time
+	pin    string    // object key if the snapshot is a pin; no chunks are read after a pin
 }
 
 func (p point) base() Base { return Base{Revision: p.pos.Revision, Purged: p.purged} }
@@ -61,14 +62,14 @@ func (p point) String() string {
 	return fmt.Sprintf("the snapshot at revision %d on", p.pos.Revision)
 }
 
-// settled runs read until the compactor has not interfered with it.
-func settled[T any](ctx context.Context, src Source, read func(*search) (T, error)) (none T, _ error) {
+// readStable calls read with a new search, and retries if the compactor interfered or the tail failed.
+func readStable[T any](ctx context.Context, src Source, read func(*search) (T, error)) (none T, _ error) {
 	if src.Progress == nil {
 		src.Progress = func(Progress) {}
 	}
 	var tailErr error
 	for range attempts {
-		s, err := look(ctx, src)
+		s, err := newSearch(ctx, src)
 		if err != nil {
 			return none, err
 		}
@@ -96,7 +97,7 @@ func settled[T any](ctx context.Context, src Source, read func(*search) (T, erro
 	return none, ErrMoving
 }
 
-func look(ctx context.Context, src Source) (*search, error) {
+func newSearch(ctx context.Context, src Source) (*search, error) {
 	s := &search{src: src, snapshots: snapshot.New(src.Store, snapshot.Options{}), listed: math.MaxInt64, unfreed: math.MaxInt64}
 	files, err := bucket.Snapshots(ctx, src.Store)
 	if err != nil {
@@ -125,7 +126,7 @@ func look(ctx context.Context, src Source) (*search, error) {
 			continue
 		}
 		h, made := &headers[i], f.Modified
-		if !h.CreatedAt.IsZero() && h.CreatedAt.Before(made) { // in a copy, the store's time is that of the copying
+		if !h.CreatedAt.IsZero() && h.CreatedAt.Before(made) { // in a copy, the store's time is when the object was copied
 			made = h.CreatedAt
 		}
 		s.points = append(s.points, point{pos: record.Pos{Epoch: h.Epoch, Revision: f.Revision}, purged: h.Purged, made: made})
@@ -141,8 +142,8 @@ func mayBeFreed(snapshots []bucket.File) record.Revision {
 	return 0
 }
 
-// chunksFrom returns the revision after which a sound bucket has every chunk. Earlier chunks may have been freed, or never
-// existed because the cluster was restored from its first snapshot.
+// chunksFrom returns the revision after which an intact bucket has every chunk. Earlier chunks may have been freed, or
+// never existed because the cluster was restored from its first snapshot.
 func (s *search) chunksFrom() record.Revision {
 	if len(s.contents.Snapshots) == 1 {
 		return s.contents.Snapshots[0].Revision
@@ -158,8 +159,8 @@ func (s *search) freedNow(ctx context.Context) (record.Revision, error) {
 	return mayBeFreed(files), nil
 }
 
-// relyOn notes that the result depends on what w has read up to a revision. Unless a snapshot has proven that revision,
-// the proof holds only if w's last slot is still not freed when the read ends.
+// relyOn records that the result depends on w's records up to rev. Unless a snapshot has proven that revision, the
+// proof holds only if w's last slot has still not been freed when the read ends.
 func (s *search) relyOn(w *replay, rev record.Revision) {
 	if min(rev, w.run.Last().Revision) > max(w.run.Witnessed(), w.base.pos.Revision) {
 		s.unfreed = min(s.unfreed, w.lastSlot)
@@ -189,7 +190,7 @@ func (s *search) listAfter(ctx context.Context, rev record.Revision) (err error)
 		return fmt.Errorf("listing chunks: %w", err)
 	}
 	freed := s.freed
-	if rev < freed { // the times of the chunks that are kept for restores are as exact as those of the newest
+	if rev < freed { // chunks retained for restores have upload times as accurate as the newest ones
 		unbroken, _, err := bucket.UnbrokenSince(ctx, s.src.Store, s.contents.Snapshots, 0)
 		if err != nil {
 			return err
@@ -236,7 +237,8 @@ func (s *search) bases(t Target) []point {
 	}
 	slices.Reverse(before)
 	if t.Revision == 0 && len(before) > 0 {
-		// Only reading a snapshot shows whether it contains a time, so the one that surely begins before t comes first.
+		// Whether a snapshot contains a time is known only after reading it, so first try the newest one that is
+		// certain to begin before t.
 		return slices.Concat(before[:1], after, before[1:], []point{{}})
 	}
 	return slices.Concat(after, before, []point{{}})

@@ -10,10 +10,10 @@ import (
 
 // Target is a moment of the history. At most one of its fields is set; the zero Target is the end of the history.
 type Target struct {
-	// Revision is the last one that is kept.
+	// Revision is the last revision to include.
 	Revision record.Revision
-	// Time: the first record that was written later goes, and everything after it. A record's time is
-	// its Primary's stamp, unless the object store's own times show that to be wrong.
+	// Time excludes the first record written after it, and all later records. A record's time is its Primary's
+	// timestamp, unless the object store's times contradict it.
 	Time time.Time
 }
 

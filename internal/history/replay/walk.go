@@ -10,30 +10,30 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Segment is a part of the history of which every change is there.
+// Segment is a range of the history in which no change is missing.
 type Segment struct {
 	First Point `json:"first"`
 	Last  Point `json:"last"`
 }
 
-// Coverage describes what Walk has read.
+// Coverage describes the parts of the history that Walk read.
 type Coverage struct {
-	Segments []Segment // ascending, with a gap between each two
-	Damage   []string  // the damaged objects that the reader had to go around
+	Segments []Segment // ascending, and separated by gaps
+	Damage   []string  // damaged objects that were skipped
 	FromNode bool      // see Result
 	TailErr  error
 }
 
-// Walk passes everything that the bucket still has to v, oldest first. Where changes are missing, it calls v.Gap and
-// goes on with the next snapshot. What v has received counts only if Walk returns no error.
+// Walk passes all retained history to v, oldest first. Where changes are missing, it calls v.Gap and continues with the
+// next snapshot. The records that v received are valid only if Walk succeeds.
 func Walk(ctx context.Context, src Source, v Visitor) (Coverage, error) {
-	return settled(ctx, src, func(s *search) (Coverage, error) {
+	return readStable(ctx, src, func(s *search) (Coverage, error) {
 		return s.walk(ctx, v, func(*replay) bool { return false })
 	})
 }
 
-// walk reads from the oldest base on, until enough returns true. If a base leads to records that can't be proven, v has
-// received them already. Then walk starts over, and this time leaves that base before it reaches those records.
+// walk reads from the oldest base until enough returns true. If v has received records that then can't be proven, walk
+// starts over, and stops following that base before those records.
 func (s *search) walk(ctx context.Context, v Visitor, enough func(*replay) bool) (Coverage, error) {
 	k := &walker{s: s, v: v, enough: enough, limits: map[record.Revision]record.Revision{}}
 	for {
@@ -50,11 +50,11 @@ type walker struct {
 	s       *search
 	v       Visitor
 	enough  func(*replay) bool
-	limits  map[record.Revision]record.Revision // for the revision of a base: how far it can be followed
+	limits  map[record.Revision]record.Revision // maps a base's revision to the last revision provable from it
 	covered Coverage
 }
 
-// end returns the last revision that was passed on.
+// end returns the last revision passed to the visitor.
 func (k *walker) end() record.Revision {
 	if n := len(k.covered.Segments); n > 0 {
 		return k.covered.Segments[n-1].Last.Revision
@@ -83,7 +83,7 @@ func (k *walker) pass(ctx context.Context) error {
 	return nil
 }
 
-// follow passes on what one replay adds to the history so far.
+// follow runs one replay, and passes the visitor the records that extend the history read so far.
 func (k *walker) follow(ctx context.Context, w *replay) error {
 	limit, limited := k.limits[w.base.pos.Revision]
 	end, begun := k.end(), false

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// stream is records in memory as a snapshot.
+// stream is an in-memory Stream.
 type stream struct{ recs []record.Record }
 
 func (s *stream) Next() (record.Record, error) {
@@ -20,7 +20,7 @@ func (s *stream) Next() (record.Record, error) {
 	return r, nil
 }
 
-// script makes true histories.
+// script builds valid histories.
 type script struct {
 	recs  []record.Record
 	keys  map[string]record.Record
@@ -60,8 +60,8 @@ func (p *script) seal(epoch record.Epoch) {
 	p.add(record.Record{Key: []byte(record.EpochStartKey)})
 }
 
-// snapshotOf is what a snapshot at end, reduced up to purged, holds: the rule in the words
-// of docs/data-files.md, and nothing of the code under test.
+// snapshotOf returns the records of a snapshot at end that is reduced up to purged. It implements the rule in
+// docs/data-files.md independently of the code under test.
 func snapshotOf(recs []record.Record, purged, end record.Revision) (out []record.Record) {
 	for i, r := range recs {
 		if r.Revision > end {

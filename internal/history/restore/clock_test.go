@@ -19,8 +19,8 @@ func TestWrongClocks(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		wrong   time.Duration
-		lag     time.Duration // of the uploads from revision 4 on
-		freed   bool          // only a snapshot of an hour later is left
+		lag     time.Duration // upload delay from revision 4 on
+		freed   bool          // only a snapshot made an hour later remains
 		kept    bool          // two later snapshots cover the chunks, which are kept for restores
 		target  float64
 		want    record.Revision

@@ -10,46 +10,47 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Jump says when a new cluster goes on far above the revisions of the cluster that it replaces, with all earlier
-// history marked as compacted. Clients that cache by revision then list again. See "The jump" in DESIGN.md.
+// Jump is the policy for revision jumps. In a jump, a new cluster continues far above the revisions of the cluster that
+// it replaces, with all earlier history marked as compacted. This forces clients that cache by revision to relist. See
+// "The jump" in DESIGN.md.
 type Jump int
 
-// The choices.
+// Jump policies.
 const (
 	JumpNever        Jump = iota
 	JumpIfKubernetes      // if the history holds keys that kube-apiserver wrote
 	JumpAlways
 )
 
-// Due reports whether a history jumps, given whether it holds Kubernetes' keys.
+// Due reports whether to jump, given whether the history contains Kubernetes keys.
 func (j Jump) Due(kubernetes bool) bool {
 	return j == JumpAlways || j == JumpIfKubernetes && kubernetes
 }
 
-// Past is what is known of the cluster that a new one replaces.
+// Past holds the highest revision and epoch that the replaced cluster is known to have used.
 type Past struct {
-	Revision record.Revision // the highest that is known to have been used
-	Epoch    record.Epoch    // likewise
+	Revision record.Revision
+	Epoch    record.Epoch
 }
 
-// With returns the past that also includes a position.
+// With returns p, raised to include pos.
 func (p Past) With(pos record.Pos) Past {
 	return Past{Revision: max(p.Revision, pos.Revision), Epoch: max(p.Epoch, pos.Epoch)}
 }
 
-// A source can't tell what its own cluster writes after the restore, or what another cluster that was restored from it
-// has shown to clients. So revisions and epochs also follow the clock, faster than clusters use them up.
+// The source doesn't show its cluster's writes after the restore, or those of other clusters restored from it. So a
+// jump also has a lower bound derived from the clock, which grows faster than clusters consume revisions and epochs.
 const (
 	revisionsPerSecond = 2000 // at this rate maxJump is reached in the year 2078
 	epochsPerSecond    = 10
 
-	// maxJump leaves a quarter of the revisions that a node can store.
+	// maxJump leaves a quarter of a node's revision range for use after the jump.
 	maxJump record.Revision = 3 << 40
 )
 
 var clockStart = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// ticks returns what a counter shows now that began at clockStart, and grows by perSecond each second.
+// ticks returns the time from clockStart to now, in units of 1/perSecond seconds.
 func ticks(now time.Time, perSecond int64) int64 {
 	return max(int64(now.Sub(clockStart)/(time.Second/time.Duration(perSecond))), 0)
 }
@@ -59,12 +60,12 @@ func (p Past) EpochAbove(now time.Time) record.Epoch {
 	return max(p.Epoch+1, record.Epoch(ticks(now, epochsPerSecond)))
 }
 
-// Above returns where a jump ends that is made now. It is pure.
+// Above returns the target position of a jump made at time now.
 func (p Past) Above(now time.Time) (record.Pos, error) {
 	if p.Revision >= maxJump {
 		return record.Pos{}, fmt.Errorf("revisions can't jump above %d: a jump must end below %d", p.Revision, maxJump)
 	}
-	seen := p.Revision + registry.MostReserved // no Primary acknowledges further beyond the log
+	seen := p.Revision + registry.MostReserved // no Primary acknowledges revisions further past the end of the log
 	to := record.Pos{Epoch: p.EpochAbove(now), Revision: max(seen, record.Revision(ticks(now, revisionsPerSecond)))}
 	if to.Revision >= maxJump {
 		return record.Pos{}, fmt.Errorf("revisions would jump to %d, and must stay below %d: is it really %s? Check this machine's clock",
@@ -73,9 +74,9 @@ func (p Past) Above(now time.Time) (record.Pos, error) {
 	return to, nil
 }
 
-// JumpTo returns a new draft in dir, with the state of d at the position to. It ends as the history does after an
-// accepted loss: with the start of an epoch, and the records that use up revisions, all compacted. The revisions
-// before those take no room, because a snapshot holds only the state up to where it is compacted.
+// JumpTo returns a new draft in dir that holds d's state and ends at position to. As after an accepted loss, the
+// history ends with an epoch start and the records of record.Skipped, all compacted. The skipped revisions take no
+// space, because a snapshot stores only the state below its compaction revision.
 func JumpTo(d *snapshot.Draft, to record.Pos, dir string) (*snapshot.Draft, error) {
 	first := to.Revision - 2
 	if last := d.Info().Last; first <= last.Revision || to.Epoch <= last.Epoch {
@@ -95,13 +96,13 @@ func JumpTo(d *snapshot.Draft, to record.Pos, dir string) (*snapshot.Draft, erro
 	return d.Reduced(dir, append([]record.Record{start}, record.Skipped(start, to.Revision)...))
 }
 
-// Jumped replaces d by a draft that has jumped above past. It closes d in any case.
+// Jumped returns a draft with d's state that has jumped above past. It always closes d.
 func Jumped(d *snapshot.Draft, past Past, now time.Time, dir string) (*snapshot.Draft, error) {
 	to, err := past.With(d.Info().Last).Above(now)
 	if err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	jumped, err := JumpTo(d, to, dir)
-	_ = d.Close() // a file without a name, which is no longer needed
+	_ = d.Close() // an unlinked temporary file that is no longer needed
 	return jumped, err
 }

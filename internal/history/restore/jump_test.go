@@ -40,7 +40,7 @@ func TestAbove(t *testing.T) {
 	}
 }
 
-// begun restores into a new bucket, and returns that with the cluster.json with which an elector begins there.
+// begun restores into a new bucket, and returns the bucket and the initial cluster.json that an elector creates there.
 func begun(t *testing.T, o Options) (objectstore.Store, registry.Cluster, Result, []record.Record) {
 	t.Helper()
 	d, res, err := Make(t.Context(), o)
@@ -64,8 +64,8 @@ func begun(t *testing.T, o Options) (objectstore.Store, registry.Cluster, Result
 	return into, c, res, recs
 }
 
-// Whichever revision is restored, and whatever the clock says, the state is that revision's, and the cluster begins
-// above all that the source may have acknowledged. A fake clock shows the year 2000, so it adds nothing.
+// For every target revision, the restored state is correct, and the cluster starts above every revision that the source
+// may have acknowledged. The fake clock is in the year 2000, so the clock's bound has no effect.
 func TestJumpClearsTheSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := buckettest.Long(t)
@@ -89,7 +89,8 @@ func TestJumpClearsTheSource(t *testing.T) {
 	})
 }
 
-// A second restore from one source clears what the first one's cluster has shown, though the source knows nothing of it.
+// A second restore from the same source jumps above the first restored cluster's revisions, although the source has no
+// record of them.
 func TestSecondRestoreFromOneSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(clockStart.AddDate(1, 0, 0)))

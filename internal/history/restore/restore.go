@@ -1,5 +1,5 @@
-// Package restore makes one snapshot of a bucket's history up to a revision or a time:
-// what a new cluster can begin with. It changes nothing in the bucket that it reads.
+// Package restore builds a snapshot of a bucket's history up to a revision or a time, from which a new cluster can
+// start. It never modifies the source bucket.
 package restore
 
 import (
@@ -16,45 +16,46 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The reader's types that Options and Result use.
+// Aliases for the replay types used in Options and Result.
 type (
 	Target   = replay.Target
 	Point    = replay.Point
 	Progress = replay.Progress
 )
 
-// Options of Make. Source and Target are needed.
+// Options configures Make. Source and Target are required.
 type Options struct {
 	Source   objectstore.Store
-	Tail     replay.Tail // nil: the history ends where the object log does
+	Tail     replay.Tail // if nil, the history ends with the object log
 	Target   Target
-	Dir      string // for the draft, of the size of the result; "" = os.TempDir()
+	Dir      string // directory for the draft; defaults to os.TempDir()
 	Progress func(Progress)
 
 	Jump Jump
-	Past Past // what the caller knows of the source's cluster, beyond what its data files show
+	Past Past // positions that the source's cluster has used beyond those in its data files
 }
 
-// Result says what the draft is.
+// Result describes the draft that Make built.
 type Result struct {
 	snapshot.Info
-	Kept     record.Pos // of the last record from the source; without a jump that is Info.Last
+	Kept     record.Pos // the last record from the source; equals Info.Last without a jump
 	Later    bool       // the source has revisions after Kept
 	Jumped   bool
-	Base     record.Revision // the snapshot that it begins with; 0: none
-	Chunks   int             // that were read beyond it, of the result or to prove them
+	Base     record.Revision // revision of the base snapshot, or 0 if none
+	Chunks   int             // chunks read after the base, including those needed only for the proof
 	At       Point           // the last record
-	Next     *Point          // the first that isn't in it any more; nil: none is known
+	Next     *Point          // the first excluded record, or nil if none is known
 	FromNode bool            // a node has supplied everything after the end of the object log
 
-	// Warnings say where a wrong clock may have moved the end of a restore to a time.
+	// Warnings describes clock errors that may have shifted a target time.
 	Warnings []string
 }
 
-// leaderID says in the header who made the snapshot.
+// leaderID identifies restore as the writer in the snapshot's header.
 const leaderID = "restore"
 
-// Make makes the draft, which the caller closes. Errors: those of replay.Read, and the local disk's.
+// Make builds the snapshot as a draft, which the caller must close. It returns errors from replay.Read and from the
+// local disk.
 func Make(ctx context.Context, o Options) (_ *snapshot.Draft, _ Result, err error) {
 	if o.Target.IsZero() {
 		return nil, Result{}, errors.New("restore: a revision or a time is needed")

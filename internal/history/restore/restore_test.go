@@ -28,8 +28,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// restored makes the draft and publishes it into an empty bucket, where it must be sound.
-// It returns its records.
+// restored runs Make, publishes the draft in an empty bucket, verifies that bucket, and returns the records.
 func restored(t *testing.T, st objectstore.Store, target Target) ([]record.Record, datafile.Header, Result, error) {
 	t.Helper()
 	d, res, err := Make(t.Context(), Options{Source: st, Target: target, Dir: t.TempDir()})
@@ -63,8 +62,8 @@ func restored(t *testing.T, st objectstore.Store, target Target) ([]record.Recor
 	}
 }
 
-// Every revision of a history, with everything that is still there, against replaying the
-// history; those that can't be reached are refused with the nearest that can.
+// TestEveryRevision restores every revision and compares the result with the original history. An unreachable revision
+// must fail with the nearest reachable ones.
 func TestEveryRevision(t *testing.T) {
 	b := buckettest.Long(t) // snapshots at 7 (reduced to 4) and 12 (to 9), chunks from 8 on
 	for name, c := range map[string]struct {
@@ -127,7 +126,7 @@ func nearest(rev, step record.Revision, reached func(record.Revision) bool) reco
 	return 0
 }
 
-// Every moment of the history: the last revision before the first that is stamped later.
+// A restore to any time ends just before the first record with a later timestamp.
 func TestEveryTime(t *testing.T) {
 	b := buckettest.Long(t)
 	for rev := record.Revision(1); rev <= 18; rev++ {
@@ -153,7 +152,7 @@ func TestEveryTime(t *testing.T) {
 	}
 }
 
-// Primaries' clocks may disagree: nothing is kept that is stamped later, and nothing after it.
+// When Primaries' clocks disagree, the result still ends before the first record with a later timestamp.
 func TestClocksThatGoBack(t *testing.T) {
 	b := buckettest.New(t)
 	b.Seal(1)
@@ -183,8 +182,8 @@ func TestClocksThatGoBack(t *testing.T) {
 	}
 }
 
-// A deposed writer's chunk in a slot that was freed is never taken for the log: each slot
-// that may have been freed, with each kind of chunk that may be left there.
+// A deposed Primary's chunk in a freed slot is never mistaken for part of the log. The test tries each kind of leftover
+// in each such slot.
 func TestLeftoversAreNotTrusted(t *testing.T) {
 	sound := buckettest.Long(t)
 	sound.Seal(6)
@@ -231,7 +230,7 @@ func TestLeftoversAreNotTrusted(t *testing.T) {
 	}
 }
 
-// Where a time is depends on the first record that is left out: that one must be proven, too.
+// The first excluded record determines where a restore to a time ends, so it must also be proven.
 func TestTimeOfALeftover(t *testing.T) {
 	b := buckettest.New(t)
 	b.Seal(1)
@@ -254,7 +253,7 @@ func TestTimeOfALeftover(t *testing.T) {
 	}
 }
 
-// Slots that are freed while they are read may be taken again: all is read anew, unless a snapshot has proven them.
+// Slots freed during a read may be overwritten, so the read starts over unless a snapshot has proven them.
 func TestCompactorMeanwhile(t *testing.T) {
 	end := Target{Time: time.Now()}
 	for _, c := range []struct {
@@ -267,11 +266,11 @@ func TestCompactorMeanwhile(t *testing.T) {
 			if r.Op != "list" || r.Key != objectlog.ChunkPrefix {
 				return next(ctx, r)
 			}
-			if reads >= c.reads { // the read is over, and the restore looks where the log ends
+			if reads >= c.reads { // the read is over, and Make is finding the end of the log
 				reads++
 				return next(ctx, r)
 			}
-			b.Write("x") // a slot that only being new can prove
+			b.Write("x") // a slot that is proven only by being too new to be freed
 			b.Flush()
 			resp, err := next(ctx, r)
 			if reads++; reads <= c.often { // between the listing and the reading

@@ -15,14 +15,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// extent is how far the data files of a bucket go.
+// extent brackets the end of a bucket's history.
 type extent struct {
-	record.Pos                 // no record is beyond it
+	record.Pos                 // upper bound on all records
 	reached    record.Revision // a revision that certainly exists
 }
 
-// furthest returns the extent of a bucket, and the present time by this machine's clock or the
-// store's, whichever is further on. Unlike objectlog.FindEnd it accepts gaps and damage: they are reasons to restore.
+// furthest returns the extent of a bucket, and the later of the local time and the store's time. Unlike
+// objectlog.FindEnd, it tolerates gaps and damage, which are common reasons for a restore.
 func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.Time, err error) {
 	snapshots, err := bucket.Snapshots(ctx, st)
 	if err != nil {
@@ -68,8 +68,8 @@ func findKubernetes(r *record.Record) error {
 	return nil
 }
 
-// holdsKubernetes reports whether a restored history holds Kubernetes' keys. If later writes were left out, those count
-// too, because a kube-apiserver may have begun after the target.
+// holdsKubernetes reports whether a restored history contains Kubernetes keys. If later is set, it also checks the
+// writes after the target, because a kube-apiserver may have started since.
 func holdsKubernetes(ctx context.Context, d *snapshot.Draft, source objectstore.Store, later bool) (bool, error) {
 	err := d.Each(findKubernetes)
 	if err == nil && later {

@@ -16,26 +16,26 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// contendedAttempts bounds the writes to a key that Kubernetes keeps changing.
+// contendedAttempts limits the attempts to write a key that Kubernetes keeps changing.
 const contendedAttempts = 10
 
-// Outcome says what Apply has done, also if it was interrupted.
+// Outcome reports the result of Apply. It is valid even if Apply was interrupted.
 type Outcome struct {
 	Written int `json:"written"`
-	// Regenerated counts the objects that their controller wrote first, as soon as their owner was back.
+	// Regenerated counts the objects that a controller recreated first, as soon as their owner was restored.
 	Regenerated int `json:"regenerated"`
-	// Failed are the steps that were not carried out, most often because somebody wrote the key after the plan was made.
+	// Failed lists the steps that were not applied, usually because the key changed after the plan was made.
 	Failed []LeftOut `json:"failed"`
-	// Before is the revision before the first write, to which the writes can be undone. It is 0 if there was none.
+	// Before is the revision just before the first write, or 0 if nothing was written.
 	Before record.Revision `json:"before_revision,omitempty"`
 	// Writes are the revisions of the writes, for ReadWrites.
 	Writes Revisions `json:"-"`
-	// Untraced counts the deletions that Writes lacks, because their answers were lost.
+	// Untraced counts the deletions missing from Writes because their responses were lost.
 	Untraced int `json:"untraced,omitempty"`
 }
 
-// Apply carries the steps out: those of one level concurrently, and each level after the one before it. After an error,
-// a new plan for the same state has the steps that are left.
+// Apply executes the steps level by level, running the steps within a level concurrently. After an error, a new plan
+// for the same state contains the remaining steps.
 func (p *Plan) Apply(ctx context.Context) (Outcome, error) {
 	a := &applier{Plan: p, out: Outcome{Failed: []LeftOut{}}}
 	err := a.run(ctx)
@@ -46,7 +46,7 @@ func (p *Plan) Apply(ctx context.Context) (Outcome, error) {
 	return a.out, err
 }
 
-// An applier carries out one plan. The plan's mutex guards its fields.
+// An applier executes one plan. The plan's mutex guards its fields.
 type applier struct {
 	*Plan
 	out       Outcome
@@ -54,7 +54,7 @@ type applier struct {
 }
 
 func (a *applier) run(ctx context.Context) error {
-	// A person may have looked at the plan for a long time.
+	// Check again, because the user may have taken a long time to confirm the plan.
 	containers, err := a.refuseTerminating(ctx, a.containers())
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (a *applier) pause(ctx context.Context, d time.Duration) {
 	_ = wait.For(ctx, d)
 }
 
-// adoptees returns the steps for writeAhead, by the levels of their owners.
+// adoptees returns the steps that need writeAhead, grouped by their owner's level.
 func (a *applier) adoptees() map[int][]*Step {
 	all, owners := map[int][]*Step{}, indexOwners(a.puts())
 	for _, s := range a.Steps {
@@ -108,8 +108,9 @@ func (a *applier) adoptees() map[int][]*Step {
 	return all
 }
 
-// writeAhead writes a dependent before its owner, or the owner's controller would create a new one first. It leaves out the
-// ownerReferences, or the garbage collector would delete it. The step itself puts them back, unless the controller has.
+// writeAhead writes a dependent before its owner, so that the owner's controller doesn't create a replacement. It
+// strips the ownerReferences, so that the garbage collector doesn't delete the dependent. The regular step restores
+// them later, unless the controller already has.
 func (a *applier) writeAhead(ctx context.Context, s *Step) error {
 	old, err := a.state.record(s.value)
 	value := kube.WithoutOwners(old.Value)
@@ -120,8 +121,8 @@ func (a *applier) writeAhead(ctx context.Context, s *Step) error {
 	return err
 }
 
-// writesAtOnce returns how many steps may be under way. Many let the Primary commit them in few uploads, but their
-// values are in memory, and other clients' writes wait behind them.
+// writesAtOnce returns the concurrency limit for steps. More concurrency lets the Primary batch them into fewer
+// uploads, but holds more values in memory and delays other clients' writes.
 func writesAtOnce(steps []*Step) int {
 	const mostWrites, mostBytes = 512, 16 << 20
 	largest := slices.MaxFunc(steps, func(a, b *Step) int { return a.Size - b.Size }).Size
@@ -142,7 +143,7 @@ func (a *applier) apply(ctx context.Context, s *Step) (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case status.Code(err) == codes.InvalidArgument: // this key's own trouble, such as its size
+	case status.Code(err) == codes.InvalidArgument: // specific to this key, such as an oversized value
 		a.out.Failed = append(a.out.Failed, LeftOut{s.Name, status.Convert(err).Message()})
 	case err != nil:
 		return fmt.Errorf("writing %q: %w", s.Key, err)
@@ -159,7 +160,8 @@ func (a *applier) apply(ctx context.Context, s *Step) (err error) {
 	return nil
 }
 
-// write reports whether the key is now as the step wants it. If that is this write's doing, it also returns the revision.
+// write applies a step, and reports whether the key is now in the desired state. It also returns the revision if this
+// call made the change.
 func (a *applier) write(ctx context.Context, s *Step, value []byte) (_ record.Revision, done bool, _ error) {
 	guard := max(s.Guard, int64(s.ahead))
 	for range contendedAttempts {
@@ -187,12 +189,14 @@ func (a *applier) write(ctx context.Context, s *Step, value []byte) (_ record.Re
 	return 0, false, nil
 }
 
-// stillApplies reports whether a step may take a new guard. The removal of an object's dependents changes its status.
+// stillApplies reports whether a step may be retried with a new guard. This is needed because removing an object's
+// dependents updates its status.
 func (s *Step) stillApplies(now kube.Object) bool {
 	return now.UID == s.uid && (s.Action == Cancel && now.Deleting || s.Action == Delete && s.generation > 0 && now.Generation == s.generation)
 }
 
-// doneSince reports whether a key is as a step wants it although the guard has failed, and since which revision, if it exists.
+// doneSince reports whether a key is in the desired state even though the guard failed. If the key exists, it also
+// returns the revision at which it reached that state.
 func (s *Step) doneSince(now facts, kv *mvccpb.KeyValue, value []byte) (record.Revision, bool) {
 	switch {
 	case s.Action == Delete || kv == nil:
@@ -203,7 +207,7 @@ func (s *Step) doneSince(now facts, kv *mvccpb.KeyValue, value []byte) (record.R
 	return record.Revision(kv.ModRevision), bytes.Equal(kv.Value, value)
 }
 
-// note records the revision of a write, which is 0 if it is unknown, and returns it.
+// note records and returns the revision of a write. A revision of 0 means unknown.
 func (a *applier) note(revision record.Revision) record.Revision {
 	a.mu.Lock()
 	defer a.mu.Unlock()

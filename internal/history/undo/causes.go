@@ -15,29 +15,30 @@ import (
 // The rules that decide which removals belong to one deletion. They do no I/O, and DESIGN.md gives the reasons.
 
 const (
-	// notYet is the revision of something that has not happened.
+	// notYet is the revision of an event that has not happened.
 	notYet = record.Revision(math.MaxInt64)
 	// burstPause is the longest pause between the removals of one command, such as kubectl delete -f.
 	burstPause = 2 * time.Second
-	// finalizerLag and deletionGrowth bound the write that is taken for the deletionTimestamp of an encrypted object: how long
-	// before the tombstone it comes, and how many bytes it adds. The fields take 32 bytes in protobuf, and about 110 in JSON.
+	// A write to an encrypted object is assumed to have set its deletionTimestamp if it precedes the tombstone by at
+	// most finalizerLag, and adds at most deletionGrowth bytes. The deletion fields take 32 bytes in protobuf, and
+	// about 110 in JSON.
 	finalizerLag   = 10 * time.Second
 	deletionGrowth = 128
 )
 
-// A removal is the end of one life of a key.
+// A removal is the deletion of a single key, from its start to its tombstone. A key that is recreated can have several.
 type removal struct {
 	key     string
-	kube    kube.Key // zero unless the key is Kubernetes'
+	kube    kube.Key // zero for a non-Kubernetes key
 	created record.Revision
 	began   replay.Point    // the first version with a deletionTimestamp, or else the tombstone
 	gone    record.Revision // the tombstone or the cancellation, or notYet
-	back    record.Revision // when the object came back with its UID, or notYet
+	back    record.Revision // when the object was restored with the same UID, or notYet
 	kept    bool            // the removal ended without a tombstone
 	bulk    bool            // the tombstone's revision deletes other keys, too
 
-	versions []version // from before began, oldest first
-	size     int       // of the last value
+	versions []version // versions written before began, oldest first
+	size     int       // size of the last value
 
 	uid, account string
 	owners       []kube.Owner
@@ -45,13 +46,13 @@ type removal struct {
 	transient    bool
 	automatic    bool // a Job whose TTL has passed, or a Helm hook
 
-	release    string // the Helm release of an object or of a record
+	release    string // the Helm release that the object or release record belongs to
 	lastRecord bool   // the release has no other record left
 	uninstall  bool   // helm uninstall has marked this record
 
-	commandBegan record.Revision // of a chosen removal: the beginning of its burst
+	commandBegan record.Revision // start of the burst; set only for chosen removals
 
-	cause *removal // that made Kubernetes remove this object; it began earlier
+	cause *removal // the earlier removal that made Kubernetes remove this object
 }
 
 // A version is one value of a removed key.
@@ -62,10 +63,10 @@ type version struct {
 	sum    uint64
 }
 
-// empties reports whether r is of a Namespace or a CustomResourceDefinition that Kubernetes has emptied first.
+// empties reports whether r removes a Namespace or CustomResourceDefinition whose contents Kubernetes deleted first.
 func (r *removal) empties() bool { return isContainer(r.kube) && r.began.Revision < r.gone }
 
-// root returns the removal that has caused r and has no cause itself.
+// root returns the first removal in r's chain of causes.
 func (r *removal) root() *removal {
 	for r.cause != nil {
 		r = r.cause
@@ -73,7 +74,7 @@ func (r *removal) root() *removal {
 	return r
 }
 
-// routine reports whether a removal without a cause is part of a cluster's daily work.
+// routine reports whether a removal without a cause is normal cluster churn.
 func (r *removal) routine() bool {
 	switch kind := r.kube.Kind(); {
 	case r.transient || len(r.versions) == 0:
@@ -86,7 +87,7 @@ func (r *removal) routine() bool {
 	return regenerated(r.kube, r.owners)
 }
 
-// automatic reports whether an object was removed because its work was done. A hook that came back would run again.
+// automatic reports whether an object was removed because its work was done. A restored Helm hook would run again.
 func automatic(f facts, value []byte, removed time.Time) bool {
 	switch f.key.Kind() {
 	case "secrets", "persistentvolumeclaims": // charts create these in hooks to keep them
@@ -100,8 +101,8 @@ func automatic(f facts, value []byte, removed time.Time) bool {
 	return f.object.Helm.Hook
 }
 
-// intact returns the last version from before the command began. An object that was created after that has only
-// later versions, and intact returns the first of them.
+// intact returns the last version written before the deleting command began. For an object created after that, it
+// returns the first version.
 func (r *removal) intact() (last spooled) {
 	versions, root := r.versions, r.root()
 	if r.seemsMarked() {
@@ -115,8 +116,8 @@ func (r *removal) intact() (last spooled) {
 	return last
 }
 
-// seemsMarked reports whether the last version of an encrypted object probably has a deletionTimestamp, as after a deletion
-// in the foreground. A removal with a cause needs no such guess.
+// seemsMarked reports whether the last version of an encrypted object probably has a deletionTimestamp, as after a
+// foreground deletion. A removal with a cause needs no such guess.
 func (r *removal) seemsMarked() bool {
 	n := len(r.versions)
 	if !r.encrypted || r.cause != nil || r.uninstall || r.bulk || n < 2 {
@@ -126,7 +127,7 @@ func (r *removal) seemsMarked() bool {
 	return growth > 0 && growth <= deletionGrowth && r.began.Time.Sub(r.versions[n-1].at.Time) <= finalizerLag
 }
 
-// linkCauses sorts removals by their beginnings, and sets their causes.
+// linkCauses sorts removals by start revision, and sets their causes.
 func linkCauses(all []*removal) {
 	slices.SortFunc(all, func(a, b *removal) int {
 		return cmp.Or(cmp.Compare(a.began.Revision, b.began.Revision), strings.Compare(a.key, b.key))
@@ -146,8 +147,8 @@ func linkCauses(all []*removal) {
 	}
 }
 
-// causeOf looks for r's cause among the latest earlier removals. An owner counts before a container, so that the
-// dependents of an object that was deleted on purpose don't come back with their namespace.
+// causeOf finds r's cause among the most recent earlier removals. An owner takes precedence over a container, so that
+// undoing a namespace doesn't restore the dependents of a deliberately deleted object.
 func causeOf(r *removal, byUID, byKey map[string]*removal, uninstall *removal) (cause *removal) {
 	at := r.began.Revision
 	for _, o := range r.owners {
@@ -172,7 +173,8 @@ func causeOf(r *removal, byUID, byKey map[string]*removal, uninstall *removal) (
 	return cause
 }
 
-// impliedOwner returns the key of the object with which a controller deletes r although no ownerReference says so, or "".
+// impliedOwner returns the key of the object whose deletion makes a controller delete r without an ownerReference, or
+// "".
 func impliedOwner(r *removal) string {
 	switch k := r.kube; {
 	case k.Kind() == "endpoints":
@@ -183,7 +185,7 @@ func impliedOwner(r *removal) string {
 	return ""
 }
 
-// A burst is the removals that one command seems to have asked for, in their order.
+// A burst is a sequence of removals that appear to come from one command.
 type burst []*removal
 
 func (b burst) last() *removal { return b[len(b)-1] }
@@ -201,10 +203,10 @@ func (b burst) takes(r *removal) bool {
 	case r.bulk:
 		return first.bulk
 	}
-	return r.created < first.began.Revision // or an application's steady churn would be one endless burst
+	return r.created < first.began.Revision // otherwise steady churn would form one endless burst
 }
 
-// bursts groups removals that are sorted by their beginnings. The burst that ends last comes first.
+// bursts groups removals, which must be sorted by start revision. The burst that ends last comes first.
 func bursts(removals []*removal) (all []burst) {
 	open := 0 // the bursts before this index have ended
 	for _, r := range removals {

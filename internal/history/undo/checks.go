@@ -13,7 +13,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
-// The checks of a plan against the rest of a Kubernetes cluster: what would not stay, and what can't come back.
+// These checks compare a plan with the rest of the Kubernetes cluster, to find objects that can't be restored or would
+// be deleted again.
 
 // checkPrefix warns if a prefix such as "/tenant-1" also selects the keys of "/tenant-10".
 func (p *Plan) checkPrefix() {
@@ -21,11 +22,11 @@ func (p *Plan) checkPrefix() {
 	inside := func(s *Step) bool { return strings.HasPrefix(s.Key, prefix+"/") }
 	i := slices.IndexFunc(p.Steps, func(s *Step) bool { return !inside(s) && s.Key != prefix })
 	if prefix != "" && !strings.HasSuffix(prefix, "/") && i >= 0 && slices.ContainsFunc(p.Steps, inside) {
-		p.warn("the prefix %q also selects %q: end it with a slash if that is not meant", prefix, p.Steps[i].Key)
+		p.warn("the prefix %q also selects %q: end it with a slash if that is not intended", prefix, p.Steps[i].Key)
 	}
 }
 
-// checkSkipped names the later versions of encrypted objects, in case they were somebody's work.
+// checkSkipped warns about skipped last versions of encrypted objects, in case they were real edits.
 func (p *Plan) checkSkipped() {
 	for _, s := range p.puts() {
 		if revision := p.state.keys[s.Key].skipped; revision > 0 {
@@ -35,7 +36,7 @@ func (p *Plan) checkSkipped() {
 	}
 }
 
-// puts returns the steps that put back one of Kubernetes' objects.
+// puts returns the steps that write a Kubernetes object.
 func (p *Plan) puts() (all []*Step) {
 	for _, s := range p.Steps {
 		if s.Action != Delete && s.kube.Name != "" {
@@ -85,8 +86,8 @@ func (p *Plan) checkContainers(ctx context.Context) error {
 	return nil
 }
 
-// checkReplaced warns if somebody, most often a GitOps tool, has created a claim or a Secret anew: the new one lacks the
-// data of the old one.
+// checkReplaced warns if a claim or Secret has been recreated, typically by a GitOps tool, because the new object lacks
+// the old one's data.
 func (p *Plan) checkReplaced(ctx context.Context) error {
 	order(p.replaced)
 	for _, s := range p.replaced {
@@ -111,7 +112,7 @@ func (p *Plan) checkReplaced(ctx context.Context) error {
 	return nil
 }
 
-// kubectl returns a command for one object.
+// kubectl returns a kubectl command line for one object.
 func kubectl(verb string, k kube.Key) string {
 	words := []string{"kubectl", verb, k.Kind() + "/" + k.Name}
 	if k.Namespace != "" {
@@ -120,7 +121,7 @@ func kubectl(verb string, k kube.Key) string {
 	return text.Command(words...)
 }
 
-// manifestHint says where a person finds the object of a step that is left out.
+// manifestHint tells the user how to get the manifest of a skipped step's object.
 func (p *Plan) manifestHint(s *Step) string {
 	if p.state.origin == fromFile {
 		return "The cluster that exported it has its manifest"
@@ -134,8 +135,8 @@ func (p *Plan) manifestHint(s *Step) string {
 	return "Its manifest: " + p.o.Command("get", s.Key, "--manifest", "--at", fmt.Sprintf("%d", max(at, s.From)))
 }
 
-// checkOwners warns about objects that Kubernetes' garbage collector will delete again, because none of their owners
-// exists or comes back.
+// checkOwners warns about objects that the garbage collector will delete again, because none of their owners exists or
+// is being restored.
 func (p *Plan) checkOwners(ctx context.Context) error {
 	puts := p.puts()
 	planned := indexOwners(puts)
@@ -151,7 +152,7 @@ func (p *Plan) checkOwners(ctx context.Context) error {
 		switch {
 		case slices.ContainsFunc(s.owners, func(o kube.Owner) bool { return living.find(s, o) != nil }):
 			if s.Kind == "endpointslices" && p.state.origin == fromDeletion {
-				replaced[s] = true // under another name, so each further run would write the stale one again
+				replaced[s] = true // its replacement has a different name, so every run would rewrite the stale slice
 			}
 		case derived(s.kube) && !p.verbatim():
 			needless[s] = true
@@ -165,8 +166,8 @@ func (p *Plan) checkOwners(ctx context.Context) error {
 	return nil
 }
 
-// livingOwners reads the cluster's objects that have the name of one of the steps' owners. An ownerReference names a
-// kind, from which only kube-apiserver could tell the key.
+// livingOwners reads the existing objects whose names match the steps' owners. It matches by name, because only
+// kube-apiserver can map an ownerReference's kind to a key.
 func (p *Plan) livingOwners(ctx context.Context, steps []*Step) (ownerIndex, error) {
 	wanted, prefixes := map[objectName]bool{}, map[string]bool{}
 	for _, s := range steps {

@@ -32,7 +32,7 @@ type Cluster struct {
 	current atomic.Int64 // the index of the node that is asked first
 }
 
-// NewCluster makes a Cluster of at least one node.
+// NewCluster returns a Cluster that uses the given nodes. At least one is required.
 func NewCluster(nodes ...pb.KVClient) *Cluster { return &Cluster{nodes: nodes} }
 
 // Ping asks each node once, and returns nil as soon as one of them serves a read.
@@ -48,7 +48,7 @@ func (c *Cluster) Ping(ctx context.Context) (err error) {
 	return err
 }
 
-// call sends a request, and sends it to the next node while there is no answer. Every request may be repeated, because
+// call sends a request, failing over to the next node if one is unavailable or times out. Retries are safe because
 // every write is guarded.
 func call[T any](ctx context.Context, c *Cluster, send func(context.Context, pb.KVClient) (T, error)) (T, error) {
 	for deadline := time.Now().Add(retryTimeout); ; {
@@ -65,7 +65,7 @@ func call[T any](ctx context.Context, c *Cluster, send func(context.Context, pb.
 			return resp, fmt.Errorf("no node has served the request for %v (see netsyctl status): %w", retryTimeout, err)
 		}
 		c.current.CompareAndSwap(i, (i+1)%int64(len(c.nodes)))
-		_ = wait.For(ctx, retryPause) // the next attempt reports the end of ctx
+		_ = wait.For(ctx, retryPause) // the next attempt reports cancellation
 	}
 }
 
@@ -96,7 +96,8 @@ func (c *Cluster) read(ctx context.Context, prefix string, fn func(*mvccpb.KeyVa
 	return c.pages(ctx, prefix, &pb.RangeRequest{Limit: valuesPerPage}, fn)
 }
 
-// pages reads each page at the newest revision, so that no compaction can end it. Each key has a guard of its own.
+// pages reads each page at the newest revision, so that a compaction can't abort the listing. A consistent view is
+// unnecessary, because each key has its own guard.
 func (c *Cluster) pages(ctx context.Context, prefix string, req *pb.RangeRequest, fn func(*mvccpb.KeyValue)) error {
 	if req.Key, req.RangeEnd = []byte(prefix), prefixEnd(prefix); prefix == "" {
 		req.Key = []byte{0}
@@ -133,8 +134,8 @@ type written struct {
 	repeated bool            // an earlier attempt got no answer, and may be why the guard failed
 }
 
-// write sends the one form of transaction that both profiles accept: one compare and one write. If ctx ends, it still
-// waits for the attempt that is under way, because only a write whose revision is known can be taken back.
+// write sends a transaction with one compare and one write, the only form that both API profiles accept. It waits for
+// an in-flight attempt even if ctx is canceled, because a write can be taken back only if its revision is known.
 func (c *Cluster) write(ctx context.Context, name string, action Action, ifModRevision int64, value []byte) (w written, _ error) {
 	key := []byte(name)
 	op := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: value}}}

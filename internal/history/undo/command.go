@@ -6,11 +6,12 @@ import (
 	"github.com/netsy-io/netsy/internal/history/query"
 )
 
-// One command, such as kubectl delete -f, may also delete objects outside a selection. Only their timing links them to
-// it, and a ClusterRoleBinding that somebody else has revoked must not come back unasked. So they are named, not restored.
+// One command, such as kubectl delete -f, may also delete objects outside the selection. Undo reports these but doesn't
+// restore them. Only timing links them to the command, and a ClusterRoleBinding that another user revoked must not be
+// restored by accident.
 
-// sameCommand returns the removals that somebody asked for without a pause before, between or after the chosen ones. They
-// include the roots of the chosen ones.
+// sameCommand returns the roots of the chosen removals, and the user-initiated removals that came between them, or
+// before or after them without a pause.
 func sameCommand(all []*removal, chosen burst) burst {
 	first, last := chosen[0].root(), chosen.last().root()
 	if first.began.Revision > last.began.Revision {
@@ -32,7 +33,7 @@ func sameCommand(all []*removal, chosen burst) burst {
 	return roots[from : to+1]
 }
 
-// relate tells a state what else the chosen deletion's command seems to have deleted.
+// relate records in s the other deletions that appear to come from the same command.
 func (f *finder) relate(s *State, e effects) {
 	if f.chosen[0].kube.Name == "" {
 		return

@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
-// checkDeletes looks at the steps that delete objects. They bypass kube-apiserver, so no finalizer runs, and nobody empties
-// a Namespace or a CustomResourceDefinition.
+// checkDeletes checks the steps that delete objects. They bypass kube-apiserver, so no finalizers run, and the contents
+// of a Namespace or CustomResourceDefinition are not deleted with it.
 func (p *Plan) checkDeletes(ctx context.Context) error {
 	deletes, prefixes := map[string]*Step{}, map[string]bool{}
 	for _, s := range p.Steps {
@@ -34,14 +34,14 @@ func (p *Plan) checkDeletes(ctx context.Context) error {
 		}
 	}
 	volumes, err := p.volumesLostWith(ctx, steps...)
-	if len(volumes) > 0 && p.state.origin == fromWrites { // undo prints this command itself, so a warning is not enough
+	if len(volumes) > 0 && p.state.origin == fromWrites { // undo itself suggests the take-back command, so a warning is not enough
 		return fmt.Errorf("taking this back would remove PersistentVolumeClaims, so nothing was written.\n%s", retainAdvice(volumes...))
 	}
 	p.endangered = append(p.endangered, volumes...)
 	return err
 }
 
-// keepOccupied leaves out the deletion of each container in which an object would stay behind.
+// keepOccupied skips the deletion of each container that would still hold an object.
 func (p *Plan) keepOccupied(ctx context.Context, prefix string, deletes map[string]*Step) error {
 	staying := map[*Step][]string{}
 	err := p.cluster.list(ctx, prefix+"/", func(kv *mvccpb.KeyValue) {
@@ -74,7 +74,7 @@ func (p *Plan) keepOccupied(ctx context.Context, prefix string, deletes map[stri
 	return nil
 }
 
-// leaveOut turns steps into keys that are left out.
+// leaveOut moves steps from p.Steps to p.LeftOut.
 func (p *Plan) leaveOut(steps map[*Step]bool, reason string) {
 	for s := range steps {
 		p.LeftOut = append(p.LeftOut, LeftOut{s.Name, reason})

@@ -17,12 +17,12 @@ import (
 const (
 	// aftermath is how long a Namespace's deletion is preferred to later deletions in a new namespace of that name.
 	aftermath = time.Hour
-	// collectorLag is how long after an owner's deletion the garbage collector is suspected of a removal.
+	// collectorLag is the window after an owner's deletion in which removals are attributed to the garbage collector.
 	collectorLag = time.Minute
 )
 
-// ReadDeletion returns the state of the keys that a deletion has removed, from just before it began. The deletion is the
-// one that began in a span of revisions or, if the span is zero, the selection's latest. dir is as for ReadState.
+// ReadDeletion returns the keys that a deletion removed, as they were just before it began. It picks the deletion that
+// began within span or, if span is zero, the selection's latest. dir is the same as for ReadState.
 func ReadDeletion(ctx context.Context, src replay.Source, sel query.Selection, span Span, dir string) (*State, error) {
 	s, err := newState(fromDeletion, sel, dir)
 	if err != nil {
@@ -34,7 +34,7 @@ func ReadDeletion(ctx context.Context, src replay.Source, sel query.Selection, s
 		}
 		return s.spool(rec)
 	}
-	f := &finder{scan: scan{src: src, wanted: reach(sel), keep: keep}, sel: sel, span: span}
+	f := &finder{scan: scan{src: src, wanted: scanFilter(sel), keep: keep}, sel: sel, span: span}
 	if err = f.find(ctx); err == nil {
 		f.fill(s)
 		err = s.finish()
@@ -45,9 +45,9 @@ func ReadDeletion(ctx context.Context, src replay.Source, sel query.Selection, s
 	return s, nil
 }
 
-// reach returns a test for the keys that a deletion in a selection may remove. One command may delete objects anywhere in
-// its cluster, so only other namespaces' Events are ruled out, because they are so many.
-func reach(sel query.Selection) func(key []byte) bool {
+// scanFilter returns a predicate for the keys that a deletion in sel may have removed. One command can delete objects
+// anywhere in its Kubernetes cluster, so only other namespaces' Events are excluded, because of their volume.
+func scanFilter(sel query.Selection) func(key []byte) bool {
 	under := query.Selection{Prefix: sel.Prefix}
 	return func(key []byte) bool {
 		if sel.Namespace != "" && bytes.Contains(key, []byte("/events/")) {
@@ -65,11 +65,11 @@ type finder struct {
 	sel  query.Selection
 	span Span
 
-	heads  []*removal // the selection's removals that no other of its removals has caused
+	heads  []*removal // removals in the selection that have no cause within it
 	chosen burst
 }
 
-// find widens the window until it has the beginning of the deletion.
+// find widens the window until it includes the start of the deletion.
 func (f *finder) find(ctx context.Context) error {
 	recently := replay.Target{Time: replay.BucketTime(ctx, f.src.Store).Add(-2 * aftermath)}
 	for _, w := range []window{{}, {since: recently}, {whole: true}} {
@@ -116,7 +116,7 @@ func (f *finder) choose() {
 	}
 }
 
-// latest returns the span of the deletion that a person who gives none most likely means. It is zero if there is none.
+// latest returns the span of the deletion that the user most likely means, or zero if there is none.
 func (f *finder) latest() Span {
 	all := bursts(f.heads)
 	for _, b := range all {
@@ -179,7 +179,7 @@ func (f *finder) check() error {
 	return nil
 }
 
-// fill puts the chosen deletion into a state.
+// fill adds the chosen deletion's keys to s.
 func (f *finder) fill(s *State) {
 	effects := effectsOf(f.removals)
 	members := effects.of(f.chosen)
@@ -217,7 +217,8 @@ func (f *finder) fill(s *State) {
 	}
 }
 
-// takeRemoval adds a removed key. Of two lives it keeps the first: a controller made the second during the deletion.
+// takeRemoval adds a removed key. If the key was removed twice, it keeps the first object, because a controller created
+// the second during the deletion.
 func (s *State) takeRemoval(r *removal, dependency bool) {
 	intact := r.intact()
 	if k := s.keys[r.key]; intact == (spooled{}) || k != nil && k.created <= r.created {
@@ -238,5 +239,5 @@ func (s *State) takeRemoval(r *removal, dependency bool) {
 	}
 }
 
-// holdsData reports whether an object has no status, so that any change to it is somebody's work.
+// holdsData reports whether an object has no status, so that every change to it is a real edit.
 func holdsData(k kube.Key) bool { return k.Kind() == "secrets" || k.Kind() == "configmaps" }

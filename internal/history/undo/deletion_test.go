@@ -16,8 +16,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// play writes a history with one word in each second. "KEY" writes an object whose UID is its name, "KEY<OWNER" gives it a
-// controller, "~KEY" begins its deletion, "-KEY" removes it, and "." lets the second pass. "KEY=NAME" writes one of the values below.
+// play writes a history from a script, one word per second. "KEY" writes an object whose UID is its name, "KEY<OWNER"
+// gives it a controller, "~KEY" begins its deletion, "-KEY" removes it, and "." skips a second. "KEY=NAME" writes one
+// of the values below.
 func play(t *testing.T, script string) *buckettest.Fixture {
 	b := buckettest.New(t)
 	b.Seal(1)
@@ -83,7 +84,7 @@ func comesBack(t *testing.T, b *buckettest.Fixture, sel query.Selection, span Sp
 	return fmt.Sprint(all)
 }
 
-// The result must not depend on where the newest snapshot lies.
+// The result must not depend on the revision of the newest snapshot.
 func TestReadDeletion(t *testing.T) {
 	type sel = query.Selection
 	const web = "deployments/n/web replicasets/n/rs<web "
@@ -152,7 +153,7 @@ func TestReadDeletion(t *testing.T) {
 	}
 }
 
-// Half of a deletion must not pass for all of it.
+// A deletion that is only partly retained must not be treated as complete.
 func TestDeletionThatBeganTooLongAgo(t *testing.T) {
 	b := play(t, "namespaces/n jobs/n/a jobs/n/b ~namespaces/n -jobs/n/a . -jobs/n/b -namespaces/n")
 	b.Snapshot(6, 7)
@@ -214,7 +215,7 @@ func TestRestOfTheCommand(t *testing.T) {
 	}
 }
 
-// A key that was deleted on purpose is no part of a range deletion that follows at once.
+// A single-key deletion is not grouped with a range deletion that immediately follows it.
 func TestRangeDeletionBeginsABurst(t *testing.T) {
 	at := func(rev record.Revision, bulk bool) *removal {
 		return &removal{began: replay.Point{Revision: rev}, bulk: bulk}

@@ -35,10 +35,10 @@ func (r *removal) scope() scope {
 	return scope{prefix: r.kube.Prefix, release: r.release}
 }
 
-// releaseRecords has the keys of each release's existing records.
+// releaseRecords maps each Helm release to the keys of its existing records.
 type releaseRecords map[string]map[string]bool
 
-// track follows one write, and reports whether it has deleted the last record of a release. An upgrade also deletes
+// track applies one write, and reports whether it deleted the last record of a release. An upgrade also deletes
 // records, but never the last.
 func (all releaseRecords) track(rec *record.Record) bool {
 	if !isReleaseRecord(rec.Key) {

@@ -18,7 +18,7 @@ import (
 // Later is the last version of a deleted key, which a plan leaves out because it was written after the plan's moment.
 type Later struct {
 	query.Name
-	Change   query.Change    `json:"change"` // Created: the key does not come back. Changed: an older version does.
+	Change   query.Change    `json:"change"` // Created if the key is not restored, Changed if an older version is
 	Revision record.Revision `json:"revision"`
 	Time     time.Time       `json:"time,omitzero"`
 }
@@ -30,14 +30,14 @@ type laterVersion struct {
 	deleted bool
 }
 
-// checkLater finds what was written between the state's moment and a deletion.
+// checkLater finds the keys that were written after the state's moment and then deleted.
 func (p *Plan) checkLater(ctx context.Context) error {
 	if p.state.origin != fromMoment {
 		return nil
 	}
 	versions, err := p.state.laterVersions(ctx)
 	if errors.Is(err, replay.ErrGap) || errors.Is(err, replay.ErrUnreachable) {
-		p.warn("whatever was written after that moment does not come back, and the bucket no longer has every change to name it")
+		p.warn("writes after that moment are not restored, and can't be listed because the bucket no longer has every change")
 		return nil
 	} else if err != nil {
 		return err

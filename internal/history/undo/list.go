@@ -13,24 +13,24 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A Deletion is what one command has deleted, together with what Kubernetes then removed.
+// A Deletion describes the keys that one command deleted, and those that Kubernetes removed as a result.
 type Deletion struct {
 	Began        replay.Point `json:"began"`
-	First        query.Name   `json:"first"`  // of the keys that the command itself has deleted
-	Direct       int          `json:"direct"` // the number of those keys
-	Keys         int          `json:"keys"`   // that an undo would bring back
+	First        query.Name   `json:"first"`  // the first key that the command deleted directly
+	Direct       int          `json:"direct"` // number of directly deleted keys
+	Keys         int          `json:"keys"`   // number of keys that an undo would restore
 	Size         int64        `json:"size"`
 	Terminating  bool         `json:"terminating,omitempty"` // Kubernetes has not finished it
-	Undone       bool         `json:"undone,omitempty"`      // its keys have come back since
+	Undone       bool         `json:"undone,omitempty"`      // its keys have since been restored
 	PartlyUndone bool         `json:"partly_undone,omitempty"`
-	Release      string       `json:"helm_release,omitempty"` // that was uninstalled, as NAMESPACE/NAME
+	Release      string       `json:"helm_release,omitempty"` // the uninstalled Helm release, as NAMESPACE/NAME
 
-	// ReadDeletion finds the deletion again by these two.
+	// Selection and Span identify the deletion to ReadDeletion.
 	Selection query.Selection `json:"-"`
 	Span      Span            `json:"-"`
 }
 
-// Listing is the deletions since some moment.
+// Listing is the result of List.
 type Listing struct {
 	Since     replay.Target
 	Deletions []Deletion // newest first
@@ -39,7 +39,8 @@ type Listing struct {
 	TailErr   error // see replay.Result
 }
 
-// List finds the deletions since a moment. If since is zero it looks at the last hour or, if that has none, at everything.
+// List finds the deletions since a moment. If since is zero, it searches the last hour, and then the whole history if
+// that hour has none.
 func List(ctx context.Context, src replay.Source, since replay.Target) (Listing, error) {
 	if since.IsZero() {
 		l, err := List(ctx, src, replay.Target{Time: replay.BucketTime(ctx, src.Store).Add(-time.Hour).Truncate(time.Second)})
@@ -89,8 +90,8 @@ func burstsByArea(roots []*removal, e effects) (all []burst) {
 	return all
 }
 
-// areaOf keeps the simultaneous work of different people apart: by namespace, by kind outside namespaces, and by the first
-// segment for keys that kube-apiserver did not delete.
+// areaOf returns a grouping key that separates concurrent deletions by different users. It is the namespace, the kind
+// for cluster-scoped objects, or the first segment for keys that kube-apiserver did not delete.
 func areaOf(r *removal, hasEffects bool) string {
 	switch k := r.kube; {
 	case k.Name == "" || r.bulk:
@@ -103,7 +104,7 @@ func areaOf(r *removal, hasEffects bool) string {
 	return r.kube.Prefix + "//" + r.kube.Kind()
 }
 
-// selection returns the narrowest selection that has a burst's keys, in the terms that people use.
+// selection returns the narrowest selection that covers a burst's keys, as a user would write it.
 func (b burst) selection() (sel query.Selection) {
 	k := b[0].kube
 	if k.Name != "" && k.Prefix != kube.DefaultPrefix {
@@ -128,7 +129,7 @@ func (b burst) selection() (sel query.Selection) {
 	return sel
 }
 
-// commonPrefix returns what all keys of a burst begin with, in whole segments if there are any.
+// commonPrefix returns the longest common prefix of a burst's keys, trimmed to whole segments if possible.
 func (b burst) commonPrefix() string {
 	prefix := b[0].key
 	for _, r := range b {
@@ -139,7 +140,7 @@ func (b burst) commonPrefix() string {
 	return cmp.Or(prefix[:strings.LastIndexByte(prefix, '/')+1], prefix)
 }
 
-// effects has, for each removal, the removals that it has caused.
+// effects maps each removal to the removals that it caused.
 type effects map[*removal][]*removal
 
 func effectsOf(all []*removal) effects {
@@ -152,7 +153,7 @@ func effectsOf(all []*removal) effects {
 	return e
 }
 
-// of returns a burst's removals, and all that follow from them.
+// of returns a burst's removals and their transitive effects.
 func (e effects) of(b burst) []*removal {
 	all := slices.Clone(b)
 	for i := 0; i < len(all); i++ {

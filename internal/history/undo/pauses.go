@@ -7,15 +7,16 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
-// The pauses in which Kubernetes learns of the objects that are back. DESIGN.md says why the order alone is not enough.
+// Pauses give Kubernetes time to observe restored objects. DESIGN.md explains why ordering alone is not enough.
 
 const (
-	// cacheLag is the time that Kubernetes' watches get to deliver an object.
+	// cacheLag is the time allowed for Kubernetes watches to deliver an object.
 	cacheLag = time.Second
-	// kindLag is the time that the garbage collector gets to watch a kind whose definition is back. Its informer retries after
-	// at most a minute.
+	// kindLag is the time allowed for the garbage collector to start watching a restored CRD's kind. Its informer
+	// retries after at most a minute.
 	kindLag = 65 * time.Second
-	// sweepLag is the time that a controller gets to finish its pass through a container whose deletion is cancelled.
+	// sweepLag is the time allowed for a controller to finish its current pass over a container after the deletion is
+	// cancelled.
 	sweepLag = 5 * time.Second
 )
 
@@ -34,7 +35,7 @@ func pauses(steps []*Step, present map[string]*mvccpb.KeyValue) map[int]time.Dur
 		}
 		before[level] = max(before[level], cacheLag)
 		if key := definitionKey(owner.kube); defined[key] || createdAfter(present[key], owner) {
-			// Before any owner is back, or its controller would use the time to create new dependents.
+			// Pause before restoring any owner. Otherwise its controller would create new dependents during the pause.
 			before[steps[first].level] = kindLag
 		}
 	}
@@ -58,8 +59,8 @@ func pauses(steps []*Step, present map[string]*mvccpb.KeyValue) map[int]time.Dur
 	return before
 }
 
-// createdAfter reports whether a definition is younger than the object that a step puts back. It was then deleted, and may have
-// come back only a moment ago, as after an interrupted undo.
+// createdAfter reports whether a CRD is newer than the object that s restores. If so, the CRD was deleted and may have
+// only just been restored, for example by an interrupted undo.
 func createdAfter(definition *mvccpb.KeyValue, s *Step) bool {
 	return definition != nil && definition.CreateRevision > int64(s.From)
 }

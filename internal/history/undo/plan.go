@@ -22,29 +22,29 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Options of a plan. By default it only brings back keys that are missing.
+// Options configures a plan. By default, a plan only restores missing keys.
 type Options struct {
 	Overwrite bool // also put back the values of keys that have changed
 	DeleteNew bool // also delete the keys of the selection that the state doesn't have
 	// CancelDeletion also puts back the old versions of objects that are still terminating.
 	CancelDeletion bool
 
-	// Command returns a netsyctl command for this cluster, to be named in a warning. It may be nil.
+	// Command formats a netsyctl command for this cluster, for use in warnings. It may be nil.
 	Command func(words ...string) string
-	// Progress is told how many of the keys have been compared or written. It may be nil, and is called concurrently.
+	// Progress receives the number of keys compared or written. It may be nil, and is called concurrently.
 	Progress func(what string, n, of int64)
-	// Waiting is told that Apply waits so long for Kubernetes to watch the kinds whose definitions are back. It may be nil.
+	// Waiting is called before Apply pauses for Kubernetes to start watching restored CRDs. It may be nil.
 	Waiting func(time.Duration)
 }
 
-// Plan is the writes that make a cluster's keys what they are in a State.
+// Plan lists the writes that make a cluster's keys match a State.
 type Plan struct {
-	Steps     []*Step   `json:"steps"`    // in the order in which they are carried out
+	Steps     []*Step   `json:"steps"`    // in execution order
 	LeftOut   []LeftOut `json:"left_out"` // keys that differ and are not written, ordered by key
 	Unchanged int       `json:"unchanged"`
 	Warnings  []string  `json:"warnings,omitempty"`
 	Later     []Later   `json:"later_changes,omitempty"` // ordered by key
-	// NodePorts are the ports that Apply reserves, by the key of kube-apiserver's bitmap.
+	// NodePorts maps the key of each kube-apiserver port bitmap to the ports that Apply reserves in it.
 	NodePorts map[string][]int `json:"node_ports,omitempty"`
 
 	state       *State
@@ -62,9 +62,9 @@ type Plan struct {
 type Step struct {
 	query.Name
 	Action Action          `json:"action"`
-	From   record.Revision `json:"from_revision,omitempty"` // of the value that is put back
+	From   record.Revision `json:"from_revision,omitempty"` // revision of the value being restored
 	Size   int             `json:"size"`
-	Guard  int64           `json:"if_mod_revision"` // the key's present one; 0: the key must not exist
+	Guard  int64           `json:"if_mod_revision"` // expected mod revision; 0 means the key must not exist
 
 	value      spooled
 	kube       kube.Key
@@ -76,7 +76,7 @@ type Step struct {
 	generation int64
 	retain     bool // see Plan.retains
 
-	ahead   record.Revision // of writeAhead
+	ahead   record.Revision // revision written by writeAhead, if any
 	written bool
 }
 
@@ -130,10 +130,11 @@ func sortByKey(all []LeftOut) {
 	slices.SortFunc(all, func(a, b LeftOut) int { return strings.Compare(a.Key, b.Key) })
 }
 
-// Earlier returns the revisions in which keys of a deletion have come back already, as after an undo that was killed.
+// Earlier returns the revisions at which keys of the deletion were already restored, for example by an interrupted
+// undo.
 func (p *Plan) Earlier() Revisions { return revisionsOf(p.earlier) }
 
-// Selection returns the keys that the plan is about. For a namespace it also names the prefix, unless that is the default.
+// Selection returns the keys that the plan covers. For a namespace, it includes the prefix unless that is the default.
 func (p *Plan) Selection() query.Selection {
 	sel := p.state.sel
 	if sel.Namespace != "" && sel.Prefix == "" && p.state.kubePrefix() != kube.DefaultPrefix {
@@ -296,7 +297,7 @@ func factsOf(key string, value []byte, lease int64) facts {
 	return f
 }
 
-// useIntactVersions makes sure that no step writes an object whose deletion has begun, which Kubernetes would finish.
+// useIntactVersions ensures that no step writes a terminating object, which Kubernetes would delete again.
 func (p *Plan) useIntactVersions(ctx context.Context) error {
 	if p.state.origin != fromMoment {
 		return nil
@@ -331,7 +332,7 @@ func (p *Plan) warn(format string, args ...any) {
 	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
-// progress returns a function to be called once for each of so many keys.
+// progress returns a function to call after each key. of is the total number of keys.
 func (p *Plan) progress(what string, of int) func() {
 	var mu sync.Mutex
 	n := int64(0)
@@ -343,10 +344,11 @@ func (p *Plan) progress(what string, of int) func() {
 	}
 }
 
-// readsAtOnce hides the network's latency, and bounds the values in memory.
+// readsAtOnce is high enough to hide network latency, and limits the number of values in memory.
 const readsAtOnce = 32
 
-// forEach calls fn for so many items at once, and done after each. It stops at the first error.
+// forEach calls fn for each item, with at most atOnce calls in flight, and calls done after each. It stops at the first
+// error.
 func forEach[T any](ctx context.Context, items []T, atOnce int, done func(), fn func(context.Context, T) error) error {
 	g, running := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)

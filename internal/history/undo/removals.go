@@ -22,8 +22,8 @@ type window struct {
 	whole bool
 }
 
-// A scan finds the removals in a window. A tombstone has no value, so the scan reads the window twice: findEnds learns
-// which keys were removed, and findVersions learns what they held.
+// A scan finds the removals in a window. A tombstone has no value, so the scan reads the window twice: findEnds finds
+// the removed keys, and findVersions collects their values.
 type scan struct {
 	src    replay.Source
 	wanted func(key []byte) bool
@@ -33,7 +33,7 @@ type scan struct {
 	covered  []replay.Segment // not empty
 	warnings []string
 	tailErr  error
-	removals []*removal            // sorted by their beginnings
+	removals []*removal            // sorted by start revision
 	byKey    map[string][]*removal // oldest first
 }
 
@@ -62,7 +62,7 @@ func (s *scan) run(ctx context.Context, w window) error {
 	return nil
 }
 
-// first returns the point from which on the scan has seen every change.
+// first returns the point since which the scan has seen every change.
 func (s *scan) first() replay.Point { return s.covered[len(s.covered)-1].First }
 
 // sawAll reports whether no wider window would show more.
@@ -156,7 +156,7 @@ func (s *scan) findVersions(ctx context.Context) error {
 	return err
 }
 
-// takeVersion adds a record to the life that it belongs to.
+// takeVersion adds a record to the removal that it precedes. lives holds all removals of its key, oldest first.
 func (s *scan) takeVersion(rec *record.Record, lives []*removal) (err error) {
 	i := sort.Search(len(lives), func(i int) bool { return lives[i].gone > rec.Revision })
 	returns := rec.Version == 1 || i > 0 && lives[i-1].kept && lives[i-1].back == notYet

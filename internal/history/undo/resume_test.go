@@ -20,7 +20,7 @@ import (
 	"github.com/netsy-io/netsy/internal/history/replay"
 )
 
-// faultyKV serves guarded puts, and fails them as its fault says. Package ctl tests against real nodes.
+// faultyKV serves guarded puts, with injected faults. Package ctl has the tests against real nodes.
 type faultyKV struct {
 	pb.KVClient
 	mu     sync.Mutex
@@ -56,7 +56,8 @@ func (f *faultyKV) Txn(_ context.Context, req *pb.TxnRequest, _ ...grpc.CallOpti
 	return &pb.TxnResponse{Succeeded: true, Header: &pb.ResponseHeader{Revision: 1000 + f.writes}}, err
 }
 
-// The cluster goes away after seven writes. The second run loses every answer. Each key is written exactly once.
+// The cluster becomes unavailable after seven writes, and the second run loses every response. Each key is still
+// written exactly once.
 func TestResume(t *testing.T) {
 	b := buckettest.New(t)
 	b.Seal(1)
@@ -96,7 +97,7 @@ func TestResume(t *testing.T) {
 	})
 }
 
-// A run that is interrupted in its long pause has written only the definition. The next run must wait all the same.
+// A run interrupted during its long pause has written only the CRD. The next run must pause again.
 func TestResumeInThePause(t *testing.T) {
 	b := play(t, "crd/as.x.io x.io/as/n/a x.io/as/n/b<a configmaps/n/c<b")
 	state, err := ReadState(t.Context(), replay.Source{Store: b.Store}, query.Selection{Prefix: "/registry/"}, replay.Target{}, t.TempDir())

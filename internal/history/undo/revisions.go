@@ -10,10 +10,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Span is the revisions from First to Last. As text it is "12-40", or "12".
+// Span is an inclusive range of revisions, written as "12-40" or "12".
 type Span struct{ First, Last record.Revision }
 
-// ParseSpan reads what Span.String has written.
+// ParseSpan parses the format of Span.String.
 func ParseSpan(text string) (Span, error) {
 	from, to, isRange := strings.Cut(text, "-")
 	if !isRange {
@@ -36,10 +36,10 @@ func (s Span) String() string {
 
 func (s Span) contains(r record.Revision) bool { return s.First <= r && r <= s.Last }
 
-// Revisions is a set of revisions, as ascending Spans. As text it is "12-40,42".
+// Revisions is a set of revisions stored as ascending Spans, written as "12-40,42".
 type Revisions []Span
 
-// ParseRevisions reads what Revisions.String has written. The result is not empty.
+// ParseRevisions parses the format of Revisions.String. The result is never empty.
 func ParseRevisions(text string) (set Revisions, _ error) {
 	for part := range strings.SplitSeq(strings.TrimSpace(text), ",") {
 		span, err := ParseSpan(part)

@@ -11,7 +11,7 @@ import (
 
 // The rules that decide which keys are written, and in which order. They do no I/O.
 
-// Action is what a step does to its key.
+// Action is the operation that a step performs on its key.
 type Action string
 
 const (
@@ -21,7 +21,7 @@ const (
 	Cancel    Action = "cancel" // overwrite a terminating object
 )
 
-// Reasons for which a key that differs is not written.
+// Reasons for skipping a key that differs.
 const (
 	reasonChanged      = "changed since (--overwrite puts the old value back)"
 	reasonNew          = "created since (--delete-new deletes it)"
@@ -34,23 +34,23 @@ const (
 	reasonOtherObject  = "another object has this name now"
 	reasonTerminating  = "is still terminating (see the warnings)"
 	reasonCancelled    = "its deletion was cancelled, and taking back does not resume it"
-	reasonWrittenSince = "somebody has written it since (--overwrite takes it back all the same)"
+	reasonWrittenSince = "somebody has written it since (--overwrite takes it back anyway)"
 	reasonAddressTaken = "its address was given away"
 	reasonOccupied     = "other objects still need it"
 	reasonNoOwner      = "made by a controller for an owner that does not come back"
 	reasonNoIntact     = "was being deleted already, and the bucket has no version from before"
 )
 
-// facts is what the rules know about one version of a key.
+// facts holds the properties of one version of a key that the rules use.
 type facts struct {
 	exists bool
 	leased bool
-	key    kube.Key    // zero unless the key is Kubernetes'
-	object kube.Object // zero unless the value is one of Kubernetes' objects
+	key    kube.Key    // zero for a non-Kubernetes key
+	object kube.Object // zero unless the value is a Kubernetes object
 }
 
-// transient returns why a key must not be written, or "". An import is verbatim: it also writes the objects that a
-// running Kubernetes cluster maintains by itself, because it may fill a cluster that has none.
+// transient returns the reason why a key must not be written, or "". If verbatim is set, objects that Kubernetes
+// maintains itself are written too, because an import may be seeding an empty cluster.
 func transient(f facts, verbatim bool) string {
 	switch kind := f.key.Kind(); {
 	case f.leased:
@@ -93,13 +93,13 @@ func decide(old, now facts, o Options, verbatim bool) (Action, string) {
 	return "", reasonChanged
 }
 
-// Steps are carried out by ascending level. The distance between two levels leaves room for chains of owners.
+// Steps run in ascending order of level. The gaps between levels leave room for chains of owners.
 const (
 	levelDefinition = iota * 100
 	levelNamespaceDefault
 	levelNamespace
 	levelAccount
-	levelPlain // configuration, policies, claims, and all keys that are not Kubernetes'
+	levelPlain // configuration, policies, claims, and all non-Kubernetes keys
 	levelCustom
 	levelWorkload
 	levelGenerated
@@ -183,7 +183,7 @@ func isResourceOf(resource, kind string) bool {
 // in the opposite order.
 func order(steps []*Step) {
 	owners := indexOwners(steps)
-	seen := map[*Step]bool{} // also ends a cycle of owners
+	seen := map[*Step]bool{} // also breaks ownership cycles
 	var raise func(*Step)
 	raise = func(s *Step) {
 		if len(s.owners) == 0 || seen[s] {
@@ -208,13 +208,13 @@ func order(steps []*Step) {
 	slices.SortFunc(steps, func(a, b *Step) int { return cmp.Or(cmp.Compare(a.level, b.level), strings.Compare(a.Key, b.Key)) })
 }
 
-// derived reports whether a controller computes all of an object from other objects.
+// derived reports whether a controller derives the object entirely from other objects.
 func derived(k kube.Key) bool {
 	return slices.Contains([]string{"endpoints", "endpointslices", "replicasets", "controllerrevisions"}, k.Kind())
 }
 
-// regenerated reports whether a controller makes an object anew if it is missing. Claims and Secrets don't count: a new
-// one lacks the data of the old one.
+// regenerated reports whether a controller recreates an object if it is missing. Claims and Secrets don't count,
+// because a new one lacks the old one's data.
 func regenerated(k kube.Key, owners []kube.Owner) bool {
 	controlled := slices.ContainsFunc(owners, func(o kube.Owner) bool { return o.Controller })
 	return derived(k) || controlled && k.Kind() != "persistentvolumeclaims" && k.Kind() != "secrets"

@@ -8,7 +8,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube/kubetest"
 )
 
-// Every pair of versions with every option: nothing that exists is touched unless the option for it is given.
+// TestDecide tries every pair of versions with every option. An existing key is modified only if the matching option is
+// set.
 func TestDecide(t *testing.T) {
 	const key = "/registry/configmaps/a/b"
 	object := func(uid string, deleting bool) []byte {
@@ -97,5 +98,5 @@ func TestOrder(t *testing.T) {
 			t.Errorf("step %d is %s at level %d, want %s", i, got[i].Key, got[i].level, want[i].Key)
 		}
 	}
-	order([]*Step{creation("jobs/n/a", "a", kube.Owner{UID: "b"}), creation("jobs/n/b", "b", kube.Owner{UID: "a"})}) // a cycle ends
+	order([]*Step{creation("jobs/n/a", "a", kube.Owner{UID: "b"}), creation("jobs/n/b", "b", kube.Owner{UID: "a"})}) // must terminate despite the cycle
 }

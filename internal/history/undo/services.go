@@ -13,7 +13,7 @@ import (
 // the others need.
 func (p *Plan) checkServices(ctx context.Context) error {
 	taken := map[*Step]bool{}
-	err := p.findRivals(ctx, func(s *Step, address, rival string) {
+	err := p.findConflicts(ctx, func(s *Step, address, rival string) {
 		taken[s] = true
 		p.warn("Service %q can't come back, because its %s now belongs to %q: create it again with kubectl, without that %s. %s",
 			s.Namespace+"/"+s.kube.Name, address, rival, address, p.manifestHint(s))
@@ -42,8 +42,9 @@ func (p *Plan) services() (all []*Step) {
 	return all
 }
 
-// findRivals calls fn for each address of the plan's Services that another Service has, with the key of that Service.
-func (p *Plan) findRivals(ctx context.Context, fn func(s *Step, address, rival string)) error {
+// findConflicts calls fn for each address of a planned Service that another Service holds. rival is the other Service's
+// key.
+func (p *Plan) findConflicts(ctx context.Context, fn func(s *Step, address, rival string)) error {
 	holders := map[string]map[string][]string{} // for each prefix and address, the keys of the Services that have it
 	for _, s := range p.services() {
 		r, err := p.state.record(s.value)
@@ -92,7 +93,7 @@ func (p *Plan) planPorts(ctx context.Context, s *Step) error {
 	return nil
 }
 
-// reservePorts marks node ports as used in a kube-apiserver's bitmap, by a guarded write as kube-apiserver's own are.
+// reservePorts marks node ports as used in kube-apiserver's bitmap. Like kube-apiserver, it uses a guarded write.
 func (p *Plan) reservePorts(ctx context.Context, key string, ports []int) error {
 	for range contendedAttempts {
 		kv, err := p.cluster.get(ctx, key)

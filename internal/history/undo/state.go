@@ -20,22 +20,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// State is the keys of a selection as they were at one moment. Their values are in a temporary file. Close it.
+// State holds the keys of a selection as they were at one moment. The values are in a temporary file, so a State must
+// be closed.
 type State struct {
-	Read     replay.Result // only of a moment's state
+	Read     replay.Result // set only by ReadState
 	Warnings []string
 
-	// Of a deletion's state:
+	// Set only by ReadDeletion.
 	Deletion *Deletion
-	Others   []Deletion // in the same selection, newest first
-	Related  []Deletion // that the same command seems to have made, newest first
-	Whole    Deletion   // Deletion and Related as one
-	Suspects []Deletion // of encrypted objects just afterwards, whose owners are unknown
+	Others   []Deletion // other deletions in the selection, newest first
+	Related  []Deletion // deletions that appear to come from the same command, newest first
+	Whole    Deletion   // Deletion and Related combined
+	Suspects []Deletion // encrypted objects deleted just afterwards, whose owners are unknown
 
 	origin origin
-	writes map[string]ownWrite // that the state takes back
+	writes map[string]ownWrite // the writes to take back
 	sel    query.Selection
-	source *replay.Source // only of a moment's state
+	source *replay.Source // set only by ReadState
 	keys   map[string]*oldKey
 
 	file *os.File
@@ -43,7 +44,7 @@ type State struct {
 	size int64
 }
 
-// origin is what a State was read from.
+// origin is the kind of source that a State was read from.
 type origin int
 
 const (
@@ -55,16 +56,16 @@ const (
 
 // oldKey is one key of a State.
 type oldKey struct {
-	kube       kube.Key // zero unless the key is Kubernetes'
+	kube       kube.Key // zero for a non-Kubernetes key
 	last       spooled
 	intact     spooled         // the last version before the object's deletion began; zero if it was not seen
-	began      record.Revision // of the version after intact
+	began      record.Revision // revision of the version after intact
 	created    record.Revision
 	skipped    record.Revision // a later version of an encrypted object; see removal.seemsMarked
-	dependency bool            // the key is outside the selection, which needs it
+	dependency bool            // outside the selection, but needed by a selected object
 }
 
-// spooled is the place of a record in the history and in the State's file.
+// spooled locates a record in the history and in the State's file.
 type spooled struct {
 	place  record.Place
 	offset int64
@@ -99,11 +100,11 @@ func containerKeys(k kube.Key) (keys []string) {
 	return keys
 }
 
-// newState makes an empty State. Its file in dir has no name, so that it disappears with the process.
+// newState returns an empty State. Its file in dir is unlinked, so that it disappears when the process exits.
 func newState(from origin, sel query.Selection, dir string) (*State, error) {
 	f, err := fsutil.Scratch(dir)
 	if err != nil {
-		return nil, fmt.Errorf("making a temporary file (--temp-dir names another place): %w", err)
+		return nil, fmt.Errorf("making a temporary file (use --temp-dir for another directory): %w", err)
 	}
 	return &State{origin: from, sel: sel, keys: map[string]*oldKey{}, file: f, buf: bufio.NewWriterSize(f, 1<<20)}, nil
 }
@@ -114,8 +115,9 @@ func (s *State) Close() error { return s.file.Close() }
 // Len returns the number of keys.
 func (s *State) Len() int { return max(len(s.keys), len(s.writes)) }
 
-// ReadState reads the state of a selection at a moment. If the selection is a namespace whose deletion had begun by
-// then, it reads the state just before the deletion began. dir is for the temporary file; "" is the system's.
+// ReadState reads the state of a selection at a moment. If the selection is a namespace that was already terminating,
+// it reads the state just before that deletion began. The temporary file is created in dir, or in the system default if
+// dir is empty.
 func ReadState(ctx context.Context, src replay.Source, sel query.Selection, at replay.Target, dir string) (*State, error) {
 	s, err := newState(fromMoment, sel, dir)
 	if err != nil {
@@ -182,12 +184,12 @@ func (s *State) spool(r *record.Record) (spooled, error) {
 
 func spoolError(err error) error {
 	if err != nil {
-		return fmt.Errorf("the temporary file (--temp-dir names another place): %w", err)
+		return fmt.Errorf("the temporary file (use --temp-dir for another directory): %w", err)
 	}
 	return nil
 }
 
-// record reads a record back. It is safe for concurrent use.
+// record reads a record from the temporary file. It is safe for concurrent use.
 func (s *State) record(at spooled) (record.Record, error) {
 	b := make([]byte, at.size)
 	if _, err := s.file.ReadAt(b, at.offset); err != nil {
@@ -253,7 +255,8 @@ func (s *State) backBeforeNamespaceDeletion(ctx context.Context) error {
 	return s.read(ctx, replay.Target{Revision: k.began - 1})
 }
 
-// findIntact searches the whole history for the objects whose deletion had begun before the state's base was made.
+// findIntact searches the whole history for the last intact versions of objects that were already terminating in the
+// base snapshot.
 func (s *State) findIntact(ctx context.Context, keys []string) error {
 	wanted := map[string]*oldKey{}
 	for _, key := range keys {

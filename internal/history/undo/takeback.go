@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ownWrite is what an undo or an import has done to one key.
+// ownWrite summarizes the writes of an undo or import to one key.
 type ownWrite struct {
 	first, last record.Revision
 	deleted     bool
@@ -20,7 +20,7 @@ type ownWrite struct {
 	generation  int64
 }
 
-// ReadWrites returns the state that takes some writes back: their keys, each as it was just before it was written.
+// ReadWrites returns the state that reverses the given writes: each affected key as it was just before being written.
 func ReadWrites(ctx context.Context, src replay.Source, writes Revisions, dir string) (*State, error) {
 	s, err := newState(fromWrites, query.Selection{}, dir)
 	if err != nil {
@@ -67,8 +67,8 @@ func (s *State) readWrites(ctx context.Context, src replay.Source, writes Revisi
 	return s.finish()
 }
 
-// stands reports whether a key still is as the write left it. Kubernetes' controllers update the status of an object as soon
-// as it is back. So for an object, only a change of its spec counts, or of its data if it has no status.
+// stands reports whether a key is unchanged since the write. Controllers update an object's status as soon as it is
+// restored, so only changes to its spec count, or to its data if it has no status.
 func (w ownWrite) stands(now facts, modified record.Revision) bool {
 	switch {
 	case w.deleted || !now.exists:

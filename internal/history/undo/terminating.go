@@ -25,7 +25,8 @@ func (p *Plan) cancels() []*Step {
 	return slices.DeleteFunc(p.puts(), func(s *Step) bool { return s.Action != Cancel })
 }
 
-// checkTerminating refuses the plan if it leaves out the object that was asked for, and otherwise warns.
+// checkTerminating rejects the plan if the requested object is still terminating, and warns about other terminating
+// objects.
 func (p *Plan) checkTerminating(ctx context.Context) error {
 	order(p.terminating)
 	for _, s := range p.terminating {
@@ -79,7 +80,7 @@ func (p *Plan) errTerminating(ctx context.Context, s *Step) error {
 	return errors.New(strings.Join(lines, "\n"))
 }
 
-// choices says how to continue with a terminating object, once the volumes are safe.
+// choices describes the user's options for a terminating object, once its volumes are protected.
 func (p *Plan) choices(s *Step) string {
 	const finish = "Once it is gone, undo can bring back the object, but not what its finalizers remove outside the cluster"
 	switch k := p.state.keys[s.Key]; {

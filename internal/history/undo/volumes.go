@@ -11,15 +11,15 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
-// The history has every object, but not the data on a volume. So any advice that ends in the removal of a claim begins
-// with protecting its volume.
+// The history contains every object, but not the data on volumes. Any advice that leads to removing a claim must
+// therefore first tell the user to protect its volume.
 
-// unknownVolume stands for the volume of an encrypted claim.
+// unknownVolume is a placeholder for the volume of an encrypted claim.
 const unknownVolume = "VOLUME"
 
 func volumeKey(prefix, name string) string { return prefix + "/persistentvolumes/" + name }
 
-// retainCommand returns the command after which Kubernetes keeps the disks of some volumes.
+// retainCommand returns a kubectl command that sets the volumes' reclaim policy to Retain.
 func retainCommand(volumes ...string) string {
 	const patch = `{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}`
 	return text.Command(slices.Concat([]string{"kubectl", "patch", "pv"}, volumes, []string{"-p", patch})...)
@@ -40,7 +40,7 @@ func (p *Plan) warnFirst() {
 	}
 }
 
-// deleteCommand returns a command that deletes an object and no disk.
+// deleteCommand returns a command that deletes an object, after protecting any disks that depend on it.
 func (p *Plan) deleteCommand(ctx context.Context, s *Step) (string, error) {
 	volumes, err := p.volumesLostWith(ctx, s)
 	if len(volumes) == 0 {
@@ -64,7 +64,8 @@ func (p *Plan) volumesLostWith(ctx context.Context, steps ...*Step) (volumes []s
 	return slices.Compact(volumes), nil
 }
 
-// A volumeIndex has, for an object's key, the volumes without the policy Retain whose claims depend on that object.
+// A volumeIndex maps an object's key to the volumes whose claims depend on it. Volumes with the Retain policy are
+// omitted.
 type volumeIndex map[string][]string
 
 // indexVolumes follows each claim up through its owners, and to their Namespaces and definitions.
@@ -134,15 +135,15 @@ func mayBeReclaimed(volume []byte) bool {
 	return kube.Reclaimed(volume) || kube.EncodingOf(volume) == kube.Encrypted
 }
 
-// retains reports whether the plan writes a volume with the policy Retain in place of its old one. Kubernetes would delete
-// the disk if it saw the volume before its claim, and somebody may have set that policy on undo's own advice.
+// retains reports whether the plan replaces a volume's old reclaim policy with Retain. Otherwise Kubernetes would
+// delete the disk if it saw the volume before its claim, or undo would revert a policy that it told the user to set.
 func (p *Plan) retains(s *Step, old []byte, present *mvccpb.KeyValue) bool {
 	return s.Kind == "persistentvolumes" && p.state.origin != fromFile && kube.Reclaimed(old) &&
 		(present == nil || !kube.Reclaimed(present.Value))
 }
 
-// checkVolumes warns about claims whose data may be gone. They are written all the same: without its claim, a
-// StatefulSet would silently start on an empty volume.
+// checkVolumes warns about claims whose data may be gone. They are still written, because a StatefulSet without its
+// claim would silently start on an empty volume.
 func (p *Plan) checkVolumes(ctx context.Context) error {
 	for _, s := range p.puts() {
 		if s.retain {
@@ -165,7 +166,7 @@ func (p *Plan) checkVolumes(ctx context.Context) error {
 	return nil
 }
 
-// checkClaim returns the name of a removed claim's volume if that still waits for the claim, and warns if it doesn't.
+// checkClaim returns the name of a removed claim's volume if the claim can still bind to it, and warns otherwise.
 func (p *Plan) checkClaim(ctx context.Context, s *Step) (waiting string, _ error) {
 	r, err := p.state.record(s.value)
 	if err != nil {

@@ -9,17 +9,17 @@ import (
 	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
-// watched returns the steps that have written one of Kubernetes' objects. A controller that replaces an EndpointSlice does
-// no harm, so those are not among them.
+// watched returns the steps that wrote a Kubernetes object. EndpointSlices are excluded, because it is harmless for a
+// controller to replace them.
 func (p *Plan) watched() []*Step {
 	return slices.DeleteFunc(p.puts(), func(s *Step) bool { return !s.written || s.Kind == "endpointslices" })
 }
 
-// Watchable returns the number of objects that Watch would look at.
+// Watchable returns the number of objects that Watch would check.
 func (p *Plan) Watchable() int { return len(p.watched()) }
 
-// Watch gives Kubernetes' controllers some time after Apply. It returns the written objects that did not stay or can't
-// work, each with the next step.
+// Watch waits for d so that controllers can react to Apply. It then returns the written objects that were removed again
+// or have address conflicts, each with a suggested fix.
 func (p *Plan) Watch(ctx context.Context, d time.Duration) (trouble []LeftOut, _ error) {
 	if err := wait.For(ctx, d); err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (p *Plan) Watch(ctx context.Context, d time.Duration) (trouble []LeftOut, _
 		return err
 	})
 	if err == nil {
-		err = p.findRivals(ctx, func(s *Step, address, rival string) {
+		err = p.findConflicts(ctx, func(s *Step, address, rival string) {
 			trouble = append(trouble, LeftOut{s.Name, fmt.Sprintf("%q has its %s, too: save the manifest of one of them, and create it again without that", rival, address)})
 		})
 	}

@@ -30,7 +30,7 @@ func (b *bed) verify() Report {
 	return r
 }
 
-// forge replaces a snapshot by one with other records and right checksums.
+// forge replaces a snapshot with one that has altered records but valid checksums.
 func (b *bed) forge(end, purged record.Revision, change func([]record.Record) []record.Record) {
 	b.SnapshotOf(purged, change(b.At(purged, end)))
 }

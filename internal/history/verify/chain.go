@@ -8,15 +8,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// chain is the rule for the part of the chain that can't have been freed: behind it are
-// the two newest snapshots, or the beginning. Nothing may be missing there. It is pure; it
-// goes on behind each fault, so that all are found.
+// chain checks the slots that can't have been freed: those above the second-newest snapshot or, failing that, the
+// origin. None may be missing. It does no I/O, and continues after each fault so that all are reported.
 type chain struct {
 	from   record.Revision // slots above it can't have been freed
 	next   record.Revision
-	last   record.Pos // zero: not known
+	last   record.Pos // zero if unknown
 	header record.Epoch
-	unsure bool // what was before the next chunk is damaged
+	unsure bool // the previous slot's last revision is unknown
 	add    func(Finding)
 }
 
@@ -24,8 +23,7 @@ func newChain(from record.Revision, add func(Finding)) *chain {
 	return &chain{from: from, next: from + 1, add: add}
 }
 
-// take looks at the next chunk. Those at or below from are told as well: the last of them
-// may go beyond it.
+// take checks the next chunk. It ignores slots at or below c.from.
 func (c *chain) take(ch *bucket.Chunk) {
 	if ch.Revision <= c.from {
 		return
@@ -34,7 +32,7 @@ func (c *chain) take(ch *bucket.Chunk) {
 		return
 	}
 	switch {
-	case ch.Err != nil: // told elsewhere; how far it went isn't known
+	case ch.Err != nil: // reported by pass.count; the chunk's last revision is unknown
 		c.next, c.unsure, c.last = ch.Revision+1, true, record.Pos{}
 		return
 	case len(ch.Records) == 0:
@@ -48,12 +46,12 @@ func (c *chain) take(ch *bucket.Chunk) {
 	c.header = max(c.header, ch.Header.Epoch)
 }
 
-// place says whether the chunk is one of the chain.
+// place checks for a gap or an overlap before ch. It returns false if ch overlaps and must be skipped.
 func (c *chain) place(ch *bucket.Chunk) bool {
 	switch {
 	case ch.Revision < c.next:
 		c.add(Finding{Error, KindOverlap, ch.Key, fmt.Sprintf("begins within the chunk before it, which goes up to revision %d", c.next-1),
-			"somebody else wrote here; keep a copy of both objects before anything is changed"})
+			"another writer has used this bucket; keep a copy of both objects before anything is changed"})
 		return false
 	case ch.Revision > c.next && !c.unsure:
 		c.gap(ch.Revision, fmt.Sprintf("the next one is %s", ch.Key))
@@ -71,7 +69,7 @@ func (c *chain) gap(to record.Revision, witness string) {
 	c.last = record.Pos{}
 }
 
-// checkEpochs checks epochs along the chunk.
+// checkEpochs checks that epochs never decrease, and that each has exactly one epoch start.
 func (c *chain) checkEpochs(ch *bucket.Chunk) {
 	if ch.Header.Epoch < c.header {
 		c.add(Finding{Error, KindEpochs, ch.Key, fmt.Sprintf("was written in epoch %d, after chunks of epoch %d", ch.Header.Epoch, c.header), nextHistory})
@@ -81,7 +79,7 @@ func (c *chain) checkEpochs(ch *bucket.Chunk) {
 		r := &ch.Records[i]
 		isStart := string(r.Key) == record.EpochStartKey
 		switch {
-		case last == record.Pos{}: // what was before isn't known
+		case last == record.Pos{}: // the previous record is unknown
 		case r.Epoch < last.Epoch:
 			c.add(Finding{Error, KindEpochs, ch.Key, fmt.Sprintf("%v follows %v: epochs go back", r.Pos(), last), nextHistory})
 		case r.Epoch > last.Epoch && !isStart:
@@ -93,9 +91,9 @@ func (c *chain) checkEpochs(ch *bucket.Chunk) {
 	}
 }
 
-const nextHistory = "this can't come about by itself: keep a copy of the bucket, and report it"
+const nextHistory = "this should never happen: keep a copy of the bucket, and report it"
 
-// end looks whether the chain goes as far as the newest snapshot.
+// end checks that the chain reaches the newest snapshot.
 func (c *chain) end(newest record.Revision) {
 	if newest >= c.next && !c.unsure {
 		c.gap(newest+1, fmt.Sprintf("%s goes up to there, and no two snapshots are above them", objectlog.SnapshotKey(newest)))

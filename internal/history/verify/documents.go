@@ -17,17 +17,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// documents are those of the registry, as they were at one time, or what is wrong with them.
+// documents is one reading of the registry's documents, with any findings about them.
 type documents struct {
 	clusterID  string
-	cluster    *registry.Cluster // nil: missing or damaged
+	cluster    *registry.Cluster // nil if missing or damaged
 	members    *registry.Members
 	nodes      []registry.Node
 	findings   []Finding
-	unreadable map[string]bool // keys of which findings tell
+	unreadable map[string]bool // keys that already have a finding
 }
 
-// maxDocument bounds what is read to find out whose bucket it is.
+// maxDocument limits the size of a document read to discover the cluster id.
 const maxDocument = 1 << 20
 
 func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
@@ -87,8 +87,7 @@ func (d *documents) readNodes(ctx context.Context, reg *registry.Registry) error
 	})
 }
 
-// clusterID is what the documents say themselves; "" if none says anything. That they
-// agree is checked when they are read.
+// clusterID returns the first cluster id found in the documents, or "". readDocuments then checks that they all agree.
 func (v *verifier) clusterID(ctx context.Context) (id string, err error) {
 	keys := []string{registry.ClusterKey, registry.MembersKey, bucket.ElectorLockKey}
 	for _, key := range keys {
@@ -112,8 +111,8 @@ func (v *verifier) clusterID(ctx context.Context) (id string, err error) {
 	return "", nil
 }
 
-// note keeps what is wrong with a document; other errors are returned. That one is
-// missing is judged later.
+// note records a finding if err means that a document is invalid, and returns other errors. Missing documents are left
+// to checkPresence.
 func (d *documents) note(key string, err error) error {
 	var damaged *registry.DamagedError
 	var mismatch *registry.ClusterMismatchError
@@ -133,7 +132,7 @@ func (d *documents) note(key string, err error) error {
 	return nil
 }
 
-// keyOf is the key that a document's error names.
+// keyOf returns the document key in err, or the fallback otherwise.
 func keyOf(err error, otherwise string) string {
 	var damaged *registry.DamagedError
 	var mismatch *registry.ClusterMismatchError
@@ -147,7 +146,7 @@ func keyOf(err error, otherwise string) string {
 	}
 }
 
-// origin is the revision that the history begins behind; -1 if nobody knows.
+// origin returns the revision after which the log begins, or -1 if unknown.
 func (d *documents) origin(c *bucket.Contents) record.Revision {
 	switch {
 	case d.cluster != nil:
@@ -155,7 +154,7 @@ func (d *documents) origin(c *bucket.Contents) record.Revision {
 	case c.IsCopy():
 		return c.CopyOrigin()
 	case len(c.Chunks) == 0 && len(c.Snapshots) == 1:
-		return c.Snapshots[0].Revision // not begun yet
+		return c.Snapshots[0].Revision // seeded, but never started
 	case len(c.Snapshots) == 0:
 		return 0
 	default:
@@ -163,8 +162,8 @@ func (d *documents) origin(c *bucket.Contents) record.Revision {
 	}
 }
 
-// checkDocuments holds the documents against each other and against the history. was is
-// how they were before the history was read, now how they are after.
+// checkDocuments checks the documents against each other and against the history. was and now were read before and
+// after the history, respectively.
 func checkDocuments(r *Report, was, now *documents, c *bucket.Contents, h *pass) {
 	for _, f := range now.findings {
 		r.add(f)
@@ -181,15 +180,15 @@ func checkDocuments(r *Report, was, now *documents, c *bucket.Contents, h *pass)
 	}
 }
 
-// checkPresence says which documents are missing.
+// checkPresence reports missing documents.
 func checkPresence(r *Report, d *documents, c *bucket.Contents) {
-	begun := len(c.Chunks) > 0 || d.members != nil // as in origin.Begin: nodes register before a cluster begins
+	begun := len(c.Chunks) > 0 || d.members != nil // registrations don't count, because nodes register before a cluster is created
 	switch {
 	case d.cluster != nil || d.unreadable[registry.ClusterKey]:
 	case c.IsCopy():
 		r.add(Finding{Note, KindBootstrap, bucket.CopyKey, "marks this bucket as a copy: no cluster can run in it", "netsyctl restore begins a cluster from it"})
 	case begun:
-		r.add(Finding{Error, KindDocument, registry.ClusterKey, "is missing, but there was a cluster", "bring it back from an older version of the object; without it no elector goes on"})
+		r.add(Finding{Error, KindDocument, registry.ClusterKey, "is missing, but there was a cluster", "bring it back from an older version of the object; without it no elector can continue"})
 	case len(c.Snapshots) > 0:
 		r.add(Finding{Note, KindBootstrap, registry.ClusterKey, "is not there yet: the cluster that is started here begins with the snapshot", ""})
 	default:
@@ -200,7 +199,7 @@ func checkPresence(r *Report, d *documents, c *bucket.Contents) {
 	}
 }
 
-// checkEpochs: each term begins in cluster.json.
+// checkEpochs checks that no file has a higher epoch than cluster.json, where every term is recorded first.
 func checkEpochs(r *Report, c *registry.Cluster, highest record.Epoch) {
 	if highest > c.Epoch {
 		r.add(Finding{Error, KindEpochs, registry.ClusterKey, fmt.Sprintf("says epoch %d, but there are files of epoch %d", c.Epoch, highest),
@@ -208,12 +207,12 @@ func checkEpochs(r *Report, c *registry.Cluster, highest record.Epoch) {
 	}
 }
 
-// checkRevisions holds the numbers of cluster.json against how far the log goes.
+// checkRevisions checks the compaction revision and origin in cluster.json against the data files.
 func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end record.Revision) {
 	if c.CompactionRevision > end {
 		f := Finding{Error, KindDocument, registry.ClusterKey, fmt.Sprintf("says that history is compacted up to revision %d, but the log ends at %d", c.CompactionRevision, end),
 			"the end of the log is missing: see the other findings, and look for lifecycle rules on the bucket"}
-		if c.Durability.Mode == registry.ModeQuorum { // the nodes have what is between
+		if c.Durability.Mode == registry.ModeQuorum { // the remaining revisions may be only on the nodes
 			f.Severity, f.Next = Note, "the rest of the log is on the nodes, and comes with the Primary's next upload"
 		}
 		r.add(f)
@@ -221,7 +220,7 @@ func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end reco
 	if c.Origin == 0 {
 		return
 	}
-	// The two newest snapshots are never deleted: what is left of fewer is the origin's own.
+	// The two newest snapshots are never deleted, so with fewer than two, the origin snapshot must still exist.
 	if n := len(b.Snapshots); n == 0 || n == 1 && b.Snapshots[0].Revision != c.Origin {
 		r.add(Finding{Error, KindSnapshot, objectlog.SnapshotKey(c.Origin), "is missing: the cluster began with it, and no two newer ones are there", "something other than Netsy removed it: look for lifecycle rules on the bucket, and bring it back"})
 	}
@@ -232,13 +231,13 @@ func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end reco
 	}
 }
 
-// checkMembers: who takes part has a member id. A node that has just come gets one within
-// a heartbeat or two, so that only what both looks show counts.
+// checkMembers checks that every node has a member id. A new node gets one within a heartbeat or two, so nodes from the
+// first reading are checked against members.json from the second.
 func checkMembers(r *Report, was, now *documents) {
 	has := func(id string) bool { return now.members != nil && now.members.IDs[id] != 0 }
 	for _, n := range was.nodes {
 		if !has(n.NodeID) {
-			r.add(Finding{Warning, KindMember, registry.NodeKey(n.NodeID), "is registered, but has no member id in members.json", "an elector gives it one: see that one runs"})
+			r.add(Finding{Warning, KindMember, registry.NodeKey(n.NodeID), "is registered, but has no member id in members.json", "an elector assigns one: check that an elector is running"})
 		}
 	}
 	if was.cluster == nil {
@@ -252,16 +251,16 @@ func checkMembers(r *Report, was, now *documents) {
 	}
 }
 
-// checkForeign reports keys that Netsy doesn't make, and what is left of a beginning.
+// checkForeign reports foreign keys, and a leftover bootstrap object.
 func checkForeign(r *Report, c *bucket.Contents) {
 	for _, o := range c.Foreign {
 		f := Finding{Warning, KindForeign, o.Key, "Netsy makes no such key", "move it away, or give Netsy a key prefix of its own"}
 		if strings.HasPrefix(o.Key, "chunks/") || strings.HasPrefix(o.Key, objectlog.SnapshotPrefix) {
-			f.Severity, f.Next = Error, "move it away: nodes and the compactor stop where they meet it, since it may be a file that somebody renamed"
+			f.Severity, f.Next = Error, "move it away: nodes and the compactor stop when they reach it, because it may be a renamed data file"
 		}
 		r.add(f)
 	}
 	if c.Has(bucket.BootstrapKey) {
-		r.add(Finding{Note, KindBootstrap, bucket.BootstrapKey, "is there", "once the cluster has begun it is not looked at any more"})
+		r.add(Finding{Note, KindBootstrap, bucket.BootstrapKey, "is there", "it is ignored once the cluster has started"})
 	}
 }

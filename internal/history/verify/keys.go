@@ -21,12 +21,13 @@ import (
 // headersAtOnce bounds the requests in flight.
 const headersAtOnce = 16
 
-// checkKeyring returns the bucket's keyring, or nil, and what is wrong with it.
+// checkKeyring returns the bucket's keyring, or nil, and any findings about it.
 func (v *verifier) checkKeyring(ctx context.Context, docs *documents) (*keyring.Document, []Finding, error) {
 	const next = "bring it back from a node's data directory, from a copy of the bucket, or from an older version of the object"
 	d, err := keyring.Find(ctx, v.o.Store)
 	if err == nil {
-		// Opening also has plain files refused, even without a master key. Its other failures show at the first file.
+		// Opening the keyring makes the store reject unencrypted files, even without a master key. Errors other than
+		// damage surface when the first file is read.
 		if _, openErr := keyring.Of(ctx, v.o.Store); errors.Is(openErr, keyring.ErrDamaged) {
 			err = openErr
 		}
@@ -42,15 +43,15 @@ func (v *verifier) checkKeyring(ctx context.Context, docs *documents) (*keyring.
 	return d, []Finding{}, nil
 }
 
-// header is the readable part of a data file.
+// header is the part of a data file that is readable without a key.
 type header struct {
 	bucket.File
 	datafile.Header
 	err error
 }
 
-// checkHeaders checks what needs no key, after cause has shown that one is missing: the documents, that each file is in
-// its place and names a key of the keyring, and that the log has no gap. ring may be nil.
+// checkHeaders is the fallback when an encryption key is unavailable, as reported by cause. It checks the documents,
+// that each header matches its object key and uses a known data key, and that the log has no gaps. ring may be nil.
 func (v *verifier) checkHeaders(ctx context.Context, c *bucket.Contents, docs *documents, ring *keyring.Document, cause error) (Report, error) {
 	r := Report{Findings: slices.Clone(docs.findings), ClusterID: docs.clusterID, Unread: cause.Error()}
 	r.Totals = Totals{Objects: c.Objects, Bytes: c.Bytes, Chunks: len(c.Chunks), Snapshots: len(c.Snapshots)}
@@ -87,7 +88,7 @@ func (v *verifier) checkHeaders(ctx context.Context, c *bucket.Contents, docs *d
 	return r, nil
 }
 
-// check refuses a header that can't be that of the file under its key.
+// check returns an error if the header is invalid for its object key.
 func (h *header) check(isChunk bool, keys datafile.Keys) error {
 	switch {
 	case !isChunk:
@@ -98,15 +99,15 @@ func (h *header) check(isChunk bool, keys datafile.Keys) error {
 	return datafile.CheckPlain(&h.Header, h.Revision, keys)
 }
 
-// checkSlots finds gaps among the chunks above freed. Only an encrypted chunk's header says where the chunk ends.
+// checkSlots finds gaps among the chunks above freed. Only an encrypted chunk's header includes its last revision.
 func checkSlots(r *Report, chunks []header, freed record.Revision) {
-	next := freed + 1 // 0: unknown
+	next := freed + 1 // 0 if unknown
 	for _, h := range chunks {
 		if h.Revision <= freed {
 			continue
 		}
 		if next != 0 && h.Revision > next {
-			r.add(Finding{Error, KindGap, objectlog.ChunkKey(next), "is missing, and the log goes on at " + h.Key,
+			r.add(Finding{Error, KindGap, objectlog.ChunkKey(next), "is missing, and the log continues at " + h.Key,
 				"bring the object back from an older version of it, or from a copy of the bucket"})
 		}
 		if next = 0; h.err == nil && h.Encrypted() {

@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// point is where the history is known by itself: at a sound snapshot, or at its beginning.
+// point is a position whose state is known without chunks: an intact snapshot, or the beginning of the history.
 type point struct {
 	pos    record.Pos
 	header datafile.Header
@@ -21,24 +21,24 @@ type point struct {
 
 func (p point) rev() record.Revision { return p.pos.Revision }
 
-// pass is one look at all chunks and snapshots. The slots are gone through once, in order;
-// between each two points lies a segment.
+// pass is a single scan of all chunks and snapshots, in slot order. The range between two adjacent points is checked as
+// a segment.
 type pass struct {
 	v        *verifier
 	contents bucket.Contents
 	damaged  map[record.Revision]error // snapshots that earlier passes found damaged
 	report   Report
 
-	origin record.Revision // of the history; -1: not known
+	origin record.Revision // -1 if unknown
 	freed  record.Revision // slots at or below it may have been freed
-	points []point         // sound snapshots, ascending
+	points []point         // intact snapshots, ascending
 	chain  *chain
-	at     int // the segment before points[at]
+	at     int // the current segment ends at points[at]
 	now    *segment
 
-	held     []span       // of the chunks that were read, in order
-	epoch    record.Epoch // the highest of any header
-	retained int          // chunks that are merged and still there
+	held     []span       // revision ranges of the chunks read, ascending
+	epoch    record.Epoch // the highest epoch in any header
+	retained int          // chunks covered by snapshots but not yet freed
 	done     Progress
 	broken   bool // the present state can't be loaded
 }
@@ -78,11 +78,11 @@ func (p *pass) run(ctx context.Context) error {
 			return err
 		}
 	}
-	p.ended()
+	p.finish()
 	return nil
 }
 
-// findPoints reads the snapshots' headers; what is behind them is read when its turn comes.
+// findPoints reads the snapshots' headers. Their records are read later, segment by segment.
 func (p *pass) findPoints(ctx context.Context) error {
 	for _, s := range p.contents.Snapshots {
 		if err := p.damaged[s.Revision]; err != nil {
@@ -104,12 +104,12 @@ func (p *pass) findPoints(ctx context.Context) error {
 	return nil
 }
 
-// skipDeleted forgets the next snapshots if the compactor has deleted them since they were listed. While a day of chunks
-// is read, a busy cluster's compactor deletes many.
+// skipDeleted drops upcoming snapshots that the compactor has deleted since the listing. A busy cluster can delete many
+// while a day of chunks is being read.
 func (p *pass) skipDeleted(ctx context.Context) error {
 	for p.at < len(p.points) && p.points[p.at].rev() < p.freed {
 		if _, err := p.v.snapshots.Header(ctx, p.points[p.at].rev()); !bucket.Gone(err) {
-			return ctx.Err() // any other error shows when the snapshot is read
+			return ctx.Err() // other errors surface when the snapshot is read
 		}
 		p.points = slices.Delete(p.points, p.at, p.at+1)
 	}
@@ -121,7 +121,7 @@ func (p *pass) snapshotDamaged(s bucket.File, err error) {
 		"the cluster uses the snapshot before it, if the chunks since are there; delete this one only once netsyctl bucket snapshot create has made another"})
 }
 
-// kindOf names what is wrong with a file.
+// kindOf classifies an error from reading a data file.
 func kindOf(err error) Kind {
 	switch {
 	case errors.Is(err, objectlog.ErrMisplaced):
@@ -133,7 +133,7 @@ func kindOf(err error) Kind {
 	}
 }
 
-// chunk looks at the next slot.
+// chunk checks the next slot.
 func (p *pass) chunk(ctx context.Context, c *bucket.Chunk) error {
 	for p.now.target != nil && c.Revision > p.now.target.rev() {
 		if err := p.now.finish(ctx); err != nil {
@@ -151,7 +151,7 @@ func (p *pass) chunk(ctx context.Context, c *bucket.Chunk) error {
 	return p.now.take(ctx, c)
 }
 
-// count counts a chunk in, and reports what it is not.
+// count adds a chunk to the totals, and reports it if it is missing or damaged.
 func (p *pass) count(c *bucket.Chunk) {
 	p.done.Objects, p.done.Bytes = p.done.Objects+1, p.done.Bytes+c.Size
 	p.v.o.Progress(p.done)
@@ -163,10 +163,10 @@ func (p *pass) count(c *bucket.Chunk) {
 		t.Chunks--
 		if c.Revision > p.freed {
 			p.report.add(Finding{Error, KindGap, c.Key, "it was listed, and is gone now, though no two snapshots are above it",
-				"something other than Netsy removes objects: look for lifecycle rules on the bucket, and for people"})
+				"something other than Netsy removes objects: look for lifecycle rules on the bucket, and for manual deletions"})
 		}
 	case c.Err != nil && c.Revision <= p.freed:
-		p.report.add(Finding{Error, kindOf(c.Err), c.Key, c.Err.Error(), "the cluster doesn't need it any more, snapshots have what was in it; restoring to a revision in it may"})
+		p.report.add(Finding{Error, kindOf(c.Err), c.Key, c.Err.Error(), "the cluster no longer needs it, because snapshots cover it; a restore to one of its revisions may still need it"})
 	case c.Err != nil:
 		p.report.add(Finding{Error, kindOf(c.Err), c.Key, c.Err.Error(), "bring the object back from an older version of it, or from a copy of the bucket"})
 	case len(c.Records) == 0:
@@ -174,24 +174,24 @@ func (p *pass) count(c *bucket.Chunk) {
 	default:
 		t.Records += int64(len(c.Records))
 		p.held = append(p.held, span{c.Revision, c.Last().Revision})
-		if c.Revision > p.freed { // else it may be a leftover: its numbers say nothing of the log
-			t.reach(&c.Records[0])
-			t.reach(&c.Records[len(c.Records)-1])
+		if c.Revision > p.freed { // a lower slot may hold a leftover, which is not part of the log
+			t.extend(&c.Records[0])
+			t.extend(&c.Records[len(c.Records)-1])
 		}
 	}
 }
 
-// span is the revisions of a chunk.
+// span is a chunk's revision range.
 type span struct{ first, last record.Revision }
 
-// holds reports whether a chunk that was read has a revision.
+// holds reports whether any chunk read so far contains rev.
 func (p *pass) holds(rev record.Revision) bool {
 	i, first := slices.BinarySearchFunc(p.held, rev, func(s span, rev record.Revision) int { return cmp.Compare(s.first, rev) })
 	return first || i > 0 && rev <= p.held[i-1].last
 }
 
-// ended says what can be said at the end alone.
-func (p *pass) ended() {
+// finish runs the checks that need the whole scan.
+func (p *pass) finish() {
 	if n := len(p.contents.Snapshots); n > 0 {
 		p.chain.end(p.contents.Snapshots[n-1].Revision)
 	}
@@ -203,8 +203,7 @@ func (p *pass) ended() {
 	p.checkPresent()
 }
 
-// checkPresent says whether a cluster could load its state: the newest sound snapshot, and
-// everything since.
+// checkPresent checks that a node could load the current state from the newest intact snapshot and the chunks after it.
 func (p *pass) checkPresent() {
 	s := p.now
 	if !s.known {
@@ -219,6 +218,6 @@ func (p *pass) checkPresent() {
 		if s.base.rev() > 0 {
 			from = objectlog.SnapshotKey(s.base.rev())
 		}
-		p.report.add(Finding{Error, KindState, "chunks/", fmt.Sprintf("nothing leads from %s to the end of the log: %v", from, s.broken), "mend the chain first; until then nodes without a copy of their own can't start, and none should be wiped"})
+		p.report.add(Finding{Error, KindState, "chunks/", fmt.Sprintf("nothing leads from %s to the end of the log: %v", from, s.broken), "repair the chain first; until then nodes without a copy of their own can't start, and none should be wiped"})
 	}
 }

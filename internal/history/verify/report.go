@@ -6,54 +6,54 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Severity of a finding.
+// Severity ranks a finding.
 type Severity string
 
 const (
-	// Error: something is damaged, missing or contradictory.
+	// Error means that data is damaged, missing or inconsistent.
 	Error Severity = "error"
-	// Warning: nothing is lost, but somebody should look.
+	// Warning means that the current state is intact, but an operator should investigate.
 	Warning Severity = "warning"
-	// Note: as it may be, and worth knowing.
+	// Note is informational.
 	Note Severity = "note"
 )
 
-// Kind of a finding: stable names, for programs.
+// Kind classifies a finding. The values are stable, for use by scripts.
 type Kind string
 
 const (
-	KindDamaged   Kind = "damaged"   // bytes are not what a writer wrote
-	KindMisplaced Kind = "misplaced" // an object doesn't hold what its key says
+	KindDamaged   Kind = "damaged"   // an object is corrupt
+	KindMisplaced Kind = "misplaced" // an object's contents don't match its key
 	KindGap       Kind = "gap"       // a chunk is missing
 	KindOverlap   Kind = "overlap"   // chunks overlap
-	KindTombstone Kind = "tombstone" // where no snapshot allows one
-	KindEpochs    Kind = "epochs"    // epochs go back, or beyond cluster.json's
+	KindTombstone Kind = "tombstone" // a tombstone in a slot that can't have been freed
+	KindEpochs    Kind = "epochs"    // epochs decrease, or exceed the one in cluster.json
 	KindReign     Kind = "reign"     // a term doesn't begin with its epoch start
-	KindRecord    Kind = "record"    // a record contradicts its key's record before it
-	KindLacks     Kind = "lacks"     // a snapshot lacks what the history has
-	KindExtra     Kind = "extra"     // a snapshot has what the history lacks
-	KindDiffers   Kind = "differs"   // a snapshot has a record otherwise than the history
-	KindHistory   Kind = "history"   // chunks and a snapshot are of different histories
+	KindRecord    Kind = "record"    // a record contradicts its key's previous record
+	KindLacks     Kind = "lacks"     // a snapshot lacks a record of the history
+	KindExtra     Kind = "extra"     // a snapshot has a record that the history lacks
+	KindDiffers   Kind = "differs"   // a record differs between a snapshot and the history
+	KindHistory   Kind = "history"   // chunks and a snapshot belong to different histories
 	KindState     Kind = "state"     // the present state can't be loaded
-	KindSnapshot  Kind = "snapshot"  // a snapshot that must be there is missing
-	KindDocument  Kind = "document"  // a document can't be understood, or is missing
+	KindSnapshot  Kind = "snapshot"  // a required snapshot is missing
+	KindDocument  Kind = "document"  // a document is invalid or missing
 	KindCluster   Kind = "cluster"   // a document of another cluster
 	KindMember    Kind = "member"    // a node without a member id
-	KindForeign   Kind = "foreign"   // a key that Netsy doesn't make
+	KindForeign   Kind = "foreign"   // an object that Netsy didn't create
 	KindLeftover  Kind = "leftover"  // a chunk that is not part of the log, in a freed slot
-	KindRetained  Kind = "retained"  // chunks that are merged and still there
+	KindRetained  Kind = "retained"  // chunks covered by snapshots but not yet freed
 	KindUnchecked Kind = "unchecked" // a snapshot whose chunks are gone
 	KindKey       Kind = "key"       // a file names a data key that the keyring never had
-	KindBootstrap Kind = "bootstrap" // what the cluster begins with, or began
+	KindBootstrap Kind = "bootstrap" // information about the cluster's initial state
 )
 
-// Finding is one thing that was found.
+// Finding is a problem or an observation about one object.
 type Finding struct {
 	Severity Severity `json:"severity"`
 	Kind     Kind     `json:"kind"`
-	Key      string   `json:"key"` // of the object; a missing one's too
+	Key      string   `json:"key"` // the object's key, even if it is missing
 	Message  string   `json:"message"`
-	Next     string   `json:"next,omitempty"` // what to do
+	Next     string   `json:"next,omitempty"` // suggested next step
 }
 
 func (f Finding) String() string {
@@ -64,32 +64,32 @@ func (f Finding) String() string {
 	return s
 }
 
-// Report is what a verification came to.
+// Report is the result of Run.
 type Report struct {
-	ClusterID string    `json:"cluster_id"` // "": there is no document that says it
+	ClusterID string    `json:"cluster_id"` // empty if no document records it
 	Findings  []Finding `json:"findings"`
 	Totals    Totals    `json:"totals"`
 
-	// Unread says which key is missing, if only the headers of the data files could be checked.
+	// Unread names the missing encryption key, if only the headers of the data files could be checked.
 	Unread string `json:"unread,omitempty"`
 }
 
-// Totals say how much was looked at.
+// Totals summarizes the data that was checked.
 type Totals struct {
 	Objects    int             `json:"objects"`
 	Bytes      int64           `json:"bytes"`
 	Chunks     int             `json:"chunks"`
 	Tombstones int             `json:"tombstones"`
 	Snapshots  int             `json:"snapshots"`
-	Records    int64           `json:"records"`        // each once, however many files hold it
-	Keys       int             `json:"keys"`           // that exist at the end, Netsy's own among them
+	Records    int64           `json:"records"`        // distinct records across all files
+	Keys       int             `json:"keys"`           // live keys at the end of the log, including internal ones
 	First      record.Revision `json:"first_revision"` // the lowest that any chunk or snapshot holds
 	Last       record.Revision `json:"last_revision"`  // the end of the log
 	FirstEpoch record.Epoch    `json:"first_epoch"`
 	LastEpoch  record.Epoch    `json:"last_epoch"`
 }
 
-// Count is the number of findings of a severity.
+// Count returns the number of findings with the given severity.
 func (r *Report) Count(s Severity) (n int) {
 	for _, f := range r.Findings {
 		if f.Severity == s {
@@ -99,13 +99,13 @@ func (r *Report) Count(s Severity) (n int) {
 	return n
 }
 
-// Sound says that there is no error among the findings, and that everything was read.
+// Sound reports whether everything was read and no errors were found.
 func (r *Report) Sound() bool { return r.Count(Error) == 0 && r.Unread == "" }
 
 func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
 
-// reach takes note of how far the history reaches back, and on.
-func (t *Totals) reach(r *record.Record) {
+// extend widens the range from First to Last to include r.
+func (t *Totals) extend(r *record.Record) {
 	if t.First == 0 || r.Revision < t.First {
 		t.First, t.FirstEpoch = r.Revision, r.Epoch
 	}

@@ -13,50 +13,47 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// segment is the part of the history between two points: a snapshot, or the beginning,
-// and the next snapshot, or the end. What the first and the chunks between lead to is
-// held against the second, the target.
+// segment is the history between two adjacent points. It replays the chunks on top of the base snapshot, and compares
+// the result with the next snapshot, the target. The first segment has no base, and the last has no target.
 //
-// Where slots may have been freed, the chunks count only if they are proven to connect
-// the two (rules.Run). If they don't, they are passed over, and what can be said of the
-// target without them is checked.
+// If its slots may have been freed, the chunks are used only if replay.Run proves that they connect the two snapshots.
+// Otherwise they are ignored, and the target is checked against the base alone.
 type segment struct {
 	p       *pass
-	base    point  // zero: the beginning
-	known   bool   // the state at base is
-	target  *point // nil: the end of the log
+	base    point  // zero at the beginning of the history
+	known   bool   // the state at base is known
+	target  *point // nil for the last segment
 	trusted bool   // none of its slots can have been freed
 
 	src    *replay.Checker
 	run    *replay.Run
 	cmp    *replay.Comparer
-	reader *snapshot.Reader // of the target
+	reader *snapshot.Reader // reads the target
 	found  []Finding
 	more   int
 	broken error // why the chunks don't connect
-	joined bool  // chunks were taken
+	joined bool  // at least one chunk was applied
 	carry  *bucket.Chunk
 
 	seen  int64             // records of the target that were read
-	fresh []record.Revision // of those that the base can't have
+	fresh []record.Revision // revisions of the target's records above the base
 }
 
-// mostRecords bounds the contradictory records that are told of each segment.
-const mostRecords = 10
+// maxRecordFindings limits the inconsistent records reported per segment.
+const maxRecordFindings = 10
 
-// begin begins the first segment.
+// begin starts the first segment.
 func (p *pass) begin(ctx context.Context) error {
 	return p.enter(ctx, point{}, p.origin <= 0, nil)
 }
 
-// advance goes on behind the target of the segment that has ended.
+// advance starts the next segment, with the current target as its base.
 func (p *pass) advance(ctx context.Context) error {
 	p.at++
 	return p.enter(ctx, *p.now.target, true, p.now.carry)
 }
 
-// enter begins the segment from base on. carry is a chunk that began before and goes
-// beyond base.
+// enter starts the segment after base. carry is a chunk that straddles base, or nil.
 func (p *pass) enter(ctx context.Context, base point, known bool, carry *bucket.Chunk) error {
 	p.now.close()
 	s := &segment{p: p, base: base, known: known, trusted: base.rev() >= p.freed, carry: carry}
@@ -70,7 +67,7 @@ func (p *pass) enter(ctx context.Context, base point, known bool, carry *bucket.
 	return s.open(ctx)
 }
 
-// open begins the comparison: the target's reader, and the state at base.
+// open opens the target, and loads the state at base.
 func (s *segment) open(ctx context.Context) (err error) {
 	s.close()
 	s.cmp = nil
@@ -112,7 +109,7 @@ func (s *segment) openTarget(ctx context.Context) (err error) {
 		return nil
 	}
 	if s.reader, err = s.p.v.snapshots.Open(ctx, s.target.rev()); err == nil {
-		s.cmp, err = replay.NewComparer(s.src, s.base.rev(), replay.CompareTarget{Records: &noted{s: s}, Purged: s.reader.Header().Purged, Last: s.target.rev()})
+		s.cmp, err = replay.NewComparer(s.src, s.base.rev(), replay.CompareTarget{Records: &countingStream{s: s}, Purged: s.reader.Header().Purged, Last: s.target.rev()})
 	}
 	if err != nil {
 		return s.unreadable(*s.target, err)
@@ -120,17 +117,17 @@ func (s *segment) openTarget(ctx context.Context) (err error) {
 	return nil
 }
 
-// noted is the target's records, noted for the totals.
-type noted struct {
+// countingStream reads the target's records, and tracks them for the totals.
+type countingStream struct {
 	s *segment
 	n int64
 }
 
-func (c *noted) Next() (record.Record, error) {
+func (c *countingStream) Next() (record.Record, error) {
 	rec, err := c.s.reader.Next()
 	if c.n++; err == nil && c.n > c.s.seen { // the target may be read a second time
 		c.s.seen = c.n
-		c.s.p.report.Totals.reach(&rec)
+		c.s.p.report.Totals.extend(&rec)
 		if rec.Revision > c.s.base.rev() {
 			c.s.fresh = append(c.s.fresh, rec.Revision)
 		}
@@ -138,7 +135,7 @@ func (c *noted) Next() (record.Record, error) {
 	return rec, err
 }
 
-// count counts the target's records that no snapshot before it has, nor a chunk.
+// count adds to the totals the target's records that are in neither an earlier snapshot nor a chunk.
 func (s *segment) count() {
 	for _, rev := range s.fresh {
 		if !s.p.holds(rev) {
@@ -155,7 +152,8 @@ func (s *segment) witnesses() (w []record.Pos) {
 	return w
 }
 
-// unreadable tells a damaged snapshot, which ends the pass, from other errors.
+// unreadable wraps an error from reading a snapshot. If the snapshot is damaged, gone or changed, it returns a
+// *badSnapshot, which restarts the pass.
 func (s *segment) unreadable(p point, err error) error {
 	if objectlog.Damaged(err) || bucket.Gone(err) || errors.Is(err, snapshot.ErrChanged) {
 		return &badSnapshot{rev: p.rev(), err: err}
@@ -163,7 +161,7 @@ func (s *segment) unreadable(p point, err error) error {
 	return fmt.Errorf("verify: %w", err)
 }
 
-// take looks at the chunk of the next slot.
+// take processes the chunk in the next slot.
 func (s *segment) take(ctx context.Context, c *bucket.Chunk) error {
 	if s.carry != nil && c.Revision > s.run.Next() {
 		if err := s.add(s.carry); err != nil {
@@ -201,7 +199,7 @@ func (s *segment) add(c *bucket.Chunk) error {
 	return nil
 }
 
-// breaks keeps why the run ends. What the chain's own rule doesn't tell is told here.
+// breaks records why the run broke, and reports the errors that chain doesn't detect.
 func (s *segment) breaks(c *bucket.Chunk, err error) {
 	s.broken = err
 	switch {
@@ -213,7 +211,7 @@ func (s *segment) breaks(c *bucket.Chunk, err error) {
 	}
 }
 
-// feed takes the next record of the history.
+// feed passes the history's next record to the Comparer and the Checker.
 func (s *segment) feed(r *record.Record, fromBase bool) error {
 	if s.cmp != nil {
 		if err := s.cmp.Feed(r); err != nil {
@@ -221,10 +219,10 @@ func (s *segment) feed(r *record.Record, fromBase bool) error {
 		}
 	}
 	err := s.src.Add(r)
-	if err == nil || fromBase && s.base.rev() > 0 { // told when base was the target
+	if err == nil || fromBase && s.base.rev() > 0 { // the base's records were reported when it was the target
 		return nil
 	}
-	if len(s.found) == mostRecords {
+	if len(s.found) == maxRecordFindings {
 		s.more++
 		return nil
 	}
@@ -232,7 +230,7 @@ func (s *segment) feed(r *record.Record, fromBase bool) error {
 	return nil
 }
 
-// finish ends the segment before its target, or at the end of the log.
+// finish completes the comparison with the target, if any, and reports the findings.
 func (s *segment) finish(ctx context.Context) error {
 	if s.carry != nil && !s.joined {
 		if err := s.add(s.carry); err != nil {
@@ -243,11 +241,11 @@ func (s *segment) finish(ctx context.Context) error {
 		s.broken = fmt.Errorf("revision %d is missing", s.run.Next())
 	}
 	if s.target == nil {
-		s.tell()
+		s.reportRecords()
 		return nil
 	}
 	if !s.trusted && s.broken != nil && s.joined {
-		// The chunks prove nothing: what they led to is forgotten.
+		// The chunks are unproven, so discard their effects and restart from the base.
 		s.leftover()
 		s.found, s.more, s.joined = nil, 0, false
 		if err := s.open(ctx); err != nil {
@@ -266,14 +264,14 @@ func (s *segment) finish(ctx context.Context) error {
 	if !complete && len(faults) == 0 {
 		s.unchecked(key)
 	}
-	s.tell()
+	s.reportRecords()
 	s.p.done.Objects++
 	s.p.v.o.Progress(s.p.done)
 	return nil
 }
 
-// tell reports the records that contradict each other.
-func (s *segment) tell() {
+// reportRecords adds the findings about inconsistent records to the report.
+func (s *segment) reportRecords() {
 	for _, f := range s.found {
 		s.p.report.add(f)
 	}
@@ -294,7 +292,7 @@ func (s *segment) unchecked(key string) {
 	}
 }
 
-// leftover notes why chunks in slots that may have been freed are passed over.
+// leftover adds a note that explains why chunks in possibly freed slots were ignored.
 func (s *segment) leftover() {
 	var run *replay.RunError
 	if !errors.As(s.broken, &run) || errors.Is(s.broken, replay.ErrChunkMissing) {
@@ -303,7 +301,7 @@ func (s *segment) leftover() {
 	s.p.report.add(Finding{Note, KindLeftover, objectlog.ChunkKey(run.Slot), "in a slot that was freed: " + s.broken.Error(), "it isn't part of the log; the compactor removes it"})
 }
 
-// difference makes a finding of what a Comparer found.
+// difference converts a Comparer's error to a finding.
 func difference(key string, err error) Finding {
 	f := Finding{Severity: Error, Kind: KindRecord, Key: key, Message: err.Error(),
 		Next: "keep the snapshot before it and all chunks, copy the bucket, and report it; if the newest snapshot is wrong, nodes that load it serve wrong data"}
@@ -318,7 +316,6 @@ func difference(key string, err error) Finding {
 	return f
 }
 
-// close ends the target's reader.
 func (s *segment) close() {
 	if s != nil && s.reader != nil {
 		s.reader.Close()

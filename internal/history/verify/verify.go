@@ -1,6 +1,6 @@
-// Package verify reads a whole bucket and says whether it is sound: each document, each
-// file, the chain of chunks, and each snapshot against the one before it and the chunks
-// between. It changes nothing. DESIGN.md tells what is held against what, and why.
+// Package verify checks the integrity of a whole bucket: each document, each data file, the chain of chunks, and each
+// snapshot against the previous snapshot and the chunks between them. It never writes. DESIGN.md lists the checks and
+// their reasons.
 package verify
 
 import (
@@ -21,20 +21,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Options of Run. Store is needed.
+// Options configures Run. Only Store is required.
 type Options struct {
 	Store     objectstore.Store
-	ClusterID string         // that the documents must be of; "": what cluster.json says
-	Logger    hclog.Logger   // nil = none
-	Progress  func(Progress) // nil = nobody is told
+	ClusterID string         // expected cluster id; if empty, it is read from the documents
+	Logger    hclog.Logger   // may be nil
+	Progress  func(Progress) // may be nil
 
-	// Recent leaves out what is kept only for restores: pins, and all before the second-newest snapshot.
+	// Recent skips the data kept only for restores: pins, and everything before the second-newest snapshot.
 	Recent bool
-	// NeedsData makes it an error that the bucket holds no history at all.
+	// NeedsData reports a bucket without any history as an error.
 	NeedsData bool
 }
 
-// Progress says how far Run is.
+// Progress reports the progress of Run.
 type Progress struct {
 	Phase     string `json:"phase"`
 	Objects   int    `json:"objects"`
@@ -43,19 +43,18 @@ type Progress struct {
 	OfBytes   int64  `json:"of_bytes"`
 }
 
-// ErrMoving: the compactor replaced what was being read each time it was tried. The report
-// is of the last try: what it finds wrong may only have been replaced meanwhile.
+// ErrMoving means that the snapshots changed during every attempt. Run also returns the last attempt's report, whose
+// findings may be caused by those changes.
 var ErrMoving = errors.New("snapshots keep changing while they are verified: verify again, or while no compactor runs")
 
-// attempts bounds how often reading begins anew because snapshots came or went meanwhile.
-// Compactors work minutes apart: more in a row mean that reading takes longer than that.
+// attempts limits how often Run starts over because the snapshots changed. Compactor passes are minutes apart, so
+// repeated changes mean that verification is slower than that, and more attempts won't help.
 const attempts = 4
 
-// Run verifies. It may run while the cluster is at work: what is written meanwhile isn't
-// looked at. Without an error the report is what was found, whatever that is; an error
-// means that the bucket couldn't be read.
+// Run verifies the bucket. It is safe to run on a live cluster, and ignores objects written after its listing. Problems
+// in the bucket are reported as findings; an error means that the bucket couldn't be read.
 //
-// Memory holds, for each key of the store that exists, some numbers, two or three times.
+// Run keeps two or three small entries in memory for each live key.
 func Run(ctx context.Context, o Options) (Report, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -74,7 +73,7 @@ func Run(ctx context.Context, o Options) (Report, error) {
 		case n == attempts:
 			return r, ErrMoving
 		}
-		o.Logger.Info("snapshots came or went while they were read, beginning anew", "event", logevent.VerifyAgain, "attempt", n)
+		o.Logger.Info("snapshots changed during verification, starting over", "event", logevent.VerifyAgain, "attempt", n)
 	}
 }
 
@@ -83,8 +82,7 @@ type verifier struct {
 	snapshots *snapshot.Store
 }
 
-// try reads everything once. moved says that snapshots came or went meanwhile: what seems
-// wrong may have been replaced.
+// try makes one attempt. moved reports that the snapshots changed meanwhile, so the findings may be spurious.
 func (v *verifier) try(ctx context.Context) (r Report, moved bool, err error) {
 	r = Report{Findings: []Finding{}}
 	docs, err := v.readDocuments(ctx)
@@ -108,13 +106,13 @@ func (v *verifier) try(ctx context.Context) (r Report, moved bool, err error) {
 	return r, moved, err
 }
 
-// checkContents reads every file that was listed to its end. moved is as in try.
+// checkContents reads every listed file in full. See try for moved.
 func (v *verifier) checkContents(ctx context.Context, contents bucket.Contents, docs *documents) (r Report, moved bool, err error) {
 	h, err := v.history(ctx, contents, docs)
 	if err != nil {
 		return r, false, err
 	}
-	// What only grows is read again, so that it is not older than what it is held against.
+	// Read the documents again, so that increasing values such as the epoch are at least as recent as the files.
 	later, err := v.readDocuments(ctx)
 	if err != nil {
 		return r, false, err
@@ -136,7 +134,7 @@ func (v *verifier) checkContents(ctx context.Context, contents bucket.Contents, 
 		return r, false, err
 	}
 	if !h.broken && contents.Has(scrub.Key) {
-		if err := v.excuse(ctx, &r); err != nil {
+		if err := v.downgradeRepaired(ctx, &r); err != nil {
 			return r, false, fmt.Errorf("verify: %w", err)
 		}
 	}
@@ -147,7 +145,7 @@ func (v *verifier) checkContents(ctx context.Context, contents bucket.Contents, 
 	return r, !same, nil
 }
 
-// list lists what is to be verified.
+// list returns the objects to verify.
 func (v *verifier) list(ctx context.Context) (bucket.Contents, error) {
 	if v.o.Recent {
 		return bucket.ListRecent(ctx, v.o.Store)
@@ -155,7 +153,7 @@ func (v *verifier) list(ctx context.Context) (bucket.Contents, error) {
 	return bucket.List(ctx, v.o.Store)
 }
 
-// checkPins reads each pin to its end.
+// checkPins reads and verifies each pin.
 func (v *verifier) checkPins(ctx context.Context, r *Report, c *bucket.Contents) error {
 	for _, p := range c.Pins {
 		switch _, err := v.snapshots.At(p.Key).Verify(ctx, p.Revision, nil); {
@@ -170,8 +168,7 @@ func (v *verifier) checkPins(ctx context.Context, r *Report, c *bucket.Contents)
 
 func (s Severity) rank() int { return slices.Index([]Severity{Error, Warning, Note}, s) }
 
-// history verifies chunks and snapshots. A snapshot that turns out to be damaged is left
-// out, and all is begun anew without it.
+// history verifies chunks and snapshots. If a snapshot turns out to be damaged, it starts over without that snapshot.
 func (v *verifier) history(ctx context.Context, c bucket.Contents, docs *documents) (*pass, error) {
 	damaged := map[record.Revision]error{}
 	for {
@@ -188,7 +185,7 @@ func (v *verifier) history(ctx context.Context, c bucket.Contents, docs *documen
 	}
 }
 
-// badSnapshot: a snapshot can't be used. It ends a pass.
+// badSnapshot is the error that aborts a pass when a snapshot is unusable.
 type badSnapshot struct {
 	rev record.Revision
 	err error

@@ -30,7 +30,7 @@ func TestSound(t *testing.T) {
 			t.Error(f)
 		}
 	}
-	held := map[record.Revision]bool{} // by the snapshots, and the chunks behind the first
+	held := map[record.Revision]bool{} // revisions in the snapshots, or in the chunks after the first snapshot
 	for _, recs := range [][]record.Record{b.At(4, 7), b.At(9, 12), b.Recs[7:]} {
 		for _, rec := range recs {
 			held[rec.Revision] = true
@@ -163,13 +163,13 @@ func TestSoundBeginnings(t *testing.T) {
 	}
 }
 
-// damage is something wrong with a sound bucket, and how it must be named.
+// damage is a way to corrupt an intact bucket, with the expected finding.
 type damage struct {
 	name string
 	do   func(*bed)
 	kind Kind
 	key  string
-	also []Kind // what else may follow from it; nil: nothing, empty: anything
+	also []Kind // other allowed findings; nil allows none, and empty allows any
 }
 
 var damages = []damage{
@@ -311,7 +311,7 @@ var damages = []damage{
 	{"node without a member id", func(b *bed) {
 		b.Put("nodes/node-2.json", bytes.ReplaceAll(b.Get("nodes/node-1.json"), []byte("node-1"), []byte("node-2")))
 	}, KindMember, "nodes/node-2.json", nil},
-	{"lost write", func(b *bed) { // two chunks made to fit where there were three
+	{"lost write", func(b *bed) { // replace three chunks with two that leave no gap
 		recs := slices.Clone(b.Recs[15:17])
 		recs[1].Key = []byte("b")
 		b.Chunk(4, recs)
@@ -350,12 +350,12 @@ var damages = []damage{
 	}, KindSnapshot, snapshotKey(4), []Kind{KindGap, KindForeign, KindTombstone}},
 }
 
-// origin makes the cluster one that began with the snapshot at rev.
+// origin sets the origin revision in cluster.json.
 func (b *bed) origin(rev record.Revision) {
 	b.Put("cluster.json", bytes.Replace(b.Get("cluster.json"), []byte(`"origin": 0`), fmt.Appendf(nil, `"origin": %d`, rev), 1))
 }
 
-// A snapshot may end within a chunk: the rest of it counts.
+// A snapshot may end in the middle of a chunk. The rest of that chunk is still applied.
 func TestChunkBeyondASnapshot(t *testing.T) {
 	b := newBed(t)
 	b.Seal(1)
@@ -368,7 +368,7 @@ func TestChunkBeyondASnapshot(t *testing.T) {
 	}
 }
 
-// What a deposed writer left in a freed slot is named.
+// A deposed Primary's chunk in a freed slot is reported as a note.
 func TestLeftoverIsNoted(t *testing.T) {
 	b := newBed(t)
 	b.Seal(1)
@@ -390,7 +390,7 @@ func TestLeftoverIsNoted(t *testing.T) {
 	}
 }
 
-// A chunk that is merged goes while the bucket is read.
+// The compactor frees a chunk during verification.
 func TestFreedMeanwhile(t *testing.T) {
 	b := longBed(t)
 	b.Chunk(1, b.Recs[:1])
@@ -408,7 +408,7 @@ func TestFreedMeanwhile(t *testing.T) {
 	}
 }
 
-// A busy cluster's compactor deletes snapshots while a day of chunks is read. That is no reason to begin again.
+// A busy cluster's compactor deletes old snapshots during verification. That must not cause a restart.
 func TestSnapshotDeletedMeanwhile(t *testing.T) {
 	b := longBed(t)
 	b.Snapshot(7, 8)
@@ -455,8 +455,7 @@ func TestDamages(t *testing.T) {
 	}
 }
 
-// Each byte of each object, flipped: it is found, or means nothing (a few bits of a zstd
-// frame, or of a document's text).
+// Flipping any byte of any object is either detected or harmless (a few bits of a zstd frame, or of a document's text).
 func TestEveryFlippedByteOfFilesIsFound(t *testing.T) {
 	sound := longBed(t)
 	missed := 0
@@ -504,7 +503,7 @@ func TestUnavailable(t *testing.T) {
 	}
 }
 
-// A compactor that works while the bucket is read.
+// The compactor runs during verification.
 func TestCompactorMeanwhile(t *testing.T) {
 	for _, often := range []int{1, 2, 100} {
 		t.Run(fmt.Sprint(often), func(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package verifytest lets any test that ends with a bucket end with a sound one.
+// Package verifytest lets tests check that the bucket they leave behind is intact.
 package verifytest
 
 import (
@@ -11,11 +11,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
 )
 
-// readTimeout bounds reading a test's bucket. Most take milliseconds, that of an hour's storm takes minutes.
+// readTimeout bounds the verification. Most buckets take milliseconds, but one from an hour-long stress test takes
+// minutes.
 const readTimeout = 15 * time.Minute
 
-// Faults returns what is wrong with the bucket: errors and warnings, or why it couldn't be
-// read. Nothing should be writing to it any more.
+// Faults returns the bucket's errors and warnings, or the reason why it couldn't be read. All writers should have
+// stopped.
 func Faults(st objectstore.Store) (faults []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
 	defer cancel()
@@ -34,7 +35,7 @@ func Faults(st objectstore.Store) (faults []string) {
 	return faults
 }
 
-// Sound fails the test if the bucket isn't sound.
+// Sound fails the test if the bucket has any faults.
 func Sound(t testing.TB, st objectstore.Store) {
 	t.Helper()
 	for _, f := range Faults(st) {

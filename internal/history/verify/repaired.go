@@ -8,9 +8,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// excuse turns errors into notes where the cluster's own checks know of the damage, and a snapshot has bridged it.
-// Damaged objects are kept, so a mended bucket would otherwise never be sound again.
-func (v *verifier) excuse(ctx context.Context, r *Report) error {
+// downgradeRepaired turns errors into notes if the scrubber has recorded the damage and a later snapshot covers it.
+// Damaged objects are kept, so a repaired bucket would otherwise never pass verification again.
+func (v *verifier) downgradeRepaired(ctx context.Context, r *Report) error {
 	var known *scrub.Record
 	err := retry.Request(ctx, func() (err error) {
 		known, err = scrub.Read(ctx, v.o.Store, scrub.Key)
@@ -33,16 +33,17 @@ func (v *verifier) excuse(ctx context.Context, r *Report) error {
 	return nil
 }
 
-// bridged reports whether a finding in a bucket whose present can be loaded is about damage that the record knows.
+// bridged reports whether f describes damage that the scrub record lists or has repaired. The caller must have checked
+// that the current state can be loaded.
 func bridged(f *Finding, known *scrub.Record) bool {
 	slot, _ := objectlog.ParseChunkKey(f.Key)
 	last, _ := objectlog.ParseSnapshotKey(f.Key)
-	mended := max(slot, last) > 0 && slot <= known.Mended && last < known.Mended
+	repaired := max(slot, last) > 0 && slot <= known.Mended && last < known.Mended
 	switch f.Kind {
 	case KindDamaged, KindMisplaced:
-		return known.Lists(f.Key) && (slot > 0 || mended)
+		return known.Lists(f.Key) && (slot > 0 || repaired)
 	case KindGap, KindTombstone, KindSnapshot:
-		return mended
+		return repaired
 	}
 	return false
 }

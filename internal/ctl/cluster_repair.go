@@ -18,8 +18,9 @@ func (b *clusterBucket) checker() *scrub.Checker {
 	return scrub.New(scrub.Options{Store: b.store, ClusterID: b.clusterID})
 }
 
-// mend is cluster recover --from-nodes for a bucket with damaged objects. It tries the nodes until one has what is needed.
-func (b *clusterBucket) mend(c *cli.Context, checker *scrub.Checker, nodes []clusterview.Asked) error {
+// repair implements cluster recover --from-nodes for a bucket with damaged objects. It tries each node until one can
+// supply the missing data.
+func (b *clusterBucket) repair(c *cli.Context, checker *scrub.Checker, nodes []clusterview.Asked) error {
 	d, err := dialer(c, b.clusterID)
 	if err != nil {
 		return err
@@ -30,7 +31,7 @@ func (b *clusterBucket) mend(c *cli.Context, checker *scrub.Checker, nodes []clu
 			return err
 		}
 	}
-	failures := []error{errors.New("no node could mend the bucket: start the nodes with their data directories, and run the command again")}
+	failures := []error{errors.New("no node could repair the bucket: start the nodes with their data directories, and run the command again")}
 	for _, n := range nodes {
 		if n.Answer == nil {
 			continue
@@ -47,8 +48,8 @@ func (b *clusterBucket) mend(c *cli.Context, checker *scrub.Checker, nodes []clu
 	return errors.Join(failures...)
 }
 
-// diagnoseObjects returns the cures for a bucket that verify has found unsound. It writes nothing, and asks no node.
-// It returns nil if the bucket holds no readable cluster, which verify reports itself.
+// diagnoseObjects suggests fixes for a bucket in which verify found errors. It writes nothing and contacts no node. It
+// returns nil if the bucket holds no readable cluster, which verify already reports.
 func diagnoseObjects(c *cli.Context) []findings.Finding {
 	b, err := openBucket(c)
 	if err != nil {
@@ -58,7 +59,7 @@ func diagnoseObjects(c *cli.Context) []findings.Finding {
 	if err != nil {
 		return nil
 	}
-	v.Checks.Bucket, _ = b.checker().Check(c.Context, scrub.Present) // a stray object can fail it, and has its own finding
+	v.Checks.Bucket, _ = b.checker().Check(c.Context, scrub.Present) // a stray object can fail the check, but is reported separately
 	o := findings.Fresh(v, time.Now())
 	o.Target = func(command []string) []string { return targetFlags(c, command) }
 	return o.DiagnoseObjects()

@@ -11,18 +11,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Survey is what there is to judge by.
+// Survey is the observed state of a cluster, and the recovery decision based on it.
 type Survey struct {
 	Cluster  registry.Cluster
-	Nodes    []clusterview.Asked // by node id
-	Problems []error             // registrations that can't be understood
+	Nodes    []clusterview.Asked // sorted by node id
+	Problems []error             // registrations that can't be parsed
 	End      objectlog.LogEnd
 	Decision findings.Decision
 }
 
-// Look reads the documents and the end of the object log, asks all registered
-// nodes at once, and decides. It changes nothing.
-func Look(ctx context.Context, store objectstore.Store, reg *registry.Registry, ask clusterview.Ask) (Survey, error) {
+// Inspect reads the documents and the end of the object log, queries all registered nodes concurrently, and decides
+// whether recovery is needed. It changes nothing.
+func Inspect(ctx context.Context, store objectstore.Store, reg *registry.Registry, ask clusterview.Ask) (Survey, error) {
 	var f Survey
 	var err error
 	if f.Cluster, err = reg.Cluster(ctx); err != nil {
@@ -34,7 +34,7 @@ func Look(ctx context.Context, store objectstore.Store, reg *registry.Registry, 
 	}
 	f.Problems = problems
 	f.Nodes = clusterview.AskAll(ctx, nodes, ask)
-	// The end is read after the questions, so that it isn't older than the answers.
+	// Read the end of the log last, so that it is at least as recent as the nodes' responses.
 	if f.End, err = objectlog.FindEnd(ctx, store); err != nil {
 		return f, err
 	}
@@ -42,8 +42,7 @@ func Look(ctx context.Context, store objectstore.Store, reg *registry.Registry, 
 	return f, nil
 }
 
-// Held is the last record that is certain to be left: in the object log, or on a
-// node that answers.
+// Held returns the last position known to survive, either in the object log or on a responding node.
 func (f *Survey) Held() record.Pos {
 	if f.End.Last.Less(f.Decision.BestTail) {
 		return f.Decision.BestTail

@@ -12,7 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// DiskOf returns the disk of a node that has answered, for scrub.Checker.Repair. It is compared with the disks of all nodes.
+// DiskOf returns a responding node's disk as a source for scrub.Checker.Repair. Its checksum is compared with those of
+// the nodes in all.
 func DiskOf(dialer clusterview.Dialer, node clusterview.Asked, all []clusterview.Asked) scrub.Disk {
 	logged := node.Answer.Copy.GetLogged()
 	return scrub.Disk{
