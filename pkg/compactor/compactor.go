@@ -28,6 +28,9 @@ import (
 // DefaultInterval is the default time between passes. A pass with nothing to do makes about ten requests.
 const DefaultInterval = time.Minute
 
+// readAhead is less than a starting node uses: no client waits for a merge, and its memory adds to that of a serving node.
+const readAhead = 16 << 20
+
 // Options configures a Compactor. Store, ClusterID, ID, Retention and Keep are required.
 type Options struct {
 	Store      objectstore.Store
@@ -110,8 +113,8 @@ func New(o Options) *Compactor {
 	return &Compactor{
 		o: o, leaderID: o.ID + "-" + randomSuffix(), logger: o.Logger, metrics: o.Metrics, bucket: retryingStore{o.Store},
 		registry:  registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store)),
-		log:       objectlog.New(o.Store, objectlog.Options{Logger: o.Logger.Named("log"), Metrics: o.LogMetrics}),
-		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger.Named("snapshot"), Metrics: o.SnapshotMetrics, Dir: o.Dir}),
+		log:       objectlog.New(o.Store, objectlog.Options{Logger: o.Logger.Named("log"), Metrics: o.LogMetrics, ReadAhead: readAhead}),
+		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger.Named("snapshot"), Metrics: o.SnapshotMetrics, Dir: o.Dir, ReadAhead: readAhead}),
 		surveyor:  keyring.NewRekeySurveyor(o.Store),
 		known:     map[record.Revision]verification{}, tombs: map[record.Revision]objectstore.Version{},
 	}

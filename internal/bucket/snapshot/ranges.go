@@ -13,7 +13,7 @@ import (
 const (
 	// rangeSize is the size of one range request. It is large enough to make the request's latency negligible.
 	rangeSize = 8 << 20
-	// rangesAhead limits the ranges that are in flight or buffered, and so a Reader's memory to 64 MiB. Eight
+	// rangesAhead is the default limit on the ranges that are in flight or buffered. Eight
 	// connections saturate most machines' links.
 	rangesAhead = 8
 )
@@ -45,7 +45,7 @@ type part struct {
 // openRanges downloads the first range, and starts goroutines in wg for the others. They exit when the download is
 // complete or ctx is cancelled.
 func (s *Store) openRanges(ctx context.Context, wg *sync.WaitGroup, key string) (*ranges, error) {
-	r := &ranges{ctx: ctx, store: s, key: key, size: s.rangeSize, queue: make(chan *part, rangesAhead-1), free: make(chan []byte, rangesAhead)}
+	r := &ranges{ctx: ctx, store: s, key: key, size: s.rangeSize, queue: make(chan *part, s.rangesAhead-1), free: make(chan []byte, s.rangesAhead)}
 	first := &part{}
 	if err := s.retry(ctx, "get", func() error { return r.download(first) }); err != nil {
 		return nil, err

@@ -25,7 +25,8 @@ type Store struct {
 	dir     string
 	key     func(record.Revision) string
 
-	rangeSize int64 // tests use small ranges
+	rangesAhead int
+	rangeSize   int64 // tests use small ranges
 }
 
 // Options configures a Store. The zero value is valid.
@@ -33,11 +34,17 @@ type Options struct {
 	Logger  hclog.Logger // optional
 	Metrics *Metrics     // optional
 	Dir     string       // for Merge's temporary files; the default is os.TempDir()
+
+	// ReadAhead limits the bytes that a Reader downloads ahead of its caller. The default is 64 MiB, and the minimum 16.
+	ReadAhead int64
 }
 
 // New returns a Store backed by st.
 func New(st objectstore.Store, o Options) *Store {
-	s := &Store{store: st, logger: o.Logger, metrics: o.Metrics, dir: o.Dir, key: objectlog.SnapshotKey, rangeSize: rangeSize}
+	s := &Store{store: st, logger: o.Logger, metrics: o.Metrics, dir: o.Dir, key: objectlog.SnapshotKey, rangeSize: rangeSize, rangesAhead: rangesAhead}
+	if o.ReadAhead > 0 {
+		s.rangesAhead = max(2, int(o.ReadAhead/rangeSize))
+	}
 	if s.logger == nil {
 		s.logger = hclog.NewNullLogger()
 	}
