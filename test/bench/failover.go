@@ -23,19 +23,21 @@ const (
 	probeTimeout = 500 * time.Millisecond
 	// recoveredAfter is how long all writes must succeed for an outage to count as over.
 	recoveredAfter = 1500 * time.Millisecond
-	longestOutage  = 12 * time.Second
+	longestOutage  = 10 * time.Second
 )
 
 // A fault is something that happens to the leader's process. inject returns the process that keeps it up, if any.
 type fault struct {
 	what   string
 	inject func(b *builds, p *process) (*process, error)
+	moved  bool // leadership moves first, so that Netsy's leading elector survives
 }
 
 var faults = []fault{
-	{"is killed", signalWith(syscall.SIGKILL)},
-	{"is paused", signalWith(syscall.SIGSTOP)},
-	{"takes 1 s for each sync", delaySyncs},
+	{"is killed after a handover", signalWith(syscall.SIGKILL), true},
+	{"is killed", signalWith(syscall.SIGKILL), false},
+	{"is paused", signalWith(syscall.SIGSTOP), false},
+	{"takes 1 s for each sync", delaySyncs, false},
 }
 
 func signalWith(sig syscall.Signal) func(*builds, *process) (*process, error) {
@@ -93,6 +95,11 @@ func outageOf(ctx context.Context, b *builds, k kind, f fault) (time.Duration, e
 		return 0, err
 	}
 	defer t.end()
+	if f.moved {
+		if err := t.await(ctx, time.Minute, func(ctx context.Context) error { return t.moveLeader(ctx, 1) }); err != nil {
+			return 0, err
+		}
+	}
 	if err := pause(ctx, electorsSettle+rand.N(time.Second)); err != nil { // at a random point between two heartbeats
 		return 0, err
 	}

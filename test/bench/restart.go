@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,7 +98,7 @@ func (t *target) moveLeader(ctx context.Context, to int) error {
 	if err != nil {
 		return err
 	}
-	c, err := connect(t.endpoints[leader], t.admin)
+	c, err := connect(t.endpoints[leader], cmp.Or(t.admin, t.tls))
 	if err != nil {
 		return err
 	}

@@ -40,7 +40,7 @@ type target struct {
 	health    []string // URL of the probes and metrics; only of Netsy and T4
 	profiles  []string // URL of the pprof pages; only of Netsy, with -profiles
 
-	tls, admin *tls.Config // admin is only Netsy's
+	tls, admin *tls.Config // admin is only for Netsy's client port
 	leads      leads       // nil: there is one member
 	s3         int         // the S3 server's process id; 0: it uses none
 	bucket     string      // the directory of its bucket
