@@ -11,7 +11,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: 'No process of Netsy is scraped'
+              summary: 'No Netsy process is scraped'
               description: 'Prometheus has no metrics of any Netsy process: either all are down, or it isn''t told where they are.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyabsent'
   - name: 'a process is scraped'
@@ -35,7 +35,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
               summary: 'node-2 of Netsy can''t be scraped'
-              description: 'Netsy prod (storage/prod-netsy): node-2 hasn''t answered on its health port for 2 minutes. Its process has ended or hangs, or the network is cut.'
+              description: 'Netsy prod (storage/prod-netsy): node-2 hasn''t answered on its health port for 2 minutes. Its process has exited or hangs, or the network is cut.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytargetdown'
   - name: 'the Primary moves from node-1 to node-2 within a minute, and later is gone for good'
     interval: 1m
@@ -78,7 +78,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy has no leading elector'
-              description: 'Netsy prod (storage/prod-netsy): no elector has led for 2 minutes. The Primary goes on, but nobody would replace it.'
+              description: 'Netsy prod (storage/prod-netsy): no elector has led for 2 minutes. The Primary continues, but would not be replaced.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector'
   - name: 'one Primary'
     interval: 1m
@@ -102,8 +102,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Two nodes of Netsy take themselves for the Primary'
-              description: 'Netsy prod (storage/prod-netsy): 2 nodes say that they are the active Primary, for longer than a change takes. Only one can acknowledge writes; the other is cut off from the rest.'
+              summary: 'Two Netsy nodes claim to be the Primary'
+              description: 'Netsy prod (storage/prod-netsy): 2 nodes report that they are the active Primary, for longer than a change takes. Only one can acknowledge writes; the other is cut off from the rest.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytwoprimaries'
   - name: 'the leading elector goes, and nobody follows for a while'
     interval: 1m
@@ -120,7 +120,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy has no leading elector'
-              description: 'Netsy prod (storage/prod-netsy): no elector has led for 2 minutes. The Primary goes on, but nobody would replace it.'
+              description: 'Netsy prod (storage/prod-netsy): no elector has led for 2 minutes. The Primary continues, but would not be replaced.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector'
       - {eval_time: 12m, alertname: NetsyNoElector, exp_alerts: []}
   - name: 'a loss is accepted, and then another elector leads'
@@ -136,7 +136,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Netsy may have lost acknowledged writes'
-              description: 'Netsy prod (storage/prod-netsy): the cluster went on without lost disks within the last hour. Acknowledged writes that only those disks had are gone. netsyctl status names the revisions.'
+              description: 'Netsy prod (storage/prod-netsy): the cluster continued without lost disks within the last hour. Acknowledged writes that only those disks had are gone. netsyctl status names the revisions.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylossaccepted'
       - {eval_time: 66m, alertname: NetsyLossAccepted, exp_alerts: []}
   - name: 'one elector refuses, then the bucket is mended'
@@ -152,7 +152,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Netsy refuses to begin with what is in the bucket'
+              summary: 'The bucket's contents prevent Netsy from starting'
               description: 'Netsy prod (storage/prod-netsy): the elector can''t begin the cluster because of what it finds in the bucket. /readyz of the electors names the object and the next step.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclustercannotbegin'
       - {eval_time: 9m, alertname: NetsyClusterCannotBegin, exp_alerts: []}
@@ -168,7 +168,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'The bucket of Netsy was emptied, rolled back or replaced'
+              summary: 'The Netsy bucket was emptied, rolled back or replaced'
               description: 'Netsy prod (storage/prod-netsy): the bucket contradicts the history of 2 of the nodes, which have stopped serving. Their disks hold the data: wipe none. netsyctl status names the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketlosthistory'
       - {eval_time: 9m, alertname: NetsyBucketLostHistory, exp_alerts: []}
@@ -185,7 +185,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
               summary: 'Node node-2 of Netsy isn''t ready'
-              description: 'Netsy prod (storage/prod-netsy): node-2 has not been able to serve reads and writes for 5 minutes. Its /readyz says why.'
+              description: 'Netsy prod (storage/prod-netsy): node-2 has not been able to serve reads and writes for 5 minutes. Its /readyz reports the reason.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodenotready'
   - name: 'the elector loses a node'
     interval: 1m
@@ -200,7 +200,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The elector of Netsy doesn''t hear a node'
+              summary: 'The Netsy elector doesn''t hear a node'
               description: 'Netsy prod (storage/prod-netsy): 1 of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they are deregistered.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable'
       - {eval_time: 12m, alertname: NetsyNodeUnreachable, exp_alerts: []}
@@ -215,7 +215,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1}
             exp_annotations:
-              summary: 'A machine of Netsy has partly failed'
+              summary: 'A Netsy machine has partly failed'
               description: 'Netsy prod (storage/prod-netsy): node-1 neither votes nor leads, because its disk, its network or its access to the bucket works much worse than on another node. netsyctl status says which.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunfit'
       - {eval_time: 12m, alertname: NetsyNodeUnfit, exp_alerts: []}
@@ -231,7 +231,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1}
             exp_annotations:
-              summary: 'Two processes of Netsy run as one node'
+              summary: 'Two Netsy processes run as one node'
               description: 'Netsy prod (storage/prod-netsy): node-1 found another process registered under its id, as on a cloned machine. Its log names the other one (event node_displaced).'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodedisplaced'
       - {eval_time: 25m, alertname: NetsyNodeDisplaced, exp_alerts: []}
@@ -247,7 +247,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
-              summary: 'Node node-2 of Netsy is loading for long'
+              summary: 'Node node-2 of Netsy is slow to load'
               description: 'Netsy prod (storage/prod-netsy): node-2 has been bringing its copy to the end of the object log for 30 minutes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeloading'
   - name: 'a tenth of the requests is not served'

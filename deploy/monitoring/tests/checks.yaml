@@ -13,7 +13,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'The bucket of Netsy cannot be restored'
+              summary: 'The Netsy bucket cannot be restored'
               description: 'Netsy prod (storage/prod-netsy): objects are missing or damaged, and the nodes have not mended that. Keep the disk of every node, and run netsyctl status.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunrestorable'
   - name: 'The second bucket of Netsy cannot be restored'
@@ -41,6 +41,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The bucket of Netsy is not being checked'
+              summary: 'The Netsy bucket is not being checked'
               description: 'Netsy prod (storage/prod-netsy): checks of the bucket keep failing, so damage may go unnoticed. The event bucket_check_failed names the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunchecked'

@@ -22,7 +22,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The history of Netsy isn''t compacted'
+              summary: 'The Netsy history isn''t compacted'
               description: 'Netsy prod (storage/prod-netsy): watches have held back the compaction of history for more than 30 minutes, or it failed more than 3 times in an hour. The nodes'' disks fill meanwhile.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyhistorynotcompacted'
   - name: 'compactions fail'
@@ -36,7 +36,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The history of Netsy isn''t compacted'
+              summary: 'The Netsy history isn''t compacted'
               description: 'Netsy prod (storage/prod-netsy): watches have held back the compaction of history for more than 30 minutes, or it failed more than 3 times in an hour. The nodes'' disks fill meanwhile.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyhistorynotcompacted'
   - name: 'compactions are made'
@@ -56,7 +56,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The compactor of Netsy fails'
+              summary: 'The Netsy compactor fails'
               description: 'Netsy prod (storage/prod-netsy): 3 passes of the compactor have failed in an hour. Its log names the object and the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycompactorfailing'
   - name: 'the compactor is busy elsewhere'

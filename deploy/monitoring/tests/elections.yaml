@@ -20,7 +20,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The Primary of Netsy changes often'
+              summary: 'The Netsy Primary changes often'
               description: 'Netsy prod (storage/prod-netsy): 7 new epochs in an hour. Each costs a second or more without writes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfrequent'
   - name: 'attempts fail, twice a second'
@@ -36,7 +36,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Elections of Netsy fail'
+              summary: 'Netsy elections are failing'
               description: 'Netsy prod (storage/prod-netsy): 600 attempts at an election have failed in 5 minutes. The elector''s log says what is missing.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfailing'
   - name: 'a few fail, and one succeeds'

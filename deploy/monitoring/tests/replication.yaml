@@ -16,8 +16,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'A node of Netsy doesn''t follow the Primary'
-              description: 'Netsy prod (storage/prod-netsy): healthy followers of the Primary: 1, fewer than the nodes registered beside it.'
+              summary: 'A Netsy node doesn''t follow the Primary'
+              description: 'Netsy prod (storage/prod-netsy): healthy followers of the Primary: 1, fewer than the other registered nodes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyfollowermissing'
   - name: 'a node alone has no followers'
     interval: 1m
@@ -54,6 +54,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Acknowledgements of a follower of Netsy come late'
-              description: 'Netsy prod (storage/prod-netsy): in the mean of 5 minutes 1.4s pass between acknowledgements of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
+              summary: 'A Netsy follower acknowledges slowly'
+              description: 'Netsy prod (storage/prod-netsy): on average over 5 minutes, 1.4s pass between acknowledgements of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreceiptsold'

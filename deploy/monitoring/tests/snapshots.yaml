@@ -14,7 +14,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'No new snapshot of Netsy'
+              summary: 'Netsy has no recent snapshot'
               description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, or the newest snapshot is older than a day and a million revisions, or there is none. New nodes load longer and longer, and nothing is freed in the bucket.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold'
   - name: 'no compactor is scraped, and the snapshot gets old: a million revisions are passed after a day and a half'
@@ -30,7 +30,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'No new snapshot of Netsy'
+              summary: 'Netsy has no recent snapshot'
               description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, or the newest snapshot is older than a day and a million revisions, or there is none. New nodes load longer and longer, and nothing is freed in the bucket.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold'
   - name: 'an old snapshot, and little since'
@@ -52,6 +52,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'No new snapshot of Netsy'
+              summary: 'Netsy has no recent snapshot'
               description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, or the newest snapshot is older than a day and a million revisions, or there is none. New nodes load longer and longer, and nothing is freed in the bucket.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold'

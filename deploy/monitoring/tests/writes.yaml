@@ -60,7 +60,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The data of Netsy comes near its quota'
+              summary: 'The Netsy data is near its quota'
               description: 'Netsy prod (storage/prod-netsy): 100% of quota_mb are in use. Beyond it puts are refused.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquotanear'
       - {eval_time: 20m, alertname: NetsyWritesRefused, exp_alerts: []}
@@ -72,7 +72,7 @@ tests:
               summary: 'Netsy refuses writes'
               description: 'Netsy prod (storage/prod-netsy): the Primary refuses 1.0 writes a second (quota). no_space: too much waits for object storage. queue_full: more writes come than can be committed. quota: the data has reached quota_mb.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesrefused'
-  - name: 'one of two tenants comes near its quota'
+  - name: 'one of two tenants is near its quota'
     interval: 1m
     input_series:
       - {series: 'netsy_primary_tenant_quota_bytes{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", role="a"}', values: '1000x40'}
@@ -86,7 +86,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, role: b, severity: warning}
             exp_annotations:
-              summary: 'A tenant of Netsy comes near its quota'
+              summary: 'A Netsy tenant is near its quota'
               description: 'Netsy prod (storage/prod-netsy): the keys of role b take 90% of its quota. Beyond it its users'' puts are refused.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytenantquotanear'
   - name: 'there is no quota'

@@ -13,7 +13,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No process of Netsy is scraped
+          summary: No Netsy process is scraped
           description: 'Prometheus has no metrics of any Netsy process: either all are down, or it isn''t told where they are.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyabsent
       - alert: NetsyTargetDown
@@ -22,7 +22,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} of Netsy can''t be scraped'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} hasn''t answered on its health port for 2 minutes. Its process has ended or hangs, or the network is cut.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} hasn''t answered on its health port for 2 minutes. Its process has exited or hangs, or the network is cut.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytargetdown
       - alert: NetsyNoPrimary
         expr: |-
@@ -40,8 +40,8 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: Two nodes of Netsy take themselves for the Primary
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} nodes say that they are the active Primary, for longer than a change takes. Only one can acknowledge writes; the other is cut off from the rest.'
+          summary: Two Netsy nodes claim to be the Primary
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} nodes report that they are the active Primary, for longer than a change takes. Only one can acknowledge writes; the other is cut off from the rest.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytwoprimaries
       - alert: NetsyNoElector
         expr: |-
@@ -52,13 +52,13 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Netsy has no leading elector
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no elector has led for 2 minutes. The Primary goes on, but nobody would replace it.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no elector has led for 2 minutes. The Primary continues, but would not be replaced.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector
       - alert: NetsyBucketLostHistory
         expr: sum by (cluster, namespace, job) (netsy_node_history_mismatch) > 0
         labels: {severity: critical}
         annotations:
-          summary: The bucket of Netsy was emptied, rolled back or replaced
+          summary: The Netsy bucket was emptied, rolled back or replaced
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket contradicts the history of {{ $value }} of the nodes, which have stopped serving. Their disks hold the data: wipe none. netsyctl status names the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketlosthistory
       - alert: NetsyLossAccepted
@@ -66,14 +66,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Netsy may have lost acknowledged writes
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the cluster went on without lost disks within the last hour. Acknowledged writes that only those disks had are gone. netsyctl status names the revisions.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the cluster continued without lost disks within the last hour. Acknowledged writes that only those disks had are gone. netsyctl status names the revisions.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylossaccepted
       - alert: NetsyClusterCannotBegin
         expr: max by (cluster, namespace, job) (netsy_office_origin_refused) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Netsy refuses to begin with what is in the bucket
+          summary: The bucket's contents prevent Netsy from starting
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the elector can''t begin the cluster because of what it finds in the bucket. /readyz of the electors names the object and the next step.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclustercannotbegin
       - alert: NetsyNodeNotReady
@@ -82,14 +82,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Node {{ $labels.instance }} of Netsy isn''t ready'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has not been able to serve reads and writes for 5 minutes. Its /readyz says why.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has not been able to serve reads and writes for 5 minutes. Its /readyz reports the reason.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodenotready
       - alert: NetsyNodeUnreachable
         expr: max by (cluster, namespace, job) (netsy_elector_nodes{state="unreachable"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The elector of Netsy doesn't hear a node
+          summary: The Netsy elector can't reach a node
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they are deregistered.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable
       - alert: NetsyNodeUnfit
@@ -97,14 +97,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A machine of Netsy has partly failed
+          summary: A Netsy machine has partly failed
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} neither votes nor leads, because its disk, its network or its access to the bucket works much worse than on another node. netsyctl status says which.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunfit
       - alert: NetsyNodeDisplaced
         expr: increase(netsy_node_displaced_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'Two processes of Netsy run as one node'
+          summary: 'Two Netsy processes run as one node'
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} found another process registered under its id, as on a cloned machine. Its log names the other one (event node_displaced).'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodedisplaced
       - alert: NetsyNodeLoading
@@ -112,7 +112,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'Node {{ $labels.instance }} of Netsy is loading for long'
+          summary: 'Node {{ $labels.instance }} of Netsy is slow to load'
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has been bringing its copy to the end of the object log for 30 minutes.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeloading
       - alert: NetsyRequestsFailing
@@ -150,7 +150,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The data of Netsy comes near its quota
+          summary: The Netsy data is near its quota
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | humanizePercentage }} of quota_mb are in use. Beyond it puts are refused.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquotanear
       - alert: NetsyTenantQuotaNear
@@ -158,7 +158,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: A tenant of Netsy comes near its quota
+          summary: A Netsy tenant is near its quota
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the keys of role {{ $labels.role }} take {{ $value | humanizePercentage }} of its quota. Beyond it its users'' puts are refused.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytenantquotanear
       - alert: NetsyDurabilityDegraded
@@ -178,7 +178,7 @@ groups:
         expr: sum by (cluster, namespace, job) (increase(netsy_primary_quorum_fallbacks_total{reason="receipts_late"}[30m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: Acknowledgements come too late for Netsy's writes again and again
+          summary: Netsy's quorum writes time out repeatedly
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} times in 30 minutes acknowledgements didn''t come within replication.quorum_timeout, and writes went to object storage. A follower''s disk or the network to it is slow.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquorumfallbacks
       - alert: NetsyObjectLogBehind
@@ -207,8 +207,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A node of Netsy doesn't follow the Primary
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): healthy followers of the Primary: {{ $value }}, fewer than the nodes registered beside it.'
+          summary: A Netsy node doesn't follow the Primary
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): healthy followers of the Primary: {{ $value }}, fewer than the other registered nodes.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyfollowermissing
       - alert: NetsyReplicationLag
         expr: netsy_replica_lag_revisions > 5000
@@ -223,8 +223,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Acknowledgements of a follower of Netsy come late
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): in the mean of 5 minutes {{ $value | humanizeDuration }} pass between acknowledgements of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
+          summary: A Netsy follower acknowledges slowly
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): on average over 5 minutes, {{ $value | humanizeDuration }} pass between acknowledgements of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreceiptsold
   - name: netsy-elections
     rules:
@@ -232,7 +232,7 @@ groups:
         expr: max by (cluster, namespace, job) (changes(netsy_node_epoch[1h])) > 5
         labels: {severity: warning}
         annotations:
-          summary: The Primary of Netsy changes often
+          summary: The Netsy Primary changes often
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} new epochs in an hour. Each costs a second or more without writes.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfrequent
       - alert: NetsyElectionsFailing
@@ -240,7 +240,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: Elections of Netsy fail
+          summary: Netsy elections are failing
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} attempts at an election have failed in 5 minutes. The elector''s log says what is missing.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfailing
   - name: netsy-object-storage
@@ -275,14 +275,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The history of Netsy isn't compacted
+          summary: The Netsy history isn't compacted
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): watches have held back the compaction of history for more than 30 minutes, or it failed more than 3 times in an hour. The nodes'' disks fill meanwhile.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyhistorynotcompacted
       - alert: NetsyCompactorFailing
         expr: sum by (cluster, namespace, job) (increase(netsy_compactor_passes_total{result="failed"}[1h])) > 2
         labels: {severity: warning}
         annotations:
-          summary: The compactor of Netsy fails
+          summary: The Netsy compactor fails
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} passes of the compactor have failed in an hour. Its log names the object and the cause.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycompactorfailing
       - alert: NetsySnapshotTooOld
@@ -299,7 +299,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: No new snapshot of Netsy
+          summary: Netsy has no recent snapshot
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no compactor pass has succeeded for 2 hours, or the newest snapshot is older than a day and a million revisions, or there is none. New nodes load longer and longer, and nothing is freed in the bucket.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold
       - alert: NetsyBackupLagging
@@ -323,7 +323,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: The bucket of Netsy cannot be restored
+          summary: The Netsy bucket cannot be restored
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): objects are missing or damaged, and the nodes have not mended that. Keep the disk of every node, and run netsyctl status.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunrestorable
       - alert: NetsyBackupUnrestorable
@@ -339,7 +339,7 @@ groups:
         for: 8h
         labels: {severity: warning}
         annotations:
-          summary: The bucket of Netsy is not being checked
+          summary: The Netsy bucket is not being checked
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): checks of the bucket keep failing, so damage may go unnoticed. The event bucket_check_failed names the cause.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunchecked
       - alert: NetsyObjectsDamaged

@@ -47,7 +47,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ include "netsy.labelsWith" (list . dict) }}
 {{- end -}}
 
-{{/* The labels of an object (of the chart, more of its own), which may say otherwise than commonLabels. */}}
+{{/* The labels of an object from (root, extra labels). The extra labels override commonLabels. */}}
 {{- define "netsy.labelsWith" -}}
 {{- $root := index . 0 -}}
 {{ include "netsy.selector" $root }}
@@ -59,7 +59,7 @@ helm.sh/chart: {{ include "netsy.labelValue" (printf "%s-%s" $root.Chart.Name $r
 {{- end }}
 {{- end -}}
 
-{{/* A version as a label may have it: no "+", at most 63 characters, a letter or digit at both ends. */}}
+{{/* A version as a valid label value: no "+", at most 63 characters, a letter or digit at both ends. */}}
 {{- define "netsy.labelValue" -}}
 {{ regexReplaceAll "[^A-Za-z0-9_.-]" . "_" | trunc 63 | trimAll "-_." }}
 {{- end -}}
@@ -72,7 +72,7 @@ app.kubernetes.io/component: {{ .component }}
 {{- end }}
 {{- end -}}
 
-{{/* Whether a workload's service account is the chart's to make: "true", or nothing. */}}
+{{/* Whether the chart creates a workload's service account: "true", or nothing. */}}
 {{- define "netsy.serviceAccountCreate" -}}
 {{- if dig "create" .root.Values.serviceAccount.create .values.serviceAccount -}}true{{- end -}}
 {{- end -}}
@@ -111,7 +111,7 @@ listed only if a disruption budget makes the nodes move one at a time.
 {{ toYaml $annotations }}
 {{- end -}}
 
-{{/* The part of a pod's spec that is the same for all: who it is and what it may do. */}}
+{{/* The part of a pod's spec that all workloads share, such as identity and privileges. */}}
 {{- define "netsy.podSpec" -}}
 serviceAccountName: {{ include "netsy.serviceAccount" . }}
 automountServiceAccountToken: false # Netsy doesn't talk to Kubernetes
