@@ -26,12 +26,16 @@ import (
 func TestKubeadmsManifest(t *testing.T) {
 	t.Parallel()
 	ctx, m, metrics := within(t), newMember(t, "cp-1", ""), testutil.FreeAddr(t)
+	patches := t.TempDir()
+	const grace = "\n  terminationGracePeriodSeconds: 120\n" // the patch in docs/guides/kubeadm.md
+	must(t, os.WriteFile(patches+"/etcd.yaml", []byte("spec:"+grace), 0o600))
 	config, pki := filepath.Join(m.dir, "kubeadm.yaml"), filepath.Join(m.dir, "pki")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
 localAPIEndpoint: {advertiseAddress: 10.0.0.21}
 nodeRegistration: {name: cp-1, criSocket: "unix:///none"}
+patches: {directory: %s}
 ---
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
@@ -39,7 +43,7 @@ kubernetesVersion: v1.34.3
 encryptionAlgorithm: ECDSA-P256
 certificatesDir: %s
 etcd: {local: {dataDir: %s}}
-`, pki, m.dataDir()), 0o600))
+`, patches, pki, m.dataDir()), 0o600))
 	kubeadm := func(phase string) string {
 		args := append(strings.Fields("init phase "+phase), "--config", config)
 		cmd := exec.CommandContext(ctx, tools.Path(t, "kubeadm@1.34"), args...)
@@ -51,9 +55,13 @@ etcd: {local: {dataDir: %s}}
 		return string(out)
 	}
 	kubeadm("certs all")
+	manifest := kubeadm("etcd local --dry-run")
+	if !strings.Contains(manifest, strings.TrimSpace(grace)) {
+		t.Errorf("kubeadm ignored the patch:\n%s", manifest)
+	}
 	here := strings.NewReplacer("https://127.0.0.1:2379,", "", "10.0.0.21:2379", m.clientAddr,
 		"10.0.0.21:2380", strings.TrimPrefix(m.peerAt, "http://"), "127.0.0.1:2381", metrics)
-	m.args = regexp.MustCompile(`--[a-z-]+=\S+`).FindAllString(here.Replace(kubeadm("etcd local --dry-run")), -1)
+	m.args = regexp.MustCompile(`--[a-z-]+=\S+`).FindAllString(here.Replace(manifest), -1)
 	m.start()
 	for _, probe := range []string{"/livez", "/readyz"} {
 		m.Await(ctx, "answers "+probe, func(ctx context.Context) error {
