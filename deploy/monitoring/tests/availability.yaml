@@ -152,7 +152,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'The bucket's contents prevent Netsy from starting'
+              summary: 'The bucket''s contents prevent Netsy from starting'
               description: 'Netsy prod (storage/prod-netsy): the elector can''t begin the cluster because of what it finds in the bucket. /readyz of the electors names the object and the next step.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclustercannotbegin'
       - {eval_time: 9m, alertname: NetsyClusterCannotBegin, exp_alerts: []}
@@ -200,7 +200,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The Netsy elector doesn''t hear a node'
+              summary: 'The Netsy elector can''t reach a node'
               description: 'Netsy prod (storage/prod-netsy): 1 of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they are deregistered.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable'
       - {eval_time: 12m, alertname: NetsyNodeUnreachable, exp_alerts: []}

@@ -159,7 +159,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Acknowledgements come too late for Netsy''s writes again and again'
+              summary: 'Netsy''s quorum writes time out repeatedly'
               description: 'Netsy prod (storage/prod-netsy): 14 times in 30 minutes acknowledgements didn''t come within replication.quorum_timeout, and writes went to object storage. A follower''s disk or the network to it is slow.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquorumfallbacks'
   - name: 'nodes come and go'

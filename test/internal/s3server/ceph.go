@@ -36,6 +36,7 @@ osd pool default pg num = 1
 osd pool default pg autoscale mode = off
 osd crush chooseleaf type = 0
 [mon]
+paxos propose interval = 0.05
 public addr = v2:%[2]s
 [osd]
 public addr = 127.0.0.1
@@ -47,6 +48,10 @@ memstore device bytes = 4294967296
 rgw data = %[1]s
 rgw frontends = beast endpoint=%[3]s tcp_nodelay=1
 rgw thread pool size = 32
+rgw gc max objs = 1
+rgw lc max objs = 1
+rgw data log num shards = 1
+rgw override bucket index max shards = 1
 `
 
 // Ceph runs Ceph's object gateway, with one monitor and one storage daemon that keeps its data in memory.
@@ -67,7 +72,7 @@ func Ceph(t testing.TB) *Server {
 	run(t, "ceph", conf, "osd", "new", osdUUID)
 	startDaemon("osd", osd)
 	run(t, "radosgw-admin", conf, "user", "create", "--uid=netsy", "--display-name=netsy", "--access-key="+AccessKey, "--secret="+SecretKey)
-	return start(t, "radosgw", dir, addr, []string{conf, "-f"}, nil)
+	return start(t, "radosgw", dir, addr, []string{conf, "-d"}, nil)
 }
 
 const osdUUID = "6e657473-7900-4000-8000-000000000001"
