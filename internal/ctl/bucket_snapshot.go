@@ -197,7 +197,7 @@ func (m *snapshotResult) create(ctx context.Context, b *clusterBucket, dir strin
 	})
 	switch {
 	case errors.Is(err, snapshot.ErrBase):
-		return fmt.Errorf("%w: netsyctl bucket verify says what can be done", err)
+		return fmt.Errorf("%w: netsyctl bucket verify shows the next step", err)
 	case err != nil:
 		return err
 	}

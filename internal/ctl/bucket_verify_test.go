@@ -149,7 +149,7 @@ func TestRestoreCommand(t *testing.T) {
 	for says, args := range map[string][]string{
 		"is too far back: you can go back as far as revision 5": {"--to-revision", "3", "--dry-run"},
 		"the newest moment that can be read is revision 17":     {"--to-revision", "18", "--dry-run"},
-		"up to where":                   {"--dry-run"},
+		"no restore point":              {"--dry-run"},
 		"give one of --to-revision and": {"--to-revision", "9", "--to-time", "2026-03-01T12:00:00Z", "--dry-run"},
 		`2026-03-01T12:00:00+01:00, with its zone (got "2026-03-01")`: {"--to-time", "2026-03-01", "--dry-run"},
 		"at least 1":         {"--to-revision", "0", "--dry-run"},

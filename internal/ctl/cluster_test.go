@@ -292,7 +292,7 @@ func TestClusterRecoverFromIllNode(t *testing.T) {
 	l.nodes["n2"].state.Tail.Revision = 1
 	out, err = l.run("", "recover")
 	l.wants(out, err, "", "revision 1 of epoch 4 (object log)")
-	if strings.Contains(out, "Mend") {
+	if strings.Contains(out, "Repair n") {
 		t.Errorf("the object log needs no mending:\n%s", out)
 	}
 }

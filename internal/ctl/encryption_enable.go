@@ -33,7 +33,7 @@ func runEncryptionEnable(c *cli.Context) error {
 		return err
 	}
 	if master == nil {
-		return wrongUse("which master key? name it with --encryption-key; netsyctl encryption generate makes one")
+		return wrongUse("no master key: pass one with --encryption-key; netsyctl encryption generate makes one")
 	}
 	ring, err := keyring.Confirm(c.Context, b.store, master)
 	if err != nil {

@@ -181,7 +181,7 @@ func TestExportEtcd(t *testing.T) {
 func TestImportFromWhere(t *testing.T) {
 	config, _ := emptyPlace(t)
 	for args, want := range map[string]string{
-		"":                                      "import from where?",
+		"":                                      "no source:",
 		"--snapshot a --from http://b":          "give one",
 		"--snapshot a --user b:c":               "--user is for a running server",
 		"--from old:2379":                       "https://old:2379",

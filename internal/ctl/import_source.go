@@ -31,7 +31,7 @@ type opener func(context.Context, *progress) (*etcdsnap.File, error)
 func etcdSource(c *cli.Context) (opener, error) {
 	path, from := c.String("snapshot"), c.String("from")
 	if (path == "") == (from == "") {
-		return nil, wrongUse("import from where? --snapshot names a file, --from a running server: give one (see %s --help)", c.Command.HelpName)
+		return nil, wrongUse("no source: --snapshot names a file, --from a running server: give one (see %s --help)", c.Command.HelpName)
 	}
 	if from != "" {
 		return liveEtcd(c, from)

@@ -86,7 +86,7 @@ func runRescue(c *cli.Context) (err error) {
 		return err
 	}
 	if (c.String("from-data-dir") == "") == (c.String("from-node") == "") {
-		return wrongUse("from which disk? give one of --from-data-dir and --from-node (see %s --help)", c.Command.HelpName)
+		return wrongUse("no source: give one of --from-data-dir and --from-node (see %s --help)", c.Command.HelpName)
 	}
 	jump, err := chosenJump(c)
 	if err != nil {

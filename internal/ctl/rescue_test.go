@@ -131,7 +131,7 @@ func TestRescueRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	for says, args := range map[string][]string{
-		"from which disk":      {"--dry-run"},
+		"no source":            {"--dry-run"},
 		"no destination":       {"--from-data-dir", garbage},
 		"there is no netsy.db": {"--dry-run", "--from-data-dir", t.TempDir()},
 		"not a database":       {"--dry-run", "--from-data-dir", garbage},

@@ -158,7 +158,7 @@ func restoreTarget(c *cli.Context) (replay.Moment, error) {
 	if isCopy, err := sourceIsCopy(c); isCopy || err != nil { // a copy defaults to its end, the usual choice after losing a region
 		return m, err
 	}
-	return m, wrongUse("up to where? give --at with a moment: %s", replay.MomentForms)
+	return m, wrongUse("no restore point: give --at with a moment: %s", replay.MomentForms)
 }
 
 // targetOf resolves a moment. "now" is the end of the history, even if a Primary's clock is ahead of this machine's.
@@ -209,7 +209,7 @@ func openDestination(c *cli.Context, flag string) (p destination, err error) {
 	}
 	// A rescue reads no bucket, and may go into one whose cluster is lost.
 	if source, err := chosen(c).Settings(); err == nil && c.Command.Name != "rescue" && inside(settings.Storage, source.Storage) {
-		return p, wrongUse("%s lies inside the cluster's own bucket and prefix, %s: choose a destination outside it", settings.Storage.URL(), source.Storage.URL())
+		return p, wrongUse("%s is inside the cluster's own bucket and prefix, %s: choose a destination outside it", settings.Storage.URL(), source.Storage.URL())
 	}
 	st, err := target.OpenStore(c.Context, settings.Storage.Open(), toFill(c))
 	return destination{bucket: &clusterBucket{store: st}, key: settings.Encryption.Key}, err

@@ -146,7 +146,7 @@ func (p *past) atMoment(sel query.Selection, flag string) (_ *undo.State, out pl
 	at := state.Read.At
 	switch {
 	case state.Read.TailErr != nil:
-		err = fmt.Errorf("%v may lie among the writes that are not in the bucket yet, and no node supplied them (%v): "+
+		err = fmt.Errorf("%v may be among the writes that are not in the bucket yet, and no node supplied them (%v): "+
 			"try again in a minute", to, state.Read.TailErr)
 	case state.Len() == 0 && !p.c.Bool("delete-new"):
 		err = fmt.Errorf("%v had no keys at %s: check the name, or leave out --%s to undo its latest deletion", sel, pointText(at), flag)

@@ -100,12 +100,12 @@ func (p *Plan) checkReplaced(ctx context.Context) error {
 		}
 		name := s.Namespace + "/" + s.kube.Name
 		if s.Kind == "secrets" {
-			p.warn("Secret %q was created anew, perhaps with other values. To get the old one back, save the new one, "+
+			p.warn("Secret %q was recreated, perhaps with other values. To get the old one back, save the new one, "+
 				"and run this again after: %s", name, command)
 		} else if volume, err := p.checkClaim(ctx, s); err != nil {
 			return err
 		} else if volume != "" {
-			p.warn("PersistentVolumeClaim %q was created anew, and the old data is on the volume %q. To get it back, pause whatever "+
+			p.warn("PersistentVolumeClaim %q was recreated, and the old data is on the volume %q. To get it back, pause whatever "+
 				"creates the claim, stop its Pods, and run this again after: %s", name, volume, command)
 		}
 	}

@@ -226,7 +226,7 @@ func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end reco
 	}
 	for _, ch := range b.Chunks {
 		if ch.Revision <= c.Origin {
-			r.add(Finding{Note, KindForeign, ch.Key, fmt.Sprintf("lies before the history that the cluster began with, at revision %d", c.Origin), "no node reads it; a bucket that was rebuilt keeps such chunks"})
+			r.add(Finding{Note, KindForeign, ch.Key, fmt.Sprintf("precedes the history that the cluster began with, at revision %d", c.Origin), "no node reads it; a bucket that was rebuilt keeps such chunks"})
 		}
 	}
 }

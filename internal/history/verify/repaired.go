@@ -26,7 +26,7 @@ func (v *verifier) downgradeRepaired(ctx context.Context, r *Report) error {
 	}
 	for _, s := range known.Lost {
 		if s.To > 0 {
-			r.add(Finding{Warning, KindGap, objectlog.ChunkPrefix, s.String() + " can't be restored, says the cluster's last check",
+			r.add(Finding{Warning, KindGap, objectlog.ChunkPrefix, s.String() + " can't be restored, according to the cluster's last check",
 				"later moments can; to restore one of these, use a copy of the bucket"})
 		}
 	}
