@@ -123,8 +123,8 @@ func (Compression) EnumDescriptor() ([]byte, []int) {
 	return file_netsy_datafile_v1_datafile_proto_rawDescGZIP(), []int{1}
 }
 
-// FileHeader is never compressed. Its crc, as that of every message here, is
-// CRC-64/ECMA over the message's encoding without the crc field.
+// FileHeader is never compressed. In every message of this file, crc is the CRC-64/ECMA of the message's encoding
+// without the crc field.
 type FileHeader struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Crc            uint64                 `protobuf:"varint,1,opt,name=crc,proto3" json:"crc,omitempty"`
@@ -137,7 +137,7 @@ type FileHeader struct {
 	Epoch          int64                  `protobuf:"varint,16,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	ChunkId        []byte                 `protobuf:"bytes,17,opt,name=chunk_id,json=chunkId,proto3" json:"chunk_id,omitempty"`
 	PurgedRevision int64                  `protobuf:"varint,18,opt,name=purged_revision,json=purgedRevision,proto3" json:"purged_revision,omitempty"`
-	// The remaining fields are those of an encrypted file, whose schema_version is 2.
+	// The remaining fields are set only in encrypted files (schema_version 2).
 	FirstRevision int64  `protobuf:"varint,19,opt,name=first_revision,json=firstRevision,proto3" json:"first_revision,omitempty"`
 	LastRevision  int64  `protobuf:"varint,20,opt,name=last_revision,json=lastRevision,proto3" json:"last_revision,omitempty"`
 	KeyId         []byte `protobuf:"bytes,21,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"`
@@ -282,7 +282,7 @@ func (x *FileHeader) GetTag() []byte {
 	return nil
 }
 
-// Record is one change of one key.
+// Record is one change to one key.
 type Record struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Crc            uint64                 `protobuf:"varint,1,opt,name=crc,proto3" json:"crc,omitempty"`
