@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// TestLayers holds the code against the drawing of the layers in architecture.md: every package is in the drawing,
-// everything in the drawing exists, and a package imports only from its own directory and from the layers below.
+// TestLayers checks the code against the layer diagram in architecture.md: every package is in the diagram, everything
+// in the diagram exists, and a package imports only from its own directory and from lower layers.
 func TestLayers(t *testing.T) {
 	layers := drawnLayers(t)
 	seen := map[string]bool{}
@@ -53,8 +53,7 @@ func TestLayers(t *testing.T) {
 	}
 }
 
-// drawnLayers returns the directories of each layer, the highest layer first. A directory stands for the packages
-// below it, too.
+// drawnLayers returns the directories of each layer, highest layer first. A directory includes its subpackages.
 func drawnLayers(t *testing.T) (layers [][]string) {
 	page, err := os.ReadFile("architecture.md")
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 	"unicode"
 )
 
-// Every relative link of every Markdown file leads to a file, and its anchor to a heading of it. Pages that other files name
-// (in an error text, a unit, an alert) are there, too. One such file is testdata/released-links.txt, so the links of
-// released versions keep arriving.
+// Every relative link in a Markdown file must point to an existing file and heading. So must references from other
+// files, such as error messages, units and alerts. These include testdata/released-links.txt, which keeps the links
+// printed by released versions working.
 func TestLinks(t *testing.T) {
 	repo := os.DirFS("..")
 	pages := map[string]*page{} // by path from the repository's root
@@ -49,14 +49,14 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// resolve says what is wrong with a link of a file, if anything is.
+// resolve returns an error if a link in file is broken.
 func resolve(repo fs.FS, pages map[string]*page, file, link string) error {
 	u, err := url.Parse(link)
 	if err != nil {
 		return err
 	}
 	if u.Scheme != "" || u.Host != "" {
-		return nil // somebody else's
+		return nil // an external link
 	}
 	to := file
 	if u.Path != "" {
@@ -71,7 +71,7 @@ func resolve(repo fs.FS, pages map[string]*page, file, link string) error {
 	return nil
 }
 
-// page is what a Markdown file links to and can be linked at.
+// page holds the links and anchors of a Markdown file.
 type page struct {
 	links   []string
 	anchors map[string]bool
@@ -119,7 +119,7 @@ func parse(text string) *page {
 	return p
 }
 
-// heads adds a heading's anchor; a second one of the same text gets "-1", the next "-2".
+// heads adds a heading's anchor. Duplicates get the suffixes "-1", "-2" and so on.
 func (p *page) heads(text string) {
 	a := anchor(text)
 	for n, base := 1, a; p.anchors[a]; n++ {
@@ -128,7 +128,8 @@ func (p *page) heads(text string) {
 	p.anchors[a] = true
 }
 
-// anchor is GitHub's: the text in lower case, of which letters, marks, digits, connectors and hyphens stay, and spaces become hyphens.
+// anchor returns GitHub's anchor for a heading. It lowercases the text, turns spaces into hyphens, and keeps only
+// letters, marks, digits, connectors and hyphens.
 func anchor(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -141,7 +142,7 @@ func anchor(text string) string {
 	}, linked.ReplaceAllString(text, "$1"))
 }
 
-// fenceOf is the run of ` or ~ with which a line opens or closes fenced code, or "".
+// fenceOf returns the run of ` or ~ with which line opens or closes a code block, or "".
 func fenceOf(line string) string {
 	line = strings.TrimSpace(line)
 	for _, c := range []string{"`", "~"} {
@@ -152,7 +153,7 @@ func fenceOf(line string) string {
 	return ""
 }
 
-// walk reads the repository's text files that may name pages; what is built or fetched isn't the repository's.
+// walk reads the repository's text files that may refer to pages, skipping build output and downloads.
 func walk(t *testing.T, repo fs.FS, read func(file, text string)) {
 	t.Helper()
 	err := fs.WalkDir(repo, ".", func(file string, d fs.DirEntry, err error) error {
@@ -182,7 +183,7 @@ func walk(t *testing.T, repo fs.FS, read func(file, text string)) {
 	}
 }
 
-// The anchors that GitHub makes.
+// Anchors must match those that GitHub generates.
 func TestAnchor(t *testing.T) {
 	for text, want := range map[string]string{
 		"A process ends, or doesn't start": "a-process-ends-or-doesnt-start",

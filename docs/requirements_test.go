@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// Go raises the modules of a program to the versions in Netsy's go.mod, whichever package the program imports, and
-// Kubernetes' modules work only in matching versions. So go.mod may require nothing newer than Kubernetes 1.34 does.
+// Importing any Netsy package upgrades a program's modules to at least the versions in Netsy's go.mod, and Kubernetes
+// modules work only in matching versions. So go.mod must not require anything newer than Kubernetes 1.34 does.
 func TestRequirementsLeaveKubernetesAlone(t *testing.T) {
 	file, err := os.ReadFile("../go.mod")
 	if err != nil {

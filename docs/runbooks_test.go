@@ -9,19 +9,20 @@ import (
 	"testing"
 )
 
-// People paste a page's commands into production, often in a hurry. So no page but the quick start, whose cluster is made
-// to be thrown away, has a command that kills or deletes, or that answers a safety question for them. A test that needs
-// one has it in its hidden steps: see test/guides/guide.
+// Readers paste commands into production, often in a hurry. So only the quick start, whose cluster is disposable, may
+// contain commands that kill, delete or skip a confirmation. Tests put such commands in their hidden steps; see
+// test/guides/guide.
 var destructive = regexp.MustCompile(`\b(p?kill|killall) +-|systemctl +kill|\brm +-|\b(shred|mkfs|wipefs|truncate|dd)\b +\S|` +
 	`\b(s3|storage) +(rm|rb|mv)\b|\bmv +/srv/|--delete\b|accept-data-loss.*--yes|--yes.*accept-data-loss|etcdctl\b.* del `)
 
-// A page that people open in trouble doesn't write to their data either, or overwrite a file to show what happens.
+// Runbooks also must not write to the reader's data, or overwrite a file as a demonstration.
 var (
 	runbooks = []string{"troubleshooting.md", "restore.md", "lost-disks.md", "lost-bucket.md", "something-is-lost.md", "tls.md", "health.md", "disk-space.md", "compactor.md", "replace-machine.md", "failure-scenarios.md"}
 	meddling = regexp.MustCompile(`\b(p?kill|killall|rm)\b|etcdctl\b.* (put|txn) |> */etc/|\bcp +\S*client\S*\.key +\S*node`)
 )
 
-// A guide has only what a person would type. Functions, and loops that wait, belong in the hidden steps of its test.
+// A guide contains only commands that a person would type. Functions and polling loops belong in its test's hidden
+// steps.
 var scripted = regexp.MustCompile(`^\w+\(\) *[{(]|\b(until|while) .*; *do\b|\bsleep \d|\|\| *(true|echo)\b|--retry\b`)
 
 func TestPagesAreSafeToPaste(t *testing.T) {

@@ -1,4 +1,4 @@
-// Package docs checks what the pages of this directory say of the code.
+// Package docs checks the pages in this directory against the code.
 package docs
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/quorum"
 )
 
-// rows are the tables of a page, row by row, without their heads.
+// rows returns the rows of all tables on a page, without their headers.
 func rows(t *testing.T, page string) (out [][]string) {
 	t.Helper()
 	b, err := os.ReadFile(page)
@@ -46,7 +46,7 @@ const (
 	quorumColumns = 6
 )
 
-// Every scenario and every guarantee names tests, and every test named is there, in the directory named.
+// Every scenario and guarantee names tests, and each of them exists in the stated directory.
 func TestRowsNameTests(t *testing.T) {
 	have := map[string]bool{} // dir/TestName
 	decl := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
@@ -86,7 +86,7 @@ func TestRowsNameTests(t *testing.T) {
 	}
 }
 
-// The numbers of voters are those of the election's rule.
+// The voter counts in the table must match the election rule.
 func TestQuorumTable(t *testing.T) {
 	number := func(s string) int {
 		t.Helper()

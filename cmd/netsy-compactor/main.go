@@ -1,5 +1,5 @@
-// Command netsy-compactor turns a cluster's object log into snapshots and frees what they
-// supersede. Any number may run; one works at a time.
+// Command netsy-compactor merges a cluster's object log into snapshots and frees the objects that they supersede. Any
+// number of compactors may run, but only one is active at a time.
 package main
 
 import (

@@ -10,7 +10,7 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// BenchmarkMicroBuffer is what gRPC does to encode one message of the follow stream, with 40 records of 1 KiB.
+// BenchmarkMicroBuffer measures gRPC's encoding of one follow stream message with 40 records of 1 KiB.
 func BenchmarkMicroBuffer(b *testing.B) {
 	records := slices.Repeat([][]byte{make([]byte, 1<<10)}, 40)
 	msg := &pb.FollowResponse{Message: &pb.FollowResponse_Append{Append: &pb.Append{Records: records}}}

@@ -1,5 +1,5 @@
-// Command netsy-node is a Netsy data node: it serves etcd's API to clients from a
-// local copy of the history whose home is object storage.
+// Command netsy-node is a Netsy data node. It serves etcd's API from a local copy of the history kept in object
+// storage.
 package main
 
 import (

@@ -5,7 +5,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-// namingCluster adds the process's cluster to the netsyctl commands that err advises.
+// withClusterFlags adds the flags that select the process's cluster to any netsyctl commands suggested in err.
 func namingCluster(err error, proc *config.Process) error {
 	return text.CompleteError(err, text.FixedFlags(proc.ClusterFlags()...))
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// A node in etcd's place. docs/replace-etcd.md is for its operators.
+// This file runs a node as a drop-in replacement for etcd. See docs/replace-etcd.md.
 
 // CalledAsEtcd reports whether the program was started under the name etcd, through a link or as a copy.
 func CalledAsEtcd() bool { return filepath.Base(os.Args[0]) == "etcd" }
@@ -115,7 +115,7 @@ func applyEtcdSettings(o *node.Options, c *etcdflags.Config) {
 	}
 	open := o.Listeners.Open
 	o.Listeners.Open = func() ([]node.Listener, error) {
-		if err := c.MarkDataDir(); err != nil { // only now, because a node that is refused must leave nothing
+		if err := c.MarkDataDir(); err != nil { // deferred until now, because a refused node must leave no files behind
 			return nil, fmt.Errorf("--data-dir: %w", err)
 		}
 		listeners, err := open()

@@ -22,10 +22,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
-// lookTimeout bounds checkNoOtherData, which asks a bucket only if the data directory holds other data.
+// dataCheckTimeout bounds checkNoOtherData, which contacts the bucket only if the data directory holds other data.
 const lookTimeout = 20 * time.Second
 
-// checkNoOtherData keeps a node in etcd's place from starting empty beside etcd's files, or beside its earlier bucket.
+// checkNoOtherData prevents a node that replaces etcd from starting an empty cluster while its data is still in etcd's
+// files or in a previously used bucket.
 func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
@@ -64,7 +65,7 @@ func bucketURL(p *config.Process) string {
 	return p.Cluster.Storage.FullURL(p.Bucket)
 }
 
-// adviseImport says how etcd's files in the directory member get into a bucket.
+// adviseImport returns instructions for importing etcd's files from the directory member into a bucket.
 func adviseImport(ctx context.Context, c *etcdflags.Config, member string) string {
 	p := c.Process
 	command := func(target ...string) string {
@@ -78,7 +79,7 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 	if p.Bucket == "" {
 		target = []string{"--config", p.ConfigFile}
 	}
-	if filled, _ := holdsHistory(ctx, p.Cluster.Storage, p.CredentialsDir); filled { // the import reports a bucket that fails
+	if filled, _ := holdsHistory(ctx, p.Cluster.Storage, p.CredentialsDir); filled { // the import will report any bucket error
 		path, query, _ := strings.Cut(bucketURL(p), "?")
 		if path = strings.TrimSuffix(path, "/"); p.Cluster.Storage.KeyPrefix == "" && p.Cluster.Storage.Provider != config.ProviderFile {
 			path += "-restored/netsy" // a cluster at a bucket's root leaves no prefix free
@@ -92,7 +93,7 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 		"Then move %s away on every member", command(target...), member)
 }
 
-// isHome reports whether a directory is a bucket with data that has not been moved elsewhere.
+// isActiveBucket reports whether dir is a bucket whose data has not been moved elsewhere.
 func isHome(ctx context.Context, dir string) bool {
 	s := config.Storage{Provider: config.ProviderFile, BucketName: dir}
 	if filled, _ := holdsHistory(ctx, s, ""); !filled {
@@ -102,7 +103,8 @@ func isHome(ctx context.Context, dir string) bool {
 	return err == nil && !slices.Contains([]bucket.Kind{bucket.Copy, bucket.MoveTarget, bucket.Retired}, bucket.Inspect(ctx, st).Kind())
 }
 
-// holdsHistory reports whether a cluster has begun in a bucket, or has a snapshot there to begin with. It creates no directory.
+// holdsHistory reports whether a bucket contains a cluster, or a snapshot to start one from. It never creates a
+// directory.
 func holdsHistory(ctx context.Context, s config.Storage, credentialsDir string) (bool, error) {
 	cfg := s.Open()
 	if cfg.CredentialsDir = credentialsDir; cfg.MissingDir() {

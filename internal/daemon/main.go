@@ -1,5 +1,5 @@
-// Package daemon makes programs of the servers in package server. It holds what belongs to a whole process: the command
-// line, the environment, signals, the sockets of the service manager, and the exit status.
+// Package daemon runs the servers of package server as standalone programs. It handles process-wide concerns: the
+// command line, the environment, signals, socket activation and the exit status.
 package daemon
 
 import (
@@ -28,16 +28,16 @@ import (
 
 // Program is the command line of a server.
 type Program struct {
-	Settings           config.Program // which settings it has
+	Settings           config.Program // selects the program's settings
 	Usage, Description string
-	Flags              []cli.Flag // beside its settings
+	Flags              []cli.Flag // flags in addition to the settings
 	Run                func(*cli.Context, server.Options) error
 }
 
-// Exit statuses. A service manager may start a process again that ended with StatusFailure:
-// what it needs may be there the next time. StatusConfig, sysexits' EX_CONFIG, says that it
-// would fail in the same way until somebody changes a setting or the cluster file. StatusDiskNeeded,
-// EX_TEMPFAIL, says that a node has stopped, and that the cluster may still need its data directory.
+// Exit statuses. After StatusFailure a service manager may restart the process, because the failure may be transient.
+// StatusConfig (EX_CONFIG in sysexits) means that a restart will fail the same way until a setting or the cluster file
+// is changed. StatusDiskNeeded (EX_TEMPFAIL) means that the node has stopped, but the cluster may still need its data
+// directory.
 const (
 	StatusOK         = 0
 	StatusFailure    = 1
@@ -45,8 +45,8 @@ const (
 	StatusConfig     = 78
 )
 
-// statusOf is the exit status after err. Mistakes in the configuration count only if time
-// can't mend any of them: files that others deliver, certificates above all, may come later.
+// statusOf returns the exit status for err. Configuration problems yield StatusConfig only if at least one is
+// permanent, because externally provisioned files, especially certificates, may arrive later.
 func statusOf(err error) int {
 	var problems config.Problems
 	switch {
@@ -62,8 +62,8 @@ func statusOf(err error) int {
 	return StatusFailure
 }
 
-// Main runs p with the process's arguments until it ends or SIGINT or SIGTERM comes,
-// and returns the exit status. A second signal kills.
+// Main runs p with the process's arguments until it finishes or receives SIGINT or SIGTERM, and returns the exit
+// status. A second signal kills the process.
 func Main(p Program) int {
 	ctx, stop := begin()
 	defer stop()
@@ -74,7 +74,7 @@ func Main(p Program) int {
 	return statusOf(err)
 }
 
-// begin prepares the process, and returns a context that ends with the first SIGINT or SIGTERM.
+// initProcess prepares the process, and returns a context that is cancelled by the first SIGINT or SIGTERM.
 func begin() (context.Context, context.CancelFunc) {
 	flags.CleanEnvironment()
 	limitHeap(memory.Physical())
@@ -83,7 +83,7 @@ func begin() (context.Context, context.CancelFunc) {
 	return ctx, stop
 }
 
-// run runs p. An error that comes before its action is one of the flags.
+// run runs p. An error before the action starts is a flag error, and is reported as a misconfiguration.
 func (p Program) run(ctx context.Context, args []string) error {
 	begun := false
 	err := p.app(func() { begun = true }).RunContext(ctx, args)
@@ -101,7 +101,7 @@ func (p Program) app(begins func()) *cli.App {
 		CustomAppHelpTemplate: "{{.Metadata.help}}",
 		Metadata:              map[string]any{"help": p.help(all)},
 		HideHelpCommand:       true,
-		// One message, as for any other mistake.
+		// Print a single message, as for any other error, instead of the full usage.
 		OnUsageError: func(c *cli.Context, err error, _ bool) error {
 			return fmt.Errorf("%w%s (see --help)", err, flags.Hint(err, c.App.Flags))
 		},
@@ -147,13 +147,13 @@ func (p Program) serve(c *cli.Context, proc *config.Process) error {
 	return p.Run(c, server.Options{Settings: proc, Logger: log, Manager: manager, Profiles: profiles(proc)})
 }
 
-// logged is an error that whoever reads it has been told already.
+// logged wraps an error that has already been logged and must not be printed again.
 type logged struct{ err error }
 
 func (l *logged) Error() string { return l.err.Error() }
 func (l *logged) Unwrap() error { return l.err }
 
-// strayArgument refuses what nobody reads. All that follows an argument, flags too, would be lost.
+// strayArgument returns the error for a positional argument. Accepting one would silently drop all flags after it.
 func strayArgument(program config.Program, arg string) error {
 	if _, err := flags.Bool(arg); err == nil {
 		return fmt.Errorf("unexpected argument %q: a flag that is true or false is written with an equals sign, such as --with-elector=%s", arg, arg)
@@ -161,7 +161,7 @@ func strayArgument(program config.Program, arg string) error {
 	return fmt.Errorf("unexpected argument %q: %s has flags only (see --help)", arg, program)
 }
 
-// examine is --validate and --check. err is of the settings.
+// validate implements --validate and --check. err is the error from resolving the settings.
 func (p Program) examine(c *cli.Context, proc *config.Process, err error) error {
 	for _, w := range proc.Warnings {
 		fmt.Fprintln(c.App.Writer, "warning:", w)

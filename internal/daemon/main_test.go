@@ -19,7 +19,7 @@ func TestExitStatus(t *testing.T) {
 		{nil, StatusOK},
 		{errors.New("any"), StatusFailure},
 		{fmt.Errorf("wrapped: %w", node.ErrDiskNeeded), StatusDiskNeeded},
-		{errors.Join(&server.Misconfigured{Err: errors.New("revoked")}, node.ErrDiskNeeded), StatusConfig}, // a restart would let it in again
+		{errors.Join(&server.Misconfigured{Err: errors.New("revoked")}, node.ErrDiskNeeded), StatusConfig}, // a restart would readmit the revoked node
 		{config.Problems{wrong}, StatusConfig},
 		{config.Problems{missing}, StatusFailure},
 		{config.Problems{missing, wrong}, StatusConfig},

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// RunNode runs a node that has the process to itself, until ctx ends, the node goes to sleep, or it can't go on.
+// RunNode runs a node that owns its process, until ctx is done or the node sleeps or fails.
 func RunNode(ctx context.Context, o server.Options) (err error) {
 	if err := keepTemporaryFilesIn(o.Settings.DataDir); err != nil {
 		return err
@@ -25,19 +25,20 @@ func RunNode(ctx context.Context, o server.Options) (err error) {
 		return err
 	}
 	err = server.RunNode(ctx, o)
-	// A socket of the service manager is closed by now, so the manager has to restart that node.
+	// An inherited socket is closed by now, so a socket-activated node must be restarted by the service manager.
 	for errors.Is(err, node.ErrReload) && ctx.Err() == nil && o.Sockets.Client == nil {
 		o.Logger.Warn("starting again, to load a new copy from the bucket", "event", logevent.CopyReloading, "reason", err)
 		err = server.RunNode(ctx, o)
 	}
 	if err == nil && errors.Is(context.Cause(ctx), errAsleep) {
-		_ = o.Manager.Status(errAsleep.Error()) // only people read it
+		_ = o.Manager.Status(errAsleep.Error()) // informational only
 	}
 	return err
 }
 
-// keepTemporaryFilesIn has SQLite sort large results in dir, unless the operator has named another place. In a container
-// the data directory may be the only writable one. SQLite reads the variable once, when it opens its first file.
+// keepTemporaryFilesIn makes SQLite spill large sorts to dir, unless the operator has chosen another directory. In a
+// container, the data directory may be the only writable one. SQLite reads the variable once, when it opens its first
+// file.
 func keepTemporaryFilesIn(dir string) error {
 	const variable = "SQLITE_TMPDIR"
 	if os.Getenv(variable) != "" {

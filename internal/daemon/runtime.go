@@ -12,18 +12,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-// Everything here changes the whole process, so a program that embeds Netsy must not get it. Even the import of
-// net/http/pprof does: it adds routes to http.DefaultServeMux.
+// This file changes process-wide state, so it must stay out of programs that embed Netsy. Even importing net/http/pprof
+// has a global effect: it adds routes to http.DefaultServeMux.
 
-// limitHeap makes Go collect garbage before the kernel kills the container. Any GOMEMLIMIT, also "off", takes precedence.
+// limitHeap makes Go collect garbage before the kernel kills the container. Any GOMEMLIMIT, including "off", takes
+// precedence.
 func limitHeap(physical memory.Limit) {
 	if limit := physical.ForGo(); limit > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(limit)
 	}
 }
 
-// profiles starts to sample waits, and returns the handler of /debug/pprof/. It returns nil unless the settings ask for
-// profiles and have a port for them. The command line is not served, because it may hold secrets.
+// profiles enables mutex and block profiling, and returns the handler for /debug/pprof/. It returns nil unless
+// profiling is enabled and there is a health port. The cmdline endpoint is omitted, because the command line may
+// contain secrets.
 func profiles(p *config.Process) http.Handler {
 	if p.EnablePprof != "true" || p.BindHealth == "" {
 		return nil

@@ -19,14 +19,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// A lone node can stop while no client is connected. The service manager then listens at the client port, and starts
-// the node with the next connection. docs/guides/sleep.md is for its operators.
+// A single node can stop while no client is connected. The service manager then listens on the client port, and starts
+// the node on the next connection. See docs/guides/sleep.md.
 
-// handed returns the socket that the service manager has opened for this process, by the protocol of
-// sd_listen_fds(3); nil: none.
+// inheritedSocket returns the socket that the service manager passed to this process as described in sd_listen_fds(3),
+// or nil if there is none.
 func handed() (*os.File, error) {
 	if os.Getenv("LISTEN_PID") != strconv.Itoa(os.Getpid()) {
-		return nil, nil // they would be another process's
+		return nil, nil // any sockets are meant for another process
 	}
 	if n := os.Getenv("LISTEN_FDS"); n != "1" {
 		return nil, fmt.Errorf("the service manager hands over %s sockets, and a node takes one, its client port: leave one ListenStream= in netsy-node.socket", n)
@@ -35,7 +35,7 @@ func handed() (*os.File, error) {
 	return os.NewFile(first, "the service manager's socket"), nil
 }
 
-// listenerOf makes a listener of a socket, which must be at bind, NETSY_BIND_CLIENT.
+// listenerOf converts a socket to a listener. Its address must match bind, the value of NETSY_BIND_CLIENT.
 func listenerOf(f *os.File, bind string) (*net.TCPListener, error) {
 	defer f.Close()
 	l, err := net.FileListener(f)
@@ -48,10 +48,10 @@ func listenerOf(f *os.File, bind string) (*net.TCPListener, error) {
 	return l.(*net.TCPListener), nil
 }
 
-// checkSocket refuses a socket at which the node would serve where bind doesn't allow it to. If bind names no host, the
-// socket may be on any interface, or on all.
+// checkSocket returns an error if the socket's address is not allowed by bind. If bind has no host, any interface is
+// allowed.
 func checkSocket(addr net.Addr, bind string) error {
-	host, port, _ := net.SplitHostPort(bind) // checked
+	host, port, _ := net.SplitHostPort(bind) // already validated
 	if tcp, ok := addr.(*net.TCPAddr); ok && strconv.Itoa(tcp.Port) == port {
 		if host == "" {
 			return nil
@@ -68,7 +68,8 @@ func checkSocket(addr net.Addr, bind string) error {
 		"give ListenStream= in netsy-node.socket the same address and port", addr, bind)
 }
 
-// mayNotSleep says why a node with these settings could stop but wouldn't come back, or wouldn't be all that goes on.
+// checkSleepSettings returns an error if sleep is enabled but nothing would restart the node, or a separate elector
+// would keep running.
 func mayNotSleep(after time.Duration, handed, withElector bool) error {
 	switch {
 	case after == 0:
@@ -81,8 +82,8 @@ func mayNotSleep(after time.Duration, handed, withElector bool) error {
 	return nil
 }
 
-// clientPort takes over the client port from the service manager, if it has it. On a node that is to sleep, rest is
-// called when nobody has been connected for so long, and says whether the node stops.
+// clientPort returns the client listener inherited from the service manager, or nil if there is none. If sleep is
+// enabled, rest is called after each idle period, and reports whether the node is stopping.
 func clientPort(p *config.Process, withElector bool, rest func() bool) (net.Listener, error) {
 	f, err := handed()
 	if err == nil {
@@ -97,7 +98,7 @@ func clientPort(p *config.Process, withElector bool, rest func() bool) (net.List
 	l, err := listenerOf(f, p.BindClient)
 	switch {
 	case errors.As(err, new(*net.DNSError)):
-		return nil, err // the name may be known at the next start
+		return nil, err // the name may resolve at the next start
 	case err != nil:
 		return nil, &server.Misconfigured{Err: err}
 	}
@@ -107,10 +108,11 @@ func clientPort(p *config.Process, withElector bool, rest func() bool) (net.List
 	return newQuietListener(l, p.Sleep(), rest), nil
 }
 
-// quietListener notices that nobody has been connected for a while.
+// idleListener detects that no client has been connected for a given time.
 //
-// The deadline of Accept is the timer. Nobody is accepted after it, so that a connection which comes at that moment
-// waits in the socket, which the service manager keeps, and is answered after the next start.
+// It uses the deadline of Accept as its timer, and accepts nothing once the node has decided to stop. A connection that
+// arrives at that moment stays in the socket's backlog, which the service manager keeps open, and is served after the
+// next start.
 type quietListener struct {
 	*net.TCPListener
 	after  time.Duration
@@ -128,7 +130,7 @@ func newQuietListener(l *net.TCPListener, after time.Duration, rest func() bool)
 	return q
 }
 
-// Accept has one caller at a time.
+// Accept must not be called concurrently.
 func (l *quietListener) Accept() (net.Conn, error) {
 	for {
 		l.count(0)
@@ -147,7 +149,7 @@ func (l *quietListener) Accept() (net.Conn, error) {
 	}
 }
 
-// count notes connections that come or go. As long as there is one, Accept has no deadline.
+// count adds n to the number of open connections. Accept has a deadline only while that number is zero.
 func (l *quietListener) count(n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -175,7 +177,7 @@ func (c *quietConn) Close() error {
 
 var errAsleep = errors.New("asleep: the next client starts this node")
 
-// rests reports whether n, to which no client is connected, is stopped.
+// trySleep stops the idle node n unless it is still needed, and reports whether it did.
 func rests(n *node.Node, stop context.CancelCauseFunc, log hclog.Logger) bool {
 	if why := n.KeepAwakeReason(); why != "" {
 		log.Info("no client is connected, but the node is needed", "event", logevent.NodeKeptAwake, "reason", why)

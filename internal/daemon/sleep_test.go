@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// opened listens as a service manager does, and returns its end and a file of the socket for the node.
+// opened opens a socket as a service manager would. It returns the manager's listener and a file to pass to the node.
 func opened(t *testing.T) (*net.TCPListener, *os.File) {
 	t.Helper()
 	l, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -24,8 +24,8 @@ func opened(t *testing.T) (*net.TCPListener, *os.File) {
 	return l, f
 }
 
-// TestConnectsAsItSleeps: clients that come in the very moment in which the node decides aren't lost: either the node
-// stays and accepts them, or all of them are there for the next start.
+// Clients that connect just as the node decides whether to sleep are not lost: either the node stays up and accepts
+// them, or they all remain queued for the next start.
 func TestConnectsAsItSleeps(t *testing.T) {
 	for _, sleeps := range []bool{false, true} {
 		manager, f := opened(t)
@@ -47,7 +47,7 @@ func TestConnectsAsItSleeps(t *testing.T) {
 			}
 			select {
 			case decided <- struct{}{}:
-			default: // it decides again, as this test was held up
+			default: // the test was delayed, so the idle timer fired again
 			}
 			return sleeps
 		})
@@ -80,7 +80,7 @@ func TestConnectsAsItSleeps(t *testing.T) {
 	}
 }
 
-// TestHanded takes a socket only if it is for this process, and its client port.
+// A socket is inherited only if it is meant for this process and is its client port.
 func TestHanded(t *testing.T) {
 	for env, says := range map[[2]string]string{
 		{}: "", {"1", "1"}: "", {strconv.Itoa(os.Getpid()), "2"}: "hands over 2 sockets",

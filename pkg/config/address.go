@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// ports are the pairs of a bound address and the one told to others.
+// ports pairs each listen address with its advertised address.
 var ports = []struct {
-	bind, advertise string // flags; advertise may be none
+	bind, advertise string // flag names; advertise may be empty
 }{
 	{"bind-client", "advertise-client"}, {"bind-peer", "advertise-peer"},
 	{"bind-election", "advertise-election"}, {"bind-health", ""},
@@ -39,10 +39,10 @@ func (r *resolver) checkAddresses() {
 	r.checkListeners(bound)
 }
 
-// clash returns the flag whose listener would be in the way of one more.
+// clash returns the flag whose address conflicts with host and port, or "" if there is none.
 func clash(bound map[string]string, host, port string) string {
 	if port == "0" {
-		return "" // each gets a free one
+		return "" // the kernel assigns a free port
 	}
 	for addr, flag := range bound {
 		h, p, _ := net.SplitHostPort(addr) // made by JoinHostPort
@@ -64,7 +64,7 @@ func (r *resolver) advertise(bind, flag, boundPort string) {
 	}
 }
 
-// defaultAdvertise uses the host that was bound if that is one, else the machine's name.
+// defaultAdvertise advertises the bound host, or the machine's name if the bound host is a wildcard.
 func (r *resolver) defaultAdvertise(bind, flag, port string, value *string) {
 	if r.bad[bind] {
 		return // its port is not known
@@ -73,7 +73,7 @@ func (r *resolver) defaultAdvertise(bind, flag, port string, value *string) {
 		r.add(flag, "must be given, because %s has port 0", settingOf(bind).label())
 		return
 	}
-	host, _, _ := net.SplitHostPort(*settingOf(bind).at(r.process)) // checked before
+	host, _, _ := net.SplitHostPort(*settingOf(bind).at(r.process)) // already validated
 	if wildcard(host) {
 		name, err := r.hostname()
 		if err != nil || name == "" {
@@ -91,7 +91,7 @@ func wildcard(host string) bool {
 	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
-// splitBind takes apart an address to listen on: [host]:port, port 0 for any.
+// splitBind splits a listen address of the form [host]:port. Port 0 selects any free port.
 func splitBind(addr string) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(addr)
 	if err != nil {
@@ -103,8 +103,7 @@ func splitBind(addr string) (host, port string, err error) {
 	return host, port, nil
 }
 
-// ValidateAdvertise checks an address that others are told to connect to: a host
-// that means something elsewhere, and a port.
+// ValidateAdvertise checks that an advertised address has a port, and a host that is not empty or a wildcard.
 func ValidateAdvertise(addr string) error {
 	if strings.Contains(addr, "://") {
 		return fmt.Errorf("must be host:port without a scheme (got %q)", addr)

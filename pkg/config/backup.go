@@ -13,7 +13,8 @@ var backupSettings = []setting{
 		doc: "A second bucket, in which the compactor keeps a copy; on a node, the compactor that runs in it. Written as NETSY_BUCKET is."},
 }
 
-// ParseSecondBucket is ParseBucket for a bucket that is to hold a copy of first. It refuses one that overlaps with first.
+// ParseSecondBucket is like ParseBucket, for a bucket that will hold a copy of first. It returns an error if the two
+// overlap.
 func ParseSecondBucket(bucketURL string, first Storage) (Storage, error) {
 	s, err := ParseBucket(bucketURL)
 	a, b := s.URL()+"/", first.URL()+"/"
@@ -23,8 +24,8 @@ func ParseSecondBucket(bucketURL string, first Storage) (Storage, error) {
 	return s, err
 }
 
-// backupBucket refuses a relative path, which would name another directory in each process. The URL itself is checked
-// together with the section "storage".
+// backupBucket rejects a relative path, which could resolve differently in each process. The URL itself is validated
+// along with the "storage" section.
 func backupBucket(s string) error {
 	if s != "" && !schemeForm.MatchString(s) && !filepath.IsAbs(s) {
 		return errors.New("must be " + bucketForms + ", with an absolute path")
@@ -39,7 +40,7 @@ func (c *Cluster) checkBackup(add addFunc) {
 	}
 }
 
-// checkBackup lets the process's own setting replace that of the cluster file.
+// checkBackup validates --backup-bucket, which overrides the cluster file.
 func (r *resolver) checkBackup() {
 	p := r.process
 	if p.BackupBucket == "" || p.Cluster == nil {

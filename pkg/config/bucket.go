@@ -19,26 +19,25 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// DefaultClusterID is the cluster_id of a new cluster that is named by its bucket alone.
+// DefaultClusterID is the cluster_id of a new cluster that is configured with only a bucket.
 const DefaultClusterID = "netsy"
 
 const bucketForms = "s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX or a directory"
 
-// bucketOptions are the fields of the section "storage" that a bucket's URL may have in its query.
+// bucketOptions lists the "storage" fields that can be set in the query of a bucket URL.
 var bucketOptions = []string{"endpoint", "region", "path_style", "profile", "class", "encryption", "kms_key_id"}
 
-// schemeForm matches a URL's scheme, also where the slashes after it were mistyped.
+// schemeForm matches a URL scheme, even if the slashes after it are mistyped.
 var schemeForm = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+]*)(:/*|//)`)
 
-// ParseBucket returns the storage settings that a bucket's URL stands for: s3://bucket/prefix, gs://bucket/prefix,
+// ParseBucket converts a bucket URL to storage settings. It accepts s3://bucket/prefix, gs://bucket/prefix,
 // azblob://container/prefix, file:///directory, or the path of a directory. The query may set endpoint, region,
 // path_style, profile, class, encryption and kms_key_id, as in the cluster file.
 //
-// Without an endpoint in the query, S3's comes from AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or endpoint_url in the AWS
-// profile. With an endpoint that isn't Amazon's, path_style is true unless the query says otherwise, because most
-// compatible servers need it.
+// The S3 endpoint defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or endpoint_url in the AWS profile. For a
+// non-Amazon endpoint, path_style defaults to true, because most compatible servers need it.
 //
-// An error reads well after the name of the flag that gave the URL.
+// Error messages are phrased to follow the name of the flag that supplied the URL.
 func ParseBucket(bucketURL string) (Storage, error) {
 	c := Defaults()
 	err := c.setBucket(flags.Clean(bucketURL))
@@ -53,9 +52,9 @@ func ParseBucket(bucketURL string) (Storage, error) {
 	return c.Storage, nil
 }
 
-// ForBucket returns the cluster that a bucket's URL stands for: the defaults, with DefaultClusterID and the profile
-// APIEtcd. If file isn't empty, it names a cluster file that overrides them. That file needs no field, and must not name
-// another bucket. An error is Problems.
+// ForBucket returns the cluster configuration for a bucket URL: the defaults, with DefaultClusterID and the APIEtcd
+// profile. If file isn't empty, it names a cluster file that overrides them. That file has no required fields, and must
+// not name a different bucket. Any error has type Problems.
 func ForBucket(bucketURL, file string) (*Cluster, error) {
 	storage, err := ParseBucket(bucketURL)
 	if err != nil {
@@ -79,7 +78,8 @@ func ForBucket(bucketURL, file string) (*Cluster, error) {
 	return c, nil
 }
 
-// InBucketTerms rewrites a message that names fields of the cluster file for somebody who gave only a bucket's URL.
+// InBucketTerms replaces cluster file fields in a message with their --bucket equivalents, for users who have no
+// cluster file.
 func InBucketTerms(message string) string {
 	return strings.NewReplacer(
 		"storage.bucket_name", "--bucket", "storage.key_prefix", "the prefix in --bucket", "storage.endpoint", "--bucket's ?endpoint=",
@@ -96,8 +96,8 @@ func (s Storage) URL() string {
 	return strings.TrimSuffix(scheme+"://"+s.BucketName+"/"+s.KeyPrefix, "/")
 }
 
-// FullURL completes given, the URL that s was parsed from, with what the environment has supplied: the working
-// directory, or S3's endpoint.
+// FullURL makes given, the URL that s was parsed from, independent of the environment by adding the working directory
+// or the S3 endpoint.
 func (s Storage) FullURL(given string) string {
 	if s.Provider == ProviderFile {
 		return filepath.Join(s.BucketName, s.KeyPrefix)
@@ -148,7 +148,7 @@ func (c *Cluster) setBucket(text string) error {
 }
 
 func (s *Storage) setDirectory(path string) error {
-	if rest, ok := strings.CutPrefix(path, "~/"); ok { // a shell leaves --bucket=~/dir as it is
+	if rest, ok := strings.CutPrefix(path, "~/"); ok { // shells don't expand the tilde in --bucket=~/dir
 		home, err := os.UserHomeDir()
 		if err != nil {
 			return fmt.Errorf("begins with ~, but %w", err)

@@ -41,8 +41,8 @@ func keyPrefix(s string) error {
 
 var classForm = regexp.MustCompile(`^[A-Za-z0-9_]*$`)
 
-// storageClass refuses classes whose objects must be restored before a read;
-// others are the provider's to know, S3-compatible servers have their own.
+// storageClass rejects classes whose objects must be restored before they can be read. Other names are left for the
+// provider to validate, because S3-compatible servers define their own.
 func storageClass(s string) error {
 	switch {
 	case s == "GLACIER" || s == "DEEP_ARCHIVE":
@@ -69,16 +69,16 @@ func endpoint(s string) error {
 	return nil
 }
 
-// bucketSchemes are those of buckets' URLs, as the providers' own tools write them.
+// bucketSchemes maps URL schemes, as used by the providers' own tools, to providers.
 var bucketSchemes = map[string]string{"s3": ProviderS3, "gs": ProviderGCS, "azblob": ProviderAzure, "file": ProviderFile}
 
-// takeBucketURL takes apart a bucket that is written as a URL, s3://bucket/prefix.
+// takeBucketURL splits a BucketName of the form s3://bucket/prefix into the name and the key prefix.
 func (s *Storage) takeBucketURL() error {
 	scheme, rest, _ := strings.Cut(s.BucketName, "://")
 	provider := bucketSchemes[scheme]
 	switch {
 	case provider == "" || scheme == s.BucketName:
-		return nil // a name, or for others to refuse
+		return nil // a plain name, or an invalid one that a later check rejects
 	case provider != s.Provider:
 		return fmt.Errorf("is of provider %q, but storage.provider is %q (got %q)", provider, s.Provider, s.BucketName)
 	case provider == ProviderFile:

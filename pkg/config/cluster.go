@@ -1,10 +1,9 @@
-// Package config reads what Netsy's processes are told: the cluster file (JSONC,
-// the same everywhere in a cluster) and each process's own environment or flags.
+// Package config loads Netsy's configuration: the cluster file, which is JSONC and identical across a cluster, and each
+// process's own environment variables and flags.
 //
-// Every setting is one entry of a table (fields.go, settings.go) with its default,
-// limits and explanation. Parsing, validation, command-line flags, the reference in
-// docs/configuration.md and `netsyctl config explain` all come from these tables.
-// Reading never stops at the first mistake: all are reported at once, as Problems.
+// Every setting is an entry in a table (fields.go, settings.go) with its default, limits and description. Parsing,
+// validation, command-line flags, docs/configuration.md and `netsyctl config explain` are all derived from these
+// tables. Validation doesn't stop at the first error, but reports all errors together as Problems.
 package config
 
 import (
@@ -13,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
-// Cluster is the content of the cluster file. Field comments are in fields.go.
+// Cluster is the content of the cluster file. Its fields are documented in docs/configuration.md.
 type Cluster struct {
 	ClusterID           string
 	Storage             Storage
@@ -24,13 +23,13 @@ type Cluster struct {
 	Snapshot            Snapshot
 	Backup              Backup
 	Encryption          Encryption
-	CompactionInterval  time.Duration // 0: never
-	CompactionRetention time.Duration // 0: as EtcdAPI has it
+	CompactionInterval  time.Duration // 0 disables automatic compaction
+	CompactionRetention time.Duration // 0 selects the default for EtcdAPI
 	EtcdAPI             string        // APIKubernetes or APIEtcd
-	QuotaMB             int           // 0: none
+	QuotaMB             int           // 0 means no quota
 }
 
-// Storage says where the object storage is.
+// Storage configures the object storage.
 type Storage struct {
 	Provider   string // ProviderS3, ProviderGCS, ProviderAzure or ProviderFile
 	BucketName string // for ProviderFile: an absolute directory
@@ -44,19 +43,19 @@ type Storage struct {
 	Profile    string
 }
 
-// Backup says where a copy of the bucket is kept.
+// Backup configures a copy of the bucket.
 type Backup struct {
-	Bucket string // a URL, see ParseBucket; empty: nowhere
+	Bucket string // a URL (see ParseBucket); empty disables the copy
 }
 
-// Elector holds the rules of elections.
+// Elector configures elections.
 type Elector struct {
 	DegradationCount      int
 	DeregistrationTimeout time.Duration
 	PrimaryPriorTimeout   time.Duration
 }
 
-// Replication holds the rules of the quorum path.
+// Replication configures quorum commits.
 type Replication struct {
 	Quorum           int // QuorumMajority, 0 (object storage only), or acks needed
 	DegradationCount int
@@ -64,33 +63,34 @@ type Replication struct {
 	ChunkBuffer      ChunkBuffer
 }
 
-// ChunkBuffer says when committed records go to the object log.
+// ChunkBuffer configures when committed records are flushed to the object log.
 type ChunkBuffer struct {
 	ThresholdSizeMB     int
-	ThresholdAgeMinutes int // 0: five seconds
+	ThresholdAgeMinutes int // 0 means five seconds
 }
 
-// Durability says how often writes are committed, and which losses are accepted.
+// Durability configures how often writes are committed, and which data losses are accepted.
 type Durability struct {
-	Window          time.Duration // 0: nothing
-	AcceptLossAfter time.Duration // 0: an operator accepts the loss
-	CommitInterval  time.Duration // 0: as soon as they come
+	Window          time.Duration // 0 allows no loss
+	AcceptLossAfter time.Duration // 0 waits for an operator to accept the loss
+	CommitInterval  time.Duration // 0 commits immediately
 
-	AcceptQuorumLossAfter time.Duration // like AcceptLossAfter, for the disks of most voters
+	AcceptQuorumLossAfter time.Duration // like AcceptLossAfter, for the disks of a majority of voters
 }
 
-// Snapshot says when the compactor writes one, and what it keeps. A threshold of 0 is off.
+// Snapshot configures when the compactor writes snapshots, and how much history it retains. A threshold of 0 is
+// disabled.
 type Snapshot struct {
 	ThresholdRecords    int
 	ThresholdSizeMB     int
 	ThresholdAgeMinutes int
 	Retention           time.Duration
 	Keep                int
-	RestoreWindow       time.Duration // 0: none
-	KeepDaily           int           // 0: none
+	RestoreWindow       time.Duration // 0 disables the window
+	KeepDaily           int           // 0 disables daily snapshots
 }
 
-// Values of the fields that choose among a few.
+// Values of the enumerated fields.
 const (
 	ProviderS3    = open.ProviderS3
 	ProviderGCS   = open.ProviderGCS
@@ -103,14 +103,14 @@ const (
 	APIKubernetes = "kubernetes"
 	APIEtcd       = "etcd"
 
-	// QuorumMajority: floor(V/2) acks of V voters beside the Primary's own commit.
+	// QuorumMajority requires floor(V/2) acks from V voters, in addition to the Primary's own commit.
 	QuorumMajority = -1
 )
 
-// LeaseDuration is how long a read lease lasts that this cluster's elector grants.
+// LeaseDuration returns the duration of the read leases that this cluster's elector grants.
 func (c *Cluster) LeaseDuration() time.Duration { return LeaseDuration(c.Elector.PrimaryPriorTimeout) }
 
-// Defaults returns a Cluster in which every field that has a default has it.
+// Defaults returns a Cluster with every optional field set to its default.
 func Defaults() *Cluster {
 	c := &Cluster{}
 	for _, f := range fields {

@@ -13,18 +13,18 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// codec reads and shows one kind of value. Errors say what is wanted and what was got.
+// codec parses and formats one type of value. Its errors state the expected and the actual value.
 type codec[T any] struct {
-	kind   string // for people: string, integer, duration, boolean
-	limits string // for people: what is allowed
+	kind   string // display name: string, integer, duration or boolean
+	limits string // describes the allowed values
 	parse  func(hujson.Literal) (T, error)
 	show   func(T) string // as JSON
-	schema map[string]any // JSON Schema: it accepts all that parse does (see oneOf), and refuses what it can
+	schema map[string]any // JSON Schema; accepts everything that parse does (but see oneOf), and is otherwise as strict as possible
 }
 
 func textOf(l hujson.Literal) (string, bool) { return l.String(), l.Kind() == '"' }
 
-// stringCodec is a string that must pass the checks, in order.
+// stringCodec returns a codec for strings that must pass the checks, in order.
 func stringCodec(limits string, checks ...func(string) error) codec[string] {
 	return codec[string]{
 		kind: "string", limits: limits, show: strconv.Quote, schema: map[string]any{"type": "string"},
@@ -43,7 +43,8 @@ func stringCodec(limits string, checks ...func(string) error) codec[string] {
 	}
 }
 
-// oneOf is one of some lowercase words, written in any case. The schema has editors suggest the lowercase ones.
+// oneOf returns a codec for a case-insensitive enumeration. Its schema lists only the lowercase values, for editors to
+// suggest.
 func oneOf(values ...string) codec[string] {
 	quoted := make([]string, len(values))
 	for i, v := range values {
@@ -85,11 +86,10 @@ func integer(low, high int) codec[int] {
 	}
 }
 
-// durationPattern is what time.ParseDuration takes, without a sign or with one; ranges are beyond
-// a pattern.
+// durationPattern matches the syntax of time.ParseDuration. A pattern can't express the allowed range.
 const durationPattern = `^[-+]?(0|((\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h))+)$`
 
-// duration is a Go duration string. With zero, "0" is allowed besides the range.
+// duration returns a codec for Go durations between low and high. If zero is true, it also accepts "0".
 func duration(low, high time.Duration, zero bool) codec[time.Duration] {
 	limits := fmt.Sprintf("%s to %s", showDuration(low), showDuration(high))
 	if zero {

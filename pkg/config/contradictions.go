@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// contradiction is a mistake that shows only when fields are seen together. path
-// is the field to change, others those it is at odds with.
+// contradiction is a conflict between fields. path is the field to change, and others are the fields that it conflicts
+// with.
 type contradiction struct {
 	path    string
 	others  []string
 	message string
 }
 
-// contradictions finds every one. It is given fields that are each valid; what it
-// says of a field that isn't is dropped by the caller.
+// contradictions returns all conflicts between fields. It assumes that each field is valid on its own, so the caller
+// must discard conflicts that involve an invalid field.
 func (c *Cluster) contradictions() []contradiction {
 	var out []contradiction
 	add := func(bad bool, path string, others []string, format string, args ...any) {
@@ -46,7 +46,7 @@ func (c *Cluster) checkTiming(add addFunc) {
 		showDuration(prior), showDuration(c.Elector.DeregistrationTimeout))
 }
 
-// roundUp makes a limit fit to be read and typed.
+// roundUp rounds d up to a millisecond, so that it is easy to read and type.
 func roundUp(d time.Duration) time.Duration {
 	if r := d.Round(time.Millisecond); r >= d {
 		return r
@@ -56,7 +56,7 @@ func roundUp(d time.Duration) time.Duration {
 
 var (
 	bucketForm      = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{1,220}[a-z0-9]$`)
-	containerForm   = regexp.MustCompile(`^[a-z0-9](-?[a-z0-9]){2,62}$`) // Azure's: no two hyphens in a row
+	containerForm   = regexp.MustCompile(`^[a-z0-9](-?[a-z0-9]){2,62}$`) // Azure forbids consecutive hyphens
 	accessPointForm = regexp.MustCompile(`^arn:aws[a-z-]*:s3:[a-z0-9-]*:[0-9]+:accesspoint[/:][a-zA-Z0-9.-]+$`)
 )
 

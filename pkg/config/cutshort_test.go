@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestCutShort: a file that is being written may be whole the next time, whatever of it is
-// there already; one that is whole and wrong stays wrong.
+// A file truncated at any point is a transient problem, because it may still be being written. A complete but invalid
+// file is a permanent one.
 func TestCutShort(t *testing.T) {
 	lasting := func(s string) bool {
 		_, err := Parse("c.jsonc", []byte(s))

@@ -16,14 +16,15 @@ import (
 // defaultListener is where etcdctl connects without any flag.
 const defaultListener = "http://127.0.0.1:2379"
 
-// unitFiles is where the systemd units look for the cluster file and the certificates. They name these files whether or
-// not anybody has made or edited them.
+// unitFiles lists the paths of the cluster file and certificates in the systemd units. The units always pass these
+// paths, even if the files don't exist or were never edited.
 var unitFiles = []string{
 	"/etc/netsy/cluster.jsonc", "/etc/netsy/tls/ca.crt",
 	"/etc/netsy/tls/node.crt", "/etc/netsy/tls/node.key", "/etc/netsy/tls/elector.crt", "/etc/netsy/tls/elector.key",
 }
 
-// TrustsBucket reports whether the process has no certificate of a CA, and uses trust through the bucket instead.
+// TrustsBucket reports whether the process establishes trust through the bucket, instead of with a CA-signed
+// certificate.
 func (p *Process) TrustsBucket() bool { return p.Bucket != "" && p.TLS == identity.Files{} }
 
 // takeBucketDefaults fills in the settings that --bucket makes optional.
@@ -46,7 +47,7 @@ func (r *resolver) takeBucketDefaults() {
 		if err != nil || name == "" {
 			r.add("node-id", "must be given, because this machine's host name can't be found: %v", err)
 		}
-		p.NodeID, p.NodeIDFromHost = identity.NameFrom(name), p.TrustsBucket() // else checkIdentity takes the certificate's
+		p.NodeID, p.NodeIDFromHost = identity.NameFrom(name), p.TrustsBucket() // with a CA, checkIdentity takes the id from the certificate
 	}
 	if r.program != NodeProgram {
 		return
@@ -71,12 +72,13 @@ func onlyUnitDefaults(files ...string) bool {
 // isSample reports whether a cluster file is the one that the packages install, with no setting changed.
 func isSample(file string) bool {
 	c, err := Load(file)
-	sample, _ := Parse("sample", []byte(Sample())) // valid, as its test shows
+	sample, _ := Parse("sample", []byte(Sample())) // TestSample ensures that it is valid
 	return err == nil && *c == *sample
 }
 
-// takeEditsOfSample reports whether a cluster file still has the sample's storage. Only the operator's changes are then
-// meant, so c takes the file's settings without the sample's bucket, cluster id and profile.
+// takeEditsOfSample reports whether a cluster file still has the sample's storage section. If so, only the operator's
+// edits are intentional, so it copies the file's settings into c except for the sample's bucket, cluster id and
+// profile.
 func (c *Cluster) takeEditsOfSample(file string) bool {
 	edited, err := Load(file)
 	sample, _ := Parse("sample", []byte(Sample()))
@@ -94,8 +96,8 @@ func (c *Cluster) takeEditsOfSample(file string) bool {
 	return true
 }
 
-// reachableHost returns the host that the process tells others where no setting names one. A host name often resolves
-// only on its own machine, so it is an IP address, unless the operator has chosen a host for the peer port.
+// reachableHost returns the default host to advertise. That is the host configured for the peer port if there is one,
+// and otherwise an IP address, because a host name often resolves only on its own machine.
 func (p *Process) reachableHost() (string, error) {
 	for _, chosen := range []string{p.AdvertisePeer, p.BindPeer} {
 		host, _, err := net.SplitHostPort(chosen)
@@ -114,8 +116,8 @@ func (p *Process) reachableHost() (string, error) {
 	return chooseAddress(addresses, endpoint).String(), nil
 }
 
-// RefreshAddresses chooses the machine's address again for the advertised addresses that no setting names. A server
-// calls it once it has reached its bucket, because the machine may have had no address yet when the process began.
+// RefreshAddresses recomputes the advertised addresses that were not configured explicitly. A server calls it after
+// reaching its bucket, because the machine may not have had an address when the process started.
 func (p *Process) RefreshAddresses() error {
 	if p.Bucket == "" || len(p.guessed) == 0 {
 		return nil

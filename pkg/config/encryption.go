@@ -11,9 +11,10 @@ import (
 	"github.com/netsy-io/netsy/internal/base/redact"
 )
 
-// Encryption says with which master key Netsy itself encrypts what it stores. Storage.Encryption is the provider's own.
+// Encryption configures the master key for Netsy's client-side encryption. Storage.Encryption configures the provider's
+// server-side encryption.
 type Encryption struct {
-	Key string // the path of a key file, or unix:// and the socket of a KMS plugin; empty: no encryption
+	Key string // the path of a key file, or the unix:// URL of a KMS plugin; empty disables encryption
 }
 
 const encryptionVariable = "NETSY_ENCRYPTION_KEY"
@@ -37,7 +38,7 @@ func masterKey(s string) error {
 	return nil
 }
 
-// sharedMasterKey also refuses a relative path, which would name another file in each process.
+// sharedMasterKey is like masterKey, but also rejects a relative path, which could resolve differently in each process.
 func sharedMasterKey(s string) error {
 	if err := masterKey(s); err != nil || s == "" || schemeForm.MatchString(s) || filepath.IsAbs(s) {
 		return err
@@ -45,7 +46,7 @@ func sharedMasterKey(s string) error {
 	return errors.New("must be an absolute path")
 }
 
-// checkEncryption lets the process's own setting replace that of the cluster file.
+// checkEncryption validates --encryption-key, which overrides the cluster file.
 func (r *resolver) checkEncryption() {
 	p := r.process
 	if err := masterKey(p.EncryptionKey); err != nil {
@@ -55,11 +56,11 @@ func (r *resolver) checkEncryption() {
 	}
 }
 
-// aboutEncryption matches the names that people may give the variable for a master key.
+// aboutEncryption matches plausible misnamings of the master key's variable.
 var aboutEncryption = regexp.MustCompile(`CRYP|CIPHER_?KEY|KMS($|_PLUGIN|_SOCK|_ENDPOINT|_KEY$)|MASTER_?KEY|KEY_?RING|^NETSY_KEY(_?FILE)?$`)
 
-// MisspeltEncryption returns the variables that seem meant to switch encryption on, and are no setting. Ignoring one
-// would leave the data in plain text. Resolve does not look at the environment; FromFlags reports these, too.
+// MisspeltEncryption reports unknown variables that appear intended to enable encryption. Ignoring one would leave the
+// data unencrypted. FromFlags includes this check; Resolve doesn't, because it never reads the environment.
 func MisspeltEncryption(environ []string) (problems Problems) {
 	for _, entry := range environ {
 		name, value, _ := strings.Cut(entry, "=")

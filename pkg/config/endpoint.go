@@ -12,9 +12,9 @@ import (
 	"github.com/netsy-io/netsy/internal/base/flags"
 )
 
-// endpointFromEnvironment returns the endpoint that the AWS SDK would take from its variables or from a profile ("" is
-// the environment's). The store has to know it too, because a compatible server needs no region, and other requests
-// than Amazon's.
+// endpointFromEnvironment returns the endpoint that the AWS SDK would take from its variables or from a profile. An
+// empty profile selects the environment's. The store needs to know the endpoint, because an S3-compatible server
+// requires no region and takes different requests than Amazon S3.
 func endpointFromEnvironment(profile string) (string, error) {
 	ignore, err := strconv.ParseBool(os.Getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"))
 	if ignore {

@@ -8,8 +8,8 @@ import (
 	"github.com/xrash/smetrics"
 )
 
-// otherVariables are those that aren't in settings, and whose they are; 0: netsyctl's. One file
-// of variables may serve all programs.
+// otherVariables maps the variables that aren't in settings to the programs that read them, with 0 for netsyctl. All
+// programs may share one environment file.
 var otherVariables = map[string]Program{
 	"NETSY_WITH_ELECTOR":       NodeProgram,
 	"NETSY_WITH_COMPACTOR":     NodeProgram,
@@ -21,17 +21,16 @@ var otherVariables = map[string]Program{
 	"NETSY_CONTEXTS":           0,
 }
 
-// typoDistance is how many letters a surely mistyped variable differs in from what was meant.
+// typoDistance is the maximum edit distance at which an unknown variable is treated as a typo.
 const typoDistance = 2
 
-// serviceForm is what Kubernetes sets in every container for a service named netsy or netsy-…
+// serviceForm matches the variables that Kubernetes sets in every container for a Service named netsy or netsy-*.
 var serviceForm = regexp.MustCompile(`_SERVICE_(HOST|PORT(_.+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$`)
 
 var certFileForm = regexp.MustCompile(`^NETSY_CERT_FILE=.`)
 
-// checkVariables looks for variables that begin like Netsy's and are none. It refuses those that
-// are surely typos: nearly a setting of this program that isn't given. Others may be
-// somebody's own, or a newer version's.
+// checkVariables checks for unknown NETSY_ variables. It rejects obvious typos, which closely match an unset setting of
+// this program. The rest only cause a warning, because they may belong to the user or to a newer version.
 func (r *resolver) checkVariables(environ []string) {
 	known := map[string]Program{}
 	given := map[string]bool{}
@@ -45,12 +44,12 @@ func (r *resolver) checkVariables(environ []string) {
 	}
 	misspelt := MisspeltEncryption(environ)
 	if r.given["cert-file"] || slices.ContainsFunc(environ, certFileForm.MatchString) {
-		// Beside a certificate, this variable is that certificate's key, and no attempt to name a master key.
+		// Alongside a certificate, NETSY_KEY_FILE is the certificate's key, not a misspelled master key setting.
 		misspelt = slices.DeleteFunc(misspelt, func(p Problem) bool { return p.Path == settingOf("key-file").env })
 	}
 	r.problems = append(r.problems, misspelt...)
 	for _, p := range misspelt {
-		known[p.Path] = 0 // it has its problem
+		known[p.Path] = 0 // already reported
 	}
 	var unknown []string
 	for _, entry := range environ {

@@ -15,24 +15,24 @@ func TestVariables(t *testing.T) {
 	for _, tc := range []struct {
 		program       Program
 		variable      string
-		refused, says string // the variable's name if it is refused; what is warned of
+		refused, says string // the variable's name if it is rejected, and the expected warning
 	}{
 		{NodeProgram, "NETSY_ADVERTISED_PEER=x", "did you mean NETSY_ADVERTISE_PEER?", ""},
 		{NodeProgram, "NETSY_BIND_CLEINT=x", "did you mean NETSY_BIND_CLIENT?", ""},
 		{NodeProgram, "NETSY_bind_client=x", "did you mean NETSY_BIND_CLIENT?", ""},
 		{NodeProgram, "NETSY_WITH_ELECTORS=true", "did you mean NETSY_WITH_ELECTOR?", ""},
-		{NodeProgram, "NETSY_ADVERTISED_CLIENT=x", "", "did you mean NETSY_ADVERTISE_CLIENT?"}, // which is given
+		{NodeProgram, "NETSY_ADVERTISED_CLIENT=x", "", "did you mean NETSY_ADVERTISE_CLIENT?"}, // that setting is already set
 		{NodeProgram, "NETSY_NODE_ID2=x", "", "did you mean NETSY_NODE_ID?"},
-		{NodeProgram, "NETSY_COMPACTOR_DIRS=x", "", "did you mean NETSY_COMPACTOR_DIR?"}, // another program's
+		{NodeProgram, "NETSY_COMPACTOR_DIRS=x", "", "did you mean NETSY_COMPACTOR_DIR?"}, // belongs to another program
 		{ElectorProgram, "NETSY_ADVERTISED_PEER=x", "", "did you mean NETSY_ADVERTISE_PEER?"},
 		{NodeProgram, "NETSY_IMAGE_VERSION=3", "", "has no effect"},
-		{NodeProgram, "NETSY_ADVERTISED_PEER=", "", ""}, // as if it weren't there
+		{NodeProgram, "NETSY_ADVERTISED_PEER=", "", ""}, // treated as unset
 		{NodeProgram, "OTHER_BIND_CLEINT=x", "", ""},
-		// other programs' in a shared file
+		// Other programs' variables in a shared file.
 		{CompactorProgram, "NETSY_TLS_CA=x", "", ""},
 		{NodeProgram, "NETSY_COMPACTOR_DIR=x", "", ""},
 		{NodeProgram, "NETSY_CONTEXT=prod", "", ""},
-		// Kubernetes' for services named netsy and netsy-client
+		// Set by Kubernetes for Services named netsy and netsy-client.
 		{NodeProgram, "NETSY_SERVICE_HOST=10.0.0.1", "", ""},
 		{NodeProgram, "NETSY_SERVICE_PORT=2378", "", ""},
 		{NodeProgram, "NETSY_SERVICE_PORT_CLIENT=2378", "", ""},
@@ -76,13 +76,13 @@ func TestNoSettingIsTakenForATypo(t *testing.T) {
 	}
 }
 
-// TestVariablesAreKnown: no program reads a variable that this package would warn of.
+// No program reads a variable that this package would report as unknown.
 func TestVariablesAreKnown(t *testing.T) {
 	read := regexp.MustCompile(`(?:EnvVars: \[\]string\{|Getenv\(|LookupEnv\()"(NETSY_[A-Z_]+)"`)
 	seen := 0
 	for _, dir := range []string{"../../pkg", "../../cmd", "../../internal"} {
 		err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
-			if err == nil && d.Name() == "testutil" { // no program has this code
+			if err == nil && d.Name() == "testutil" { // not linked into any program
 				return filepath.SkipDir
 			}
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {

@@ -2,7 +2,7 @@ package config
 
 import "github.com/tailscale/hujson"
 
-// field is one setting of the cluster file, with everything that is known of it.
+// field describes one setting of the cluster file.
 type field struct {
 	path     string
 	kind     string
@@ -10,14 +10,14 @@ type field struct {
 	def      string // as JSON
 	doc      string
 	required bool
-	schema   map[string]any // of the value
+	schema   map[string]any // JSON Schema of the value
 
 	reset func(*Cluster)
 	set   func(*Cluster, hujson.Literal) error
 	show  func(*Cluster) string // as JSON
 }
 
-// optional makes a field with a default.
+// optional returns a field with a default.
 func optional[T any](path string, at func(*Cluster) *T, def T, c codec[T], doc string) field {
 	return field{
 		path: path, kind: c.kind, limits: c.limits, def: c.show(def), doc: doc, schema: c.schema,
@@ -33,7 +33,7 @@ func optional[T any](path string, at func(*Cluster) *T, def T, c codec[T], doc s
 	}
 }
 
-// required makes a field that the file must have.
+// required returns a field that the file must set.
 func required[T any](path string, at func(*Cluster) *T, c codec[T], doc string) field {
 	var none T
 	f := optional(path, at, none, c, doc)

@@ -54,7 +54,7 @@ var fields = []field{
 		"How much a node that is alone may lose with its disk: it acknowledges writes at once and uploads them within this time, which saves most requests. \"0\": nothing, each write is in object storage first."),
 	optional("durability.accept_loss_after", func(c *Cluster) *time.Duration { return &c.Durability.AcceptLossAfter }, 0, duration(10*time.Second, 30*24*time.Hour, true),
 		"How long a node with a durability.window must be gone until others go on without its disk, giving up what only that has. \"0\": until an operator runs netsyctl cluster recover."),
-	// The minimum gives the larger side of a partition the time to take the lead, before the smaller side gives it up.
+	// The minimum gives the majority side of a partition time to take over before the minority side declares it lost.
 	optional("durability.accept_quorum_loss_after", func(c *Cluster) *time.Duration { return &c.Durability.AcceptQuorumLossAfter }, 0, duration(30*time.Second, 30*24*time.Hour, true),
 		"How long the elector waits after most voters were lost at once. It then goes on without their disks, and gives up the acknowledged writes that only those have. \"0\": until an operator runs netsyctl cluster recover."),
 	optional("durability.commit_interval", func(c *Cluster) *time.Duration { return &c.Durability.CommitInterval }, 0, duration(time.Millisecond, 250*time.Millisecond, true),
@@ -91,7 +91,7 @@ var fields = []field{
 		"MB that the Primary's data, history included, may take on its disk. Beyond that puts are refused, as with etcd's --quota-backend-bytes. 0: no quota."),
 }
 
-// sections explains the objects that hold fields.
+// sections holds the description of each section of the cluster file.
 var sections = map[string]string{
 	"storage":                  "Where the cluster's data lives.",
 	"elector":                  "How the Primary is chosen.",

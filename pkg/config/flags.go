@@ -35,7 +35,7 @@ func Flags(program Program) []cli.Flag {
 			flags = append(flags, &cli.BoolFlag{Name: s.flag, EnvVars: []string{s.env}, Usage: s.doc, Value: s.def == "true"})
 			continue
 		}
-		// Defaults are Resolve's, so that an empty variable has them too.
+		// Resolve applies the defaults, so that they also cover empty variables.
 		text := s.def
 		if text == "" && s.required&program == 0 {
 			text = s.defText
@@ -47,11 +47,11 @@ func Flags(program Program) []cli.Flag {
 		&cli.BoolFlag{Name: "check", Usage: "validate, and try whether the bucket, this process's ports and the cluster's other processes can be used, and exit"})
 }
 
-// FromFlags is Resolve for a command that has Flags. It also looks for variables that are none.
+// FromFlags calls Resolve for a command that uses Flags. It also checks for unknown NETSY_ variables.
 func FromFlags(program Program, c *cli.Context) (*Process, error) {
 	get := func(flag string) string {
 		if !c.IsSet(flag) && settingOf(flag).isSwitch {
-			return "" // a switch has a value also when it wasn't given
+			return "" // an unset boolean flag would report its default
 		}
 		return c.String(flag)
 	}

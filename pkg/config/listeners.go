@@ -12,9 +12,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// Listeners are a node's settings for its client listeners and metrics listeners, which it has in addition to its
-// client port. Names and values are etcd's: lists have commas, and switches are "true" or "false".
-// The methods are for settings that Resolve has checked.
+// Listeners configures the client and metrics listeners that a node opens in addition to its client port. Names and
+// values follow etcd: lists are comma-separated, and booleans are "true" or "false". The methods assume that Resolve
+// has validated the settings.
 type Listeners struct {
 	ClientURLs, HTTPURLs, MetricsURLs, AdvertiseURLs string
 
@@ -75,7 +75,7 @@ func listenerSwitch(flag, def string, at func(*Listeners) *string, doc string) s
 	return s
 }
 
-// List splits the value of a setting that is a list.
+// List splits a comma-separated setting.
 func List(value string) []string {
 	var items []string
 	for item := range strings.SplitSeq(value, ",") {
@@ -88,9 +88,9 @@ func List(value string) []string {
 
 // Endpoint is one socket that a node listens on.
 type Endpoint struct {
-	Flag             string // of the setting that names it
-	Network, Address string // as net.Listen takes them
-	Plain, TLS       bool   // both, if the setting names the address with both schemes
+	Flag             string // the flag that configures the endpoint
+	Network, Address string // arguments for net.Listen
+	Plain, TLS       bool   // both are true if the address is listed with both schemes
 }
 
 // Variable returns the environment variable of the setting that names the endpoint.
@@ -115,7 +115,7 @@ const (
 
 var listenFlags = []string{ListenClientFlag, ListenHTTPFlag, ListenMetricsFlag}
 
-// Exposed returns the URLs of the client listeners on which plain text leaves this machine.
+// Exposed returns the URLs of the plaintext client listeners that other machines can reach.
 func (l *Listeners) Exposed() []string {
 	var urls []string
 	for _, e := range l.Endpoints() {
@@ -138,7 +138,7 @@ func (e Endpoint) local() bool {
 	return e.Network == "unix" || strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
-// url returns the endpoint's URL, with TLS if it has TLS.
+// url returns the endpoint's URL, preferring the TLS scheme.
 func (e Endpoint) url() string {
 	scheme := "http"
 	if e.Network == "unix" {
@@ -150,7 +150,7 @@ func (e Endpoint) url() string {
 	return scheme + "://" + e.Address
 }
 
-// parseEndpoints reads a list of URLs, and makes one Endpoint of those that have the same address.
+// parseEndpoints parses a list of URLs, merging those with the same address into one Endpoint.
 func parseEndpoints(flag, value string) ([]Endpoint, error) {
 	if strings.EqualFold(value, "none") {
 		return nil, nil
@@ -219,7 +219,7 @@ func (l *Listeners) tlsHosts() []string {
 	return hosts
 }
 
-// Ciphers returns the restrictions on TLS that hold for all clients, also on the client port.
+// Ciphers returns the TLS restrictions that apply to all clients, including those on the client port.
 func (l *Listeners) Ciphers() identity.Ciphers {
 	suites, _ := parseCipherSuites(l.CipherSuites)
 	return identity.Ciphers{MinVersion: tlsVersions[strings.ToUpper(l.MinVersion)], Suites: suites}
@@ -244,7 +244,7 @@ func parseCipherSuites(value string) ([]uint16, error) {
 	return ids, nil
 }
 
-// checkListeners checks the settings of Listeners. bound has the flag of each host:port that is taken already.
+// checkListeners validates Listeners. bound maps each host:port already in use to its flag.
 func (r *resolver) checkListeners(bound map[string]string) {
 	if r.program&NodeProgram == 0 {
 		return
@@ -356,7 +356,7 @@ func (r *resolver) advertiseListeners() {
 	l.AdvertiseURLs = strings.Join(urls, ",")
 }
 
-// checkListenerTLS refuses a setting that would protect nothing, and reads the files.
+// checkListenerTLS rejects TLS settings that would have no effect, and loads the TLS files to validate them.
 func (r *resolver) checkListenerTLS() {
 	l := &r.process.Listeners
 	o, secure := l.TLS()

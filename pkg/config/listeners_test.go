@@ -93,7 +93,7 @@ func TestListenersAreRefused(t *testing.T) {
 	}
 }
 
-// TestListenerFlags: as in etcd, a switch needs no value.
+// As in etcd, a boolean flag needs no value.
 func TestListenerFlags(t *testing.T) {
 	ca := testutil.ForeignCA(t, "etcd-ca")
 	server := ca.Issue(t, "server")
@@ -124,7 +124,7 @@ func TestListenerFlags(t *testing.T) {
 	}
 }
 
-// FuzzEndpoint: the URL of an endpoint names the same endpoint.
+// FuzzEndpoint checks that an endpoint round-trips through its URL.
 func FuzzEndpoint(f *testing.F) {
 	for _, seed := range []string{"http://127.0.0.1:2379", "HTTPS://[::1]:01/", "unixs://a:1", "unix:///a", "http://:0"} {
 		f.Add(seed)

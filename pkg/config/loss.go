@@ -8,7 +8,7 @@ var lossSettings = []setting{
 		doc: "How long the elector waits after most voters were lost at once, such as 10m. It then gives up the acknowledged writes that only their disks have. 0: it waits for an operator."},
 }
 
-// checkLoss lets the process's own setting replace that of the cluster file.
+// checkLoss validates --accept-quorum-loss-after, which overrides the cluster file.
 func (r *resolver) checkLoss() {
 	p := r.process
 	if p.AcceptQuorumLossAfter == "" || p.Cluster == nil {

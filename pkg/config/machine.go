@@ -16,8 +16,8 @@ import (
 type machineAddress struct {
 	netip.Prefix
 	device       string
-	defaultRoute bool // the default route leaves by this device
-	temporary    bool // an IPv6 address that the machine gives up within days
+	defaultRoute bool // the default route uses this device
+	temporary    bool // an IPv6 address that expires within days
 }
 
 func machineAddresses() ([]machineAddress, error) {
@@ -71,7 +71,7 @@ func isTemporary(a netip.Addr, inet6 string) bool {
 	return false
 }
 
-// containerDevices begin the names of devices whose addresses mean something only on this machine or to its containers.
+// containerDevices lists the name prefixes of devices that are reachable only from this machine and its containers.
 var containerDevices = []string{"docker", "br-", "virbr", "podman", "lxcbr", "lxdbr", "cni", "flannel", "cali", "cilium", "kube-"}
 
 // chooseAddress returns the address at which other machines most likely reach this one. It prefers, in this order, an
@@ -80,7 +80,7 @@ var containerDevices = []string{"docker", "br-", "virbr", "podman", "lxcbr", "lx
 func chooseAddress(addresses []machineAddress, endpoint string) netip.Addr {
 	var server netip.Addr
 	if u, err := url.Parse(endpoint); err == nil {
-		server, _ = netip.ParseAddr(u.Hostname()) // a name says nothing here
+		server, _ = netip.ParseAddr(u.Hostname()) // a host name is ignored
 	}
 	rank := func(a machineAddress) (n int) {
 		forContainers := !a.defaultRoute && slices.ContainsFunc(containerDevices, func(p string) bool { return strings.HasPrefix(a.device, p) })

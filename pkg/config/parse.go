@@ -18,10 +18,10 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// maxFileSize bounds the cluster file, which is a page long: what is larger is another file.
+// maxFileSize bounds the cluster file. A real one is about a page long, so anything larger is the wrong file.
 const maxFileSize = 64 << 10
 
-// Load reads a cluster file. An error is Problems, also if the file can't be read.
+// Load reads a cluster file. Any error has type Problems, even if the file can't be read.
 func Load(name string) (*Cluster, error) { return load(name, nil) }
 
 // load reads a cluster file that overrides base. With a nil base the file stands alone, and must have the required fields.
@@ -33,8 +33,8 @@ func load(name string, base *Cluster) (*Cluster, error) {
 	return parse(name, b, base)
 }
 
-// Parse reads the content of a cluster file; name is for messages. An error is
-// Problems: every mistake in the file, by path, line and column.
+// Parse parses the content of a cluster file, using name in messages. Any error has type Problems, and lists every
+// mistake with its path, line and column.
 func Parse(name string, b []byte) (*Cluster, error) { return parse(name, b, nil) }
 
 func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
@@ -64,8 +64,8 @@ func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
 	return p.cluster, nil
 }
 
-// cutShort: b, which doesn't parse for err, is empty or ends too early. Somebody may be writing
-// it: its beginning is there for a moment when it is copied. The end may be within a word.
+// isTruncated reports whether b, which failed to parse with err, is empty or ends prematurely, possibly in the middle
+// of a token. A file looks like that while it is being copied.
 func cutShort(b []byte, err error) bool {
 	if !errors.Is(err, io.ErrUnexpectedEOF) {
 		_, err = hujson.Parse(lastWord.ReplaceAll(b, nil))
@@ -73,19 +73,19 @@ func cutShort(b []byte, err error) bool {
 	return errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// lastWord is what may have become a number, true, false, null or a comment.
+// lastWord matches a possibly incomplete number, true, false, null or comment marker at the end of the input.
 var lastWord = regexp.MustCompile(`[-+.0-9A-Za-z/]+$`)
 
 var syntaxForm = regexp.MustCompile(`^hujson: line (\d+), column (\d+): `)
 
-// longLiteral matches where the library quotes a word that is too long to be a mistyped true, false or
-// number. It may be a credential without its quotes, or the file may be a key.
+// longLiteral matches a parser error that quotes a literal too long to be a mistyped boolean or number. The literal may
+// be an unquoted credential, or the file may be a key.
 var longLiteral = regexp.MustCompile(`(?s)(invalid literal): .{7,}`)
 
 func syntaxProblem(name string, err error) Problem {
 	p := Problem{File: name, Message: "not valid JSON (with comments): " + err.Error()}
 	if m := syntaxForm.FindStringSubmatch(err.Error()); m != nil {
-		p.Line, _ = strconv.Atoi(m[1]) // digits, by the pattern
+		p.Line, _ = strconv.Atoi(m[1]) // the pattern guarantees digits
 		p.Column, _ = strconv.Atoi(m[2])
 		p.Message = "not valid JSON (with comments): " + strings.TrimPrefix(err.Error(), m[0])
 	}
@@ -113,7 +113,7 @@ func (p *parser) add(path string, offset int, format string, args ...any) {
 	p.problems = append(p.problems, pr)
 }
 
-// value reads what stands at path: the file's top, a section or a field.
+// value parses the value at path, which is the root, a section or a field.
 func (p *parser) value(path string, v hujson.Value) {
 	f := findField(path)
 	switch x := v.Value.(type) {
@@ -159,7 +159,7 @@ func (p *parser) literal(path string, f *field, l hujson.Literal, offset int) {
 }
 
 func (p *parser) member(section string, m hujson.ObjectMember) {
-	name, _ := textOf(m.Name.Value.(hujson.Literal)) // JSON has no other names
+	name, _ := textOf(m.Name.Value.(hujson.Literal)) // member names are always strings
 	path := name
 	if section != "" {
 		path = section + "." + name
@@ -177,12 +177,12 @@ func (p *parser) member(section string, m hujson.ObjectMember) {
 	p.value(path, m.Value)
 }
 
-// known: a name is looked up within its section, so that "storage.provider" as
-// one name at the top is not mistaken for the path.
+// known reports whether name is a direct member of section. A top-level member named "storage.provider" is therefore
+// not mistaken for the nested field.
 func known(section, name string) bool { return slices.Contains(namesIn(section), name) }
 
-// credentialForm is what people call credentials. They are in no cluster file, which every process
-// and many people read.
+// credentialForm matches common names for credentials. They don't belong in the cluster file, which every process and
+// many people can read.
 var credentialForm = regexp.MustCompile(`(?i)secret|password|token|credential|access_?key|service_?account`)
 
 const (
@@ -191,7 +191,8 @@ const (
 	byEnvironment            = "to each process by its environment, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or GOOGLE_APPLICATION_CREDENTIALS"
 )
 
-// suggest looks among the section's own names, then for the same name elsewhere.
+// suggest returns a hint for an unknown name. It searches the same section for a similar name, then other sections for
+// the same name.
 func (p *parser) suggest(section, name string) string {
 	if findField(name) != nil && strings.Contains(name, ".") {
 		return ": write it as nested objects, {" + strings.ReplaceAll(name, ".", ": {") + ": ...}}"
@@ -211,8 +212,8 @@ func (p *parser) suggest(section, name string) string {
 	return text.Hint(name[strings.LastIndexByte(name, '.')+1:], all)
 }
 
-// keepChosenRetention makes sure that a file which says what the compactor keeps gets no more than it asks for.
-// Somebody may rely on data being gone after snapshot.retention, or on the size of the bucket.
+// keepChosenRetention disables the default restore window and daily snapshots if the file configures retention
+// explicitly. The operator may rely on data being deleted after snapshot.retention, or on the size of the bucket.
 func (p *parser) keepChosenRetention() {
 	given := func(path string) bool { _, ok := p.at[path]; return ok }
 	if !given("snapshot.retention") && !given("snapshot.keep") {
@@ -228,7 +229,7 @@ func (p *parser) keepChosenRetention() {
 
 func (p *parser) checkRequired() {
 	if p.bad[""] {
-		return // there is no object to miss anything in
+		return // the root is not an object
 	}
 	for _, f := range fields {
 		if _, given := p.at[f.path]; f.required && !given && !p.sectionBad(f.path) {
@@ -246,7 +247,7 @@ func (p *parser) sectionBad(path string) bool {
 	return false
 }
 
-// checkTogether reports contradictions between fields that are each right.
+// checkTogether reports conflicts between fields that are individually valid.
 func (p *parser) checkTogether() {
 	unsound := func(path string) bool { return p.bad[path] || p.sectionBad(path) || p.bad[""] }
 	if !slices.ContainsFunc([]string{"storage.provider", "storage.bucket_name", "storage.key_prefix"}, unsound) {
@@ -262,8 +263,8 @@ func (p *parser) checkTogether() {
 	}
 }
 
-// where a contradiction is to be shown: at its field, or at another of those it is
-// about, if its own has its default.
+// where returns the offset at which to report a conflict: that of its own field if the file sets it, or else that of
+// another field involved.
 func (p *parser) where(c contradiction) int {
 	for _, path := range append([]string{c.path}, c.others...) {
 		if offset, ok := p.at[path]; ok {

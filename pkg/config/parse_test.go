@@ -9,7 +9,7 @@ import (
 
 const minimal = `{"cluster_id": "dev", "storage": {"provider": "s3", "bucket_name": "my-bucket"}}`
 
-// The example of the design, to the letter but for the bucket's name.
+// The example from the design, verbatim except for the bucket name.
 const design = `{
   "cluster_id": "dev-cluster",
   "storage": {"provider": "s3", "bucket_name": "my-bucket", "key_prefix": "", "class": "STANDARD", "encryption": "provider-managed", "kms_key_id": ""},
@@ -57,7 +57,7 @@ func TestChosenRetentionKeepsItsMeaning(t *testing.T) {
 		if err != nil || c.Snapshot.RestoreWindow != want.window || c.Snapshot.KeepDaily != want.days {
 			t.Errorf("%s: %+v, %v; want %v", members, c, err, want)
 		}
-		c, err = parse("f", []byte(with("snapshot", members)), Defaults()) // beside --bucket
+		c, err = parse("f", []byte(with("snapshot", members)), Defaults()) // as with --bucket
 		if err != nil || c.Snapshot.RestoreWindow != want.window || c.Snapshot.KeepDaily != want.days {
 			t.Errorf("%s, over a bucket's defaults: %+v, %v; want %v", members, c, err, want)
 		}
@@ -205,7 +205,7 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-// All at once, in the order of the file, with line and column.
+// All problems are reported together, in file order, with line and column.
 func TestParseReportsEverything(t *testing.T) {
 	_, err := Parse("cluster.jsonc", []byte(`{
   // no cluster_id

@@ -10,14 +10,14 @@ import (
 
 // Problem is one mistake in the configuration.
 type Problem struct {
-	File    string `json:"file,omitempty"`   // empty: in the environment or on the command line
-	Line    int    `json:"line,omitempty"`   // from 1; 0: nowhere in particular
-	Column  int    `json:"column,omitempty"` // in bytes, from 1
+	File    string `json:"file,omitempty"`   // empty for the environment or the command line
+	Line    int    `json:"line,omitempty"`   // 1-based; 0 if there is no position
+	Column  int    `json:"column,omitempty"` // 1-based, in bytes
 	Path    string `json:"path,omitempty"`   // replication.quorum, or NETSY_NODE_ID (--node-id)
-	Message string `json:"message"`          // what is wrong, and what is wanted
+	Message string `json:"message"`          // the error and the expected value
 
-	// Delivered: it is about a file that isn't there or not all of it, or a certificate, which
-	// somebody else may deliver or replace at any time.
+	// Delivered is true if the problem may be transient, because it concerns a missing or incomplete file, or a
+	// certificate, that another process may provide or replace at any time.
 	Delivered bool `json:"-"`
 }
 
@@ -39,8 +39,8 @@ func (p Problem) String() string {
 	return b.String()
 }
 
-// Problems is every mistake found, in the order of the file, the environment's
-// after it. It is never empty when returned as an error.
+// Problems lists every mistake found: those in the file, in order, followed by those in the environment. It is never
+// empty when returned as an error.
 type Problems []Problem
 
 func (ps Problems) Error() string {
@@ -56,8 +56,7 @@ func (ps Problems) Error() string {
 	return b.String()
 }
 
-// Lasting says whether a start will fail until somebody changes the configuration: not all
-// that is wrong may mend by itself.
+// Lasting reports whether any problem is permanent, so that startup will fail until the configuration is changed.
 func (ps Problems) Lasting() bool {
 	return slices.ContainsFunc(ps, func(p Problem) bool { return !p.Delivered })
 }
@@ -70,7 +69,7 @@ func (ps Problems) orNil() error {
 	return ps.redacted()
 }
 
-// redacted removes secrets: a problem quotes the value that it is about.
+// redacted removes secrets from the problems, which quote the offending values.
 func (ps Problems) redacted() Problems {
 	for i := range ps {
 		p := &ps[i]

@@ -22,13 +22,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// Process is everything one process is told. Addresses are host:port. What its
-// program doesn't use is empty.
+// Process is the complete configuration of one process. Addresses have the form host:port. Fields that its program
+// doesn't use are empty.
 type Process struct {
-	Bucket                      string // a URL, see ParseBucket; empty: ConfigFile names the bucket
-	BackupBucket                string // a URL; it replaces Cluster.Backup.Bucket
-	EncryptionKey               string // it replaces Cluster.Encryption.Key
-	AcceptQuorumLossAfter       string // it replaces Cluster.Durability.AcceptQuorumLossAfter
+	Bucket                      string // a URL (see ParseBucket); if empty, ConfigFile names the bucket
+	BackupBucket                string // a URL; overrides Cluster.Backup.Bucket
+	EncryptionKey               string // overrides Cluster.Encryption.Key
+	AcceptQuorumLossAfter       string // overrides Cluster.Durability.AcceptQuorumLossAfter
 	CredentialsDir              string // see open.Config
 	ConfigFile, NodeID, DataDir string
 	ValueCacheMB                string // see ValueCache
@@ -42,7 +42,7 @@ type Process struct {
 	StatusPage                      string // "true" or "false"; empty for a compactor, which has none
 	EnablePprof                     string // "true" or "false"
 
-	Listeners Listeners // a node's, beside its client port
+	Listeners Listeners // a node's listeners in addition to its client port
 
 	TLS                 identity.Files
 	LogLevel, LogFormat string
@@ -50,38 +50,38 @@ type Process struct {
 	// NodeIDFromHost is true if NodeID is derived from the host name. A node then prefers the id in its data directory.
 	NodeIDFromHost bool
 
-	// Which other roles a node's process takes. Resolve sets both if there is a Bucket.
+	// The additional roles that a node's process runs. Resolve enables both if Bucket is set.
 	WithElector, WithCompactor bool
 
-	Cluster *Cluster // the content of ConfigFile, over the defaults of Bucket
+	Cluster *Cluster // the content of ConfigFile, applied over the defaults for Bucket
 
-	Warnings Problems // what is probably not meant, or not safe, and keeps no process from starting
+	Warnings Problems // likely mistakes and unsafe settings that don't prevent startup
 
-	guessed []string // the advertised addresses whose host no setting has named
+	guessed []string // the advertised addresses whose host was detected automatically
 }
 
 // ClientHost is the host of AdvertiseClient.
 func (p *Process) ClientHost() string {
-	host, _, _ := net.SplitHostPort(p.AdvertiseClient) // checked, or empty
+	host, _, _ := net.SplitHostPort(p.AdvertiseClient) // already validated, or empty
 	return host
 }
 
-// ValueCache is the bound of the memory for values in bytes; 0: none. It is of a node's Process
-// that Resolve has checked.
+// ValueCache returns the size limit of the value cache in bytes, or 0 for no limit. p must be a node's configuration
+// validated by Resolve.
 func (p *Process) ValueCache() int64 {
 	mb, _ := strconv.ParseInt(p.ValueCacheMB, 10, 64)
 	return mb << 20
 }
 
-// AnswerBudget is the bound of the memory for answers in flight, in bytes; 0: none. It is of a node's Process that
-// Resolve has checked.
+// AnswerBudget returns the memory limit for in-flight responses in bytes, or 0 for no limit. p must be a node's
+// configuration validated by Resolve.
 func (p *Process) AnswerBudget() int64 {
 	mb, _ := strconv.ParseInt(p.AnswerBudgetMB, 10, 64)
 	return mb << 20
 }
 
-// Sleep is how long nobody is connected to a node before it stops; 0: it never does. It is of a Process that Resolve has
-// checked.
+// Sleep returns how long a node may be without clients before it stops, or 0 if it never sleeps. p must have been
+// validated by Resolve.
 func (p *Process) Sleep() time.Duration {
 	d, _ := time.ParseDuration(p.SleepAfter)
 	return d
@@ -95,9 +95,9 @@ var (
 	switches   = []string{"true", "false"}
 )
 
-// Resolve makes a Process from its settings' values: get returns what was given
-// for a flag's name, or "" for its default. It reads the cluster file and looks at the
-// certificate. An error is Problems: those of the environment and of the file.
+// Resolve builds and validates a Process. get returns the value of the named flag, or "" to use its default. Resolve
+// also reads the cluster file and checks the certificate. Any error has type Problems, and covers both the settings and
+// the file.
 func Resolve(program Program, get func(flag string) string) (*Process, error) {
 	return resolve(program, get, nil)
 }
@@ -126,7 +126,7 @@ type resolver struct {
 	process  *Process
 	problems Problems
 	bad      map[string]bool // flags with a problem already
-	given    map[string]bool // flags with a value of their own
+	given    map[string]bool // flags that were set explicitly
 	hostname func() (string, error)
 }
 
@@ -135,15 +135,15 @@ func (r *resolver) add(flag, format string, args ...any) {
 	r.problems = append(r.problems, Problem{Path: settingOf(flag).label(), Message: fmt.Sprintf(format, args...)})
 }
 
-// warn is add of what keeps no process from starting.
+// warn records a problem that doesn't prevent startup.
 func (r *resolver) warn(path, format string, args ...any) {
 	r.process.Warnings = append(r.process.Warnings, Problem{Path: path, Message: fmt.Sprintf(format, args...)})
 }
 
 func (r *resolver) uses(s *setting) bool { return s.programs&r.program != 0 }
 
-// take copies the values, with defaults. An empty value is none: manifests and
-// unit files often set variables to nothing.
+// take copies the values into the Process and applies defaults. An empty value counts as unset, because manifests and
+// unit files often define empty variables.
 func (r *resolver) take(get func(string) string) {
 	for i := range settings {
 		s := &settings[i]
@@ -219,8 +219,8 @@ func (r *resolver) checkNames() {
 	}
 }
 
-// checkIdentity finds out at start, rather than by refused connections later,
-// that the certificate is another process's, or lacks the address that clients are told.
+// checkIdentity detects a certificate that belongs to another process or lacks the advertised client address. Otherwise
+// these mistakes would show up only later, as refused connections.
 func (r *resolver) checkIdentity() {
 	if r.program&overTLS == 0 || r.process.TrustsBucket() || r.bad["tls-ca"] || r.bad["tls-cert"] || r.bad["tls-key"] {
 		return
@@ -245,7 +245,7 @@ func (r *resolver) checkIdentity() {
 	if r.bad["node-id"] || p.Cluster == nil {
 		return
 	}
-	if p.Bucket != "" && p.Cluster.ClusterID == DefaultClusterID { // the certificate knows better than a default
+	if p.Bucket != "" && p.Cluster.ClusterID == DefaultClusterID { // the certificate's cluster id overrides the default
 		p.Cluster.ClusterID = src.Identity().ClusterID
 	}
 	if !r.given["node-id"] {
@@ -258,7 +258,7 @@ func (r *resolver) checkIdentity() {
 	}
 }
 
-// labelOf is the label of the setting that has this variable; empty if none has.
+// labelOf returns the label of the setting with the given variable, or "" if there is none.
 func labelOf(variable string) string {
 	for i := range settings {
 		if settings[i].env == variable {
@@ -268,7 +268,8 @@ func labelOf(variable string) string {
 	return ""
 }
 
-// checkEndpoint warns of an endpoint that ends in the bucket. Behind a proxy it may be right.
+// checkEndpoint warns about an endpoint that ends with the bucket's name. It is not an error, because it can be correct
+// behind a proxy.
 func (r *resolver) checkEndpoint() {
 	if r.process.Cluster == nil {
 		return
@@ -294,15 +295,15 @@ func settingOf(flag string) *setting {
 	panic("config: no setting --" + flag) // a typo in this package
 }
 
-// NewLogger makes the process's logger as the settings say.
+// NewLogger returns a logger with the configured level and format.
 func (p *Process) NewLogger(name string, w io.Writer) hclog.Logger {
 	return logevent.NewLoggerFor(&hclog.LoggerOptions{
 		Name: name, Level: hclog.LevelFromString(p.LogLevel), JSONFormat: p.LogFormat == "json", Output: w,
 	}, text.FixedFlags(p.ClusterFlags()...))
 }
 
-// ClusterFlags returns the flags that name the process's cluster to netsyctl, in any directory and environment. They
-// include no credentials, which are the operator's own.
+// ClusterFlags returns the netsyctl flags that select the process's cluster, regardless of working directory and
+// environment. They omit credentials, which the operator supplies.
 func (p *Process) ClusterFlags() (flags []string) {
 	if p.Bucket != "" && p.Cluster != nil {
 		flags = append(flags, "--bucket", p.Cluster.Storage.FullURL(p.Bucket))

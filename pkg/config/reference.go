@@ -65,7 +65,7 @@ const settingsTail = `
 has ` + "`--interval` (`NETSY_COMPACTOR_INTERVAL`), `--dir` (`NETSY_COMPACTOR_DIR`), `--backup-only` (`NETSY_BACKUP_ONLY`), `--backup-report` (`NETSY_BACKUP_REPORT`), `--once` and `--dry-run`" + `: see [the compactor](compactor.md#the-compactor).
 `
 
-// writeFields writes a table of the fields whose paths begin with prefix, or for "" of those outside of sections.
+// writeFields writes a table of the fields whose paths begin with prefix. An empty prefix selects the top-level fields.
 func writeFields(b *strings.Builder, prefix string) {
 	b.WriteString("| setting | default | values | |\n|---|---|---|---|\n")
 	for _, f := range fields {
@@ -129,9 +129,9 @@ func sectionOf(path string) string {
 	return path[:i]
 }
 
-// Explain returns the reference of one setting or section (by its path in the
-// cluster file, or by its variable or flag), or of all for "", as plain text; ok is
-// false if there is none of that name, and page then suggests one.
+// Explain returns the plain-text reference for a setting or section, identified by its path in the cluster file, its
+// variable or its flag. An empty name selects everything. If the name is unknown, ok is false and page may suggest a
+// similar one.
 func Explain(name string) (page string, ok bool) {
 	var b strings.Builder
 	for i := range settings {

@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// env is what a process is given, by flag.
+// env holds a process's settings by flag name.
 type env map[string]string
 
 func (e env) get(flag string) string { return e[flag] }
@@ -196,7 +196,7 @@ func TestHostNameUnknown(t *testing.T) {
 	}
 }
 
-// TestWarnings: what keeps no process from starting, but should be seen.
+// Questionable settings cause a warning, but don't prevent startup.
 func TestWarnings(t *testing.T) {
 	good := goodEnv(t, identity.RolePeer).with("advertise-client", "127.0.0.1:2378")
 	open := good.with("tls-key", filepath.Join(t.TempDir(), "open"))
@@ -234,7 +234,7 @@ func TestWarnings(t *testing.T) {
 	}
 }
 
-// TestWrappedValues: files of variables from Windows, and with quotes, mean what others do.
+// Quotes and Windows line endings in environment files don't change the values.
 func TestWrappedValues(t *testing.T) {
 	good := goodEnv(t, identity.RolePeer).with("data-dir", "/srv/it's")
 	for _, wrap := range []string{"%", "%\r", `"%"`, `'%'`, "\"%\"\r", " % \t\r"} {
@@ -250,7 +250,7 @@ func TestWrappedValues(t *testing.T) {
 	}
 }
 
-// TestSpellings: case, leading zeros and the words for true and false make no difference.
+// Case, leading zeros and synonyms for true and false make no difference.
 func TestSpellings(t *testing.T) {
 	e := goodEnv(t, identity.RolePeer).with("log-level", "INFO", "log-format", "Json\r", "status-page", "Off", "value-cache-mb", "010",
 		"bind-client", ":02378", "advertise-peer", "[::1]:02381")
@@ -265,7 +265,7 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-// Through real flags and environment variables: a flag wins, an empty variable is none.
+// With real flags and environment variables, a flag takes precedence and an empty variable counts as unset.
 func TestFromFlags(t *testing.T) {
 	e := goodEnv(t, identity.RolePeer)
 	for flag, v := range e {

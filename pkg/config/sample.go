@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// sampleValues fill in what has no default.
+// sampleValues holds example values for the required fields.
 var sampleValues = map[string]string{
 	"cluster_id": `"dev-cluster"`, "storage.provider": `"s3"`, "storage.bucket_name": `"my-netsy-bucket"`,
 }
 
-// Sample returns a whole cluster file, valid as it is but for the bucket's name:
-// every field with its default and its explanation as a comment.
+// Sample returns a complete cluster file, with every field set to its default and described in a comment. Only the
+// bucket name needs to be changed.
 func Sample() string {
 	var b strings.Builder
 	b.WriteString("{\n")
@@ -50,7 +50,7 @@ func (f *field) sample() string {
 	return f.def
 }
 
-// writeComment wraps at a width that fits a terminal beside the indentation.
+// writeComment writes text as an indented comment, wrapped to fit a terminal.
 func writeComment(b *strings.Builder, text, indent string) {
 	const width = 100
 	line := indent + "//"

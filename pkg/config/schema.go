@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// Schema returns a JSON Schema (draft 2020-12) of the cluster file, for editors and for
-// checks that run where Netsy doesn't. It accepts every file that Parse does, once its
-// comments and trailing commas are gone; Parse also checks what a schema can't say.
+// Schema returns a JSON Schema (draft 2020-12) for the cluster file, for editors and external validators. It accepts
+// every file that Parse accepts, once comments and trailing commas are removed. Parse also enforces rules that a schema
+// can't express.
 func Schema() ([]byte, error) {
 	root := object("A Netsy cluster's file: the same for every process of the cluster.")
 	for i := range fields {
@@ -45,7 +45,7 @@ func object(doc string) node {
 
 func (n node) properties() map[string]any { return n["properties"].(map[string]any) }
 
-// section returns the object of that name within n, which it makes if it isn't there.
+// section returns the named child object of n, creating it if necessary.
 func (n node) section(name, doc string) node {
 	s, ok := n.properties()[name].(node)
 	if !ok {
@@ -55,7 +55,7 @@ func (n node) section(name, doc string) node {
 	return s
 }
 
-// require makes each part of the path required: a section that must hold something must be there.
+// require marks every element of path as required, because a section with a required field is itself required.
 func (n node) require(path []string) {
 	if list, _ := n["required"].([]string); !slices.Contains(list, path[0]) {
 		n["required"] = append(list, path[0])

@@ -11,8 +11,7 @@ import (
 	"github.com/tailscale/hujson"
 )
 
-// check is as much of a JSON Schema validator as Schema needs; a keyword that it doesn't know
-// fails the test.
+// check is a minimal JSON Schema validator for the keywords that Schema uses. An unknown keyword fails the test.
 func check(t *testing.T, schema map[string]any, v any, at string) (problems []string) {
 	t.Helper()
 	bad := func(format string, args ...any) { problems = append(problems, at+": "+fmt.Sprintf(format, args...)) }
@@ -104,7 +103,7 @@ func checkFile(t *testing.T, schema map[string]any, file string) []string {
 	return check(t, schema, v, "")
 }
 
-// The sample is what the schema describes, and each default is allowed.
+// The schema accepts the sample and every default.
 func TestSchemaAcceptsSample(t *testing.T) {
 	schema := schemaOf(t)
 	if p := checkFile(t, schema, Sample()); len(p) > 0 {
@@ -118,8 +117,8 @@ func TestSchemaAcceptsSample(t *testing.T) {
 	}
 }
 
-// Setting by setting, whatever Parse accepts the schema does; and it refuses other types,
-// values that aren't listed, and numbers beyond the range.
+// For each setting, the schema accepts every value that Parse accepts, and rejects wrong types, unlisted values and
+// out-of-range numbers.
 func TestSchemaAgreesWithParse(t *testing.T) {
 	schema := schemaOf(t)
 	values := []string{`"x"`, `""`, `"s3"`, `"file"`, `"/dir"`, `"kms"`, `"STANDARD"`, `"etcd"`, `"http://h:1"`, `true`, `false`, `null`, `1.5`, `[]`, `{}`,

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/memory"
 )
 
-// Program is one of Netsy's servers, as a bit of a set.
+// Program identifies one of Netsy's servers. Values are bits that can be combined into a set.
 type Program int
 
 const (
@@ -33,20 +33,21 @@ func (p Program) String() string {
 	return "netsy"
 }
 
-// setting is one of a process's own settings: an environment variable and a flag.
+// setting describes a per-process setting, which has both an environment variable and a flag.
 type setting struct {
 	flag     string
 	env      string
 	def      string
-	defText  string // what an empty default means, for people
+	defText  string // describes the default if def is empty
 	doc      string
-	required Program // who can't do without it
-	cure     string  // what to do when a required one is missing
+	required Program // the programs that require the setting
+	cure     string  // advice for when a required setting is missing
 	programs Program
 	isSwitch bool // its flag needs no value
 	at       func(*Process) *string
 
-	// canonical returns the one spelling of a value that has several. It leaves a wrong value for the checks to refuse.
+	// canonical normalizes a value that has several spellings. It returns an invalid value unchanged, for validation to
+	// reject.
 	canonical func(string) string
 }
 
@@ -68,10 +69,10 @@ func canonicalAddress(v string) string {
 
 func (s *setting) label() string { return s.env + " (--" + s.flag + ")" }
 
-// DefaultValueCacheMB is the least that the value cache gets by default. With more memory it gets more.
+// DefaultValueCacheMB is the minimum default size of the value cache. The default grows with the available memory.
 const DefaultValueCacheMB = memory.MinValueCache >> 20
 
-// settings lists them all, in the order of the reference.
+// settings lists all per-process settings, in the order of the reference.
 var settings = slices.Concat(processSettings, backupSettings, lossSettings, encryptionSettings, listenerSettings)
 
 var processSettings = []setting{

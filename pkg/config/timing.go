@@ -2,13 +2,14 @@ package config
 
 import "time"
 
-// The ordering of times on which reads by lease rest. A lease runs from when the
-// Primary sent the heartbeat, by the Primary's clock; a new term begins no sooner
-// than primary_prior_timeout after the elector granted the last one, by the
-// elector's. The grant is later than the sending, so the lease is over in time if it
-// is shorter and the two clocks run at nearly the same rate. leaseMargin is how much
-// their rates may differ: a tenth, where real clocks differ by less than a thousandth.
-const leaseMargin = 10 // one part in
+// Lease-based reads require a lease to expire before the next term starts. The Primary measures the lease from when it
+// sent the heartbeat. The elector starts a new term no sooner than primary_prior_timeout after it granted the last
+// lease, by its own clock. The grant happens after the send, so the lease expires in time if it is shorter than the
+// timeout and both clocks run at nearly the same rate.
+//
+// leaseMargin is the tolerated difference between the rates: one part in ten. Real clocks differ by less than one part
+// in a thousand.
+const leaseMargin = 10
 
 // LeaseDuration returns how long a read lease may last: shorter than
 // primary_prior_timeout by the margin.
@@ -16,9 +17,8 @@ func LeaseDuration(primaryPriorTimeout time.Duration) time.Duration {
 	return primaryPriorTimeout - divUp(primaryPriorTimeout, leaseMargin)
 }
 
-// MinPrimaryPriorTimeout returns the shortest primary_prior_timeout with which a
-// lease outlives as many lost heartbeats as it takes to call a node degraded, and
-// one more: with less, a healthy Primary would lose its lease between two heartbeats.
+// MinPrimaryPriorTimeout returns the shortest primary_prior_timeout for which a lease lasts degradationCount+1
+// heartbeat intervals. With a shorter one, a Primary could lose its lease while it still counts as healthy.
 func MinPrimaryPriorTimeout(heartbeat time.Duration, degradationCount int) time.Duration {
 	lease := heartbeat * time.Duration(degradationCount+1)
 	return divUp(lease*leaseMargin, leaseMargin-1)

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Exhaustive over small nanosecond counts, where rounding shows, and over real ones.
+// Covers small nanosecond values exhaustively, to expose rounding errors, as well as realistic values.
 func TestTimingOrder(t *testing.T) {
 	for _, unit := range []time.Duration{1, time.Millisecond, time.Second} {
 		for h := 1 * unit; h <= 60*unit; h += unit {
@@ -27,8 +27,8 @@ func checkOrder(t *testing.T, h time.Duration, count int) {
 		t.Fatalf("h=%v count=%d: %v is not the shortest timeout", h, count, p)
 	}
 	for _, d := range []time.Duration{p, p + 1, 2 * p} {
-		// A Primary's clock slower than the elector's by less than a tenth: the lease
-		// ends, in the elector's time, at l * 10/9 at the latest.
+		// If the Primary's clock is up to a tenth slower than the elector's, the lease expires by l * 10/9 in the
+		// elector's time.
 		if l := LeaseDuration(d); l >= d || l*leaseMargin > d*(leaseMargin-1) {
 			t.Fatalf("timeout %v: lease %v leaves no margin", d, l)
 		}

@@ -1,5 +1,6 @@
-// Package connection lets a gRPC handler reach the connection of its call, to close it or to learn that it was closed.
-// gRPC offers neither. It does tell a handler the connection's local address, so that address carries the connection.
+// Package connection gives a gRPC handler access to its underlying connection, so that it can close it or detect that
+// it was closed. gRPC supports neither, but it does expose the connection's local address, so this package embeds the
+// connection in that address.
 package connection
 
 import (
@@ -16,7 +17,7 @@ type Conn struct {
 	closed context.CancelFunc
 }
 
-// Wrap is for a server's transport credentials, which return the result from their handshake.
+// Wrap wraps c so that Of can find it. A server's transport credentials return the result from their handshake.
 func Wrap(c net.Conn) *Conn {
 	open, closed := context.WithCancel(context.Background())
 	return &Conn{Conn: c, open: open, closed: closed}

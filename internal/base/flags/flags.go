@@ -9,9 +9,9 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// Lenient returns flags in which the booleans, numbers and durations, and their variables, are read by this package. The
-// CLI library takes 010 for 8, and says "parse error" of a value that it can't read. The values are in the
-// cli.Context as usual; a flag's Destination is not set.
+// Lenient wraps boolean, numeric and duration flags so that this package parses them and their environment variables.
+// The CLI library's parsers read 010 as 8, and report only "parse error" for an invalid value. Values are available
+// from the cli.Context as usual, but a flag's Destination is not set.
 func Lenient(flags []cli.Flag) []cli.Flag {
 	out := make([]cli.Flag, len(flags))
 	for i, f := range flags {
@@ -33,12 +33,12 @@ func Lenient(flags []cli.Flag) []cli.Flag {
 	return out
 }
 
-// AnyCase returns a flag whose value is one of a few words, which the command gets in lower case.
+// AnyCase returns a case-insensitive flag, whose value is converted to lower case.
 func AnyCase(f *cli.StringFlag) cli.Flag {
 	return parsedBy(f, f.Value, func(v string) (string, error) { return Word(v), nil })
 }
 
-// DurationOr returns a flag that takes a duration as Go writes it, or else as other reads it.
+// DurationOr returns a flag that accepts a Go duration, and otherwise falls back to the parser other.
 func DurationOr(f *cli.DurationFlag, other func(string) (time.Duration, error)) cli.Flag {
 	return parsedBy(f, f.Value, func(v string) (time.Duration, error) {
 		if d, err := Duration(v); err == nil {
@@ -52,7 +52,7 @@ func DurationOr(f *cli.DurationFlag, other func(string) (time.Duration, error)) 
 	})
 }
 
-// libraryFlag is what the CLI library's own flags can do.
+// libraryFlag is the method set of the CLI library's built-in flags.
 type libraryFlag interface {
 	cli.DocGenerationFlag
 	cli.RequiredFlag
@@ -60,7 +60,7 @@ type libraryFlag interface {
 	cli.ActionableFlag
 }
 
-// parsedFlag is a flag of the CLI library with another parser.
+// parsedFlag wraps a library flag with a custom parser.
 type parsedFlag[T any] struct {
 	libraryFlag
 	def     T
@@ -72,7 +72,7 @@ func parsedBy[T any](f libraryFlag, def T, parse func(string) (T, error)) cli.Fl
 	return &parsedFlag[T]{libraryFlag: f, def: def, parse: parse}
 }
 
-// Apply defines the flag in set. Its first variable that isn't empty replaces the default.
+// Apply defines the flag in set. The first non-empty environment variable overrides the default.
 func (f *parsedFlag[T]) Apply(set *flag.FlagSet) error {
 	v := &value[T]{v: f.def, parse: f.parse, isBool: !f.TakesValue()}
 	f.fromEnv = false
@@ -90,7 +90,7 @@ func (f *parsedFlag[T]) Apply(set *flag.FlagSet) error {
 	return nil
 }
 
-// IsSet reports whether a variable has set the flag. The library itself looks at the command line.
+// IsSet reports whether an environment variable set the flag. The library checks the command line itself.
 func (f *parsedFlag[T]) IsSet() bool { return f.fromEnv }
 
 // value is a flag.Value. The CLI library reads it back by parsing what String returns.

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// Hint returns the hint for err, if that is the flag package's complaint of an unknown flag.
+// Hint suggests a similar flag if err is the flag package's error for an unknown flag. Otherwise it returns "".
 func Hint(err error, flags []cli.Flag) string {
 	name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
 	if !unknown {

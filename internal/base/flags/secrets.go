@@ -31,8 +31,8 @@ func RefuseKeys(c *cli.Context) error {
 	return nil
 }
 
-// RedactPasswords returns s without the passwords of a command line that has --user NAME:PASSWORD. After
-// a mistake on that line, a message may quote the password as a stray argument or as another flag's value.
+// RedactPasswords removes from s any password given as --user NAME:PASSWORD in args. If the command line is malformed,
+// an error may quote the password as a stray argument or as another flag's value.
 func RedactPasswords(s string, args []string) string {
 	for i, arg := range args {
 		flag, login, joined := strings.Cut(strings.TrimLeft(arg, "-"), "=")
@@ -46,7 +46,7 @@ func RedactPasswords(s string, args []string) string {
 		if name, password, _ := strings.Cut(login, ":"); password != "" {
 			s = strings.NewReplacer(login, name+":"+redact.Mark, strconv.Quote(login), strconv.Quote(name+":"+redact.Mark)).Replace(s)
 		}
-		// A space in place of the colon, or within the password, makes an argument of what follows it.
+		// A space instead of the colon, or inside the password, turns the remainder into a separate argument.
 		if len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
 			s = strings.ReplaceAll(s, strconv.Quote(rest[0]), redact.Mark)
 		}

@@ -2,11 +2,11 @@ package flags
 
 import "fmt"
 
-// UsageError means that a command doesn't understand its command line, or a variable or file that completes the line.
-// Nothing was done.
+// UsageError reports an invalid command line, or an invalid variable or file that supplements it. The command has had
+// no effect.
 type UsageError struct{ error }
 
 func (e *UsageError) Unwrap() error { return e.error }
 
-// WrongUse is fmt.Errorf for a UsageError.
+// WrongUse is like fmt.Errorf, but returns a UsageError.
 func WrongUse(format string, args ...any) error { return &UsageError{fmt.Errorf(format, args...)} }

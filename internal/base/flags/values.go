@@ -1,5 +1,4 @@
-// Package flags reads the values of flags and environment variables as people write them, in the same way in all of
-// Netsy's programs.
+// Package flags parses flags and environment variables leniently, and consistently across Netsy's programs.
 package flags
 
 import (
@@ -12,8 +11,8 @@ import (
 	"time"
 )
 
-// Clean removes what a file of variables leaves around a value: spaces, the carriage return of a Windows line, and the
-// quotes that Docker's --env-file keeps.
+// Clean strips the characters that environment files leave around a value: spaces, a Windows carriage return, and the
+// quotes that Docker's --env-file preserves.
 func Clean(v string) string {
 	v = strings.TrimSpace(v)
 	if n := len(v); n >= 2 && (v[0] == '"' || v[0] == '\'') && v[n-1] == v[0] {
@@ -27,15 +26,15 @@ func Clean(v string) string {
 func CleanEnvironment() {
 	for _, entry := range os.Environ() {
 		if name, v, _ := strings.Cut(entry, "="); Clean(v) != v {
-			_ = os.Setenv(name, Clean(v)) // it fails only for a name that nobody can look up
+			_ = os.Setenv(name, Clean(v)) // fails only for an invalid name, which can't be looked up anyway
 		}
 	}
 }
 
-// Word returns the spelling in which one of a few choices is compared, such as a log level.
+// Word normalizes an enumerated value, such as a log level, for comparison.
 func Word(v string) string { return strings.ToLower(Clean(v)) }
 
-// Bool reads true, yes, on and their opposites, in any case, and the short forms that strconv.ParseBool knows.
+// Bool parses true, yes, on and their opposites, and the short forms of strconv.ParseBool. It is case-insensitive.
 func Bool(v string) (bool, error) {
 	switch Word(v) {
 	case "true", "t", "yes", "y", "on", "1":
@@ -48,7 +47,7 @@ func Bool(v string) (bool, error) {
 
 var leadingZeros = regexp.MustCompile(`^([-+]?)0[0_]*([0-9])`)
 
-// Int reads a whole number. Leading zeros don't make it octal; 1_000 and 0x10 mean what they do in Go.
+// Int parses an integer. Leading zeros don't make it octal, but 1_000 and 0x10 are read as in Go.
 func Int(v string) (int64, error) {
 	n, err := strconv.ParseInt(leadingZeros.ReplaceAllString(Clean(v), "$1$2"), 0, 64)
 	switch {
@@ -60,7 +59,7 @@ func Int(v string) (int64, error) {
 	return n, nil
 }
 
-// Float reads a finite number.
+// Float parses a finite number.
 func Float(v string) (float64, error) {
 	f, err := strconv.ParseFloat(Clean(v), 64)
 	if err != nil || math.IsNaN(f) || math.IsInf(f, 0) {
@@ -69,7 +68,7 @@ func Float(v string) (float64, error) {
 	return f, nil
 }
 
-// Duration reads a duration as Go writes it. Its units are not taken in capitals, since 1M may mean a month.
+// Duration parses a Go duration. Upper-case units are rejected, because 1M could mean a month.
 func Duration(v string) (time.Duration, error) {
 	d, err := time.ParseDuration(Clean(v))
 	if err != nil {

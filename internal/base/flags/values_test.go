@@ -72,7 +72,7 @@ func TestDefaultsAndPrecedence(t *testing.T) {
 	}
 }
 
-// A refusal names the flag or the variable, the value, and what is wanted.
+// An error names the flag or variable, the value, and the expected format.
 func TestRefusals(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"bool", "perhaps", "true or false"}, {"int", "10MB", "whole number"}, {"int", "1.5", "whole number"},
@@ -92,7 +92,7 @@ func TestRefusals(t *testing.T) {
 }
 
 func TestCleanEnvironment(t *testing.T) {
-	for _, entry := range os.Environ() { // the test's end restores them
+	for _, entry := range os.Environ() { // restored when the test ends
 		name, v, _ := strings.Cut(entry, "=")
 		t.Setenv(name, v)
 	}
@@ -104,7 +104,7 @@ func TestCleanEnvironment(t *testing.T) {
 	}
 }
 
-// FuzzInt: a number means the same with any number of leading zeros.
+// FuzzInt checks that leading zeros don't change a number's value.
 func FuzzInt(f *testing.F) {
 	f.Add(int64(8), uint8(2), "0x")
 	f.Fuzz(func(t *testing.T, n int64, width uint8, text string) {

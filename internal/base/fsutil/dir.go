@@ -1,5 +1,5 @@
-// Package fsutil writes files and directories so that a power cut leaves them whole or absent, and keeps them once
-// the call has returned. test/powercut checks that.
+// Package fsutil writes files and directories atomically and durably. After a power failure a file is either complete
+// or absent, and it is present if the call had returned. test/powercut verifies this.
 package fsutil
 
 import (
@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// SyncDir makes the names in a directory durable.
+// SyncDir makes a directory's entries durable.
 func SyncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -24,8 +24,8 @@ func MkdirAll(dir string, perm fs.FileMode) error {
 	info, err := os.Stat(dir)
 	switch {
 	case err == nil && info.IsDir():
-		// The directory's maker may not have synced it. An error is no reason to stop here: the parent of a
-		// mounted volume may be on a read-only file system that has no fsync.
+		// The directory's creator may not have synced it. Errors are ignored, because the parent of a mounted volume
+		// may be on a read-only file system without fsync.
 		_ = SyncDir(parent)
 		return nil
 	case errors.Is(err, fs.ErrNotExist) && parent != dir:
@@ -39,7 +39,8 @@ func MkdirAll(dir string, perm fs.FileMode) error {
 	return syncName(filepath.Clean(dir))
 }
 
-// syncName makes the last element of a path durable. A directory that we may write but not read can't be synced.
+// syncName makes path's directory entry durable. It ignores permission errors, because a directory that is writable but
+// not readable can't be synced.
 func syncName(path string) error {
 	if err := SyncDir(filepath.Dir(path)); !errors.Is(err, fs.ErrPermission) {
 		return err

@@ -9,12 +9,12 @@ import (
 	"strings"
 )
 
-// Create writes a new file. The error is fs.ErrExist if the path is taken.
+// Create writes a new file. It returns fs.ErrExist if path already exists.
 func Create(path string, content io.Reader, perm fs.FileMode) error {
 	return write(path, content, perm, (*Draft).Create)
 }
 
-// Replace writes a file, which takes the place of any file at the path in one step.
+// Replace writes a file, atomically replacing any existing one.
 func Replace(path string, content io.Reader, perm fs.FileMode) error {
 	return write(path, content, perm, (*Draft).Replace)
 }
@@ -44,7 +44,7 @@ const (
 // Draft is a file under a temporary name, which only its owner can read. Create or Replace gives it its real name.
 type Draft struct{ *os.File }
 
-// NewDraft makes an empty draft in dir ("" is os.TempDir). The caller defers Discard.
+// NewDraft creates an empty draft in dir, or in os.TempDir if dir is empty. The caller should defer Discard.
 func NewDraft(dir string) (*Draft, error) {
 	f, err := os.CreateTemp(dir, draftPrefix)
 	if err != nil {
@@ -53,10 +53,11 @@ func NewDraft(dir string) (*Draft, error) {
 	return &Draft{f}, nil
 }
 
-// Create closes the draft and makes it durable under a path in its directory. The error is fs.ErrExist if the path is taken.
+// Create closes the draft and durably renames it to path, which must be in the same directory. It returns fs.ErrExist
+// if path already exists.
 func (d *Draft) Create(path string) error { return d.publish(path, renameIfFree) }
 
-// Replace is like Create, but takes the place of any file at the path.
+// Replace is like Create, but replaces any existing file.
 func (d *Draft) Replace(path string) error { return d.publish(path, os.Rename) }
 
 func (d *Draft) publish(path string, rename func(from, to string) error) error {
@@ -82,7 +83,8 @@ func renameIfFree(from, to string) error {
 	case !errors.Is(err, fs.ErrPermission) && !errors.Is(err, errors.ErrUnsupported):
 		return err
 	}
-	// The file system has no hard links, like FAT on a USB stick. An empty file reserves the name, and a crash may leave it.
+	// The file system doesn't support hard links (FAT, for example). Reserve the name with an empty file, which a crash
+	// may leave behind.
 	f, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, draftPerm)
 	if err != nil {
 		return err
@@ -90,7 +92,7 @@ func renameIfFree(from, to string) error {
 	return errors.Join(f.Close(), os.Rename(from, to))
 }
 
-// RemoveDrafts removes the drafts that a crash left in dir, as far as it can. Nobody else may be writing a draft there.
+// RemoveDrafts removes the drafts that a crash left in dir, on a best-effort basis. No draft in dir may be in use.
 func RemoveDrafts(dir string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
@@ -100,7 +102,8 @@ func RemoveDrafts(dir string) {
 	}
 }
 
-// Scratch makes a file in dir ("" is os.TempDir) that has no name, so that it disappears when it is closed or the process ends.
+// Scratch creates an unlinked file in dir, or in os.TempDir if dir is empty. The file disappears when it is closed or
+// the process exits.
 func Scratch(dir string) (*os.File, error) {
 	f, err := os.CreateTemp(dir, "netsy-scratch-")
 	if err != nil {

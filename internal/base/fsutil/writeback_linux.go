@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// StartWriteback has the disk begin to write the changed pages of f, so that a later sync has less to wait for. It makes
-// nothing durable. It doesn't wait for the writes, so it leaves their errors for that sync to report.
+// StartWriteback starts writing f's dirty pages to disk, to shorten a later sync. It doesn't wait for the writes, so it
+// guarantees no durability and leaves their errors for that sync to report.
 func StartWriteback(f *os.File) {
-	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) // a refusal only costs time
+	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) // a failure only makes the sync slower
 }

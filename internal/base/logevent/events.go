@@ -1,31 +1,33 @@
-// Package logevent names what happens, for whoever reads logs by program: each line at info or
-// above has a field "event" with one of these names. Names don't change; messages may. Every
-// package that logs uses the constants, and docs/logs.md is made of them: a test sees to both.
+// Package logevent defines the event names for programs that process Netsy's logs. Every line at info level or above
+// has an "event" field with one of these names. Names are stable, but messages may change. Tests ensure that all
+// packages use these constants, and that docs/logs.md matches their comments.
 package logevent
 
 // A node's state.
 const (
-	// NodeServing: The node's ports are served.
+	// NodeServing: The node is serving its ports.
 	NodeServing = "node_serving"
-	// MemoryChosen: A starting node names the sizes of its value cache and its budget for answers, and the memory that it may use.
+	// MemoryChosen: A starting node reports its value cache size, its response budget and its memory limit.
 	MemoryChosen = "memory_chosen"
-	// SlowClientDropped: A client didn't read a large answer while other requests waited for the memory, and was disconnected.
+	// SlowClientDropped: A client was disconnected because it didn't read a large response while other requests were
+	// waiting for memory.
 	SlowClientDropped = "slow_client_dropped"
 	// ListenerOpen: A client listener or a metrics listener was opened.
 	ListenerOpen = "listener_open"
-	// NodeStopping: The node stops, and hands over.
+	// NodeStopping: The node is stopping and handing over its roles.
 	NodeStopping = "node_stopping"
-	// NodeAsleep: Nobody was connected for NETSY_SLEEP_AFTER: the node stops, and the next client starts it.
+	// NodeAsleep: No client was connected for NETSY_SLEEP_AFTER, so the node stops until the next client connects.
 	NodeAsleep = "node_asleep"
-	// NodeKeptAwake: Nobody was connected for NETSY_SLEEP_AFTER, but the node is needed; reason says for what.
+	// NodeKeptAwake: No client was connected for NETSY_SLEEP_AFTER, but the node is still needed; see reason.
 	NodeKeptAwake = "node_kept_awake"
-	// DataChecking: A starting node checks its local copy, and has been at it for some seconds.
+	// DataChecking: A starting node has been checking its local copy for several seconds.
 	DataChecking = "data_checking"
-	// DataConverting: A starting node converts a data directory that an earlier version wrote. It is repeated every few seconds.
+	// DataConverting: A starting node is converting a data directory written by an earlier version. Logged every few
+	// seconds.
 	DataConverting = "data_converting"
-	// KeysReading: A node reads the keys of its local copy into memory, and has been at it for some seconds.
+	// KeysReading: A node has been loading the keys of its local copy into memory for several seconds.
 	KeysReading = "keys_reading"
-	// DataSetAside: The local copy can't be trusted, and was moved away.
+	// DataSetAside: The local copy can't be trusted, and was moved aside.
 	DataSetAside = "data_set_aside"
 	// RecordsSetAside: Records that the cluster's history may lack were copied to a file before their removal.
 	RecordsSetAside = "records_set_aside"
@@ -33,21 +35,23 @@ const (
 	CommittedSetAside = "committed_set_aside"
 	// CopyCompared: The comparison of the local copy with the other nodes' copies has a new result.
 	CopyCompared = "copy_compared"
-	// CopyReloading: The node starts again with an empty copy, because its copy was damaged, full or different.
+	// CopyReloading: The node is restarting with an empty copy, because its copy was damaged, full or divergent.
 	CopyReloading = "copy_reloading"
 	// AsideEmptied: A damaged file that had been set aside was emptied, because the disk is full.
 	AsideEmptied = "aside_emptied"
 	// NewIncarnation: The data directory may be an older copy: the node joins as a new voter.
 	NewIncarnation = "new_incarnation"
-	// HistoryMismatch: The bucket was emptied, rolled back or replaced; nothing is served until that is mended.
+	// HistoryMismatch: The bucket was emptied, rolled back or replaced. The node serves no requests until it is
+	// repaired.
 	HistoryMismatch = "history_mismatch"
 	// HistoryAgrees: The bucket holds this node's history again.
 	HistoryAgrees = "history_agrees"
-	// NodeDisplaced: Another process has this node's id; one of the two ends.
+	// NodeDisplaced: Another process is using this node's id, so one of the two exits.
 	NodeDisplaced = "node_displaced"
-	// NodeMoved: A node without a CA starts at other addresses than it was registered at.
+	// NodeMoved: A node without a CA is starting with addresses that differ from its registration.
 	NodeMoved = "node_moved"
-	// PeersElsewhere: A new node in etcd's place waits, because members of --initial-cluster run and don't use its bucket.
+	// PeersElsewhere: A new node running as etcd is waiting, because members of --initial-cluster are running without
+	// using its bucket.
 	PeersElsewhere = "peers_elsewhere"
 	// PeerUnreachable: A node with --bucket isn't ready soon after its start, and can't reach another node.
 	PeerUnreachable = "peer_unreachable"
@@ -59,7 +63,8 @@ const (
 	DiskRecovered = "disk_recovered"
 	// DiskSlow: Small writes to the local disk have been slow for some seconds.
 	DiskSlow = "disk_slow"
-	// NodeUnfit: The node's disk, network or access to the bucket works much worse than another node's. It neither votes nor leads.
+	// NodeUnfit: The node's disk, network or bucket access performs much worse than another node's, so it neither votes
+	// nor leads.
 	NodeUnfit = "node_unfit"
 	// NodeFit: The resource that made the node unfit works again.
 	NodeFit = "node_fit"
@@ -67,79 +72,81 @@ const (
 	StorageDegraded = "storage_degraded"
 	// StorageRecovered: This node can use object storage again.
 	StorageRecovered = "storage_recovered"
-	// WritesWait: Writes wait for object storage, or are refused because of it.
+	// WritesWait: Writes are blocked or refused because of object storage.
 	WritesWait = "writes_wait"
-	// WritesResumed: Writes no longer wait.
+	// WritesResumed: Writes are no longer blocked.
 	WritesResumed = "writes_resumed"
 	// QuotaReached: The data has reached quota_mb, and puts are refused.
 	QuotaReached = "quota_reached"
-	// QuotaRoom: There is room in the quota again, and puts are taken.
+	// QuotaRoom: The data is below the quota again, and puts are accepted.
 	QuotaRoom = "quota_room"
-	// UsersChanged: A user or a role was changed through this node, or whether they are in force.
+	// UsersChanged: A user or role was changed through this node, or authentication was enabled or disabled.
 	UsersChanged = "users_changed"
 	// MembersChanged: A member was added, updated, promoted or removed through this node.
 	MembersChanged = "members_changed"
 	// MemberRemoved: This node was removed from the cluster, and stops.
 	MemberRemoved = "member_removed"
-	// RoleQuotaChanged: A role got another quota, or none.
+	// RoleQuotaChanged: A role's quota was changed or removed.
 	RoleQuotaChanged = "role_quota_changed"
-	// StoreClosedToWrites: The local database takes no more writes: what is on disk is unknown.
+	// StoreClosedToWrites: The local database accepts no more writes, because its state on disk is unknown.
 	StoreClosedToWrites = "store_closed_to_writes"
-	// PurgeFailed: Superseded records could not be removed here.
+	// PurgeFailed: Superseded records could not be removed from the local copy.
 	PurgeFailed = "purge_failed"
 	// ClusterStateRefused: An elector of another cluster called this node.
 	ClusterStateRefused = "cluster_state_refused"
-	// WatchStreamEnded: A watch stream failed here; its client resumes on another.
+	// WatchStreamEnded: A watch stream failed on this node. The client resumes on a new stream.
 	WatchStreamEnded = "watch_stream_ended"
 )
 
 // The Primary.
 const (
-	// PrimaryStarting: This node was elected, and takes over.
+	// PrimaryStarting: This node was elected and is taking over.
 	PrimaryStarting = "primary_starting"
 	// PrimaryActive: This node is the active Primary.
 	PrimaryActive = "primary_active"
 	// PrimaryStartFailed: This node was elected, but could not become active.
 	PrimaryStartFailed = "primary_start_failed"
-	// PrimaryEnded: This node's term is over; reason says why.
+	// PrimaryEnded: This node's term has ended; see reason.
 	PrimaryEnded = "primary_ended"
-	// PrimaryDrainFailed: A term ended before everything was handed over.
+	// PrimaryDrainFailed: A term ended before the handover was complete.
 	PrimaryDrainFailed = "primary_drain_failed"
-	// StopWaits: A stopping node waits until the cluster no longer needs its disk; at_risk says what depends on it.
+	// StopWaits: A stopping node is waiting until the cluster no longer needs its disk; at_risk describes the data that
+	// depends on it.
 	StopWaits = "stop_waits"
-	// VoterLeft: No Primary could drop this stopping voter, so it has uploaded its records and left the voters by itself.
+	// VoterLeft: No Primary could remove this stopping voter, so it uploaded its records and removed itself.
 	VoterLeft = "voter_left"
-	// PrimarySteppingDown: This node hands over on request.
+	// PrimarySteppingDown: This node is stepping down on request.
 	PrimarySteppingDown = "primary_stepping_down"
 	// PrimaryStepDownFailed: This node was asked to hand over, but did not.
 	PrimaryStepDownFailed = "primary_step_down_failed"
 	// PreflightAdopt: A starting Primary took over a chunk of an older term.
 	PreflightAdopt = "preflight_adopt"
-	// PreflightUpload: A starting Primary uploads what was on nodes only.
+	// PreflightUpload: A starting Primary is uploading records that existed only on nodes.
 	PreflightUpload = "preflight_upload"
 	// PreflightDeferred: A starting Primary has a long backlog, and will upload it while it serves.
 	PreflightDeferred = "preflight_deferred"
-	// PreflightSealed: A starting Primary has shut older ones out of the object log.
+	// PreflightSealed: A starting Primary has sealed the object log against earlier Primaries.
 	PreflightSealed = "preflight_sealed"
-	// WritesLost: Acknowledged writes may be lost with a disk that was given up; the line says which revisions.
+	// WritesLost: Acknowledged writes may have been lost with an abandoned disk. The line lists the revisions.
 	WritesLost = "writes_lost"
-	// LeaseExpiryFailed: Keys whose lease ran out could not be deleted.
+	// LeaseExpiryFailed: The keys of an expired lease could not be deleted.
 	LeaseExpiryFailed = "lease_expiry_failed"
 )
 
 // Commits.
 const (
-	// PathSwitch: Commits need object storage again instead of a quorum; reason says why.
+	// PathSwitch: Commits have switched from a quorum back to object storage; see reason.
 	PathSwitch = "path_switch"
-	// Durability: The durability mode, or who votes, has changed.
+	// Durability: The durability mode or the set of voters has changed.
 	Durability = "durability"
-	// LossWindow: This node acknowledges writes from its own disk: a lost disk loses up to a window of them.
+	// LossWindow: This node acknowledges writes from its own disk, so losing the disk loses up to durability.window of
+	// writes.
 	LossWindow = "loss_window"
 	// DurabilityRetry: A change of durability could not be written to cluster.json.
 	DurabilityRetry = "durability_retry"
 	// ReservationFailed: No more revisions could be reserved for an outage of the bucket, usually because a node runs an earlier version.
 	ReservationFailed = "reservation_failed"
-	// ObjectLogRetry: Object storage didn't answer a request of the object log.
+	// ObjectLogRetry: An object log request to object storage failed, and is being retried.
 	ObjectLogRetry = "objectlog_retry"
 	// ObjectLogResend: A chunk may not have been stored, and is sent again.
 	ObjectLogResend = "objectlog_resend"
@@ -147,15 +154,15 @@ const (
 
 // Replication.
 const (
-	// Following: This node follows the Primary.
+	// Following: This node is following the Primary.
 	Following = "following"
-	// FollowFailed: This node doesn't follow the Primary.
+	// FollowFailed: This node failed to follow the Primary.
 	FollowFailed = "follow_failed"
-	// FollowerJoined: A replica follows this Primary.
+	// FollowerJoined: A replica started following this Primary.
 	FollowerJoined = "follower_joined"
 	// FollowerLeft: A replica's stream to this Primary ended.
 	FollowerLeft = "follower_left"
-	// Truncated: Records that the Primary doesn't have were removed here.
+	// Truncated: Local records that the Primary doesn't have were removed.
 	Truncated = "truncated"
 	// CopiesConflict: This copy contradicts the Primary's. Nothing was changed: keep the disk, and report it.
 	CopiesConflict = "copies_conflict"
@@ -167,49 +174,51 @@ const (
 
 // Elections and electors.
 const (
-	// ElectorTookOffice: This elector leads.
+	// ElectorTookOffice: This elector became the leader.
 	ElectorTookOffice = "elector_took_office"
-	// ElectorOfficeEnded: This elector leads no more.
+	// ElectorOfficeEnded: This elector is no longer the leader.
 	ElectorOfficeEnded = "elector_office_ended"
-	// ElectorLeftOffice: Another elector leads.
+	// ElectorLeftOffice: Another elector is the leader.
 	ElectorLeftOffice = "elector_left_office"
 	// ElectorChallenged: This elector reaches more of the cluster than the leading one, and has asked it to hand over.
 	ElectorChallenged = "elector_challenged"
 	// PrimaryOutOfReach: Calls between the Primary and most nodes fail or are slow, so the elector replaces it.
 	PrimaryOutOfReach = "primary_out_of_reach"
-	// PrimaryUnfit: The Primary's disk or its access to the bucket works much worse than another node's, so the elector replaces it.
+	// PrimaryUnfit: The Primary's disk or bucket access performs much worse than another node's, so the elector is
+	// replacing it.
 	PrimaryUnfit = "primary_unfit"
 	// ElectorStandsAside: The elector's machine is unfit, so it leaves the lock to the other electors.
 	ElectorStandsAside = "elector_stands_aside"
-	// ElectorOfficeFailed: This elector could not begin to lead.
+	// ElectorOfficeFailed: This elector failed to take over as leader.
 	ElectorOfficeFailed = "elector_office_failed"
-	// ElectorOriginRefused: The cluster can't begin because of what is in the bucket.
+	// ElectorOriginRefused: The bucket's contents prevent the cluster from being initialized.
 	ElectorOriginRefused = "elector_origin_refused"
-	// ElectorBootstrapLate: bootstrap.netsy isn't used: the cluster has a history.
+	// ElectorBootstrapLate: bootstrap.netsy is ignored, because the cluster already has a history.
 	ElectorBootstrapLate = "elector_bootstrap_late"
-	// ElectorHeldUp: An elector can't do what is due.
+	// ElectorHeldUp: An elector is blocked from performing a pending action.
 	ElectorHeldUp = "elector_held_up"
 	// ElectionReign: An election has begun a new epoch.
 	ElectionReign = "election_reign"
 	// ElectionDone: An election has made a node Primary.
 	ElectionDone = "election_done"
-	// LossAccepted: The elector has given up lost disks, after durability.accept_loss_after or durability.accept_quorum_loss_after.
+	// LossAccepted: The elector accepted the loss of disks, after durability.accept_loss_after or
+	// durability.accept_quorum_loss_after.
 	LossAccepted = "loss_accepted"
-	// ElectionUntold: A new Primary doesn't know of its election yet.
+	// ElectionUntold: A new Primary has not been notified of its election yet.
 	ElectionUntold = "election_untold"
-	// ElectionWish: An election follows a request to hand over.
+	// ElectionWish: An election was triggered by a handover request.
 	ElectionWish = "election_wish"
-	// LeaderLockTaken: This process holds the lock of its kind.
+	// LeaderLockTaken: This process acquired the leader lock for its role.
 	LeaderLockTaken = "leader_lock_taken"
 	// LeaderLockLost: The lock was lost.
 	LeaderLockLost = "leader_lock_lost"
 	// LeaderLockMissed: Another process took the lock first.
 	LeaderLockMissed = "leader_lock_missed"
-	// LeaderLockReleased: The lock was given back.
+	// LeaderLockReleased: The lock was released.
 	LeaderLockReleased = "leader_lock_released"
 	// LeaderLockHandedOver: The lock was given to an elector that reaches more of the cluster.
 	LeaderLockHandedOver = "leader_lock_handed_over"
-	// LeaderLockNotReleased: The lock could not be given back; it expires by itself.
+	// LeaderLockNotReleased: The lock could not be released, and will expire.
 	LeaderLockNotReleased = "leader_lock_not_released"
 	// LeaderLockRenewalFailed: The lock could not be renewed.
 	LeaderLockRenewalFailed = "leader_lock_renewal_failed"
@@ -225,7 +234,7 @@ const (
 	NodeBack = "node_back"
 	// NodeDeregistered: A node that left, or was gone too long, was deregistered.
 	NodeDeregistered = "node_deregistered"
-	// ElectorNodeLost: The elector doesn't hear a node.
+	// ElectorNodeLost: The elector has lost contact with a node.
 	ElectorNodeLost = "elector_node_lost"
 	// VoterRemovalAsked: The Primary is asked to remove a voter that is gone.
 	VoterRemovalAsked = "voter_removal_asked"
@@ -235,9 +244,9 @@ const (
 
 // Loading.
 const (
-	// ClusterOrigin: The history that the cluster begins with is fixed.
+	// ClusterOrigin: The cluster's initial history has been determined.
 	ClusterOrigin = "cluster_origin"
-	// ClusterOriginProgress: The history that the cluster begins with is being read.
+	// ClusterOriginProgress: The cluster's initial history is being read.
 	ClusterOriginProgress = "cluster_origin_progress"
 	// ClusterOriginPromoted: bootstrap.netsy became the first snapshot.
 	ClusterOriginPromoted = "cluster_origin_promoted"
@@ -247,15 +256,16 @@ const (
 	SnapshotLoaded = "snapshot_loaded"
 	// SnapshotDamaged: A snapshot can't be read; an older one is used.
 	SnapshotDamaged = "snapshot_damaged"
-	// SnapshotRetry: Object storage didn't answer a request for a snapshot.
+	// SnapshotRetry: A snapshot request to object storage failed, and is being retried.
 	SnapshotRetry = "snapshot_retry"
 	// LoadingTruncate: Local records that the object log lacks are removed.
 	LoadingTruncate = "loading_truncate"
-	// LoadingAgain: The bucket changed while it was read; begun again.
+	// LoadingAgain: The bucket changed during loading, so loading restarted.
 	LoadingAgain = "loading_again"
-	// CaughtUp: The local copy is at the object log's end.
+	// CaughtUp: The local copy has caught up with the object log.
 	CaughtUp = "caught_up"
-	// LoadAheadFailed: A node with an empty disk could not load the object log before an election; it does so after it.
+	// LoadAheadFailed: A node with an empty disk could not load the object log before an election, and will load it
+	// afterwards.
 	LoadAheadFailed = "load_ahead_failed"
 	// LogLoaded: A replica, or a node that starts with an empty disk, has loaded the object log.
 	LogLoaded = "log_loaded"
@@ -273,31 +283,31 @@ const (
 	CompactionFailed = "compaction_failed"
 	// EmptyRevisions: The Primary of an idle cluster wrote revisions that clients don't see, because a snapshot under a new data key needs one.
 	EmptyRevisions = "empty_revisions"
-	// CompactorPass: A compactor's pass is over.
+	// CompactorPass: A compactor finished a pass.
 	CompactorPass = "compactor_pass"
-	// CompactorOvertaken: Another compactor was faster; begun again.
+	// CompactorOvertaken: Another compactor finished first, so the pass restarted.
 	CompactorOvertaken = "compactor_overtaken"
 	// CompactorFreeing: Superseded objects are being freed.
 	CompactorFreeing = "compactor_freeing"
-	// CompactorStep: One object was freed or left.
+	// CompactorStep: One object was freed or skipped.
 	CompactorStep = "compactor_step"
-	// SnapshotMerging: A snapshot is being made.
+	// SnapshotMerging: A snapshot is being built.
 	SnapshotMerging = "snapshot_merging"
 	// SnapshotPublishing: A snapshot is being uploaded and read back.
 	SnapshotPublishing = "snapshot_publishing"
-	// SnapshotVerifying: A snapshot is checked before what it replaces is freed.
+	// SnapshotVerifying: A snapshot is being verified before the objects that it supersedes are freed.
 	SnapshotVerifying = "snapshot_verifying"
 	// SnapshotWritten: A snapshot was written and verified.
 	SnapshotWritten = "snapshot_written"
 	// SnapshotCorrupt: A snapshot is corrupt; the one before it is used.
 	SnapshotCorrupt = "snapshot_corrupt"
-	// BucketDamaged: A check has found an object of the bucket, or of its copy, missing or damaged.
+	// BucketDamaged: A check found a missing or damaged object in the bucket or its copy.
 	BucketDamaged = "bucket_damaged"
-	// BucketMended: A snapshot of a node's disk has made the present restorable again.
+	// BucketMended: A snapshot from a node's disk has made the latest state restorable again.
 	BucketMended = "bucket_mended"
-	// BucketCheckFailed: A check or repair of the bucket, or of its copy, could not be finished, and is tried again.
+	// BucketCheckFailed: A check or repair of the bucket or its copy did not finish, and will be retried.
 	BucketCheckFailed = "bucket_check_failed"
-	// VerifyAgain: Snapshots changed while a bucket was verified; begun again.
+	// VerifyAgain: Snapshots changed during verification of a bucket, so verification restarted.
 	VerifyAgain = "verify_again"
 )
 
@@ -305,9 +315,9 @@ const (
 const (
 	// TLSReloaded: New TLS files are in use.
 	TLSReloaded = "tls_reloaded"
-	// TLSReloadRefused: New TLS files can't be used; the last good ones are.
+	// TLSReloadRefused: New TLS files are invalid, so the last valid ones remain in use.
 	TLSReloadRefused = "tls_reload_refused"
-	// TLSReloadRecovered: The TLS files are again those in use.
+	// TLSReloadRecovered: The TLS files on disk match those in use again.
 	TLSReloadRecovered = "tls_reload_recovered"
 	// TLSHostMissing: A new certificate lacks the node's advertised host: etcd clients refuse it.
 	TLSHostMissing = "tls_host_missing"
@@ -315,9 +325,9 @@ const (
 	TrustPublished = "trust_published"
 	// TrustSwept: This node deleted the certificate of a node that has not been registered for a minute.
 	TrustSwept = "trust_swept"
-	// TrustIgnored: An object in trust/ is not the certificate that its key names, and admits nobody.
+	// TrustIgnored: An object in trust/ is ignored, because it is not the certificate that its key names.
 	TrustIgnored = "trust_ignored"
-	// IdentityRefused: A certificate was refused, or may not do this.
+	// IdentityRefused: A certificate was rejected, or is not authorized for the request.
 	IdentityRefused = "identity_refused"
 	// WrongScheme: A client speaks TLS to a listener without TLS, or plain text to one with TLS.
 	WrongScheme = "wrong_scheme"
@@ -325,15 +335,17 @@ const (
 
 // Encryption.
 const (
-	// MasterKeyAwaited: A starting process waits for its KMS; error says why.
+	// MasterKeyAwaited: A starting process is waiting for its KMS; see error.
 	MasterKeyAwaited = "master_key_awaited"
-	// EncryptionPending: This process has a key, but files are still plain; reason says which process has none.
+	// EncryptionPending: This process has a key, but files are still unencrypted; reason names the process that has
+	// none.
 	EncryptionPending = "encryption_pending"
 	// DataKeyActive: This process encrypts new files with this data key.
 	DataKeyActive = "data_key_active"
-	// KeyringRestored: The bucket's keyring was missing, damaged or old, and this process put its own copy back.
+	// KeyringRestored: The bucket's keyring was missing, damaged or outdated, and this process restored it from its own
+	// copy.
 	KeyringRestored = "keyring_restored"
-	// KeyringFault: The keyring can't be read, written or trusted; the process goes on with the keys that it has.
+	// KeyringFault: The keyring can't be read, written or trusted. The process continues with the keys that it has.
 	KeyringFault = "keyring_fault"
 )
 
@@ -341,41 +353,43 @@ const (
 const (
 	// StatusPageBlind: The status page can't read the bucket.
 	StatusPageBlind = "status_page_blind"
-	// StatusPageFailed: The status page can't be shown.
+	// StatusPageFailed: The status page could not be rendered.
 	StatusPageFailed = "status_page_failed"
 )
 
 // The process itself.
 const (
-	// ProcessStarting: A process starts; the line has its version, cluster and settings.
+	// ProcessStarting: A process is starting. The line includes its version, cluster and settings.
 	ProcessStarting = "process_starting"
-	// AddressChosen: A starting process names the addresses that it tells the others.
+	// AddressChosen: A starting process reports the addresses that it advertises.
 	AddressChosen = "address_chosen"
 	// ProcessReady: A process is ready for the first time since its start.
 	ProcessReady = "process_ready"
-	// CredentialsChanged: The files with the bucket's credentials have changed, and were read again.
+	// CredentialsChanged: The bucket's credential files changed, and were reloaded.
 	CredentialsChanged = "credentials_changed"
-	// CredentialsUnusable: The files with the bucket's credentials have changed and can't be used; the earlier ones stay.
+	// CredentialsUnusable: The bucket's credential files changed and are unusable, so the previous credentials remain
+	// in use.
 	CredentialsUnusable = "credentials_unusable"
-	// StorageAwaited: A starting process waits for object storage, which is slow or fails; then error says why.
+	// StorageAwaited: A starting process is waiting for object storage, which is slow or failing; see error for a
+	// failure.
 	StorageAwaited = "storage_awaited"
-	// DeleteRefused: Object storage refuses to delete what each start writes below probe/.
+	// DeleteRefused: Object storage refuses to delete the test object that each start writes under probe/.
 	DeleteRefused = "delete_refused"
 	// SettingIgnored: A setting of etcd has no meaning in Netsy.
 	SettingIgnored = "setting_ignored"
-	// SettingReplaced: Netsy meets the purpose of one of etcd's security settings in another way.
+	// SettingReplaced: Netsy achieves the purpose of an etcd security setting in a different way.
 	SettingReplaced = "setting_replaced"
-	// SettingDoubtful: A setting is probably wrong, or not safe.
+	// SettingDoubtful: A setting is probably wrong or unsafe.
 	SettingDoubtful = "setting_doubtful"
-	// BucketCreated: The bucket's directory was missing: an empty cluster begins there.
+	// BucketCreated: The bucket's directory was missing, so an empty cluster is created there.
 	BucketCreated = "bucket_created"
-	// ProcessFailed: A process can't go on, and ends.
+	// ProcessFailed: A process is exiting because of a fatal error.
 	ProcessFailed = "process_failed"
-	// StartWaits: An embedded member doesn't answer requests yet, so Start has not returned.
+	// StartWaits: An embedded member isn't serving requests yet, so Start has not returned.
 	StartWaits = "start_waits"
-	// StartGivenUp: A process was told to stop during its start, and ends.
+	// StartGivenUp: A process was asked to stop during startup, and is exiting.
 	StartGivenUp = "start_given_up"
-	// ManagerUntold: The service manager can't be told of readiness.
+	// ManagerUntold: The service manager could not be notified of readiness.
 	ManagerUntold = "manager_untold"
 )
 
@@ -383,11 +397,11 @@ const (
 const (
 	// BackupStarted: This process keeps a copy in a second bucket.
 	BackupStarted = "backup_started"
-	// BackupFailed: Copying fails, and is tried again; the copy stays sound.
+	// BackupFailed: Copying failed and will be retried. The copy remains intact.
 	BackupFailed = "backup_failed"
 	// BackupResumed: Copying works again.
 	BackupResumed = "backup_resumed"
-	// BackupSkipped: The log can't be followed from the copy's end, so the copy goes on from a snapshot.
+	// BackupSkipped: The log can't be followed from the end of the copy, so copying resumes from a snapshot.
 	BackupSkipped = "backup_skipped"
 	// BackupDamaged: An object of the source is damaged, and is not copied.
 	BackupDamaged = "backup_damaged"

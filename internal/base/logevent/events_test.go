@@ -31,7 +31,7 @@ type group struct {
 
 type event struct{ name, value, doc string }
 
-// declared reads events.go: its comments are the documentation.
+// declared parses the events and their doc comments from events.go.
 func declared(t *testing.T) (groups []group) {
 	t.Helper()
 	f, err := parser.ParseFile(token.NewFileSet(), "events.go", nil, parser.ParseComments)
@@ -92,7 +92,7 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// TestConstants: names are of one form, and each stands for one thing.
+// Event names are unique and in snake case.
 func TestConstants(t *testing.T) {
 	seen := map[string]string{}
 	for _, g := range declared(t) {
@@ -161,7 +161,7 @@ func checkCall(t *testing.T, fset *token.FileSet, c *ast.CallExpr) {
 	}
 }
 
-// isLogger knows loggers by what they are called.
+// isLogger recognizes loggers by their variable or field names.
 func isLogger(x ast.Expr) bool {
 	switch x := x.(type) {
 	case *ast.Ident:
@@ -172,7 +172,7 @@ func isLogger(x ast.Expr) bool {
 	return false
 }
 
-// checkFields looks at the value after "event", and says where that is; -1: nowhere.
+// checkFields checks the value that follows "event" in args. It returns the index of "event", or -1.
 func checkFields(t *testing.T, fset *token.FileSet, args []ast.Expr) int {
 	i := slices.IndexFunc(args, func(a ast.Expr) bool {
 		l, ok := a.(*ast.BasicLit)

@@ -12,13 +12,15 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// NewLogger returns hclog's logger with three differences. A field has the same text in JSON as in
-// the text format, where hclog writes a duration as a number and a store as {}. And an entry
-// is one line: hclog spreads an error of several lines over as many, which cuts it in half for grep.
-// Secrets are removed from messages and fields.
+// NewLogger returns an hclog logger with three changes:
+//
+//   - A field has the same text in JSON as in the text format. hclog's JSON has a number for a duration and {} for a
+//     store.
+//   - Every entry is one line. hclog splits a multi-line error across lines, which defeats grep.
+//   - Secrets are redacted from messages and fields.
 func NewLogger(o *hclog.LoggerOptions) hclog.Logger { return NewLoggerFor(o, nil) }
 
-// NewLoggerFor is NewLogger for a process of a cluster. It adds that cluster to the commands that entries advise.
+// NewLoggerFor is like NewLogger, but adds the cluster's flags to any netsyctl commands suggested in log entries.
 func NewLoggerFor(o *hclog.LoggerOptions, cluster text.CommandTarget) hclog.Logger {
 	return logger{hclog.New(o), cluster}
 }
@@ -80,7 +82,7 @@ func (l logger) plainValue(v any) any {
 			x := l.plainValue(r.Index(i).Interface())
 			s, ok := x.(string)
 			if !ok {
-				return v // of numbers
+				return v // a slice of numbers
 			}
 			list[i] = s
 		}
@@ -89,7 +91,7 @@ func (l logger) plainValue(v any) any {
 	return l.oneLine(fmt.Sprint(v))
 }
 
-// oneLine completes the commands in s, removes its secrets, and joins its lines, which errors.Join and lists of problems have.
+// oneLine completes the commands in s, redacts its secrets, and joins multiple lines such as those from errors.Join.
 func (l logger) oneLine(s string) string {
 	s = redact.Text(text.CompleteCommands(s, l.cluster))
 	if !strings.ContainsAny(s, "\r\n") {

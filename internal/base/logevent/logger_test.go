@@ -22,7 +22,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// place has a text that encoding/json doesn't know.
+// place has a String method, which encoding/json ignores.
 type place struct{ revision int }
 
 func (p place) String() string { return fmt.Sprintf("revision %d", p.revision) }
@@ -80,8 +80,8 @@ func TestLevels(t *testing.T) {
 	}
 }
 
-// TestOneTypeForEachField type-checks the whole of Netsy's code, so that whoever indexes the JSON
-// by its fields finds the same kind of value in each, whatever the event.
+// TestOneTypeForEachField type-checks all of Netsy to ensure that each log field has the same JSON type in every event,
+// as log indexers require.
 func TestOneTypeForEachField(t *testing.T) {
 	type use struct {
 		kind string
@@ -115,8 +115,8 @@ func TestOneTypeForEachField(t *testing.T) {
 	}
 }
 
-// fieldsOf returns the keys and values that a node logs: the arguments of a logger's method after
-// its message, or of a function of ours that passes its fields on, or what is appended to such.
+// fieldsOf returns the keys and values logged by an AST node: the arguments after the message in a call to a logger or
+// a logging helper, or the values appended to such a list.
 func fieldsOf(n ast.Node, info *types.Info) []ast.Expr {
 	switch n := n.(type) {
 	case *ast.CompositeLit:
@@ -143,7 +143,7 @@ func fieldsOf(n ast.Node, info *types.Info) []ast.Expr {
 	return nil
 }
 
-// kindOf is what plainValue makes of a type.
+// kindOf returns the kind of value to which plainValue converts t.
 func kindOf(t types.Type) string {
 	for _, method := range []string{"Error", "String"} {
 		if types.NewMethodSet(t).Lookup(nil, method) != nil {
@@ -166,8 +166,7 @@ func kindOf(t types.Type) string {
 	return "string"
 }
 
-// eachPackage type-checks the packages of Netsy one by one. What they import comes from the build
-// cache.
+// eachPackage type-checks each of Netsy's packages, loading their imports from the build cache.
 func eachPackage(t *testing.T, see func(*token.FileSet, []*ast.File, *types.Info)) {
 	t.Helper()
 	out, err := exec.Command("go", "list", "-export", "-deps", "-f",

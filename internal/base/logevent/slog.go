@@ -16,7 +16,7 @@ func ToSlog(out *slog.Logger, name string, cluster text.CommandTarget) hclog.Log
 	return logger{slogOutput{hclog.NewNullLogger(), out, name}, cluster}
 }
 
-// slogOutput has the methods of hclog.Logger that Netsy calls through a logger.
+// slogOutput implements the subset of hclog.Logger that Netsy uses.
 type slogOutput struct {
 	hclog.Logger
 	out  *slog.Logger

@@ -1,5 +1,5 @@
-// Package memory finds out how much memory the process may use, and derives a node's defaults from that. It only reads:
-// the limits of the process and of Go's runtime stay as they are.
+// Package memory determines the process's memory limit, and derives a node's defaults from it. It never changes the
+// limits of the process or the Go runtime.
 package memory
 
 import (
@@ -11,7 +11,7 @@ import (
 
 // A Limit is how much memory a process may use.
 type Limit struct {
-	Bytes  int64  // 0: unknown
+	Bytes  int64  // 0 if unknown
 	Source string // "machine", "cgroup", "GOMEMLIMIT" or "unknown"
 }
 
@@ -20,13 +20,13 @@ func Available() Limit {
 	return limitWith(uint64(debug.SetMemoryLimit(-1))) // a negative argument changes nothing
 }
 
-// Physical returns the lowest of the machine's memory and the limits of the process's cgroup and its parents (version 1
-// or 2). The kernel's cache of the process's files must fit into it too.
+// Physical returns the minimum of the machine's memory and the limits of the process's cgroup (v1 or v2) and its
+// ancestors. The page cache for the process's files also counts against this limit.
 func Physical() Limit { return limitWith(0) }
 
 func limitWith(goLimit uint64) Limit {
 	machine, _ := memlimit.FromSystem() // 0 after an error
-	cgroup, _ := memlimit.FromCgroup()  // 0 without a limit, without cgroups, and if their files are hidden
+	cgroup, _ := memlimit.FromCgroup()  // 0 if there is no limit, or cgroups are unavailable
 	return lowest(machine, cgroup, goLimit)
 }
 
@@ -46,8 +46,8 @@ func lowest(machine, cgroup, goLimit uint64) Limit {
 	return low
 }
 
-// ForGo returns the soft limit for Go's runtime in a container, and 0 elsewhere. It leaves an eighth for a busy heap,
-// which overshoots that limit, and for what Go doesn't count: SQLite, the program's code, and the kernel's buffers.
+// ForGo returns the soft limit for the Go runtime in a container, and 0 elsewhere. It reserves an eighth of the memory
+// for heap overshoot and for memory that Go doesn't track: SQLite, the program's code and kernel buffers.
 func (l Limit) ForGo() int64 {
 	if l.Source != "cgroup" {
 		return 0
@@ -58,7 +58,7 @@ func (l Limit) ForGo() int64 {
 // Share returns the limit of each of n nodes that run in one process.
 func (l Limit) Share(n int) Limit { return Limit{l.Bytes / int64(n), l.Source} }
 
-// The defaults are never below these.
+// Lower bounds for the defaults.
 const (
 	MinValueCache   = 12 << 20
 	MinAnswerBudget = 32 << 20
@@ -69,8 +69,8 @@ const (
 // other values at half the price.
 func (l Limit) ValueCache() int64 { return max(wholeMiB(l.Bytes/16), MinValueCache) }
 
-// AnswerBudget returns the default budget for answers in flight, in whole MiB. Lists get a quarter of it, and the
-// memory is taken only while they are being sent.
+// AnswerBudget returns the default budget for in-flight responses, in whole MiB. Lists get a quarter of it. The memory
+// is used only while responses are being sent.
 func (l Limit) AnswerBudget() int64 { return max(wholeMiB(l.Bytes/8), MinAnswerBudget) }
 
 func wholeMiB(bytes int64) int64 { return bytes >> 20 << 20 }

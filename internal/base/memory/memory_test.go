@@ -54,7 +54,7 @@ func TestAvailable(t *testing.T) {
 	if got := Physical(); got.Source == "GOMEMLIMIT" {
 		t.Errorf("the physical limit is %+v", got)
 	}
-	for range 2 { // asking must not change the limit
+	for range 2 { // reading the limit must not change it
 		if got := Available(); got != (Limit{63 * mib, "GOMEMLIMIT"}) {
 			t.Errorf("got %+v", got)
 		}

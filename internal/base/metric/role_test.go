@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/metric"
 )
 
-// shown are the names of what a scrape would see.
+// shown returns the names of the metrics that a scrape would see.
 func shown(t *testing.T, reg *prometheus.Registry) []string {
 	t.Helper()
 	families, err := reg.Gather()
@@ -55,7 +55,7 @@ func TestShownWhileHeld(t *testing.T) {
 	expect("always")
 }
 
-// A counter goes on where it stopped: its rate is 0 over the time without the role.
+// A counter resumes from its previous value, so its rate is 0 for the time without the role.
 func TestCountersKeepTheirValues(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	role := metric.NewRole(reg)
@@ -85,7 +85,7 @@ func TestRegistering(t *testing.T) {
 	if !role.Unregister(counter("c")) || role.Unregister(counter("c")) {
 		t.Error("a counter can be unregistered once")
 	}
-	metric.NewRole(nil).MustRegister(counter("c"), counter("c")) // exported by nobody
+	metric.NewRole(nil).MustRegister(counter("c"), counter("c")) // not exported
 	defer func() {
 		if recover() == nil {
 			t.Error("a role that wasn't entered was left")

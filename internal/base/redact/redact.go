@@ -1,8 +1,7 @@
 // Package redact keeps secrets out of logs and messages.
 //
-// Errors quote what they were given, and libraries quote the URLs of their requests. So no single
-// message is trusted to be clean: every way out of a process (the logger, the errors of object
-// storage, the problems of a configuration, a program's last words) passes its text through Text.
+// Errors quote their inputs, and libraries quote request URLs, so no message can be assumed clean. Instead, every
+// output path calls Text: the logger, object storage errors, configuration problems and a program's fatal error.
 package redact
 
 import (
@@ -14,41 +13,41 @@ import (
 	"sync"
 )
 
-// Mark stands where a secret was.
+// Mark replaces a redacted secret.
 const Mark = "[redacted]"
 
-// rules find secrets by their form. The first group of a pattern is kept, and so is the second, if
-// there is one; what lies between them is the secret. No rule matches plain prose.
+// rules recognize secrets by their format. A pattern's first group and optional second group are kept, and the text
+// between them is redacted. No rule matches ordinary prose.
 var rules = []struct {
-	needs   string // every match contains this, so most texts need no pattern at all
+	needs   string // a substring of every match, which lets most texts skip the regexp
 	pattern *regexp.Regexp
 }{
-	// The user and password of a URL, also if the password has characters that should have been escaped.
+	// The user and password in a URL, even if the password contains unescaped characters.
 	{"@", regexp.MustCompile(`(://)(?:[^\s"/@:]*:(?:\\"|[^\s"])*|[^\s"/]+)(@)`)},
-	// The same in a URL that was taken for a file's path: cleaning a path turns :// into :/.
+	// The same in a URL mistaken for a file path, where cleaning has turned :// into :/.
 	{"@", regexp.MustCompile(`(\w:/)[^\s"/@:]+:(?:\\"|[^\s"])*(@)`)},
 	// The same without a scheme: a proxy, or a MySQL data source.
 	{"@", regexp.MustCompile(`(^|[\s"'=(])[\w.-]+:[^\s"/](?:\\"|[^\s"])*(@(?:tcp\(|[\w.-]+:\d|\[|[\w.-]+/?"))`)},
-	// Signed URLs, connection strings, and lines of a file of variables.
+	// Signed URLs, connection strings and environment files.
 	{"=", regexp.MustCompile(`(?i)((?:\bsig|signature|x-(?:amz|goog)-credential|token|password|secret|accountkey|(?:access|storage)_key)=)[^\s"'&;<]+`)},
-	// Files of credentials, also within a quoted string.
+	// JSON credential files, even inside a quoted string.
 	{`"`, regexp.MustCompile(`(?i)("[a-z_]*(?:secret|token|password|access_?key)\\?"\s*:\s*\\?")[^"\\]+`)},
 	{"Bearer ", regexp.MustCompile(`(Bearer )[\w.~+/=-]{16,}`)},
 	{"eyJ", regexp.MustCompile(`()\beyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]*`)}, // JSON web tokens
 }
 
-// secretVariables hold the credentials that the providers' libraries read. These have no form to
-// be recognised by, and a server may quote them in its answer.
+// secretVariables lists the environment variables from which the providers' SDKs read credentials. The values have no
+// recognizable format, and a server may echo them in a response.
 var secretVariables = []string{
 	"AWS_SECRET_ACCESS_KEY", "AWS_SECRET_KEY", "AWS_SESSION_TOKEN", "AWS_CONTAINER_AUTHORIZATION_TOKEN",
 	"AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN", "AZURE_CLIENT_SECRET", "AZURE_CLIENT_CERTIFICATE_PASSWORD", "AZURE_PASSWORD",
 }
 
-// minSecretLen is the length from which the value of a secret variable is searched for. Shorter
-// ones, such as "secret" or "minioadmin", are also words of messages and names of buckets.
+// minSecretLen is the minimum length of a secret that is redacted by value. Shorter values, such as "secret" or
+// "minioadmin", also occur as ordinary words and bucket names.
 const minSecretLen = 12
 
-// added holds the latest secrets of Add. Older credentials have been replaced, and no request carries them any more.
+// added holds the most recent secrets passed to Add. Older ones have been rotated out and no longer appear in requests.
 var added struct {
 	sync.RWMutex
 	secrets []string
@@ -56,7 +55,7 @@ var added struct {
 
 const maxAdded = 16
 
-// Add has Text hide a credential that is not in the environment.
+// Add registers a credential that is not in the environment, so that Text redacts it.
 func Add(secret string) {
 	added.Lock()
 	defer added.Unlock()

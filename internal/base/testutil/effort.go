@@ -1,4 +1,5 @@
-// Package testutil holds helpers for tests: their size under -short, free ports, and certificates of a foreign CA.
+// Package testutil provides test helpers for scaling work under -short, reserving ports, and issuing certificates from
+// a third-party CA.
 package testutil
 
 import (
@@ -6,7 +7,7 @@ import (
 	"testing"
 )
 
-// Effort returns how many rounds, seeds or simulated minutes a test takes: n, or with -short a fifth of it, rounded up.
+// Effort scales a test's rounds, seeds or simulated minutes. It returns n, or with -short a fifth of n, rounded up.
 func Effort[T ~int | ~int64 | ~uint64](n T) T {
 	if testing.Short() {
 		return (n + 4) / 5

@@ -15,25 +15,23 @@ import (
 	"time"
 )
 
-// This file makes certificates for tests as kubeadm and cfssl do: with RSA keys in PKCS #1, and without any
-// Netsy identity.
-
-// Cert is a certificate with its files.
+// Cert is a test certificate and its files. Like those from kubeadm and cfssl, it has a PKCS #1 RSA key and no Netsy
+// identity.
 type Cert struct {
 	*x509.Certificate
 	CertFile, KeyFile string
 }
 
-// key is that of all certificates, because making an RSA key takes long.
+// key is shared by all certificates, because generating RSA keys is slow.
 var key = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
-// ForeignCA makes a CA with the given common name, as ca.crt and ca.key in a directory of its own.
+// ForeignCA creates a CA with the given common name, and writes ca.crt and ca.key to a new directory.
 func ForeignCA(t testing.TB, name string) *Cert {
 	t.Helper()
 	return sign(t, "ca", authority(name), nil)
 }
 
-// Intermediate makes a CA that ca has signed. changes may alter its certificate first.
+// Intermediate creates a CA signed by ca. The changes are applied to its template before signing.
 func (ca *Cert) Intermediate(t testing.TB, name string, changes ...func(*x509.Certificate)) *Cert {
 	t.Helper()
 	return sign(t, "ca", authority(name), ca, changes...)
@@ -47,7 +45,8 @@ func authority(name string) *x509.Certificate {
 	}
 }
 
-// Issue makes a certificate with the given common name for clients and for servers on localhost. changes may alter it first.
+// Issue creates a client and localhost server certificate with the given common name. The changes are applied to its
+// template before signing.
 func (ca *Cert) Issue(t testing.TB, name string, changes ...func(*x509.Certificate)) *Cert {
 	t.Helper()
 	return sign(t, "leaf", &x509.Certificate{
@@ -76,7 +75,7 @@ func (ca *Cert) ClientTLS(t testing.TB, cert *Cert) *tls.Config {
 	t.Helper()
 	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
 	config.RootCAs.AddCert(ca.Certificate)
-	if cert != nil { // it is sent also to a server that asks for another CA's
+	if cert != nil { // present it even if the server asks for a different CA
 		pair := &tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: privateKey(t)}
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair, nil }
 	}

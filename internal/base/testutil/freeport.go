@@ -8,18 +8,18 @@ import (
 	"testing"
 )
 
-// Ports are taken from below the range that the kernel gives to outgoing
-// connections, so that nobody takes a node's port while it is down.
+// Ports are chosen below the kernel's ephemeral range, so that no outgoing connection takes a node's port while the
+// node is down.
 const lowestPort, highestPort = 12000, 32000
 
-// A process claims an even port by listening on the next one until it exits. That keeps the tests of
-// other packages away from it, which run at the same time in other processes.
+// A process claims an even port by listening on the next odd port until it exits. This protects the port from other
+// packages' tests, which run concurrently in other processes.
 var claims struct {
 	sync.Mutex
-	held []net.Listener // the garbage collector would close them
+	held []net.Listener // referenced so that the garbage collector doesn't close them
 }
 
-// FreeAddr returns a loopback address that is the caller's for the whole run.
+// FreeAddr returns a loopback address that is reserved for the caller until the process exits.
 func FreeAddr(t testing.TB) string {
 	t.Helper()
 	for range 1000 {
@@ -31,7 +31,7 @@ func FreeAddr(t testing.TB) string {
 	return ""
 }
 
-// claim reports whether the port was neither claimed nor in use.
+// claim tries to reserve port, and reports whether it was neither claimed nor in use.
 func claim(port int) bool {
 	next, err := net.Listen("tcp", loopback(port+1))
 	if err != nil {
@@ -44,7 +44,7 @@ func claim(port int) bool {
 	if err != nil || l.Close() != nil {
 		return false
 	}
-	// A child that another test has just forked keeps the listener open until it has started its program.
+	// A child process that another test has just forked keeps the listener open until it calls exec.
 	conn, err := net.Dial("tcp", loopback(port))
 	if err == nil {
 		_ = conn.Close()

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestProcessesGetDifferentPorts takes so many in each of two processes that chance alone would give dozens to both.
+// Two processes each take enough ports that random choice alone would produce dozens of collisions.
 func TestProcessesGetDifferentPorts(t *testing.T) {
 	ours := make([]string, 700)
 	for i := range ours {

@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// advised matches the netsyctl commands that messages advise running on the cluster that they are about. It matches
-// quoted text too, so that a user's key in a message is skipped as a whole.
+// advised matches the netsyctl commands that messages suggest for the affected cluster. It also matches quoted strings,
+// so that a user's key in a message can be skipped as a whole.
 var advised = regexp.MustCompile(`"(?:\\.|[^"\\])*"|\B'[^']*'(?:\\''[^']*')*|` +
 	`\bnetsyctl (status|history|diff|du|top|pin (?:list|remove)|cluster (?:show|nodes|step-down|recover|forget [\w-]+|trust \w+)|` +
 	`(?:bucket )?(?:verify|snapshot (?:list|create))|(?:encryption|keys) (?:list|add|rotate|retire|enable|cancel))\b( --help)?`)
 
-// CommandTarget returns the flags that name one cluster to a netsyctl command. A nil Target names none.
+// CommandTarget returns the flags that select a cluster in a netsyctl command. A nil CommandTarget adds no flags.
 type CommandTarget func(command []string) []string
 
-// FixedFlags returns the Target that gives every command the same flags.
+// FixedFlags returns a CommandTarget that adds the same flags to every command.
 func FixedFlags(flags ...string) CommandTarget { return func([]string) []string { return flags } }
 
-// Netsyctl returns a netsyctl command that acts on the cluster in whichever shell it is pasted.
+// Netsyctl returns a netsyctl command line that acts on the target cluster regardless of the shell's environment.
 func (t CommandTarget) Netsyctl(words ...string) string {
 	if t != nil {
 		words = slices.Concat(words, t(words))
@@ -26,9 +26,9 @@ func (t CommandTarget) Netsyctl(words ...string) string {
 	return "netsyctl " + Command(words...)
 }
 
-// CompleteCommands adds a cluster's flags to each netsyctl command that a message advises. The code that finds a fault knows the
-// cure, but only the program around it knows how the cluster is reached.
-// A message that has those flags already stays as it is.
+// CompleteCommands adds a cluster's flags to each netsyctl command suggested in message. The code that detects a fault
+// knows the fix, but only the enclosing program knows how to reach the cluster. A message that already contains the
+// flags is unchanged.
 func CompleteCommands(message string, flags CommandTarget) string {
 	if flags == nil || !strings.Contains(message, "netsyctl ") {
 		return message
@@ -46,7 +46,7 @@ func CompleteCommands(message string, flags CommandTarget) string {
 	})
 }
 
-// CompleteError is Complete for the text of an error, which may be nil.
+// CompleteError applies CompleteCommands to the text of err, which may be nil.
 func CompleteError(err error, flags CommandTarget) error {
 	if err == nil {
 		return nil

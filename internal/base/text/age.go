@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Age is a duration for people: one unit, rounded down.
+// Age formats a duration in a single unit, rounded down.
 func Age(d time.Duration) string {
 	switch d = max(d, 0); {
 	case d < 2*time.Minute:
@@ -18,7 +18,7 @@ func Age(d time.Duration) string {
 	return fmt.Sprintf("%d days", d/(24*time.Hour))
 }
 
-// Ago is how long before now t was.
+// Ago formats t relative to now, such as "5 min ago". The zero time is "never".
 func Ago(now, t time.Time) string {
 	if t.IsZero() {
 		return "never"

@@ -5,12 +5,12 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Decode returns b in UTF-8 without a byte-order mark. What has the mark of UTF-16, which Windows
-// PowerShell writes for "command > file", is converted; what has no mark is left as it is.
+// Decode returns b as UTF-8 without a byte-order mark. It converts input with a UTF-16 mark, which Windows PowerShell
+// writes for "command > file", and leaves input without a mark unchanged.
 func Decode(b []byte) []byte {
 	out, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), b)
 	if err != nil {
-		return b // the transformers replace what is malformed, so there is none
+		return b // unreachable: the transformers replace malformed input
 	}
 	return out
 }

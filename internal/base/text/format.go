@@ -1,5 +1,5 @@
-// Package text handles text that people read and write: sizes and counts, commands to paste, misspelled names, and
-// files as editors save them.
+// Package text handles human-readable text. It formats sizes, counts and shell commands, suggests corrections for
+// misspelled names, and decodes text files.
 package text
 
 import (
@@ -25,7 +25,8 @@ func Plural[T int | int64](n T, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// Printable makes a key or value fit for one cell of a table: what a terminal would interpret is escaped as in Go.
+// Printable escapes the non-printable characters in s with Go syntax, so that a key or value is safe to print in a
+// table cell.
 func Printable(s string) string {
 	var b strings.Builder
 	for len(s) > 0 {
@@ -41,7 +42,7 @@ func Printable(s string) string {
 	return b.String()
 }
 
-// Grouped is n with spaces between groups of three digits; they don't break.
+// Grouped formats n with non-breaking spaces as thousands separators.
 func Grouped(n int64) string { return strings.ReplaceAll(humanize.Comma(n), ",", "\u202f") }
 
 // IsAre returns the verb for n things.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Command returns a line from which a shell reads exactly these words. No word can contain a NUL byte, because no
-// program's argument can.
+// Command quotes and joins words so that a shell parses them back exactly. Like any program argument, a word must not
+// contain NUL.
 func Command(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
@@ -16,7 +16,7 @@ func Command(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
-// plainWord needs no quotes. It doesn't begin with =, which zsh would expand.
+// plainWord matches words that need no quotes. It excludes a leading =, which zsh would expand.
 var plainWord = regexp.MustCompile(`^[\w/.:@+,-][\w/.:@%+=,-]*$`)
 
 func quote(word string) string {

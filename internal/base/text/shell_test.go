@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// FuzzCommand: bash reads back exactly the words, and the line has nothing that a terminal would interpret.
+// FuzzCommand checks that bash parses the line back into the same words, and that the line has no control characters.
 func FuzzCommand(f *testing.F) {
 	if _, err := exec.LookPath("bash"); err != nil {
 		f.Skip("no bash here")

@@ -7,17 +7,16 @@ import (
 	"github.com/xrash/smetrics"
 )
 
-// Hint returns ` - did you mean "x"?` for the candidate that got was probably meant
-// to be, or nothing.
+// Hint returns ` - did you mean "x"?` for the candidate closest to got, or "" if none is close.
 func Hint(got string, candidates []string) string {
 	got = strings.ToLower(strings.ReplaceAll(got, "-", "_"))
-	best, distance := "", len(got)/3+2 // a third of it may be wrong
+	best, distance := "", len(got)/3+2 // allow about a third of the characters to differ
 	for _, c := range candidates {
 		name := c[strings.LastIndexByte(c, '.')+1:]
 		plain := strings.ReplaceAll(name, "-", "_")
 		d := smetrics.WagnerFischer(got, plain, 1, 1, 1)
 		if len(got) > 2 && strings.HasPrefix(plain, got+"_") {
-			d = 1 // the beginning of a name is nearly the name
+			d = 1 // treat a prefix of the name as a near match
 		}
 		if d < distance {
 			best, distance = c, d

@@ -1,4 +1,4 @@
-// Package version says which Netsy this is.
+// Package version reports the version of this Netsy build.
 package version
 
 import (
@@ -11,15 +11,14 @@ import (
 	"sync"
 )
 
-// Set by the linker, as in -X github.com/netsy-io/netsy/internal/base/version.version=v1.2.3. Without it
-// the version is the module's, as go install has it. commit is needed only where sources are built
-// outside of their repository.
+// Set by the linker, as in -X github.com/netsy-io/netsy/internal/base/version.version=v1.2.3. version defaults to the
+// module version recorded by go install. commit is needed only for builds outside the repository.
 var version, commit string
 
-// Info is what is known of a build.
+// Info describes a build.
 type Info struct {
 	Version  string `json:"version"`
-	Commit   string `json:"commit"`   // "unknown" if the build doesn't say
+	Commit   string `json:"commit"`   // "unknown" if not recorded
 	Modified bool   `json:"modified"` // the sources differed from that commit
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
@@ -28,7 +27,7 @@ type Info struct {
 // String returns the version of the build.
 func String() string { return Get().Version }
 
-// Get says what is known of this build.
+// Get returns the information about this build.
 var Get = sync.OnceValue(func() Info {
 	b, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -37,7 +36,7 @@ var Get = sync.OnceValue(func() Info {
 	return infoOf(b, version, commit)
 })
 
-// pseudoVersion is what Go calls a commit without a tag: v0.0.0-20260102030405-0123456789ab.
+// pseudoVersion matches Go's version for an untagged commit, such as v0.0.0-20260102030405-0123456789ab.
 var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})(\+|$)`)
 
 const modulePath = "github.com/netsy-io/netsy"
@@ -66,7 +65,7 @@ func infoOf(b *debug.BuildInfo, version, commit string) Info {
 	return i
 }
 
-// String is one line, the same of every program.
+// String returns the one-line form that all of Netsy's programs print.
 func (i Info) String() string {
 	commit := i.Commit[:min(len(i.Commit), 12)]
 	if i.Modified {

@@ -17,7 +17,7 @@ func TestInfo(t *testing.T) {
 	}
 	for _, c := range []struct {
 		b               *debug.BuildInfo
-		version, commit string // the linker's
+		version, commit string // as set by the linker
 		want            string
 		wantCommit      string
 	}{

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Backoff gives the pauses of a retry loop. They double from First up to Longest.
+// Backoff computes the delays of a retry loop, which double from First up to Longest.
 type Backoff struct {
 	First, Longest time.Duration
 
 	failures int
 }
 
-// After returns the pause after the given number of failures in a row, which counts from 1.
+// After returns the delay after the given number of consecutive failures, counting from 1.
 func (b *Backoff) After(failures int) time.Duration {
 	pause := b.First
 	for ; failures > 1 && pause < b.Longest; failures-- {
@@ -21,14 +21,14 @@ func (b *Backoff) After(failures int) time.Duration {
 	return min(pause, b.Longest)
 }
 
-// Next counts a failure, and returns the pause after it.
+// Next records a failure and returns the delay before the next attempt.
 func (b *Backoff) Next() time.Duration {
 	b.failures++
 	return b.After(b.failures)
 }
 
-// Wait is For with the next pause.
+// Wait sleeps for the next delay, or until ctx is done.
 func (b *Backoff) Wait(ctx context.Context) error { return For(ctx, b.Next()) }
 
-// Reset makes First the next pause again.
+// Reset restarts the delays at First.
 func (b *Backoff) Reset() { b.failures = 0 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// For returns nil after d, or the cause for which ctx ended if that happens first.
+// For sleeps for d. If ctx is done first, it returns the context's cause.
 func For(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -12,7 +12,7 @@ func TestFor(t *testing.T) {
 	why := errors.New("why")
 	for _, c := range []struct {
 		name      string
-		ends      time.Duration // when the context does
+		ends      time.Duration // when the context is done
 		sleep     time.Duration
 		want      error
 		wantSlept time.Duration

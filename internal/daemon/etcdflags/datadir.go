@@ -14,13 +14,13 @@ import (
 
 // Names in the data directory.
 const (
-	OwnBucket    = "bucket" // serves as the bucket if none is named
+	OwnBucket    = "bucket" // serves as the bucket if none is configured
 	MemberDir    = "member" // etcd keeps its files there
 	proxyFile    = "proxy"
 	peerURLsFile = "peer-urls"
 )
 
-// bitnamiVolume is where users of Bitnami's image mount their volume. That image's script names the data directory in it.
+// bitnamiVolume is the volume mount point of Bitnami's image, whose start script puts the data directory below it.
 var bitnamiVolume = "/bitnami/etcd"
 
 func defaultDataDir(name string) string {
@@ -32,9 +32,10 @@ func defaultDataDir(name string) string {
 	return own
 }
 
-// recall takes from the data directory what etcd reads only at a member's first start: who it is, and its peer URLs.
+// loadSavedSettings restores from the data directory the settings that etcd reads only on a member's first start: its
+// identity and its peer URLs.
 func (t *translator) recall(dir string) {
-	if peeked, err := mvcc.Peek(context.Background(), dir); err == nil && peeked.NodeID != "" { // the node reports an error
+	if peeked, err := mvcc.Peek(context.Background(), dir); err == nil && peeked.NodeID != "" { // the node reports any error later
 		t.byDefault("node-id", peeked.NodeID)
 	}
 	const flag = "initial-advertise-peer-urls"
@@ -49,10 +50,10 @@ const proxyText = `This data directory is Netsy's. etcd would begin an empty clu
 "member" and "proxy". To go back to etcd, see netsyctl export etcd --help.
 `
 
-// MarkDataDir saves the peer URLs for later starts, and makes etcd's own program refuse the data directory.
+// MarkDataDir saves the peer URLs for later starts, and makes the real etcd refuse the data directory.
 //
-// A file named member would stop etcd too, but RKE2 fails unless it can look for member/wal. And the release 0.3.0
-// refuses a directory with member/wal or member/snap.
+// A regular file named member would also stop etcd, but RKE2 fails unless it can check for member/wal. Creating
+// member/wal or member/snap is no option either, because release 0.3.0 refuses such a directory.
 func (c *Config) MarkDataDir() error {
 	dir := c.Process.DataDir
 	if err := fsutil.MkdirAll(filepath.Join(dir, MemberDir), 0o700); err != nil {

@@ -25,7 +25,7 @@ const (
 	peerSection   = "peer-transport-security"
 )
 
-// fileKeys maps the keys of the file that differ from their flags. A key in a section is section.key.
+// fileKeys maps file keys to flag names where the two differ. A nested key is written as section.key.
 var fileKeys = map[string]string{
 	clientSection + ".cert-file":        "cert-file",
 	clientSection + ".key-file":         "key-file",
@@ -103,7 +103,7 @@ func (t *translator) parseFile(path string, content []byte) (values, error) {
 				t.refuse(source, "is set twice: keep the one in its section")
 			}
 			if durationKey.MatchString(s.name) && strings.Trim(content, "0123456789") == "" {
-				content += "ns" // etcd's file has durations as numbers
+				content += "ns" // etcd's file gives durations in nanoseconds
 			}
 			given[name] = value{content, source}
 		case content != "false" && securityKey.MatchString(key):
@@ -141,7 +141,7 @@ var (
 	securityKey = regexp.MustCompile(`secur|auth|cert|tls|crl`)
 )
 
-// flatten adds the values of a section to flat, as text that a flag would have. etcd reads keys in any case.
+// flatten adds a section's values to flat, formatted as flag values. Keys are case-insensitive, as in etcd.
 func flatten(prefix string, section map[string]any, flat map[string]string) {
 	for key, v := range section {
 		key = prefix + strings.ToLower(key)

@@ -10,7 +10,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// WriteVersion answers --version. Scripts read the first line, so it has the version of etcd that the node reports.
+// WriteVersion writes the output of --version. Scripts parse the first line, so it shows the etcd version that the node
+// reports.
 func WriteVersion(w io.Writer) {
 	v := version.Get()
 	fmt.Fprintf(w, "etcd Version: %s\nGit SHA: %s\nGo Version: %s\nGo OS/Arch: %s/%s\nNetsy Version: %s\n",
@@ -31,10 +32,10 @@ variables too (see netsy-node --help).
 Exit status 0 after SIGTERM or the member's removal, 78 if a setting is wrong, 1 after any other failure.
 `
 
-// headings are those of the treatments, in --help and on the page.
+// headings holds the heading for each treatment in --help and docs/replace-etcd.md.
 var headings = [...]string{mapped: "Mapped", ignored: "Ignored", refused: "Refused"}
 
-// WriteHelp answers --help.
+// WriteHelp writes the output of --help.
 func WriteHelp(w io.Writer) {
 	fmt.Fprint(w, usage)
 	for i := range table {

@@ -33,8 +33,8 @@ func (t *translator) peers() {
 	}
 	t.byDefault("bind-peer", listen.Host)
 
-	// The node's own elector connects to this address too. So where no other machine can, or needs to, connect, it is
-	// the local one: the advertised name may not resolve here.
+	// The node's own elector also connects to this address. If no other machine can or needs to connect, use the local
+	// address, because the advertised name may not resolve here.
 	reach := listen
 	switch alone := t.Membership.NoOthers != ""; {
 	case alone && isWildcard(&listen):
@@ -43,12 +43,12 @@ func (t *translator) peers() {
 	case len(advertised) > 0 && advertised[0].Port() != "0" && !isWildcard(advertised[0]):
 		reach = *advertised[0]
 	case isWildcard(&listen):
-		host, _ := os.Hostname() // without one, package config asks for the address
+		host, _ := os.Hostname() // on failure, package config requires an explicit address
 		reach.Host = net.JoinHostPort(host, listen.Port())
 	}
 	if len(t.Initial.Peers) > 0 || t.get("advertise-peer") != "" || isLoopback(&reach) || resolves(reach.Hostname()) {
 		t.byDefault("advertise-peer", reach.Host)
-	} else { // a lone etcd never looks its name up
+	} else { // a single-member etcd never resolves its own name
 		t.unresolved = reach.Host
 		t.warn("--initial-advertise-peer-urls", "the name %s doesn't resolve, so this machine's address is used", reach.Hostname())
 	}
@@ -61,7 +61,7 @@ func (t *translator) peers() {
 	}
 }
 
-// resolves is a variable so that tests ask no name server.
+// resolves reports whether host resolves. It is a variable so that tests can avoid DNS.
 var resolves = func(host string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -112,7 +112,7 @@ func choose(listening, advertised []*url.URL) *url.URL {
 	return listening[max(i, 0)]
 }
 
-// freePort replaces the port 0 of an address, because a node must register its port before others can connect.
+// freePort replaces port 0 with a free port, because a node must register its port before others can connect.
 func (t *translator) freePort(address string) string {
 	l, err := net.Listen("tcp", address)
 	if err != nil {

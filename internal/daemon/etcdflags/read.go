@@ -1,5 +1,5 @@
 // Package etcdflags lets netsy-node run under the name etcd. It reads etcd's flags, ETCD_ variables and configuration
-// file, and translates them into Netsy's settings. One table says what becomes of each of them.
+// file, and translates them into Netsy's settings. A single table defines how each setting is handled.
 package etcdflags
 
 import (
@@ -22,7 +22,7 @@ var (
 	ErrVersion = errors.New("the version was asked for")
 )
 
-// value is what was given for a setting.
+// value is a setting's value and its source.
 type value struct {
 	text   string
 	source string // how the operator wrote it: --name, ETCD_NAME, or a file and its key
@@ -130,7 +130,8 @@ func (t *translator) readVariables() values {
 		on, _ := flags.Bool(t.env[name])
 		switch {
 		case !strings.HasPrefix(name, "ETCD_") || known[name] || t.env[name] == "" || serviceVariable.MatchString(name):
-		// The start script of Bitnami's image acts on these. Without it the store would be open, or empty.
+		// The start script of Bitnami's image handles these variables. Ignoring them would leave the store unprotected
+		// or empty.
 		case name == "ETCD_ROOT_PASSWORD" || name == "ETCD_ROOT_PASSWORD_FILE":
 			t.refuse(name, "is for the start script of another image, and would protect nothing here: remove it (in Bitnami's chart, set "+
 				"auth.rbac.create=false), and once the node runs, run etcdctl user add root and etcdctl auth enable")

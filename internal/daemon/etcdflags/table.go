@@ -2,26 +2,27 @@ package etcdflags
 
 import "strings"
 
-// treatment says what becomes of one of etcd's settings.
+// treatment defines how an etcd setting is handled.
 type treatment int
 
 const (
-	mapped  treatment = iota // it has its effect, or its purpose is met in the way that the note describes
-	ignored                  // it has no effect, and one line in the log says so
+	mapped  treatment = iota // takes effect, or its purpose is achieved as the note describes
+	ignored                  // has no effect, which is logged
 	refused                  // the node doesn't start
 )
 
-// row is one or several of etcd's settings that are treated alike.
+// row is a group of etcd settings that are handled the same way.
 type row struct {
 	// names are flags without their dashes, separated by spaces. A switch, which needs no value, ends in "?".
 	names     string
 	treatment treatment
-	security  bool   // the setting decides who gets in, or how a connection is protected: it is never ignored
-	note      string // for the page, --help, and the log or the refusal
+	security  bool   // the setting affects access control or transport security, so it is never ignored
+	note      string // shown in the docs, in --help, and in the log or error message
 
-	announce bool   // of a mapped setting: Netsy meets its purpose in another way, so the log has the note
-	harmless string // of a refused setting: the value that changes nothing, and is accepted; "false" for a switch
-	// apply takes the value of a mapped setting. If it is nil, Translate reads the value, or the value doesn't matter.
+	announce bool   // if mapped: log the note, because Netsy achieves the purpose differently
+	harmless string // if refused: the no-op value that is still accepted, such as "false"
+	// apply applies the value of a mapped setting. It is nil if Translate reads the value directly, or the value is
+	// irrelevant.
 	apply func(t *translator, name, value string) error
 }
 
@@ -32,7 +33,7 @@ const (
 		"and these files are not read."
 )
 
-// table has every flag of etcd 3.4 to 3.7. docs/replace-etcd.md and --help are made from it.
+// table lists every flag of etcd 3.4 to 3.7. docs/replace-etcd.md and --help are generated from it.
 var table = []row{
 	{names: "name", note: "The name in the member list. The node id is made from it at the first start."},
 	{names: "data-dir", note: "The node's copy of the data; by default NAME.etcd, or /bitnami/etcd/data if /bitnami/etcd exists. " +

@@ -21,22 +21,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// Config is what etcd's settings and the NETSY_ variables say together.
+// Config is the combined result of etcd's settings and the NETSY_ variables.
 type Config struct {
-	// Process has no BindClient, BindElection and BindHealth unless a NETSY_ variable sets them, because etcd has no such
-	// ports. The first two are then served on the peer port.
+	// Process leaves BindClient, BindElection and BindHealth empty unless a NETSY_ variable sets them, because etcd has
+	// no such ports. The first two services then share the peer port.
 	Process    *config.Process
 	Membership node.Membership
 	Initial    admission.Initial
 
 	Limits              etcdapi.Limits
 	Logins              etcdapi.Logins
-	Quota               int64         // bytes; 0: as the cluster file says
-	CompactionRevisions int64         // 0: as Process.Cluster says
-	ProgressInterval    time.Duration // 0: the default
+	Quota               int64         // in bytes; 0 defers to the cluster file
+	CompactionRevisions int64         // 0 defers to Process.Cluster
+	ProgressInterval    time.Duration // 0 selects the default
 
 	// For the client listeners.
-	MaxStreams uint32 // 0: no limit
+	MaxStreams uint32 // 0 means unlimited
 	Keepalive  keepalive.ServerParameters
 	MinPing    time.Duration
 
@@ -46,10 +46,10 @@ type Config struct {
 	givenPeerURLs string
 }
 
-// Note is a line for the log about a setting that doesn't do what it does in etcd.
+// Note is a log message about a setting that behaves differently than in etcd.
 type Note struct {
 	Setting, Text string
-	Ignored       bool // else Netsy meets its purpose in another way
+	Ignored       bool // if false, Netsy achieves the setting's purpose differently
 }
 
 type translator struct {
@@ -60,7 +60,7 @@ type translator struct {
 	problems config.Problems
 	warnings config.Problems
 
-	unresolved string // the advertised peer address, if the machine's own must take its place
+	unresolved string // an advertised peer address that doesn't resolve, to be replaced by the machine's
 }
 
 // Translate reads etcd's command line, without the program's name, and the environment. An error is ErrHelp, ErrVersion
@@ -94,7 +94,7 @@ func Translate(args, environ []string) (*Config, error) {
 	t.Process.WithElector, t.Process.WithCompactor = withElector, withCompactor
 	if c := t.Process.Cluster; retention > 0 {
 		c.CompactionRetention = retention
-		c.CompactionInterval = min(cmp.Or(c.CompactionInterval, retention), retention/2) // so at most two periods stay, as in etcd
+		c.CompactionInterval = min(cmp.Or(c.CompactionInterval, retention), retention/2) // retains at most two periods, as in etcd
 	}
 	return &t.Config, nil
 }
@@ -196,12 +196,12 @@ func (t *translator) namesBucket() bool {
 	if t.get("bucket") != "" || t.get("config") == "" {
 		return t.get("bucket") != ""
 	}
-	// A file that names no bucket fits any, and one that is broken is reported later.
+	// A file without a bucket is compatible with any bucket. An invalid file is reported later.
 	_, err := config.ForBucket(os.DevNull, t.get("config"))
 	return err != nil
 }
 
-// checkAlone refuses the settings that mean several members. Each of them would be a cluster of its own.
+// checkAlone rejects settings that imply several members. Without a shared bucket, each would form its own cluster.
 func (t *translator) checkAlone() {
 	const cure = "set NETSY_BUCKET to a bucket that all members share, such as s3://name/prefix"
 	names := map[string]bool{}
@@ -219,7 +219,7 @@ func (t *translator) checkAlone() {
 	}
 }
 
-// resolve has package config check Netsy's settings, with the ports that etcd doesn't have left out.
+// resolve validates the translated settings with package config, and disables the ports that etcd doesn't have.
 func (t *translator) resolve() error {
 	const unused = "127.0.0.1:0" // clashes with no other address
 	noClient, noElection, noHealth := t.byDefault("bind-client", unused), t.byDefault("bind-election", unused), t.byDefault("bind-health", unused)
@@ -255,7 +255,7 @@ func (t *translator) resolve() error {
 	return nil
 }
 
-// InEtcdWords replaces the names of Netsy's settings in a message by the flags of etcd from which they come.
+// InEtcdWords replaces the names of Netsy's settings in a message with the corresponding etcd flags.
 func InEtcdWords(message string) string {
 	flags := [][2]string{
 		{"bind-peer", "listen-peer-urls"}, {"advertise-peer", "initial-advertise-peer-urls"}, {"node-id", "name"},
@@ -265,7 +265,7 @@ func InEtcdWords(message string) string {
 			flags = append(flags, [2]string{s.name, s.name})
 		}
 	}
-	slices.SortFunc(flags, func(a, b [2]string) int { return len(b[0]) - len(a[0]) }) // one name may begin another
+	slices.SortFunc(flags, func(a, b [2]string) int { return len(b[0]) - len(a[0]) }) // longest first, because one name may be a prefix of another
 	var pairs []string
 	for _, f := range flags {
 		pairs = append(pairs, variable("NETSY", f[0])+" (--"+f[0]+")", "--"+f[1], variable("NETSY", f[0]), "--"+f[1])

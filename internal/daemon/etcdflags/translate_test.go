@@ -149,7 +149,7 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// TestTable: each setting is in one row, an ignored one gets one note, and none about security is ignored.
+// Each setting is in exactly one row, each ignored setting produces one note, and no security setting is ignored.
 func TestTable(t *testing.T) {
 	flags, err := os.ReadFile("testdata/flags.txt")
 	if err != nil {

@@ -27,7 +27,8 @@ func same(t *translator, name, text string) error {
 
 var bracketedIPv4 = regexp.MustCompile(`://\[([0-9.]+)\]`)
 
-// withoutIPv4Brackets mends URLs from templates that put any address in brackets, as Cilium's does. Go's URL parser refuses them.
+// withoutIPv4Brackets removes the brackets around IPv4 addresses, which Go's URL parser rejects. Some templates, such
+// as Cilium's, bracket every address.
 func withoutIPv4Brackets(urls string) string { return bracketedIPv4.ReplaceAllString(urls, "://$1") }
 
 func number(text string, least, most int64) (int64, error) {
@@ -55,7 +56,8 @@ func duration(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// capped reads a limit of which Netsy allows less than etcd. People raise these generously, so more is no error.
+// capped parses a limit whose maximum is lower in Netsy than in etcd. Operators tend to set these generously, so a
+// higher value is capped with a warning.
 func (t *translator) capped(name, text string, most int64) (int, error) {
 	n, err := number(text, 1, math.MaxInt64)
 	if n > most {
@@ -76,7 +78,7 @@ func (t *translator) maxTxnOps(name, text string) (err error) {
 
 func (t *translator) quota(_, text string) error {
 	n, err := number(text, math.MinInt64, math.MaxInt64)
-	t.Quota = max(n, 0) // in etcd, a negative quota is none
+	t.Quota = max(n, 0) // in etcd, a negative value disables the quota
 	return err
 }
 
@@ -86,7 +88,7 @@ func (t *translator) maxStreams(_, text string) error {
 	return err
 }
 
-// minProgressInterval is etcd's, which also raises a shorter interval to it.
+// minProgressInterval matches etcd's minimum. As in etcd, shorter intervals are raised to it.
 const minProgressInterval = 100 * time.Millisecond
 
 func (t *translator) progressInterval(_, text string) error {
@@ -97,7 +99,7 @@ func (t *translator) progressInterval(_, text string) error {
 	return err
 }
 
-// keepalive leaves a value of 0 to gRPC's default, as etcd does.
+// keepalive parses a keepalive setting. As in etcd, 0 selects gRPC's default.
 func (t *translator) keepalive(name, text string) (err error) {
 	at := map[string]*time.Duration{
 		"grpc-keepalive-min-time": &t.MinPing, "grpc-keepalive-interval": &t.Keepalive.Time, "grpc-keepalive-timeout": &t.Keepalive.Timeout,
@@ -145,7 +147,7 @@ func (t *translator) authToken(name, text string) error {
 	return nil
 }
 
-// authTokenTTL is applied after authToken. As in etcd, it doesn't count for jwt.
+// authTokenTTL is applied after authToken. As in etcd, it has no effect on jwt tokens.
 func (t *translator) authTokenTTL(_, text string) error {
 	n, err := number(text, int64(minTokenTTL/time.Second), int64(maxTokenTTL/time.Second))
 	t.Logins.TokenTTL = cmp.Or(t.Logins.TokenTTL, time.Duration(n)*time.Second)
@@ -194,10 +196,11 @@ func (t *translator) logOutputs(_, text string) error {
 	return nil
 }
 
-// maxRetention is the longest that the cluster file allows.
+// maxRetention is the longest retention that the cluster file allows.
 const maxRetention = 365 * 24 * time.Hour
 
-// compaction reads the two settings of automatic compaction. It returns how long history is kept, if that is a time.
+// compaction parses the two auto-compaction settings. It returns the retention period, or 0 unless compaction is
+// periodic.
 func (t *translator) compaction() time.Duration {
 	mode, retention := t.given["auto-compaction-mode"], t.given["auto-compaction-retention"]
 	byRevision := flags.Word(mode.text) == "revision"

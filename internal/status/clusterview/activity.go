@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Clients is a node's client side. peerpb.Clients describes the fields.
+// Clients holds a node's statistics about its clients. peerpb.Clients documents the fields.
 type Clients struct {
 	Connections         int64     `json:"connections"`
 	ListenerConnections int64     `json:"listener_connections"`
@@ -25,7 +25,7 @@ type Clients struct {
 	WriteP99          float64 `json:"write_p99_seconds"`
 }
 
-// Clients returns the zero value if n has not reported its client side.
+// Clients returns the node's client statistics, or the zero value if it has not reported any.
 func (n *Node) Clients() Clients {
 	if n.State == nil || n.State.Clients == nil {
 		return Clients{}
@@ -59,8 +59,8 @@ type Election struct {
 	At      time.Time    `json:"at"`
 }
 
-// electionsOf merges the elections that the nodes remember, newest first. The earliest sighting of each counts,
-// because a node that was cut off learns of it late.
+// electionsOf merges the elections that the nodes report, newest first. It keeps the earliest time reported for each
+// election, because a partitioned node learns of it late.
 func electionsOf(answers []Answer) (all []Election) {
 	for _, a := range answers {
 		for _, e := range a.Elections {

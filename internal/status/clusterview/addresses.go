@@ -9,17 +9,17 @@ import (
 
 // SharedAddress is a URL that several nodes advertise.
 type SharedAddress struct {
-	Flag       string // the setting that names it
-	URL        string // empty: not to be shown
+	Flag       string // the flag that sets the address
+	URL        string // empty if redacted
 	Nodes      []string
-	OneMachine bool // it is known to lead to a single machine, and so is no load balancer
+	OneMachine bool // the URL is known to point to a single machine, not a load balancer
 }
 
 // PeerFlag is the Flag of a peer address.
 const PeerFlag = "advertise-peer"
 
 func sharedAddresses(nodes []Node) []SharedAddress {
-	// A node that doesn't answer may have left its address to a successor.
+	// The address of an unreachable node may have been taken over by its replacement.
 	running := slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return n.State == nil })
 	return slices.Concat(
 		shared(PeerFlag, nodes, func(n Node) []string { return n.PeerURLs }),
@@ -48,7 +48,7 @@ func shared(flag string, nodes []Node, urlsOf func(Node) []string) (out []Shared
 	return out
 }
 
-// hostOf returns "" for a Unix socket.
+// hostOf returns the host of a URL, or "" for a Unix socket.
 func hostOf(address string) string {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" {

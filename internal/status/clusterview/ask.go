@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// AskTimeout bounds the question to one node: far above what one that works needs.
+// AskTimeout bounds the state request to one node. A healthy node responds much sooner.
 const AskTimeout = 5 * time.Second
 
 // probeTimeout bounds the handshake that checks, after AskTimeout, whether the node runs at all.
@@ -30,29 +30,31 @@ const probeTimeout = time.Second
 // Ask asks one registered node for its state.
 type Ask func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error)
 
-// ErrLives is in the error of a node that runs, but with which no connection can be made because of certificates.
+// ErrCertificateRejected is wrapped in the error for a node that is running, but whose TLS handshake fails because one
+// side rejects the other's certificate.
 var ErrLives = errors.New("it runs, but its certificate and the one used here don't accept each other (another CA, or one has expired)")
 
-// CutFromBucket begins the error of a node without a CA that runs, and refuses a certificate that is in the bucket.
+// CutFromBucket is the error prefix for a running node in a cluster without a CA that rejects a certificate published
+// in the bucket.
 const CutFromBucket = "it runs, but doesn't find this process's certificate in the bucket"
 
-// cutFromBucketError is ErrLives in a cluster without a CA.
+// cutFromBucketError is the form of ErrCertificateRejected for a cluster without a CA.
 type cutFromBucketError struct{}
 
 func (cutFromBucketError) Error() string { return CutFromBucket }
 func (cutFromBucketError) Unwrap() error { return ErrLives }
 
-// AskBy makes an Ask that connects with d, whose certificate must be of an admin.
+// AskBy returns an Ask that connects with d, which must have an admin certificate.
 func AskBy(d peer.Dialer) Ask {
 	return func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
 		client, conn, err := Dial(ctx, d, n)
 		if err != nil {
 			return nil, err
 		}
-		defer conn.Close() // it says only that it was closed already
+		defer conn.Close() // fails only if already closed
 		s, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 		if status.Code(err) == codes.DeadlineExceeded && d.Trust() == registry.TrustBucket && d.Source.Identity().Role == identity.RoleAdmin {
-			// An admin's key is always new to the node, so the handshake hangs if the node's bucket does.
+			// The node has to look up every admin key in the bucket, so the handshake hangs if that request hangs.
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 			defer cancel()
@@ -62,7 +64,7 @@ func AskBy(d peer.Dialer) Ask {
 		switch d.Probe(ctx, n.PeerAddress(), identity.ExpectNode(d.ClusterID, n.NodeID)) {
 		case identity.Stranger, identity.Refused:
 			cause, said := ErrLives, status.Convert(err).Message()
-			if d.Trust() == registry.TrustBucket && !strings.Contains(said, identity.ErrNotListed.Error()) { // it is not our refusal
+			if d.Trust() == registry.TrustBucket && !strings.Contains(said, identity.ErrNotListed.Error()) { // the node rejected our certificate
 				cause = cutFromBucketError{}
 			}
 			err = fmt.Errorf("%w: %s", cause, said)
@@ -81,14 +83,14 @@ func Dial(ctx context.Context, d Dialer, n registry.Node) (peerpb.PeerClient, io
 	return d.Dial(ctx, n.Ref(), n.PeerAddress())
 }
 
-// Asked is a registered node, with its answer or why there is none.
+// Asked is a registered node with its response, or the error that the request returned.
 type Asked struct {
 	Registered registry.Node
 	Answer     *Answer
 	Err        error
 }
 
-// Answer is what a node said of itself just now.
+// Answer is the current state of a node, as reported by the node.
 type Answer struct {
 	Node         registry.NodeRef
 	Health       peerpb.Health
@@ -98,36 +100,35 @@ type Answer struct {
 	Tail         record.Pos // its last durable record
 	Committed    record.Revision
 	Started      time.Time  // by the node's clock
-	Leaving      bool       // it is stopping on purpose
-	Unflushed    *Unflushed // of the active Primary; nil of any other, and of one too old to say
+	Leaving      bool       // the node is shutting down gracefully
+	Unflushed    *Unflushed // nil unless the node is the active Primary and its version reports this
 	Readiness    Readiness
-	Quota        quota.Use // of the active Primary; the zero value: there is none
-	Users        *Users    // nil: there were never any
+	Quota        quota.Use // set by the active Primary; zero if there is no quota
+	Users        *Users    // nil if users were never configured
 	History      registry.HistoryReport
 	Clients      *Clients
 	Raw          *peerpb.NodeState // for fitness.Judge
 	Elections    []*peerpb.SeenElection
-	Copy         *peerpb.Copy // nil: the node is too old to tell
+	Copy         *peerpb.Copy // nil if the node's version doesn't report it
 }
 
-// Readiness is what a node's /readyz says; the zero value: it is too old to tell.
+// Readiness is the result of a node's /readyz. It is zero if the node's version doesn't report readiness.
 type Readiness struct {
-	Code    string // ok, or why it isn't ready
+	Code    string // "ok", or the code for why the node isn't ready
 	Reason  string
-	Warning string // of one that is ready
+	Warning string // set only if the node is ready
 
 	WarningCode string
 }
 
-// Unflushed is what a Primary has taken that is not in the object log.
+// Unflushed describes the records that a Primary has accepted but not yet written to the object log.
 type Unflushed struct {
 	Revisions, Bytes int64
-	OldestAge        time.Duration // how long ago it took the oldest; 0: there is none
-	TimeLeft         time.Duration // until puts are refused; 0: uploads are not overdue
+	OldestAge        time.Duration // age of the oldest record, or 0 if there is none
+	TimeLeft         time.Duration // time until puts are refused, or 0 unless uploads are overdue
 }
 
-// AskAll asks all nodes at once and returns them by id, each with its answer or why there
-// is none; within about AskTimeout.
+// AskAll queries all nodes concurrently and returns the results sorted by node id. It returns within about AskTimeout.
 func AskAll(ctx context.Context, nodes []registry.Node, ask Ask) []Asked {
 	out := make([]Asked, len(nodes))
 	var wg sync.WaitGroup
@@ -150,7 +151,7 @@ func AskAll(ctx context.Context, nodes []registry.Node, ask Ask) []Asked {
 	return out
 }
 
-// Answers returns the answers of the nodes that gave one.
+// Answers returns the answers of the nodes that responded.
 func Answers(asked []Asked) (answers []Answer) {
 	for _, n := range asked {
 		if n.Answer != nil {

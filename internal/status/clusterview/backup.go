@@ -12,12 +12,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Backup says how far the copy in the second bucket is.
+// Backup describes the progress of the copy in the second bucket.
 type Backup struct {
 	Store        string          `json:"store"`
-	Revision     record.Revision `json:"revision"`        // the last one in the copy
-	LagRevisions int64           `json:"lag_revisions"`   // of the object log that the copy lacks
-	LagSeconds   float64         `json:"lag_seconds"`     // the age of the oldest chunk that the copy lacks; 0: none
+	Revision     record.Revision `json:"revision"`        // the last revision in the copy
+	LagRevisions int64           `json:"lag_revisions"`   // revisions in the object log that are not copied yet
+	LagSeconds   float64         `json:"lag_seconds"`     // age of the oldest chunk not copied yet, or 0
 	Error        string          `json:"error,omitempty"` // why copying fails
 }
 
@@ -36,7 +36,8 @@ func (b *Backup) String() string {
 // Lag returns LagSeconds in whole seconds.
 func (b *Backup) Lag() time.Duration { return time.Duration(b.LagSeconds) * time.Second }
 
-// Backup reads the copier's report, and returns nil if there is none. It costs one request, and with a report two.
+// Backup reads the copier's report, and returns nil if there is none. It costs one request, or up to two if there is a
+// report.
 func (r *Reader) Backup(ctx context.Context) (*Backup, error) {
 	report, err := backup.ReadReport(ctx, r.store)
 	if err != nil || report == nil {

@@ -12,15 +12,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// Certificate is one that the cluster depends on.
+// Certificate describes a certificate that the cluster depends on.
 type Certificate struct {
 	Kind    CertificateKind `json:"kind"`
-	Name    string          `json:"name,omitempty"` // of the node or the elector
+	Name    string          `json:"name,omitempty"` // the node's or elector's name
 	Expires time.Time       `json:"expires_at"`
-	Own     bool            `json:"-"` // the process that looks connects with it
+	Own     bool            `json:"-"` // the observing process connects with this certificate
 }
 
-// CertificateKind says whose a certificate is.
+// CertificateKind identifies the kind of a certificate's owner.
 type CertificateKind string
 
 const (
@@ -37,7 +37,7 @@ const handshakeTimeout = 2 * time.Second
 // an elector's, and their CAs. It reads them in TLS handshakes, which works with every version of Netsy and also after
 // they have expired. A process that can't be reached is left out.
 func Certificates(ctx context.Context, src *identity.Source, v *View) []Certificate {
-	if src.IsSelfSigned() { // nobody has to renew anything
+	if src.IsSelfSigned() { // self-signed certificates never need renewal
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
@@ -65,12 +65,12 @@ func Certificates(ctx context.Context, src *identity.Source, v *View) []Certific
 	}
 	add(own, src.Expiry())
 	for _, n := range v.Nodes {
-		if len(n.PeerURLs) == 0 || n.Error != "" && !identity.SaysExpired(n.Error) { // it wouldn't answer now either
+		if len(n.PeerURLs) == 0 || n.Error != "" && !identity.SaysExpired(n.Error) { // the node is unreachable
 			continue
 		}
 		ask(registry.Address(n.PeerURLs[0]), identity.ExpectNode(v.ClusterID, n.NodeID))
 	}
-	// An elector within a node has the node's certificate, and a slash in its id.
+	// Skip an elector embedded in a node, recognizable by the slash in its id: it uses the node's certificate.
 	if e := v.Elector; e != nil && e.Address != "" && !strings.Contains(e.LeaderID, "/") {
 		ask(e.Address, identity.ExpectElector(v.ClusterID))
 	}

@@ -7,13 +7,13 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 )
 
-// Checks are the records of the cluster's own checks. A nil record means that there has been no check yet.
+// Checks holds the results of the cluster's integrity checks. A record is nil if no check has run yet.
 type Checks struct {
 	Bucket *scrub.Record `json:"bucket"`
 	Copy   *scrub.Record `json:"copy"` // in the second bucket
 }
 
-// Checks costs one request, and two for a cluster that has a second bucket.
+// Checks reads the results of the integrity checks. It costs one request, or two with a second bucket.
 func (r *Reader) Checks(ctx context.Context, withCopy bool) (c *Checks, err error) {
 	c = &Checks{}
 	if c.Bucket, err = scrub.Read(ctx, r.store, scrub.Key); err == nil && withCopy {
@@ -22,7 +22,7 @@ func (r *Reader) Checks(ctx context.Context, withCopy bool) (c *Checks, err erro
 	return c, err
 }
 
-// LostIn names the revisions that can't be restored according to a record, which may be nil. It returns "" if all can.
+// LostIn formats the revisions that r reports as unrestorable. It returns "" if there are none or r is nil.
 func LostIn(r *scrub.Record) string {
 	if r == nil {
 		return ""

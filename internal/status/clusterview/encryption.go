@@ -8,8 +8,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
-// Encryption returns the state of the bucket's encryption, or nil if it has none. That costs two requests. Otherwise it
-// costs about ten and two for each process, and a dozen more while the bucket has plain files or old data keys.
+// Encryption returns the bucket's encryption status, or nil if the bucket is unencrypted. It costs two requests for an
+// unencrypted bucket. Otherwise it costs about ten, plus two per process, plus a dozen while the bucket still has
+// plaintext files or old data keys.
 func (r *Reader) Encryption(ctx context.Context) (*keyring.Status, error) {
 	return keyring.ReadStatus(ctx, r.store, func(d *keyring.Document, id datafile.KeyID) bool {
 		report, _ := backup.ReadReport(ctx, r.store) // Backup reports the error
@@ -17,7 +18,7 @@ func (r *Reader) Encryption(ctx context.Context) (*keyring.Status, error) {
 	})
 }
 
-// UsesKeys reports whether the parts that were read so far show a sign of encryption.
+// UsesKeys reports whether any part read so far indicates that the cluster uses encryption.
 func (p *Parts) UsesKeys() bool {
 	if p.Registered != nil {
 		for _, n := range p.Registered.Nodes {

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Fault is a fault of one of a node's resources, as the nodes' probes show it.
+// Fault is a problem with one of a node's resources, detected by the nodes' probes.
 type Fault struct {
 	Resource fitness.Resource `json:"resource"`
 	Reason   string           `json:"reason"`
@@ -17,7 +17,7 @@ type Fault struct {
 	Peer     string           `json:"peer,omitempty"` // the other end, if only one link is at fault
 }
 
-// addFaults judges the nodes by the rule that the leading elector uses.
+// addFaults evaluates the nodes' fitness with the same rule as the leading elector.
 func (v *View) addFaults() {
 	var states []*peerpb.NodeState
 	for _, n := range v.Nodes {
@@ -37,7 +37,7 @@ func faultOf(s *peerpb.NodeState, all []*peerpb.NodeState, conditions map[string
 	if c := conditions[s.GetNodeId()]; c.Lasting {
 		return &Fault{Resource: c.Resource, Reason: c.Reason, Unfit: c.Grade.Unfit()}
 	}
-	if u := s.GetVitals().GetUnfit(); u != nil { // the elector may hear nodes that this process doesn't
+	if u := s.GetVitals().GetUnfit(); u != nil { // the elector may reach nodes that this process can't
 		return &Fault{Resource: fitness.Resource(u.Resource), Reason: u.Reason, Unfit: true}
 	}
 	for _, peer := range all {
@@ -50,7 +50,7 @@ func faultOf(s *peerpb.NodeState, all []*peerpb.NodeState, conditions map[string
 			return &Fault{Resource: fitness.Network, Reason: "its calls to " + peer.NodeId + how, Peer: peer.NodeId}
 		}
 	}
-	// Requests that hang only now and then never make a node unfit, but an operator should know.
+	// Occasional hung requests never make a node unfit, but the operator should know about them.
 	peerHung := slices.ContainsFunc(all, func(peer *peerpb.NodeState) bool { return peer != s && bucketHung(peer) })
 	if bucketHung(s) && len(all) > 1 && !peerHung {
 		return &Fault{Resource: fitness.Bucket, Reason: "some of " + fitness.Bucket.Describe(s.Vitals.Bucket)}

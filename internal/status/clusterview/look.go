@@ -12,10 +12,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Look reads the documents, asks all registered nodes at once (none if ask is nil), and
-// finds the end of the log. It changes nothing. An error means that there is no cluster.json
-// to begin with (registry.ErrNotFound) and no node that misses it, or that it can't be read; whatever else is wrong is
-// among the problems, and a node that doesn't answer isn't even that.
+// Collect reads the bucket's documents, queries all registered nodes concurrently (unless ask is nil), and finds the
+// end of the object log. It is read-only.
+//
+// It returns an error if cluster.json can't be read, or if it is missing (registry.ErrNotFound) and no node reports a
+// history mismatch. Other failures are listed in View.Problems, except that an unreachable node is reported in its
+// Node.Error.
 func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) (*View, error) {
 	r := NewReader(st, clusterID)
 	var p Parts
@@ -28,7 +30,7 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	var wrong []string
 	p.Registered, err = r.Registered(ctx)
 	if wrong = append(wrong, problems(err, nil)...); err != nil {
-		p.Registered = &Registered{} // the Primary and the voters are known all the same
+		p.Registered = &Registered{} // cluster.json still identifies the Primary and the voters
 	}
 	if ask != nil {
 		p.Asked = AskAll(ctx, p.Registered.Nodes, ask)
@@ -36,14 +38,14 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	if noCluster != nil && mismatchOf(p.Asked) == nil {
 		return nil, noCluster
 	}
-	p.End, err = r.End(ctx) // after the questions: what nodes hold is there, or on its way
+	p.End, err = r.End(ctx) // read after querying the nodes, so their records are uploaded or about to be
 	wrong = append(wrong, problems(err, nil)...)
 	p.Snapshots, err = r.Snapshots(ctx)
 	wrong = append(wrong, problems(err, nil)...)
 	p.Reach, _ = r.RestoreWindow(ctx) // it fails for the same reasons as the parts above
 	p.Backup, err = r.Backup(ctx)
-	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...) // an older IAM policy may not grant that key
-	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // else an older IAM policy may not grant that key
+	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...) // an older IAM policy may deny access to this key
+	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // without encryption, an older IAM policy may deny access to this key
 		wrong = append(wrong, problems(err, nil)...)
 	}
 	p.Checks, err = r.Checks(ctx, p.Backup != nil)
@@ -54,7 +56,7 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	}
 	v := p.View(clusterID, st.String())
 	if v.Mismatch == nil && objectionTo(&p.Leadership.Cluster, p.Asked) != nil {
-		// The nodes were asked after cluster.json was read, so they may rightly have seen a later version.
+		// The nodes were queried after cluster.json was read, so they may legitimately have seen a later version.
 		if c, err := r.reg.Cluster(ctx); err == nil {
 			v.Mismatch = objectionTo(&c, p.Asked)
 		}
@@ -63,7 +65,7 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	return v, ctx.Err()
 }
 
-// mismatchOf returns the gravest mismatch that a node reports, with that node's name; nil if none does.
+// mismatchOf returns the most severe mismatch that any node reports, annotated with the node's id, or nil.
 func mismatchOf(asked []Asked) (gravest *registry.MismatchError) {
 	for _, a := range asked {
 		if a.Answer == nil {
@@ -76,7 +78,8 @@ func mismatchOf(asked []Asked) (gravest *registry.MismatchError) {
 	return gravest
 }
 
-// objectionTo returns a mismatch that no node has reported, because it hasn't noticed yet or is too old to; or nil.
+// unreportedMismatch returns a mismatch between c and a node's history, or nil. It covers nodes that haven't noticed
+// the mismatch yet, or whose version doesn't check for one.
 func objectionTo(c *registry.Cluster, asked []Asked) *registry.MismatchError {
 	mark := c.ClusterVersion()
 	for _, a := range asked {
@@ -89,8 +92,8 @@ func objectionTo(c *registry.Cluster, asked []Asked) *registry.MismatchError {
 	return nil
 }
 
-// addNodes lists the registered nodes, and the voters that are not among them: those
-// whose disk is lost, or who are gone.
+// addNodes adds the registered nodes, followed by any unregistered Primary or voters, which have left or lost their
+// disks.
 func (v *View) addNodes(c *registry.Cluster, nodes []registry.Node, members registry.Members) {
 	known := map[registry.NodeRef]bool{}
 	for _, n := range nodes {
@@ -115,8 +118,8 @@ func (v *View) addNodes(c *registry.Cluster, nodes []registry.Node, members regi
 	}
 }
 
-// addStates puts the answers to the nodes. An answer of another life than the one that is
-// registered is none of that one.
+// addStates attaches each answer to its node. An answer from a different incarnation than the registered one is
+// recorded as an error.
 func (v *View) addStates(asked []Asked) {
 	for _, a := range asked {
 		for i := range v.Nodes {
@@ -142,17 +145,17 @@ func stateOf(a *Answer) *State {
 		Clients: a.Clients, raw: a.Raw, quota: a.Quota, users: a.Users}
 }
 
-// HealthName is for people: healthy, degraded and so on.
+// HealthName returns the display name of h, such as "healthy" or "degraded".
 func HealthName(h peerpb.Health) string {
 	return strings.ToLower(strings.TrimPrefix(h.String(), "HEALTH_"))
 }
 
-// PrimaryStateName is for people: replica, primary and so on.
+// PrimaryStateName returns the display name of s, such as "replica" or "active".
 func PrimaryStateName(s peerpb.PrimaryState) string {
 	return strings.ToLower(strings.TrimPrefix(s.String(), "PRIMARY_STATE_"))
 }
 
-// measure sets what follows from the rest.
+// computeDerived fills in the fields that are derived from the rest of the view.
 func (v *View) measure() {
 	var log, committed record.Revision
 	if v.ObjectLog != nil {
@@ -160,7 +163,7 @@ func (v *View) measure() {
 	}
 	for i := range v.Nodes {
 		s := v.Nodes[i].State
-		if s == nil { // one that sleeps has stopped its elector, too, and all in order
+		if s == nil { // a sleeping node has also shut down its elector cleanly
 			v.Nodes[i].Asleep = v.Nodes[i].sleeps && v.Elector == nil
 			continue
 		}

@@ -51,7 +51,7 @@ func TestLookMeasures(t *testing.T) {
 	}
 }
 
-// A log that can't be read hides nothing else; one that moves meanwhile is read again.
+// An unreadable log doesn't hide the rest of the view, and a log that changes during the read is read again.
 func TestLookAtLog(t *testing.T) {
 	b := buckettest.Long(t)
 	freed := 1
@@ -73,7 +73,7 @@ func TestLookAtLog(t *testing.T) {
 	}
 }
 
-// What the Primary says of itself goes before what follows from how far it has come.
+// The backlog that the Primary reports takes precedence over the one derived from its committed revision.
 func TestLookAtUnflushed(t *testing.T) {
 	b := buckettest.Long(t)
 	v, err := Look(t.Context(), b.Store, "demo", func(_ context.Context, n registry.Node) (*peerpb.NodeState, error) {
@@ -85,7 +85,7 @@ func TestLookAtUnflushed(t *testing.T) {
 	}
 }
 
-// A node that sleeps has stopped in order: it neither answers nor leads.
+// A sleeping node has shut down cleanly, so it neither responds nor holds the elector's lock.
 func TestLookAtSleeper(t *testing.T) {
 	b := buckettest.Long(t)
 	err := registry.New(b.Store, "demo").RegisterNode(t.Context(), registry.Node{

@@ -15,8 +15,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Parts are what a View is made of. Who looks once reads them all; who looks again and
-// again, each when it is due. A nil one was not read, and its place in the View is empty.
+// Parts holds the inputs of a View. A one-shot caller reads all parts, and a polling caller refreshes each on its own
+// schedule. A nil part was not read, and leaves its fields of the View empty.
 type Parts struct {
 	Leadership *Leadership
 	Registered *Registered
@@ -27,18 +27,18 @@ type Parts struct {
 	Encryption *keyring.Status
 	Checks     *Checks
 	Strays     []string
-	Asked      []Asked // nil: nobody was asked
+	Asked      []Asked // nil if the nodes were not queried
 }
 
-// Leadership is who rules, and by which rule.
+// Leadership holds cluster.json and the state of the elector's lock.
 type Leadership struct {
 	Cluster  registry.Cluster
 	Elector  *Leader
-	Renewed  objectstore.Version // of the elector's lock: it changes with each renewal
+	Renewed  objectstore.Version // version of the elector's lock, which changes with each renewal
 	Problems []string
 }
 
-// Registered is who there is.
+// Registered holds the cluster's registered nodes, its members and its leading compactor.
 type Registered struct {
 	Nodes     []registry.Node
 	Members   registry.Members
@@ -46,29 +46,29 @@ type Registered struct {
 	Problems  []string
 }
 
-// Snapshots is what a listing shows of them.
+// Snapshots is the result of listing the snapshots.
 type Snapshots struct {
-	Newest *Snapshot // nil: there is none
+	Newest *Snapshot // nil if there are no snapshots
 }
 
-// Reader reads the parts. What it remembers only saves requests. Not for concurrent use.
+// Reader reads Parts from a bucket, and caches state between calls to save requests. It is not safe for concurrent use.
 type Reader struct {
 	store     objectstore.Store
 	clusterID string
 	reg       *registry.Registry
 	list      *registry.NodeList
 	end       objectlog.LogEnd
-	origin    record.Revision // as cluster.json had it last
+	origin    record.Revision // from the last read of cluster.json
 }
 
-// NewReader makes a Reader of clusterID's bucket.
+// NewReader returns a Reader for the cluster in st.
 func NewReader(st objectstore.Store, clusterID string) *Reader {
 	reg := registry.New(st, clusterID)
 	return &Reader{store: st, clusterID: clusterID, reg: reg, list: reg.NewNodeList()}
 }
 
-// Leadership costs two requests. An error means that there is no cluster.json
-// (registry.ErrNotFound), or that it can't be read.
+// Leadership reads cluster.json and the elector's lock, which costs two requests. It returns an error if cluster.json
+// is missing (registry.ErrNotFound) or unreadable.
 func (r *Reader) Leadership(ctx context.Context) (*Leadership, error) {
 	c, err := r.reg.Cluster(ctx)
 	if err != nil {
@@ -81,8 +81,8 @@ func (r *Reader) Leadership(ctx context.Context) (*Leadership, error) {
 	return o, nil
 }
 
-// Registered costs three requests, and one for each node that changed. What can't be
-// understood is among the problems; an error means that nodes/ can't be listed.
+// Registered reads the registrations, the member list and the compactor's lock. It costs three requests, plus one per
+// changed node. It returns an error if nodes/ can't be listed, and reports malformed documents in Problems.
 func (r *Reader) Registered(ctx context.Context) (*Registered, error) {
 	nodes, damaged, err := r.list.Refresh(ctx)
 	if err != nil {
@@ -96,11 +96,11 @@ func (r *Reader) Registered(ctx context.Context) (*Registered, error) {
 	return out, nil
 }
 
-// attempts at the end of a log that the compactor frees slots of meanwhile.
+// endAttempts bounds the searches for the end of the log, which can fail while the compactor frees slots.
 const attempts = 3
 
-// End finds the end of the object log: eight requests if it hasn't moved since the last
-// time, and some 2 x log2(revisions) the first time.
+// End finds the end of the object log. It costs about 2*log2(revisions) requests on the first call, and eight if the
+// end hasn't moved since the previous call.
 func (r *Reader) End(ctx context.Context) (*objectlog.LogEnd, error) {
 	var end objectlog.LogEnd
 	var err error
@@ -117,7 +117,7 @@ func (r *Reader) End(ctx context.Context) (*objectlog.LogEnd, error) {
 	return &end, nil
 }
 
-// Snapshots costs one listing.
+// Snapshots finds the newest snapshot. It costs one listing.
 func (r *Reader) Snapshots(ctx context.Context) (*Snapshots, error) {
 	all, err := snapshot.New(r.store, snapshot.Options{}).List(ctx)
 	if err != nil {
@@ -137,7 +137,7 @@ func leaderOf(h leaderlock.Holder, err error) *Leader {
 	return &Leader{h.LeaderID, h.Address}
 }
 
-// problems is what went wrong, line by line, unless it is what may be.
+// problems splits err's message into lines. It returns nil if err is nil or matches expected.
 func problems(err, expected error) []string {
 	if err == nil || expected != nil && errors.Is(err, expected) {
 		return nil
@@ -145,7 +145,7 @@ func problems(err, expected error) []string {
 	return strings.Split(err.Error(), "\n")
 }
 
-// View puts the parts together.
+// View assembles a View from the parts.
 func (p *Parts) View(clusterID, store string) *View {
 	v := &View{ClusterID: clusterID, Store: store, Durability: Rule{Voters: []Ref{}}, Nodes: []Node{}, Problems: []string{}, Asked: p.Asked != nil}
 	var c registry.Cluster

@@ -13,9 +13,9 @@ import (
 
 // RestoreWindow is how far back a cluster can be restored.
 type RestoreWindow struct {
-	Oldest    *Moment  `json:"oldest"`           // the oldest of all the moments below; null: there is no history yet
-	Since     *Moment  `json:"any_moment_since"` // every moment from this one on; null: there is no history yet
-	Snapshots []Moment `json:"snapshots"`        // the single moments before Since, the oldest first
+	Oldest    *Moment  `json:"oldest"`           // the oldest of the moments below; nil if there is no history yet
+	Since     *Moment  `json:"any_moment_since"` // start of the continuous history; nil if there is no history yet
+	Snapshots []Moment `json:"snapshots"`        // individual moments before Since, oldest first
 	Pins      []Pin    `json:"pins"`
 }
 
@@ -27,7 +27,8 @@ type Moment struct {
 
 func (m Moment) String() string { return fmt.Sprintf("%s (revision %d)", showTime(m.Time), m.Revision) }
 
-// storedAt rounds the time up to a second, so that a restore to the time as it is printed includes the revision.
+// storedAt returns the Moment for rev. It rounds t up to a second, so that restoring to the printed time includes the
+// revision.
 func storedAt(rev record.Revision, t time.Time) Moment {
 	return Moment{rev, t.Add(time.Second - 1).Truncate(time.Second).UTC()}
 }

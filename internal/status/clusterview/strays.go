@@ -9,9 +9,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Strays returns the keys among snapshots, registrations and chunks that Netsy didn't make, as far as they can be listed.
-// It leaves out the chunks that the newest snapshot covers, which may be millions. It costs three listings or more, so
-// it is for a bucket that has shown a problem.
+// Strays returns the keys of foreign objects among the snapshots, registrations and chunks, on a best-effort basis. It
+// skips the chunks covered by the newest snapshot, of which there may be millions. It costs at least three listings, so
+// call it only after a problem has been detected.
 func (r *Reader) Strays(ctx context.Context) (keys []string) {
 	list := func(prefix, after string, own func(key string) bool) {
 		_ = objectstore.ListAll(ctx, r.store, prefix, after, func(o objectstore.Info) error { // the other parts report a failure

@@ -13,10 +13,10 @@ const (
 	NoAnswer       = "it does not answer" // for a reason that isn't recognized
 )
 
-// reasons are recognized by text, because gRPC keeps nothing else of a connection's error.
+// reasons classifies connection errors by their text, because gRPC discards their types.
 var reasons = []struct {
 	sign, words string
-	complete    bool // the error has nothing to add to the words
+	complete    bool // the original error adds no useful detail
 }{
 	{CutFromBucket, CutFromBucket, true},
 	{"connection refused", NothingListens, true},
@@ -45,7 +45,7 @@ func reasonIn(text string) (words string, complete bool) {
 	return NoAnswer, false
 }
 
-// PublicReason turns a Node's Error into fixed words, which quote nothing.
+// PublicReason maps a Node.Error to a fixed message that quotes no part of the error.
 func PublicReason(text string) string {
 	words, _ := reasonIn(text)
 	return words

@@ -1,6 +1,5 @@
-// Package clusterview is a cluster at a glance: what its bucket says, and what its nodes
-// say of themselves. It is for people and for what they look with: no part of a cluster
-// decides by it.
+// Package clusterview builds an overview of a cluster from its bucket and from the state that its nodes report. The
+// overview is for operators and their tools; the cluster itself bases no decisions on it.
 package clusterview
 
 import (
@@ -18,63 +17,62 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// View is a cluster as it was while Look looked: its parts are read one after the other.
-// A pointer that is nil is something that isn't there or couldn't be read; Problems says
-// which.
+// View is an overview of a cluster. Its parts are read sequentially, so it is not a consistent snapshot. A nil pointer
+// means that the item doesn't exist or couldn't be read; in the latter case Problems has the error.
 type View struct {
 	ClusterID          string          `json:"cluster_id"`
 	Store              string          `json:"store"`
 	Seq                int64           `json:"seq"`
 	ElectorTerm        int64           `json:"office"`
 	Epoch              record.Epoch    `json:"epoch"`
-	Primary            *Ref            `json:"primary"` // null: none
+	Primary            *Ref            `json:"primary"` // nil if there is no Primary
 	Durability         Rule            `json:"durability"`
 	CompactionRevision record.Revision `json:"compaction_revision"`
 	Origin             record.Revision `json:"origin"`
-	Loss               *Loss           `json:"loss"`      // the last that was accepted; null: none
-	Elector            *Leader         `json:"elector"`   // null: none leads
-	Compactor          *Leader         `json:"compactor"` // null: none leads
+	Loss               *Loss           `json:"loss"`      // the last accepted loss, if any
+	Elector            *Leader         `json:"elector"`   // nil if no elector leads
+	Compactor          *Leader         `json:"compactor"` // nil if no compactor leads
 	Asked              bool            `json:"asked"`     // the nodes were asked for their states
 	Nodes              []Node          `json:"nodes"`
 	ObjectLog          *LogEnd         `json:"object_log"`
 	Snapshot           *Snapshot       `json:"snapshot"` // the newest
 	Reach              *RestoreWindow  `json:"reach"`    // what can be restored; null: unknown
-	// Unflushed is how many revisions the Primary has taken beyond the object log, of how
-	// many bytes, and how long ago it took the oldest of them (0: there is none), as it says
-	// itself; null: it doesn't answer. A Primary that is older than the question says only
-	// how far it has acknowledged: then the first is counted, and the others are null.
+	// These fields describe the Primary's upload backlog: its revisions, its bytes, and the age of its oldest record (0
+	// if it is empty). They are nil if the Primary doesn't respond. Older versions report only their committed
+	// revision, in which case Unflushed is derived from it and the other two are nil.
 	Unflushed              *int64   `json:"unflushed"`
 	UnflushedBytes         *int64   `json:"unflushed_bytes"`
 	OldestUnflushedSeconds *float64 `json:"oldest_unflushed_seconds"`
-	// TimeLeftSeconds estimates when puts are refused if nothing is uploaded. It is nil unless uploads are overdue.
+	// TimeLeftSeconds estimates the time until puts are refused if no upload succeeds. It is nil unless uploads are
+	// overdue.
 	TimeLeftSeconds *float64 `json:"unflushed_time_left_seconds,omitempty"`
-	Quota           *Quota   `json:"quota"` // null: there is none, or the Primary doesn't answer
-	Users           *Users   `json:"users"` // null: there were never any, or the Primary doesn't answer
+	Quota           *Quota   `json:"quota"` // nil if there is no quota or the Primary doesn't respond
+	Users           *Users   `json:"users"` // nil if never configured or the Primary doesn't respond
 	Problems        []string `json:"problems"`
 
-	Certificates []Certificate `json:"certificates,omitempty"` // see Certificates; absent: the nodes were not asked
+	Certificates []Certificate `json:"certificates,omitempty"` // see Certificates; nil if the nodes were not queried
 
-	Backup   *Backup `json:"backup,omitempty"`    // absent: no copier has reported
-	MovingTo string  `json:"moving_to,omitempty"` // the bucket to which a move has begun
+	Backup   *Backup `json:"backup,omitempty"`    // nil if no copier has reported
+	MovingTo string  `json:"moving_to,omitempty"` // the destination of a move in progress
 
-	Encryption *keyring.Status `json:"encryption"` // null: it is off
+	Encryption *keyring.Status `json:"encryption"` // nil if encryption is off
 
-	// Mismatch is how a node has found the bucket to contradict its history, the gravest of them; nil: none has.
+	// Mismatch is the most severe conflict between the bucket and a node's history, or nil.
 	Mismatch *registry.MismatchError `json:"-"`
 
 	Checks Checks   `json:"checks"`
-	Strays []string `json:"strays,omitempty"` // keys among Netsy's own that it didn't make
+	Strays []string `json:"strays,omitempty"` // foreign objects under Netsy's prefixes
 
-	Elections       []Election      `json:"elections,omitempty"` // those that running nodes remember, newest first
+	Elections       []Election      `json:"elections,omitempty"` // as reported by running nodes, newest first
 	SharedAddresses []SharedAddress `json:"-"`
 
-	// What the view was made from, for the rules that cluster recover acts by.
-	Cluster *registry.Cluster `json:"-"` // nil: not read, or missing
+	// The raw inputs of the view, on which netsyctl cluster recover bases its decisions.
+	Cluster *registry.Cluster `json:"-"` // nil if missing or not read
 	Answers []Asked           `json:"-"`
 }
 
-// Loss is what was given up with the disk of a lone node, or the disks of a quorum: some or all writes acknowledged at revisions
-// after After, up to Until.
+// Loss records an accepted loss of a single node's disk, or of a quorum's disks. Acknowledged writes with revisions in
+// (After, Until] may be missing.
 type Loss struct {
 	NodeID string          `json:"node_id"`
 	After  record.Revision `json:"after_revision"`
@@ -93,20 +91,20 @@ func (l *Loss) String() string {
 	return fmt.Sprintf("everything up to revision %d is kept; what %s acknowledged after it may be missing, up to revision %d", l.After, l.NodeID, l.Until)
 }
 
-// Users says how far etcd's Auth is used.
+// Users summarizes the cluster's use of etcd's Auth API.
 type Users struct {
 	Enabled bool        `json:"enabled"`
 	Users   int64       `json:"users"`
 	Roles   int64       `json:"roles"`
-	Quotas  []RoleQuota `json:"quotas"` // by role; of the others there are none
+	Quotas  []RoleQuota `json:"quotas"` // only roles that have a quota
 }
 
-// RoleQuota bounds a tenant: what the keys take that a role may write, and how fast its users write.
+// RoleQuota holds a tenant's limits: the total size of the keys that a role may write, and its users' write rate.
 type RoleQuota struct {
 	Role   string `json:"role"`
-	InUse  int64  `json:"in_use_bytes"`      // 0: none, or not known yet
-	Bytes  int64  `json:"limit_bytes"`       // 0: any number
-	Writes int64  `json:"writes_per_second"` // 0: any number
+	InUse  int64  `json:"in_use_bytes"`      // 0 if empty or not measured yet
+	Bytes  int64  `json:"limit_bytes"`       // 0 means unlimited
+	Writes int64  `json:"writes_per_second"` // 0 means unlimited
 }
 
 func (u *Users) String() string {
@@ -117,17 +115,17 @@ func (u *Users) String() string {
 	return fmt.Sprintf("%s: %d, with %d roles", in, u.Users, u.Roles)
 }
 
-// Quota is what the Primary's data takes of quota_mb.
+// Quota compares the size of the Primary's data with quota_mb.
 type Quota struct {
-	InUse   int64 `json:"in_use_bytes"` // 0: not known
+	InUse   int64 `json:"in_use_bytes"` // 0 if unknown
 	Limit   int64 `json:"limit_bytes"`
-	Near    bool  `json:"near"`    // little is left
+	Near    bool  `json:"near"`    // the quota is nearly exhausted
 	Reached bool  `json:"reached"` // puts are refused
 }
 
 func (q *Quota) String() string { return quota.Use{InUse: q.InUse, Limit: q.Limit}.String() }
 
-// Ref is one life of a node.
+// Ref identifies one incarnation of a node.
 type Ref struct {
 	NodeID      string `json:"node_id"`
 	Incarnation string `json:"incarnation"`
@@ -147,7 +145,7 @@ func refOf(r registry.NodeRef) *Ref {
 	return &Ref{r.NodeID, r.Incarnation}
 }
 
-// Leader holds one of the locks.
+// Leader is the holder of the elector's or the compactor's lock.
 type Leader struct {
 	LeaderID string `json:"leader_id"`
 	Address  string `json:"address"`
@@ -163,11 +161,11 @@ func (l *Leader) String() string {
 	return l.LeaderID + " at " + l.Address
 }
 
-// Node is a registered node, or a life of one that only cluster.json still knows.
+// Node is a registered node, or an unregistered incarnation that cluster.json still refers to.
 type Node struct {
 	NodeID      string   `json:"node_id"`
 	Incarnation string   `json:"incarnation"`
-	MemberID    uint64   `json:"member_id,string"` // a string: JSON's numbers are not this precise
+	MemberID    uint64   `json:"member_id,string"` // encoded as a string, because JSON numbers lose precision
 	Registered  bool     `json:"registered"`
 	Primary     bool     `json:"primary"`
 	Voter       bool     `json:"voter"`
@@ -175,55 +173,55 @@ type Node struct {
 	Version     string   `json:"version"`
 	ClientURLs  []string `json:"client_urls"`
 	PeerURLs    []string `json:"peer_urls"`
-	Asleep      bool     `json:"asleep"` // nobody was connected, and the next client starts it
+	Asleep      bool     `json:"asleep"` // stopped while idle; the next client connection starts it
 
-	ListenerURLs []string `json:"listener_urls,omitempty"` // that it advertises for its client listeners
-	PlainText    bool     `json:"plain_text,omitempty"`    // a client listener takes plain text from other machines
+	ListenerURLs []string `json:"listener_urls,omitempty"` // advertised URLs of the client listeners
+	PlainText    bool     `json:"plain_text,omitempty"`    // a client listener accepts plaintext from other machines
 
-	State *State `json:"state"`           // null: it wasn't asked, or didn't answer
-	Error string `json:"error,omitempty"` // why it didn't answer
+	State *State `json:"state"`           // nil if the node wasn't queried or didn't respond
+	Error string `json:"error,omitempty"` // why the query failed
 
-	sleeps bool // now and then
+	sleeps bool // the node is configured to sleep when idle
 }
 
-// State is what a node says of itself.
+// State is the state that a node reports.
 type State struct {
 	Health       string          `json:"health"`
-	Reason       string          `json:"reason,omitempty"` // why it isn't healthy
+	Reason       string          `json:"reason,omitempty"` // why the node isn't healthy
 	PrimaryState string          `json:"primary_state"`
 	ServedEpoch  record.Epoch    `json:"served_epoch"`
-	Revision     record.Revision `json:"revision"` // of its last durable record
-	Epoch        record.Epoch    `json:"epoch"`    // of that record
+	Revision     record.Revision `json:"revision"` // revision of the last durable record
+	Epoch        record.Epoch    `json:"epoch"`    // epoch of the last durable record
 	Committed    record.Revision `json:"committed_revision"`
-	Lag          int64           `json:"lag"` // revisions that it lacks of those known to be committed
+	Lag          int64           `json:"lag"` // revisions behind the highest known committed revision
 	Started      time.Time       `json:"started_at"`
-	Leaving      bool            `json:"leaving"` // it is stopping on purpose
+	Leaving      bool            `json:"leaving"` // the node is shutting down gracefully
 
-	// As its /readyz says: ok, or the code and the reason; a warning if it is ready and something is wrong
-	// all the same. Empty: it is too old to tell.
+	// The result of the node's /readyz. ReadyCode is "ok" or a failure code, and empty if the node's version doesn't
+	// report it. Warning describes a problem on a node that is nevertheless ready.
 	ReadyCode   string `json:"ready_code,omitempty"`
 	ReadyReason string `json:"ready_reason,omitempty"`
 	Warning     string `json:"warning,omitempty"`
 	WarningCode string `json:"warning_code,omitempty"`
 
-	Copy     string `json:"copy,omitempty"`                // how its data compares with the others'; empty: not compared yet
-	SetAside int64  `json:"set_aside_committed,omitempty"` // committed records that it has set aside since its start
+	Copy     string `json:"copy,omitempty"`                // result of comparing data with peers; empty until compared
+	SetAside int64  `json:"set_aside_committed,omitempty"` // committed records set aside since the node started
 
-	Clients *Clients `json:"clients,omitempty"` // absent: it is too old to tell
+	Clients *Clients `json:"clients,omitempty"` // nil if the node's version doesn't report it
 	Fault   *Fault   `json:"fault,omitempty"`
 
 	raw       *peerpb.NodeState
-	unflushed *Unflushed // shown once, in View
-	quota     quota.Use  // as that
-	users     *Users     // as that
+	unflushed *Unflushed // exposed as View.Unflushed
+	quota     quota.Use  // exposed as View.Quota
+	users     *Users     // exposed as View.Users
 }
 
-// Healthy reports whether it is healthy and, as far as it tells, answers reads and writes.
+// Healthy reports whether the node is healthy, and reports neither a fault nor a readiness failure.
 func (s *State) Healthy() bool { return s.Condition() == healthy }
 
 const healthy = "healthy"
 
-// Condition is how it is, in a word or two.
+// Condition summarizes the node's health in a word or two.
 func (s *State) Condition() string {
 	if s.Health == healthy && s.ReadyCode != "" && s.ReadyCode != "ok" {
 		return "not ready"
@@ -234,7 +232,7 @@ func (s *State) Condition() string {
 	return s.Health
 }
 
-// Note is what is wrong with it, if anything is.
+// Note describes the node's most important problem, or returns "" if it has none.
 func (s *State) Note() string {
 	if s.Fault != nil {
 		return cmp.Or(s.Reason, s.ReadyReason, s.Warning, s.Fault.Reason)
@@ -242,22 +240,22 @@ func (s *State) Note() string {
 	return cmp.Or(s.Reason, s.ReadyReason, s.Warning)
 }
 
-// Rule is the durability rule, with what follows from it.
+// Rule describes the durability rule and its requirements for an election.
 type Rule struct {
 	Mode     registry.Mode `json:"mode"`
 	Quorum   int           `json:"quorum"`
 	Voters   []Ref         `json:"voters"`
-	Promises int           `json:"election_needs"` // nodes that must answer for an election: voters, in quorum mode
+	Promises int           `json:"election_needs"` // nodes (voters, in quorum mode) that must respond for an election
 	Local    *Local        `json:"local,omitempty"`
 }
 
-// Local is what mode local adds: the only voter acknowledges from its own disk.
+// Local holds the parameters of local mode, in which the only voter acknowledges writes from its own disk.
 type Local struct {
-	Window          float64 `json:"window_seconds"`            // how much is lost with the disk
-	AcceptLossAfter float64 `json:"accept_loss_after_seconds"` // how long the disk is waited for; 0: until an operator accepts the loss
+	Window          float64 `json:"window_seconds"`            // the span of writes that may be lost with the disk
+	AcceptLossAfter float64 `json:"accept_loss_after_seconds"` // how long to wait for the disk; 0 waits for an operator
 }
 
-// RuleOf describes a rule.
+// RuleOf converts a durability rule for display.
 func RuleOf(d registry.Durability) Rule {
 	r := Rule{Mode: d.Shown(), Quorum: d.Quorum, Voters: []Ref{}, Promises: quorum.NeededPromises(d)}
 	for _, v := range d.Voters {
@@ -286,11 +284,11 @@ func (r Rule) String() string {
 type LogEnd struct {
 	Revision record.Revision `json:"revision"`
 	Epoch    record.Epoch    `json:"epoch"`
-	Key      string          `json:"key"`        // of the object that it ends with; empty: the log is
-	Written  *time.Time      `json:"written_at"` // when that was written, by the store's clock; null: never
+	Key      string          `json:"key"`        // key of the last object, or "" if the log is empty
+	Written  *time.Time      `json:"written_at"` // when that object was written, by the store's clock; nil if there is none
 }
 
-// LogEndOf describes an end.
+// LogEndOf converts the end of the object log for display.
 func LogEndOf(e objectlog.LogEnd) *LogEnd {
 	l := &LogEnd{Revision: e.Last.Revision, Epoch: e.Last.Epoch, Key: e.Key}
 	if e.Key != "" {
@@ -309,7 +307,7 @@ func (l *LogEnd) String() string {
 	return fmt.Sprintf("revision %d of epoch %d, written %s: %s", l.Revision, l.Epoch, showTime(*l.Written), l.Key)
 }
 
-// Snapshot is one as a listing shows it.
+// Snapshot is a snapshot's entry in a bucket listing.
 type Snapshot struct {
 	Revision record.Revision `json:"revision"`
 	Size     int64           `json:"size"`

@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// maxClockError is the offset from which a clock is blamed. A node refuses netsyctl once their clocks differ by
-// trust.AdminValidity, so at least one of them is off by half of that.
+// maxClockError is the offset above which a clock is reported as wrong. A node rejects netsyctl once their clocks
+// differ by trust.AdminValidity, in which case at least one clock is off by half that amount.
 const maxClockError = trust.AdminValidity / 2
 
 // accessFindings explains why running nodes refuse a certificate that is in the bucket. The obvious fix, to replace

@@ -7,10 +7,10 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// BackupLate is twice the lag that a working copier may have.
+// BackupLate is the lag above which the copy is reported as late. It is twice the maximum lag of a healthy copier.
 const BackupLate = 2 * time.Minute
 
-// backupFindings are about the second bucket, and about a move to another one.
+// backupFindings reports problems with the second bucket, and any move in progress.
 func backupFindings(s *Observation) (out []Finding) {
 	switch b := s.View.Backup; {
 	case b == nil:

@@ -23,7 +23,7 @@ func bucketFindings(s *Observation) []Finding {
 	case s.Filled:
 		return []Finding{trouble(fmt.Sprintf("%s was filled by a restore, a rescue or an import, and no elector has begun work on it.", s.View.Store),
 			"Start the nodes there, with empty data directories.")}
-	case NotBegun(err) && s.URL != "": // netsyctl, unlike a node, may be looking at a bucket in which nothing runs
+	case NotBegun(err) && s.URL != "": // unlike a node, netsyctl may be inspecting a bucket with no running cluster
 		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json`: no elector has begun work on %s, or the bucket was emptied.", s.View.Store),
 			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+
 				"run the old nodes with their data directories, and rebuild it from them. A cluster with a CA needs `--tls-ca`, `--tls-cert` and `--tls-key` for that.").curedBy(s.recoverWith("--from-nodes"), "")}
@@ -40,7 +40,7 @@ func bucketFindings(s *Observation) []Finding {
 	}
 	mode := s.View.Durability.Mode
 	if _, noPrimary := primaryFinding(s); noPrimary {
-		mode = "" // no writes go on, in any mode
+		mode = "" // without a Primary, writes stop in every mode
 	}
 	return []Finding{trouble("Object storage doesn't answer this process"+known(s)+".", unavailableNext(mode))}
 }
@@ -54,13 +54,13 @@ func unwritableFindings(s *Observation) []Finding {
 		"Fix that, and keep the nodes and their disks: everything resumes by itself. Until then, a node's status page shows whether it still serves.")}
 }
 
-// NotBegun: there is no cluster.json.
+// NotBegun reports whether err means that cluster.json doesn't exist.
 func NotBegun(err error) bool { return errors.Is(err, registry.ErrNotFound) }
 
-// refused: it isn't that object storage is away.
+// refused reports whether object storage rejected the request, as opposed to being unavailable.
 func refused(err error) bool { return errors.Is(err, objectstore.ErrPermanent) }
 
-// damaged: a document can't be understood, or is another cluster's.
+// damaged reports whether err means that a document is malformed or belongs to another cluster.
 func damaged(err error) bool { return registry.Permanent(err) && !refused(err) }
 
 func known(s *Observation) string {
@@ -82,8 +82,8 @@ func unavailableNext(m registry.Mode) string {
 	return "Check the network, `storage` in the cluster file, and the provider's status; everything goes on by itself once it answers."
 }
 
-// writeFindings is why writes wait for object storage, said once: the Primary's word goes first, as others
-// have it from there.
+// writeFindings reports why writes are blocked on object storage. It returns a single finding and prefers the Primary's
+// report, which the other nodes only repeat.
 func writeFindings(s *Observation) []Finding {
 	from := held(s.View)
 	if from == nil {
@@ -94,7 +94,7 @@ func writeFindings(s *Observation) []Finding {
 		blames(OnBucket, from.NodeID)}
 }
 
-// held is a node on which writes wait for object storage, the Primary if it is one; nil: there is none.
+// blockedOnStorage returns a node whose writes are blocked on object storage, preferably the Primary, or nil.
 func held(v *clusterview.View) (from *clusterview.Node) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
@@ -131,7 +131,7 @@ func logFindings(s *Observation) []Finding {
 	return out
 }
 
-// strayFindings are about objects that somebody has put among Netsy's own.
+// strayFindings reports foreign objects under Netsy's prefixes.
 func strayFindings(s *Observation) []Finding {
 	strays := s.View.Strays
 	if len(strays) == 0 {
@@ -146,7 +146,7 @@ func strayFindings(s *Observation) []Finding {
 	return []Finding{f.curedBy(s.recoverWith("--move-strays", "netsy-strays"), "Nothing: the command keeps them in a local directory.")}
 }
 
-// problemFindings are about the objects that could not be read, other than strays.
+// problemFindings reports unreadable objects, other than strays.
 func problemFindings(s *Observation) (out []Finding) {
 	for _, p := range s.View.Problems {
 		about := func(key string) bool { return strings.Contains(p, key) || strings.Contains(p, fmt.Sprintf("%q", key)) }

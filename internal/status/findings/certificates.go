@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// expiryWarning is how long before it expires a certificate is warned of.
+// expiryWarning is how long before a certificate's expiry the warnings start.
 const expiryWarning = 14 * 24 * time.Hour
 
 // certificateFindings reports the certificates that have expired, and those that soon will.
@@ -54,7 +54,7 @@ func owners(list []clusterview.Certificate) (names []string) {
 	return names
 }
 
-// expirySentence names the owners of some certificates, and the earliest of their dates.
+// expirySentence returns a sentence with the certificates' owners and the earliest expiry date.
 func expirySentence(s *Observation, list []clusterview.Certificate, one, several string) string {
 	var names []string
 	for _, c := range list {
@@ -70,7 +70,7 @@ func expirySentence(s *Observation, list []clusterview.Certificate, one, several
 	return fmt.Sprintf("The certificates of %s %s, the first %s.", strings.Join(names, ", "), several, when(s, first))
 }
 
-// when gives a moment both by its distance and by its date.
+// when formats t as both a relative and an absolute time.
 func when(s *Observation, t time.Time) string {
 	distance := "in " + text.Age(t.Sub(s.Now))
 	if t.Before(s.Now) {
@@ -84,8 +84,8 @@ func (s *Observation) anyExpired(match func(clusterview.Certificate) bool) bool 
 	return slices.ContainsFunc(s.View.Certificates, func(c clusterview.Certificate) bool { return s.Now.After(c.Expires) && match(c) })
 }
 
-// cutOff reports whether a certificate that has expired, or that n can't read, keeps this process from asking n. Such a
-// node may well be running, with all its data.
+// cutOff reports whether this process can't query n because a certificate has expired or n can't read it from the
+// bucket. Such a node may well be running with all its data.
 func (s *Observation) cutOff(n *clusterview.Node) bool {
 	return cutFromBucket(n) || n.Registered && n.State == nil && s.anyExpired(func(c clusterview.Certificate) bool {
 		return c.Own || c.Kind == clusterview.OfCA || c.Kind == clusterview.OfNode && c.Name == n.NodeID

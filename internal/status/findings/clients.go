@@ -11,13 +11,15 @@ import (
 )
 
 const (
-	// repeated is how many failures in a minute count as a fault. One mistyped command or port scan causes fewer.
+	// minFailures is the number of failures per minute that counts as a fault. A mistyped command or a port scan causes
+	// fewer.
 	repeated = 3
-	// failedShare is the fraction of writes that must fail. Below it, an election on a busy cluster is no finding.
+	// failedShare is the fraction of failed writes that counts as a fault. An election on a busy cluster stays below
+	// it.
 	failedShare = 0.05
-	// slowWrite is a median latency that not even a distant bucket explains.
+	// slowWrite is a median latency too high to be explained by a distant bucket.
 	slowWrite = time.Second
-	// crowded is the fraction of a listener's connections from which its limit is reported.
+	// nearLimitShare is the fraction of a listener's connection limit that triggers a warning.
 	crowded = 0.9
 )
 
@@ -52,7 +54,7 @@ func listenerExpiry(s *Observation, subject, next string, expiry func(clustervie
 	return out
 }
 
-// expiryLevel returns "" if end is far off, or zero.
+// expiryLevel returns the severity of an expiry time, or "" if it is zero or far in the future.
 func (s *Observation) expiryLevel(end time.Time) Level {
 	switch left := end.Sub(s.Now); {
 	case end.IsZero(), left > expiryWarning:
@@ -69,7 +71,7 @@ func (s *Observation) locksClientsOut(n *clusterview.Node) bool {
 	return s.expiryLevel(c.CertificateExpires) == Trouble || s.expiryLevel(c.CAExpires) == Trouble
 }
 
-// clientFindings reports how clients have fared on each node, whatever the node thinks of its own health.
+// clientFindings reports the problems that clients experience on each node, even if the node considers itself healthy.
 func clientFindings(s *Observation) (out []Finding) {
 	for _, n := range s.View.Nodes {
 		c := n.Clients()
@@ -77,7 +79,7 @@ func clientFindings(s *Observation) (out []Finding) {
 		if !s.locksClientsOut(&n) {
 			found = append(found, refusedHandshakes(n.NodeID, c)...)
 		}
-		if ready(&n) { // otherwise the cause has a finding
+		if ready(&n) { // otherwise another finding reports the cause
 			found = append(found, poorWrites(n.NodeID, c)...)
 		}
 		for _, f := range found {

@@ -9,12 +9,13 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// DiagnoseObjects is the part of Diagnose that is about the bucket's objects, for an observer that asks no node.
+// DiagnoseObjects runs only the checks of Diagnose that concern the bucket's objects. It is for callers that query no
+// nodes.
 func (s *Observation) DiagnoseObjects() []Finding {
 	return slices.Concat(strayFindings(s), damageFindings(s))
 }
 
-// damageFindings are what the last checks of the bucket and of its copy have found.
+// damageFindings reports the results of the latest integrity checks of the bucket and its copy.
 func damageFindings(s *Observation) (out []Finding) {
 	const findCause = "Look for lifecycle rules, and for other programs that write there."
 	if r := s.View.Checks.Bucket; r != nil && r.Broken {
@@ -29,7 +30,7 @@ func damageFindings(s *Observation) (out []Finding) {
 	return slices.Concat(out, checkFindings(s, "bucket", s.View.Checks.Bucket), checkFindings(s, "second bucket", s.View.Checks.Copy))
 }
 
-// checkFindings are about damage in a bucket's past, and about checks that fail or have stopped.
+// checkFindings reports damage to a bucket's older history, and integrity checks that fail or have stopped running.
 func checkFindings(s *Observation, bucket string, r *scrub.Record) (out []Finding) {
 	if r == nil {
 		return nil
@@ -51,7 +52,7 @@ func checkFindings(s *Observation, bucket string, r *scrub.Record) (out []Findin
 	return out
 }
 
-// damageIn ends a sentence with the damaged objects of a record.
+// damageIn returns a closing clause that names the damaged objects in r.
 func damageIn(r *scrub.Record) string {
 	switch n := len(r.Damaged); n {
 	case 0:

@@ -10,39 +10,40 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Need says whether recovery is the right thing to do.
+// Need indicates whether the cluster needs recovery.
 type Need int
 
 const (
-	// Unneeded: in object-storage mode everything acknowledged is in the object log.
+	// Unneeded means that the cluster is in object-storage mode, so every acknowledged write is in the object log.
 	Unneeded Need = iota
-	// PrimaryAnswers: a node is Primary, or about to be, or handing over.
+	// PrimaryAnswers means that a responding node is a starting, active or draining Primary.
 	PrimaryAnswers
-	// EnoughAnswer: the voters that answer suffice for an election.
+	// EnoughAnswer means that enough voters respond to hold an election.
 	EnoughAnswer
-	// Needed: too few voters answer; without them no election can be held.
+	// Needed means that too few voters respond to hold an election.
 	Needed
 )
 
-// Decision is what Decide makes of the answers.
+// Decision is the result of Decide.
 type Decision struct {
 	Verdict Need
-	Primary registry.NodeRef // the node of PrimaryAnswers
+	Primary registry.NodeRef // the Primary, if Verdict is PrimaryAnswers
 
 	Promises  int                // voters that must answer for an election; quorum mode only
-	Answering []registry.NodeRef // voters that answer, in the incarnation that is a voter
-	Missing   []registry.NodeRef // voters that don't
+	Answering []registry.NodeRef // voters that respond with the incarnation listed in cluster.json
+	Missing   []registry.NodeRef // all other voters
 
-	Healthy []quorum.Copy // of all healthy nodes that answer
+	Healthy []quorum.Copy // the copies on all healthy responding nodes
 
-	Best     registry.NodeRef // of all that answer, whose tail is highest; zero: none answers
+	Best     registry.NodeRef // the responding node with the highest tail; zero if none responds
 	BestTail record.Pos
 }
 
-// Decide judges by the durability rule in cluster.json and by who answers. It is
-// pure. A voter that answers counts even if it isn't healthy: what it holds isn't
-// lost, and mending it is the way. One that comes back in another incarnation has
-// lost what it held.
+// Decide determines whether recovery is needed, given the durability rule and the nodes' answers. It is a pure
+// function.
+//
+// An unhealthy voter that responds still counts, because its data isn't lost and the right action is to repair it. A
+// voter that returns as a new incarnation has lost its data and doesn't count.
 func Decide(d registry.Durability, answers []clusterview.Answer) Decision {
 	var dec Decision
 	for _, a := range answers {

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// what a voter may do in the exhaustive test.
+// The possible behaviours of a voter in the exhaustive test.
 const (
 	silent = iota
 	answers
@@ -21,9 +21,8 @@ const (
 	kinds
 )
 
-// Every rule of up to five voters, with every way in which each of them may answer,
-// against the meaning of the rule: a commit is on R+1 voters, and recovery is needed
-// when some set of R+1 voters has no member left that answers.
+// Checks every rule of up to five voters, with every combination of behaviours, against the definition: a commit is on
+// R+1 voters, so recovery is needed when some set of R+1 voters has no responding member.
 func TestDecideExhaustively(t *testing.T) {
 	cases := 0
 	for v := 0; v <= 5; v++ {
@@ -94,15 +93,14 @@ func checkDecision(t *testing.T, d registry.Durability, code int) {
 			t.Fatalf("%s kept, left %b", a, left)
 		}
 	}
-	// Without the mode, none of it matters.
+	// Object-storage mode never needs recovery.
 	d.Mode = registry.ModeObjectStorage
 	if got := Decide(d, as); got.Verdict != Unneeded || got.Promises != 0 {
 		t.Fatalf("object-storage: %+v", got)
 	}
 }
 
-// someCommitLost reports whether a set of voters that suffices for a commit has
-// none left.
+// someCommitLost reports whether some commit quorum has no member in left.
 func someCommitLost(d registry.Durability, left uint) bool {
 	n := len(d.Voters)
 	r := d.Quorum
@@ -117,7 +115,7 @@ func someCommitLost(d registry.Durability, left uint) bool {
 	return false
 }
 
-// The best tail is that of an election: the epoch first.
+// Tails are compared as in an election, by epoch first.
 func TestBestTail(t *testing.T) {
 	at := func(i int, epoch record.Epoch, rev record.Revision) clusterview.Answer {
 		return clusterview.Answer{Node: ref(i, "1"), Tail: record.Pos{Epoch: epoch, Revision: rev}, PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA}

@@ -1,9 +1,11 @@
-// Package findings is Netsy's one diagnosis. It turns observations into findings: the cause, what is at risk, and one
-// complete command. It makes no request, and its callers differ only in how much they observe:
+// Package findings implements the diagnosis that all of Netsy's tools share. It turns observations into findings, each
+// with a cause, the data at risk, and a complete command that fixes it. It makes no requests, and its callers differ
+// only in how much they observe:
 //
 //   - /readyz observes one node (Situation, ReadinessOf).
-//   - The status page adds every node's readiness, and the bucket's documents (Observation, Diagnose).
-//   - netsyctl status can add the data directory of a stopped node, and a check of its own.
-//   - netsyctl bucket verify asks no node, and checks the objects (DiagnoseObjects).
-//   - netsyctl cluster recover observes as status does. It acts by the rules that chose the command (Decide, PlanRebuild).
+//   - The status page adds every node's readiness and the bucket's documents (Observation, Diagnose).
+//   - netsyctl status can add a stopped node's data directory and its own integrity check.
+//   - netsyctl bucket verify checks the objects without querying any node (DiagnoseObjects).
+//   - netsyctl cluster recover observes the same as status, and applies the same rules that recommended the command
+//     (Decide, PlanRebuild).
 package findings

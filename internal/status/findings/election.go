@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// electorFinding reports that no elector is at work.
+// electorFinding returns a finding if no elector is active.
 func electorFinding(s *Observation) (f Finding, ok bool) {
 	const (
 		effect = ": no Primary can be elected when one is needed."
@@ -21,7 +21,7 @@ func electorFinding(s *Observation) (f Finding, ok bool) {
 	)
 	e := s.View.Elector
 	switch silent := s.Leadership.Sub(s.Renewed); {
-	case s.Leadership.IsZero(), held(s.View) != nil: // none can hold its leadership without object storage
+	case s.Leadership.IsZero(), held(s.View) != nil: // no elector can renew its lock without object storage
 	case e == nil:
 		return attention("No elector leads"+effect, next), true
 	case silent >= Lapsed && s.Trouble == nil:
@@ -30,12 +30,12 @@ func electorFinding(s *Observation) (f Finding, ok bool) {
 	return f, false
 }
 
-// primaryFinding reports that no Primary is at work, and what the next one waits for.
+// primaryFinding returns a finding if there is no active Primary, including the reason why the election is blocked.
 func primaryFinding(s *Observation) (f Finding, ok bool) {
 	const wait = "writes, and reads that must be current, wait"
 	n := NamedPrimary(s.View)
 	switch {
-	case !s.TermKnown(), len(s.View.Nodes) == 0: // nodeFindings says that there are none
+	case !s.TermKnown(), len(s.View.Nodes) == 0: // nodeFindings reports a cluster without nodes
 		return f, false
 	case s.View.Primary == nil:
 		return electionFinding(s, "There is no Primary: "+wait+" for one."), true
@@ -44,12 +44,12 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 			"See whether it is registered: `netsyctl cluster nodes`."), true
 	case LostDisk(s.View, n):
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)).blames(OnDisk, n.NodeID), true
-	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters(): // it may be newer than the list
+	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters(): // it may have registered since the last listing
 		return note(fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
 			"They are read once a minute. If this stays, see `netsyctl status`."), true
 	case !n.Registered && s.View.Asked:
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and is not registered any more.", n.NodeID)), true
-	case n.State == nil && n.Error == "", s.cutOff(n): // nothing is known of it
+	case n.State == nil && n.Error == "", s.cutOff(n): // the Primary's state is unknown
 		return f, false
 	case n.State == nil:
 		return electionFinding(s, fmt.Sprintf("The Primary, %s, %s", n.NodeID, silence(n))).blames(OnNetwork, n.NodeID), true
@@ -63,7 +63,7 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 	return electionFinding(s, n.NodeID+" is named Primary and isn't: "+wait+".").blames(resourceOf(n), n.NodeID), true
 }
 
-// NamedPrimary returns the node that cluster.json names, or nil.
+// NamedPrimary returns the node that cluster.json names as Primary, or nil.
 func NamedPrimary(v *clusterview.View) *clusterview.Node {
 	if i := slices.IndexFunc(v.Nodes, func(n clusterview.Node) bool { return n.Primary }); i >= 0 {
 		return &v.Nodes[i]
@@ -71,15 +71,16 @@ func NamedPrimary(v *clusterview.View) *clusterview.Node {
 	return nil
 }
 
-// LostDisk reports whether another data directory has registered under n's id. One that fails to answer doesn't count:
-// the registrations may be a minute old, so n may be the newer of the two.
+// LostDisk reports whether a different incarnation has registered under n's id. An incarnation that doesn't respond is
+// ignored, because the registrations may be a minute old and n may be the newer of the two.
 func LostDisk(v *clusterview.View, n *clusterview.Node) bool {
 	return !n.Registered && slices.ContainsFunc(v.Nodes, func(other clusterview.Node) bool {
 		return other.Registered && other.NodeID == n.NodeID && other.Incarnation != "" && other.Error == ""
 	})
 }
 
-// electionFinding adds to what, a sentence that says that a Primary is needed, what keeps one from being elected.
+// electionFinding explains why no Primary is being elected. The parameter what is the finding's first sentence, which
+// states that a Primary is needed.
 func electionFinding(s *Observation, what string) Finding {
 	d := s.View.Durability
 	fit, missing := voters(s)
@@ -105,7 +106,7 @@ func electionFinding(s *Observation, what string) Finding {
 	return trouble(what, "If a Primary is gone, an election takes a few seconds. If this stays, the elector's log says what holds it up (`elector_held_up`).")
 }
 
-// withLossCure adds the command that gives up the missing voters, unless cluster recover would refuse it.
+// withLossCommand adds the command that accepts the loss of the missing voters, unless cluster recover would refuse it.
 func withLossCure(s *Observation, f Finding) Finding {
 	v := s.View
 	if v.Cluster == nil || !v.Asked {
@@ -125,7 +126,8 @@ func withLossCure(s *Observation, f Finding) Finding {
 	return f.curedBy(s.recoverWith("--accept-data-loss"), risk)
 }
 
-// loneDiskFinding is for a node that acknowledged writes from its own disk alone: nobody is elected without that disk.
+// loneDiskFinding handles a missing node that acknowledged writes from its own disk only. No Primary can be elected
+// without that disk.
 func loneDiskFinding(s *Observation, what string) Finding {
 	d := s.View.Durability
 	node, after := d.Voters[0].NodeID, ""
@@ -168,7 +170,7 @@ func voters(s *Observation) (fit int, missing []string) {
 	return fit, missing
 }
 
-// mayBeElected reports whether n is healthy, which is all that an election asks for, or wasn't asked.
+// mayBeElected reports whether n is healthy, which is all that an election requires, or hasn't been queried.
 func mayBeElected(n *clusterview.Node) bool {
 	if n.State == nil {
 		return n.Error == ""
@@ -176,8 +178,8 @@ func mayBeElected(n *clusterview.Node) bool {
 	return n.State.Health == "healthy"
 }
 
-// ElectorName is its name for people: that of its own process, or of the node that it is within, whose
-// leader id names the incarnation, too.
+// ElectorName returns an elector's display name. For an embedded elector that is the node's id, without the incarnation
+// that its leader id includes.
 func ElectorName(e *clusterview.Leader) string {
 	id, _, within := strings.Cut(e.LeaderID, "/")
 	if within {
@@ -199,7 +201,7 @@ func NodeCondition(n *clusterview.Node) string {
 	return "unreachable"
 }
 
-// termFindings reports what is wrong with the elector and the Primary.
+// termFindings reports problems with the elector and the Primary.
 func termFindings(s *Observation) []Finding {
 	if s.TermKnown() && slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Asleep }) {
 		return []Finding{note("The cluster sleeps, as nobody was connected: the next client starts it.", "")}
@@ -214,7 +216,7 @@ func termFindings(s *Observation) []Finding {
 	return out
 }
 
-// lossFindings is what an accepted loss may have taken.
+// lossFindings reports the writes that may be missing after a recently accepted loss.
 func lossFindings(s *Observation) []Finding {
 	l := s.View.Loss
 	if l == nil || s.Now.Sub(l.At) > lossShown {

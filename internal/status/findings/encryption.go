@@ -7,7 +7,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 )
 
-// encryptionFindings say what is wrong with the keyring, and which step is the operator's to take.
+// encryptionFindings reports keyring problems, and encryption steps that are waiting for the operator.
 func encryptionFindings(s *Observation) (out []Finding) {
 	e := s.View.Encryption
 	if e == nil || s.NoKeyring { // accessFindings reports the latter

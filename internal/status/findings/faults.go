@@ -7,8 +7,8 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// probed are the resources that nodes probe, with the next step if one node has a fault, and if all have. The network
-// is last, because a node that is stuck on something else may also answer late.
+// probed lists the resources that nodes probe, with advice for a fault on one node and for a fault on all of them. The
+// network comes last, because a node that is stuck on another resource may also respond slowly.
 var probed = []struct {
 	resource    Resource
 	one, shared string
@@ -21,7 +21,7 @@ var probed = []struct {
 		"Check the network and the firewall between the nodes' peer ports."},
 }
 
-// faultFindings reports the faults that the nodes' probes have found. One that all nodes share is one finding.
+// faultFindings reports the faults detected by the nodes' probes. A fault shared by all nodes yields a single finding.
 func faultFindings(s *Observation) (out []Finding) {
 	for _, p := range probed {
 		has := func(n *clusterview.Node) bool { return hasFault(n, p.resource) }
@@ -36,7 +36,7 @@ func faultFindings(s *Observation) (out []Finding) {
 				out = append(out, s.troubleIfDown(attention(sentence(what), p.shared).blames(p.resource, nodes...)))
 				break
 			}
-			if h := held(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID { // else writeFindings has it
+			if h := held(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID { // otherwise writeFindings reports it
 				out = append(out, s.troubleIfDown(faultFinding(n.NodeID, n.State.Fault, p.one)))
 			}
 		}
@@ -55,8 +55,8 @@ func faultFinding(node string, fault *clusterview.Fault, next string) Finding {
 	return f
 }
 
-// troubleIfDown raises the level of a fault that may be why no node serves, so that it comes before its effects. Where
-// voters are missing, the finding about them has the fix, and stays first.
+// troubleIfDown raises a fault to Trouble if it may be the reason that no node is serving, so that it sorts before its
+// effects. If voters are missing, their finding has the fix and must stay first.
 func (s *Observation) troubleIfDown(f Finding) Finding {
 	missing := slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return (n.Voter || n.Primary) && !answered(&n) })
 	if !s.anyNode(ready) && !missing {

@@ -10,27 +10,26 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// Level says how bad it is.
+// Level is the severity of a finding.
 type Level string
 
 const (
-	Trouble   Level = "trouble"   // requests fail or wait, the present can't be restored, or something can't be known
-	Attention Level = "attention" // requests work, with less safety than they should have
-	Note      Level = "note"      // passes by itself, or may be so on purpose
+	Trouble   Level = "trouble"   // requests fail or block, the latest state can't be restored, or the state is unknown
+	Attention Level = "attention" // requests succeed, but with reduced safety
+	Note      Level = "note"      // transient, or possibly intentional
 )
 
 var rank = map[Level]int{Trouble: 0, Attention: 1, Note: 2}
 
-// Finding is something that isn't as it should be, and what to do next. In its sentences, what stands between
-// backticks is to be typed, or a name.
+// Finding describes a problem and the next step to take. Backticks in its text mark commands and identifiers.
 type Finding struct {
 	Level   Level  `json:"level"`
 	What    string `json:"what"`              // the cause
-	Risk    string `json:"at_risk,omitempty"` // which data is lost, or would be by the command
+	Risk    string `json:"at_risk,omitempty"` // the data that is lost, or that the command would lose
 	Next    string `json:"next,omitempty"`
-	Command string `json:"command,omitempty"` // the cure, for a shell; empty: no command cures it
+	Command string `json:"command,omitempty"` // a shell command that fixes the problem, if there is one
 
-	Nodes    []string `json:"nodes,omitempty"` // the machines at fault; empty: none in particular
+	Nodes    []string `json:"nodes,omitempty"` // the machines at fault, if any
 	Resource Resource `json:"resource,omitempty"`
 }
 
@@ -59,13 +58,13 @@ func trouble(what, next string) Finding   { return Finding{Level: Trouble, What:
 func attention(what, next string) Finding { return Finding{Level: Attention, What: what, Next: next} }
 func note(what, next string) Finding      { return Finding{Level: Note, What: what, Next: next} }
 
-// curedBy adds a command, and what is at risk.
+// withFix sets the command that fixes the problem, and the data at risk.
 func (f Finding) curedBy(command, risk string) Finding {
 	f.Command, f.Risk = command, risk
 	return f
 }
 
-// String returns the finding for a terminal. The command ends a line of its own, so that it is easy to copy.
+// String formats the finding for a terminal. The command is on its own line, so that it is easy to copy.
 func (f Finding) String() string {
 	s := text.Printable(f.What)
 	if f.Next != "" {
@@ -81,24 +80,25 @@ func (f Finding) String() string {
 }
 
 const (
-	// Lapsed is when a lock that was not renewed is nobody's any more, just under the 10 s between two reads of the status page.
+	// Lapsed is the time after which an unrenewed lock counts as expired. It is just under the 10 s interval at which
+	// the status page reads the lock.
 	Lapsed = 9 * time.Second
-	// FlushedBy is when the oldest record should be in object storage: it leaves room for a cluster file that
-	// sets replication.chunk_buffer.threshold_age_minutes to 1.
+	// FlushedBy is the age by which a record should be in object storage. It allows for a cluster file that sets
+	// replication.chunk_buffer.threshold_age_minutes to 1.
 	FlushedBy = 3 * time.Minute
-	// behind is a lag, in revisions, that is none of a moment.
+	// maxLag is the largest replica lag, in revisions, that is considered transient.
 	behind = 1000
-	// longLog is how many revisions beyond the newest snapshot a new node would have to read one
-	// by one: ten times the default of snapshot.threshold_records.
+	// longLog is the number of revisions after the newest snapshot that triggers a warning, because a new node has to
+	// replay them all. It is ten times the default snapshot.threshold_records.
 	longLog = 100_000
-	// lossShown is for how long an accepted loss is shown here. netsyctl cluster show has it for good.
+	// lossShown is how long an accepted loss is reported. netsyctl cluster show displays it indefinitely.
 	lossShown = 7 * 24 * time.Hour
 )
 
-// Diagnose says what is wrong, the worst first. It is a function of s alone.
+// Diagnose returns the findings, most severe first. It is a pure function of s.
 func (s *Observation) Diagnose() []Finding {
 	out := causes(s)
-	for i := range out { // what a node has said may advise a command too
+	for i := range out { // text quoted from a node may also suggest a command
 		out[i].What, out[i].Next = text.CompleteCommands(out[i].What, s.Target), text.CompleteCommands(out[i].Next, s.Target)
 	}
 	slices.SortStableFunc(out, func(a, b Finding) int { return rank[a.Level] - rank[b.Level] })
@@ -108,8 +108,9 @@ func (s *Observation) Diagnose() []Finding {
 // checks are ordered so that, within a level, causes come before their effects.
 var checks = []struct {
 	find     func(*Observation) []Finding
-	resource Resource // of the findings that name none
-	// Trouble at a root makes much else look wrong, and findings about the effects would mislead the reader.
+	resource Resource // the default for findings that set no resource
+	// root marks a root cause. If it yields Trouble, the remaining checks are skipped, because findings about its
+	// effects would mislead the reader.
 	root bool
 }{
 	{homeFindings, OnBucket, true},
@@ -151,7 +152,7 @@ func causes(s *Observation) []Finding {
 	return out
 }
 
-// quotaFindings is what the Primary says of the quota, for all nodes.
+// quotaFindings reports the cluster's quota usage, as measured by the Primary.
 func quotaFindings(s *Observation) []Finding {
 	const next = "Delete what isn't needed; there is room once history is compacted. Or raise `quota_mb` in the cluster file, and restart the nodes one after the other."
 	switch q := s.View.Quota; {
@@ -165,7 +166,7 @@ func quotaFindings(s *Observation) []Finding {
 	return nil
 }
 
-// sentence ends text, which may have been cut short.
+// sentence terminates text with a period, unless it was truncated with an ellipsis.
 func sentence(text string) string {
 	if strings.HasSuffix(text, "…") {
 		return text

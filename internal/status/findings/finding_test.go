@@ -35,7 +35,7 @@ func replica(i int) clusterview.Asked {
 	}
 }
 
-// A loss is advised exactly if two of three voters are dead, and every node that runs was heard.
+// Accepting a loss is advised if and only if two of three voters are dead and every running node has responded.
 func TestLossIsAdvisedOnlyForDeadVoters(t *testing.T) {
 	const dead, unheard, ill = 0, 1, 2
 	c := registry.Cluster{Durability: registry.Durability{Mode: registry.ModeQuorum, Quorum: registry.QuorumMajority,

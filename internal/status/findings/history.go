@@ -11,21 +11,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// RebuildPlan returns how the nodes can rebuild a bucket that contradicts them. It returns nil if there is no need, or
-// if the bucket has records of another history. An error says why the plan can't be carried out now.
+// RebuildPlan returns the plan for rebuilding a bucket that conflicts with the nodes' history. The plan is nil if no
+// rebuild is needed, or if the bucket has records of another history. An error explains why the plan can't be executed
+// yet.
 func (s *Observation) RebuildPlan() (*RebuildPlan, error) {
 	v := s.View
 	if v.Mismatch == nil {
 		return nil, nil
 	}
-	end := record.Pos{Revision: math.MaxInt64} // a log that can't be read must not pass for an unused one
+	end := record.Pos{Revision: math.MaxInt64} // an unreadable log must not be mistaken for an empty one
 	if v.ObjectLog != nil {
 		end = record.Pos{Epoch: v.ObjectLog.Epoch, Revision: v.ObjectLog.Revision}
 	}
 	return PlanRebuild(v.Cluster, end, v.Answers)
 }
 
-// historyFindings are about running nodes whose bucket was emptied, rolled back or replaced.
+// historyFindings reports running nodes whose bucket was emptied, rolled back or replaced.
 func historyFindings(s *Observation) []Finding {
 	mismatch := s.View.Mismatch
 	plan, obstacle := s.RebuildPlan()
@@ -39,7 +40,7 @@ func historyFindings(s *Observation) []Finding {
 		"Keep the nodes running, with their data directories. If the bucket's name is right and its newest version can't be put back, rebuild it from the nodes.")
 	switch {
 	case plan == nil || s.Unheard() != nil:
-		f.Command = s.recoverWith("--from-nodes") // which waits for all members, and never loses a write
+		f.Command = s.recoverWith("--from-nodes") // this waits for all members and never loses a write
 	case obstacle != nil:
 		f.Next = sentence("Keep the data directories. The bucket can't be rebuilt yet: " + obstacle.Error())
 	case len(plan.Missing) > 0:
@@ -55,8 +56,8 @@ func historyFindings(s *Observation) []Finding {
 	return []Finding{f}
 }
 
-// The two ways in which a bucket comes to hold another history than a disk. Only a restore, a rescue or an import
-// begins a history at an origin.
+// Messages for the two ways in which a bucket can hold a different history than a disk. The origin tells them apart:
+// only a restore, a rescue or an import starts a history with a nonzero origin.
 const (
 	wasRestored = "The bucket holds another history than %s: it was filled by a restore, a rescue or an import."
 	beganAnew   = "The bucket holds another history than %s: it is the wrong bucket, or it was emptied and a new cluster has begun in it."
@@ -65,7 +66,7 @@ const (
 	rescueRisk = "Writes that this disk had not received, and those of the new cluster, which stay in this bucket."
 )
 
-// otherHistoryFindings are about running nodes in a bucket that has records of another history.
+// otherHistoryFindings reports running nodes whose bucket has records of a different history.
 func otherHistoryFindings(s *Observation) []Finding {
 	var names []string
 	var best clusterview.Asked
@@ -84,15 +85,16 @@ func otherHistoryFindings(s *Observation) []Finding {
 	if s.View.Origin == 0 {
 		f = trouble(fmt.Sprintf(beganAnew, who), rescueNext).curedBy(s.rescue("--from-node", best.Registered.PeerAddress()), rescueRisk)
 	}
-	// A forgotten disk is no trouble of a cluster that serves, unless that cluster began from nothing and has less.
+	// A stale disk is not Trouble while the cluster is serving, unless the cluster started empty and has fewer
+	// revisions than the disk.
 	if s.serves() && (s.View.Origin > 0 || log != nil && log.Revision >= best.Answer.Tail.Revision) {
 		f.Level = Attention
 	}
 	return []Finding{f}
 }
 
-// diskFindings compare the data directory of a stopped node with the bucket. A node that refuses a bucket leaves no
-// trace there, so nothing else can show this.
+// diskFindings compares a stopped node's data directory with the bucket. A node that refuses a bucket writes nothing to
+// it, so there is no other way to detect the mismatch.
 func diskFindings(s *Observation) []Finding {
 	d, c := s.Disk, s.View.Cluster
 	if d == nil || c == nil && !NotBegun(s.Trouble) {
@@ -120,8 +122,8 @@ func diskFindings(s *Observation) []Finding {
 		curedBy(text.Command("mv", d.Dir, d.Dir+s.Now.UTC().Format(".2006-01-02-150405")), "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
 }
 
-// rescue returns the command that copies a disk into a prefix beside the bucket's own. A cluster at the top of its
-// bucket has no such place, so the operator must choose one.
+// rescue returns the command that copies a disk into a sibling of the cluster's prefix. A cluster at the root of its
+// bucket has no sibling, so the command has a placeholder for the operator to fill in.
 func (s *Observation) rescue(flag, from string) string {
 	path, query, hasQuery := strings.Cut(s.URL, "?")
 	path = strings.TrimSuffix(path, "/")
@@ -142,5 +144,5 @@ func (s *Observation) rescue(flag, from string) string {
 	return s.Target.Netsyctl("rescue", flag, from, "--into", path)
 }
 
-// capital returns text, which begins with an ASCII letter, with that letter in upper case.
+// capital capitalizes text, which must begin with an ASCII letter.
 func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

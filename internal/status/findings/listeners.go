@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// listenerFindings names the nodes that take plain text from other machines. It names no address, because the status
-// page shows none.
+// listenerFindings reports the nodes that accept plaintext connections from other machines. It omits their addresses,
+// which the status page must not show.
 func listenerFindings(s *Observation) []Finding {
 	var nodes []string
 	for i := range s.View.Nodes {

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// homeFindings are about a bucket in which no cluster may run: a retired one, or a copy.
+// inactiveBucketFindings reports a bucket in which no cluster may run, because it is retired or is a copy.
 func homeFindings(s *Observation) []Finding {
 	retired, _ := errors.AsType[*registry.RetiredError](s.Trouble)
 	switch {
@@ -42,7 +42,7 @@ func (s *Observation) moveTo(store string) string {
 	return s.Target.Netsyctl("cluster", "move", "--into", urlOf(store))
 }
 
-// urlOf turns a store's name for people, which is all that documents record of another bucket, into its URL.
+// urlOf converts a store's display name to its URL. Documents refer to other buckets only by display name.
 func urlOf(store string) string {
 	if dir, ok := strings.CutPrefix(store, "file://"); ok {
 		return dir
@@ -56,7 +56,7 @@ func urlOf(store string) string {
 	return strings.TrimSuffix(store, "/")
 }
 
-// inBucket returns the target that has t's credentials, and another bucket.
+// inBucket returns a target with t's credentials and the bucket at url.
 func inBucket(t text.CommandTarget, url string) text.CommandTarget {
 	return func(command []string) []string {
 		flags := []string{"--bucket", url}

@@ -29,7 +29,7 @@ func nodeFindings(s *Observation) []Finding {
 	return out
 }
 
-// resourceOf returns what is at fault on a node that has a finding, or "" if its answer doesn't tell.
+// resourceOf returns the resource to blame for a node's finding, or "" if the node's state doesn't identify one.
 func resourceOf(n *clusterview.Node) Resource {
 	switch st := n.State; {
 	case !n.Registered:
@@ -46,8 +46,8 @@ var resourceOfCode = map[Code]Resource{
 	CodeNoPrimary: OnElection, CodeExpired: OnCertificate, CodeCertificate: OnCertificate,
 }
 
-// explained reports whether the cause of what is wrong with n has a finding of its own. A second finding about its
-// effect would send the reader the wrong way.
+// explained reports whether another finding already covers the cause of n's problem. A second finding about the effect
+// would mislead the reader.
 func explained(s *Observation, n *clusterview.Node) bool {
 	_, noPrimary := primaryFinding(s)
 	_, noElector := electorFinding(s)
@@ -80,7 +80,7 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	case !n.Registered && n.Voter:
 		return attention(fmt.Sprintf("%s is a voter with a data directory that is not registered any more: its disk is lost, or it is gone.", n.NodeID),
 			"The Primary removes this voter by itself."), true
-	case !n.Registered, st == nil && n.Error == "": // the second was not asked yet
+	case !n.Registered, st == nil && n.Error == "": // unregistered, or not queried yet
 		return f, false
 	case st == nil:
 		return attention(n.NodeID+" "+silence(n), "See whether `netsy-node` runs there, and look at its log."), true
@@ -110,7 +110,7 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	return f, false
 }
 
-// silence ends a sentence about a node that was asked and didn't answer.
+// noAnswerClause returns the closing clause of a sentence about a node that didn't respond.
 func silence(n *clusterview.Node) string {
 	if n.Error == clusterview.NoAnswer {
 		return "doesn't answer this process."

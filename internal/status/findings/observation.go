@@ -11,36 +11,38 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// Observation is what is known of a cluster at one moment, and how old each part is.
+// Observation holds everything known about a cluster at one moment, with the age of each part.
 type Observation struct {
 	View  *clusterview.View
 	Now   time.Time
-	Asked time.Time // when the nodes were asked; zero: never
+	Asked time.Time // when the nodes were queried; zero if never
 	Seen
-	// Oldest is how long the oldest record waits for object storage; 0: none does; nil: the Primary didn't say.
+	// Oldest is the age of the oldest record not yet in object storage. It is 0 if there is no such record, and nil if
+	// the Primary didn't report it.
 	Oldest *time.Duration
 
-	// Unwritable is why the observer's own write to the bucket failed, unless it only lacks the permission.
+	// Unwritable is the error from the observer's own write to the bucket, unless it was merely denied permission.
 	Unwritable error
-	// NoKeyring is set if the nodes were not asked because the keyring was missing. It may be back in View.
+	// NoKeyring is set if the nodes were not queried because the keyring was missing. The keyring may have been
+	// restored by the time View was read.
 	NoKeyring bool
-	// ClockAhead is how far the clocks of the nodes that refuse the observer were ahead of the bucket's at their start,
-	// and OwnClockAhead is the same for the observer. Zero: not measured.
+	// ClockAhead holds, for each node that rejects the observer, how far its clock was ahead of the bucket's when it
+	// started. OwnClockAhead is the observer's offset. Zero means not measured.
 	ClockAhead    map[string]time.Duration
 	OwnClockAhead time.Duration
 
 	Filled bool  // the bucket has no cluster yet, and only the snapshot of a restore, a rescue or an import
-	Copy   *Copy // nil: the bucket is no copy of another one, or that is not known
-	Disk   *Disk // nil: no data directory was looked at
+	Copy   *Copy // nil unless the bucket is known to be a copy
+	Disk   *Disk // nil unless a data directory was inspected
 
 	Target text.CommandTarget // names the cluster in commands
-	URL    string             // of the bucket, as --bucket takes it; empty: no command may show a bucket or an address
+	URL    string             // the bucket's URL for --bucket; if empty, commands must not reveal buckets or addresses
 }
 
 // Copy describes a bucket that holds a copy of another one, and no cluster.
 type Copy struct {
-	Source string // the other bucket's name for people
-	Moving bool   // a move has chosen it as the cluster's next home
+	Source string // the display name of the source bucket
+	Moving bool   // the bucket is the destination of a move
 }
 
 // Disk is the data directory of a stopped node that has a history.
@@ -70,7 +72,8 @@ func (s *Observation) anyNode(match func(*clusterview.Node) bool) bool {
 	return len(s.nodesWhere(match)) > 0
 }
 
-// Unheard returns a node that runs, but can't be asked because of certificates, or nil. Its disk must not be given up.
+// Unheard returns a node that is running but can't be queried because of a certificate problem, or nil. Its disk must
+// not be declared lost.
 func (s *Observation) Unheard() *clusterview.Asked {
 	for i, n := range s.View.Answers {
 		if n.Err != nil && (errors.Is(n.Err, clusterview.ErrLives) || identity.SaysExpired(n.Err.Error())) {
@@ -84,35 +87,35 @@ func (s *Observation) recoverWith(flags ...string) string {
 	return s.Target.Netsyctl(append([]string{"cluster", "recover"}, flags...)...)
 }
 
-// Seen says how the bucket was seen: when each part was last read (zero: never), and what follows.
+// Seen records when each part of the bucket was last read, and with what result. A zero time means never.
 type Seen struct {
 	Leadership, Registered, End, Snapshots, Backup, Encryption, Reach, Checks time.Time
 
-	// Renewed is since when the elector's lock has been seen as it is. It is older than the lock's
-	// lifetime only if nobody renews it.
+	// Renewed is when the current version of the elector's lock was first seen. It is older than the lock's lifetime
+	// only if the lock is no longer being renewed.
 	Renewed time.Time
-	// Trouble is why the bucket could not be read; nil: it could.
+	// Trouble is the error from reading the bucket, if any.
 	Trouble error
-	// Remembered: the term is what an elector told this process, newer than cluster.json as it was read.
+	// Remembered is true if the term was learned from an elector, and is newer than the last read of cluster.json.
 	Remembered bool
 }
 
-// Fresh returns the observation of a View that was just made.
+// Fresh returns the observation for a View that was just collected.
 func Fresh(v *clusterview.View, now time.Time) *Observation {
 	s := &Observation{View: v, Now: now, Oldest: Oldest(v), Seen: Seen{Leadership: now, Renewed: now, Registered: now, End: now}}
 	if v.Asked {
 		s.Asked = now
 	}
-	if v.Snapshot != nil || len(v.Problems) == 0 { // else it may not have been found
+	if v.Snapshot != nil || len(v.Problems) == 0 { // otherwise the listing may have failed
 		s.Snapshots = now
 	}
 	return s
 }
 
-// TermKnown reports whether anything says who is Primary, or that nobody is.
+// TermKnown reports whether the observer knows which node is Primary, or that there is none.
 func (s *Observation) TermKnown() bool { return !s.Leadership.IsZero() || s.Remembered }
 
-// Oldest is how long the oldest record waits for object storage, by the Primary's word; nil: it didn't say.
+// Oldest returns the age of the oldest record not yet in object storage, or nil if the Primary didn't report it.
 func Oldest(v *clusterview.View) *time.Duration {
 	if v.OldestUnflushedSeconds == nil {
 		return nil

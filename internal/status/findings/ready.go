@@ -10,40 +10,40 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Code says in one stable word how a node is; docs/health.md lists them.
+// Code is a stable identifier for a node's condition. docs/health.md lists the codes.
 type Code string
 
 const (
 	CodeOK         Code = "ok"
-	CodeFailed     Code = "failed"       // the process can't go on and is about to end
-	CodeStopping   Code = "stopping"     // it was told to end, and hands over
-	CodeStarting   Code = "starting"     // its ports aren't served yet
-	CodeDisk       Code = "disk"         // the local disk can't be written, or read; as a warning: it is nearly full
+	CodeFailed     Code = "failed"       // the process has failed and is about to exit
+	CodeStopping   Code = "stopping"     // the node was asked to stop and is handing over
+	CodeStarting   Code = "starting"     // the node isn't serving its ports yet
+	CodeDisk       Code = "disk"         // the local disk can't be read or written; as a warning, it is nearly full
 	CodeHistory    Code = "history"      // the bucket was emptied, rolled back or replaced
-	CodeTakingOver Code = "taking_over"  // it was elected and takes the object log over
-	CodeLoading    Code = "loading"      // the local copy catches up
-	CodeFollowing  Code = "connecting"   // there is a Primary, which it doesn't follow yet
-	CodeNoElector  Code = "no_elector"   // no Primary is known, and no elector is heard; a warning if there is a Primary
-	CodeNoPrimary  Code = "no_primary"   // no Primary is known; an elector is heard
-	CodeStorage    Code = "storage_away" // writes wait for object storage; a warning if they don't, though it fails for this node
+	CodeTakingOver Code = "taking_over"  // the node was elected and is taking over the object log
+	CodeLoading    Code = "loading"      // the local copy is catching up
+	CodeFollowing  Code = "connecting"   // there is a Primary, but the node isn't following it yet
+	CodeNoElector  Code = "no_elector"   // no contact with an elector; only a warning if there is a Primary
+	CodeNoPrimary  Code = "no_primary"   // an elector is in contact, but no Primary is known
+	CodeStorage    Code = "storage_away" // object storage is failing; only a warning if writes are not blocked
 
 	CodeExpired Code = "certificate_expired" // its certificate or the CA's has expired: no new connection can be made
 
-	CodeHandingOver Code = "handing_over" // a warning: the Primary steps down on request, and writes wait
+	CodeHandingOver Code = "handing_over" // a warning: the Primary is stepping down on request, and writes wait
 	CodeCertificate Code = "certificate"  // a warning: etcd clients will refuse the node's certificate
-	CodeQuota       Code = "quota"        // a warning: the quota is reached, so that no values are stored, or nearly
+	CodeQuota       Code = "quota"        // a warning: the quota is nearly reached, or reached so that puts are refused
 )
 
-// Codes are all of them.
+// Codes lists all codes.
 var Codes = []Code{
 	CodeOK, CodeFailed, CodeStopping, CodeStarting, CodeDisk, CodeHistory, CodeTakingOver, CodeLoading, CodeFollowing, CodeNoElector, CodeNoPrimary, CodeStorage,
 	CodeHandingOver, CodeCertificate, CodeQuota, CodeExpired,
 }
 
-// Readiness is whether requests are answered here, and if not, why.
+// Readiness describes whether a node serves requests, and if not, why.
 type Readiness struct {
 	Code   Code
-	Reason string // for people; empty if OK
+	Reason string // human-readable; empty if OK
 
 	Warning Condition // of what doesn't keep it from answering; the zero value: nothing
 }
@@ -54,11 +54,11 @@ type Condition struct {
 	Reason string `json:"reason"`
 }
 
-// OK says that reads and writes are answered here.
+// OK reports whether the node serves reads and writes.
 func (r Readiness) OK() bool { return r.Code == CodeOK }
 
-// UnlessRefused adds the warning that etcd clients will refuse this node for err, if r has none
-// that is more urgent.
+// UnlessRefused adds a warning that etcd clients will reject this node's certificate because of err. It returns r
+// unchanged if err is nil, or if r is not ready or already has a warning.
 func (r Readiness) UnlessRefused(err error) Readiness {
 	if r.OK() && r.Warning.Code == "" && err != nil {
 		r.Warning = Condition{CodeCertificate, err.Error()}
@@ -66,7 +66,7 @@ func (r Readiness) UnlessRefused(err error) Readiness {
 	return r
 }
 
-// Line is r for people.
+// Line formats r as one human-readable line.
 func (r Readiness) Line() string {
 	switch {
 	case !r.OK():
@@ -77,54 +77,53 @@ func (r Readiness) Line() string {
 	return "ready"
 }
 
-// Except is OK, where the codes given count as ready, too.
+// Except is like OK, but also treats the given codes as ready.
 func (r Readiness) Except(codes ...string) bool {
 	return r.OK() || slices.Contains(codes, string(r.Code))
 }
 
-// Commits is how a Primary makes writes durable now.
+// Commits describes how a Primary currently makes writes durable.
 type Commits string
 
 const (
 	NotHere  Commits = ""        // this node isn't the active Primary
-	ByLog    Commits = "log"     // by the object log: without object storage they wait
+	ByLog    Commits = "log"     // by the object log, so writes block while object storage is unavailable
 	ByVoters Commits = "voters"  // by a quorum of voters
 	ByDisk   Commits = "disk"    // by this disk alone, within the loss window
-	Refuses  Commits = "refuses" // not at all: too much waits for object storage already
+	Refuses  Commits = "refuses" // writes are refused, because the upload backlog is full
 )
 
-// Situation is what a node observes of itself.
+// Situation is the local state from which a node's readiness is derived.
 type Situation struct {
 	Failure        error
-	Expired        error // says which certificate has expired; nil: none
+	Expired        error // identifies the expired certificate, if any
 	Stopping       bool
-	HandsOver      bool // as Primary, on request: it stays
+	HandsOver      bool // the Primary is stepping down on request, but keeps running
 	Health         pb.Health
-	Reason         string // of health
-	ByStorage      bool   // it is degraded by object storage, and not by its disk
+	Reason         string // the reason for Health
+	ByStorage      bool   // the node is degraded because of object storage, not its disk
 	Role           pb.PrimaryState
 	HasLeader      bool
 	Commits        Commits
-	Unavailable    string // what fails of object storage, by this node's own requests; empty: nothing
-	Told           string // why writes wait on the Primary that it follows; empty: they don't
-	Mismatch       string // how the bucket contradicts this node's history; empty: it doesn't
-	Objection      string // the same of another node, as the elector tells it
-	Shortage       string // which voters an election waits for, as the elector tells it
+	Unavailable    string // how this node's own requests to object storage fail, if they do
+	Told           string // why writes are blocked on the Primary that this node follows, if they are
+	Mismatch       string // the conflict between the bucket and this node's history, if any
+	Objection      string // another node's mismatch, as reported by the elector
+	Shortage       string // the voters that an election is waiting for, as reported by the elector
 	Quota          quota.Use
-	DiskFull       bool          // as Primary it refuses puts, to keep room for deletes and compaction
-	BacklogAge     time.Duration // as Primary, of the oldest write that is overdue for its upload; 0: none
-	TimeLeft       time.Duration // with BacklogAge: until puts are refused
+	DiskFull       bool          // the Primary refuses puts, to leave room for deletes and compaction
+	BacklogAge     time.Duration // on the Primary, the age of the oldest write overdue for upload, or 0
+	TimeLeft       time.Duration // time until puts are refused; set along with BacklogAge
 	Loading        bool
-	Primary        string        // node id in cluster.json as last heard; empty: none
-	Named          bool          // primary is this node's own id
-	LostDisk       bool          // and it had another data directory then
-	SinceContact   time.Duration // since an elector last heard this node
-	ContactTimeout time.Duration // how long that may be
+	Primary        string        // the last known Primary's node id, if any
+	Named          bool          // Primary is this node's own id
+	LostDisk       bool          // Primary is an earlier incarnation of this node, with another data directory
+	SinceContact   time.Duration // time since an elector last heard from this node
+	ContactTimeout time.Duration // the limit for SinceContact
 }
 
-// ReadinessOf is the diagnosis of one node, from what it knows without a request. /readyz shows it, and Diagnose builds on it.
-// What is nearest to the node itself comes first: it is what has to be
-// mended before the rest can show.
+// ReadinessOf diagnoses one node from its local state, without making requests. /readyz shows the result, and Diagnose
+// builds on it. Problems closest to the node take precedence, because they must be fixed before others can be detected.
 func ReadinessOf(s Situation) Readiness {
 	not := func(c Code, format string, args ...any) Readiness {
 		return Readiness{Code: c, Reason: fmt.Sprintf(format, args...)}
@@ -204,6 +203,6 @@ func colon(why string) string {
 	return ": " + why
 }
 
-// DiskFullAdvice is what a Primary with a nearly full disk says.
+// DiskFullAdvice is the warning of a Primary whose disk is nearly full.
 const DiskFullAdvice = "puts are refused: the Primary's disk is nearly full; " +
 	"delete what isn't needed and compact at the present revision, or enlarge the disk"

@@ -10,7 +10,7 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// each calls f with every situation that can be.
+// each calls f with every possible situation.
 func each(f func(Situation)) {
 	bools := []bool{false, true}
 	texts := []string{"", "the bucket is full"}
@@ -30,7 +30,7 @@ func each(f func(Situation)) {
 									for _, use := range []quota.Use{{InUse: 99}, {InUse: 90, Limit: 100}, {InUse: 90, Limit: 100, Wanted: 11}} {
 										s.Quota = use
 										switch {
-										case (degradation != "") != (health == pb.Health_HEALTH_DEGRADED && !s.Stopping): // trouble makes it degraded, and stopping without one
+										case (degradation != "") != (health == pb.Health_HEALTH_DEGRADED && !s.Stopping): // a degraded node has a reason, unless it is only stopping
 										case commits != NotHere && !leader, s.Told != "" && (commits != NotHere || !leader):
 										default:
 											f(s)
@@ -46,8 +46,8 @@ func each(f func(Situation)) {
 	}
 }
 
-// A node whose history the bucket contradicts says so before all that follows from it. The elector's word on another
-// node explains why there is no Primary, and means nothing while there is one.
+// A history mismatch is reported in preference to its effects. Another node's mismatch, relayed by the elector,
+// explains why there is no Primary, and is ignored while there is one.
 func TestReadinessOfHistory(t *testing.T) {
 	each(func(s Situation) {
 		runs := s.Failure == nil && !s.Stopping && s.Health != pb.Health_HEALTH_LOADING
@@ -62,8 +62,8 @@ func TestReadinessOfHistory(t *testing.T) {
 	})
 }
 
-// TestReadiness tries every situation: it is ready exactly if reads and writes are served, and what is
-// said comes of what is.
+// TestReadiness checks that, in every situation, a node is ready if and only if it serves reads and writes, and that
+// the reported code matches the situation.
 func TestReadiness(t *testing.T) {
 	count := map[Code]int{}
 	each(func(s Situation) {
@@ -76,8 +76,8 @@ func TestReadiness(t *testing.T) {
 		if want := works && s.HasLeader && !writesWait; r.OK() != want {
 			t.Errorf("%+v: %+v", s, r)
 		}
-		// What is only object storage's fault is said to be: a node that is left out for it serves
-		// reads as well as any other.
+		// A failure caused only by object storage must have CodeStorage, because such a node still serves reads as well
+		// as any other.
 		if want := works && (writesWait || !s.HasLeader && unavailable); (r.Code == CodeStorage) != want || r.Except(string(CodeStorage)) != (r.OK() || want) {
 			t.Errorf("%+v: %+v", s, r)
 		}
@@ -116,7 +116,7 @@ func TestReadiness(t *testing.T) {
 	}
 }
 
-// A node that cluster.json still names as Primary doesn't say that it has yet to follow itself.
+// A node that cluster.json still names as Primary doesn't report that it is waiting to follow itself.
 func TestFormerPrimaryFollowsNobody(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		r := ReadinessOf(Situation{Health: pb.Health_HEALTH_HEALTHY, Primary: "node-1", Named: true, LostDisk: lost})
@@ -126,7 +126,7 @@ func TestFormerPrimaryFollowsNobody(t *testing.T) {
 	}
 }
 
-// TestReadyWarnsOfTheCertificate, unless there is something more urgent to say.
+// The certificate warning appears only if there is no more urgent problem.
 func TestReadyWarnsOfTheCertificate(t *testing.T) {
 	refused := errors.New("valid for localhost")
 	warned := Condition{Code: CodeCertificate, Reason: "valid for localhost"}
@@ -147,7 +147,7 @@ func TestReadyWarnsOfTheCertificate(t *testing.T) {
 	}
 }
 
-// The elector's word on missing voters explains why there is no Primary, for as long as that elector is heard.
+// The elector's report of missing voters explains why there is no Primary, as long as the elector stays in contact.
 func TestReadinessOfShortage(t *testing.T) {
 	each(func(s Situation) {
 		want := ReadinessOf(s)

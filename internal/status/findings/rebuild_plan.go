@@ -12,22 +12,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// RebuildPlan says how a bucket that has lost the cluster's history gets it back from the nodes' disks.
+// RebuildPlan describes how to restore a bucket's lost history from the nodes' disks.
 type RebuildPlan struct {
 	Cause   *registry.MismatchError
 	Source  clusterview.Asked  // the node with the longest history
-	Holders []registry.NodeRef // the nodes that answer with a part of that history, Source among them
-	Missing []string           // ids of members that don't: acknowledged writes may be on their disks alone
+	Holders []registry.NodeRef // the responding nodes that hold part of that history, including Source
+	Missing []string           // ids of the other members, whose disks may hold the only copies of acknowledged writes
 
-	Cluster registry.Cluster        // as it was read; zero: there is none
-	Seen    registry.ClusterVersion // the highest of each field that anybody has seen or promised
+	Cluster registry.Cluster        // cluster.json as read; zero if it is missing
+	Seen    registry.ClusterVersion // the highest value of each field that any node has seen or promised
 
 	// Candidates are Source and the nodes with the same tail. One of them replaces Source if its copy proves wrong.
 	Candidates []clusterview.Asked
 }
 
-// PlanRebuild decides whether the bucket must be rebuilt; the plan is nil if not. c is cluster.json, nil if there is
-// none, and end the last position of the object log. It is pure.
+// PlanRebuild returns a plan if the bucket must be rebuilt, and nil otherwise. c is cluster.json, or nil if it is
+// missing, and end is the last position in the object log. It is a pure function.
 func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked) (*RebuildPlan, error) {
 	p := &RebuildPlan{}
 	var mark *registry.ClusterVersion
@@ -36,8 +36,8 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 		p.Cluster, mark = *c, &m
 		p.Seen = registry.ClusterVersion{Epoch: c.Epoch, ElectorTerm: c.ElectorTerm, Seq: c.Seq}
 	}
-	// An elector that saw no node may have begun a new history in the emptied bucket. While that has no record,
-	// replacing it loses nothing.
+	// An elector that saw no nodes may have started a new history in the emptied bucket. That history is safe to
+	// replace as long as it has no records.
 	unused := end == record.Pos{}
 	var members []string
 	for _, n := range nodes {
@@ -76,7 +76,7 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 	return p, p.check(nodes)
 }
 
-// check returns why the plan can't be carried out now, or nil.
+// check returns an error if the plan can't be executed yet.
 func (p *RebuildPlan) check(nodes []clusterview.Asked) error {
 	if p.Source.Answer == nil {
 		return errors.New("no node that answers holds any record: start the nodes with their data directories")

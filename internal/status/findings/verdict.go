@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Verdict is the state of a cluster in one stable word.
+// Verdict is a stable one-word summary of a cluster's state.
 type Verdict string
 
 const (
@@ -23,17 +23,17 @@ const (
 	Unknown  Verdict = "unknown"  // there is no fresh evidence either way
 )
 
-// Older evidence supports no verdict. Each limit allows for one slow refresh of the status page.
+// Evidence older than these limits is too stale for a verdict. Each allows for one slow refresh of the status page.
 const (
 	MaxAnswerAge = 5 * time.Second
 	maxBucketAge = 30 * time.Second
 )
 
-// Report is a whole diagnosis.
+// Report is a complete diagnosis.
 type Report struct {
 	Verdict  Verdict   `json:"verdict"`
 	Summary  string    `json:"summary"`  // one line
-	Findings []Finding `json:"findings"` // the worst first
+	Findings []Finding `json:"findings"` // most severe first
 }
 
 // Report diagnoses the cluster, and gives the verdict.
@@ -71,7 +71,8 @@ func (s *Observation) judge(found []Finding) (Verdict, string) {
 	return Healthy, summary(s)
 }
 
-// judgeWithoutAnswers is for an observer that no node has answered. The fault may lie with the observer's own network.
+// judgeWithoutAnswers returns the verdict when no node has responded, which may be a fault of the observer's own
+// network.
 func (s *Observation) judgeWithoutAnswers() (Verdict, string) {
 	mayRun := func(n *clusterview.Node) bool { return !strings.HasPrefix(n.Error, clusterview.NothingListens) }
 	switch {
@@ -93,7 +94,8 @@ func (s *Observation) bucketIsFresh() bool   { return s.Now.Sub(s.Leadership) <=
 func answered(n *clusterview.Node) bool { return n.State != nil }
 func unasked(n *clusterview.Node) bool  { return n.State == nil && n.Error == "" }
 
-// ready reports whether n serves writes. Of the versions that report no readiness, only an active Primary counts.
+// ready reports whether n serves writes. A node whose version doesn't report readiness counts only if it is the active
+// Primary.
 func ready(n *clusterview.Node) bool {
 	return answered(n) && (Code(n.State.ReadyCode) == CodeOK || n.State.ReadyCode == "" && n.State.PrimaryState == "active")
 }
@@ -103,7 +105,7 @@ func refusesPuts(n *clusterview.Node) bool {
 	return answered(n) && Code(n.State.WarningCode) == CodeDisk && strings.HasPrefix(n.State.Warning, "puts are refused")
 }
 
-// summary says how many of the nodes work, and who leads.
+// summary returns a sentence that names the Primary and counts the healthy nodes.
 func summary(s *Observation) string {
 	v := s.View
 	healthy, registered := 0, 0
@@ -139,7 +141,7 @@ func summary(s *Observation) string {
 	}
 	verb := text.IsAre(healthy)
 	if registered == 1 {
-		verb = "is" // also of none
+		verb = "is" // also in "0 of 1 node is healthy"
 	}
 	return fmt.Sprintf("%s; %d of %s %s healthy.", leads, healthy, text.Plural(registered, "node"), verb)
 }

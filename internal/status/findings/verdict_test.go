@@ -17,7 +17,8 @@ import (
 
 type node = clusterview.Asked
 
-// three observes a healthy cluster whose Primary is n0, after a change to the nodes with the given numbers.
+// three returns an observation of a healthy three-node cluster with Primary n0, after applying change to the given
+// nodes.
 func three(change func(*node), changed ...int) *Observation {
 	nodes := []node{replica(0), replica(1), replica(2)}
 	nodes[0].Answer.PrimaryState = peerpb.PrimaryState_PRIMARY_STATE_ACTIVE
@@ -41,7 +42,8 @@ func (s *Observation) with(change func(*Observation)) *Observation {
 	return s
 }
 
-// verdictCase wants the verdict, followed by the level, the resource and the nodes of the first finding.
+// verdictCase pairs an observation with the expected verdict, followed by the level, resource and nodes of the first
+// finding.
 type verdictCase struct {
 	seen *Observation
 	want string

@@ -6,22 +6,21 @@ import (
 	"time"
 )
 
-// cache keeps what a read finds, for all who look. A read begins when somebody looks and
-// the last one began longer ago than every; one is under way at a time. When nobody looks, nothing
-// is read. Safe for concurrent use.
+// cache shares the result of a read among all viewers. Reads happen only on demand, one at a time, and start at most
+// once per interval. It is safe for concurrent use.
 type cache[T any] struct {
 	every time.Duration
-	// read is given what is known, and passes what it finds to keep, as often as it likes.
+	// read receives the cached value, and may call keep any number of times to update it.
 	read func(ctx context.Context, known T, keep func(T))
-	ctx  context.Context // ends the read under way, and lets none begin afterwards
+	ctx  context.Context // cancels the read in progress and prevents new ones
 
 	mu      sync.Mutex
 	value   T
-	begun   time.Time     // when the last read did
-	reading chan struct{} // closed when the read under way ends; nil: none is
+	begun   time.Time     // start of the last read
+	reading chan struct{} // closed when the read in progress finishes; nil if there is none
 }
 
-// look returns what is known once that is new enough, or when ctx ends.
+// get returns the cached value, after waiting until it is fresh or ctx is done.
 func (c *cache[T]) look(ctx context.Context) T {
 	if reading := c.begin(); reading != nil {
 		select {
@@ -32,7 +31,8 @@ func (c *cache[T]) look(ctx context.Context) T {
 	return c.known()
 }
 
-// begin begins a read if it is time, and returns what is closed when the one under way ends; nil: none is.
+// begin starts a read if one is due. It returns a channel that is closed when the read in progress finishes, or nil if
+// there is none.
 func (c *cache[T]) begin() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -41,7 +41,7 @@ func (c *cache[T]) begin() <-chan struct{} {
 	}
 	known, reading := c.value, make(chan struct{})
 	c.begun, c.reading = time.Now(), reading
-	go func() { // ends with c.ctx
+	go func() { // cancelled by c.ctx
 		defer close(reading)
 		c.read(c.ctx, known, c.keep)
 		c.mu.Lock()
@@ -51,7 +51,7 @@ func (c *cache[T]) begin() <-chan struct{} {
 	return reading
 }
 
-// keep keeps v, unless it is what a read found because it was ended.
+// keep stores v, unless it is the result of a cancelled read.
 func (c *cache[T]) keep(v T) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,7 +60,7 @@ func (c *cache[T]) keep(v T) {
 	}
 }
 
-// known returns what is known, at once.
+// known returns the cached value without waiting.
 func (c *cache[T]) known() T {
 	c.mu.Lock()
 	defer c.mu.Unlock()

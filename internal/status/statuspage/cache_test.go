@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// counter is a cache of how often it was read, which takes a second each time: half of one to add
-// ten, and then one.
+// counter returns a cache whose read takes a second. It adds ten to the value halfway through, and one at the end.
 func counter(t *testing.T) (c *cache[int], end func()) {
 	ctx, end := context.WithCancel(t.Context())
 	return &cache[int]{every: 5 * time.Second, ctx: ctx, read: func(ctx context.Context, n int, keep func(int)) {
@@ -29,7 +28,7 @@ func TestCache(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, end := counter(t)
 		begin := time.Now()
-		// wants looks for as long as patience, and wants to see n after d.
+		// wants calls get with the timeout patience, and expects the value n after d.
 		wants := func(what string, patience time.Duration, n int, d time.Duration) {
 			t.Helper()
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -66,7 +65,7 @@ func TestCache(t *testing.T) {
 	})
 }
 
-// There is one read at a time, however long it takes, and who waits for the end of a cache waits for it.
+// Only one read runs at a time, however long it takes, and shutting down the cache waits for it.
 func TestCacheEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, end := context.WithCancel(t.Context())

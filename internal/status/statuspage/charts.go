@@ -9,11 +9,11 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// usageSection is a usage as the template shows it.
+// usageSection is the template data for a usage.
 type usageSection struct {
-	Charts  []chart // none until the timeline has a period
+	Charts  []chart // empty until the timeline has a period
 	Groups  []groupRow
-	Total   string // of the groups; empty: not measured yet
+	Total   string // total of the groups; empty if not measured yet
 	Unnamed bool   // some groups are prefixes without a name
 	Node    string
 }
@@ -106,7 +106,7 @@ func covered(periods []period) time.Duration {
 	return time.Duration(math.Round(seconds)) * time.Second
 }
 
-// draw returns the axes and the paths of a chart. Each value lies in the middle of its period.
+// draw returns the axes and paths of a chart. Each value is plotted at the middle of its period.
 func draw(periods []period, value func(period) float64, round func(float64) float64, label func(float64) string) chart {
 	var most, width float64
 	for _, p := range periods {
@@ -128,7 +128,7 @@ func draw(periods []period, value func(period) float64, round func(float64) floa
 	}
 }
 
-// roundUp returns a number above n that is round, and whose half is round, too. It is at least 1.
+// roundUp returns a round number greater than n whose half is also round. The result is at least 1.
 func roundUp(n float64) float64 {
 	for unit := 1.0; ; unit *= 10 {
 		for _, step := range []float64{1, 2, 3, 4, 6, 8} {
@@ -148,7 +148,7 @@ func roundUpSize(n float64) float64 {
 	return roundUp(n/unit) * unit
 }
 
-// rate formats a number of events a second.
+// rate formats a number of events per second.
 func rate(n float64) string {
 	if n == 0 || n >= 10 {
 		return text.Grouped(int64(math.Round(n)))

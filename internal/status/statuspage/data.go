@@ -11,25 +11,25 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// viewerTimeout is how long a viewer waits for what is being read, half of it for the bucket: one
-// that hangs must not keep back what the nodes say.
+// viewerTimeout bounds how long a request waits for fresh data. The bucket gets only half of it, so that a hung bucket
+// leaves time to query the nodes.
 const viewerTimeout = 2 * time.Second
 
-// pageData is what is known at one moment. It is the viewer's own.
+// pageData is the data for one response. Each request has its own copy.
 type pageData struct {
 	findings.Observation
-	Usage *usage // nil: no node has told
+	Usage *usage // nil if no node has reported it
 }
 
-// look waits for what is too old to be read again, as long as is reasonable, and returns what is known then.
+// collect waits up to viewerTimeout for stale data to be refreshed, and returns the data available by then.
 func (p *Page) look(ctx context.Context) pageData {
 	ctx, cancel := context.WithTimeout(ctx, viewerTimeout)
 	defer cancel()
 	half, cancel := context.WithTimeout(ctx, viewerTimeout/2)
 	defer cancel()
-	p.bucket.look(half) // first: it says whom to ask
+	p.bucket.look(half) // read the bucket first, because it lists the nodes to query
 	a := p.answers.look(ctx)
-	if time.Since(a.at) > findings.MaxAnswerAge { // left from an earlier viewer: the nodes may have died since
+	if time.Since(a.at) > findings.MaxAnswerAge { // cached for an earlier viewer; the nodes may have died since
 		a.asked = nil
 	}
 	b := p.known()
@@ -37,7 +37,7 @@ func (p *Page) look(ctx context.Context) pageData {
 	for _, x := range a.asked {
 		for i := range b.parts.Registered.Nodes {
 			if n := &b.parts.Registered.Nodes[i]; n.Incarnation == "" && x.Answer != nil && x.Answer.Node.NodeID == n.NodeID {
-				n.Incarnation = x.Answer.Node.Incarnation // known by name alone, it is whoever answers
+				n.Incarnation = x.Answer.Node.Incarnation // only the id was known, so accept the incarnation that responds
 			}
 		}
 	}
@@ -45,14 +45,14 @@ func (p *Page) look(ctx context.Context) pageData {
 	v.Certificates = a.certificates
 	s := pageData{findings.Observation{View: v, Now: time.Now(), Asked: a.at, Oldest: findings.Oldest(v), Seen: b.seen, Target: unnamed}, a.usage}
 	if s.Oldest == nil {
-		v.Unflushed = nil // what follows from the log's end is as old as that
+		v.Unflushed = nil // a count derived from the log's end would be stale
 	}
 	public(v)
 	return s
 }
 
-// known is what was read of the bucket, with what an elector has told this process beyond that: a
-// later term, and nodes that were not registered then. Its nodes are the caller's own.
+// known returns the cached state of the bucket, updated with any later term and new nodes that an elector has reported
+// to this process. The caller owns the returned list of nodes.
 func (p *Page) known() bucketReading {
 	b, told := p.bucket.known(), p.o.Known()
 	var leadership clusterview.Leadership

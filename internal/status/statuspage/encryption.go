@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
-// encryptionFacts is empty for a cluster without encryption.
+// encryptionFacts describes the encryption status. It returns nil for an unencrypted cluster.
 func encryptionFacts(s *pageData) []fact {
 	e := s.View.Encryption
 	if e == nil {
@@ -30,7 +30,7 @@ func encryptionFacts(s *pageData) []fact {
 	return []fact{f}
 }
 
-// publicEncryption leaves out the names of pins, which are people's own words, and a KMS's names for its keys.
+// publicEncryption redacts pin names, which users choose, and KMS key ids.
 func publicEncryption(v *clusterview.View) {
 	if v.Encryption == nil {
 		return

@@ -13,7 +13,7 @@ func plural(n int64, what string) string {
 	return text.Grouped(n) + " " + what + "s"
 }
 
-// short is enough of an incarnation to tell two apart.
+// short abbreviates an incarnation for display.
 func short(incarnation string) string {
 	if r := []rune(incarnation); len(r) > 8 {
 		return string(r[:8])
@@ -21,13 +21,13 @@ func short(incarnation string) string {
 	return incarnation
 }
 
-// piece of a sentence; Code: between backticks.
+// piece is a fragment of a sentence. Code is true if it was enclosed in backticks.
 type piece struct {
 	Text string
 	Code bool
 }
 
-// pieces takes a sentence apart at its backticks.
+// pieces splits a sentence at its backticks.
 func pieces(sentence string) []piece {
 	var out []piece
 	for i, s := range strings.Split(sentence, "`") {
@@ -38,5 +38,5 @@ func pieces(sentence string) []piece {
 	return out
 }
 
-// plain is a sentence without its backticks.
+// plain removes the backticks from a sentence.
 func plain(sentence string) string { return strings.ReplaceAll(sentence, "`", "") }

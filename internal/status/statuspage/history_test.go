@@ -8,8 +8,8 @@ import (
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
-// A bucket that was emptied is the only finding, not "the cluster hasn't begun". One stray disk beside a Primary that
-// serves is no trouble of the cluster's.
+// An emptied bucket is the only finding, and isn't reported as a cluster that has never started. One stale disk is not
+// Trouble while a Primary is serving.
 func TestHistoryFinding(t *testing.T) {
 	s := nothing()
 	s.View.Mismatch = registry.ClusterGone(registry.ClusterVersion{Epoch: 4})

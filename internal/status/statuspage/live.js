@@ -1,10 +1,10 @@
-// Fetches the page again and again, while it is seen, and puts in place what has changed. Without
-// it the page works the same: a refresh in its head does that then.
+// Polls the page while it is visible, and replaces the parts that have changed. Without
+// JavaScript, a meta refresh reloads the whole page instead.
 (() => {
 	"use strict";
-	const every = 2000, patience = 8000;
+	const every = 2000, timeout = 8000;
 	const lost = document.getElementById("lost");
-	let heard = Date.now(), timer = 0, busy = false;
+	let lastResponse = Date.now(), timer = 0, busy = false;
 
 	const replace = (from, name) => {
 		const here = document.querySelector(`[data-part="${name}"]`), there = from.querySelector(`[data-part="${name}"]`);
@@ -13,7 +13,7 @@
 		here.replaceChildren(...there.childNodes);
 	};
 
-	// A verdict holds only while it is fresh.
+	// A stale verdict could mislead, so it is replaced with "Unknown".
 	const withdrawVerdict = () => {
 		const verdict = document.querySelector(".verdict");
 		verdict.className = "verdict note";
@@ -28,16 +28,16 @@
 		if (document.hidden || busy) return;
 		busy = true;
 		try {
-			const r = await fetch(location.pathname + "?fragment", {cache: "no-store", signal: AbortSignal.timeout(patience)});
+			const r = await fetch(location.pathname + "?fragment", {cache: "no-store", signal: AbortSignal.timeout(timeout)});
 			if (!r.ok) throw new Error(r.status);
 			const page = new DOMParser().parseFromString(await r.text(), "text/html");
 			for (const el of page.querySelectorAll("[data-part]")) replace(page, el.dataset.part);
 			document.title = page.title;
-			heard = Date.now();
+			lastResponse = Date.now();
 			lost.hidden = true;
 		} catch {
-			const s = Math.round((Date.now() - heard) / 1000);
-			lost.textContent = `The process that serves this page doesn't answer: what is below is ${s} s old. It is tried again.`;
+			const s = Math.round((Date.now() - lastResponse) / 1000);
+			lost.textContent = `The process that serves this page doesn't answer. The data below is ${s} s old. Retrying.`;
 			lost.hidden = false;
 			withdrawVerdict();
 			document.title = "✕ no answer – Netsy";

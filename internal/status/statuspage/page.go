@@ -1,8 +1,8 @@
-// Package statuspage shows people a cluster as one process sees it: the view of netsyctl
-// status as a web page on the health port, without a login, and so without anything that isn't
-// for everybody (redact.go says what that is, and that /readyz beside it says more). However many
-// look, the nodes are asked and the bucket is read once, now and then (read.go), and what is known is
-// shown with its age. When nobody looks, nothing happens.
+// Package statuspage serves the view of netsyctl status as a web page on the health port, from the perspective of one
+// process. The page is unauthenticated, so sensitive details are redacted (see redact.go).
+//
+// All viewers share one periodic query of the nodes and the bucket (see read.go), and the page shows the age of its
+// data. Without viewers, it makes no requests.
 package statuspage
 
 import (
@@ -24,44 +24,44 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Options of a page.
+// Options configures a Page.
 type Options struct {
 	ClusterID string
 	Store     objectstore.Store
 	Ask       clusterview.Ask
-	Source    *identity.Source // the process's certificate; nil: the page says nothing about certificates
+	Source    *identity.Source // the process's certificate; if nil, the page omits certificates
 
-	// Overview asks a node for its size and writes over time. Nil: the page has no charts.
+	// Overview queries a node for its size and writes over time. If it is nil, the page has no charts.
 	Overview func(context.Context, registry.Node) (*peerpb.Overview, error)
 
-	// Known is the newest word of an elector that the process has, from memory. Nil, or one
-	// that returns nil: it has none.
+	// Known returns, from memory, the latest cluster state that the process has received from an elector. It may be
+	// nil, or return nil.
 	Known func() *peerpb.ClusterState
 
-	Role, Name string        // of the process, for people: netsy-node, node-1
-	Status     func() string // how it stands, for people: leading, say; nil: nothing to add
+	Role, Name string        // display names of the process, such as "netsy-node" and "node-1"
+	Status     func() string // optional; returns the process's status, such as "leading"
 
-	Logger hclog.Logger // nil: none
+	Logger hclog.Logger // optional
 }
 
-// maxViewers bounds the requests at once; more are told to come back. Each holds a goroutine
-// and a page of some 20 kB for viewerTimeout at most.
+// maxViewers bounds concurrent requests; further ones get a 503 with Retry-After. Each request holds a goroutine and a
+// page of about 20 kB for at most viewerTimeout.
 const maxViewers = 256
 
-// writeTimeout bounds a viewer who reads slowly.
+// writeTimeout bounds the time spent writing to a slow client.
 const writeTimeout = 10 * time.Second
 
-// Page is the page. Its handler is for any number of requests at once.
+// Page serves the status page. Its handler is safe for concurrent use.
 type Page struct {
 	o       Options
 	bucket  cache[bucketReading]
 	answers cache[answers]
-	reader  *clusterview.Reader // of the read of the bucket that is under way
+	reader  *clusterview.Reader // used only by the bucket read in progress
 	cancel  context.CancelFunc
 	viewers chan struct{}
 }
 
-// New makes a page. It does nothing until somebody looks. Close ends it.
+// New returns a Page, which stays idle until its first request. The caller must call Close.
 func New(o Options) *Page {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -76,20 +76,20 @@ func New(o Options) *Page {
 	return p
 }
 
-// Close ends whatever is under way and waits for it. Handlers answer on with what is known.
+// Close cancels any reads in progress and waits for them. Handlers continue to serve cached data.
 func (p *Page) Close() {
 	p.cancel()
-	p.bucket.look(context.Background()) // waits for what was under way
+	p.bucket.look(context.Background()) // waits for the read in progress
 	p.answers.look(context.Background())
 }
 
-// Handler serves the page at /status, the same as JSON at /status.json, and sends / to
-// the page; everything else is rest's.
+// Handler serves the page at /status and its JSON form at /status.json, and redirects / to the page. It passes all
+// other requests to rest.
 func (p *Page) Handler(rest http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", rest)
 	mux.Handle("/{$}", p.guard(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Location", "status") // relative, for proxies that serve it elsewhere
+		w.Header().Set("Location", "status") // relative, so that it works behind a proxy with a path prefix
 		w.WriteHeader(http.StatusFound)
 	}))
 	mux.Handle("/status", p.guard(p.serveHTML))
@@ -97,7 +97,7 @@ func (p *Page) Handler(rest http.Handler) http.Handler {
 	return mux
 }
 
-// guard lets reading requests through, some at a time, and sets what protects the viewer.
+// guard sets the security headers, allows only GET and HEAD, and limits concurrent requests.
 func (p *Page) guard(next http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for k, v := range protection {
@@ -116,13 +116,13 @@ func (p *Page) guard(next http.HandlerFunc) http.Handler {
 			http.Error(w, "too many are looking at once", http.StatusServiceUnavailable)
 			return
 		}
-		// A server that can't set it (a test's recorder) has no slow readers either.
+		// A writer without deadlines, such as a test recorder, has no slow clients either.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(viewerTimeout + writeTimeout))
 		next(w, r)
 	})
 }
 
-// serveHTML serves the page, or, for the page that is open already, the parts that change.
+// serveHTML serves the whole page or, with ?fragment, only the parts that an open page refreshes.
 func (p *Page) serveHTML(w http.ResponseWriter, r *http.Request) {
 	s := p.look(r.Context())
 	name := "page"
@@ -138,7 +138,7 @@ func (p *Page) serveHTML(w http.ResponseWriter, r *http.Request) {
 	write(w, "text/html; charset=utf-8", b.Bytes())
 }
 
-// document is what /status.json says: the view, and what the page adds to it.
+// document is the body of /status.json: the view, plus the page's own fields.
 type document struct {
 	*clusterview.View
 	Verdict    findings.Verdict `json:"verdict"`
@@ -146,7 +146,7 @@ type document struct {
 	StatusPage about            `json:"status_page"`
 }
 
-// about says who looked, when, and what to make of it. A time that is null: never.
+// about holds the observing process, the time of each read, and the findings. A nil time means never.
 type about struct {
 	Process        string             `json:"process"`
 	At             time.Time          `json:"at"`
@@ -156,7 +156,7 @@ type about struct {
 	LogRead        *time.Time         `json:"object_log_read_at"`
 	SnapshotRead   *time.Time         `json:"snapshots_read_at"`
 	Findings       []findings.Finding `json:"findings"`
-	Usage          *usage             `json:"usage"` // null: no node tells
+	Usage          *usage             `json:"usage"` // nil if no node has reported it
 }
 
 func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
@@ -171,7 +171,7 @@ func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
 		d.StatusPage.Findings[i].What, d.StatusPage.Findings[i].Next = plain(f.What), f.Next
 	}
 	b, err := json.MarshalIndent(d, "", "  ")
-	if err != nil { // plain values can't fail
+	if err != nil { // unreachable: the document holds only plain values
 		panic(errors.Join(errors.New("statuspage: a view that JSON can't hold"), err))
 	}
 	write(w, "application/json", append(b, '\n'))
@@ -187,5 +187,5 @@ func moment(t time.Time) *time.Time {
 
 func write(w http.ResponseWriter, kind string, body []byte) {
 	w.Header().Set("Content-Type", kind)
-	_, _ = w.Write(body) // the reader may have gone; there is nobody to tell
+	_, _ = w.Write(body) // nothing can be done if the client has disconnected
 }

@@ -37,11 +37,11 @@ type world struct {
 	asked   atomic.Int64
 	mu      sync.Mutex
 	answer  func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error)
-	storage func(ctx context.Context, r *fault.Request) error // asked before each request
+	storage func(ctx context.Context, r *fault.Request) error // called before each request
 	known   *peerpb.ClusterState
 }
 
-// newWorld is for synctest: what lives in the bubble must be made there.
+// newWorld must be called inside the synctest bubble that uses the result.
 func newWorld(t *testing.T) (*world, *Page) {
 	w := &world{bed: buckettest.Long(t)}
 	w.answer = active(17)
@@ -77,7 +77,7 @@ func (w *world) set(f func()) {
 	f()
 }
 
-// requests says how many there were to the bucket, and begins anew.
+// requests returns the number of bucket requests since the last call.
 func (w *world) requests() int {
 	return strings.Count(w.trace.Take(), "\n")
 }
@@ -96,8 +96,8 @@ func get(p *Page, method, path string) *httptest.ResponseRecorder {
 	return w
 }
 
-// A hundred viewers cost what one does; a page that stays open costs what docs/monitoring.md says, and
-// one that nobody looks at nothing.
+// A hundred viewers cost the same as one. An open page costs the requests stated in docs/monitoring.md, and a page
+// without viewers costs none.
 func TestCost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, p := newWorld(t)
@@ -131,7 +131,7 @@ func TestCost(t *testing.T) {
 	})
 }
 
-// One that hangs delays nobody for long, and what is shown says how old it is.
+// A hung node or bucket delays viewers only briefly, and the page shows the age of its data.
 func TestHangs(t *testing.T) {
 	hang := func(ctx context.Context, _ *fault.Request) error {
 		<-ctx.Done()
@@ -211,7 +211,7 @@ func TestHangs(t *testing.T) {
 			if strings.Contains(body, "There is no Primary:") {
 				t.Error("it says that there is no Primary, which it can't know")
 			}
-			// What an elector told is known all the same.
+			// State received from an elector is still shown.
 			w.set(func() {
 				w.known = &peerpb.ClusterState{ClusterId: "demo", Seq: 9, Epoch: 4, Primary: &peerpb.NodeRef{NodeId: "b", Incarnation: "i"},
 					Members: []*peerpb.Member{{NodeId: "b", MemberId: 1, PeerUrls: []string{"https://b:1"}}}}
@@ -261,7 +261,8 @@ func TestFirstViewAfterDeath(t *testing.T) {
 	}
 }
 
-// What changes is seen soon: at once if an elector tells this process, else when cluster.json is read again.
+// A change appears immediately if an elector reports it to this process, and otherwise at the next read of
+// cluster.json.
 func TestChangesAreSeen(t *testing.T) {
 	for how, within := range map[string]time.Duration{"told": 0, "read": readEvery} {
 		synctest.Test(t, func(t *testing.T) {
@@ -282,11 +283,11 @@ func TestChangesAreSeen(t *testing.T) {
 	}
 }
 
-// The age of the oldest record that isn't in object storage is the Primary's word.
+// The age of the oldest unflushed record comes from the Primary.
 func TestUnflushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, p := newWorld(t)
-		if body := get(p, "GET", "/status?fragment").Body.String(); !strings.Contains(body, "only the Primary knows") { // one that doesn't say
+		if body := get(p, "GET", "/status?fragment").Body.String(); !strings.Contains(body, "only the Primary knows") { // this Primary doesn't report it
 			t.Error(body)
 		}
 		time.Sleep(askEvery)
@@ -320,7 +321,7 @@ func TestElectorThatStopsRenewing(t *testing.T) {
 	})
 }
 
-// An elector that renews is there, however seldom and slowly its lock is read.
+// An elector that renews its lock is shown as active, however rarely or slowly the lock is read.
 func TestElectorThatRenews(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, p := newWorld(t)
@@ -347,7 +348,7 @@ func TestElectorThatRenews(t *testing.T) {
 				look(pause)
 			}
 		}
-		// One read takes until just before the next, and nothing is renewed between them.
+		// One read finishes just before the next one starts, with no renewal in between.
 		time.Sleep(time.Second)
 		w.set(func() {
 			w.storage = func(_ context.Context, r *fault.Request) error {
@@ -365,7 +366,7 @@ func TestElectorThatRenews(t *testing.T) {
 	})
 }
 
-// A bucket that refuses is asked once a turn, as the next question would be refused alike. Each cause is
+// A bucket that denies access gets one request per refresh, because further requests would fail too. Each cause is
 // logged once.
 func TestRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -389,7 +390,7 @@ func TestRefused(t *testing.T) {
 		if n := w.requests(); n != 1 {
 			t.Errorf("it was asked %d times", n)
 		}
-		// An elector may do without permission to read chunks: deploy/iam/README.md.
+		// An elector need not have permission to read chunks; see deploy/iam/README.md.
 		refuse("chunks/")
 		w.requests()
 		for range 10 * 30 {
@@ -451,7 +452,7 @@ func TestCloseWaits(t *testing.T) {
 			if p.Close(); !ended || log.Len() > 0 {
 				t.Errorf("%s: a request ended: %v; log: %s", hangs, ended, log.String())
 			}
-			if body := get(p, "GET", "/status").Body.String(); !strings.Contains(body, "node-1 is named Primary") { // with what is known
+			if body := get(p, "GET", "/status").Body.String(); !strings.Contains(body, "node-1 is named Primary") { // served from the cache
 				t.Error(body)
 			}
 		})
@@ -489,7 +490,7 @@ func TestHTTP(t *testing.T) {
 		t.Error(l)
 	}
 	for _, path := range []string{"/metrics", "/readyz", "/statusx", "/status/x"} {
-		if c := get(p, "GET", path).Code; c != 404 { // what the rest says
+		if c := get(p, "GET", path).Code; c != 404 { // from the fallback handler
 			t.Errorf("%s: %d", path, c)
 		}
 	}
@@ -498,7 +499,7 @@ func TestHTTP(t *testing.T) {
 	}
 }
 
-// Over a real connection: a HEAD has no body, and a flood is told to come back.
+// Over a real connection, HEAD returns no body and excess requests are told to retry.
 func TestFlood(t *testing.T) {
 	w, p := newWorld(t)
 	gate, in := make(chan struct{}), make(chan struct{}, 1)
@@ -525,7 +526,7 @@ func TestFlood(t *testing.T) {
 	}
 	var wg sync.WaitGroup
 	for range maxViewers {
-		p.viewers <- struct{}{} // as if they were here
+		p.viewers <- struct{}{} // simulate other viewers
 	}
 	if c := ask(); c != http.StatusServiceUnavailable {
 		t.Error(c)
@@ -550,7 +551,7 @@ func TestFlood(t *testing.T) {
 	}
 }
 
-// While one reads, others look, and everything changes: for the race detector.
+// Exercises concurrent reads, viewers and state changes for the race detector.
 func TestRaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, p := newWorld(t)

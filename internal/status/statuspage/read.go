@@ -12,39 +12,38 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// How often is read, while somebody looks.
+// Refresh intervals while the page has viewers.
 const (
-	// askEvery is for the nodes, which cost no request to object storage: what a person who watches
-	// takes for live.
+	// askEvery applies to the nodes. Querying them costs no bucket requests, so it is short enough to appear live.
 	askEvery = 2 * time.Second
-	// readEvery is for the bucket: cluster.json and the elector's lock, 12 requests a minute.
+	// readEvery applies to cluster.json and the elector's lock, which cost 12 requests per minute.
 	readEvery = 10 * time.Second
-	// listEvery is for what costs listings: who is registered, the end of the object log, the
-	// newest snapshot. Another 12 requests a minute.
+	// listEvery applies to the parts that need listings: the registrations, the end of the object log and the newest
+	// snapshot. They cost another 12 requests per minute.
 	listEvery = time.Minute
-	// reachEvery is for how far back one can go, which costs up to 20 requests and changes slowly.
+	// restoreWindowEvery applies to the restore window, which costs up to 20 requests and changes slowly.
 	reachEvery = 5 * time.Minute
 )
 
 const (
-	// askTimeout bounds the questions to the nodes: longer than one that works needs, shorter
-	// than a viewer waits.
+	// askTimeout bounds the state requests to the nodes. It is longer than a healthy node needs, and shorter than
+	// viewerTimeout.
 	askTimeout = 1500 * time.Millisecond
-	// usageTimeout bounds the question for the charts, which follows those.
+	// usageTimeout bounds the request for chart data, which follows the state requests.
 	usageTimeout = time.Second
 	// readTimeout bounds one read of the bucket, retries included.
 	readTimeout = 10 * time.Second
 )
 
-// answers are those of the nodes that were asked.
+// answers holds the results of querying the nodes.
 type answers struct {
 	asked        []clusterview.Asked
 	certificates []clusterview.Certificate
-	usage        *usage    // nil: no node has told
-	at           time.Time // when they were asked; zero: never
+	usage        *usage    // nil if no node has reported it
+	at           time.Time // when the nodes were queried; zero if never
 }
 
-// ask asks all nodes that are known.
+// ask queries all known nodes.
 func (p *Page) ask(ctx context.Context, last answers, keep func(answers)) {
 	bounded, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -55,26 +54,26 @@ func (p *Page) ask(ctx context.Context, last answers, keep func(answers)) {
 	}
 	a.asked = clusterview.AskAll(bounded, parts.Registered.Nodes, p.o.Ask)
 	wg.Wait()
-	keep(a) // with the last usage, for the viewers who can't wait for the next
+	keep(a) // publish with the previous usage, for viewers that time out before the new one arrives
 	a.usage = p.askUsage(ctx, a.asked)
 	keep(a)
 }
 
-// bucketReading is what was read of it.
+// bucketReading is the cached state of the bucket.
 type bucketReading struct {
 	parts clusterview.Parts
 	seen  findings.Seen
 }
 
-// read reads what is due of the bucket. It logs what is wrong with that once: the page has it
-// in few words.
+// read refreshes the parts of the bucket that are due. It logs each new error once, because the page shows only a
+// summary.
 func (p *Page) read(ctx context.Context, b bucketReading, keep func(bucketReading)) {
 	bounded, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	err := p.readParts(bounded, &b, keep)
 	if b.parts.Strays = nil; err != nil && !findings.NotBegun(err) && !registry.Permanent(err) && !objectstore.Retryable(err) {
 		if b.parts.Strays = p.reader.Strays(bounded); len(b.parts.Strays) > 0 {
-			err = nil // they have a finding of their own
+			err = nil // strays have their own finding
 		}
 	}
 	if old := b.seen.Trouble; err != nil && (old == nil || old.Error() != err.Error()) && ctx.Err() == nil {
@@ -84,17 +83,17 @@ func (p *Page) read(ctx context.Context, b bucketReading, keep func(bucketReadin
 	keep(b)
 }
 
-// readParts stops at the first failure: the next part would fail alike, later.
+// readParts stops when a required part fails, because the remaining parts would fail the same way.
 func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucketReading)) error {
 	r, before := p.reader, b.parts.Leadership
 	if err := part(ctx, &b.parts.Leadership, &b.seen.Leadership, 0, r.Leadership); err != nil {
 		if findings.NotBegun(err) { // the bucket may have been emptied, which only the nodes can tell
-			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered) // err says more than a second failure
+			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered) // err is more informative than a second failure
 		}
 		return err
 	}
 	if before == nil || before.Renewed != b.parts.Leadership.Renewed {
-		b.seen.Renewed = time.Now() // or earlier: the lock was read a moment ago
+		b.seen.Renewed = time.Now() // an upper bound for the time of the renewal
 	}
 	if err := part(ctx, &b.parts.Registered, &b.seen.Registered, listEvery, r.Registered); err != nil {
 		return err
@@ -107,14 +106,14 @@ func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucket
 	if err := part(ctx, &b.parts.End, &b.seen.End, listEvery, r.End); err != nil {
 		return err
 	}
-	if part(ctx, &b.parts.Backup, &b.seen.Backup, listEvery, r.Backup) != nil { // an older IAM policy may not grant that key
+	if part(ctx, &b.parts.Backup, &b.seen.Backup, listEvery, r.Backup) != nil { // an older IAM policy may deny access to this key
 		b.seen.Backup = time.Now()
 	}
 	if err := part(ctx, &b.parts.Snapshots, &b.seen.Snapshots, listEvery, r.Snapshots); err != nil {
 		return err
 	}
 	if b.parts.UsesKeys() && part(ctx, &b.parts.Encryption, &b.seen.Encryption, listEvery, r.Encryption) != nil {
-		b.seen.Encryption = time.Now() // the rest of the page stands
+		b.seen.Encryption = time.Now() // the rest of the page is still valid
 	}
 	keep(*b)
 	every := reachEvery
@@ -127,7 +126,7 @@ func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucket
 	return nil
 }
 
-// part reads one part, if it was last read as long ago as every.
+// part refreshes *v and its timestamp *at, unless it was read within the interval every.
 func part[T any](ctx context.Context, v **T, at *time.Time, every time.Duration, read func(context.Context) (*T, error)) error {
 	now := time.Now()
 	if now.Sub(*at) < every {

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
-// recoveryFacts say how far back the cluster can be restored, and what would be left without its bucket.
+// recoveryFacts describes how far back the cluster can be restored, and the state of its backup.
 func recoveryFacts(s *pageData) []fact {
 	return []fact{anyMomentFact(s), earlierFact(s), copyFact(s)}
 }
@@ -31,7 +31,7 @@ func anyMomentFact(s *pageData) fact {
 	return f
 }
 
-// earlierFact is about the single moments that snapshots and pins keep.
+// earlierFact describes the individual restore points that snapshots and pins preserve.
 func earlierFact(s *pageData) fact {
 	f, r := fact{Name: "Oldest moment that is kept", Value: unknown}, s.View.Reach
 	if r == nil {
@@ -79,7 +79,7 @@ func copyFact(s *pageData) fact {
 	return f
 }
 
-// publicReach leaves out the names of pins, which are people's own words.
+// publicRestoreWindow redacts pin names, which users choose.
 func publicReach(v *clusterview.View) {
 	if v.Reach == nil {
 		return
@@ -92,7 +92,8 @@ func publicReach(v *clusterview.View) {
 	v.Reach = &r
 }
 
-// publicBackup leaves of the second bucket, and of a move's destination, only the provider.
+// publicBackup reduces the second bucket and a move's destination to their provider names, and redacts the copier's
+// error.
 func publicBackup(v *clusterview.View) {
 	v.MovingTo, _, _ = strings.Cut(v.MovingTo, ":")
 	if v.Backup == nil {
@@ -106,7 +107,7 @@ func publicBackup(v *clusterview.View) {
 	v.Backup = &b
 }
 
-// checkFacts say when the bucket and its copy were last read whole.
+// checkFacts describes the last full scans of the bucket and its copy.
 func checkFacts(s *pageData) []fact {
 	of := func(name string, r *scrub.Record) fact {
 		f := fact{Name: name, Value: "not yet"}
@@ -131,7 +132,7 @@ func checkFacts(s *pageData) []fact {
 	return facts
 }
 
-// publicCheck leaves out the texts of errors, and the names of pins.
+// publicCheck returns a copy of the record without error messages or pin names.
 func publicCheck(shared *scrub.Record) *scrub.Record {
 	if shared == nil {
 		return nil

@@ -10,18 +10,18 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// The page is for whoever reaches the health port and for whom they show it to, so it says less
-// than netsyctl: names, numbers and states, but no address, no bucket, no path, and nothing that
-// could be a credential. /readyz and /healthz on the same port are for operators and say more: their
-// reasons are errors as they came, with buckets and addresses, though never credentials. Why a node
-// or object storage doesn't answer is said in words of its own, never in those of an
-// error, which may quote anything.
+// Anyone who can reach the health port can view and share the page, so it reveals less than netsyctl. It shows names,
+// numbers and states, but no addresses, buckets, paths or possible credentials. Failures to reach a node or object
+// storage are described with fixed messages, because the original errors could contain anything.
+//
+// /readyz and /healthz on the same port are meant for operators and reveal more. They include the original errors, with
+// buckets and addresses, but never credentials.
 
-// unnamed stands for the cluster in the page's commands. Pasted as it is, such a command fails, where a command
-// without --bucket would act on whichever cluster the shell names.
+// unnamed is the placeholder for the cluster in the page's commands. A command pasted with the placeholder fails,
+// whereas one without --bucket would act on whichever cluster the shell's environment selects.
 var unnamed = text.FixedFlags("--bucket", "BUCKET")
 
-// public leaves in v what everybody may see. v must be the caller's own.
+// public redacts v in place. The caller must own v.
 func public(v *clusterview.View) {
 	v.Store, _, _ = strings.Cut(v.Store, ":") // the provider
 	publicBackup(v)
@@ -32,7 +32,7 @@ func public(v *clusterview.View) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		n.ClientURLs, n.PeerURLs, n.ListenerURLs = []string{}, []string{}, nil
-		n.Asleep = false // this process runs; it only knows little yet
+		n.Asleep = false // this process is running, so the cluster only appears asleep because data is missing
 		if n.Error != "" {
 			n.Error = clusterview.PublicReason(n.Error)
 		}
@@ -54,7 +54,7 @@ func public(v *clusterview.View) {
 	}
 	v.Problems = problems
 	v.Strays = slices.Clone(v.Strays)
-	for i, key := range v.Strays { // their names are people's own words
+	for i, key := range v.Strays { // these names were chosen by users
 		folder, _, _ := strings.Cut(key, "/")
 		v.Strays[i] = folder + "/…"
 	}
@@ -67,17 +67,16 @@ func nameOnly(l *clusterview.Leader) *clusterview.Leader {
 	return &clusterview.Leader{LeaderID: l.LeaderID}
 }
 
-// maxReason bounds what a node says of itself, in characters: room for the longest of our own advice.
+// maxReason bounds the length of text reported by a node, in characters. It fits Netsy's longest advice.
 const maxReason = 500
 
-// What is cut from the words of others, in this order. Paths begin after a space, a quote, a
-// bracket or an equals sign; keys of the bucket, such as chunks/1.netsy, stay. Words such as
-// "credentials" and "token" also occur in advice, so the word after them is cut only if it is assigned
-// to them, or has a digit.
+// secret lists the patterns to redact, in order. A path must follow a space, quote, parenthesis or equals sign, so
+// bucket keys such as chunks/1.netsy are kept. Words such as "credentials" and "token" also occur in advice, so the
+// following word is redacted only if it is assigned to them or contains a digit.
 var secret = []*regexp.Regexp{
 	regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s"'<>]+`), // addresses, bucket URLs
 	regexp.MustCompile(`\barn:[^\s"',]+`),                      // AWS principals
-	regexp.MustCompile(`[\w.+-]+@[\w.-]+`),                     // GCP principals, people
+	regexp.MustCompile(`[\w.+-]+@[\w.-]+`),                     // GCP principals, email addresses
 	regexp.MustCompile(`(?i)\b(authorization|password|passwd|secret)["']?\s*[:=]\s*\S+( \S{16,})?`),
 	regexp.MustCompile(`(?i)\b(bearer|password|secret|token|signature|credential)s?["']?(\s*=\s*\S+|(\s*:\s*| )[^\s:]*\d\S{3,})`),
 	regexp.MustCompile(`\b(AKIA|ASIA)[A-Z0-9]{8,}`),                        // AWS key ids
@@ -87,14 +86,13 @@ var secret = []*regexp.Regexp{
 	regexp.MustCompile(`(^|[\s"'(=])/[\w.@/+-]+`),                          // paths
 }
 
-// random matches what may be a key or a token, and longName the names of permissions and
-// links among that.
+// random matches possible keys and tokens. longName matches its false positives: permission names and links.
 var (
 	random   = regexp.MustCompile(`\b[A-Za-z0-9+/_-]{40,}={0,2}`)
 	longName = regexp.MustCompile(`^([A-Z]?[a-z]{2,}[/_-]?)+$`)
 )
 
-// redact cuts from text what not everybody may see, control characters, and what is too long.
+// redact removes sensitive details and control characters from text, and truncates it to maxReason.
 func redact(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || !unicode.IsGraphic(r) || r == unicode.ReplacementChar {

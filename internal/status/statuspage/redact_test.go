@@ -36,7 +36,7 @@ func TestRedact(t *testing.T) {
 	}
 }
 
-// FuzzRedact: what is cut once is cut, and nothing like an address is left.
+// FuzzRedact checks that redacted text needs no further redaction, and contains nothing that looks like an address.
 func FuzzRedact(f *testing.F) {
 	f.Add("dial tcp 10.1.2.3:2381: connect: connection refused")
 	f.Add("https://u:p@h/ [::1]:1 a@b token=x /a/b")

@@ -13,27 +13,27 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// maxNodes bounds the table; the rest is counted. Nobody reads more, and netsyctl has them all.
+// maxNodes bounds the rows of the node table. Further nodes are only counted; netsyctl lists them all.
 const maxNodes = 100
 
-// page is what the template shows: words, in order.
+// page is the formatted data for the template.
 type page struct {
-	Title     string // of the browser's tab
+	Title     string // the browser tab's title
 	Cluster   string
-	Process   string // who shows it
-	Taken     string // when, for machines
-	TakenTime string // and for people
+	Process   string // the process that serves the page
+	Taken     string // machine-readable timestamp
+	TakenTime string // human-readable timestamp
 	Verdict   verdictStyle
 	Summary   string
 	Findings  []findingRow
 	Facts     []fact
 	Recovery  []fact
 	Elections []fact
-	Usage     *usageSection // nil: no node has told
+	Usage     *usageSection // nil if no node has reported it
 	Nodes     []nodeRow
 	More      int // nodes that are not shown
 	Ages      string
-	Refresh   int // seconds, without JavaScript
+	Refresh   int // refresh interval in seconds when JavaScript is disabled
 }
 
 type findingRow struct {
@@ -45,23 +45,23 @@ type findingRow struct {
 	Risk, Command string
 }
 
-// fact is one thing about the cluster, with what qualifies it.
+// fact is a labelled value on the page, with optional detail.
 type fact struct {
 	Name, Value, Detail string
 	Level               findings.Level
 }
 
-// nodeRow is a node's line.
+// nodeRow is one row of the node table.
 type nodeRow struct {
 	Name, Incarnation string
 	Roles             []string
-	Condition         string // in a word
-	Sign              string // the same as a sign
-	Class             string // the same as a colour
+	Condition         string // see findings.NodeCondition
+	Sign              string // the symbol for Condition
+	Class             string // the CSS class for Condition
 	State             string
 	Revision, Lag     string
 	Clients           string // open connections
-	Median, P99       string // of writes
+	Median, P99       string // write latency
 	Up, Version       string
 	Note              string
 }
@@ -94,7 +94,7 @@ func (o *Options) show(s *pageData) *page {
 
 var levelWords = map[findings.Level]string{findings.Trouble: "Trouble", findings.Attention: "Attention", findings.Note: "Note"}
 
-// verdictStyle is how a verdict is shown.
+// verdictStyle is the label, symbol and CSS class of a verdict.
 type verdictStyle struct{ Word, Sign, Class string }
 
 var verdictStyles = map[findings.Verdict]verdictStyle{
@@ -216,7 +216,7 @@ func revisionFact(v *clusterview.View) fact {
 	return f
 }
 
-// unflushedFact is what is acknowledged and on nodes only.
+// unflushedFact describes the acknowledged writes that are not yet in object storage.
 func unflushedFact(s *pageData) fact {
 	f := fact{Name: "Not in object storage yet", Value: unknown, Detail: "only the Primary knows"}
 	n := s.View.Unflushed
@@ -290,7 +290,7 @@ func compactorFact(s *pageData) fact {
 	return f
 }
 
-// looks of a condition. What isn't here is a colour of trouble.
+// conditionStyles maps node conditions to a symbol and CSS class. Other conditions are styled as trouble.
 var looks = map[string]struct{ sign, class string }{
 	"healthy": {"✓", "ok"}, "loading": {"…", "note"}, "degraded": {"!", "attention"}, "not ready": {"!", "attention"},
 	"impaired": {"!", "attention"}, "not asked yet": {"?", "note"},
@@ -338,7 +338,7 @@ func row(s *pageData, n *clusterview.Node) nodeRow {
 	return r
 }
 
-// ages says how old what is shown is.
+// ages returns a sentence with the age of each part of the data.
 func ages(s *pageData) string {
 	seen := []struct {
 		what string
@@ -353,7 +353,7 @@ func ages(s *pageData) string {
 	return strings.Join(slices.Clip(out), ", ") + "."
 }
 
-// lossWindow of mode local.
+// lossWindow returns the loss window in local mode, and 0 in other modes.
 func lossWindow(r *clusterview.Rule) time.Duration {
 	if r.Local == nil {
 		return 0

@@ -28,7 +28,7 @@ func state(health, primary string, rev int64) *clusterview.State {
 	return &clusterview.State{Health: health, PrimaryState: primary, ServedEpoch: 7, Revision: 1, Epoch: 7, Committed: 1, Started: t0.Add(-50 * time.Hour), Lag: 0}
 }
 
-// well is a cluster of three in which nothing is wrong.
+// well returns a healthy three-node cluster.
 func well() *pageData {
 	written := t0.Add(-40 * time.Second)
 	unflushed, oldest := int64(1234), 12*time.Second
@@ -51,13 +51,13 @@ func well() *pageData {
 		Registered: t0.Add(-30 * time.Second), End: t0.Add(-30 * time.Second), Snapshots: t0.Add(-30 * time.Second)}}}
 }
 
-// lone makes it a node that acknowledges from its own disk.
+// lone reduces the cluster to one node that acknowledges writes from its own disk.
 func lone(s *pageData) {
 	s.View.Nodes = s.View.Nodes[1:2]
 	s.View.Durability = clusterview.Rule{Mode: registry.ModeLocal, Voters: []clusterview.Ref{{NodeID: "node-2", Incarnation: "i2"}}, Promises: 1, Local: &clusterview.Local{Window: 5}}
 }
 
-// emptied has the nodes at these places come back with empty data directories.
+// emptied restarts the nodes at the given indexes with empty data directories.
 func emptied(s *pageData, places ...int) {
 	s.View.Unflushed, s.Oldest = nil, nil
 	for _, i := range places {
@@ -75,7 +75,7 @@ func certificate(kind clusterview.CertificateKind, name string, left time.Durati
 	return clusterview.Certificate{Kind: kind, Name: name, Expires: t0.Add(left)}
 }
 
-// cutOff has the handshakes with the nodes at these places fail.
+// cutOff fails the handshakes with the nodes at the given indexes.
 func cutOff(s *pageData, places ...int) {
 	s.View.Unflushed, s.Oldest = nil, nil
 	for _, i := range places {
@@ -83,14 +83,14 @@ func cutOff(s *pageData, places ...int) {
 	}
 }
 
-// nothing is what is known before anything was read.
+// nothing returns the page's data before the first read.
 func nothing() *pageData {
 	return &pageData{Observation: findings.Observation{View: &clusterview.View{ClusterID: "shop", Durability: clusterview.Rule{Voters: []clusterview.Ref{}}, Nodes: []clusterview.Node{}}, Now: t0}}
 }
 
 const hostile = "<script>alert(1)</script>\"'`&<img src=x onerror=alert(1)>"
 
-// states that a cluster, or what is known of it, can be in, each a change to one that is well.
+// states lists the cluster states under test, each as a change to a healthy cluster.
 var states = map[string]func(*pageData){
 	"well": func(*pageData) {},
 	"storage-mode": func(s *pageData) {
@@ -235,7 +235,7 @@ func render(t *testing.T, name string, s *pageData) string {
 	return b.String()
 }
 
-// The words and the structure of every state are in testdata, for people to judge.
+// Each state's HTML is a golden file in testdata, so that its wording and structure can be reviewed.
 func TestStates(t *testing.T) {
 	for name, change := range states {
 		s := well()
@@ -256,7 +256,7 @@ func TestStates(t *testing.T) {
 	}
 }
 
-// Each state that isn't well says so first, in words, and most say what to do next.
+// Every unhealthy state has findings, most severe first, and most of them include a next step.
 func TestFindings(t *testing.T) {
 	rank := map[findings.Level]int{findings.Trouble: 0, findings.Attention: 1, findings.Note: 2}
 	fine := map[string]bool{"well": true, "local": true, "storage-mode": true, "many-nodes": true, "nothing-known": true, "remembered": true}
@@ -278,7 +278,7 @@ func TestFindings(t *testing.T) {
 	}
 }
 
-// One cause is one finding, and its next step is the right one.
+// One cause yields one finding, with the correct next step.
 func TestOneCauseOneFinding(t *testing.T) {
 	for name, want := range map[string]struct{ what, next string }{
 		"local-lost-disk":         {"node-2 has lost its disk", "cluster recover"},
@@ -296,7 +296,7 @@ func TestOneCauseOneFinding(t *testing.T) {
 	}
 }
 
-// When two things are wrong at once, no finding promises what another rules out.
+// With two simultaneous faults, the findings don't contradict each other.
 func TestFindingsAgree(t *testing.T) {
 	for name, change := range states {
 		for other, c := range map[string]struct {
@@ -324,7 +324,7 @@ func TestFindingsAgree(t *testing.T) {
 	}
 }
 
-// A cluster that sleeps is no trouble: the next request is answered after a start.
+// A sleeping cluster is not Trouble, because the next request wakes it.
 func TestSleepIsFine(t *testing.T) {
 	s := well()
 	s.View.Elector, s.View.Unflushed, s.Oldest, s.View.Nodes = nil, nil, nil, s.View.Nodes[1:2]
@@ -338,7 +338,7 @@ func TestSleepIsFine(t *testing.T) {
 	}
 }
 
-// What others say is text, and nothing but text; the page loads nothing and runs one script.
+// Untrusted text is escaped, and the page loads no resources and runs only its own script.
 func TestEscaping(t *testing.T) {
 	for name, change := range states {
 		s := well()
@@ -359,7 +359,7 @@ func TestEscaping(t *testing.T) {
 					t.Errorf("%s: <%s %s=%q>", name, n.Data, a.Key, a.Val)
 				}
 			}
-			// What the policy lets through is what is there.
+			// The content security policy must allow the page's own script and style.
 			if n.Data == "script" || n.Data == "style" {
 				if !strings.Contains(protection["Content-Security-Policy"], "'"+hash(n.FirstChild.Data)+"'") {
 					t.Errorf("%s: the policy forbids the page's own %s", name, n.Data)
@@ -372,7 +372,7 @@ func TestEscaping(t *testing.T) {
 	}
 }
 
-// A colour is never all that tells two conditions apart.
+// Conditions are never distinguished by colour alone.
 func TestWordsBesideColours(t *testing.T) {
 	for name, change := range states {
 		s := well()

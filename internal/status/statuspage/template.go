@@ -29,8 +29,8 @@ func embedded(name string) string {
 	return string(b)
 }
 
-// protection is set on every answer. The page is one document with its style and its script, which
-// are named by their hashes: nothing else is loaded, run or framed.
+// securityHeaders are set on every response. The policy allows the page's inline style and script by hash, and forbids
+// other resources and framing.
 var protection = map[string]string{
 	"Content-Security-Policy": fmt.Sprintf("default-src 'none'; style-src '%s'; script-src '%s'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
 		hash(style), hash(script)),
@@ -41,7 +41,7 @@ var protection = map[string]string{
 	"Cache-Control":                "no-store",
 }
 
-// hash is how a content security policy names an inline element.
+// hash returns the content security policy's hash source for an inline element.
 func hash(content string) string {
 	sum := sha256.Sum256([]byte(content))
 	return "sha256-" + base64.StdEncoding.EncodeToString(sum[:])

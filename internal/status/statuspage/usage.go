@@ -9,12 +9,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// usage is the size and the writes of the cluster, as one node has recorded them. It names no key beyond a kind.
+// usage holds the cluster's size and writes, as recorded by one node. It reveals nothing about keys except their
+// Kubernetes kinds.
 type usage struct {
 	Node     string     `json:"node_id"`
 	Timeline []period   `json:"timeline"` // oldest first
 	Largest  []keyGroup `json:"largest"`
-	Rest     *keyGroup  `json:"rest"` // all other keys; null: the keys have not been measured yet
+	Rest     *keyGroup  `json:"rest"` // all other keys; nil until the keys have been measured
 }
 
 type period struct {
@@ -25,13 +26,13 @@ type period struct {
 }
 
 type keyGroup struct {
-	Kind  string `json:"kind,omitempty"` // of Kubernetes' objects; empty: a prefix, whose name is not public
+	Kind  string `json:"kind,omitempty"` // the Kubernetes kind; empty for a prefix, whose name is not public
 	Keys  int64  `json:"keys"`
 	Bytes int64  `json:"bytes"`
 }
 
-// askUsage asks the nodes that have answered, until one of them tells its usage. It begins with the node whose timeline
-// is longest, among the healthy ones. It returns nil if none tells.
+// askUsage queries the responding nodes in turn until one reports its usage, and returns nil if none does. It tries
+// ready nodes first, starting with the longest-running one, which has the longest timeline.
 func (p *Page) askUsage(ctx context.Context, asked []clusterview.Asked) *usage {
 	if p.o.Overview == nil {
 		return nil

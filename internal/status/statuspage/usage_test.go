@@ -55,7 +55,7 @@ func TestChart(t *testing.T) {
 	}
 }
 
-// The charts come from the ready node that has run longest and can tell them.
+// The charts come from the longest-running ready node that reports usage.
 func TestUsageIsAskedOfTheOldestNode(t *testing.T) {
 	node := func(id, ready string, up time.Duration) clusterview.Asked {
 		return clusterview.Asked{

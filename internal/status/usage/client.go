@@ -10,10 +10,10 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// Remote asks nodes over their peer ports.
+// Remote queries nodes for their usage over the peer port.
 type Remote struct{ Dialer peer.Dialer }
 
-// Top has node n count the writes that go through it.
+// Top asks node n to count the writes that it receives.
 func (r Remote) Top(ctx context.Context, n registry.Node, req *pb.TopRequest) (*pb.TopResponse, error) {
 	conn, err := r.connect(n)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// The last minute is kept in slots, of which the oldest is dropped whole.
+// Statistics for the last minute are kept in a ring of time slots, and expire one slot at a time.
 const (
 	slotLength = 5 * time.Second
 	slotCount  = 12
@@ -25,8 +25,8 @@ const (
 	binCount        = 20 * binsPerDoubling
 )
 
-// Clients records how a node's clients fare: their connections, refused handshakes and writes. The zero value is ready,
-// and safe for concurrent use.
+// Clients tracks a node's client connections, refused handshakes and writes. The zero value is ready to use, and it is
+// safe for concurrent use.
 type Clients struct {
 	mu          sync.Mutex
 	listeners   []*listener
@@ -41,7 +41,7 @@ type slot struct {
 	latencies               histogram
 }
 
-// current returns the slot that counts now. The caller holds c.mu.
+// current returns the slot for the current time. The caller must hold c.mu.
 func (c *Clients) current() *slot {
 	if time.Since(c.slots[c.newest].start) >= slotLength {
 		c.newest = (c.newest + 1) % slotCount

@@ -10,22 +10,21 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// maxGroups is how many groups of keys are reported.
+// maxGroups is the maximum number of key groups reported.
 const maxGroups = 8
 
 // Keys are the live keys at one revision.
 type Keys interface {
-	// Sizes yields each key, in order, with the bytes that it and its value take.
+	// Sizes yields each key in order, with the combined size of the key and its value.
 	Sizes() iter.Seq2[string, int64]
 	Has(key string) bool
 }
 
-// customResources stands for the kinds whose names are not public.
+// customResources is the label for kinds whose names must not be shown.
 const customResources = "custom resources"
 
-// largest returns the largest groups of keys, and the sum of all other keys. A group is a kind of Kubernetes' objects,
-// or else the keys with the same first segment. That segment may be the name of a tenant or an application, so it is
-// left out.
+// largest returns the largest groups of keys, and the total of all other keys. Keys are grouped by Kubernetes kind, or
+// else by their first path segment. That segment may name a tenant or an application, so such groups are unnamed.
 func largest(keys Keys) (groups []*pb.KeyGroup, rest *pb.KeyGroup) {
 	rest = &pb.KeyGroup{}
 	offer := func(g *pb.KeyGroup) {
@@ -43,7 +42,7 @@ func largest(keys Keys) (groups []*pb.KeyGroup, rest *pb.KeyGroup) {
 		kinds   = publicKinds{keys: keys}
 		byKind  = map[string]*pb.KeyGroup{}
 		segment string       // the keys are in order, so only one prefix is open at a time
-		open    *pb.KeyGroup // of segment
+		open    *pb.KeyGroup // the group for segment
 	)
 	for key, bytes := range keys.Sizes() {
 		g := rest
@@ -73,7 +72,7 @@ func largest(keys Keys) (groups []*pb.KeyGroup, rest *pb.KeyGroup) {
 	return groups, rest
 }
 
-// publicKinds finds the kind of a key, as far as everybody may know it.
+// publicKinds maps keys to kind names that are safe to show without authentication.
 type publicKinds struct {
 	keys   Keys
 	parser kube.Parser
@@ -82,9 +81,9 @@ type publicKinds struct {
 	lastKind string
 }
 
-// of returns "" if key isn't Kubernetes'. It names a custom resource only in the cluster under the default prefix, and
-// only if its definition is there. The kinds of other clusters could identify their tenants, and a key without a
-// definition is any text that happens to look like a kind.
+// of returns the kind of key, or "" if it isn't a Kubernetes key. A custom resource is named only if it is under the
+// default prefix and its definition exists. Kinds under other prefixes could identify tenants, and a key without a
+// definition may be arbitrary text that only looks like a kind.
 func (p *publicKinds) of(key string) string {
 	k, ok := p.parser.Parse(key)
 	if !ok || !p.parser.Knows(k.Prefix) {

@@ -16,24 +16,25 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// maxSessions bounds the requests that count at the same time. Each has two tables, and adds to the cost of a write.
+// maxSessions bounds the number of concurrent Top requests. Each holds two tables and adds to the cost of every write.
 const maxSessions = 8
 
-// maxKeyBytes is how much of a key is looked at. Kubernetes' keys are shorter.
+// maxKeyBytes is the length to which keys are truncated. Kubernetes keys are shorter.
 const maxKeyBytes = 1024
 
-// Meter counts the writes of clients while somebody asks for them. The zero Meter is ready, and safe for concurrent use.
+// Meter counts client writes while a Top request is running. The zero value is ready to use, and it is safe for
+// concurrent use.
 type Meter struct {
 	active atomic.Bool // there are sessions
 
 	mu       sync.Mutex
 	sessions map[*session]struct{}
-	parser   kube.Parser // outlives the sessions, so that it needn't learn the prefixes again
+	parser   kube.Parser // shared across sessions, to retain the prefixes it has learned
 }
 
 // Client is the sender of a write.
 type Client struct {
-	Name    string // of the user, or else of the certificate
+	Name    string // the user name, or else the name in the certificate
 	Address string // without the port
 }
 
@@ -43,7 +44,8 @@ type session struct {
 	prefixes, clients table
 }
 
-// Active reports whether anybody counts now. Callers check it before they work out who the client is. m may be nil.
+// Active reports whether any session is counting, so that callers can otherwise skip identifying the client. m may be
+// nil.
 func (m *Meter) Active() bool { return m != nil && m.active.Load() }
 
 // Put counts a put that has succeeded.
@@ -126,7 +128,7 @@ func (m *Meter) end(s *session) {
 	m.active.Store(len(m.sessions) > 0)
 }
 
-// grouping says which keys are counted, and which of them share a row.
+// grouping selects the keys to count and groups them into rows.
 type grouping struct {
 	prefix string
 	depth  int

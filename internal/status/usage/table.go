@@ -25,8 +25,8 @@ func (c *counts) add(n counts) {
 	c.bytes += n.bytes
 }
 
-// table sums counts by row. When it is full, it moves the lighter rows into one rest. So the total is always exact, and
-// a heavy row finds room even among millions of light ones.
+// table sums counts by row. When it is full, it folds the smaller rows into rest. This keeps the total exact, and
+// leaves room for a heavy hitter even among millions of small rows.
 type table struct {
 	rows map[rowID]*counts
 	rest counts
@@ -40,7 +40,7 @@ func (t *table) add(id rowID, n counts) {
 			t.keepHeaviest()
 		}
 		row = &counts{}
-		t.rows[rowID{strings.Clone(id.name), strings.Clone(id.detail)}] = row // a name must not keep a long key in memory
+		t.rows[rowID{strings.Clone(id.name), strings.Clone(id.detail)}] = row // clone, so that a substring doesn't retain a long key
 	}
 	row.add(n)
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A timeline begins with one period for each sample. Whenever it is full, its periods double in length. Once it covers
-// a day, it forgets the oldest period instead.
+// A timeline starts with one period per sample, and doubles the period length whenever it fills up. Once it covers a
+// day, it drops the oldest period instead.
 const (
 	sampleInterval = 5 * time.Second
 	maxPeriods     = 136
@@ -18,8 +18,8 @@ const (
 
 // Sample is a node's state at one moment.
 type Sample struct {
-	Epoch    record.Epoch    // of the node's data; 0 while it has no Primary
-	Revision record.Revision // the newest that is committed
+	Epoch    record.Epoch    // epoch of the node's data; 0 while it has no Primary
+	Revision record.Revision // the latest committed revision
 	InUse    int64           // bytes
 }
 
@@ -34,7 +34,7 @@ func (p period) followedBy(q period) period {
 	return period{p.start, q.end, p.samples + q.samples, p.revisions + q.revisions, q.inUse}
 }
 
-// timeline is a node's size and writes since its start, for a day at most.
+// timeline records a node's data size and write rate since it started, for up to a day.
 type timeline struct {
 	periods   []period
 	doublings int // a period is complete with 1<<doublings samples

@@ -1,11 +1,12 @@
-// Package usage measures what fills a node, for people. It has two audiences:
+// Package usage measures a node's data and write load for operators. It has two audiences:
 //
-//   - Admins get live writes by prefix and by client, for netsyctl top (meter.go).
-//   - Everybody gets size and writes over time (timeline.go) and the largest groups of keys (largest.go), for the
-//     status page. That page has no login, so this part names no key beyond a kind of Kubernetes' objects.
-//     Everybody also gets the number of connections and the latency of writes (clients.go).
+//   - netsyctl top shows admins live writes by prefix and by client (meter.go).
+//   - The status page shows size and writes over time (timeline.go), the largest groups of keys (largest.go), and
+//     connections and write latency (clients.go). The page is unauthenticated, so these reveal nothing about a key
+//     except its Kubernetes kind.
 //
-// Memory is bounded whatever the keys are. While nobody asks, a write is only timed.
+// Memory use is bounded regardless of the keys. Unless netsyctl top is running, the only cost per write is recording
+// its latency.
 package usage
 
 import (
@@ -29,8 +30,8 @@ const (
 )
 
 const (
-	// The keys are measured only when somebody asks, by walking all of them. A measurement is kept for minMeasureAge,
-	// and for measureShare times as long as it took, so that an open page takes at most 1 % of one processor.
+	// Keys are measured on demand, with a full scan. The result is cached for minMeasureAge, or for measureShare times
+	// the scan's duration if that is longer, so that an open page uses at most 1% of one CPU.
 	minMeasureAge = 5 * time.Second
 	measureShare  = 100
 
@@ -49,22 +50,22 @@ type Server struct {
 	pb.UnimplementedUsageServer
 	meter   *Meter
 	source  Source
-	measure chan struct{} // of capacity 1: asks Run to measure the keys
+	measure chan struct{} // capacity 1; signals Run to measure the keys
 
 	mu         sync.Mutex
 	timeline   timeline
 	largest    []*pb.KeyGroup
 	rest       *pb.KeyGroup
-	freshUntil time.Time     // of largest and rest
+	freshUntil time.Time     // when largest and rest expire
 	measured   chan struct{} // closed and replaced after each measurement
 }
 
-// NewServer returns a Server that reports the writes which meter is told of. The caller must call Run.
+// NewServer returns a Server that reports the writes recorded by meter. The caller must call Run.
 func NewServer(meter *Meter, source Source) *Server {
 	return &Server{meter: meter, source: source, measure: make(chan struct{}, 1), measured: make(chan struct{})}
 }
 
-// Run keeps the timeline, and measures the keys on demand, until ctx ends.
+// Run updates the timeline and measures the keys on demand, until ctx is done.
 func (s *Server) Run(ctx context.Context) {
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
@@ -105,7 +106,7 @@ func (s *Server) measureKeys() {
 	close(s.measured)
 	s.measured = make(chan struct{})
 	select {
-	case <-s.measure: // asked for during this measurement
+	case <-s.measure: // drop a request that arrived during this measurement
 	default:
 	}
 }

@@ -139,7 +139,7 @@ func TestSessionsAreBounded(t *testing.T) {
 	})
 }
 
-// Heavy rows that begin after the table has filled up are found, and nothing is lost from the total.
+// Heavy hitters are found even if they first appear after the table is full, and the total stays exact.
 func TestTableIsBounded(t *testing.T) {
 	const light = 20 * maxRows
 	var tab table
@@ -282,7 +282,7 @@ func TestTopRefusesWrongRequests(t *testing.T) {
 	}
 }
 
-// BenchmarkMicroTop measures what one put costs more while netsyctl top runs.
+// BenchmarkMicroTop measures the overhead that netsyctl top adds to one put.
 func BenchmarkMicroTop(b *testing.B) {
 	var m Meter
 	m.begin(&session{grouping: grouping{depth: 2}})
