@@ -64,8 +64,8 @@ func (b *clusterBucket) forget(ctx context.Context, id string, ask clusterview.A
 	defer cancel()
 	if _, err := ask(asking, n); err == nil {
 		return n, fmt.Errorf("%s answers at %s: stop it first", n.Ref(), n.PeerURLs[0])
-	} else if errors.Is(err, clusterview.ErrLives) {
-		return n, fmt.Errorf("%s at %s: %w; is this the right bucket? If so, stop the node first", n.Ref(), n.PeerURLs[0], clusterview.ErrLives)
+	} else if errors.Is(err, clusterview.ErrCertificateRejected) {
+		return n, fmt.Errorf("%s at %s: %w; is this the right bucket? If so, stop the node first", n.Ref(), n.PeerURLs[0], clusterview.ErrCertificateRejected)
 	}
 	if n.Gone {
 		err = b.reg.DeleteNode(ctx, n)

@@ -42,7 +42,7 @@ func clusterShowCommand() *cli.Command {
 
 // view returns the cluster's state. If ask is nil, it reads only the bucket.
 func (b *clusterBucket) view(ctx context.Context, ask clusterview.Ask) (*clusterview.View, error) {
-	v, err := clusterview.Look(ctx, b.store, b.clusterID, ask)
+	v, err := clusterview.Collect(ctx, b.store, b.clusterID, ask)
 	return v, b.explainNotFound(ctx, err)
 }
 

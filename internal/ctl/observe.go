@@ -42,7 +42,7 @@ func (b *clusterBucket) observe(c *cli.Context) (o observation, err error) {
 		}
 		ask = clusterview.AskBy(d)
 	}
-	v, err := clusterview.Look(c.Context, b.store, b.clusterID, ask)
+	v, err := clusterview.Collect(c.Context, b.store, b.clusterID, ask)
 	switch {
 	case findings.NotBegun(err) || registry.Retired(err):
 		o.Observation = &findings.Observation{View: new(clusterview.Parts).View(b.clusterID, b.store.String()), Now: time.Now()}
@@ -74,7 +74,7 @@ func (b *clusterBucket) compareClocks(ctx context.Context, o *findings.Observati
 	o.OwnClockAhead, _ = trust.ClockAhead(ctx, b.store, own)
 	o.ClockAhead = map[string]time.Duration{}
 	for _, a := range o.View.Answers {
-		if id := a.Registered.NodeID; errors.Is(a.Err, clusterview.ErrLives) {
+		if id := a.Registered.NodeID; errors.Is(a.Err, clusterview.ErrCertificateRejected) {
 			o.ClockAhead[id], _ = trust.ClockAhead(ctx, b.store, identity.Identity{ClusterID: b.clusterID, Role: identity.RolePeer, Name: id})
 		}
 	}

@@ -6,6 +6,6 @@ import (
 )
 
 // withClusterFlags adds the flags that select the process's cluster to any netsyctl commands suggested in err.
-func namingCluster(err error, proc *config.Process) error {
+func withClusterFlags(err error, proc *config.Process) error {
 	return text.CompleteError(err, text.FixedFlags(proc.ClusterFlags()...))
 }

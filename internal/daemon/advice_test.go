@@ -13,7 +13,7 @@ func TestLastWordsNameTheCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	cause := errors.New("run netsyctl cluster trust ca")
-	err = namingCluster(cause, &config.Process{Bucket: "/a b", Cluster: cluster})
+	err = withClusterFlags(cause, &config.Process{Bucket: "/a b", Cluster: cluster})
 	if !errors.Is(err, cause) || err.Error() != "run netsyctl cluster trust ca --bucket '/a b'" {
 		t.Error(err)
 	}

@@ -28,7 +28,7 @@ func CalledAsEtcd() bool { return filepath.Base(os.Args[0]) == "etcd" }
 
 // MainEtcd is Main for a node that was called as etcd.
 func MainEtcd() int {
-	ctx, stop := begin()
+	ctx, stop := initProcess()
 	defer stop()
 	err := runEtcd(ctx, os.Args[1:], os.Stdout)
 	if err != nil && !errors.As(err, new(*logged)) {

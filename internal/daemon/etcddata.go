@@ -23,12 +23,12 @@ import (
 )
 
 // dataCheckTimeout bounds checkNoOtherData, which contacts the bucket only if the data directory holds other data.
-const lookTimeout = 20 * time.Second
+const dataCheckTimeout = 20 * time.Second
 
 // checkNoOtherData prevents a node that replaces etcd from starting an empty cluster while its data is still in etcd's
 // files or in a previously used bucket.
 func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dataCheckTimeout)
 	defer cancel()
 	p := c.Process
 	member, own := filepath.Join(p.DataDir, etcdflags.MemberDir), filepath.Join(p.DataDir, etcdflags.OwnBucket)
@@ -38,7 +38,7 @@ func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
 	case p.Bucket == own && !present(own) && mvcc.Exists(p.DataDir):
 		return refusal("the node in %s has run with a bucket, and now none is named: set NETSY_BUCKET again. If its bucket was %s, "+
 			"create that directory, and rebuild it as in docs/guides/lost-bucket.md", p.DataDir, own)
-	case p.Bucket == own || !isHome(ctx, own):
+	case p.Bucket == own || !isActiveBucket(ctx, own):
 		return nil
 	}
 	if filled, err := holdsHistory(ctx, p.Cluster.Storage, p.CredentialsDir); err != nil || filled {
@@ -94,7 +94,7 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 }
 
 // isActiveBucket reports whether dir is a bucket whose data has not been moved elsewhere.
-func isHome(ctx context.Context, dir string) bool {
+func isActiveBucket(ctx context.Context, dir string) bool {
 	s := config.Storage{Provider: config.ProviderFile, BucketName: dir}
 	if filled, _ := holdsHistory(ctx, s, ""); !filled {
 		return false

@@ -65,7 +65,7 @@ func statusOf(err error) int {
 // Main runs p with the process's arguments until it finishes or receives SIGINT or SIGTERM, and returns the exit
 // status. A second signal kills the process.
 func Main(p Program) int {
-	ctx, stop := begin()
+	ctx, stop := initProcess()
 	defer stop()
 	err := p.run(ctx, os.Args)
 	if err != nil && !errors.As(err, new(*logged)) {
@@ -75,7 +75,7 @@ func Main(p Program) int {
 }
 
 // initProcess prepares the process, and returns a context that is cancelled by the first SIGINT or SIGTERM.
-func begin() (context.Context, context.CancelFunc) {
+func initProcess() (context.Context, context.CancelFunc) {
 	flags.CleanEnvironment()
 	limitHeap(memory.Physical())
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -120,10 +120,10 @@ func (p Program) app(begins func()) *cli.App {
 				}
 			}
 			if c.Bool("validate") || c.Bool("check") {
-				return p.examine(c, proc, err)
+				return p.validate(c, proc, err)
 			}
 			if err == nil {
-				err = namingCluster(p.serve(c, proc), proc)
+				err = withClusterFlags(p.serve(c, proc), proc)
 			}
 			if err != nil && proc.Bucket != "" && proc.ConfigFile == "" {
 				err = server.InBucketTerms(err)
@@ -162,7 +162,7 @@ func strayArgument(program config.Program, arg string) error {
 }
 
 // validate implements --validate and --check. err is the error from resolving the settings.
-func (p Program) examine(c *cli.Context, proc *config.Process, err error) error {
+func (p Program) validate(c *cli.Context, proc *config.Process, err error) error {
 	for _, w := range proc.Warnings {
 		fmt.Fprintln(c.App.Writer, "warning:", w)
 	}

@@ -20,7 +20,7 @@ func RunNode(ctx context.Context, o server.Options) (err error) {
 	defer stop(nil)
 	var n *node.Node
 	o.Started = func(started *node.Node, _ *elector.Elector) { n = started }
-	o.Sockets.Client, err = clientPort(o.Settings, o.Settings.WithElector, func() bool { return rests(n, stop, o.Logger) })
+	o.Sockets.Client, err = clientPort(o.Settings, o.Settings.WithElector, func() bool { return trySleep(n, stop, o.Logger) })
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ import (
 
 // inheritedSocket returns the socket that the service manager passed to this process as described in sd_listen_fds(3),
 // or nil if there is none.
-func handed() (*os.File, error) {
+func inheritedSocket() (*os.File, error) {
 	if os.Getenv("LISTEN_PID") != strconv.Itoa(os.Getpid()) {
 		return nil, nil // any sockets are meant for another process
 	}
@@ -70,7 +70,7 @@ func checkSocket(addr net.Addr, bind string) error {
 
 // checkSleepSettings returns an error if sleep is enabled but nothing would restart the node, or a separate elector
 // would keep running.
-func mayNotSleep(after time.Duration, handed, withElector bool) error {
+func checkSleepSettings(after time.Duration, handed, withElector bool) error {
 	switch {
 	case after == 0:
 		return nil
@@ -85,9 +85,9 @@ func mayNotSleep(after time.Duration, handed, withElector bool) error {
 // clientPort returns the client listener inherited from the service manager, or nil if there is none. If sleep is
 // enabled, rest is called after each idle period, and reports whether the node is stopping.
 func clientPort(p *config.Process, withElector bool, rest func() bool) (net.Listener, error) {
-	f, err := handed()
+	f, err := inheritedSocket()
 	if err == nil {
-		err = mayNotSleep(p.Sleep(), f != nil, withElector)
+		err = checkSleepSettings(p.Sleep(), f != nil, withElector)
 	}
 	if err != nil {
 		return nil, &server.Misconfigured{Err: err}
@@ -105,7 +105,7 @@ func clientPort(p *config.Process, withElector bool, rest func() bool) (net.List
 	if p.Sleep() == 0 {
 		return l, nil
 	}
-	return newQuietListener(l, p.Sleep(), rest), nil
+	return newIdleListener(l, p.Sleep(), rest), nil
 }
 
 // idleListener detects that no client has been connected for a given time.
@@ -113,7 +113,7 @@ func clientPort(p *config.Process, withElector bool, rest func() bool) (net.List
 // It uses the deadline of Accept as its timer, and accepts nothing once the node has decided to stop. A connection that
 // arrives at that moment stays in the socket's backlog, which the service manager keeps open, and is served after the
 // next start.
-type quietListener struct {
+type idleListener struct {
 	*net.TCPListener
 	after  time.Duration
 	rest   func() bool
@@ -124,20 +124,20 @@ type quietListener struct {
 	open int // connections
 }
 
-func newQuietListener(l *net.TCPListener, after time.Duration, rest func() bool) *quietListener {
-	q := &quietListener{TCPListener: l, after: after, rest: rest, closed: make(chan struct{})}
+func newIdleListener(l *net.TCPListener, after time.Duration, rest func() bool) *idleListener {
+	q := &idleListener{TCPListener: l, after: after, rest: rest, closed: make(chan struct{})}
 	q.close = sync.OnceFunc(func() { close(q.closed) })
 	return q
 }
 
 // Accept must not be called concurrently.
-func (l *quietListener) Accept() (net.Conn, error) {
+func (l *idleListener) Accept() (net.Conn, error) {
 	for {
 		l.count(0)
 		c, err := l.AcceptTCP()
 		if err == nil {
 			l.count(1)
-			return &quietConn{TCPConn: c, gone: sync.OnceFunc(func() { l.count(-1) })}, nil
+			return &trackedConn{TCPConn: c, gone: sync.OnceFunc(func() { l.count(-1) })}, nil
 		}
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return nil, err
@@ -150,7 +150,7 @@ func (l *quietListener) Accept() (net.Conn, error) {
 }
 
 // count adds n to the number of open connections. Accept has a deadline only while that number is zero.
-func (l *quietListener) count(n int) {
+func (l *idleListener) count(n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var deadline time.Time
@@ -160,17 +160,17 @@ func (l *quietListener) count(n int) {
 	_ = l.SetDeadline(deadline) // it fails once the listener is closed
 }
 
-func (l *quietListener) Close() error {
+func (l *idleListener) Close() error {
 	l.close()
 	return l.TCPListener.Close()
 }
 
-type quietConn struct {
+type trackedConn struct {
 	*net.TCPConn
 	gone func()
 }
 
-func (c *quietConn) Close() error {
+func (c *trackedConn) Close() error {
 	defer c.gone()
 	return c.TCPConn.Close()
 }
@@ -178,7 +178,7 @@ func (c *quietConn) Close() error {
 var errAsleep = errors.New("asleep: the next client starts this node")
 
 // trySleep stops the idle node n unless it is still needed, and reports whether it did.
-func rests(n *node.Node, stop context.CancelCauseFunc, log hclog.Logger) bool {
+func trySleep(n *node.Node, stop context.CancelCauseFunc, log hclog.Logger) bool {
 	if why := n.KeepAwakeReason(); why != "" {
 		log.Info("no client is connected, but the node is needed", "event", logevent.NodeKeptAwake, "reason", why)
 		return false

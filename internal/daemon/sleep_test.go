@@ -36,7 +36,7 @@ func TestConnectsAsItSleeps(t *testing.T) {
 		f.Close()
 		const clients = 16
 		decided := make(chan struct{}, 1)
-		q := newQuietListener(node.(*net.TCPListener), 20*time.Millisecond, func() bool {
+		q := newIdleListener(node.(*net.TCPListener), 20*time.Millisecond, func() bool {
 			for range clients {
 				c, err := net.Dial("tcp4", manager.Addr().String())
 				if err != nil {
@@ -87,7 +87,7 @@ func TestHanded(t *testing.T) {
 	} {
 		t.Setenv("LISTEN_PID", env[0])
 		t.Setenv("LISTEN_FDS", env[1])
-		if f, err := handed(); f != nil || (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
+		if f, err := inheritedSocket(); f != nil || (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: %v, %v", env, f, err)
 		}
 	}

@@ -37,7 +37,7 @@ func TestCertificateExpires(t *testing.T) {
 	}
 	diagnose := func() (text string) {
 		id := w.cluster.ClusterID
-		v, err := clusterview.Look(t.Context(), r.store, id, clusterview.AskBy(peer.Dialer{Source: admin, ClusterID: id}))
+		v, err := clusterview.Collect(t.Context(), r.store, id, clusterview.AskBy(peer.Dialer{Source: admin, ClusterID: id}))
 		if err != nil {
 			t.Fatal(err)
 		}

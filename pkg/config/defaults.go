@@ -38,7 +38,7 @@ func (r *resolver) takeBucketDefaults() {
 	}
 	for _, flag := range []string{"tls-ca", "tls-cert", "tls-key"} {
 		if s := settingOf(flag); !p.TrustsBucket() && *s.at(p) == "" {
-			r.add(flag, "is required with the other NETSY_TLS_ settings: %s, or leave out all three", s.cure)
+			r.add(flag, "is required with the other NETSY_TLS_ settings: %s, or leave out all three", s.advice)
 		}
 	}
 	r.hostname = p.reachableHost

@@ -45,7 +45,7 @@ func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
 	v, err := hujson.Parse(b)
 	if err != nil {
 		p := syntaxProblem(name, err)
-		p.Delivered = cutShort(b, err)
+		p.Delivered = isTruncated(b, err)
 		return nil, Problems{p}.redacted()
 	}
 	p := &parser{name: name, src: b, cluster: cmp.Or(base, Defaults()), at: map[string]int{}, bad: map[string]bool{}}
@@ -66,7 +66,7 @@ func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
 
 // isTruncated reports whether b, which failed to parse with err, is empty or ends prematurely, possibly in the middle
 // of a token. A file looks like that while it is being copied.
-func cutShort(b []byte, err error) bool {
+func isTruncated(b []byte, err error) bool {
 	if !errors.Is(err, io.ErrUnexpectedEOF) {
 		_, err = hujson.Parse(lastWord.ReplaceAll(b, nil))
 	}
@@ -249,14 +249,14 @@ func (p *parser) sectionBad(path string) bool {
 
 // checkTogether reports conflicts between fields that are individually valid.
 func (p *parser) checkTogether() {
-	unsound := func(path string) bool { return p.bad[path] || p.sectionBad(path) || p.bad[""] }
-	if !slices.ContainsFunc([]string{"storage.provider", "storage.bucket_name", "storage.key_prefix"}, unsound) {
+	invalid := func(path string) bool { return p.bad[path] || p.sectionBad(path) || p.bad[""] }
+	if !slices.ContainsFunc([]string{"storage.provider", "storage.bucket_name", "storage.key_prefix"}, invalid) {
 		if err := p.cluster.Storage.takeBucketURL(); err != nil {
 			p.add("storage.bucket_name", p.at["storage.bucket_name"], "%v", err)
 		}
 	}
 	for _, c := range p.cluster.contradictions() {
-		if unsound(c.path) || slices.ContainsFunc(c.others, unsound) {
+		if invalid(c.path) || slices.ContainsFunc(c.others, invalid) {
 			continue
 		}
 		p.add(c.path, p.where(c), "%s", c.message)

@@ -159,7 +159,7 @@ func (r *resolver) take(get func(string) string) {
 			v = s.def
 		}
 		if v == "" && s.required&r.program != 0 && r.process.Bucket == "" { // the bucket is the first setting
-			r.add(s.flag, "is required: %s", s.cure)
+			r.add(s.flag, "is required: %s", s.advice)
 		}
 		*s.at(r.process) = v
 	}

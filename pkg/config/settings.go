@@ -41,7 +41,7 @@ type setting struct {
 	defText  string // describes the default if def is empty
 	doc      string
 	required Program // the programs that require the setting
-	cure     string  // advice for when a required setting is missing
+	advice   string  // advice for when a required setting is missing
 	programs Program
 	isSwitch bool // its flag needs no value
 	at       func(*Process) *string
@@ -78,11 +78,11 @@ var settings = slices.Concat(processSettings, backupSettings, lossSettings, encr
 var processSettings = []setting{
 	{flag: "bucket", env: "NETSY_BUCKET", programs: allPrograms, at: func(p *Process) *string { return &p.Bucket },
 		doc: "The cluster's bucket: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX or a directory; for a compatible server add ?endpoint=URL. With it no other setting is required."},
-	{flag: "config", env: "NETSY_CONFIG", required: allPrograms, cure: "set it to your cluster file (template: netsyctl config sample), or name only the bucket: --bucket s3://BUCKET/PREFIX", programs: allPrograms, at: func(p *Process) *string { return &p.ConfigFile },
+	{flag: "config", env: "NETSY_CONFIG", required: allPrograms, advice: "set it to your cluster file (template: netsyctl config sample), or name only the bucket: --bucket s3://BUCKET/PREFIX", programs: allPrograms, at: func(p *Process) *string { return &p.ConfigFile },
 		doc: "The cluster file, the same for every process of a cluster. With NETSY_BUCKET it only overrides defaults."},
 	{flag: "credentials-dir", env: "NETSY_CREDENTIALS_DIR", defText: "the usual places of the provider", programs: allPrograms, at: func(p *Process) *string { return &p.CredentialsDir },
 		doc: "A directory with the bucket's key, in files that are named like the variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. They are read again when they change."},
-	{flag: "node-id", env: "NETSY_NODE_ID", required: overTLS, cure: "set it to this process's name, the one in its certificate, such as node-1", defText: "host name", programs: allPrograms, at: func(p *Process) *string { return &p.NodeID },
+	{flag: "node-id", env: "NETSY_NODE_ID", required: overTLS, advice: "set it to this process's name, the one in its certificate, such as node-1", defText: "host name", programs: allPrograms, at: func(p *Process) *string { return &p.NodeID },
 		doc: "This process's name, as in its certificate: lowercase letters, digits, single hyphens, at most 32. A node keeps it for ever. A compactor's is for people only."},
 	{flag: "data-dir", env: "NETSY_DATA_DIR", def: "/var/lib/netsy", programs: NodeProgram, at: func(p *Process) *string { return &p.DataDir },
 		doc: "The node's copy of the data, for one process at a time. It may be lost."},
@@ -110,11 +110,11 @@ var processSettings = []setting{
 		canonical: canonicalBool, doc: "true or false: whether there is a status page."},
 	{flag: "enable-pprof", env: "NETSY_ENABLE_PPROF", def: "false", isSwitch: true, programs: allPrograms, at: func(p *Process) *string { return &p.EnablePprof },
 		canonical: canonicalBool, doc: "true or false: whether the health port serves Go's profiles at /debug/pprof/, to anyone who can reach it."},
-	{flag: "tls-ca", env: "NETSY_TLS_CA", required: overTLS, cure: "set it to the CA's certificate (to make one: netsyctl cert ca --help)", programs: overTLS, at: func(p *Process) *string { return &p.TLS.CA },
+	{flag: "tls-ca", env: "NETSY_TLS_CA", required: overTLS, advice: "set it to the CA's certificate (to make one: netsyctl cert ca --help)", programs: overTLS, at: func(p *Process) *string { return &p.TLS.CA },
 		doc: "File of the CAs whose certificates count, PEM or DER."},
-	{flag: "tls-cert", env: "NETSY_TLS_CERT", required: overTLS, cure: "set it to this process's certificate (to make one: netsyctl cert --help)", programs: overTLS, at: func(p *Process) *string { return &p.TLS.Cert },
+	{flag: "tls-cert", env: "NETSY_TLS_CERT", required: overTLS, advice: "set it to this process's certificate (to make one: netsyctl cert --help)", programs: overTLS, at: func(p *Process) *string { return &p.TLS.Cert },
 		doc: "File of this process's certificate, with the URI SAN netsy://{cluster_id}/peer/{node_id} (elector: …/elector/{node_id})."},
-	{flag: "tls-key", env: "NETSY_TLS_KEY", required: overTLS, cure: "set it to the key of this process's certificate", programs: overTLS, at: func(p *Process) *string { return &p.TLS.Key },
+	{flag: "tls-key", env: "NETSY_TLS_KEY", required: overTLS, advice: "set it to the key of this process's certificate", programs: overTLS, at: func(p *Process) *string { return &p.TLS.Key },
 		doc: "File of the certificate's key, not encrypted."},
 	{flag: "log-level", env: "NETSY_LOG_LEVEL", def: "info", programs: allPrograms, at: func(p *Process) *string { return &p.LogLevel },
 		canonical: flags.Word, doc: "trace, debug, info, warn or error."},

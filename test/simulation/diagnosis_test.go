@@ -17,7 +17,7 @@ import (
 func (g *group) status() findings.Report {
 	admin := dialer{g.net.join(fmt.Sprint("admin-", int64(g.tick())), identity.RoleAdmin)}
 	defer admin.from.kill()
-	view, err := clusterview.Look(g.ctx, g.bucket.mem, clusterID, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
+	view, err := clusterview.Collect(g.ctx, g.bucket.mem, clusterID, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
 		client, conn, err := clusterview.Dial(ctx, admin, n)
 		if err != nil {
 			return nil, err

@@ -34,7 +34,7 @@ func defaultDataDir(name string) string {
 
 // loadSavedSettings restores from the data directory the settings that etcd reads only on a member's first start: its
 // identity and its peer URLs.
-func (t *translator) recall(dir string) {
+func (t *translator) loadSavedSettings(dir string) {
 	if peeked, err := mvcc.Peek(context.Background(), dir); err == nil && peeked.NodeID != "" { // the node reports any error later
 		t.byDefault("node-id", peeked.NodeID)
 	}

@@ -188,7 +188,7 @@ func (t *translator) storage(name string) {
 			"and no other member can join", t.netsy["bucket"])
 		t.checkAlone()
 	}
-	t.recall(dir)
+	t.loadSavedSettings(dir)
 }
 
 // namesBucket reports whether the operator has named a bucket, by its URL or in a cluster file.
@@ -203,18 +203,18 @@ func (t *translator) namesBucket() bool {
 
 // checkAlone rejects settings that imply several members. Without a shared bucket, each would form its own cluster.
 func (t *translator) checkAlone() {
-	const cure = "set NETSY_BUCKET to a bucket that all members share, such as s3://name/prefix"
+	const advice = "set NETSY_BUCKET to a bucket that all members share, such as s3://name/prefix"
 	names := map[string]bool{}
 	for _, member := range config.List(t.given["initial-cluster"].text) {
 		name, _, _ := strings.Cut(member, "=")
 		names[name] = true
 	}
 	if len(names) > 1 {
-		t.refuse(t.given["initial-cluster"].source, "names %d members, but without a bucket there can be only one: %s", len(names), cure)
+		t.refuse(t.given["initial-cluster"].source, "names %d members, but without a bucket there can be only one: %s", len(names), advice)
 	}
 	for _, name := range []string{"discovery", "discovery-srv", "discovery-token", "discovery-endpoints"} {
 		if v, ok := t.given[name]; ok {
-			t.refuse(v.source, "looks for other members, but without a bucket there can be only one: %s", cure)
+			t.refuse(v.source, "looks for other members, but without a bucket there can be only one: %s", advice)
 		}
 	}
 }

@@ -32,7 +32,7 @@ type Ask func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error)
 
 // ErrCertificateRejected is wrapped in the error for a node that is running, but whose TLS handshake fails because one
 // side rejects the other's certificate.
-var ErrLives = errors.New("it runs, but its certificate and the one used here don't accept each other (another CA, or one has expired)")
+var ErrCertificateRejected = errors.New("it runs, but its certificate and the one used here don't accept each other (another CA, or one has expired)")
 
 // CutFromBucket is the error prefix for a running node in a cluster without a CA that rejects a certificate published
 // in the bucket.
@@ -42,7 +42,7 @@ const CutFromBucket = "it runs, but doesn't find this process's certificate in t
 type cutFromBucketError struct{}
 
 func (cutFromBucketError) Error() string { return CutFromBucket }
-func (cutFromBucketError) Unwrap() error { return ErrLives }
+func (cutFromBucketError) Unwrap() error { return ErrCertificateRejected }
 
 // AskBy returns an Ask that connects with d, which must have an admin certificate.
 func AskBy(d peer.Dialer) Ask {
@@ -63,7 +63,7 @@ func AskBy(d peer.Dialer) Ask {
 		}
 		switch d.Probe(ctx, n.PeerAddress(), identity.ExpectNode(d.ClusterID, n.NodeID)) {
 		case identity.Stranger, identity.Refused:
-			cause, said := ErrLives, status.Convert(err).Message()
+			cause, said := ErrCertificateRejected, status.Convert(err).Message()
 			if d.Trust() == registry.TrustBucket && !strings.Contains(said, identity.ErrNotListed.Error()) { // the node rejected our certificate
 				cause = cutFromBucketError{}
 			}

@@ -97,14 +97,14 @@ func (r *Reader) Registered(ctx context.Context) (*Registered, error) {
 }
 
 // endAttempts bounds the searches for the end of the log, which can fail while the compactor frees slots.
-const attempts = 3
+const endAttempts = 3
 
 // End finds the end of the object log. It costs about 2*log2(revisions) requests on the first call, and eight if the
 // end hasn't moved since the previous call.
 func (r *Reader) End(ctx context.Context) (*objectlog.LogEnd, error) {
 	var end objectlog.LogEnd
 	var err error
-	for range attempts {
+	for range endAttempts {
 		end, err = objectlog.FindEndToShow(ctx, r.store, r.end)
 		if !errors.Is(err, objectlog.ErrSuperseded) && !errors.Is(err, objectlog.ErrGap) {
 			break
@@ -176,6 +176,6 @@ func (p *Parts) View(clusterID, store string) *View {
 	}
 	v.Reach = p.Reach
 	v.Backup, v.Encryption = p.Backup, p.Encryption
-	v.measure()
+	v.computeDerived()
 	return v
 }

@@ -36,7 +36,7 @@ type View struct {
 	Nodes              []Node          `json:"nodes"`
 	ObjectLog          *LogEnd         `json:"object_log"`
 	Snapshot           *Snapshot       `json:"snapshot"` // the newest
-	Reach              *RestoreWindow  `json:"reach"`    // what can be restored; null: unknown
+	Reach              *RestoreWindow  `json:"reach"`    // nil if unknown
 	// These fields describe the Primary's upload backlog: its revisions, its bytes, and the age of its oldest record (0
 	// if it is empty). They are nil if the Primary doesn't respond. Older versions report only their committed
 	// revision, in which case Unflushed is derived from it and the other two are nil.

@@ -23,7 +23,7 @@ func backupFindings(s *Observation) (out []Finding) {
 	}
 	if s.View.MovingTo != "" {
 		out = append(out, attention("A move to another bucket has begun: every write waits for object storage.",
-			"If the move is no longer running, finish it, or add `--abort` to give it up.").curedBy(s.moveTo(s.View.MovingTo), "Nothing."))
+			"If the move is no longer running, finish it, or add `--abort` to give it up.").withFix(s.moveTo(s.View.MovingTo), "Nothing."))
 	}
 	return out
 }

@@ -26,23 +26,23 @@ func bucketFindings(s *Observation) []Finding {
 	case NotBegun(err) && s.URL != "": // unlike a node, netsyctl may be inspecting a bucket with no running cluster
 		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json`: no elector has begun work on %s, or the bucket was emptied.", s.View.Store),
 			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+
-				"run the old nodes with their data directories, and rebuild it from them. A cluster with a CA needs `--tls-ca`, `--tls-cert` and `--tls-key` for that.").curedBy(s.recoverWith("--from-nodes"), "")}
+				"run the old nodes with their data directories, and rebuild it from them. A cluster with a CA needs `--tls-ca`, `--tls-cert` and `--tls-key` for that.").withFix(s.recoverWith("--from-nodes"), "")}
 	case NotBegun(err):
 		return []Finding{trouble("The cluster hasn't begun: there is no `cluster.json`.",
 			"Start an elector: `netsy-elector`, or `netsy-node --with-elector`. If one runs, its `/readyz` says what holds it up.")}
 	case objectlog.Damaged(err):
 		return []Finding{attention("The end of the object log is damaged.", "Check the whole bucket, which names the cure.").
-			curedBy(s.Target.Netsyctl("bucket", "verify"), "")}
+			withFix(s.Target.Netsyctl("bucket", "verify"), "")}
 	case damaged(err):
 		return []Finding{trouble("A document in the bucket can't be understood, or is another cluster's.", next)}
 	case refused(err):
-		return []Finding{trouble("Object storage refuses this process"+known(s)+".", "Check the credentials, permissions and name of the bucket. "+next)}
+		return []Finding{trouble("Object storage refuses this process"+dataAgeClause(s)+".", "Check the credentials, permissions and name of the bucket. "+next)}
 	}
 	mode := s.View.Durability.Mode
 	if _, noPrimary := primaryFinding(s); noPrimary {
 		mode = "" // without a Primary, writes stop in every mode
 	}
-	return []Finding{trouble("Object storage doesn't answer this process"+known(s)+".", unavailableNext(mode))}
+	return []Finding{trouble("Object storage doesn't answer this process"+dataAgeClause(s)+".", unavailableNext(mode))}
 }
 
 // unwritableFindings reports a bucket that the observer can read, but not write.
@@ -63,7 +63,7 @@ func refused(err error) bool { return errors.Is(err, objectstore.ErrPermanent) }
 // damaged reports whether err means that a document is malformed or belongs to another cluster.
 func damaged(err error) bool { return registry.Permanent(err) && !refused(err) }
 
-func known(s *Observation) string {
+func dataAgeClause(s *Observation) string {
 	if s.Leadership.IsZero() {
 		return "; nothing of the bucket was read yet"
 	}
@@ -85,7 +85,7 @@ func unavailableNext(m registry.Mode) string {
 // writeFindings reports why writes are blocked on object storage. It returns a single finding and prefers the Primary's
 // report, which the other nodes only repeat.
 func writeFindings(s *Observation) []Finding {
-	from := held(s.View)
+	from := blockedOnStorage(s.View)
 	if from == nil {
 		return nil
 	}
@@ -95,7 +95,7 @@ func writeFindings(s *Observation) []Finding {
 }
 
 // blockedOnStorage returns a node whose writes are blocked on object storage, preferably the Primary, or nil.
-func held(v *clusterview.View) (from *clusterview.Node) {
+func blockedOnStorage(v *clusterview.View) (from *clusterview.Node) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		if n.State != nil && Code(n.State.ReadyCode) == CodeStorage && (from == nil || n.Primary) {
@@ -140,10 +140,10 @@ func strayFindings(s *Observation) []Finding {
 	f := attention(fmt.Sprintf("The bucket has %s that Netsy didn't make: %q.", text.Plural(len(strays), "object"), strays[:min(len(strays), 3)]),
 		"Move such objects out of the bucket. Among chunks or snapshots they stop elections, new nodes and the compactor.")
 	inLog := slices.ContainsFunc(strays, func(key string) bool { return !strings.HasPrefix(key, registry.NodesPrefix) })
-	if inLog && !s.serves() && held(s.View) != nil {
+	if inLog && !s.serves() && blockedOnStorage(s.View) != nil {
 		f.Level = Trouble
 	}
-	return []Finding{f.curedBy(s.recoverWith("--move-strays", "netsy-strays"), "Nothing: the command keeps them in a local directory.")}
+	return []Finding{f.withFix(s.recoverWith("--move-strays", "netsy-strays"), "Nothing: the command keeps them in a local directory.")}
 }
 
 // problemFindings reports unreadable objects, other than strays.
@@ -152,7 +152,7 @@ func problemFindings(s *Observation) (out []Finding) {
 		about := func(key string) bool { return strings.Contains(p, key) || strings.Contains(p, fmt.Sprintf("%q", key)) }
 		if !slices.ContainsFunc(s.View.Strays, about) {
 			out = append(out, attention(sentence("In the bucket: "+p), "Check the whole bucket, which names the cure for each object.").
-				curedBy(s.Target.Netsyctl("bucket", "verify"), ""))
+				withFix(s.Target.Netsyctl("bucket", "verify"), ""))
 		}
 	}
 	return out

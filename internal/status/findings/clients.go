@@ -13,14 +13,14 @@ import (
 const (
 	// minFailures is the number of failures per minute that counts as a fault. A mistyped command or a port scan causes
 	// fewer.
-	repeated = 3
+	minFailures = 3
 	// failedShare is the fraction of failed writes that counts as a fault. An election on a busy cluster stays below
 	// it.
 	failedShare = 0.05
 	// slowWrite is a median latency too high to be explained by a distant bucket.
 	slowWrite = time.Second
 	// nearLimitShare is the fraction of a listener's connection limit that triggers a warning.
-	crowded = 0.9
+	nearLimitShare = 0.9
 )
 
 // listenerCertificateFindings reports the certificates of client listeners that have expired, or soon will.
@@ -92,7 +92,7 @@ func clientFindings(s *Observation) (out []Finding) {
 func connectionLimit(node string, c clusterview.Clients) []Finding {
 	const next = "Look for a client that leaks connections, or raise the node's limit of open files (`LimitNOFILE`, `ulimit -n`) and restart it."
 	switch {
-	case c.ListenerLimit == 0, float64(c.ListenerConnections) < crowded*float64(c.ListenerLimit):
+	case c.ListenerLimit == 0, float64(c.ListenerConnections) < nearLimitShare*float64(c.ListenerLimit):
 		return nil
 	case c.ListenerConnections >= c.ListenerLimit:
 		return []Finding{trouble(fmt.Sprintf("A client listener of %s is at its limit of %s: new clients wait.", node, text.Plural(c.ListenerLimit, "connection")), next)}
@@ -106,7 +106,7 @@ func refusedHandshakes(node string, c clusterview.Clients) []Finding {
 	}
 	f := note(fmt.Sprintf("%s failed on %s in the last minute, most recently because %s.", text.Plural(c.RefusedHandshakes, "client handshake"), node, c.LastRefusal),
 		"The events `identity_refused` and `wrong_scheme` in its log name the client and the fix.")
-	if c.RefusedHandshakes >= repeated {
+	if c.RefusedHandshakes >= minFailures {
 		f.Level = Attention
 	}
 	return []Finding{f}
@@ -115,9 +115,9 @@ func refusedHandshakes(node string, c clusterview.Clients) []Finding {
 func poorWrites(node string, c clusterview.Clients) []Finding {
 	const next = "If nothing else here explains it, check the Primary's disk, and its network to the other nodes and the bucket."
 	switch {
-	case c.FailedWrites >= repeated && float64(c.FailedWrites) >= failedShare*float64(c.Writes):
+	case c.FailedWrites >= minFailures && float64(c.FailedWrites) >= failedShare*float64(c.Writes):
 		return []Finding{attention(fmt.Sprintf("%d of %d writes through %s failed or timed out in the last minute.", c.FailedWrites, c.Writes, node), next)}
-	case c.Writes >= repeated && c.WriteMedian >= slowWrite.Seconds():
+	case c.Writes >= minFailures && c.WriteMedian >= slowWrite.Seconds():
 		return []Finding{attention(fmt.Sprintf("Writes through %s are slow: the median of the last minute is %s.", node, text.Latency(c.WriteMedian)), next)}
 	}
 	return nil

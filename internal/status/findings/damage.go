@@ -21,7 +21,7 @@ func damageFindings(s *Observation) (out []Finding) {
 	if r := s.View.Checks.Bucket; r != nil && r.Broken {
 		out = append(out, trouble("The present can't be restored from the bucket, and no new node can load it: "+damageIn(r),
 			"Keep the nodes running, with their disks, and mend the bucket from one of them. "+findCause).
-			curedBy(s.recoverWith("--from-nodes"), "Until then only the nodes have "+clusterview.LostIn(r)+"."))
+			withFix(s.recoverWith("--from-nodes"), "Until then only the nodes have "+clusterview.LostIn(r)+"."))
 	}
 	if r := s.View.Checks.Copy; r != nil && r.Broken {
 		out = append(out, attention("The present can't be restored from the second bucket: "+damageIn(r),

@@ -21,7 +21,7 @@ func electorFinding(s *Observation) (f Finding, ok bool) {
 	)
 	e := s.View.Elector
 	switch silent := s.Leadership.Sub(s.Renewed); {
-	case s.Leadership.IsZero(), held(s.View) != nil: // no elector can renew its lock without object storage
+	case s.Leadership.IsZero(), blockedOnStorage(s.View) != nil: // no elector can renew its lock without object storage
 	case e == nil:
 		return attention("No elector leads"+effect, next), true
 	case silent >= Lapsed && s.Trouble == nil:
@@ -52,7 +52,7 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 	case n.State == nil && n.Error == "", s.cutOff(n): // the Primary's state is unknown
 		return f, false
 	case n.State == nil:
-		return electionFinding(s, fmt.Sprintf("The Primary, %s, %s", n.NodeID, silence(n))).blames(OnNetwork, n.NodeID), true
+		return electionFinding(s, fmt.Sprintf("The Primary, %s, %s", n.NodeID, noAnswerClause(n))).blames(OnNetwork, n.NodeID), true
 	case n.State.PrimaryState == "active":
 		return f, false
 	case n.State.PrimaryState == "starting":
@@ -91,12 +91,12 @@ func electionFinding(s *Observation, what string) Finding {
 	case len(accessFindings(s)) > 0:
 		return trouble(what, "An election needs nodes that can read the bucket: see to that first.")
 	case s.TooFewVoters() && d.Local != nil:
-		return withLossCure(s, loneDiskFinding(s, what))
+		return withLossCommand(s, loneDiskFinding(s, what))
 	case s.TooFewVoters():
-		return withLossCure(s, trouble(
+		return withLossCommand(s, trouble(
 			fmt.Sprintf("%s An election needs %d of the %d voters, and %d %s fit. Missing: %s.", what, d.Promises, len(d.Voters), fit, text.IsAre(fit), strings.Join(missing, ", ")),
 			"Bring these nodes back with their disks, and nothing is lost."))
-	case s.Trouble != nil, held(s.View) != nil:
+	case s.Trouble != nil, blockedOnStorage(s.View) != nil:
 		return trouble(what, "An election needs object storage: see to that first.")
 	case noElector:
 		return trouble(what, "An election needs an elector: start one. With --bucket, every node has one.")
@@ -107,11 +107,11 @@ func electionFinding(s *Observation, what string) Finding {
 }
 
 // withLossCommand adds the command that accepts the loss of the missing voters, unless cluster recover would refuse it.
-func withLossCure(s *Observation, f Finding) Finding {
+func withLossCommand(s *Observation, f Finding) Finding {
 	v := s.View
 	if v.Cluster == nil || !v.Asked {
 		f.Next += " If a disk is gone for good, see what is at risk."
-		return f.curedBy(s.recoverWith(), "")
+		return f.withFix(s.recoverWith(), "")
 	}
 	d := Decide(v.Cluster.Durability, clusterview.Answers(v.Answers))
 	if d.Verdict != Needed || s.Unheard() != nil {
@@ -123,7 +123,7 @@ func withLossCure(s *Observation, f Finding) Finding {
 		risk += fmt.Sprintf(" Everything up to revision %d is kept.", held)
 	}
 	f.Next += " Give up only disks that are gone for good, and whose machines are off."
-	return f.curedBy(s.recoverWith("--accept-data-loss"), risk)
+	return f.withFix(s.recoverWith("--accept-data-loss"), risk)
 }
 
 // loneDiskFinding handles a missing node that acknowledged writes from its own disk only. No Primary can be elected
@@ -188,7 +188,7 @@ func ElectorName(e *clusterview.Leader) string {
 	return strings.TrimPrefix(id, "elector-")
 }
 
-// NodeCondition of a node, in a word.
+// NodeCondition summarizes a node's condition in a few words.
 func NodeCondition(n *clusterview.Node) string {
 	switch {
 	case !n.Registered:

@@ -26,16 +26,16 @@ func encryptionFindings(s *Observation) (out []Finding) {
 	}
 	if e.Plain == nil && !e.PlainRetired {
 		out = append(out, note("The last plain object is gone.", "Retire plain objects, so that a forged one is refused at any revision.").
-			curedBy(s.Target.Netsyctl("encryption", "retire", "plain"), ""))
+			withFix(s.Target.Netsyctl("encryption", "retire", "plain"), ""))
 	}
 	if e.Key(keyring.KeyActive).Exposed && e.Key(keyring.KeyNext) == nil {
 		out = append(out, attention("A master key was retired, and could read the data key that is still in use.", "Change to a new data key.").
-			curedBy(s.Target.Netsyctl("encryption", "rotate"), ""))
+			withFix(s.Target.Netsyctl("encryption", "rotate"), ""))
 	}
 	for _, k := range e.DataKeys {
 		if k.State == keyring.KeyOld && k.NeededBy == nil && len(e.Waiting) == 0 {
 			out = append(out, note(fmt.Sprintf("No object needs data key %s any more.", k.ID), "Retire it.").
-				curedBy(s.Target.Netsyctl("encryption", "retire", fmt.Sprint(k.ID)), ""))
+				withFix(s.Target.Netsyctl("encryption", "retire", fmt.Sprint(k.ID)), ""))
 		}
 	}
 	return out

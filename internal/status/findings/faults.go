@@ -36,7 +36,7 @@ func faultFindings(s *Observation) (out []Finding) {
 				out = append(out, s.troubleIfDown(attention(sentence(what), p.shared).blames(p.resource, nodes...)))
 				break
 			}
-			if h := held(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID { // otherwise writeFindings reports it
+			if h := blockedOnStorage(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID { // otherwise writeFindings reports it
 				out = append(out, s.troubleIfDown(faultFinding(n.NodeID, n.State.Fault, p.one)))
 			}
 		}

@@ -59,7 +59,7 @@ func attention(what, next string) Finding { return Finding{Level: Attention, Wha
 func note(what, next string) Finding      { return Finding{Level: Note, What: what, Next: next} }
 
 // withFix sets the command that fixes the problem, and the data at risk.
-func (f Finding) curedBy(command, risk string) Finding {
+func (f Finding) withFix(command, risk string) Finding {
 	f.Command, f.Risk = command, risk
 	return f
 }
@@ -87,7 +87,7 @@ const (
 	// replication.chunk_buffer.threshold_age_minutes to 1.
 	FlushedBy = 3 * time.Minute
 	// maxLag is the largest replica lag, in revisions, that is considered transient.
-	behind = 1000
+	maxLag = 1000
 	// longLog is the number of revisions after the newest snapshot that triggers a warning, because a new node has to
 	// replay them all. It is ten times the default snapshot.threshold_records.
 	longLog = 100_000
@@ -113,7 +113,7 @@ var checks = []struct {
 	// effects would mislead the reader.
 	root bool
 }{
-	{homeFindings, OnBucket, true},
+	{inactiveBucketFindings, OnBucket, true},
 	{strayFindings, OnBucket, true},
 	{historyFindings, OnBucket, true},
 	{diskFindings, OnBucket, true},

@@ -49,7 +49,7 @@ func TestLossIsAdvisedOnlyForDeadVoters(t *testing.T) {
 			case dead:
 				n.Answer, n.Err = nil, errors.New("connection refused")
 			case unheard:
-				n.Answer, n.Err = nil, clusterview.ErrLives
+				n.Answer, n.Err = nil, clusterview.ErrCertificateRejected
 			case ill:
 				n.Answer.Health = peerpb.Health_HEALTH_DEGRADED
 			}

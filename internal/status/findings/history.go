@@ -47,11 +47,11 @@ func historyFindings(s *Observation) []Finding {
 		missing := strings.Join(plan.Missing, ", ")
 		f.Next = fmt.Sprintf("Keep the nodes running. Start %s with the old data, and look again after 30 s. "+
 			"Only if that data is gone for good, rebuild the bucket without it.", missing)
-		f = f.curedBy(s.recoverWith("--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", plan.Source.Answer.Tail.Revision, missing))
+		f = f.withFix(s.recoverWith("--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", plan.Source.Answer.Tail.Revision, missing))
 	case mismatch.Kind == registry.MismatchShort:
 		f.Next = "Keep all nodes running: the next Primary uploads what is missing."
 	default:
-		f = f.curedBy(s.recoverWith("--from-nodes"), "Nothing: all members answer.")
+		f = f.withFix(s.recoverWith("--from-nodes"), "Nothing: all members answer.")
 	}
 	return []Finding{f}
 }
@@ -83,7 +83,7 @@ func otherHistoryFindings(s *Observation) []Finding {
 	who, log := strings.Join(names, ", "), s.View.ObjectLog
 	f := trouble(fmt.Sprintf(wasRestored, who), "To go on with the bucket's history, stop each such node, move its data directory away, and start it again.")
 	if s.View.Origin == 0 {
-		f = trouble(fmt.Sprintf(beganAnew, who), rescueNext).curedBy(s.rescue("--from-node", best.Registered.PeerAddress()), rescueRisk)
+		f = trouble(fmt.Sprintf(beganAnew, who), rescueNext).withFix(s.rescue("--from-node", best.Registered.PeerAddress()), rescueRisk)
 	}
 	// A stale disk is not Trouble while the cluster is serving, unless the cluster started empty and has fewer
 	// revisions than the disk.
@@ -114,12 +114,12 @@ func diskFindings(s *Observation) []Finding {
 		return []Finding{trouble(sentence(capital(mismatch.Kind.Cause())+": "+mismatch.Detail),
 			"Start all nodes with their data directories, and look again: together they lose nothing. "+
 				"If only this disk is left, copy it into an unused prefix, and start nodes there with empty data directories.").
-			curedBy(rescue, "Writes that this disk had not received.")}
+			withFix(rescue, "Writes that this disk had not received.")}
 	case !s.Filled && c.Origin == 0:
-		return []Finding{trouble(fmt.Sprintf(beganAnew, d.Dir), rescueNext).curedBy(rescue, rescueRisk)}
+		return []Finding{trouble(fmt.Sprintf(beganAnew, d.Dir), rescueNext).withFix(rescue, rescueRisk)}
 	}
 	return []Finding{trouble(fmt.Sprintf(wasRestored, d.Dir), "If the bucket is the right one, move the directory away, and start the node again.").
-		curedBy(text.Command("mv", d.Dir, d.Dir+s.Now.UTC().Format(".2006-01-02-150405")), "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
+		withFix(text.Command("mv", d.Dir, d.Dir+s.Now.UTC().Format(".2006-01-02-150405")), "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
 }
 
 // rescue returns the command that copies a disk into a sibling of the cluster's prefix. A cluster at the root of its

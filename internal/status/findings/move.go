@@ -11,7 +11,7 @@ import (
 )
 
 // inactiveBucketFindings reports a bucket in which no cluster may run, because it is retired or is a copy.
-func homeFindings(s *Observation) []Finding {
+func inactiveBucketFindings(s *Observation) []Finding {
 	retired, _ := errors.AsType[*registry.RetiredError](s.Trouble)
 	switch {
 	case retired != nil:
@@ -21,17 +21,17 @@ func homeFindings(s *Observation) []Finding {
 		}
 		return []Finding{trouble(fmt.Sprintf("This bucket is retired: the cluster has moved to %s.", to),
 			"Name the new bucket in `--bucket`, or under `storage` in the cluster file. If the move was interrupted, finish it first.").
-			curedBy(s.moveTo(to), "Nothing.")}
+			withFix(s.moveTo(to), "Nothing.")}
 	case s.Copy == nil:
 		return nil
 	case s.Copy.Moving:
 		return []Finding{trouble(fmt.Sprintf("A move from %s to this bucket was prepared or interrupted, so no cluster can run here yet.", s.Copy.Source),
 			"Finish the move, which retires the old bucket. Restore from this copy only if the old bucket is lost.").
-			curedBy(inBucket(s.Target, urlOf(s.Copy.Source)).Netsyctl("cluster", "move", "--into", s.URL), "Nothing.")}
+			withFix(inBucket(s.Target, urlOf(s.Copy.Source)).Netsyctl("cluster", "move", "--into", s.URL), "Nothing.")}
 	}
 	return []Finding{trouble(fmt.Sprintf("%s holds a copy of %s, and no cluster.", s.View.Store, s.Copy.Source),
 		"If that bucket and all disks are lost, restore the copy into it or into another empty bucket, and start nodes there.").
-		curedBy(s.Target.Netsyctl("restore", "--into", urlOf(s.Copy.Source)), "Writes that had not been copied, normally those of the last minute.")}
+		withFix(s.Target.Netsyctl("restore", "--into", urlOf(s.Copy.Source)), "Writes that had not been copied, normally those of the last minute.")}
 }
 
 // moveTo returns the command that finishes a move to the named store.

@@ -83,7 +83,7 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	case !n.Registered, st == nil && n.Error == "": // unregistered, or not queried yet
 		return f, false
 	case st == nil:
-		return attention(n.NodeID+" "+silence(n), "See whether `netsy-node` runs there, and look at its log."), true
+		return attention(n.NodeID+" "+noAnswerClause(n), "See whether `netsy-node` runs there, and look at its log."), true
 	case st.Leaving:
 		return note(n.NodeID+" is stopping on purpose.", ""), true
 	case st.Health == "loading":
@@ -104,14 +104,14 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 			"Write again what you need of them: see docs/guides/something-is-lost.md#records-that-were-set-aside."), true
 	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "Its log has more, and the elector's."), true
-	case st.Lag > behind && !n.Primary:
+	case st.Lag > maxLag && !n.Primary:
 		return attention(fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, text.Grouped(st.Lag)), "If that grows, look at its disk and its network."), true
 	}
 	return f, false
 }
 
 // noAnswerClause returns the closing clause of a sentence about a node that didn't respond.
-func silence(n *clusterview.Node) string {
+func noAnswerClause(n *clusterview.Node) string {
 	if n.Error == clusterview.NoAnswer {
 		return "doesn't answer this process."
 	}

@@ -76,7 +76,7 @@ func (s *Observation) anyNode(match func(*clusterview.Node) bool) bool {
 // not be declared lost.
 func (s *Observation) Unheard() *clusterview.Asked {
 	for i, n := range s.View.Answers {
-		if n.Err != nil && (errors.Is(n.Err, clusterview.ErrLives) || identity.SaysExpired(n.Err.Error())) {
+		if n.Err != nil && (errors.Is(n.Err, clusterview.ErrCertificateRejected) || identity.SaysExpired(n.Err.Error())) {
 			return &s.View.Answers[i]
 		}
 	}

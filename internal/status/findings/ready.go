@@ -45,10 +45,10 @@ type Readiness struct {
 	Code   Code
 	Reason string // human-readable; empty if OK
 
-	Warning Condition // of what doesn't keep it from answering; the zero value: nothing
+	Warning Condition // a problem that doesn't prevent serving; zero if there is none
 }
 
-// Condition is a code with its reason.
+// Condition is a code with a human-readable reason.
 type Condition struct {
 	Code   Code   `json:"code"`
 	Reason string `json:"reason"`

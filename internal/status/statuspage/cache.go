@@ -21,7 +21,7 @@ type cache[T any] struct {
 }
 
 // get returns the cached value, after waiting until it is fresh or ctx is done.
-func (c *cache[T]) look(ctx context.Context) T {
+func (c *cache[T]) get(ctx context.Context) T {
 	if reading := c.begin(); reading != nil {
 		select {
 		case <-reading:

@@ -34,7 +34,7 @@ func TestCache(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
 			before := time.Now()
-			if got := c.look(ctx); got != n || time.Since(before) != d {
+			if got := c.get(ctx); got != n || time.Since(before) != d {
 				t.Errorf("%s (after %s): %d after %s, not %d after %s", what, before.Sub(begin), got, time.Since(before), n, d)
 			}
 		}
@@ -79,12 +79,12 @@ func TestCacheEnds(t *testing.T) {
 		now, cancel := context.WithCancel(t.Context())
 		cancel()
 		for range 3 {
-			c.look(now)
+			c.get(now)
 			time.Sleep(time.Hour)
 		}
 		end()
 		for range 3 {
-			c.look(t.Context())
+			c.get(t.Context())
 			if begun != 1 || ended != 1 {
 				t.Errorf("%d reads, of which %d have ended", begun, ended)
 			}

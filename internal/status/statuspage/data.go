@@ -22,13 +22,13 @@ type pageData struct {
 }
 
 // collect waits up to viewerTimeout for stale data to be refreshed, and returns the data available by then.
-func (p *Page) look(ctx context.Context) pageData {
+func (p *Page) collect(ctx context.Context) pageData {
 	ctx, cancel := context.WithTimeout(ctx, viewerTimeout)
 	defer cancel()
 	half, cancel := context.WithTimeout(ctx, viewerTimeout/2)
 	defer cancel()
-	p.bucket.look(half) // read the bucket first, because it lists the nodes to query
-	a := p.answers.look(ctx)
+	p.bucket.get(half) // read the bucket first, because it lists the nodes to query
+	a := p.answers.get(ctx)
 	if time.Since(a.at) > findings.MaxAnswerAge { // cached for an earlier viewer; the nodes may have died since
 		a.asked = nil
 	}

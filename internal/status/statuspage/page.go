@@ -79,8 +79,8 @@ func New(o Options) *Page {
 // Close cancels any reads in progress and waits for them. Handlers continue to serve cached data.
 func (p *Page) Close() {
 	p.cancel()
-	p.bucket.look(context.Background()) // waits for the read in progress
-	p.answers.look(context.Background())
+	p.bucket.get(context.Background()) // waits for the read in progress
+	p.answers.get(context.Background())
 }
 
 // Handler serves the page at /status and its JSON form at /status.json, and redirects / to the page. It passes all
@@ -100,7 +100,7 @@ func (p *Page) Handler(rest http.Handler) http.Handler {
 // guard sets the security headers, allows only GET and HEAD, and limits concurrent requests.
 func (p *Page) guard(next http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		for k, v := range protection {
+		for k, v := range securityHeaders {
 			w.Header().Set(k, v)
 		}
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -124,7 +124,7 @@ func (p *Page) guard(next http.HandlerFunc) http.Handler {
 
 // serveHTML serves the whole page or, with ?fragment, only the parts that an open page refreshes.
 func (p *Page) serveHTML(w http.ResponseWriter, r *http.Request) {
-	s := p.look(r.Context())
+	s := p.collect(r.Context())
 	name := "page"
 	if r.URL.Query().Has("fragment") {
 		name = "fragment"
@@ -160,7 +160,7 @@ type about struct {
 }
 
 func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
-	s := p.look(r.Context())
+	s := p.collect(r.Context())
 	report := s.Report()
 	d := document{s.View, report.Verdict, report.Summary, about{
 		Process: p.o.Role + " " + p.o.Name, At: s.Now.UTC(), NodesAsked: moment(s.Asked), LeadershipRead: moment(s.Leadership),

@@ -22,7 +22,7 @@ const (
 	// snapshot. They cost another 12 requests per minute.
 	listEvery = time.Minute
 	// restoreWindowEvery applies to the restore window, which costs up to 20 requests and changes slowly.
-	reachEvery = 5 * time.Minute
+	restoreWindowEvery = 5 * time.Minute
 )
 
 const (
@@ -116,11 +116,11 @@ func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucket
 		b.seen.Encryption = time.Now() // the rest of the page is still valid
 	}
 	keep(*b)
-	every := reachEvery
+	every := restoreWindowEvery
 	if b.parts.Reach != nil && b.parts.Reach.Oldest == nil { // a new cluster is about to write its first chunk
 		every = 0
 	}
-	if part(ctx, &b.parts.Reach, &b.seen.Reach, every, r.RestoreWindow) != nil { // a damaged chunk, say: the rest of the page stands
+	if part(ctx, &b.parts.Reach, &b.seen.Reach, every, r.RestoreWindow) != nil { // for example a damaged chunk; the rest of the page is still valid
 		b.parts.Reach, b.seen.Reach = nil, time.Now()
 	}
 	return nil

@@ -80,7 +80,7 @@ func copyFact(s *pageData) fact {
 }
 
 // publicRestoreWindow redacts pin names, which users choose.
-func publicReach(v *clusterview.View) {
+func publicRestoreWindow(v *clusterview.View) {
 	if v.Reach == nil {
 		return
 	}

@@ -25,7 +25,7 @@ var unnamed = text.FixedFlags("--bucket", "BUCKET")
 func public(v *clusterview.View) {
 	v.Store, _, _ = strings.Cut(v.Store, ":") // the provider
 	publicBackup(v)
-	publicReach(v)
+	publicRestoreWindow(v)
 	v.Checks = clusterview.Checks{Bucket: publicCheck(v.Checks.Bucket), Copy: publicCheck(v.Checks.Copy)}
 	publicEncryption(v)
 	v.Elector, v.Compactor = nameOnly(v.Elector), nameOnly(v.Compactor)

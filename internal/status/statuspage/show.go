@@ -291,7 +291,7 @@ func compactorFact(s *pageData) fact {
 }
 
 // conditionStyles maps node conditions to a symbol and CSS class. Other conditions are styled as trouble.
-var looks = map[string]struct{ sign, class string }{
+var conditionStyles = map[string]struct{ sign, class string }{
 	"healthy": {"✓", "ok"}, "loading": {"…", "note"}, "degraded": {"!", "attention"}, "not ready": {"!", "attention"},
 	"impaired": {"!", "attention"}, "not asked yet": {"?", "note"},
 }
@@ -317,7 +317,7 @@ func row(s *pageData, n *clusterview.Node) nodeRow {
 	if findings.LostDisk(s.View, n) {
 		r.Note = "its earlier data directory"
 	}
-	if l, ok := looks[r.Condition]; ok {
+	if l, ok := conditionStyles[r.Condition]; ok {
 		r.Sign, r.Class = l.sign, l.class
 	}
 	if st := n.State; st != nil {

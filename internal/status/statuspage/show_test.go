@@ -361,7 +361,7 @@ func TestEscaping(t *testing.T) {
 			}
 			// The content security policy must allow the page's own script and style.
 			if n.Data == "script" || n.Data == "style" {
-				if !strings.Contains(protection["Content-Security-Policy"], "'"+hash(n.FirstChild.Data)+"'") {
+				if !strings.Contains(securityHeaders["Content-Security-Policy"], "'"+hash(n.FirstChild.Data)+"'") {
 					t.Errorf("%s: the policy forbids the page's own %s", name, n.Data)
 				}
 			}

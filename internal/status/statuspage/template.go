@@ -31,7 +31,7 @@ func embedded(name string) string {
 
 // securityHeaders are set on every response. The policy allows the page's inline style and script by hash, and forbids
 // other resources and framing.
-var protection = map[string]string{
+var securityHeaders = map[string]string{
 	"Content-Security-Policy": fmt.Sprintf("default-src 'none'; style-src '%s'; script-src '%s'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
 		hash(style), hash(script)),
 	"X-Content-Type-Options":       "nosniff",

@@ -18,7 +18,7 @@ import (
 // It returns an error if cluster.json can't be read, or if it is missing (registry.ErrNotFound) and no node reports a
 // history mismatch. Other failures are listed in View.Problems, except that an unreachable node is reported in its
 // Node.Error.
-func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) (*View, error) {
+func Collect(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) (*View, error) {
 	r := NewReader(st, clusterID)
 	var p Parts
 	var err error
@@ -42,7 +42,7 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 	wrong = append(wrong, problems(err, nil)...)
 	p.Snapshots, err = r.Snapshots(ctx)
 	wrong = append(wrong, problems(err, nil)...)
-	p.Reach, _ = r.RestoreWindow(ctx) // it fails for the same reasons as the parts above
+	p.Reach, _ = r.RestoreWindow(ctx) // any failure has the same cause as one reported above
 	p.Backup, err = r.Backup(ctx)
 	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...) // an older IAM policy may deny access to this key
 	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // without encryption, an older IAM policy may deny access to this key
@@ -55,10 +55,10 @@ func Look(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) 
 		p.Strays = r.Strays(ctx)
 	}
 	v := p.View(clusterID, st.String())
-	if v.Mismatch == nil && objectionTo(&p.Leadership.Cluster, p.Asked) != nil {
+	if v.Mismatch == nil && unreportedMismatch(&p.Leadership.Cluster, p.Asked) != nil {
 		// The nodes were queried after cluster.json was read, so they may legitimately have seen a later version.
 		if c, err := r.reg.Cluster(ctx); err == nil {
-			v.Mismatch = objectionTo(&c, p.Asked)
+			v.Mismatch = unreportedMismatch(&c, p.Asked)
 		}
 	}
 	v.Problems = append(v.Problems, wrong...)
@@ -80,7 +80,7 @@ func mismatchOf(asked []Asked) (gravest *registry.MismatchError) {
 
 // unreportedMismatch returns a mismatch between c and a node's history, or nil. It covers nodes that haven't noticed
 // the mismatch yet, or whose version doesn't check for one.
-func objectionTo(c *registry.Cluster, asked []Asked) *registry.MismatchError {
+func unreportedMismatch(c *registry.Cluster, asked []Asked) *registry.MismatchError {
 	mark := c.ClusterVersion()
 	for _, a := range asked {
 		if a.Answer != nil {
@@ -156,7 +156,7 @@ func PrimaryStateName(s peerpb.PrimaryState) string {
 }
 
 // computeDerived fills in the fields that are derived from the rest of the view.
-func (v *View) measure() {
+func (v *View) computeDerived() {
 	var log, committed record.Revision
 	if v.ObjectLog != nil {
 		log, committed = v.ObjectLog.Revision, v.ObjectLog.Revision

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// RestoreWindow is how far back a cluster can be restored.
+// RestoreWindow describes the points in time to which a cluster can be restored.
 type RestoreWindow struct {
 	Oldest    *Moment  `json:"oldest"`           // the oldest of the moments below; nil if there is no history yet
 	Since     *Moment  `json:"any_moment_since"` // start of the continuous history; nil if there is no history yet
@@ -40,7 +40,7 @@ type Pin struct {
 	Expires time.Time `json:"expires_at"` // by the store's clock
 }
 
-// RestoreWindow costs up to four listings, and up to 2 x log2(snapshots) + 2 small reads. It comes after Leadership.
+// RestoreWindow reads the restore window, with up to four listings and 2*log2(snapshots) + 2 small reads. Call Leadership first.
 func (r *Reader) RestoreWindow(ctx context.Context) (*RestoreWindow, error) {
 	snapshots, err := bucket.DatedSnapshots(ctx, r.store)
 	if err != nil {

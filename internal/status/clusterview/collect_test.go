@@ -17,7 +17,7 @@ import (
 
 func TestLookAtBucket(t *testing.T) {
 	b := buckettest.Long(t)
-	v, err := Look(t.Context(), b.Store, "demo", nil)
+	v, err := Collect(t.Context(), b.Store, "demo", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,11 +25,11 @@ func TestLookAtBucket(t *testing.T) {
 		v.Unflushed != nil || len(v.Nodes) != 1 || !v.Nodes[0].Voter || v.Nodes[0].MemberID != 7 || len(v.Problems) != 0 || v.CompactionRevision != 10 {
 		t.Errorf("%+v", v)
 	}
-	if _, err := Look(t.Context(), b.Store, "other", nil); err == nil {
+	if _, err := Collect(t.Context(), b.Store, "other", nil); err == nil {
 		t.Error("another cluster's bucket is shown")
 	}
 	b.Remove("cluster.json")
-	if _, err := Look(t.Context(), b.Store, "demo", nil); !errors.Is(err, registry.ErrNotFound) {
+	if _, err := Collect(t.Context(), b.Store, "demo", nil); !errors.Is(err, registry.ErrNotFound) {
 		t.Error(err)
 	}
 }
@@ -44,7 +44,7 @@ func TestLookMeasures(t *testing.T) {
 	for _, c := range []struct{ tail, committed, lag, unflushed int64 }{
 		{20, 20, 0, 3}, {17, 17, 0, 0}, {22, 20, 0, 3}, {16, 15, 1, 0}, {18, 20, 2, 3},
 	} {
-		v, err := Look(t.Context(), b.Store, "demo", answer(c.tail, c.committed))
+		v, err := Collect(t.Context(), b.Store, "demo", answer(c.tail, c.committed))
 		if err != nil || v.Nodes[0].State.Lag != c.lag || *v.Unflushed != c.unflushed {
 			t.Errorf("%+v: lag %d, unflushed %d, %v", c, v.Nodes[0].State.Lag, *v.Unflushed, err)
 		}
@@ -62,12 +62,12 @@ func TestLookAtLog(t *testing.T) {
 		}
 		return next(ctx, r)
 	})
-	v, err := Look(t.Context(), st, "demo", nil)
+	v, err := Collect(t.Context(), st, "demo", nil)
 	if err != nil || v.ObjectLog == nil || v.ObjectLog.Revision != 17 || freed != 0 {
 		t.Errorf("%v, %+v", err, v)
 	}
 	b.Put(objectlog.ChunkKey(16), []byte("x"))
-	v, err = Look(t.Context(), b.Store, "demo", nil)
+	v, err = Collect(t.Context(), b.Store, "demo", nil)
 	if err != nil || v.ObjectLog != nil || v.ObjectLog.String() != "unknown" || len(v.Problems) != 1 || v.Snapshot == nil || v.Unflushed != nil {
 		t.Errorf("%v, %+v", err, v)
 	}
@@ -76,7 +76,7 @@ func TestLookAtLog(t *testing.T) {
 // The backlog that the Primary reports takes precedence over the one derived from its committed revision.
 func TestLookAtUnflushed(t *testing.T) {
 	b := buckettest.Long(t)
-	v, err := Look(t.Context(), b.Store, "demo", func(_ context.Context, n registry.Node) (*peerpb.NodeState, error) {
+	v, err := Collect(t.Context(), b.Store, "demo", func(_ context.Context, n registry.Node) (*peerpb.NodeState, error) {
 		return &peerpb.NodeState{NodeId: n.NodeID, Incarnation: n.Incarnation, Tail: &peerpb.Pos{Epoch: 4, Revision: 25}, CommittedRevision: 20,
 			Unflushed: &peerpb.Unflushed{Revisions: 7, Bytes: 700, OldestAgeNanos: 1500e6}}, nil
 	})
@@ -108,7 +108,7 @@ func TestLookAtSleeper(t *testing.T) {
 		if !c.elector {
 			b.Remove(bucket.ElectorLockKey)
 		}
-		v, err := Look(t.Context(), b.Store, "demo", c.ask)
+		v, err := Collect(t.Context(), b.Store, "demo", c.ask)
 		if err != nil {
 			t.Fatal(err)
 		}
