@@ -22,42 +22,42 @@ import (
 )
 
 const description = `A compactor needs nothing but the bucket (--bucket, or the cluster file's), and some local
-disk for the snapshot in the making. It can be killed at any time.
+disk for the snapshot being built. It can be killed at any time.
 
    netsy-compactor --bucket s3://my-bucket/prod                     # no cluster file
    NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor            # a service
    NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor --once     # for timers and CronJobs
-   NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor --dry-run  # look, change nothing
+   NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor --dry-run  # only print the plan
 
 Each pass writes a snapshot if one of the thresholds in the cluster file's section
-"snapshot" is passed, and frees what two sound snapshots supersede and no restore within
+"snapshot" is reached, and frees objects that two intact snapshots supersede and no restore within
 snapshot.restore_window needs. It also deletes expired pins. A service makes a pass each
 --interval; it remembers which snapshots it has read, so it reads each one once. With
---once that memory is lost: two snapshots may be read whole in each pass that has
+--once that memory is lost: two snapshots may be read in full in each pass that has
 something to free.
 
 With --backup-bucket, or backup.bucket in the cluster file, it also keeps a copy in that
 second bucket. With --backup-only it does nothing else, and only reads the first.
 
-Exit status of --once and --dry-run: 0 if the pass was made, also if there was nothing
-to do or another compactor has or took the lock; 1 after any failure, also if work
-could go on around it, such as around a corrupt snapshot. A service: 0 after SIGTERM
-or Ctrl-C, 1 after a failure that waiting can't mend. In any case 78 if a setting or the
+Exit status of --once and --dry-run: 0 if the pass completed, even if there was nothing
+to do or another compactor has or took the lock; 1 after any failure, even one that the
+pass worked around, such as a corrupt snapshot. A service: 0 after SIGTERM
+or Ctrl-C, 1 after a permanent failure. In any case 78 if a setting or the
 cluster file is wrong.`
 
 func main() {
 	os.Exit(daemon.Main(daemon.Program{
 		Settings:    config.CompactorProgram,
-		Usage:       "turn the object log into snapshots and free what they supersede",
+		Usage:       "turn the object log into snapshots and free superseded objects",
 		Description: description,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "once", Usage: "make one pass and exit"},
 			&cli.DurationFlag{Name: "interval", EnvVars: []string{"NETSY_COMPACTOR_INTERVAL"}, Value: compactor.DefaultInterval, Usage: "time between the passes of a service"},
 			&cli.BoolFlag{Name: "backup-only", EnvVars: []string{"NETSY_BACKUP_ONLY"}, Usage: "only keep the copy in the second bucket; the cluster's bucket is only read"},
-			&cli.BoolFlag{Name: "backup-report", EnvVars: []string{"NETSY_BACKUP_REPORT"}, Usage: "with --backup-only: do write backup.json there, from which status shows the lag"},
+			&cli.BoolFlag{Name: "backup-report", EnvVars: []string{"NETSY_BACKUP_REPORT"}, Usage: "with --backup-only: still write backup.json to the cluster's bucket, so that status can show the lag"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "print what a pass would do, and change nothing"},
-			flags.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "of --once and --dry-run: table or json"}),
-			&cli.StringFlag{Name: "dir", EnvVars: []string{"NETSY_COMPACTOR_DIR"}, Usage: "directory for the snapshot in the making (default: the system's for temporary files)"},
+			flags.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "output format of --once and --dry-run: table or json"}),
+			&cli.StringFlag{Name: "dir", EnvVars: []string{"NETSY_COMPACTOR_DIR"}, Usage: "directory for the snapshot being built (default: the system's temporary directory)"},
 		},
 		Run: run,
 	}))
@@ -102,7 +102,7 @@ func run(c *cli.Context, o server.Options) error {
 func check(c *cli.Context) error {
 	switch out := c.String("output"); {
 	case c.Duration("interval") < time.Second:
-		return fmt.Errorf("--interval must be at least 1s (got %v): each pass asks object storage", c.Duration("interval"))
+		return fmt.Errorf("--interval must be at least 1s (got %v): each pass sends requests to object storage", c.Duration("interval"))
 	case c.Bool("backup-only") && c.Bool("dry-run"):
 		return errors.New("--backup-only has no --dry-run: netsyctl status --backup-bucket shows what the copy lacks")
 	case out != "table" && out != "json":
@@ -134,7 +134,7 @@ func printPlan(out io.Writer, p compactor.Plan) error {
 		fmt.Fprintf(w, "write\tno snapshot: no threshold is reached\n")
 	}
 	if len(p.Prove) > 0 {
-		fmt.Fprintf(w, "read first\tsnapshots %v: nothing is freed unless they are sound\n", p.Prove)
+		fmt.Fprintf(w, "read first\tsnapshots %v: nothing is freed unless they are intact\n", p.Prove)
 	}
 	fmt.Fprintf(w, "free\t%d objects, judged at %s by the store's clock\n", len(p.Steps), p.Now.UTC().Format(time.RFC3339))
 	if len(p.Steps) > 0 {

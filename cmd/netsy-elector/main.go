@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-const description = `Electors need nothing but the bucket (--bucket, or the cluster file's) and a way to the
-nodes' peer ports. They keep nothing: any of them can be killed at any time.
+const description = `Electors need nothing but the bucket (--bucket, or the cluster file's) and access to the
+nodes' peer ports. They are stateless: any of them can be killed at any time.
 
    netsy-elector --bucket s3://my-bucket/prod
 

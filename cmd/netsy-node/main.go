@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-const description = `With --bucket this is a whole installation: a node, an elector and a compactor, with
+const description = `With --bucket this is a complete installation: a node, an elector and a compactor, with
 etcd's API at http://127.0.0.1:2379. The same command on more machines makes a cluster,
 whose processes find each other, and each other's certificates, in the bucket.
 
@@ -20,7 +20,7 @@ whose processes find each other, and each other's certificates, in the bucket.
    netsy-node --bucket 's3://my-bucket/prod?endpoint=https://s3.example.com'
    netsy-node --bucket ./bucket
 
-With a cluster file and a CA (netsyctl cert --help), each role runs only where it is asked for:
+With a cluster file and a CA (netsyctl cert --help), each role runs only where it is enabled:
 
    NETSY_CONFIG=/etc/netsy/cluster.jsonc NETSY_NODE_ID=node-1 \
    NETSY_TLS_CA=certs/ca.crt NETSY_TLS_CERT=certs/node-1.crt \
@@ -28,7 +28,7 @@ With a cluster file and a CA (netsyctl cert --help), each role runs only where i
 
 Called as etcd, through a link, it takes etcd's flags and variables instead (etcd --help).
 
-It stops on SIGTERM or Ctrl-C, after answering what it has taken. Exit status 0
+It stops on SIGTERM or Ctrl-C, after finishing the requests in progress. Exit status 0
 after such a stop means that its disk may be deleted, and 75 that the cluster may still need it.
 The status is 78 if a setting or the cluster file is wrong, and 1 after any other failure.`
 

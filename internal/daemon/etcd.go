@@ -66,7 +66,7 @@ func runEtcd(ctx context.Context, args []string, stdout io.Writer) error {
 		if n.Ignored {
 			log.Info("this setting of etcd is ignored", "event", logevent.SettingIgnored, "setting", n.Setting, "reason", n.Text)
 		} else {
-			log.Info("this setting of etcd is met in another way", "event", logevent.SettingReplaced, "setting", n.Setting, "how", n.Text)
+			log.Info("this setting of etcd is handled differently", "event", logevent.SettingReplaced, "setting", n.Setting, "how", n.Text)
 		}
 	}
 	manager, err := sdnotify.FromEnvironment()
@@ -77,7 +77,7 @@ func runEtcd(ctx context.Context, args []string, stdout io.Writer) error {
 		})
 	}
 	if err != nil && c.Process.LogFormat == "json" {
-		log.Error("the process can't go on", "event", logevent.ProcessFailed, "error", etcdMessage(err))
+		log.Error("the process can't continue", "event", logevent.ProcessFailed, "error", etcdMessage(err))
 		return &logged{err}
 	}
 	return err

@@ -129,7 +129,7 @@ func (p Program) app(begins func()) *cli.App {
 				err = server.InBucketTerms(err)
 			}
 			if err != nil && proc.LogFormat == "json" {
-				proc.NewLogger(p.Settings.String(), os.Stderr).Error("the process can't go on", "event", logevent.ProcessFailed, "error", err)
+				proc.NewLogger(p.Settings.String(), os.Stderr).Error("the process can't continue", "event", logevent.ProcessFailed, "error", err)
 				return &logged{err}
 			}
 			return err

@@ -77,7 +77,7 @@ func checkSleepSettings(after time.Duration, handed, withElector bool) error {
 	case !handed:
 		return errors.New("NETSY_SLEEP_AFTER is set, but nobody would start this node again: let the service manager listen at the client port (systemctl enable --now netsy-node.socket)")
 	case !withElector:
-		return errors.New("NETSY_SLEEP_AFTER needs the elector inside the node (NETSY_WITH_ELECTOR=true): one of its own would stay up")
+		return errors.New("NETSY_SLEEP_AFTER needs the elector inside the node (NETSY_WITH_ELECTOR=true): a separate elector would keep running")
 	}
 	return nil
 }

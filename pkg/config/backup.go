@@ -10,7 +10,7 @@ import (
 var backupSettings = []setting{
 	{flag: "backup-bucket", env: "NETSY_BACKUP_BUCKET", defText: "backup.bucket of the cluster file", programs: NodeProgram | CompactorProgram,
 		at:  func(p *Process) *string { return &p.BackupBucket },
-		doc: "A second bucket, in which the compactor keeps a copy; on a node, the compactor that runs in it. Written as NETSY_BUCKET is."},
+		doc: "A second bucket, in which this process's compactor keeps a copy. It has the same format as NETSY_BUCKET."},
 }
 
 // ParseSecondBucket is like ParseBucket, for a bucket that will hold a copy of first. It returns an error if the two

@@ -43,8 +43,8 @@ func Flags(program Program) []cli.Flag {
 		flags = append(flags, &cli.StringFlag{Name: s.flag, EnvVars: []string{s.env}, Usage: s.doc, DefaultText: cmp.Or(helpDefaults[s.flag], text)})
 	}
 	return append(flags,
-		&cli.BoolFlag{Name: "validate", Usage: "check the settings, the cluster file and the certificate, say what is wrong with them, and exit"},
-		&cli.BoolFlag{Name: "check", Usage: "validate, and try whether the bucket, this process's ports and the cluster's other processes can be used, and exit"})
+		&cli.BoolFlag{Name: "validate", Usage: "check the settings, the cluster file and the certificate, report any problems, and exit"},
+		&cli.BoolFlag{Name: "check", Usage: "like --validate, but also test the bucket, this process's ports and the connections to the other processes"})
 }
 
 // FromFlags calls Resolve for a command that uses Flags. It also checks for unknown NETSY_ variables.

@@ -31,29 +31,29 @@ var listenerSettings = []setting{
 	listenerSetting("listen-client-http-urls", "", "none", func(l *Listeners) *string { return &l.HTTPURLs },
 		"Client listeners for HTTP only. If there are any, those of NETSY_LISTEN_CLIENT_URLS serve gRPC only."),
 	listenerSetting("advertise-client-urls", "", "from NETSY_LISTEN_CLIENT_URLS", func(l *Listeners) *string { return &l.AdvertiseURLs },
-		"The URLs of this node in the list of members that callers on client listeners get."),
+		"This node's URLs in the member list that client listeners return."),
 	listenerSetting("listen-metrics-urls", "", "none", func(l *Listeners) *string { return &l.MetricsURLs },
 		"Listeners for /metrics, /livez, /readyz and /health, which answer as etcd's do."),
 	listenerSetting("cert-file", "", "no file", func(l *Listeners) *string { return &l.CertFile },
-		"File of the certificate of listeners with https:// or unixs://, from any CA."),
+		"The certificate file for listeners with https:// or unixs://, from any CA."),
 	listenerSetting("key-file", "", "no file", func(l *Listeners) *string { return &l.KeyFile },
-		"File of that certificate's key, not encrypted."),
+		"The unencrypted key file for that certificate."),
 	listenerSwitch("auto-tls", "false", func(l *Listeners) *string { return &l.AutoTLS },
 		"Without NETSY_CERT_FILE, make a self-signed certificate at each start. Clients can't verify it."),
 	listenerSetting("trusted-ca-file", "", "no file", func(l *Listeners) *string { return &l.TrustedCAFile },
-		"File of CAs. If it is given, listeners with TLS admit only clients with a certificate from one of them."),
+		"A file of CA certificates. If it is set, listeners with TLS admit only clients with a certificate from one of them."),
 	listenerSwitch("client-cert-auth", "false", func(l *Listeners) *string { return &l.ClientCertAuth },
 		"While etcd's Auth is on, the common name of a client's certificate is its user name. Needs NETSY_TRUSTED_CA_FILE."),
 	listenerSetting("client-crl-file", "", "no file", func(l *Listeners) *string { return &l.CRLFile },
-		"File of the client certificates that are revoked (a CRL), PEM or DER."),
+		"A revocation list (CRL) for client certificates, in PEM or DER."),
 	listenerSetting("client-cert-allowed-hostname", "", "any name", func(l *Listeners) *string { return &l.AllowedHostnames },
 		"Host names, separated by commas. A client's certificate must be valid for one of them."),
 	listenerSetting("cipher-suites", "", "those of Go", func(l *Listeners) *string { return &l.CipherSuites },
 		"The cipher suites of TLS 1.2 that clients may use, separated by commas; also on NETSY_BIND_CLIENT."),
 	listenerSetting("tls-min-version", "TLS1.2", "", func(l *Listeners) *string { return &l.MinVersion },
-		"The oldest TLS that clients may use, TLS1.2 or TLS1.3; also on NETSY_BIND_CLIENT."),
+		"The minimum TLS version for clients, TLS1.2 or TLS1.3; also on NETSY_BIND_CLIENT."),
 	listenerSetting("tls-max-version", "TLS1.3", "", func(l *Listeners) *string { return &l.MaxVersion },
-		"The latest TLS that listeners speak, TLS1.2 or TLS1.3."),
+		"The maximum TLS version of the listeners, TLS1.2 or TLS1.3."),
 	listenerSwitch("enable-grpc-gateway", "true", func(l *Listeners) *string { return &l.Gateway },
 		"Whether client listeners serve the JSON gateway."),
 	listenerSetting("cors", "", "no origin", func(l *Listeners) *string { return &l.CORS },
@@ -267,7 +267,7 @@ func (r *resolver) checkListeners(bound map[string]string) {
 	l := &r.process.Listeners
 	if urls := l.Exposed(); len(urls) > 0 {
 		r.warn(settingOf(ListenClientFlag).label(), "%s is plain text beyond this machine: the network can read keys, values and "+
-			"passwords, and while etcd's Auth is off, everybody who can connect may do everything", strings.Join(urls, ", "))
+			"passwords, and while etcd's Auth is off, anyone who can connect has full access", strings.Join(urls, ", "))
 	}
 	if len(r.clientEndpoints()) > 0 && r.process.Sleep() > 0 {
 		r.add("sleep-after", "can't be used with client listeners, whose clients would not wake the node: set --%s to none", ListenClientFlag)
@@ -372,7 +372,7 @@ func (r *resolver) checkListenerTLS() {
 	}
 	for _, flag := range []string{"client-cert-auth", "client-crl-file", "client-cert-allowed-hostname"} {
 		if isSet(flag) && l.TrustedCAFile == "" {
-			r.add(flag, "needs --trusted-ca-file, the CAs whose client certificates count")
+			r.add(flag, "needs --trusted-ca-file, the CAs whose client certificates are trusted")
 		}
 	}
 	switch {

@@ -186,7 +186,7 @@ func known(section, name string) bool { return slices.Contains(namesIn(section),
 var credentialForm = regexp.MustCompile(`(?i)secret|password|token|credential|access_?key|service_?account`)
 
 const (
-	credentialsElsewhere     = "credentials don't belong into this file: give them " + byEnvironment
+	credentialsElsewhere     = "credentials don't belong in this file: give them " + byEnvironment
 	credentialsByEnvironment = "give credentials " + byEnvironment
 	byEnvironment            = "to each process by its environment, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or GOOGLE_APPLICATION_CREDENTIALS"
 )

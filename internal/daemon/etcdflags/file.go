@@ -70,7 +70,7 @@ func (t *translator) readFile(path string) (values, error) {
 // parseFile reads the content of a configuration file, which is YAML or JSON.
 func (t *translator) parseFile(path string, content []byte) (values, error) {
 	if len(content) > maxFileSize {
-		return nil, fmt.Errorf("%s has more than %d bytes, so it is no configuration file of etcd", path, maxFileSize)
+		return nil, fmt.Errorf("%s has more than %d bytes, so it is not an etcd configuration file", path, maxFileSize)
 	}
 	var document map[string]any
 	var tree yaml.Node
@@ -107,9 +107,9 @@ func (t *translator) parseFile(path string, content []byte) (values, error) {
 			}
 			given[name] = value{content, source}
 		case content != "false" && securityKey.MatchString(key):
-			t.refuse(source, "is no setting that Netsy knows, and seems to be about security: correct or remove it")
+			t.refuse(source, "is not a setting that Netsy knows, and seems to be about security: correct or remove it")
 		default:
-			t.ignore(source, "It is no setting of etcd.")
+			t.ignore(source, "It is not an etcd setting.")
 		}
 	}
 	return given, nil

@@ -26,7 +26,7 @@ Usage:
   etcd --version
 
 NETSY_BUCKET names the bucket that holds the data: s3://, gs://, azblob:// or a directory. All members of a cluster
-have the same. Without it a directory below --data-dir serves, for one member only. Netsy's other settings are NETSY_
+share it. The default is a directory below --data-dir, which allows only one member. Netsy's other settings are NETSY_
 variables too (see netsy-node --help).
 
 Exit status 0 after SIGTERM or the member's removal, 78 if a setting is wrong, 1 after any other failure.

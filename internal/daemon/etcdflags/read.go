@@ -58,7 +58,7 @@ func (t *translator) read(args []string) error {
 	for _, s := range settings() {
 		v, ok := overridden[s.name]
 		if _, inFile := t.given[s.name]; ok && s.security && !inFile {
-			t.refuse(v.source, "would have no effect beside %s, and is about security: move it into %s", file.source, file.text)
+			t.refuse(v.source, "would have no effect with %s, and is about security: move it into %s", file.source, file.text)
 		} else if ok {
 			t.warn(v.source, "has no effect: as in etcd, %s replaces all flags and variables", file.source)
 		}
@@ -93,7 +93,7 @@ func readFlags(args []string) (values, error) {
 		return nil, ErrHelp
 	case err != nil:
 		if name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -"); unknown {
-			return nil, fmt.Errorf("--%s is no flag of etcd 3.4 to 3.7%s (Netsy's own settings are NETSY_ variables here; see --help)",
+			return nil, fmt.Errorf("--%s is not a flag of etcd 3.4 to 3.7%s (Netsy's own settings are NETSY_ variables here; see --help)",
 				name, text.Hint("--"+name, names))
 		}
 		return nil, fmt.Errorf("%w (see --help)", err)
@@ -140,7 +140,7 @@ func (t *translator) readVariables() values {
 		case name == "ETCD_START_FROM_SNAPSHOT" && on:
 			t.refuse(name, "is for the start script of another image: remove it, and first run netsyctl import etcd")
 		default:
-			t.ignore(name, "It is no setting of etcd.")
+			t.ignore(name, "It is not an etcd setting.")
 		}
 	}
 	return given

@@ -29,7 +29,7 @@ type row struct {
 // The notes that several rows share.
 const (
 	asInEtcd  = "As in etcd."
-	peerTrust = "Peers always use mutual TLS, with keys that they publish in the bucket. So whoever may write to the bucket is a peer, " +
+	peerTrust = "Peers always use mutual TLS, with keys that they publish in the bucket. So any process with write access to the bucket is a peer, " +
 		"and these files are not read."
 )
 
@@ -58,18 +58,18 @@ var table = []row{
 	{names: "client-cert-file client-key-file", security: true, announce: true,
 		note: "The JSON gateway makes no connection of its own, so it needs no certificate: its callers keep their own identity."},
 	{names: "self-signed-cert-validity", security: true, announce: true,
-		note: "A self-signed certificate is never stored: its key ends with the process."},
+		note: "A self-signed certificate is never stored: its key exists only in the process's memory."},
 	{names: "auth-token", security: true, apply: (*translator).authToken,
 		note: "With simple and jwt alike, tokens are signed with the cluster's own secret and are valid on every node. " +
 			"The ttl of jwt counts from a token's last use. Tokens from other issuers are not accepted."},
 	{names: "auth-token-ttl", security: true, apply: (*translator).authTokenTTL,
-		note: "Seconds after its last use at which a token ends, at least 5. By default an hour."},
+		note: "Seconds after its last use at which a token expires, at least 5. By default an hour."},
 	{names: "bcrypt-cost", security: true, apply: (*translator).bcryptCost, note: asInEtcd},
 	{names: "auto-compaction-mode auto-compaction-retention",
 		note: "As in etcd. History is compacted every 5 minutes, or twice in a period if that is more often."},
 	{names: "quota-backend-bytes", apply: (*translator).quota, note: "The quota. With 0, the default, there is none."},
-	{names: "max-request-bytes", apply: (*translator).maxRequestBytes, note: "As in etcd, up to 10 MiB. A higher value counts as that."},
-	{names: "max-txn-ops", apply: (*translator).maxTxnOps, note: "As in etcd, up to 65536. A higher value counts as that."},
+	{names: "max-request-bytes", apply: (*translator).maxRequestBytes, note: "As in etcd, up to 10 MiB. Higher values are capped."},
+	{names: "max-txn-ops", apply: (*translator).maxTxnOps, note: "As in etcd, up to 65536. Higher values are capped."},
 	{names: "watch-progress-notify-interval experimental-watch-progress-notify-interval", apply: (*translator).progressInterval,
 		note: "As in etcd, but by default 5s."},
 	{names: "max-concurrent-streams", apply: (*translator).maxStreams, note: asInEtcd},
@@ -88,7 +88,7 @@ var table = []row{
 		names: "strict-reconfig-check? max-learners experimental-max-learners discovery discovery-srv " +
 			"discovery-srv-name discovery-token discovery-endpoints discovery-fallback discovery-proxy discovery-dial-timeout " +
 			"discovery-request-timeout discovery-keepalive-time discovery-keepalive-timeout"},
-	{treatment: ignored, note: "Netsy has no bbolt database. It frees space by itself, while it serves.",
+	{treatment: ignored, note: "Netsy has no bbolt database. It frees space automatically, without downtime.",
 		names: "backend-batch-interval backend-batch-limit backend-bbolt-freelist-type experimental-backend-bbolt-freelist-type " +
 			"memory-mlock? experimental-memory-mlock? bootstrap-defrag-threshold-megabytes " +
 			"experimental-bootstrap-defrag-threshold-megabytes experimental-stop-grpc-service-on-defrag? compaction-batch-limit " +
@@ -120,8 +120,8 @@ var table = []row{
 		names: "discovery-cert discovery-key discovery-cacert discovery-user discovery-password discovery-insecure-skip-tls-verify?"},
 	{treatment: refused, security: true, harmless: "true", names: "discovery-insecure-transport?", note: noDiscovery},
 	{treatment: refused, harmless: "false", names: "force-new-cluster?",
-		note: "Remove it. If a cluster has lost too many disks, netsyctl cluster recover lets it go on."},
-	{treatment: refused, harmless: "off", names: "proxy", note: "Netsy is no proxy. Run etcd's own grpc-proxy in front of it."},
+		note: "Remove it. If a cluster has lost too many disks, netsyctl cluster recover lets it continue."},
+	{treatment: refused, harmless: "off", names: "proxy", note: "Netsy is not a proxy. Run etcd's own grpc-proxy in front of it."},
 }
 
 const noDiscovery = "No discovery service is called. Remove it: members find each other in the bucket."

@@ -138,7 +138,7 @@ func TestRefusals(t *testing.T) {
 		"--client-cert-auth=":                         "must be true or false",
 		"ETCD_CFG_CLIENT_CERT_AUTH=true":              "write ETCD_CLIENT_CERT_AUTH",
 		"--config-file=name.yaml --client-cert-auth":  "is about security",
-		"--config-file=typo.yaml":                     "client-certs-auth: is no setting",
+		"--config-file=typo.yaml":                     "client-certs-auth: is not a setting",
 		"--config-file=list.yaml":                     "must be YAML",
 	} {
 		_, err := translate(t, line)

@@ -25,15 +25,15 @@ var reasons = []struct {
 	{"network is unreachable", "there is no route to its address", true},
 	{"certificate expired", "its certificate, or the CA's, has expired", false},
 	{"expired certificate", "it refuses this process's certificate, which has expired", false},
-	{"certificate", "its certificate and this process's don't go together", false},
-	{"tls:", "its certificate and this process's don't go together", false},
+	{"certificate", "its certificate and this process's are incompatible", false},
+	{"tls:", "its certificate and this process's are incompatible", false},
 	{"deadline exceeded", "no answer in time", true},
 	{"i/o timeout", "no answer in time", true},
 	{"connection reset", "the connection broke", true},
 	{"EOF", "the connection broke", true},
-	{"authentication handshake", "its certificate and this process's don't go together", false},
+	{"authentication handshake", "its certificate and this process's are incompatible", false},
 	{"Denied", "it refuses this process's certificate", false},
-	{"answers at its address", "another node, or another life of it, answers at its address", false},
+	{"answers at its address", "another node, or another incarnation of it, answers at its address", false},
 }
 
 func reasonIn(text string) (words string, complete bool) {

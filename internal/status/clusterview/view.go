@@ -272,12 +272,12 @@ func (r Rule) String() string {
 		return "unknown"
 	}
 	if r.Local != nil {
-		return fmt.Sprintf("%s: %s acknowledges from its own disk; with that, writes of the last %gs are lost; an election needs it", r.Mode, r.Voters[0].NodeID, r.Local.Window)
+		return fmt.Sprintf("%s: %s acknowledges from its own disk; if that disk fails, writes of the last %gs are lost; an election needs it", r.Mode, r.Voters[0].NodeID, r.Local.Window)
 	}
 	if r.Mode != registry.ModeQuorum {
-		return fmt.Sprintf("%s: what is acknowledged is in the object log; any healthy node can be elected; voters: %d", r.Mode, len(r.Voters))
+		return fmt.Sprintf("%s: acknowledged writes are in the object log; any healthy node can be elected; voters: %d", r.Mode, len(r.Voters))
 	}
-	return fmt.Sprintf("%s: what is acknowledged may be on nodes only; an election needs %d of the %d voters", r.Mode, r.Promises, len(r.Voters))
+	return fmt.Sprintf("%s: acknowledged writes may be on nodes only; an election needs %d of the %d voters", r.Mode, r.Promises, len(r.Voters))
 }
 
 // LogEnd is the end of the object log.

@@ -16,14 +16,14 @@ func backupFindings(s *Observation) (out []Finding) {
 	case b == nil:
 	case b.Error != "":
 		out = append(out, attention(sentence("Copying to the second bucket fails: "+b.Error),
-			"What the copy has stays sound, and copying goes on by itself once the cause is gone. See `backup_failed` in the compactor's log."))
+			"The copy remains intact, and copying resumes automatically once the cause is fixed. See `backup_failed` in the compactor's log."))
 	case b.Lag() > BackupLate:
 		out = append(out, attention(fmt.Sprintf("The copy in the second bucket is %s behind the object log.", text.Age(b.Lag())),
-			"See that a compactor with `backup.bucket` runs. If the copy is no longer wanted, delete `backup.json` from the cluster's bucket."))
+			"Check that a compactor with `backup.bucket` is running. If the copy is no longer wanted, delete `backup.json` from the cluster's bucket."))
 	}
 	if s.View.MovingTo != "" {
 		out = append(out, attention("A move to another bucket has begun: every write waits for object storage.",
-			"If the move is no longer running, finish it, or add `--abort` to give it up.").withFix(s.moveTo(s.View.MovingTo), "Nothing."))
+			"If the move is no longer running, finish it, or add `--abort` to cancel it.").withFix(s.moveTo(s.View.MovingTo), "Nothing."))
 	}
 	return out
 }

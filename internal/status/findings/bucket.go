@@ -16,7 +16,7 @@ import (
 
 func bucketFindings(s *Observation) []Finding {
 	err := s.Trouble
-	next := "Look at this process's log (`status_page_blind`) and at `storage` in the cluster file."
+	next := "Check this process's log (`status_page_blind`) and `storage` in the cluster file."
 	switch {
 	case err == nil:
 		return nil
@@ -29,12 +29,12 @@ func bucketFindings(s *Observation) []Finding {
 				"run the old nodes with their data directories, and rebuild it from them. A cluster with a CA needs `--tls-ca`, `--tls-cert` and `--tls-key` for that.").withFix(s.recoverWith("--from-nodes"), "")}
 	case NotBegun(err):
 		return []Finding{trouble("The cluster hasn't begun: there is no `cluster.json`.",
-			"Start an elector: `netsy-elector`, or `netsy-node --with-elector`. If one runs, its `/readyz` says what holds it up.")}
+			"Start an elector: `netsy-elector`, or `netsy-node --with-elector`. If one is running, its `/readyz` reports why it is blocked.")}
 	case objectlog.Damaged(err):
-		return []Finding{attention("The end of the object log is damaged.", "Check the whole bucket, which names the cure.").
+		return []Finding{attention("The end of the object log is damaged.", "Verify the whole bucket to find the fix.").
 			withFix(s.Target.Netsyctl("bucket", "verify"), "")}
 	case damaged(err):
-		return []Finding{trouble("A document in the bucket can't be understood, or is another cluster's.", next)}
+		return []Finding{trouble("A document in the bucket is malformed, or belongs to another cluster.", next)}
 	case refused(err):
 		return []Finding{trouble("Object storage refuses this process"+dataAgeClause(s)+".", "Check the credentials, permissions and name of the bucket. "+next)}
 	}
@@ -51,7 +51,7 @@ func unwritableFindings(s *Observation) []Finding {
 		return nil
 	}
 	return []Finding{trouble(sentence("The bucket takes no writes: "+objectstore.Message(s.Unwritable)),
-		"Fix that, and keep the nodes and their disks: everything resumes by itself. Until then, a node's status page shows whether it still serves.")}
+		"Fix that, and keep the nodes and their disks: everything resumes automatically. Until then, a node's status page shows whether it still serves.")}
 }
 
 // NotBegun reports whether err means that cluster.json doesn't exist.
@@ -65,21 +65,21 @@ func damaged(err error) bool { return registry.Permanent(err) && !refused(err) }
 
 func dataAgeClause(s *Observation) string {
 	if s.Leadership.IsZero() {
-		return "; nothing of the bucket was read yet"
+		return "; the bucket has not been read yet"
 	}
-	return fmt.Sprintf("; what is shown of the bucket is %s old", text.Age(s.Now.Sub(s.Leadership)))
+	return fmt.Sprintf("; the bucket data shown here is %s old", text.Age(s.Now.Sub(s.Leadership)))
 }
 
 func unavailableNext(m registry.Mode) string {
 	switch m {
 	case registry.ModeQuorum:
-		return "Reads and writes go on while the backlog has room; no Primary can be elected meanwhile. Check the network and the provider's status."
+		return "Reads and writes continue while the backlog has room; no Primary can be elected meanwhile. Check the network and the provider's status."
 	case registry.ModeLocal:
-		return "Writes go on until `durability.window` has passed, and then wait for it. Check the network and the provider's status."
+		return "Writes continue until `durability.window` has passed, and then wait for it. Check the network and the provider's status."
 	case registry.ModeObjectStorage:
-		return "Writes wait for it. Check the network and the provider's status; everything goes on by itself once it answers."
+		return "Writes wait for it. Check the network and the provider's status; everything resumes automatically once it answers."
 	}
-	return "Check the network, `storage` in the cluster file, and the provider's status; everything goes on by itself once it answers."
+	return "Check the network, `storage` in the cluster file, and the provider's status; everything resumes automatically once it answers."
 }
 
 // writeFindings reports why writes are blocked on object storage. It returns a single finding and prefers the Primary's
@@ -90,7 +90,7 @@ func writeFindings(s *Observation) []Finding {
 		return nil
 	}
 	return []Finding{trouble(sentence(from.NodeID+": "+from.State.ReadyReason),
-		"Mend what object storage complains of: space, quota, credentials, network. Keep the nodes and their disks. Everything goes on by itself then; reads that ask for `serializable` go on meanwhile.").
+		"Fix the problem that object storage reports: space, quota, credentials, network. Keep the nodes and their disks. Writes then resume automatically; `serializable` reads work in the meantime.").
 		blames(OnBucket, from.NodeID)}
 }
 
@@ -118,7 +118,7 @@ func logFindings(s *Observation) []Finding {
 			where = "the Primary's disk alone"
 		}
 		out = append(out, attention(fmt.Sprintf("The oldest record that isn't in object storage has waited for %s.%s", text.Age(*s.Oldest), left),
-			"It is on "+where+" meanwhile. See whether the Primary reaches object storage: its log, and `netsy_objectstore_*` in its metrics."))
+			"It is on "+where+" meanwhile. Check whether the Primary reaches object storage: see its log, and `netsy_objectstore_*` in its metrics."))
 	}
 	var snapshot int64
 	if v.Snapshot != nil {
@@ -126,7 +126,7 @@ func logFindings(s *Observation) []Finding {
 	}
 	if v.ObjectLog != nil && !s.Snapshots.IsZero() && int64(v.ObjectLog.Revision)-snapshot > longLog {
 		out = append(out, attention(fmt.Sprintf("The object log goes %s revisions beyond the newest snapshot: a new node reads them one by one.", text.Grouped(int64(v.ObjectLog.Revision)-snapshot)),
-			"Run `netsy-compactor`, or see in its log why it makes none."))
+			"Run `netsy-compactor`, or check its log for why it writes no snapshot."))
 	}
 	return out
 }
@@ -151,7 +151,7 @@ func problemFindings(s *Observation) (out []Finding) {
 	for _, p := range s.View.Problems {
 		about := func(key string) bool { return strings.Contains(p, key) || strings.Contains(p, fmt.Sprintf("%q", key)) }
 		if !slices.ContainsFunc(s.View.Strays, about) {
-			out = append(out, attention(sentence("In the bucket: "+p), "Check the whole bucket, which names the cure for each object.").
+			out = append(out, attention(sentence("In the bucket: "+p), "Verify the whole bucket to find the fix for each object.").
 				withFix(s.Target.Netsyctl("bucket", "verify"), ""))
 		}
 	}

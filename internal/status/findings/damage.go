@@ -20,12 +20,12 @@ func damageFindings(s *Observation) (out []Finding) {
 	const findCause = "Look for lifecycle rules, and for other programs that write there."
 	if r := s.View.Checks.Bucket; r != nil && r.Broken {
 		out = append(out, trouble("The present can't be restored from the bucket, and no new node can load it: "+damageIn(r),
-			"Keep the nodes running, with their disks, and mend the bucket from one of them. "+findCause).
+			"Keep the nodes running, with their disks, and repair the bucket from one of them. "+findCause).
 			withFix(s.recoverWith("--from-nodes"), "Until then only the nodes have "+clusterview.LostIn(r)+"."))
 	}
 	if r := s.View.Checks.Copy; r != nil && r.Broken {
 		out = append(out, attention("The present can't be restored from the second bucket: "+damageIn(r),
-			"If this stays, name an empty prefix in `backup.bucket`. "+findCause))
+			"If this persists, name an empty prefix in `backup.bucket`. "+findCause))
 	}
 	return slices.Concat(out, checkFindings(s, "bucket", s.View.Checks.Bucket), checkFindings(s, "second bucket", s.View.Checks.Copy))
 }
@@ -44,10 +44,10 @@ func checkFindings(s *Observation, bucket string, r *scrub.Record) (out []Findin
 	}
 	switch {
 	case r.Error != "":
-		out = append(out, attention(sentence(fmt.Sprintf("The last check or repair of the %s failed: %s", bucket, r.Error)), "Mend that cause. The check is repeated."))
+		out = append(out, attention(sentence(fmt.Sprintf("The last check or repair of the %s failed: %s", bucket, r.Error)), "Fix the cause. The check is retried automatically."))
 	case r.Stale(s.Now) && s.serves():
 		out = append(out, note(fmt.Sprintf("The %s was last checked %s.", bucket, text.Ago(s.Now, r.Checked)),
-			"Checks begin some minutes after a start. Earlier versions make none."))
+			"Checks begin a few minutes after startup. Earlier versions don't run them."))
 	}
 	return out
 }

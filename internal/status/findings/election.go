@@ -17,7 +17,7 @@ import (
 func electorFinding(s *Observation) (f Finding, ok bool) {
 	const (
 		effect = ": no Primary can be elected when one is needed."
-		next   = "Start one (`netsy-elector`, or `netsy-node --with-elector`), or see in its log why it doesn't lead."
+		next   = "Start one (`netsy-elector`, or `netsy-node --with-elector`), or check its log for why it isn't leading."
 	)
 	e := s.View.Elector
 	switch silent := s.Leadership.Sub(s.Renewed); {
@@ -41,12 +41,12 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 		return electionFinding(s, "There is no Primary: "+wait+" for one."), true
 	case n == nil:
 		return trouble(fmt.Sprintf("The Primary, %s, is not among the nodes that are known here.", s.View.Primary.NodeID),
-			"See whether it is registered: `netsyctl cluster nodes`."), true
+			"Check whether it is registered: `netsyctl cluster nodes`."), true
 	case LostDisk(s.View, n):
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)).blames(OnDisk, n.NodeID), true
 	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters(): // it may have registered since the last listing
 		return note(fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
-			"They are read once a minute. If this stays, see `netsyctl status`."), true
+			"They are read once a minute. If this persists, see `netsyctl status`."), true
 	case !n.Registered && s.View.Asked:
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and is not registered any more.", n.NodeID)), true
 	case n.State == nil && n.Error == "", s.cutOff(n): // the Primary's state is unknown
@@ -56,9 +56,9 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 	case n.State.PrimaryState == "active":
 		return f, false
 	case n.State.PrimaryState == "starting":
-		return note(n.NodeID+" is becoming Primary: it catches up with the object log.", "If this stays, its log says what it waits for."), true
+		return note(n.NodeID+" is becoming Primary: it is catching up with the object log.", "If this persists, check its log."), true
 	case n.State.PrimaryState == "draining":
-		return note(n.NodeID+" is handing over: it brings everything into the object log, and another becomes Primary.", ""), true
+		return note(n.NodeID+" is handing over: it uploads its remaining records, and then another node becomes Primary.", ""), true
 	}
 	return electionFinding(s, n.NodeID+" is named Primary and isn't: "+wait+".").blames(resourceOf(n), n.NodeID), true
 }
@@ -89,7 +89,7 @@ func electionFinding(s *Observation, what string) Finding {
 	case s.anyExpired(func(clusterview.Certificate) bool { return true }):
 		return trouble(what, "Renew the expired certificates first: an election needs new connections.")
 	case len(accessFindings(s)) > 0:
-		return trouble(what, "An election needs nodes that can read the bucket: see to that first.")
+		return trouble(what, "An election needs nodes that can read the bucket: fix that first.")
 	case s.TooFewVoters() && d.Local != nil:
 		return withLossCommand(s, loneDiskFinding(s, what))
 	case s.TooFewVoters():
@@ -97,13 +97,13 @@ func electionFinding(s *Observation, what string) Finding {
 			fmt.Sprintf("%s An election needs %d of the %d voters, and %d %s fit. Missing: %s.", what, d.Promises, len(d.Voters), fit, text.IsAre(fit), strings.Join(missing, ", ")),
 			"Bring these nodes back with their disks, and nothing is lost."))
 	case s.Trouble != nil, blockedOnStorage(s.View) != nil:
-		return trouble(what, "An election needs object storage: see to that first.")
+		return trouble(what, "An election needs object storage: fix that first.")
 	case noElector:
 		return trouble(what, "An election needs an elector: start one. With --bucket, every node has one.")
 	case s.View.Asked && !slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Registered && mayBeElected(&n) }):
-		return trouble(what, "An election needs a healthy node, and none answers: see whether `netsy-node` runs, and look at its log.")
+		return trouble(what, "An election needs a healthy node, and none answers: check that `netsy-node` is running, and read its log.")
 	}
-	return trouble(what, "If a Primary is gone, an election takes a few seconds. If this stays, the elector's log says what holds it up (`elector_held_up`).")
+	return trouble(what, "If a Primary is gone, an election takes a few seconds. If this persists, the elector's log has the reason (`elector_held_up`).")
 }
 
 // withLossCommand adds the command that accepts the loss of the missing voters, unless cluster recover would refuse it.
@@ -136,7 +136,7 @@ func loneDiskFinding(s *Observation, what string) Finding {
 	}
 	giveUp := ""
 	if wait := time.Duration(d.Local.AcceptLossAfter * float64(time.Second)); wait > 0 {
-		giveUp = " The elector gives the disk up by itself once it has been gone for " + text.Age(wait) + "."
+		giveUp = " The elector accepts the loss automatically once the disk has been gone for " + text.Age(wait) + "."
 	}
 	if slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Voter && LostDisk(s.View, &n) }) {
 		return trouble(
@@ -204,7 +204,7 @@ func NodeCondition(n *clusterview.Node) string {
 // termFindings reports problems with the elector and the Primary.
 func termFindings(s *Observation) []Finding {
 	if s.TermKnown() && slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Asleep }) {
-		return []Finding{note("The cluster sleeps, as nobody was connected: the next client starts it.", "")}
+		return []Finding{note("The cluster sleeps because no client was connected: the next client starts it.", "")}
 	}
 	var out []Finding
 	if f, ok := electorFinding(s); ok {
@@ -223,5 +223,5 @@ func lossFindings(s *Observation) []Finding {
 		return nil
 	}
 	return []Finding{attention(fmt.Sprintf("%s ago the disk of %s was given up: %s.", text.Age(s.Now.Sub(l.At)), l.NodeID, l),
-		"See what clients miss, and write it again. This is shown for a week.")}
+		"Check which writes are missing, and repeat them. This is shown for a week.")}
 }

@@ -14,7 +14,7 @@ func encryptionFindings(s *Observation) (out []Finding) {
 		return nil
 	}
 	for _, fault := range e.Faults {
-		out = append(out, attention(sentence("The keyring is not as it should be: "+fault),
+		out = append(out, attention(sentence("The keyring has a problem: "+fault),
 			"Keep the processes running, because they hold the keys, and copy `keyring.json` from a node's data directory to a safe place. See docs/encryption.md."))
 	}
 	if e.State == keyring.StatePending && len(e.Waiting) > 0 {

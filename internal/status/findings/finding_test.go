@@ -78,7 +78,7 @@ func TestRunningNodeWithAnotherHistory(t *testing.T) {
 
 func TestLocalCopies(t *testing.T) {
 	for want, state := range map[string]*peerpb.Copy{
-		"than the bucket": {State: "different"}, "than a peer": {State: "disputed"}, "2 committed records": {SetAsideCommitted: 2},
+		"from the bucket": {State: "different"}, "from a peer": {State: "disputed"}, "2 committed records": {SetAsideCommitted: 2},
 	} {
 		n := replica(0)
 		n.Answer.Copy = state

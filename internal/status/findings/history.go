@@ -45,7 +45,7 @@ func historyFindings(s *Observation) []Finding {
 		f.Next = sentence("Keep the data directories. The bucket can't be rebuilt yet: " + obstacle.Error())
 	case len(plan.Missing) > 0:
 		missing := strings.Join(plan.Missing, ", ")
-		f.Next = fmt.Sprintf("Keep the nodes running. Start %s with the old data, and look again after 30 s. "+
+		f.Next = fmt.Sprintf("Keep the nodes running. Start %s with the old data, and check again after 30 s. "+
 			"Only if that data is gone for good, rebuild the bucket without it.", missing)
 		f = f.withFix(s.recoverWith("--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", plan.Source.Answer.Tail.Revision, missing))
 	case mismatch.Kind == registry.MismatchShort:
@@ -81,7 +81,7 @@ func otherHistoryFindings(s *Observation) []Finding {
 		return nil
 	}
 	who, log := strings.Join(names, ", "), s.View.ObjectLog
-	f := trouble(fmt.Sprintf(wasRestored, who), "To go on with the bucket's history, stop each such node, move its data directory away, and start it again.")
+	f := trouble(fmt.Sprintf(wasRestored, who), "To continue with the bucket's history, stop each such node, move its data directory away, and start it again.")
 	if s.View.Origin == 0 {
 		f = trouble(fmt.Sprintf(beganAnew, who), rescueNext).withFix(s.rescue("--from-node", best.Registered.PeerAddress()), rescueRisk)
 	}
@@ -112,7 +112,7 @@ func diskFindings(s *Observation) []Finding {
 		return []Finding{note(d.Dir+" belongs to this cluster.", "")}
 	case mismatch.Kind != registry.MismatchOther:
 		return []Finding{trouble(sentence(capital(mismatch.Kind.Cause())+": "+mismatch.Detail),
-			"Start all nodes with their data directories, and look again: together they lose nothing. "+
+			"Start all nodes with their data directories, and check again: together they lose nothing. "+
 				"If only this disk is left, copy it into an unused prefix, and start nodes there with empty data directories.").
 			withFix(rescue, "Writes that this disk had not received.")}
 	case !s.Filled && c.Origin == 0:

@@ -19,6 +19,6 @@ func listenerFindings(s *Observation) []Finding {
 	}
 	return []Finding{note(
 		fmt.Sprintf("Clients on other machines can use plain text at %s: the network sees keys, values and passwords, "+
-			"and while etcd's Auth is off, everybody who can connect may do everything.", strings.Join(nodes, ", ")),
-		"If that isn't meant, use `https://` in `--listen-client-urls`, or a loopback address.").blames(OnClients, nodes...)}
+			"and while etcd's Auth is off, anyone who can connect has full access.", strings.Join(nodes, ", ")),
+		"If that is unintended, use `https://` in `--listen-client-urls`, or a loopback address.").blames(OnClients, nodes...)}
 }

@@ -79,33 +79,33 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	switch {
 	case !n.Registered && n.Voter:
 		return attention(fmt.Sprintf("%s is a voter with a data directory that is not registered any more: its disk is lost, or it is gone.", n.NodeID),
-			"The Primary removes this voter by itself."), true
+			"The Primary removes this voter automatically."), true
 	case !n.Registered, st == nil && n.Error == "": // unregistered, or not queried yet
 		return f, false
 	case st == nil:
-		return attention(n.NodeID+" "+noAnswerClause(n), "See whether `netsy-node` runs there, and look at its log."), true
+		return attention(n.NodeID+" "+noAnswerClause(n), "Check that `netsy-node` is running there, and read its log."), true
 	case st.Leaving:
 		return note(n.NodeID+" is stopping on purpose.", ""), true
 	case st.Health == "loading":
-		return note(sentence(n.NodeID+" is loading"+colon(st.Reason)), "Its log says how far it is."), true
+		return note(sentence(n.NodeID+" is loading"+colon(st.Reason)), "Its log shows the progress."), true
 	case st.Health != "healthy":
-		return attention(sentence(n.NodeID+" is "+st.Health+colon(st.Reason)), "Its log has more. It goes on by itself once the cause is mended."), true
+		return attention(sentence(n.NodeID+" is "+st.Health+colon(st.Reason)), "See its log for details. It recovers automatically once the cause is fixed."), true
 	case st.ReadyCode != "" && !ready(n):
-		return attention(sentence(n.NodeID+" isn't ready: "+st.ReadyReason), "If this stays, its log says why."), true
+		return attention(sentence(n.NodeID+" isn't ready: "+st.ReadyReason), "If this persists, check its log."), true
 	case refusesPuts(n):
 		return trouble(sentence(n.NodeID+": "+st.Warning), "See docs/disk-space.md#a-full-disk."), true
 	case st.Copy == "different":
-		return attention(n.NodeID+" has other data than the bucket, and no node that agrees with the bucket is known.",
+		return attention(n.NodeID+" has different data from the bucket, and no node that agrees with the bucket is known.",
 			"Keep its disk, and check the bucket with `netsyctl bucket verify`."), true
 	case st.Copy == "disputed":
-		return note(n.NodeID+" has other data than a peer. The node that differs from the bucket will load its copy again.", ""), true
+		return note(n.NodeID+" has different data from a peer. The node that differs from the bucket will load its copy again.", ""), true
 	case st.SetAside > 0:
 		return attention(fmt.Sprintf("%s has set aside %s that the cluster's history lacks.", n.NodeID, text.Plural(st.SetAside, "committed record")),
-			"Write again what you need of them: see docs/guides/something-is-lost.md#records-that-were-set-aside."), true
+			"Rewrite the records that you need: see docs/guides/something-is-lost.md#records-that-were-set-aside."), true
 	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
-		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "Its log has more, and the elector's."), true
+		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "See its log and the elector's for details."), true
 	case st.Lag > maxLag && !n.Primary:
-		return attention(fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, text.Grouped(st.Lag)), "If that grows, look at its disk and its network."), true
+		return attention(fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, text.Grouped(st.Lag)), "If the lag grows, check its disk and its network."), true
 	}
 	return f, false
 }

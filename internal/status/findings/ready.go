@@ -156,20 +156,20 @@ func ReadinessOf(s Situation) Readiness {
 	case s.HasLeader && s.DiskFull:
 		return but(CodeDisk, "%s", DiskFullAdvice)
 	case s.HasLeader && s.Quota.Reached():
-		return but(CodeQuota, "puts are refused: %s; deletes, reads and compaction go on", s.Quota)
+		return but(CodeQuota, "puts are refused: %s; deletes, reads and compaction continue", s.Quota)
 	case s.HasLeader && s.Commits == ByVoters && s.Unavailable != "" && s.BacklogAge > 0:
-		return but(CodeStorage, "writes go on for about %s more, the oldest has waited %s for its upload, and no node can be elected%s",
+		return but(CodeStorage, "writes continue for about %s more, the oldest has waited %s for its upload, and no node can be elected%s",
 			text.Age(s.TimeLeft), text.Age(s.BacklogAge), colon(s.Unavailable))
 	case s.HasLeader && s.Commits == ByVoters && s.Unavailable != "":
-		return but(CodeStorage, "writes go on, on the voters' disks alone, and no node can be elected%s", colon(s.Unavailable))
+		return but(CodeStorage, "writes continue on the voters' disks alone, and no node can be elected%s", colon(s.Unavailable))
 	case s.HasLeader && s.Commits == ByDisk && s.Unavailable != "":
-		return but(CodeStorage, "writes go on until the loss window is over%s", colon(s.Unavailable))
+		return but(CodeStorage, "writes continue until the loss window is over%s", colon(s.Unavailable))
 	case s.HasLeader && s.Unavailable != "":
 		return but(CodeStorage, "this node can't be elected%s", colon(s.Unavailable))
 	case s.HasLeader && s.HandsOver:
-		return but(CodeHandingOver, "this node is Primary and hands over, as it was asked to: writes wait")
+		return but(CodeHandingOver, "this node is Primary and is handing over on request: writes wait")
 	case s.HasLeader && s.SinceContact > s.ContactTimeout:
-		return but(CodeNoElector, "no elector has been heard for %v: nobody would replace a Primary that fails", s.SinceContact.Truncate(time.Second))
+		return but(CodeNoElector, "no elector has been heard for %v: a failed Primary would not be replaced", s.SinceContact.Truncate(time.Second))
 	case s.HasLeader && s.Quota.Near():
 		return but(CodeQuota, "%s; beyond it puts are refused", s.Quota)
 	case s.HasLeader:
@@ -179,9 +179,9 @@ func ReadinessOf(s Situation) Readiness {
 	case s.Unavailable != "":
 		return not(CodeStorage, "there is no Primary, and this node can't become one%s", colon(s.Unavailable))
 	case s.Role == pb.PrimaryState_PRIMARY_STATE_STARTING:
-		return not(CodeTakingOver, "this node was elected and takes the object log over")
+		return not(CodeTakingOver, "this node was elected and is taking over the object log")
 	case s.Loading:
-		return not(CodeLoading, "the local copy catches up with the history")
+		return not(CodeLoading, "the local copy is catching up with the history")
 	case s.Shortage != "" && s.SinceContact <= s.ContactTimeout && s.LostDisk:
 		return not(CodeNoPrimary, "this node was the Primary and has lost its data directory; %s", s.Shortage)
 	case s.Shortage != "" && s.SinceContact <= s.ContactTimeout:
@@ -193,7 +193,7 @@ func ReadinessOf(s Situation) Readiness {
 	case s.SinceContact > s.ContactTimeout:
 		return not(CodeNoElector, "no Primary is known, and no elector has been heard for %v; is an elector leading, and can it reach this node?", s.SinceContact.Truncate(time.Second))
 	}
-	return not(CodeNoPrimary, "no Primary is known; an elector is at work, see its log or /readyz for what it waits for")
+	return not(CodeNoPrimary, "no Primary is known; an elector is active: see its log or /readyz for the reason")
 }
 
 func colon(why string) string {

@@ -113,7 +113,7 @@ func (p *Page) guard(next http.HandlerFunc) http.Handler {
 			defer func() { <-p.viewers }()
 		default:
 			w.Header().Set("Retry-After", "2")
-			http.Error(w, "too many are looking at once", http.StatusServiceUnavailable)
+			http.Error(w, "too many concurrent requests", http.StatusServiceUnavailable)
 			return
 		}
 		// A writer without deadlines, such as a test recorder, has no slow clients either.
@@ -172,7 +172,7 @@ func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
 	}
 	b, err := json.MarshalIndent(d, "", "  ")
 	if err != nil { // unreachable: the document holds only plain values
-		panic(errors.Join(errors.New("statuspage: a view that JSON can't hold"), err))
+		panic(errors.Join(errors.New("statuspage: encoding the view as JSON"), err))
 	}
 	write(w, "application/json", append(b, '\n'))
 }

@@ -180,7 +180,7 @@ func TestHangs(t *testing.T) {
 			}
 			body := look(t, p, viewerTimeout/2)
 			old := text.Age(time.Since(begin))
-			says(t, body, "Object storage doesn&#39;t answer this process; what is shown of the bucket is "+old+" old.", "node-1 is Primary; 1 of 1 node is healthy.",
+			says(t, body, "Object storage doesn&#39;t answer this process; the bucket data shown here is "+old+" old.", "node-1 is Primary; 1 of 1 node is healthy.",
 				"cluster.json was read "+old+" ago")
 			w.set(func() { w.storage = nil })
 			time.Sleep(readEvery)
@@ -207,7 +207,7 @@ func TestHangs(t *testing.T) {
 			says(t, look(t, p, viewerTimeout), "No node is known here yet")
 			time.Sleep(readTimeout)
 			body := look(t, p, viewerTimeout)
-			says(t, body, "Object storage doesn&#39;t answer this process; nothing of the bucket was read yet.", "cluster.json was read never")
+			says(t, body, "Object storage doesn&#39;t answer this process; the bucket has not been read yet.", "cluster.json was read never")
 			if strings.Contains(body, "There is no Primary:") {
 				t.Error("it says that there is no Primary, which it can't know")
 			}
@@ -221,7 +221,7 @@ func TestHangs(t *testing.T) {
 				}
 			})
 			time.Sleep(3 * time.Second)
-			says(t, look(t, p, viewerTimeout), "b is Primary; 1 of 1 node is healthy.", "as the elector says")
+			says(t, look(t, p, viewerTimeout), "b is Primary; 1 of 1 node is healthy.", "according to the elector")
 		})
 	})
 	t.Run("a viewer who leaves", func(t *testing.T) {
@@ -299,7 +299,7 @@ func TestUnflushed(t *testing.T) {
 			}
 		})
 		body := get(p, "GET", "/status?fragment").Body.String()
-		for _, want := range []string{"73 revisions", "the oldest waits for 4 min", "The oldest record that isn&#39;t in object storage has waited for 4 min.", "puts are refused in about 5 h"} {
+		for _, want := range []string{"73 revisions", "the oldest has waited 4 min", "The oldest record that isn&#39;t in object storage has waited for 4 min.", "puts are refused in about 5 h"} {
 			if !strings.Contains(body, want) {
 				t.Errorf("it doesn't say %q:\n%s", want, body)
 			}
@@ -384,7 +384,7 @@ func TestRefused(t *testing.T) {
 			})
 		}
 		refuse("")
-		if body := get(p, "GET", "/status?fragment").Body.String(); !strings.Contains(body, "Object storage refuses this process; nothing of the bucket was read yet.") {
+		if body := get(p, "GET", "/status?fragment").Body.String(); !strings.Contains(body, "Object storage refuses this process; the bucket has not been read yet.") {
 			t.Error(body)
 		}
 		if n := w.requests(); n != 1 {
@@ -397,7 +397,7 @@ func TestRefused(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			get(p, "GET", "/status")
 		}
-		if body := get(p, "GET", "/status?fragment").Body.String(); !strings.Contains(body, "Object storage refuses this process; what is shown") || !strings.Contains(body, "node-1 is Primary; 1 of 1") {
+		if body := get(p, "GET", "/status?fragment").Body.String(); !strings.Contains(body, "Object storage refuses this process; the bucket data shown") || !strings.Contains(body, "node-1 is Primary; 1 of 1") {
 			t.Error(body)
 		}
 		if n := w.requests(); n > 10*30 {

@@ -33,7 +33,7 @@ func anyMomentFact(s *pageData) fact {
 
 // earlierFact describes the individual restore points that snapshots and pins preserve.
 func earlierFact(s *pageData) fact {
-	f, r := fact{Name: "Oldest moment that is kept", Value: unknown}, s.View.Reach
+	f, r := fact{Name: "Oldest restore point", Value: unknown}, s.View.Reach
 	if r == nil {
 		return f
 	}
@@ -125,9 +125,9 @@ func checkFacts(s *pageData) []fact {
 		}
 		return f
 	}
-	facts := []fact{of("Bucket was read whole", s.View.Checks.Bucket)}
+	facts := []fact{of("Last full check of the bucket", s.View.Checks.Bucket)}
 	if s.View.Backup != nil {
-		facts = append(facts, of("Copy was read whole", s.View.Checks.Copy))
+		facts = append(facts, of("Last full check of the copy", s.View.Checks.Copy))
 	}
 	return facts
 }

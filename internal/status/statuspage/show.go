@@ -162,7 +162,7 @@ func primaryFact(s *pageData) fact {
 		}
 	}
 	if s.Remembered {
-		f.Detail += ", as the elector says"
+		f.Detail += ", according to the elector"
 	}
 	return f
 }
@@ -211,7 +211,7 @@ func revisionFact(v *clusterview.View) fact {
 		}
 	}
 	if newest > 0 {
-		f.Value, f.Detail = text.Grouped(int64(newest)), "the newest that is committed"
+		f.Value, f.Detail = text.Grouped(int64(newest)), "latest committed"
 	}
 	return f
 }
@@ -235,7 +235,7 @@ func unflushedFact(s *pageData) fact {
 		f.Level = findings.Attention
 		fallthrough
 	default:
-		f.Detail = "the oldest waits for " + text.Age(*s.Oldest)
+		f.Detail = "the oldest has waited " + text.Age(*s.Oldest)
 	}
 	return f
 }
@@ -271,7 +271,7 @@ func compactedFact(s *pageData) fact {
 	switch r := s.View.CompactionRevision; {
 	case !s.TermKnown():
 	case r == 0:
-		f.Value, f.Detail = "nothing", "all history is there"
+		f.Value, f.Detail = "nothing", "all history is available"
 	default:
 		f.Value, f.Detail = "revision "+text.Grouped(int64(r)), "history before it is gone"
 	}
@@ -283,7 +283,7 @@ func compactorFact(s *pageData) fact {
 	switch c := s.View.Compactor; {
 	case s.Registered.IsZero():
 	case c == nil:
-		f.Value, f.Detail = "none at work", "it may run now and then"
+		f.Value, f.Detail = "none active", "it may run on a schedule"
 	default:
 		f.Value = c.LeaderID
 	}

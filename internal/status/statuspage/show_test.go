@@ -167,7 +167,7 @@ var states = map[string]func(*pageData){
 	},
 	"not-ready": func(s *pageData) {
 		s.View.Nodes[0].State.ReadyCode, s.View.Nodes[0].State.ReadyReason = "connecting", "node-2 is the Primary, and this node doesn't follow it yet"
-		s.View.Nodes[1].State.ReadyCode, s.View.Nodes[1].State.Warning = "ok", "no elector has been heard for 8s: nobody would replace a Primary that fails"
+		s.View.Nodes[1].State.ReadyCode, s.View.Nodes[1].State.Warning = "ok", "no elector has been heard for 8s: a failed Primary would not be replaced"
 	},
 	"clients": func(s *pageData) {
 		s.View.Nodes[0].State.Clients = &clusterview.Clients{Connections: 1200, Writes: 90, WriteMedian: 0.0031, WriteP99: 0.048}

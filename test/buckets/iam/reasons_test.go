@@ -73,12 +73,12 @@ var reasons = map[string]map[string]reason{
 		"probe/*":                prober,
 	},
 	"operator-readonly": {
-		"*": {"clusterview.Look, verify.Run, restore.Make", "netsyctl commands that only read, and the source of a restore"},
+		"*": {"clusterview.Collect, verify.Run, restore.Make", "netsyctl commands that only read, and the source of a restore"},
 	},
 	"operator-admin": {
 		"keyring.json":  {"keyring.AddMaster, keyring.Fork", "netsyctl encryption; and import, restore and rescue with encryption"},
 		"trust/admin/*": {"trust.Publish, trust.Tidy", "without a CA: the certificate with which a netsyctl command asks nodes"},
-		"*":             {"clusterview.Look, verify.Run, restore.Make", "as operator-readonly"},
+		"*":             {"clusterview.Collect, verify.Run, restore.Make", "as operator-readonly"},
 		"cluster.json":  {"recovery.Recover", "netsyctl cluster recover"},
 		"nodes/*":       {"registry.Deregister, registry.DeleteNode", "netsyctl cluster forget"},
 		"pins/*":        {"snapshot.PublishAs, pin.List", "netsyctl pin add and remove"},
