@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -65,22 +66,26 @@ type certOutput struct {
 	Cert     string    `json:"cert"`
 	Key      string    `json:"key"`
 	NotAfter time.Time `json:"not_after"`
+	CA       string    `json:"ca,omitempty"` // only for the certificate of an etcd client
 }
 
-// writePair writes a key pair to {dir}/{base}.crt and .key, and prints the result.
-func writePair(c *cli.Context, p *identity.KeyPair, dir, base, id string) error {
-	out := certOutput{Identity: id, Cert: filepath.Join(dir, base+".crt"), Key: filepath.Join(dir, base+".key"),
-		NotAfter: p.Certificate.NotAfter}
+// writePair writes a key pair to {dir}/{base}.crt and .key, and reports it with the other fields of out.
+func writePair(c *cli.Context, p *identity.KeyPair, dir, base string, out certOutput) error {
+	out.Cert, out.Key, out.NotAfter = filepath.Join(dir, base+".crt"), filepath.Join(dir, base+".key"), p.Certificate.NotAfter
 	if err := p.WriteFiles(out.Cert, out.Key, c.Bool("force")); err != nil {
 		return hintForce(err, base)
 	}
 	return show(c, out, func(w io.Writer) {
-		if id != "" {
-			row(w, "identity", id)
+		if out.Identity != "" {
+			row(w, "identity", out.Identity)
 		}
 		row(w, "certificate", out.Cert)
 		row(w, "key", out.Key)
 		row(w, "valid until", showTime(out.NotAfter))
+		if out.CA != "" {
+			row(w, "kube-apiserver", text.Command("--etcd-cafile="+out.CA, "--etcd-certfile="+out.Cert, "--etcd-keyfile="+out.Key))
+			row(w, "etcdctl", text.Command("--cacert="+out.CA, "--cert="+out.Cert, "--key="+out.Key))
+		}
 	})
 }
 

@@ -28,7 +28,7 @@ where you issue certificates.
 			if err != nil {
 				return err
 			}
-			return writePair(c, &ca.KeyPair, c.String("dir"), caBase, "")
+			return writePair(c, &ca.KeyPair, c.String("dir"), caBase, certOutput{})
 		},
 	}
 }

@@ -87,17 +87,19 @@ func issue(c *cli.Context, role identity.Role, arg string) error {
 	if err != nil {
 		return err
 	}
-	id := ""
+	var out certOutput
 	if role != identity.RoleUser {
-		id = identity.Identity{ClusterID: ca.ClusterID, Role: role, Name: req.Name}.String()
+		out.Identity = identity.Identity{ClusterID: ca.ClusterID, Role: role, Name: req.Name}.String()
 	}
-	return writePair(c, pair, c.String("dir"), fileBase(role, req.Name), id)
+	if role == identity.RoleClient || role == identity.RoleUser {
+		out.CA, _ = chosenCAFiles(c)
+	}
+	return writePair(c, pair, c.String("dir"), fileBase(role, req.Name), out)
 }
 
 // readCA loads the CA selected by the flags, and determines the cluster id if the role needs one.
 func readCA(c *cli.Context, role identity.Role) (*identity.CA, error) {
-	cert, key := caFiles(cmp.Or(c.String("ca-dir"), c.String("dir")))
-	ca, err := identity.ReadCA(cmp.Or(c.String("ca-cert"), cert), cmp.Or(c.String("ca-key"), key))
+	ca, err := identity.ReadCA(chosenCAFiles(c))
 	if err != nil {
 		return nil, fmt.Errorf("%w (make one with netsyctl cert ca, or name its directory with --ca-dir, or its files with --ca-cert and --ca-key)", err)
 	}
@@ -108,6 +110,12 @@ func readCA(c *cli.Context, role identity.Role) (*identity.CA, error) {
 		return nil, wrongUse("the CA %q names no cluster: give the cluster_id of the cluster file with --cluster-id", ca.Certificate.Subject)
 	}
 	return ca, nil
+}
+
+// chosenCAFiles returns the files of the CA that the flags name.
+func chosenCAFiles(c *cli.Context) (cert, key string) {
+	cert, key = caFiles(cmp.Or(c.String("ca-dir"), c.String("dir")))
+	return cmp.Or(c.String("ca-cert"), cert), cmp.Or(c.String("ca-key"), key)
 }
 
 // caFiles returns the paths of the CA's files in dir. It prefers the names that netsyctl and kubeadm use, and falls

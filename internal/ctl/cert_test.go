@@ -63,6 +63,22 @@ func TestIssueInto(t *testing.T) {
 	}
 }
 
+func TestIssuePrintsClientFlags(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustRun(t, "cert", "ca", "--cluster-id", "dev", "--dir", "my ca")
+	for role, isClient := range map[string]bool{"client": true, "user": true, "admin": false, "elector": false} {
+		out := mustRun(t, "cert", role, "--ca-dir", "my ca", "a")
+		for _, flags := range []string{
+			"'--etcd-cafile=my ca/ca.crt' --etcd-certfile=certs/ROLE-a.crt --etcd-keyfile=certs/ROLE-a.key\n",
+			"'--cacert=my ca/ca.crt' --cert=certs/ROLE-a.crt --key=certs/ROLE-a.key\n",
+		} {
+			if strings.Contains(out, strings.ReplaceAll(flags, "ROLE", role)) != isClient {
+				t.Errorf("cert %s: want flags %q: %v, got\n%s", role, flags, isClient, out)
+			}
+		}
+	}
+}
+
 func TestIssueRefuses(t *testing.T) {
 	dir := t.TempDir()
 	mustRun(t, "cert", "ca", "--cluster-id", "dev", "--dir", dir, "--validity", "48h")
