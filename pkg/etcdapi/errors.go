@@ -15,6 +15,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
+// ErrUseOtherNode refuses a request that has not begun, and that another node can serve. The text must not change:
+// etcd's Go client recognizes it, and retries even a write, on its next endpoint.
+var ErrUseOtherNode = status.Error(codes.Unavailable, "there is no connection available")
+
 // errorTable maps internal errors to etcd's, which clients recognize by code and exact text. The first match wins.
 //
 // It follows two rules. A write with an unknown outcome is Unavailable "request timed out", never DeadlineExceeded or

@@ -19,6 +19,7 @@ import (
 	"github.com/netsy-io/netsy/internal/cluster/forward"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/cluster/replication"
+	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/watch"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -28,7 +29,8 @@ import (
 // HealthHandler serves these routes:
 //
 //   - /healthz: the process works.
-//   - /readyz: it can serve reads and writes. Codes listed in ?exclude= count as ready.
+//   - /readyz: it can serve reads and writes. Codes listed in ?exclude= count as ready. With ?require=fit,
+//     an unfit replica is not ready.
 //   - /keepz: the machine should not be replaced.
 //   - /metrics.
 //
@@ -49,7 +51,15 @@ func (n *Node) HealthHandler(elector func() any) http.Handler {
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.fatal() == nil) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		answer(w, n.Readiness().Except(r.URL.Query()["exclude"]...))
+		query := r.URL.Query()
+		ready := n.Readiness().Except(query["exclude"]...)
+		if u := n.unfitReplica(); ready && u != nil && query.Get("require") == "fit" {
+			p := n.page(false)
+			p.Code, p.Reason = unfitCodes[fitness.Resource(u.Resource)], u.Reason
+			writeProbe(w, false, p)
+			return
+		}
+		answer(w, ready)
 	})
 	mux.Handle("GET /metrics", promhttp.HandlerFor(n.o.Metrics, promhttp.HandlerOpts{}))
 	return mux

@@ -40,11 +40,12 @@ type machineFault struct {
 // the bucket.
 type replacementProbe struct {
 	replace atomic.Pointer[Readied] // the reason to replace the machine, or nil
+	atFault atomic.Bool             // see Node.route
 
 	// The remaining fields are owned by run's goroutine.
 	joined  bool                // the disk has served in the cluster
 	lock    objectstore.Version // the last seen version of the electors' lock
-	renewed time.Time           // when that version was first read
+	renewed time.Time           // when that version was found to have replaced another
 }
 
 // run asks for a replacement while the machine has a lasting fault and its disk may be deleted, until ctx ends.
@@ -69,8 +70,13 @@ func (n *Node) startReplacementProbe() (stop func()) {
 	release := resync.Release{CheckBucket: func(ctx context.Context) error { return n.monitor.loadable(ctx, checker) }}
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
+	fault := func(ctx context.Context) machineFault {
+		f := n.machineFault(ctx)
+		n.recordFault(f)
+		return f
+	}
 	wg.Go(func() {
-		n.replacement.run(ctx, n.machineFault, func(ctx context.Context) error { return n.healer.CheckRelease(ctx, release) })
+		n.replacement.run(ctx, fault, func(ctx context.Context) error { return n.healer.CheckRelease(ctx, release) })
 	})
 	return func() { cancel(); wg.Wait() }
 }
@@ -79,6 +85,9 @@ func (n *Node) startReplacementProbe() (stop func()) {
 func (n *Node) machineFault(ctx context.Context) machineFault {
 	k, ready, heard := &n.replacement, n.Readiness(), n.recentContact()
 	k.joined = k.joined || n.state.HasLeader()
+	if heard {
+		k.lock, k.renewed = "", time.Time{}
+	}
 	switch unfit := n.vitals.unfit(n.o.NodeID); {
 	case n.state.isStopping(): // the exit status decides, unless the process can't exit
 		if n.vitals.disk.Running() >= diskHungAfter {
@@ -104,8 +113,9 @@ func (k *replacementProbe) clusterWorks(ctx context.Context, o *Options) bool {
 	if err != nil {
 		return false
 	}
-	if lock.Version != k.lock {
-		k.lock, k.renewed = lock.Version, time.Now()
+	if k.lock != "" && lock.Version != k.lock { // one read proves nothing: the elector may have just died
+		k.renewed = time.Now()
 	}
+	k.lock = lock.Version
 	return lock.Connectivity != nil && lock.Connectivity.Serving && time.Since(k.renewed) < leaderlock.DefaultTimeout
 }

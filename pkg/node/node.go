@@ -331,11 +331,14 @@ func (n *Node) Revision() record.Revision { return n.mvcc.Snapshot().Revision() 
 type backend struct{ n *Node }
 
 func (b backend) Primary(ctx context.Context) (etcdapi.Primary, error) {
-	p, err := awaitState(ctx, b.n, b.n.state.leader)
+	r, err := awaitState(ctx, b.n, b.n.route)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", primary.ErrNotPrimary, err)
 	}
-	return p, nil
+	if r.redirect {
+		return nil, etcdapi.ErrUseOtherNode
+	}
+	return r.primary, nil
 }
 
 func (b backend) Leader() etcdapi.LeaderView { return b.n.state }

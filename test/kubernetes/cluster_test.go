@@ -123,7 +123,7 @@ var explainedOutage = []harness.Explained{
 		Reason: "the renewal of its own lease waited too long for the store; it is tried again"},
 	{Pattern: regexp.MustCompile(`"Failed to update lease".*leases.coordination.k8s.io \\"apiserver-.*the object has been modified`),
 		Reason: "a renewal of its own lease took effect, and the answer was lost with a node; it reads the lease again"},
-	{Pattern: regexp.MustCompile(`etcdserver: (no leader|leader changed|request timed out(, possibly due to previous leader failure)?)("|$)`),
+	{Pattern: regexp.MustCompile(`(etcdserver: (no leader|leader changed|request timed out(, possibly due to previous leader failure)?)|there is no connection available)("|$)`),
 		Reason: "no Primary just then: whoever asked is told that it failed, and tries again"},
 }
 

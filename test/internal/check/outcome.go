@@ -4,6 +4,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
 // Outcome is what a client knows of its call once that is over.
@@ -17,11 +19,11 @@ const (
 
 func (o Outcome) String() string { return [...]string{"unknown", "done", "refused"}[o] }
 
-// Judge classifies the error of a write. Netsy says "no leader", "leader changed" and
-// "too many requests" only of writes that were not begun. Anything else of code
+// Judge classifies the error of a write. Netsy says "no leader", "leader changed",
+// "too many requests" and ErrUseOtherNode only of writes that were not begun. Anything else of code
 // Unavailable, a deadline or a broken connection leaves it open.
 func Judge(err error) Outcome {
-	for _, certain := range []error{rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCLeaderChanged, rpctypes.ErrGRPCRequestTooManyRequests} {
+	for _, certain := range []error{rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCLeaderChanged, rpctypes.ErrGRPCRequestTooManyRequests, etcdapi.ErrUseOtherNode} {
 		if s := status.Convert(certain); s.Code() == status.Code(err) && s.Message() == status.Convert(err).Message() {
 			return Refused
 		}
