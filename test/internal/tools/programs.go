@@ -50,6 +50,15 @@ var programs = map[string]source{
 	"vault":   conda("vault=2.0.1"),
 	"patroni": debian("patroni"),
 
+	"haproxy": debian("haproxy"),
+	"dnsmasq": debian("dnsmasq-base"),
+
+	"tofu":                   conda("opentofu=1.11.5"),
+	"terraform-provider-aws": provider("6.46.0"),
+	"moto_server":            conda("moto=5.1.22"),
+	"aws":                    debian("awscli"),
+	"python3@aws":            python("boto3 yaml"),
+
 	"psql":     debian("postgresql"),
 	"mariadbd": debian("mariadb-server-core mariadb-client-core"),
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 )
@@ -72,10 +73,26 @@ func (c conda) provide(name string) (string, error) {
 		}
 		return "", fmt.Errorf("%s is %w: put it on PATH, or install micromamba to get conda-forge's %s", name, ErrMissing, c)
 	}
-	return install(string(c), "bin/"+command(name), func(dir string) error {
+	return c.file("bin/" + command(name))
+}
+
+// file returns the path of one of the package's files.
+func (c conda) file(name string) (string, error) {
+	return install(string(c), name, func(dir string) error {
 		_, err := output("", "micromamba", "create", "--yes", "--quiet", "--prefix", dir, "--channel", "conda-forge", string(c))
 		return err
 	})
+}
+
+// provider is the version of a Terraform provider from conda-forge.
+type provider string
+
+func (v provider) provide(name string) (string, error) {
+	if _, err := exec.LookPath("micromamba"); err != nil {
+		return "", fmt.Errorf("%s is %w: install micromamba to get it from conda-forge", name, ErrMissing)
+	}
+	return conda(name + "=" + string(v)).file(fmt.Sprintf("plugins/registry.terraform.io/hashicorp/%s/%s/%s_%s/%s_v%[2]s",
+		strings.TrimPrefix(name, "terraform-provider-"), v, runtime.GOOS, runtime.GOARCH, name))
 }
 
 // npm is a package of the npm registry.
