@@ -1,0 +1,16 @@
+# A workstation whose only AWS is moto.
+trap 'echo "failed: $BASH_COMMAND"; tail -n 15 ./*.log' ERR
+unset "${!AWS_@}" "${!TF_@}"
+export HOME=$PWD AWS_ENDPOINT_URL=http://127.0.0.1:5000 AWS_ACCESS_KEY_ID=test AWS_SECRET_ACCESS_KEY=test
+export AWS_EC2_METADATA_DISABLED=true CHECKPOINT_DISABLE=1
+export TF_CLI_ARGS=-no-color TF_CLI_ARGS_init=-plugin-dir=plugins TF_CLI_ARGS_apply=-auto-approve
+
+plugin=plugins/registry.opentofu.org/hashicorp/aws/${PROVIDER##*_v}
+mkdir -p "$plugin"
+ln -s "$(dirname "$PROVIDER")" "$plugin/"
+cp -r "$ROOT/deploy" .
+echo 'the package' > netsy.deb
+account() { "$PYTHON" "$ROOT/test/guides/aws/account.py" "$@"; }
+
+moto_server --host 127.0.0.1 --port 5000 > moto.log 2>&1 &
+until curl -s -o /dev/null $AWS_ENDPOINT_URL/moto-api/; do kill -0 $!; sleep 0.5; done
