@@ -88,9 +88,6 @@ func TestWhereAndHow(t *testing.T) {
 		"```sh each=one,two\nall+=one\n```\n```sh background=log\necho $all\n```\n```sh status=3\nwait; cat log; (exit 3)\n```\n```text\nonetwo\n```\n")
 	o.Before = `on() { MACHINE=$1 bash -c "$2"; }`
 	Run(t, o)
-	if got := Commands(t, o, "two"); !strings.Contains(got, "on one ") || strings.Contains(got, "two") {
-		t.Errorf("without the machine two, the commands are\n%s", got)
-	}
 }
 
 // Hidden steps run in the place of their marks, and neither is without the other.

@@ -1,6 +1,14 @@
 package guide
 
-import "strings"
+import (
+	_ "embed"
+	"strings"
+)
+
+// Network is for Options.Before, with /run in Options.Own: shell functions that create machines and run kube-apiserver.
+//
+//go:embed network.sh
+var Network string
 
 // NetsyHosts are the machines of ThreeNodes, and others given as NAME=IP.
 func NetsyHosts(others ...string) []Host {

@@ -50,8 +50,8 @@ func Script(t *testing.T, path string) string {
 }
 
 // Commands returns the commands of o.Page and its hidden steps, for the Before of a page that continues from there.
-// What they print is not compared. Blocks with on= or each= leave out the machines named in without.
-func Commands(t *testing.T, o Options, without ...string) string {
+// What they print is not compared.
+func Commands(t *testing.T, o Options) string {
 	t.Helper()
 	blocks, err := load(o)
 	if err != nil {
@@ -59,7 +59,7 @@ func Commands(t *testing.T, o Options, without ...string) string {
 	}
 	var s strings.Builder
 	for _, b := range blocks {
-		s.WriteString(b.shell(without...))
+		s.WriteString(b.shell())
 	}
 	return s.String()
 }

@@ -3,7 +3,6 @@ package guide
 import (
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 )
 
@@ -26,8 +25,8 @@ func script(o Options, blocks []block, mark string) string {
 	return s.String()
 }
 
-// shell returns the commands that carry out a block, leaving out the machines named in without.
-func (b block) shell(without ...string) string {
+// shell returns the commands that carry out a block.
+func (b block) shell() string {
 	if b.file != "" {
 		return fmt.Sprintf("mkdir -p '%s'\ncat > '%s' <<'%s'\n%s%s\n", path.Dir(b.file), b.file, mark, b.text, mark)
 	}
@@ -49,11 +48,9 @@ func (b block) shell(without ...string) string {
 	names := strings.Split(b.on+b.each, ",")
 	for _, name := range names {
 		own := strings.ReplaceAll(text, names[0], name)
-		switch {
-		case slices.Contains(without, name):
-		case b.on != "":
+		if b.on != "" {
 			fmt.Fprintf(&s, "on %s 'set -euo pipefail\n%s' < /dev/null\n", name, strings.ReplaceAll(own, "'", `'\''`))
-		default:
+		} else {
 			s.WriteString(own)
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package k3s runs docs/guides/k3s.md and move-k3s.md as they are written. k3s itself isn't run: in its place are
+// Package k3s runs docs/guides/k3s.md as it is written. k3s itself isn't run: in its place are
 // the library that it uses for its datastore (kine), and kube-apiserver, both unmodified.
 package k3s
 
@@ -11,28 +11,32 @@ import (
 	"github.com/netsy-io/netsy/test/guides/guide"
 )
 
-const root = "../../.."
+func TestTwoServers(t *testing.T) {
+	o := section(t, "Two servers")
+	o.After = guide.Script(t, "after.sh")
+	guide.Run(t, o)
+}
 
-func TestK3s(t *testing.T) {
-	t.Parallel()
-	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/k3s.md", Path: programs(t), Hosts: hosts,
-		Before: guide.ThreeNodes + guide.Script(t, "apiserver.sh"), After: guide.Script(t, "after.sh"), Timeout: 10 * time.Minute,
-	})
+func TestTLS(t *testing.T) {
+	o := section(t, "With TLS")
+	o.Hosts, o.Before = guide.NetsyHosts(), guide.ThreeNodes+"echo 10.0.0.11 netsy.example.com >> /etc/hosts"
+	o.After = "k3s-datastore /etc/rancher/k3s/config.yaml"
+	guide.Run(t, o)
 }
 
 func TestMove(t *testing.T) {
-	t.Parallel()
-	guide.Run(t, guide.Options{
-		Page: root + "/docs/guides/move-k3s.md", Path: programs(t, "kine"), Hosts: hosts, Own: []string{"/var", "/run"},
-		Hidden: "move-hidden.md",
-		Before: guide.ThreeStoppedNodes + guide.Script(t, "apiserver.sh") + guide.Script(t, "move-before.sh"),
-		After:  "kubectl get secret moved -o yaml | cmp - moved.yaml\nkubectl delete secret moved", Timeout: 10 * time.Minute,
-	})
+	o := section(t, "Move an existing cluster", "kine")
+	o.Hidden = "move-hidden.md"
+	o.Before += guide.Script(t, "move-before.sh")
+	o.After = "kubectl get secret moved -o yaml | cmp - moved.yaml\nkubectl delete secret moved"
+	guide.Run(t, o)
 }
 
-var hosts = guide.NetsyHosts("server-1.example.com=10.0.0.21")
-
-func programs(t *testing.T, more ...string) []string {
-	return guide.Programs(t, append(more, "k3s-datastore", "kube-apiserver@1.34", "kubectl@1.34")...)
+func section(t *testing.T, title string, programs ...string) guide.Options {
+	t.Parallel()
+	return guide.Options{
+		Page: "../../../docs/guides/k3s.md", Section: title, Own: []string{"/var", "/run"}, Timeout: 10 * time.Minute,
+		Path:   guide.Programs(t, append(programs, "k3s-datastore", "kube-apiserver@1.34", "kubectl@1.34")...),
+		Before: guide.Network + guide.Script(t, "before.sh"),
+	}
 }

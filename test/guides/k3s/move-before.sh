@@ -1,8 +1,6 @@
 # In k3s' place: kube-apiserver on kine and SQLite, or on the datastore of k3s' configuration.
-netsyctl cert client k3s
-mkdir -p /etc/rancher/k3s/netsy /var/lib/rancher/k3s/server/db
-cp certs/ca.crt /etc/rancher/k3s/netsy/
-for ending in crt key; do cp certs/client-k3s.$ending /etc/rancher/k3s/netsy/client.$ending; done
+echo NETSY_BUCKET=s3://my-bucket/prod > /etc/netsy/node.env
+mkdir -p /var/lib/rancher/k3s/server/db
 systemctl() {
   case "$*" in
     'stop k3s') for pid in $apiserver $kine; do kill $pid; wait $pid || true; done ;;
@@ -12,7 +10,7 @@ systemctl() {
       grep -x 'bootstrap data is there already' said
       start_apiserver $(cat flags)
       ;;
-    *) start_nodes ;;
+    *) start_netsy --advertise-peer 10.0.0.100:2381 ;;
   esac
 }
 

@@ -39,7 +39,7 @@ func TestMoveBucket(t *testing.T) { run(t, installed(t, "move-bucket.md")) }
 
 func TestSmallClusters(t *testing.T) {
 	o := world(t, "small-clusters.md")
-	o.Before += "NODES='1 2'\n" + install(t, "node-3")
+	o.Before += "NODES='1 2'\n" + strings.ReplaceAll(install(t), "{1,2,3}", "{1,2}")
 	run(t, o)
 }
 
@@ -54,9 +54,9 @@ func installed(t *testing.T, page string) guide.Options {
 	return o
 }
 
-// install returns the commands of production.md, for all its machines but those in without.
-func install(t *testing.T, without ...string) string {
+// install returns the commands of production.md.
+func install(t *testing.T) string {
 	t.Helper()
-	commands := guide.Commands(t, guide.Options{Page: pages + "production.md", Hidden: "hidden/production.md"}, without...)
+	commands := guide.Commands(t, guide.Options{Page: pages + "production.md", Hidden: "hidden/production.md"})
 	return strings.NewReplacer("scp netsy.deb", "scp", "apt-get install -y ./netsy.deb", "link-package").Replace(commands)
 }

@@ -20,5 +20,10 @@ for bucket in s3://my-bucket/prod s3://my-copy/prod; do
   NETSY_ENCRYPTION_KEY='' fails netsyctl get --bucket $bucket color
 done
 
+# The rehearsal.
+eval "$(grep '^netsyctl restore' "$LAB/../../../../docs/guides/production.md")"
+netsyctl get --bucket ./rehearsal --encryption-key recovery.key color | grep blue
+
+curl -fs node-1.example.com:8080/keepz
 cp "$LAB/../../../../deploy/monitoring/alerts.yaml" .
 promtool check config prometheus.yml
