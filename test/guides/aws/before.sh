@@ -5,6 +5,11 @@ export HOME=$PWD AWS_ENDPOINT_URL=http://127.0.0.1:5000 AWS_ACCESS_KEY_ID=test A
 export AWS_EC2_METADATA_DISABLED=true CHECKPOINT_DISABLE=1
 export TF_CLI_ARGS=-no-color TF_CLI_ARGS_init=-plugin-dir=plugins TF_CLI_ARGS_apply=-auto-approve
 
+# S3 Control prefixes its host name with the account.
+export AWS_ENDPOINT_URL_S3_CONTROL=http://localhost:5000
+echo 127.0.0.1 123456789012.localhost >> /etc/hosts
+cp --remove-destination <(echo nameserver 127.0.0.1) /etc/resolv.conf
+
 plugin=plugins/registry.opentofu.org/hashicorp/aws/${PROVIDER##*_v}
 mkdir -p "$plugin"
 ln -s "$(dirname "$PROVIDER")" "$plugin/"
@@ -14,3 +19,10 @@ account() { "$PYTHON" "$ROOT/test/guides/aws/account.py" "$@"; }
 
 moto_server --host 127.0.0.1 --port 5000 > moto.log 2>&1 &
 until curl -s -o /dev/null $AWS_ENDPOINT_URL/moto-api/; do kill -0 $!; sleep 0.5; done
+
+# moto serves no TLS here, so it refuses objects once the bucket's policy exists. Upload the package before that.
+cat > deploy/terraform/aws/moto_override.tf <<'END'
+resource "aws_s3_bucket_policy" "this" {
+  bucket = each.key == "main" ? aws_s3_object.package.bucket : aws_s3_bucket.this[each.key].id
+}
+END
