@@ -69,7 +69,7 @@ var reasons = map[string]map[string]reason{
 		"leader/compactor.json":  {"leaderlock.Run", "its lock"},
 		"chunks/*":               {"objectlog.Read, compactor.Once", "merges them, then deletes them or leaves a tombstone"},
 		"snapshots/*":            {"snapshot.Merge, snapshot.Publish, compactor.Once", "writes new ones, and deletes those that are no longer kept"},
-		"pins/*":                 {"pin.List, compactor.Once", "deletes those that have expired"},
+		"pins/*":                 {"bucket.ListPins, compactor.Once", "deletes those that have expired"},
 		"probe/*":                prober,
 	},
 	"operator-readonly": {
@@ -81,7 +81,7 @@ var reasons = map[string]map[string]reason{
 		"*":             {"clusterview.Collect, verify.Run, restore.Make", "as operator-readonly"},
 		"cluster.json":  {"recovery.Recover", "netsyctl cluster recover"},
 		"nodes/*":       {"registry.Deregister, registry.DeleteNode", "netsyctl cluster forget"},
-		"pins/*":        {"snapshot.PublishAs, pin.List", "netsyctl pin add and remove"},
+		"pins/*":        {"snapshot.PublishAs, bucket.ListPins", "netsyctl pin add and remove"},
 		"snapshots/*":   {"snapshot.Publish", "netsyctl bucket snapshot create, import, restore, rescue, and cluster recover --from-nodes"},
 		"probe/*":       {"objectstore.Probe", "netsyctl import and restore try the store first"},
 	},
