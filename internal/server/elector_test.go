@@ -32,7 +32,7 @@ func TestElectorReadiness(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := &process{Process: &config.Process{NodeID: "e"}, metrics: prometheus.NewRegistry(), electorReach: &instrumented.Reach{}}
+		d := &process{Process: &config.Process{NodeID: "e"}, metrics: prometheus.NewRegistry(), electorReach: &instrumented.Availability{}}
 		h := d.electorHealth(e)
 		expect := func(path string, code int, says string) {
 			t.Helper()

@@ -58,7 +58,7 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 	}
 	d, err := newProcess(ctx, o)
 	if s.hadData && s.health == nil && bucket.IsFault(err) { // the bucket can't even be opened
-		if err := s.serveHealth(&process{Process: o.Settings, options: o, metrics: prometheus.NewRegistry(), reach: &instrumented.Reach{}}); err != nil {
+		if err := s.serveHealth(&process{Process: o.Settings, options: o, metrics: prometheus.NewRegistry(), reach: &instrumented.Availability{}}); err != nil {
 			return err
 		}
 	}

@@ -47,12 +47,12 @@ type process struct {
 	tls      *identity.Metrics
 	rpcs     *grpcprom.ServerMetrics
 	manager  *sdnotify.Notifier
-	reach    *instrumented.Reach // the bucket's availability, judged by all requests
+	reach    *instrumented.Availability // the bucket's availability, judged by all requests
 
 	elector *elector.Elector // the elector in a node's process, or nil
 
-	listenerTLS  *identity.ListenerTLS // nil unless one of the node's listeners uses TLS
-	electorReach *instrumented.Reach   // the bucket's availability, judged by the elector's requests
+	listenerTLS  *identity.ListenerTLS      // nil unless one of the node's listeners uses TLS
+	electorReach *instrumented.Availability // the bucket's availability, judged by the elector's requests
 
 	keyAwaited atomic.Pointer[string] // why startup is waiting for the master key, or nil
 	status     atomic.Pointer[string] // the last line passed to setStatus

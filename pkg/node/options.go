@@ -32,7 +32,7 @@ type Options struct {
 	Store             objectstore.Store
 	// Reach tracks the availability of object storage, based on this process's requests. If it is nil, the node learns
 	// of an outage only from its own probes and failed terms.
-	Reach *instrumented.Reach
+	Reach *instrumented.Availability
 
 	// Client and Peer are the node's listeners, which Run closes. If they are nil, nothing is served on the network,
 	// and the embedding program uses API and PeerServer. Advertised URLs go into nodes/{id}.json.
@@ -151,7 +151,7 @@ func (o *Options) complete() error {
 		o.Logger = hclog.NewNullLogger()
 	}
 	if o.Reach == nil {
-		o.Reach = &instrumented.Reach{}
+		o.Reach = &instrumented.Availability{}
 	}
 	switch {
 	case o.ClusterID == "" || o.NodeID == "" || o.DataDir == "" || o.Store == nil || o.Peers == nil:

@@ -2,13 +2,13 @@ package objectstore
 
 import "context"
 
-// The checks in this file are what every implementation does before it sends
-// anything, so that all of them refuse alike.
+// Every Store implementation calls the Check functions before sending a request, so that all of them reject the same
+// arguments.
 
 // MaxPage is the largest page that List returns, in keys (S3's own limit).
 const MaxPage = 1000
 
-// CheckRead refuses a malformed key, and work for a caller that has gone.
+// CheckRead returns an error if key is malformed or ctx is already done.
 func CheckRead(ctx context.Context, op, key string) error {
 	if err := ValidateKey(key); err != nil {
 		return &Error{Kind: ErrPermanent, Op: op, Key: key, Err: err}
@@ -16,8 +16,8 @@ func CheckRead(ctx context.Context, op, key string) error {
 	return checkContext(ctx, op, key)
 }
 
-// CheckPut is CheckRead, and refuses an IfMatch without a version: sent as it is,
-// it would be an unconditional write.
+// CheckPut is like CheckRead, but also rejects IfMatch with an empty version, which would be sent as an unconditional
+// write.
 func CheckPut(ctx context.Context, key string, cond Condition) error {
 	if v, ok := cond.Match(); ok && v == "" {
 		return Errorf(ErrPermanent, "put", key, "if-match names no version")
@@ -25,7 +25,7 @@ func CheckPut(ctx context.Context, key string, cond Condition) error {
 	return CheckRead(ctx, "put", key)
 }
 
-// CheckDelete is CheckPut for Delete, which knows no IfAbsent.
+// CheckDelete is like CheckPut, but also rejects IfAbsent, which Delete doesn't support.
 func CheckDelete(ctx context.Context, key string, cond Condition) error {
 	if v, ok := cond.Match(); cond.IsAbsent() || (ok && v == "") {
 		return Errorf(ErrPermanent, "delete", key, "the condition must be always, or if-match with a version")
@@ -33,7 +33,7 @@ func CheckDelete(ctx context.Context, key string, cond Condition) error {
 	return CheckRead(ctx, "delete", key)
 }
 
-// CheckRange is CheckRead for GetRange.
+// CheckRange is like CheckRead, but also rejects a negative offset.
 func CheckRange(ctx context.Context, key string, offset int64) error {
 	if offset < 0 {
 		return Errorf(ErrPermanent, "get", key, "offset %d is negative", offset)
@@ -54,7 +54,7 @@ func CheckList(ctx context.Context, prefix, startAfter string, limit int) (int, 
 	return limit, checkContext(ctx, "list", prefix)
 }
 
-// checkContext fails with ErrUnavailable, for nothing has been done yet.
+// checkContext reports a done context as ErrUnavailable, because no request has been sent yet.
 func checkContext(ctx context.Context, op, key string) error {
 	if ctx.Err() != nil {
 		return &Error{Kind: ErrUnavailable, Op: op, Key: key, Err: context.Cause(ctx)}

@@ -9,25 +9,25 @@ import (
 	"github.com/netsy-io/netsy/internal/base/redact"
 )
 
-// Every error of a Store wraps exactly one of these.
+// Every error returned by a Store wraps exactly one of these.
 var (
-	// ErrNotFound: the object does not exist.
+	// ErrNotFound means that the object does not exist.
 	ErrNotFound = errors.New("object not found")
-	// ErrPreconditionFailed: the write was refused because its condition did not
-	// hold when it was last tried (see Store on echoes of one's own success).
+	// ErrPreconditionFailed means that the write's condition did not hold on the last attempt. An earlier attempt of
+	// the same write may have succeeded; see Store.
 	ErrPreconditionFailed = errors.New("precondition failed")
-	// ErrUnavailable: throttled, a server error, no connection. The operation had
-	// no effect; trying again later is right.
+	// ErrUnavailable means that the request was throttled, or hit a server or connection error. The operation had no
+	// effect and can be retried.
 	ErrUnavailable = errors.New("object storage unavailable")
-	// ErrUnknownOutcome: the write may have happened, or may still.
+	// ErrUnknownOutcome means that the write may have taken effect, or may take effect later.
 	ErrUnknownOutcome = errors.New("outcome unknown: the write may have happened")
-	// ErrPermanent: trying again can't help: credentials, permissions, a missing
-	// bucket, a malformed request.
+	// ErrPermanent means that retrying won't help, for example because of bad credentials, missing permissions, a
+	// missing bucket or a malformed request.
 	ErrPermanent = errors.New("object storage refused")
 )
 
-// ErrNoCredentials is the cause of an ErrPermanent that time may mend after all: the credentials, or the region, come
-// from a file or a service that isn't there yet. No request was sent to the bucket.
+// ErrNoCredentials marks an ErrPermanent that may nevertheless resolve itself: the file or service that provides the
+// credentials or the region isn't available yet. No request was sent to the bucket.
 var ErrNoCredentials = errors.New("no credentials")
 
 // ErrNoSpace is the cause of a failed write if the store is full, or its quota is used up.
@@ -37,18 +37,17 @@ var ErrNoSpace = errors.New("no space")
 // Metrics don't count such a request as a failure of the store.
 var ErrAbandoned = fmt.Errorf("%w: another request has done the same", context.Canceled)
 
-// Error says which operation on which key failed, and of which kind it is.
+// Error describes a failed operation on a key.
 type Error struct {
 	Kind error  // one of the sentinels above
 	Op   string // get, put, delete, list, stat
 	Key  string // key or prefix, as the caller gave it
 	Err  error  // the cause, never nil
-	// Hint is for people: in one line what is wrong, and the next step. Empty where Err
-	// says it well enough.
+	// Hint is a human-readable line that states the problem and the next step. It is empty if Err is clear enough.
 	Hint string
 }
 
-// Error returns the hint if there is one; Detail has the rest. Neither contains a secret.
+// Error returns the hint if there is one, and Detail otherwise. Secrets are redacted.
 func (e *Error) Error() string {
 	if e.Hint != "" {
 		return redact.Text(e.Hint)
@@ -56,13 +55,13 @@ func (e *Error) Error() string {
 	return e.Detail()
 }
 
-// Detail returns all that is known, for debug logs.
+// Detail returns the full error, with secrets redacted, for debug logs.
 func (e *Error) Detail() string {
 	return redact.Text(fmt.Sprintf("objectstore: %s %q: %v: %v", e.Op, e.Key, e.Kind, e.Err))
 }
 
-// Message is err for people: where object storage is the cause, that comes first, and what
-// was being done behind it.
+// Message formats err for display. If err wraps an Error that has a hint, the hint comes first and the wrapping context
+// follows in parentheses.
 func Message(err error) string {
 	text := err.Error()
 	if e, ok := errors.AsType[*Error](err); ok && e.Hint != "" {
@@ -76,11 +75,11 @@ func Message(err error) string {
 // Unwrap lets errors.Is and errors.As reach both the kind and the cause.
 func (e *Error) Unwrap() []error { return []error{e.Kind, e.Err} }
 
-// Errorf makes an Error of the given kind with a formatted cause.
+// Errorf returns an Error of the given kind with a formatted cause.
 func Errorf(kind error, op, key, format string, args ...any) error {
 	return &Error{Kind: kind, Op: op, Key: key, Err: fmt.Errorf(format, args...)}
 }
 
-// Retryable reports whether doing the operation again later can help and can't
-// harm. It is false for ErrUnknownOutcome: what to do then is the caller's to say.
+// Retryable reports whether it is both safe and useful to retry the operation later. It returns false for
+// ErrUnknownOutcome, which the caller must handle itself.
 func Retryable(err error) bool { return errors.Is(err, ErrUnavailable) }

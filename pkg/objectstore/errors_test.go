@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// TestMessage: the cause comes first, and nothing is lost.
+// TestMessage checks that the cause comes first and that no context is lost.
 func TestMessage(t *testing.T) {
 	hint := &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "get", Key: "k", Err: errors.New("status 403"), Hint: "the quota is used up: raise it"}
 	for want, err := range map[string]error{

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestJudge goes through all answers that four writers can get.
+// TestJudge covers every combination of results for four writers.
 func TestJudge(t *testing.T) {
 	kinds := []error{nil, ErrPreconditionFailed, ErrUnknownOutcome, ErrUnavailable, ErrPermanent}
 	const writers = 4

@@ -10,7 +10,7 @@ import (
 // the 1,024 bytes that S3 and GCS allow for a name.
 const MaxKeyLen = 512
 
-// ValidateKey says whether key is one that every store can hold: see Store.
+// ValidateKey returns an error unless key is valid in every store. See Store for the rules.
 func ValidateKey(key string) error {
 	switch {
 	case key == "":
@@ -29,7 +29,8 @@ func ValidateKey(key string) error {
 	return nil
 }
 
-// ValidateListPrefix says whether prefix can begin a key (or is empty).
+// ValidateListPrefix returns an error if prefix is too long or contains a character that keys can't. The empty prefix
+// is valid.
 func ValidateListPrefix(prefix string) error {
 	if len(prefix) > MaxKeyLen {
 		return fmt.Errorf("prefix has %d bytes, at most %d are allowed", len(prefix), MaxKeyLen)
@@ -37,8 +38,8 @@ func ValidateListPrefix(prefix string) error {
 	return validateChars(prefix)
 }
 
-// CleanKeyPrefix turns a configured key prefix ("", "prod", "prod/") into the form
-// that stores put before their keys: empty, or ending in one slash.
+// CleanKeyPrefix normalizes a configured key prefix ("", "prod", "prod/") to the form that stores prepend to keys:
+// either empty, or ending in one slash.
 func CleanKeyPrefix(prefix string) (string, error) {
 	prefix = strings.TrimSuffix(prefix, "/")
 	if prefix == "" {

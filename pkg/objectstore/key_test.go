@@ -20,7 +20,7 @@ func TestCleanKeyPrefix(t *testing.T) {
 	}
 }
 
-// FuzzValidateKey: what is accepted stays inside of a directory, on any system.
+// FuzzValidateKey checks that no valid key can escape a directory, on any platform.
 func FuzzValidateKey(f *testing.F) {
 	for _, s := range []string{"", "a", "a/b", "..", "../a", "a/..", "/a", "a//b", "a\x00", "~lock", strings.Repeat("a", 513)} {
 		f.Add(s)

@@ -1,6 +1,5 @@
-// Package objectstore is the one door to object storage. Everything Netsy keeps
-// for good goes through Store; the packages s3, gcs and file implement it, and
-// package storetest holds the suite that each of them must pass.
+// Package objectstore defines Netsy's interface to object storage. All permanent data goes through Store. Packages s3,
+// gcs, azure and file implement it, and package storetest provides the conformance suite that each must pass.
 package objectstore
 
 import (
@@ -9,90 +8,86 @@ import (
 	"time"
 )
 
-// Store is a flat map from keys to immutable objects with conditional writes.
+// Store is a flat map from keys to immutable objects, with conditional writes.
 //
-// Contract, for every implementation:
+// Every implementation obeys this contract:
 //
-//   - Strong consistency: a Get, Stat or List that begins after a Put or Delete
-//     returned (or took effect) sees it.
-//   - Put is atomic: readers see all of an object or none of it. Of any number of
-//     concurrent Puts with IfAbsent on a missing key exactly one succeeds; of any
-//     number with IfMatch on one version exactly one succeeds.
-//   - A precondition that fails gives ErrPreconditionFailed. Because a client
-//     library may have retried inside, this may be the echo of one's own success:
-//     callers that care read the object back.
-//   - A conditional Put whose answer is late may be sent twice. The copy
-//     may arrive after the call has returned, and then takes effect if its condition holds.
-//   - A write that the store throttled did not happen: it is sent again after the pause that the
-//     store needs, or reported as ErrUnavailable.
-//   - ErrUnknownOutcome from Put or Delete means that it may have happened, may
-//     happen later, or may never happen. It is never returned when the store is
-//     sure. It is the only error after which the write may exist.
-//   - Keys are non-empty, slash-separated, of [a-zA-Z0-9._/-], without "." or ".."
-//     segments or empty segments; the configured key prefix is added and removed by the store.
-//   - All methods are safe for concurrent use, and honour ctx: a Put or Delete cut
-//     short by ctx reports ErrUnknownOutcome if the request may have been sent.
+//   - Reads are strongly consistent: a Get, Stat or List observes every Put or Delete that returned (or took effect)
+//     before it began.
+//   - Put is atomic: readers see all of an object or none of it. Among concurrent Puts with IfAbsent on a missing key,
+//     or with IfMatch on the same version, exactly one succeeds.
+//   - A failed precondition returns ErrPreconditionFailed. Because a client library may retry internally, the conflict
+//     may be with the caller's own successful write. Callers that need to know read the object back.
+//   - A conditional Put may be sent twice if the response is slow. The duplicate may arrive after the call has
+//     returned, and then takes effect if its condition holds.
+//   - A throttled write has no effect. It is either resent after the delay that the store requires, or reported as
+//     ErrUnavailable.
+//   - ErrUnknownOutcome from Put or Delete means that the write may have happened, may happen later, or may never
+//     happen. It is never returned when the outcome is known. It is the only error after which the write may exist.
+//   - Keys are non-empty, slash-separated strings of [a-zA-Z0-9._/-], with no empty, "." or ".." segments. The store
+//     adds and removes the configured key prefix.
+//   - All methods are safe for concurrent use, and honour ctx. A Put or Delete interrupted by ctx returns
+//     ErrUnknownOutcome if the request may have been sent.
 //
-// Errors wrap exactly one of the sentinels in errors.go; errors.Is tells which.
+// Every error wraps exactly one of [ErrNotFound], [ErrPreconditionFailed], [ErrUnavailable], [ErrUnknownOutcome] and
+// [ErrPermanent].
 type Store interface {
 	// Get returns the whole object, or ErrNotFound. The caller closes Body.
 	Get(ctx context.Context, key string) (*Object, error)
 
-	// GetRange returns length bytes from offset on, fewer if the object ends
-	// before, none if offset is at or beyond its end. length < 0 means to the end.
+	// GetRange returns up to length bytes starting at offset. The body is empty if offset is at or beyond the end of
+	// the object. A negative length reads to the end.
 	GetRange(ctx context.Context, key string, offset, length int64) (*Object, error)
 
 	// Put writes body under key if cond holds and returns the new version.
 	Put(ctx context.Context, key string, body []byte, cond Condition) (Version, error)
 
-	// PutStream is Put for bodies too large for memory (snapshots). size is the
-	// exact number of bytes in body; body is read once per attempt from its start.
+	// PutStream is like Put, for bodies too large for memory, such as snapshots. size is the exact number of bytes in
+	// body. Each attempt reads body from the start.
 	PutStream(ctx context.Context, key string, body io.ReadSeeker, size int64, cond Condition) (Version, error)
 
-	// Delete removes key if cond (Always or IfMatch) holds. Some servers that speak S3
-	// ignore IfMatch and delete any version, so callers give it, but must stay right
-	// without: they delete only keys of which no later version is worth keeping. Deleting a missing
-	// key with Always is not an error; with IfMatch it is ErrPreconditionFailed,
-	// but of two concurrent deletes of one version both may report success. A
-	// delete and a Put of one version never both do.
+	// Delete removes key if cond (Always or IfMatch) holds. Some S3-compatible servers ignore IfMatch and delete any
+	// version. Callers should pass it but must not depend on it, and so should delete only keys whose later versions
+	// would also be disposable.
+	//
+	// Deleting a missing key succeeds with Always, and returns ErrPreconditionFailed with IfMatch. Two concurrent
+	// deletes of the same version may both succeed, but a delete and a Put conditional on the same version never do.
 	Delete(ctx context.Context, key string, cond Condition) error
 
-	// List returns one page of the keys that begin with prefix and are greater
-	// than startAfter, in ascending byte order. limit <= 0 means the store's own
-	// page size; pages never exceed 1,000 keys. More is exact.
-	// Stores with real directories sort "a/b" before "a-b", so no key may begin with the name of
-	// a directory beside it.
+	// List returns one page of the keys that begin with prefix and are greater than startAfter, in ascending byte
+	// order. If limit <= 0, the store's own page size applies. Pages never exceed 1,000 keys, and Page.More is exact.
+	// Stores with real directories sort "a/b" before "a-b", so no key may begin with the name of a sibling directory.
 	List(ctx context.Context, prefix, startAfter string, limit int) (Page, error)
 
-	// Stat describes an object without its body, or ErrNotFound.
+	// Stat returns an object's metadata, or ErrNotFound.
 	Stat(ctx context.Context, key string) (Info, error)
 
-	// String names provider, bucket and prefix for logs; it holds no secret.
+	// String returns the provider, bucket and prefix, for logs. It contains no secrets.
 	String() string
 }
 
-// Retainer is implemented by stores that may keep, and bill, what was overwritten or deleted.
+// Retainer is implemented by stores that may retain, and charge for, overwritten or deleted objects.
 type Retainer interface {
 	// Retained calls fn for each version that is kept but not current. how is "old versions"
 	// or "soft-deleted".
 	Retained(ctx context.Context, fn func(how string, o Info)) error
 }
 
-// Reopener is implemented by stores that notice when the bucket is replaced under them, and fail with ErrPermanent from
-// then on. Only a caller that checks whose bucket it has found should reopen one.
+// Reopener is implemented by stores that detect when their bucket has been replaced, and fail with ErrPermanent from
+// then on. A caller that reopens a store must check which cluster the new bucket belongs to.
 type Reopener interface {
-	// Reopen goes on with the bucket that is now in the old one's place. It does nothing if the bucket is the same, and
-	// fails if there is none.
+	// Reopen switches to the bucket that has replaced the old one. It does nothing if the bucket is unchanged, and
+	// fails if there is no bucket.
 	Reopen(ctx context.Context) error
 }
 
-// Version is an opaque token that changes whenever the bytes of a key do: an ETag,
-// a generation. S3's may repeat for equal bytes, so documents that are swapped carry
-// a random write id. The zero Version is no version.
+// Version is an opaque token, such as an ETag or a generation, that changes whenever an object's contents do. S3 may
+// reuse a version for identical contents, so documents updated by compare-and-swap carry a random write id. The zero
+// Version means no version.
 type Version string
 
-// Info describes a stored object. Modified is by the store's own clock, which is
-// the only one that ages of objects may be judged by.
+// Info describes a stored object. Modified comes from the store's clock, so an object's age must be measured against
+// that clock and not the local one.
 type Info struct {
 	Key      string
 	Size     int64
@@ -100,7 +95,7 @@ type Info struct {
 	Modified time.Time
 }
 
-// Object is an open object. Size in Info is that of the whole object, also for ranges.
+// Object is an open object. Info.Size is the size of the whole object, even for a range read.
 type Object struct {
 	Info
 	Body io.ReadCloser
@@ -138,7 +133,7 @@ func IfMatch(v Version) Condition { return Condition{kind: ifMatch, version: v} 
 // IsAbsent reports whether the condition is IfAbsent.
 func (c Condition) IsAbsent() bool { return c.kind == ifAbsent }
 
-// Match returns the version an IfMatch condition names.
+// Match returns the expected version, and whether the condition is IfMatch.
 func (c Condition) Match() (Version, bool) { return c.version, c.kind == ifMatch }
 
 func (c Condition) String() string {
@@ -152,8 +147,8 @@ func (c Condition) String() string {
 	}
 }
 
-// ReadAll gets a whole object into memory, at most limit bytes; a larger object is
-// an ErrPermanent error rather than an exhausted process.
+// ReadAll reads a whole object into memory. To bound memory use, it returns ErrPermanent if the object is larger than
+// limit bytes.
 func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, Info, error) {
 	o, err := s.Get(ctx, key)
 	if err != nil {

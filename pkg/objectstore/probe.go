@@ -14,40 +14,43 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/pause"
 )
 
-// What a store may lack that Netsy can't do without. Each is found by Probe.
+// Probe returns these errors if a store lacks a guarantee that Netsy requires.
 var (
-	// ErrNoConditionalWrites: two writers could both win the same slot, and acknowledged data be lost.
+	// ErrNoConditionalWrites means that two writers could both win the same slot, which would lose acknowledged data.
 	ErrNoConditionalWrites = errors.New("conflicting conditional writes are not refused")
-	// ErrUnordered: a node that starts could miss part of the log.
+	// ErrUnordered means that listings are unreliable, so a starting node could miss part of the log.
 	ErrUnordered = errors.New("listings are not in order")
 )
 
 const (
-	// racers write one object at the same time. Two are enough to find a store that checks and writes
-	// in two steps, if there are many races. More would be slow where a writer that finds the object
-	// locked sleeps before it tries again: SeaweedFS takes over two seconds for each further writer.
+	// racers is the number of concurrent writers per object. Over many races, two are enough to expose a store that
+	// checks and writes in separate steps. More would be slow on stores that sleep and retry when an object is locked:
+	// SeaweedFS takes over two seconds for each additional writer.
 	racers = 2
-	// races is how many objects are created by racers, and how many others are replaced by them.
+	// races is the number of races to create an object, and also the number of races to replace one.
 	races = 8
 	names = 2 * races
-	// retryTimeout is how long a request of the probe is repeated: longer than the second that some
-	// stores want between two writes of one name, short for somebody who waits for a command.
+	// retryTimeout is how long the probe retries a request. It exceeds the one second that some stores require between
+	// writes to a key, but is short enough for an interactive command.
 	retryTimeout = 5 * time.Second
-	// cleanUpTimeout is how long deleting the scratch objects may go on, also once ctx has ended:
-	// a request or two, and short against the 15 s after which a service manager kills.
+	// cleanUpTimeout bounds the deletion of the scratch objects, which continues after ctx is done. It allows for a
+	// request or two, and is well below the 15 s after which a service manager kills the process.
 	cleanUpTimeout = 2 * time.Second
 )
 
-// Probe proves on scratch objects, which it deletes, that the store does what Netsy rests on: of
-// several writers that create an object, or replace one version of it, exactly one succeeds, and
-// listings are in order and begin after the key they are asked to, also after deletions. It returns ErrNoConditionalWrites
-// or ErrUnordered if not; any other error (unreachable, credentials, no such bucket) is the Store's
-// own. What is throttled or briefly unavailable is asked again for a few seconds.
-// Run it once at the start of every process.
+// Probe verifies that the store provides the guarantees that Netsy depends on, using scratch objects that it deletes
+// afterwards:
+//
+//   - When several writers create the same object, or replace the same version, exactly one succeeds. Otherwise Probe
+//     returns ErrNoConditionalWrites.
+//   - Listings are sorted and start after the requested key, even after deletions. Otherwise Probe returns
+//     ErrUnordered.
+//
+// Any other error, such as bad credentials or a missing bucket, comes from the Store. Transient failures are retried
+// for a few seconds. Every process should call Probe once at startup.
 func Probe(ctx context.Context, s Store) error {
 	p := newProbe(ctx, s, names)
-	// This says best what is wrong with an address, a bucket, credentials or a clock, before many
-	// requests at once do.
+	// Begin with a single listing, which gives the clearest error for a bad address, bucket, credentials or clock.
 	if _, err := p.list(""); err != nil {
 		return err
 	}
@@ -69,9 +72,9 @@ func Probe(ctx context.Context, s Store) error {
 type probe struct {
 	ctx     context.Context
 	s       Store
-	prefix  string      // of the scratch objects
+	prefix  string      // key prefix of the scratch objects
 	created atomic.Bool // there may be objects to delete
-	late    atomic.Bool // a write got no answer, and may yet take effect
+	late    atomic.Bool // a write got no response and may still take effect
 	// The scratch objects that cleanUp deletes are key(from) up to, but not including, key(to).
 	from, to int
 }
@@ -91,14 +94,14 @@ func (p *probe) raceToCreate(key string) error {
 // raceToReplace creates key, and has several writers replace that version of it.
 func (p *probe) raceToReplace(key string) error {
 	created, err := p.put(key, content("write", 0), IfAbsent())
-	if errors.Is(err, ErrPreconditionFailed) { // the echo of a write that was sent twice
-		created, _, err = p.holder(key, "write")
+	if errors.Is(err, ErrPreconditionFailed) { // the write may have been sent twice
+		created, _, err = p.readBack(key, "write")
 		if err == nil && created == "" {
 			return p.unfit(ErrNoConditionalWrites, "lets nobody create an object")
 		}
 	}
 	if err != nil {
-		return p.explained(key, err)
+		return p.diagnose(key, err)
 	}
 	replaced, err := p.race(key, "replace the same version of an object", IfMatch(created))
 	if err == nil && replaced == created {
@@ -108,7 +111,7 @@ func (p *probe) raceToReplace(key string) error {
 }
 
 func (p *probe) put(key string, body []byte, cond Condition) (Version, error) {
-	return again(p.ctx, func() (Version, error) {
+	return withRetries(p.ctx, func() (Version, error) {
 		began := time.Now()
 		v, err := p.s.Put(p.ctx, key, body, cond)
 		if err == nil || errors.Is(err, ErrPreconditionFailed) || errors.Is(err, ErrUnknownOutcome) {
@@ -121,8 +124,7 @@ func (p *probe) put(key string, body []byte, cond Condition) (Version, error) {
 	})
 }
 
-// race has several writers do the same to key at the same time, and returns the version of the one
-// that won.
+// race has several writers put key concurrently under the same condition, and returns the winner's version.
 func (p *probe) race(key, what string, cond Condition) (Version, error) {
 	versions, errs := make([]Version, racers), make([]error, racers)
 	var wg sync.WaitGroup
@@ -135,11 +137,11 @@ func (p *probe) race(key, what string, cond Condition) (Version, error) {
 	case severalWon:
 		return "", p.unfit(ErrNoConditionalWrites, "lets several writers "+what)
 	case unanswered, failed:
-		return "", p.explained(key, errs[i])
+		return "", p.diagnose(key, errs[i])
 	}
-	// The object must hold what the winner wrote. Where nobody was told that he won, a client
-	// library may have sent a write twice, and passed on the second answer.
-	v, ours, err := p.holder(key, what)
+	// The object must contain the winner's data. If no writer saw a success, a client library may have sent a write
+	// twice and returned the second response.
+	v, ours, err := p.readBack(key, what)
 	switch {
 	case err != nil:
 		return "", err
@@ -156,13 +158,13 @@ type outcome int
 const (
 	oneWon     outcome = iota
 	severalWon         // the store checks and writes in two steps, or doesn't check
-	allRefused         // or refused and unanswered
-	unanswered         // too few answers to tell
-	failed             // for a reason that isn't a condition
+	allRefused         // every write that got a response was refused
+	unanswered         // too few responses to decide
+	failed             // a write failed for a reason other than its condition
 )
 
-// classify says what the answers to writes that exclude each other show, and which of them shows it.
-// One that the store couldn't take shows nothing, and isn't needed where one succeeded and another was refused.
+// classify determines the outcome of a race from the writers' errors, and returns the index of the deciding one. A
+// throttled write proves nothing, and is ignored if one other write succeeded and another was refused.
 func classify(errs []error) (o outcome, which int) {
 	won, refused, unclear, throttled := -1, 0, -1, -1
 	for i, err := range errs {
@@ -198,10 +200,10 @@ func classify(errs []error) (o outcome, which int) {
 
 func content(what string, i int) []byte { return fmt.Appendf(nil, "netsy probe: %s, %d", what, i) }
 
-// holder reads key back, and reports whether one of the writers that were to do what wrote it.
-func (p *probe) holder(key, what string) (v Version, ours bool, err error) {
+// readBack reads key, and reports whether its contents came from a writer in the race named by what.
+func (p *probe) readBack(key, what string) (v Version, ours bool, err error) {
 	var body []byte
-	info, err := again(p.ctx, func() (info Info, err error) {
+	info, err := withRetries(p.ctx, func() (info Info, err error) {
 		body, info, err = ReadAll(p.ctx, p.s, key, 1<<10)
 		return info, err
 	})
@@ -214,9 +216,10 @@ func (p *probe) holder(key, what string) (v Version, ours bool, err error) {
 	return info.Version, ours, err
 }
 
-// explained returns err, or says that the store doesn't know conditions: some answer so with "not
-// implemented", others with any refusal, and take the same write without a condition.
-func (p *probe) explained(key string, err error) error {
+// diagnose returns ErrNoConditionalWrites if err was caused by missing support for conditions, and err otherwise. Some
+// such stores respond with "not implemented". Others return an arbitrary error, but accept the same write without a
+// condition.
+func (p *probe) diagnose(key string, err error) error {
 	unsupported := errors.Is(err, errors.ErrUnsupported)
 	if !unsupported && errors.Is(err, ErrPermanent) {
 		_, plain := p.s.Put(p.ctx, key, content("write", 0), Always())
@@ -230,10 +233,10 @@ func (p *probe) explained(key string, err error) error {
 }
 
 func (p *probe) list(after string) (Page, error) {
-	return again(p.ctx, func() (Page, error) { return p.s.List(p.ctx, p.prefix, after, 0) })
+	return withRetries(p.ctx, func() (Page, error) { return p.s.List(p.ctx, p.prefix, after, 0) })
 }
 
-// ordered lists the second half of the scratch objects.
+// ordered checks that a listing of the second half of the scratch objects is complete and sorted.
 func (p *probe) ordered() error {
 	page, err := p.list(p.key(races - 1))
 	if err != nil {
@@ -250,14 +253,14 @@ func (p *probe) ordered() error {
 	return nil
 }
 
-// listsPastDeleted deletes the first half of the scratch objects, and asks for a page of one. A store with
-// versioning may count what was deleted against the page, and end the listing early.
+// listsPastDeleted deletes the first half of the scratch objects and requests a page of one key. A versioned store may
+// count deleted objects against the page size and end the listing early.
 func (p *probe) listsPastDeleted() error {
 	if p.delete(p.ctx, 0, races) != nil {
 		return p.ctx.Err() // a process may run without the permission to delete
 	}
 	p.from = races
-	page, err := again(p.ctx, func() (Page, error) { return p.s.List(p.ctx, p.prefix, "", 1) })
+	page, err := withRetries(p.ctx, func() (Page, error) { return p.s.List(p.ctx, p.prefix, "", 1) })
 	if err != nil {
 		return err
 	}
@@ -270,7 +273,7 @@ func (p *probe) listsPastDeleted() error {
 	return p.unfit(ErrUnordered, "lists the wrong objects after some were deleted (if the bucket has versioning, try one without)")
 }
 
-// unfit says that the store can't hold a cluster, why, and what to do.
+// unfit returns an error that explains why the store can't hold a cluster, and what to do about it.
 func (p *probe) unfit(lack error, does string) error {
 	hint := fmt.Sprintf("%s %s, so a cluster's data would not be safe there: use a store that docs/buckets.md lists", p.s, does)
 	if lack == ErrNoConditionalWrites {
@@ -279,7 +282,7 @@ func (p *probe) unfit(lack error, does string) error {
 	return &Error{Kind: ErrPermanent, Op: "probe", Key: p.prefix, Err: lack, Hint: hint}
 }
 
-// cleanUp deletes the scratch objects. One that is left does no harm, so nothing depends on it.
+// cleanUp deletes the scratch objects on a best-effort basis. Leftovers are harmless.
 func (p *probe) cleanUp() {
 	if !p.created.Load() {
 		return
@@ -293,16 +296,16 @@ func (p *probe) delete(ctx context.Context, from, to int) error {
 	var g errgroup.Group
 	for i := from; i < to; i++ {
 		g.Go(func() error {
-			_, err := again(ctx, func() (struct{}, error) { return struct{}{}, p.s.Delete(ctx, p.key(i), Always()) })
+			_, err := withRetries(ctx, func() (struct{}, error) { return struct{}{}, p.s.Delete(ctx, p.key(i), Always()) })
 			return err
 		})
 	}
 	return g.Wait()
 }
 
-// again repeats a request while the store is unavailable or the outcome is unknown. A write that took
-// effect the first time is refused the second time, which the probe allows for.
-func again[T any](ctx context.Context, request func() (T, error)) (T, error) {
+// withRetries retries a request while the store is unavailable or the outcome is unknown. If a write's first attempt
+// took effect, its retry is refused, which the probe tolerates.
+func withRetries[T any](ctx context.Context, request func() (T, error)) (T, error) {
 	for began, n := time.Now(), 1; ; n++ {
 		v, err := request()
 		transient := Retryable(err) || errors.Is(err, ErrUnknownOutcome)
@@ -312,13 +315,13 @@ func again[T any](ctx context.Context, request func() (T, error)) (T, error) {
 	}
 }
 
-// Writable fails unless an object can be created now. It is a look, where Probe is a proof.
+// Writable checks that an object can be created now. Unlike Probe, it doesn't verify the store's guarantees.
 func Writable(ctx context.Context, s Store) error {
 	p := newProbe(ctx, s, 1)
 	defer p.cleanUp()
 	_, err := s.Put(ctx, p.key(0), content("write", 0), IfAbsent())
 	p.created.Store(err == nil)
-	if errors.Is(err, ErrUnknownOutcome) { // one attempt only: the store is in trouble, and the object probably absent
+	if errors.Is(err, ErrUnknownOutcome) { // delete without retries: the store is failing, and the object is probably absent
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTimeout)
 		defer cancel()
 		_ = s.Delete(ctx, p.key(0), Always())

@@ -24,8 +24,7 @@ func rewrite(change func(*fault.Request)) fault.Fault {
 	}
 }
 
-// TestProbeFindsOut: each way in which a store can fall short is found, and the
-// scratch objects are gone afterwards.
+// TestProbeFindsOut checks that Probe detects each kind of defective store and deletes its scratch objects.
 func TestProbeFindsOut(t *testing.T) {
 	drop := func(absent bool) fault.Fault {
 		return rewrite(func(r *fault.Request) {
@@ -59,7 +58,7 @@ func TestProbeFindsOut(t *testing.T) {
 		"creates over":        {drop(true), objectstore.ErrNoConditionalWrites, "lets several writers create the same object"},
 		"swaps stale":         {drop(false), objectstore.ErrNoConditionalWrites, "lets several writers replace the same version"},
 		"checks, then writes": {checksThenWrites(), objectstore.ErrNoConditionalWrites, "lets several writers create the same object"},
-		"refuses and writes":  {refusesAndWrites, objectstore.ErrNoConditionalWrites, ""}, // which writer is last is chance
+		"refuses and writes":  {refusesAndWrites, objectstore.ErrNoConditionalWrites, ""}, // the message depends on which writer is last
 		"knows no conditions": {refuse(errors.ErrUnsupported), objectstore.ErrNoConditionalWrites, "refuses conditional writes"},
 		"refuses conditions":  {refuse(errors.New("bad request")), objectstore.ErrNoConditionalWrites, "refuses conditional writes"},
 		"same version for other bytes": {fault.If(fault.Puts(""), func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
@@ -92,7 +91,7 @@ func TestProbeFindsOut(t *testing.T) {
 	}
 }
 
-// checksThenWrites is a store that looks at the condition, and writes a moment later.
+// checksThenWrites simulates a store that checks the condition and writes in two separate steps.
 func checksThenWrites() fault.Fault {
 	var looked sync.WaitGroup
 	looked.Add(2)
@@ -108,7 +107,7 @@ func checksThenWrites() fault.Fault {
 	}
 }
 
-// refusesAndWrites answers a stale swap with a refusal, and does it all the same.
+// refusesAndWrites reports a failed precondition but performs the write anyway.
 func refusesAndWrites(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 	resp, err := next(ctx, r)
 	if errors.Is(err, objectstore.ErrPreconditionFailed) && r.Op == "put" {
@@ -119,7 +118,7 @@ func refusesAndWrites(ctx context.Context, r *fault.Request, next fault.Next) (f
 	return resp, err
 }
 
-// TestProbeDeletes: a store that ignores the condition of a deletion is good enough.
+// TestProbeDeletes checks that Probe accepts a store that ignores conditions on deletes.
 func TestProbeDeletes(t *testing.T) {
 	mem := memstore.New(nil)
 	s := fault.New(mem, rewrite(func(r *fault.Request) {
@@ -133,8 +132,7 @@ func TestProbeDeletes(t *testing.T) {
 	empty(t, mem)
 }
 
-// TestProbeEcho: a client library's retries, which turn successes into refusals,
-// don't condemn a store.
+// TestProbeEcho checks that Probe tolerates client library retries, which turn successes into failed preconditions.
 func TestProbeEcho(t *testing.T) {
 	mem := memstore.New(nil)
 	if err := objectstore.Probe(t.Context(), fault.New(mem, fault.EchoedRetry())); err != nil {
@@ -143,7 +141,7 @@ func TestProbeEcho(t *testing.T) {
 	empty(t, mem)
 }
 
-// TestProbePatience: whichever request fails once, the probe goes on; a refusal it doesn't repeat.
+// TestProbePatience checks that Probe retries any request after a transient failure, but not after a permanent one.
 func TestProbePatience(t *testing.T) {
 	requests := 0
 	count := fault.New(memstore.New(nil), fault.Hook(func(*fault.Request) { requests++ }))
@@ -163,14 +161,14 @@ func TestProbePatience(t *testing.T) {
 		for kind, want := range map[error]error{objectstore.ErrUnavailable: nil, objectstore.ErrPermanent: objectstore.ErrPermanent} {
 			synctest.Test(t, func(t *testing.T) {
 				mem := memstore.New(nil)
-				op := "" // of the request that fails
+				op := "" // the operation that fails
 				fail := func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 					op = r.Op
 					return fault.Fail(kind)(ctx, r, next)
 				}
 				err := objectstore.Probe(t.Context(), fault.New(mem, fault.Nth(all, nth, 1, fail)))
 				if op == "delete" {
-					want = nil // one that is left does no harm
+					want = nil // a leftover object is harmless
 				} else if kind == objectstore.ErrUnavailable {
 					empty(t, mem)
 				}
@@ -192,8 +190,8 @@ func TestProbePatience(t *testing.T) {
 	}
 }
 
-// TestProbeThrottled: a store that takes one write a second of each name, deletions included,
-// costs little more than the two seconds that two writes take.
+// TestProbeThrottled checks that Probe takes little more than two seconds on a store that allows one write or delete
+// per key per second.
 func TestProbeThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := memstore.New(nil)
@@ -217,7 +215,7 @@ func empty(t *testing.T, s objectstore.Store) {
 	}
 }
 
-// TestProbeGivenUp: it cleans up after its context has ended, but for no longer than two seconds.
+// TestProbeGivenUp checks that Probe cleans up after cancellation, but for no longer than two seconds.
 func TestProbeGivenUp(t *testing.T) {
 	for _, answers := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
@@ -261,8 +259,8 @@ func TestWritable(t *testing.T) {
 	}
 }
 
-// TestProbeContendedLocks: a store where a writer sleeps for each writer ahead of it, as in SeaweedFS,
-// costs one such sleep.
+// TestProbeContendedLocks simulates a store like SeaweedFS, where a writer sleeps once for each writer ahead of it.
+// Probe must incur only one such sleep.
 func TestProbeContendedLocks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
@@ -281,7 +279,7 @@ func TestProbeContendedLocks(t *testing.T) {
 	})
 }
 
-// TestProbeLostAnswer: whichever write stays without an answer, the probe passes.
+// TestProbeLostAnswer checks that Probe succeeds when the response to any one write is lost.
 func TestProbeLostAnswer(t *testing.T) {
 	for nth := 1; nth <= 40; nth++ {
 		synctest.Test(t, func(t *testing.T) {
@@ -296,7 +294,7 @@ func TestProbeLostAnswer(t *testing.T) {
 	}
 }
 
-// TestProbeLateWrite: a write without an answer creates its object again after the probe has deleted it.
+// TestProbeLateWrite covers an unanswered write that recreates its object after the probe has deleted it.
 func TestProbeLateWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var late fault.Late

@@ -17,14 +17,14 @@ import (
 // errBeyondEnd is the cause of a range that begins at or beyond the object's end.
 var errBeyondEnd = errors.New("the range begins beyond the end of the object")
 
-// request is what the meaning of an error depends on.
+// request holds the details of a request that are needed to classify its error.
 type request struct {
 	op, key string
 	write   bool
 	cond    objectstore.Condition
 }
 
-// failed types an error of the library.
+// failed converts an SDK error to an *objectstore.Error.
 func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	e := &objectstore.Error{Kind: a.Unanswered(r.write), Op: r.op, Key: r.key, Err: a.Explain(err)}
 	p := provider.Report{Service: "Azure Blob Storage", Bucket: s.cfg.Container, Endpoint: s.cfg.Endpoint, Op: r.op, Object: s.cfg.Container + "/" + s.prefix + r.key}
@@ -51,14 +51,13 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	return e
 }
 
-// kindOf says what an error answer means. The rule for writes: no effect only where
-// it is certain; everything else is an unknown outcome.
-// https://learn.microsoft.com/rest/api/storageservices/blob-service-error-codes
+// kindOf maps an error response to an objectstore sentinel. A write has an unknown outcome unless the response
+// guarantees that it had no effect. See https://learn.microsoft.com/rest/api/storageservices/blob-service-error-codes
 func kindOf(r request, status int, code bloberror.Code) error {
 	_, match := r.cond.Match()
 	switch {
 	case status == http.StatusPreconditionFailed, status == http.StatusNotModified,
-		code == bloberror.BlobAlreadyExists: // what If-None-Match: * is refused with
+		code == bloberror.BlobAlreadyExists: // the response to a failed If-None-Match: *
 		return objectstore.ErrPreconditionFailed
 	case code == bloberror.InvalidBlockList: // another write of the same object has removed the blocks
 		if r.cond == objectstore.Always() {
@@ -83,7 +82,7 @@ func kindOf(r request, status int, code bloberror.Code) error {
 	}
 }
 
-// marked adds to err what this package, and objectstore.Probe, look for.
+// marked wraps err with the sentinels that this package and objectstore.Probe test for.
 func marked(status int, err error) error {
 	switch status {
 	case http.StatusRequestedRangeNotSatisfiable:
@@ -97,7 +96,7 @@ func marked(status int, err error) error {
 
 const credentials = "AZURE_STORAGE_SAS_TOKEN, AZURE_STORAGE_KEY, or the identity of this machine or pod"
 
-// forbidden has the next step for each 403 that no role assignment can cure.
+// forbidden holds advice for each 403 code that a role assignment can't fix.
 var forbidden = map[bloberror.Code]string{
 	bloberror.AuthorizationFailure: "the account's firewall or network rules shut this machine out: " +
 		"allow its address or subnet, or use a private endpoint",
@@ -116,10 +115,11 @@ var forbidden = map[bloberror.Code]string{
 		"name that in storage.kms_key_id, or leave the setting out",
 }
 
-// permissionCodes are those of a 403 that a role, or a signature with more permissions, cures. A proxy's has no code.
+// permissionCodes are the 403 codes that a role assignment or a broader signature can fix. A 403 from a proxy has no
+// code.
 var permissionCodes = []bloberror.Code{bloberror.AuthorizationPermissionMismatch, bloberror.UnauthorizedBlobOverwrite, ""}
 
-// report recognises what an answer says.
+// report fills in p's cause from an error response.
 func report(p provider.Report, r request, answer *azcore.ResponseError) provider.Report {
 	switch code := bloberror.Code(answer.ErrorCode); {
 	case code == bloberror.ContainerNotFound:
@@ -140,7 +140,7 @@ func report(p provider.Report, r request, answer *azcore.ResponseError) provider
 	return p
 }
 
-// permission is the action that a request takes, as a role grants it:
+// permission returns the RBAC action that a request requires. See
 // https://learn.microsoft.com/azure/role-based-access-control/permissions/storage
 func permission(r request) string {
 	action := "read"

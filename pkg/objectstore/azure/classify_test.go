@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
-// TestEveryStatus goes through all statuses, for a write and for a read.
+// TestEveryStatus classifies every HTTP status for both a write and a read.
 func TestEveryStatus(t *testing.T) {
 	for status := 200; status < 600; status++ {
 		put := kindOf(request{op: "put", write: true, cond: objectstore.IfAbsent()}, status, "")
@@ -65,7 +65,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// TestReports: who reads the message knows the cause and the next step.
+// TestReports checks that each message states the cause and the next step.
 func TestReports(t *testing.T) {
 	s := &Store{cfg: Config{Container: "b", Endpoint: "https://a.blob.core.windows.net"}, prefix: "prod/"}
 	for _, c := range []struct {
@@ -108,7 +108,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// TestOpen: the account is in the endpoint, or in the variable that Azure's tools use.
+// TestOpen checks that the account comes from the endpoint or from AZURE_STORAGE_ACCOUNT.
 func TestOpen(t *testing.T) {
 	t.Setenv("AZURE_STORAGE_KEY", "a2V5")
 	for _, c := range []struct{ account, endpoint, want string }{

@@ -66,11 +66,11 @@ func connector(containerURL *url.URL, account, dir string) (func(*container.Clie
 	}, nil
 }
 
-// entraID tells "there is no identity" from a failure to get a token. The library's error for the former
-// has no exported type.
+// entraID distinguishes a missing identity from a failure to get a token. The SDK has no exported error type for the
+// former.
 type entraID struct {
 	chain azcore.TokenCredential
-	found atomic.Bool // an identity has given a token, so it may again
+	found atomic.Bool // a token was obtained before, so an identity exists
 }
 
 func (e *entraID) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azcore.AccessToken, error) {
@@ -107,8 +107,8 @@ func (*Store) Close() error {
 	return nil
 }
 
-// hideQuery removes the query, which holds the shared access signature, from the URL that net/http
-// puts into the error of a request without an answer.
+// hideQuery strips the query string, which contains the shared access signature, from the URL in net/http's transport
+// errors.
 type hideQuery struct{}
 
 func (hideQuery) Do(req *policy.Request) (*http.Response, error) {

@@ -35,14 +35,14 @@ func (s *Store) GetRange(ctx context.Context, key string, offset, length int64) 
 	if length == 0 {
 		return s.empty(ctx, key)
 	}
-	o, err := s.get(ctx, key, blob.HTTPRange{Offset: offset, Count: max(length, 0)}) // a count of 0 is to the end
+	o, err := s.get(ctx, key, blob.HTTPRange{Offset: offset, Count: max(length, 0)}) // a count of 0 reads to the end
 	if errors.Is(err, errBeyondEnd) {
 		return s.empty(ctx, key)
 	}
 	return o, err
 }
 
-// empty is the answer to a range without bytes, which HTTP can't ask for.
+// empty returns an object with an empty body, because HTTP can't express an empty range.
 func (s *Store) empty(ctx context.Context, key string) (*objectstore.Object, error) {
 	info, err := s.Stat(ctx, key)
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *Store) getOnce(ctx context.Context, key string, part blob.HTTPRange) (*
 	return &objectstore.Object{Info: infoOf(key, size, r.ETag, r.LastModified), Body: a.Body(key, r.Body)}, nil
 }
 
-// sizeOf returns the whole object's size, which the answer to a range has behind the slash of Content-Range.
+// sizeOf returns the size of the whole object. In a range response, it follows the slash in Content-Range.
 func sizeOf(contentRange *string, length *int64) (int64, error) {
 	if contentRange != nil {
 		_, whole, _ := strings.Cut(*contentRange, "/")
@@ -94,7 +94,7 @@ func infoOf(key string, size int64, etag *azcore.ETag, modified *time.Time) obje
 	return info
 }
 
-// versionOf drops the quotes, which listings leave out and other answers have.
+// versionOf strips the ETag's quotes, because listings omit them while other responses include them.
 func versionOf(etag *azcore.ETag) objectstore.Version {
 	if etag == nil {
 		return ""
@@ -124,14 +124,14 @@ func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, err
 	return infoOf(key, size, p.ETag, p.LastModified), nil
 }
 
-// List returns one page. Blobs whose names aren't keys are passed over. An emulator may ignore StartFrom: then
-// the pages up to startAfter are passed over, too.
+// List returns one page, skipping blobs whose names aren't valid keys. It also skips blobs up to startAfter, because an
+// emulator may ignore StartFrom.
 func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
 	limit, err := objectstore.CheckList(ctx, prefix, startAfter, limit)
 	if err != nil {
 		return objectstore.Page{}, err
 	}
-	in := &container.ListBlobsFlatOptions{Prefix: ptr(s.prefix + prefix), MaxResults: ptr(int32(limit) + 2)} // startAfter itself, and one that makes More exact
+	in := &container.ListBlobsFlatOptions{Prefix: ptr(s.prefix + prefix), MaxResults: ptr(int32(limit) + 2)} // room for startAfter itself, plus one to make More exact
 	if startAfter != "" {
 		in.StartFrom = ptr(s.prefix + startAfter)
 	}
@@ -168,7 +168,7 @@ func (s *Store) blobs(ctx context.Context, prefix string, in *container.ListBlob
 				return
 			}
 			if out.Segment == nil {
-				yield(nil, objectstore.Errorf(objectstore.ErrPermanent, "list", prefix, "the answer is no listing: check storage.endpoint"))
+				yield(nil, objectstore.Errorf(objectstore.ErrPermanent, "list", prefix, "the response is not a listing: check storage.endpoint"))
 				return
 			}
 			for _, item := range out.Segment.BlobItems {
@@ -200,7 +200,7 @@ func (s *Store) listPage(ctx context.Context, prefix string, in container.ListBl
 
 func ptr[T any](v T) *T { return &v }
 
-// value returns *p, or the zero value for a field that an answer left out.
+// value returns *p, or the zero value if the response omitted the field.
 func value[T any](p *T) (v T) {
 	if p != nil {
 		v = *p

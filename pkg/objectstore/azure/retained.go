@@ -14,13 +14,13 @@ import (
 
 var _ objectstore.Retainer = (*Store)(nil)
 
-// Retained lists old versions, and what is soft-deleted.
+// Retained lists old versions and soft-deleted blobs.
 func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.Info)) error {
 	// Soft delete keeps an overwritten blob as a deleted snapshot.
 	err := s.retained(ctx, container.ListBlobsInclude{Deleted: true, Snapshots: true, Versions: true}, fn)
 	if answer, ok := errors.AsType[*azcore.ResponseError](err); ok &&
 		(answer.StatusCode == http.StatusBadRequest || answer.StatusCode == http.StatusConflict) {
-		// An account with a hierarchical namespace has no versions or snapshots, and may refuse the question.
+		// An account with a hierarchical namespace has no versions or snapshots, and may reject a request for them.
 		return s.retained(ctx, container.ListBlobsInclude{Deleted: true}, fn)
 	}
 	return err

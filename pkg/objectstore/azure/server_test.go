@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// transport answers without a network, so that time can be faked.
+// transport serves requests without a network, so that tests can use fake time.
 type transport http.HandlerFunc
 
 func (f transport) Do(r *http.Request) (*http.Response, error) {
@@ -115,7 +115,7 @@ func TestEach403HasItsCause(t *testing.T) {
 }
 
 func TestNoCredentials(t *testing.T) {
-	t.Setenv("AZURE_TOKEN_CREDENTIALS", "EnvironmentCredential") // so that no metadata service is asked
+	t.Setenv("AZURE_TOKEN_CREDENTIALS", "EnvironmentCredential") // never contact a metadata service
 	for _, name := range []string{"AZURE_TENANT_ID", "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN"} {
 		t.Setenv(name, "")
 	}
@@ -130,7 +130,7 @@ func TestNoCredentials(t *testing.T) {
 	}
 }
 
-// TestSignatureStaysOutOfErrors looks at the library's own error, which callers reach with errors.As.
+// TestSignatureStaysOutOfErrors checks the underlying SDK error, which callers can reach with errors.As.
 func TestSignatureStaysOutOfErrors(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer srv.Close()

@@ -1,7 +1,8 @@
-// Package azure is the object store of Azure Blob Storage: block blobs, ETags as
-// versions, and the credentials that Azure's own tools use.
+// Package azure implements objectstore.Store on Azure Blob Storage. It stores objects as block blobs, uses ETags as
+// versions, and accepts the same credentials as Azure's own tools.
 //
-// The library sends each request once, so that it is known which attempt an answer is for. A retry.Pacer repeats requests.
+// The SDK's retries are disabled so that each response can be attributed to one attempt. A retry.Pacer retries requests
+// instead.
 package azure
 
 import (
@@ -21,32 +22,34 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// Config says which container, and how to reach it.
+// Config identifies a container and how to connect to it.
 type Config struct {
 	Container string
 	Prefix    string
 
-	// Endpoint is the storage account's URL, such as https://ACCOUNT.blob.core.windows.net;
-	// empty: that of the account in AZURE_STORAGE_ACCOUNT.
+	// Endpoint is the storage account's URL, such as https://ACCOUNT.blob.core.windows.net. If empty, it is derived
+	// from AZURE_STORAGE_ACCOUNT.
 	Endpoint string
 
-	// CredentialsDir has the file AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY, which goes before those variables.
+	// CredentialsDir is a directory containing a file named AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY, which takes
+	// precedence over those environment variables.
 	CredentialsDir string
 
-	// Tier is the access tier of new objects (Hot, Cool, Cold), in any case; empty for the account's default.
+	// Tier is the access tier of new objects: Hot, Cool or Cold (case-insensitive). If empty, the account's default
+	// applies.
 	Tier string
-	// EncryptionScope names the encryption scope of new objects; empty: as the container says.
+	// EncryptionScope is the encryption scope of new objects. If empty, the container's default applies.
 	EncryptionScope string
 
-	// Timeout bounds each attempt up to its answer; uploads get a second more for
-	// each MiB. Default 15 s: several times what a healthy store needs.
+	// Timeout bounds each attempt's wait for a response. Uploads get one extra second per MiB. The default is 15 s,
+	// several times longer than a healthy store needs.
 	Timeout time.Duration
 	// PartSize is the size above which a body is sent as several blocks. Default 256 MiB, the
 	// most that the library sends in one request.
 	PartSize int64
 }
 
-// Store is an objectstore.Store in a container.
+// Store is an objectstore.Store backed by a container.
 type Store struct {
 	cfg    Config
 	prefix string
@@ -63,7 +66,7 @@ const (
 
 var accountForm = regexp.MustCompile(`^[A-Za-z0-9]{3,24}$`)
 
-// Open makes a Store. It doesn't talk to the container: objectstore.Probe does.
+// Open returns a Store without contacting the container. Use objectstore.Probe to check it.
 func Open(cfg Config) (*Store, error) {
 	s, err := open(cfg)
 	if err != nil {
@@ -94,7 +97,7 @@ func open(cfg Config) (*Store, error) {
 		if account == "" {
 			return nil, errors.New("no storage account is given: set storage.endpoint to https://ACCOUNT.blob.core.windows.net, or AZURE_STORAGE_ACCOUNT")
 		}
-		if !accountForm.MatchString(account) { // not quoted: it may be a key or a connection string
+		if !accountForm.MatchString(account) { // don't echo the value: it may be a key or a connection string
 			return nil, errors.New("AZURE_STORAGE_ACCOUNT must be the name of a storage account: 3 to 24 letters and digits")
 		}
 		cfg.Endpoint = "https://" + account + ".blob.core.windows.net"
@@ -118,8 +121,7 @@ func open(cfg Config) (*Store, error) {
 	return s, err
 }
 
-// accountOf returns the account that a URL names: in its host, or in the path where the host is an address,
-// as emulators have it.
+// accountOf extracts the account name from a URL's host, or from its path in the case of an emulator.
 func accountOf(u *url.URL) string {
 	if path := strings.Trim(u.Path, "/"); path != "" {
 		return path
@@ -128,8 +130,7 @@ func accountOf(u *url.URL) string {
 	return account
 }
 
-// accessTier returns Azure's spelling of a tier that is given in any case. It leaves unknown names for
-// Azure to judge.
+// accessTier returns the canonical capitalization of a tier. Unknown names are passed through for Azure to validate.
 func accessTier(name string) (string, error) {
 	if strings.EqualFold(name, string(blob.AccessTierArchive)) {
 		return "", errors.New("blobs in the archive tier can't be read at once: use Hot, Cool or Cold")

@@ -57,14 +57,14 @@ func (s *Store) put(ctx context.Context, key string, body io.ReadSeeker, size in
 	return written(key, out.ETag)
 }
 
-// putBlocks sends a body in blocks, which nobody sees until one last request with the condition makes them the object. Blocks that are
-// left by a failure vanish by themselves, within a week.
+// putBlocks uploads a body in blocks, which stay invisible until a final conditional request commits them. Azure
+// discards uncommitted blocks within a week.
 func (s *Store) putBlocks(ctx context.Context, key string, body io.ReadSeeker, size int64, cond objectstore.Condition) (objectstore.Version, error) {
 	if err := objectstore.CheckPut(ctx, key, cond); err != nil {
 		return "", err
 	}
 	client := s.client.NewBlockBlobClient(s.prefix + key)
-	upload := rand.Text() // the blocks of others who write the same object have other ids
+	upload := rand.Text() // keeps the block ids distinct from those of concurrent writers
 	part := max(s.cfg.PartSize, (size+blockblob.MaxBlocks-1)/blockblob.MaxBlocks)
 	var ids []string
 	for off := int64(0); off < size; off += part {
@@ -76,7 +76,7 @@ func (s *Store) putBlocks(ctx context.Context, key string, body io.ReadSeeker, s
 			defer a.Close()
 			_, err := client.StageBlock(a.Context(), id, streaming.NopCloser(&window{body: body, from: off, size: n}), &blockblob.StageBlockOptions{CPKScopeInfo: s.scope()})
 			if err != nil {
-				return s.failed(a, request{op: "put", key: key}, err) // nothing of the object was written, whatever became of the block
+				return s.failed(a, request{op: "put", key: key}, err) // staging a block never changes the object, so this isn't classified as a write
 			}
 			return nil
 		}()
@@ -143,7 +143,7 @@ func (s *Store) deleteOnce(ctx context.Context, key string, cond objectstore.Con
 	}
 	err = s.failed(a, request{op: "delete", key: key, write: true, cond: cond}, err)
 	if errors.Is(err, objectstore.ErrNotFound) {
-		return nil // Always, and there is none
+		return nil // an unconditional delete of a missing object succeeds
 	}
 	return err
 }

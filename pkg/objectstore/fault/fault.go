@@ -1,6 +1,5 @@
-// Package fault wraps an object store for tests: each request passes through faults
-// that may refuse it, lose its reply, delay it or let it happen late. Product code
-// knows nothing of it.
+// Package fault injects failures into an object store, for tests. Each request passes through a chain of faults that
+// may reject it, drop its reply, delay it or apply it late. Production code doesn't use this package.
 //
 //	s := fault.New(memstore.New(nil))
 //	s.Inject(fault.Once(fault.Puts("chunks/"), fault.LostReply()))
@@ -15,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Request is one call of a Store. Only the fields of its operation are set.
+// Request describes one call to a Store. Only the fields relevant to Op are set.
 type Request struct {
 	Op     string // get, put, delete, list, stat
 	Key    string // for list: the prefix
@@ -30,7 +29,7 @@ type Request struct {
 	Limit      int
 }
 
-// Response is what came of a request.
+// Response is the result of a Request.
 type Response struct {
 	Version objectstore.Version // put
 	Object  *objectstore.Object // get
@@ -38,13 +37,13 @@ type Response struct {
 	Info    objectstore.Info    // stat
 }
 
-// Next hands the request on to the next fault, at last to the store.
+// Next passes a request to the next fault in the chain, or finally to the store.
 type Next func(ctx context.Context, r *Request) (Response, error)
 
 // Fault decides what happens to a request. It may be called concurrently.
 type Fault func(ctx context.Context, r *Request, next Next) (Response, error)
 
-// Store is an objectstore.Store with faults in front.
+// Store is an objectstore.Store that passes every request through its faults.
 type Store struct {
 	inner objectstore.Store
 
@@ -62,7 +61,7 @@ func New(inner objectstore.Store, faults ...Fault) *Store {
 // Unwrap returns the store behind the faults.
 func (s *Store) Unwrap() objectstore.Store { return s.inner }
 
-// Inject adds a fault in front of the others. Requests under way aren't affected.
+// Inject adds a fault in front of the others. Requests in flight aren't affected.
 func (s *Store) Inject(f Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,7 +127,7 @@ func (s *Store) Put(ctx context.Context, key string, body []byte, cond objectsto
 	return resp.Version, err
 }
 
-// PutStream reads the whole body first: a fault may need it when its reader is gone.
+// PutStream buffers the whole body, because a fault may need it after the call has returned.
 func (s *Store) PutStream(ctx context.Context, key string, body io.ReadSeeker, size int64, cond objectstore.Condition) (objectstore.Version, error) {
 	if body == nil {
 		return "", objectstore.Errorf(objectstore.ErrPermanent, "put", key, "no body")

@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// TestTransparent: without faults the wrapper is a store like any other.
+// TestTransparent checks that a wrapper without faults passes the conformance suite.
 func TestTransparent(t *testing.T) {
 	storetest.RunWith(t, storetest.Options{Rounds: 20}, func(*testing.T) objectstore.Store {
 		var trace fault.Trace
@@ -70,7 +70,7 @@ func TestFailNth(t *testing.T) {
 	}
 }
 
-// TestLate: a late write lands with its own condition, after others.
+// TestLate checks that a late write keeps its original condition when it lands after other writes.
 func TestLate(t *testing.T) {
 	mem := memstore.New(nil)
 	var late fault.Late
@@ -114,7 +114,7 @@ func TestHoldReply(t *testing.T) {
 	mem := memstore.New(nil)
 	s := fault.New(mem, fault.HoldReply(make(chan struct{})))
 	ctx, cancel := context.WithCancel(t.Context())
-	s.Inject(fault.Hook(func(*fault.Request) {})) // composes
+	s.Inject(fault.Hook(func(*fault.Request) {})) // faults can be combined
 	done := make(chan error)
 	go func() {
 		_, err := s.Put(ctx, "k", []byte("x"), objectstore.IfAbsent())

@@ -13,8 +13,8 @@ import (
 
 var errInjected = errors.New("injected")
 
-// Fail refuses requests with an error of the given kind; they don't happen.
-// With ErrUnknownOutcome it is a write that was lost on its way.
+// Fail returns an error of the given kind without performing the request. With ErrUnknownOutcome, it simulates a write
+// that was lost in transit.
 func Fail(kind error) Fault {
 	return func(_ context.Context, r *Request, _ Next) (Response, error) {
 		return Response{}, &objectstore.Error{Kind: kind, Op: r.Op, Key: r.Key, Err: errInjected}
@@ -42,8 +42,8 @@ func OneWriteASecond() Fault {
 	}
 }
 
-// Distant makes the store behave like one that is far away: a request takes 30 ms to get there, and every fiftieth
-// takes 200 ms. A request whose ctx ends on the way is lost.
+// Distant simulates a remote store: a request takes 30 ms to arrive, and every fiftieth takes 200 ms. A request that is
+// cancelled in transit is lost.
 func Distant() Fault {
 	var requests atomic.Int64
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
@@ -58,9 +58,8 @@ func Distant() Fault {
 	}
 }
 
-// LostReply lets requests happen and loses the answer: writes report
-// ErrUnknownOutcome (also when they were refused: that answer is lost too), reads
-// ErrUnavailable.
+// LostReply performs requests but drops their responses. Writes return ErrUnknownOutcome, even if the store rejected
+// them, and reads return ErrUnavailable.
 func LostReply() Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		resp, _ := next(ctx, r)
@@ -71,9 +70,8 @@ func LostReply() Fault {
 	}
 }
 
-// EchoedRetry lets writes happen twice, as a client library does that retries
-// after a lost reply: the caller sees the second answer, often the refusal of a
-// write that had succeeded.
+// EchoedRetry performs each write twice, like a client library that retries after a lost reply. The caller sees the
+// second response, which is often a failed precondition even though the write succeeded.
 func EchoedRetry() Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		if isWrite(r) {
@@ -83,8 +81,7 @@ func EchoedRetry() Fault {
 	}
 }
 
-// Hold keeps requests from being sent until release is closed or ctx ends. With ctx
-// they are not sent.
+// Hold blocks requests until release is closed. If ctx is done first, the request is never sent.
 func Hold(release <-chan struct{}) Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		select {
@@ -96,8 +93,8 @@ func Hold(release <-chan struct{}) Fault {
 	}
 }
 
-// HoldReply sends requests at once and keeps their answers until release is closed;
-// if ctx ends before, the reply is lost.
+// HoldReply sends requests immediately but withholds their responses until release is closed. If ctx is done first, the
+// response is lost.
 func HoldReply(release <-chan struct{}) Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		resp, err := next(ctx, r)
@@ -113,7 +110,7 @@ func HoldReply(release <-chan struct{}) Fault {
 	}
 }
 
-// Hook runs before (each request goes on) and may look at it.
+// Hook calls before with each request, and then passes the request on.
 func Hook(before func(r *Request)) Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		before(r)
@@ -121,7 +118,7 @@ func Hook(before func(r *Request)) Fault {
 	}
 }
 
-// After runs with each request's outcome, before its caller learns it.
+// After calls after with each request's outcome, before the caller sees it.
 func After(after func(r *Request, err error)) Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		resp, err := next(ctx, r)

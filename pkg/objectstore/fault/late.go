@@ -6,9 +6,8 @@ import (
 	"sync"
 )
 
-// Late keeps writes back: their callers get ErrUnknownOutcome at once, and they
-// land when the test says so, which may be long after others wrote. They land
-// with the condition they were sent with.
+// Late defers writes. Callers get ErrUnknownOutcome immediately, and each write is applied, with its original
+// condition, when the test calls Land. That may be long after other writes.
 type Late struct {
 	mu   sync.Mutex
 	held []lateWrite
@@ -34,15 +33,15 @@ func (l *Late) Fault() Fault {
 	}
 }
 
-// Held is the number of writes that have not landed yet.
+// Held returns the number of writes that have not landed yet.
 func (l *Late) Held() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.held)
 }
 
-// Land lets the oldest held write happen now and returns what came of it, which
-// its caller never learns. ok is false if none is held.
+// Land applies the oldest held write and returns its result, which the original caller never sees. ok is false if no
+// write is held.
 func (l *Late) Land(ctx context.Context) (ok bool, err error) {
 	l.mu.Lock()
 	if len(l.held) == 0 {
@@ -56,7 +55,7 @@ func (l *Late) Land(ctx context.Context) (ok bool, err error) {
 	return true, err
 }
 
-// Drop forgets all held writes: they never happened. It returns how many.
+// Drop discards all held writes and returns how many there were.
 func (l *Late) Drop() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

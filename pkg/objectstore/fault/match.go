@@ -11,8 +11,8 @@ import (
 // Match selects requests.
 type Match func(r *Request) bool
 
-// Ops selects requests of the given operations, all operations if none is given,
-// on keys that begin with prefix.
+// Ops selects requests for the given operations on keys that begin with prefix. With no ops, it selects every
+// operation.
 func Ops(prefix string, ops ...string) Match {
 	return func(r *Request) bool {
 		return strings.HasPrefix(r.Key, prefix) && (len(ops) == 0 || slices.Contains(ops, r.Op))
@@ -38,7 +38,7 @@ func Once(m Match, f Fault) Fault { return Nth(m, 1, 1, f) }
 // Times applies f to the first n requests that m selects.
 func Times(n int, m Match, f Fault) Fault { return Nth(m, 1, n, f) }
 
-// Nth applies f to count requests that m selects, from the first-th (from 1) on.
+// Nth applies f to count consecutive requests that m selects, starting at request number first (counting from 1).
 func Nth(m Match, first, count int, f Fault) Fault {
 	var mu sync.Mutex
 	seen := 0
@@ -54,7 +54,7 @@ func Nth(m Match, first, count int, f Fault) Fault {
 	})
 }
 
-// Randomly applies f to a share (0 to 1) of the requests, as rng says.
+// Randomly applies f to each request with probability share (0 to 1), using rng.
 func Randomly(rng *rand.Rand, share float64, f Fault) Fault {
 	var mu sync.Mutex
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {

@@ -23,8 +23,8 @@ type Trace struct {
 	lines []string
 }
 
-// Fault records what passes; outside of other faults it records what callers see,
-// inside of them what the store sees.
+// Fault returns a Fault that records requests. Placed outside other faults, it records the caller's view; placed inside
+// them, the store's.
 func (t *Trace) Fault() Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		resp, err := next(ctx, r)
@@ -36,14 +36,14 @@ func (t *Trace) Fault() Fault {
 	}
 }
 
-// Lines are the lines so far.
+// Lines returns the lines recorded so far.
 func (t *Trace) Lines() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return append([]string(nil), t.lines...)
 }
 
-// Take is String, and begins anew.
+// Take is like String, but also clears the trace.
 func (t *Trace) Take() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -52,7 +52,7 @@ func (t *Trace) Take() string {
 	return join(lines)
 }
 
-// String is all lines, each ended by a newline.
+// String returns all lines, each terminated by a newline.
 func (t *Trace) String() string { return join(t.Lines()) }
 
 func join(lines []string) string {

@@ -10,13 +10,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// errNoChange is how the function given to change says that there is nothing to do.
+// errNoChange is returned by change's callback when there is nothing to do.
 var errNoChange = errors.New("nothing to change")
 
-// change runs fn, which makes one name appear, change or disappear, under the lock
-// and makes the result durable before anybody else can see it as settled. fn's
-// error is final for the caller and must be a typed one. fn must not fail after
-// the name changed, except with ErrUnknownOutcome.
+// change runs fn under the lock, and makes the result durable before any reader can return it. fn creates, replaces or
+// removes one name. Its error is returned to the caller, so it must be an *objectstore.Error. Once the name has
+// changed, fn may fail only with ErrUnknownOutcome.
 func (s *Store) change(ctx context.Context, op, key string, fn func(current *generation) error) (err error) {
 	if err := s.acquire(ctx, op, key); err != nil {
 		return err
@@ -32,33 +31,33 @@ func (s *Store) change(ctx context.Context, op, key string, fn func(current *gen
 	}
 	err = fn(current)
 	if err != nil && !errors.Is(err, objectstore.ErrUnknownOutcome) {
-		clearErr := s.lock.clearNote() // a note too many only costs a sync
+		clearErr := s.lock.clearNote() // a stale note only costs an extra sync
 		if errors.Is(err, errNoChange) {
 			return nil
 		}
 		return errors.Join(err, clearErr)
 	}
-	if syncErr := s.settle(); syncErr != nil {
+	if syncErr := s.syncPending(); syncErr != nil {
 		return objectstore.Errorf(objectstore.ErrUnknownOutcome, op, key, "the change is visible but may not be durable: %w", errors.Join(err, syncErr))
 	}
 	return err
 }
 
-// settled returns once everything that was visible before the call is durable. So
-// nobody acts on an object that a power loss could take back.
-func (s *Store) settled(ctx context.Context, op, key string) error {
+// awaitDurable returns once every change that was visible before the call is durable, so that no caller acts on a
+// change that a power loss could undo.
+func (s *Store) awaitDurable(ctx context.Context, op, key string) error {
 	if err := s.acquire(ctx, op, key); err != nil {
 		return err
 	}
 	return s.release(op, key)
 }
 
-// acquire takes the lock, and finishes what a holder that died left unfinished.
+// acquire takes the lock, and completes any sync that a crashed holder left pending.
 func (s *Store) acquire(ctx context.Context, op, key string) error {
 	if err := s.lock.acquire(ctx); err != nil {
 		return noEffect(op, key, err)
 	}
-	if err := s.settle(); err != nil {
+	if err := s.syncPending(); err != nil {
 		return noEffect(op, key, errors.Join(fmt.Errorf("finishing an earlier change: %w", err), s.lock.release()))
 	}
 	return nil
@@ -71,19 +70,19 @@ func (s *Store) release(op, key string) error {
 	return nil
 }
 
-// settle makes the directory that the lock's note names durable, if there is one.
-// A note that can't be cleared is left: the next holder syncs once more.
-func (s *Store) settle() error {
+// syncPending syncs the directory named in the lock's note, if any. If the note can't be cleared, the next holder syncs
+// again.
+func (s *Store) syncPending() error {
 	dir, err := s.lock.note()
 	if err != nil || dir == "" {
 		return err
 	}
 	if !filepath.IsLocal(dir) {
-		return s.lock.clearNote() // torn by a power loss: nothing is pending after one
+		return s.lock.clearNote() // the note was torn by a power loss, after which nothing is pending
 	}
 	err = s.sys.syncDir(filepath.Join(s.dir, filepath.FromSlash(dir)))
 	if err != nil && !isAbsent(err) && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, syscall.ENAMETOOLONG) {
 		return err
 	}
-	return s.lock.clearNote() // synced, or torn and never a directory's name
+	return s.lock.clearNote() // either the sync succeeded, or the note is torn and names no directory
 }

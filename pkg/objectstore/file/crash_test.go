@@ -26,7 +26,7 @@ func mustBe(t *testing.T, err, kind error) {
 	}
 }
 
-// traced is the real system calls, with a line for each.
+// traced wraps the real system calls and records a line for each.
 func traced(lines *[]string, dir string) sys {
 	real := realSys()
 	rel := func(path string) string {
@@ -46,7 +46,7 @@ func traced(lines *[]string, dir string) sys {
 	}
 }
 
-// TestSyncs is the cost and the order of each operation's durable steps.
+// TestSyncs checks the number and order of each operation's durability steps.
 func TestSyncs(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	var lines []string
@@ -91,7 +91,7 @@ func TestSyncs(t *testing.T) {
 	step("delete", "remove p/chunks/1, sync dir p/chunks")
 }
 
-// TestFailures: what each failing step is reported as, and what is left behind.
+// TestFailures checks the error and the leftover files when each step fails.
 func TestFailures(t *testing.T) {
 	fail := func(e error) error { return &fs.PathError{Op: "test", Path: "x", Err: e} }
 	for _, c := range []struct {
@@ -122,7 +122,7 @@ func TestFailures(t *testing.T) {
 			if got := err == nil; got != c.visible {
 				t.Fatalf("visible %v (%v)", got, err)
 			}
-			if err := (<-s.spares.made).discard(); err != nil { // it was made for the next write
+			if err := (<-s.spares.made).discard(); err != nil { // the spare for the next write
 				t.Fatal(err)
 			}
 			left, err := os.ReadDir(filepath.Join(dir, tempDir))
@@ -133,8 +133,8 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// TestReadsFinishWhatWasLeft: while a change may not be durable, no read returns;
-// the next one syncs in the place of the writer that failed or died.
+// TestReadsFinishWhatWasLeft checks that no read returns a change that may not be durable: the read syncs on behalf of
+// the writer that failed or crashed.
 func TestReadsFinishWhatWasLeft(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	s := openTest(t, Config{Dir: dir})
@@ -174,7 +174,7 @@ func TestReadsFinishWhatWasLeft(t *testing.T) {
 	}
 }
 
-// TestTornNote: whatever a power loss left in the lock file doesn't stop the store.
+// TestTornNote checks that the store tolerates garbage left in the lock file by a power loss.
 func TestTornNote(t *testing.T) {
 	for _, note := range []string{"d", "no/such/dir", "../..", "/etc", "\x00\x00\x00", strings.Repeat("x", 10000)} {
 		dir := t.TempDir()
@@ -188,8 +188,8 @@ func TestTornNote(t *testing.T) {
 	}
 }
 
-// TestLeftovers: what crashed writers left is removed, what live ones write is not,
-// and neither is ever listed.
+// TestLeftovers checks that temporary files of crashed writers are removed, those of live writers are kept, and neither
+// kind is listed.
 func TestLeftovers(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	s := openTest(t, Config{Dir: dir})
@@ -217,7 +217,7 @@ func TestLeftovers(t *testing.T) {
 	}
 }
 
-// TestClockStepsBack: an overwrite gets a larger version all the same.
+// TestClockStepsBack checks that an overwrite gets a larger version even if the clock goes backwards.
 func TestClockStepsBack(t *testing.T) {
 	ctx := t.Context()
 	s := openTest(t, Config{})
@@ -231,7 +231,7 @@ func TestClockStepsBack(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if next <= v { // same number of digits
+		if next <= v { // both have the same number of digits
 			t.Fatalf("version %s after %s", next, v)
 		}
 		info, err := s.Stat(ctx, "k")
@@ -242,7 +242,7 @@ func TestClockStepsBack(t *testing.T) {
 	}
 }
 
-// TestForeignFile: a file that an operator copied in is an object.
+// TestForeignFile checks that a file copied in by an operator is served as an object.
 func TestForeignFile(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	s := openTest(t, Config{Dir: dir})
@@ -261,7 +261,8 @@ func TestForeignFile(t *testing.T) {
 	}
 }
 
-// TestDirectoryGone: a store whose directory went away never says "not found", until it is reopened.
+// TestDirectoryGone checks that a store whose directory has disappeared doesn't report "not found" until it is
+// reopened.
 func TestDirectoryGone(t *testing.T) {
 	for name, replace := range map[string]bool{"removed": false, "replaced": true} {
 		t.Run(name, func(t *testing.T) {
@@ -299,7 +300,8 @@ func TestDirectoryGone(t *testing.T) {
 	}
 }
 
-// TestKeyBelowKey: the one thing that a directory can't hold is refused, and said.
+// TestKeyBelowKey checks that a key nested under another key, which a file system can't represent, is rejected with a
+// clear error.
 func TestKeyBelowKey(t *testing.T) {
 	ctx := t.Context()
 	s := openTest(t, Config{})
@@ -314,8 +316,7 @@ func TestKeyBelowKey(t *testing.T) {
 	}
 }
 
-// TestLockIsWaitedFor: a caller whose ctx ends while another process holds the lock
-// learns that nothing was done.
+// TestLockIsWaitedFor checks that a call cancelled while another process holds the lock reports that it had no effect.
 func TestLockIsWaitedFor(t *testing.T) {
 	dir := t.TempDir()
 	s, other := openTest(t, Config{Dir: dir}), openTest(t, Config{Dir: dir})
@@ -343,7 +344,7 @@ func TestLockIsWaitedFor(t *testing.T) {
 }
 
 func BenchmarkPutIfAbsent(b *testing.B) {
-	dir := os.Getenv("NETSY_BENCH_DIR") // on the disk to measure; default: the temporary directory
+	dir := os.Getenv("NETSY_BENCH_DIR") // a directory on the disk to measure; defaults to the temporary directory
 	if dir == "" {
 		dir = b.TempDir()
 	}

@@ -11,9 +11,9 @@ import (
 	"syscall"
 )
 
-// dirs creates directories and remembers which of them this process has made
-// durable: finding one isn't enough, for its maker may have died before its sync.
-// The store never removes directories. Bounded by the key layout, a handful.
+// dirs creates directories and remembers which ones this process has made durable. An existing directory isn't
+// necessarily durable, because its creator may have crashed before syncing. The store never removes directories, and
+// the key layout needs only a handful.
 type dirs struct {
 	sys  sys
 	root string
@@ -26,7 +26,7 @@ func newDirs(sys sys, root string) *dirs {
 	return &dirs{sys: sys, root: root, known: map[string]bool{".": true}}
 }
 
-// ensure makes dir and its parents below root exist, durably.
+// ensure durably creates dir and its parents below root.
 func (d *dirs) ensure(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -49,7 +49,7 @@ func (d *dirs) ensure(dir string) error {
 	return nil
 }
 
-// forget makes ensure look again, after a directory was found missing.
+// forget clears the cache after a directory was found to be missing.
 func (d *dirs) forget() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -68,8 +68,9 @@ func makeDir(path string) error {
 	return err
 }
 
-// inheritOwner gives what root creates in another user's store to that user. Otherwise a netsyctl under sudo would
-// leave objects that the node can't read. Where that isn't possible, the node's error names the file.
+// inheritOwner gives a file that root creates in another user's store to that user. Otherwise, running netsyctl under
+// sudo would leave objects that the node can't read. Failures are ignored, because the node's read error will name the
+// file.
 func inheritOwner(path string, chown func(uid, gid int) error) {
 	if os.Geteuid() != 0 {
 		return

@@ -10,17 +10,17 @@ import (
 
 var (
 	errUnsuitable    = errors.New("the file system can't hold this")
-	errDirectoryGone = errors.New("the directory of the store was removed or replaced; nodes go on when it is back, other processes need a restart")
+	errDirectoryGone = errors.New("the directory of the store was removed or replaced; nodes resume when it is restored, but other processes need a restart")
 	errBodySize      = errors.New("the body is not of the given size")
 )
 
-// noEffect types an error of an operation that certainly changed nothing.
+// noEffect converts err to an *objectstore.Error for an operation that definitely changed nothing.
 func noEffect(op, key string, err error) error {
 	var typed *objectstore.Error
 	if errors.As(err, &typed) {
 		return err
 	}
-	kind := objectstore.ErrUnavailable // also a full disk: space may come back
+	kind := objectstore.ErrUnavailable // includes a full disk, because space may be freed
 	if isPermanent(err) {
 		kind = objectstore.ErrPermanent
 	}
@@ -43,14 +43,14 @@ func isPermanent(err error) bool {
 	return false
 }
 
-// refusals are what link, rename and unlink answer when they did nothing.
+// refusals are the errors from link, rename and unlink that guarantee that nothing changed.
 var refusals = []error{
 	syscall.EACCES, syscall.EBUSY, syscall.EDQUOT, syscall.EEXIST, syscall.EISDIR, syscall.ELOOP, syscall.EMLINK, syscall.ENAMETOOLONG,
 	syscall.ENOENT, syscall.ENOMEM, syscall.ENOSPC, syscall.ENOTDIR, syscall.ENOTSUP, syscall.EPERM, syscall.EROFS, syscall.EXDEV,
 }
 
-// changeError types an error of the call that changes a name. What isn't a plain
-// refusal (EIO, a network file system's timeout) may have happened.
+// changeError classifies an error from link, rename or unlink. Any error not in refusals, such as EIO or a network file
+// system's timeout, leaves the outcome unknown.
 func changeError(op, key string, err error) error {
 	if err == nil {
 		return nil

@@ -10,14 +10,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// generation is the version of an object: the modification time of its file in
-// nanoseconds since 1970, which the store sets itself before the file gets its name.
+// generation is an object's version: its file's modification time in Unix nanoseconds, which the store sets before
+// giving the file its final name.
 //
-// It is kept with the file by every crash that keeps the file, needs no extended
-// attributes, and leaves the file's bytes to the object. Overwriting always makes
-// it larger, whatever the clock does, so no version comes back under one name. Only
-// after a deletion is it left to the clock, with 16 random bits against two
-// writers in one instant.
+// A modification time survives any crash that the file survives, needs no extended attributes, and adds nothing to the
+// file's contents. An overwrite always increases it, regardless of the clock, so a key's versions never repeat.
+// Uniqueness depends on the clock only after a deletion, and 16 random bits then separate simultaneous writers.
 type generation int64
 
 // spread is the range of the random part, about 65 microseconds.
@@ -27,7 +25,7 @@ func newGeneration(now time.Time) generation {
 	return generation(now.UnixNano()&^(spread-1) | rand.Int64N(spread))
 }
 
-// after makes a generation larger than g and as near to it as the random part lets it be.
+// after returns a generation that exceeds g by a small random amount.
 func (g generation) after() generation { return g + 1 + generation(rand.Int64N(spread)) }
 
 func (g generation) time() time.Time { return time.Unix(0, int64(g)) }
@@ -38,8 +36,7 @@ func (g generation) version() objectstore.Version {
 
 func generationOf(fi fs.FileInfo) generation { return generation(fi.ModTime().UnixNano()) }
 
-// checkStored fails where a file system rounds modification times: two writes
-// could get one version there.
+// checkStored fails if the file system rounds modification times, because two writes could then get the same version.
 func (g generation) checkStored(fi fs.FileInfo) error {
 	if got := generationOf(fi); got != g {
 		return fmt.Errorf("%w: it keeps modification times rounded (set %d ns, found %d ns); put the directory on another file system, such as ext4, xfs, btrfs, zfs or APFS",

@@ -13,10 +13,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// List returns one page. A directory has no order of its own and a cached one
-// could be stale, so every page reads the names of all entries of the directories
-// it covers (about 20 ms for 100,000), keeps the lowest that it needs, and looks
-// at those files alone. Memory is bounded by the page, not by the directory.
+// List returns one page. Directory entries are unordered and a cache could be stale, so each call reads all names in
+// the directories that it covers (about 20 ms for 100,000), keeps the lowest, and stats only those. Memory use is
+// bounded by the page size, not by the directory size.
 func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
 	limit, err := objectstore.CheckList(ctx, prefix, startAfter, limit)
 	if err != nil {
@@ -30,7 +29,7 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 			return objectstore.Page{}, noEffect("list", prefix, err)
 		}
 	}
-	if err := s.settled(ctx, "list", prefix); err != nil {
+	if err := s.awaitDurable(ctx, "list", prefix); err != nil {
 		return objectstore.Page{}, err
 	}
 	if len(l.found) > limit {
@@ -67,8 +66,8 @@ func (l *lister) directory(dir string) error {
 	}
 }
 
-// entry adds an object, or what is below a directory. One that has just gone is
-// passed over: the listing is of the time after.
+// entry adds an object, or the objects below a directory. It skips an entry that was just deleted, as if the listing
+// had run after the deletion.
 func (l *lister) entry(name string) error {
 	if strings.HasSuffix(name, "/") {
 		return l.directory(name)
@@ -86,9 +85,8 @@ func (l *lister) entry(name string) error {
 	return nil
 }
 
-// lowest returns the n lowest wanted names in dir above floor, in order, and
-// whether there are more. A directory's name ends in a slash, as it does in keys:
-// that is what makes the order of names the order of keys.
+// lowest returns the n lowest wanted names in dir above floor, in order, and whether there are more. Directory names
+// get a trailing slash, so that names sort in the same order as keys.
 func (l *lister) lowest(dir, floor string, n int) (names []string, more bool, err error) {
 	d, err := os.Open(filepath.Join(l.root, filepath.FromSlash(dir)))
 	if isAbsent(err) {
@@ -114,7 +112,7 @@ func (l *lister) lowest(dir, floor string, n int) (names []string, more bool, er
 				names = append(names, name)
 			}
 		}
-		if len(names) > 2*n+4096 { // seldom enough that sorting costs little
+		if len(names) > 2*n+4096 { // infrequent enough that sorting is cheap
 			cut()
 		}
 		if errors.Is(err, io.EOF) {
@@ -130,8 +128,8 @@ func (l *lister) lowest(dir, floor string, n int) (names []string, more bool, er
 	}
 }
 
-// nameOf is an entry's name as part of a key, or "" if it can't be one: the
-// store's own names, what others put there.
+// nameOf returns an entry's name as a key segment, or "" if it isn't a valid one, as for the store's internal files and
+// some foreign files.
 func nameOf(e fs.DirEntry) string {
 	if objectstore.ValidateKey(e.Name()) != nil {
 		return ""
@@ -142,7 +140,7 @@ func nameOf(e fs.DirEntry) string {
 	return e.Name()
 }
 
-// wanted says whether name, an object or a directory, is or may hold a wanted key.
+// wanted reports whether name is a key that belongs in the listing, or a directory that may contain one.
 func (l *lister) wanted(name string) bool {
 	if !strings.HasSuffix(name, "/") {
 		return strings.HasPrefix(name, l.prefix) && name > l.after

@@ -14,16 +14,16 @@ import (
 
 const lockName = "~lock"
 
-// lock excludes every other writer of the directory, in this process and in
-// others, while a write becomes visible and durable. The kernel drops it when its
-// holder dies. It is held for one directory sync, never while an object is written.
+// lock excludes all other writers of the directory, in any process, while a write becomes visible and durable. The
+// kernel releases it if its holder dies. It is held for one directory sync, never while an object's data is being
+// written.
 //
-// The lock file carries a note: the directory whose change may not be durable yet.
-// A holder that is killed leaves it behind, and the next holder finishes the work.
-// The note itself is never synced: after a power loss nothing is pending.
+// The lock file contains a note that names the directory whose change may not be durable yet. If a holder is killed,
+// the next holder finds the note and performs the sync. The note itself is never synced, because nothing is pending
+// after a power loss.
 type lock struct {
 	path string
-	turn chan struct{} // of this process; the flock below is between processes
+	turn chan struct{} // excludes other goroutines; the flock on f excludes other processes
 	f    *os.File
 }
 
@@ -61,8 +61,8 @@ func (l *lock) takeTurn(ctx context.Context) error {
 	}
 }
 
-// reopen switches to the lock file that is at the path now, if that is another one. It calls replaced before any writer
-// can use the new file.
+// reopen switches to the lock file now at the path, if it has been replaced. It calls replaced before any writer can
+// use the new file.
 func (l *lock) reopen(ctx context.Context, replaced func()) error {
 	if err := l.takeTurn(ctx); err != nil {
 		return err
@@ -81,8 +81,8 @@ func (l *lock) reopen(ctx context.Context, replaced func()) error {
 	return old.Close()
 }
 
-// flock polls, because a blocking flock can't be given up when ctx ends. Between
-// processes the lock is held for a directory sync, a millisecond or so: hence the pace.
+// flock polls, because a blocking flock can't be cancelled. The intervals are short because the lock is held only for a
+// directory sync, about a millisecond.
 func (l *lock) flock(ctx context.Context) error {
 	backoff := wait.Backoff{First: 50 * time.Microsecond, Longest: 5 * time.Millisecond}
 	for {
@@ -99,8 +99,8 @@ func (l *lock) flock(ctx context.Context) error {
 	}
 }
 
-// stillThere fails when the directory was removed or put in another's place under
-// the store: every object would seem missing, and the lock would exclude nobody.
+// stillThere fails if the store's directory has been removed or replaced. Without this check, every object would appear
+// to be missing, and the lock would no longer exclude other processes.
 func (l *lock) stillThere() error {
 	mine, err := l.f.Stat()
 	if err != nil {
@@ -122,7 +122,7 @@ func (l *lock) release() error {
 	return err
 }
 
-// note is read and written only by the holder.
+// note returns the note. Only the lock's holder may read or write it.
 func (l *lock) note() (string, error) {
 	b := make([]byte, 4096) // longer than any key
 	n, err := l.f.ReadAt(b, 0)

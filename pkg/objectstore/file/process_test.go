@@ -61,7 +61,7 @@ func TestProcesses(t *testing.T) {
 	}
 }
 
-// TestProcessChild is what each process does.
+// TestProcessChild runs in each child process of TestProcesses.
 func TestProcessChild(t *testing.T) {
 	dir, name := os.Getenv(envDir), os.Getenv(envName)
 	if dir == "" {

@@ -12,13 +12,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Put writes an object. It costs two syncs: of the file before it gets its name,
-// of the directory after (and, once per process and directory, of its parents).
+// Put writes an object. It syncs the file before giving it its final name, and the directory afterwards. A process's
+// first write to a directory also syncs the directory's parents.
 func (s *Store) Put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {
 	return s.put(ctx, key, bytes.NewReader(body), int64(len(body)), cond)
 }
 
-// PutStream is Put from a reader.
+// PutStream is like Put, but takes the body from a reader.
 func (s *Store) PutStream(ctx context.Context, key string, body io.ReadSeeker, size int64, cond objectstore.Condition) (objectstore.Version, error) {
 	if body == nil || size < 0 {
 		return "", objectstore.Errorf(objectstore.ErrPermanent, "put", key, "no body, or its size %d is negative", size)
@@ -37,8 +37,7 @@ func (s *Store) put(ctx context.Context, key string, body io.Reader, size int64,
 	if err != nil {
 		return "", noEffect("put", key, err)
 	}
-	// Whether the temporary name goes away now or when the directory is next
-	// opened changes nothing for the object.
+	// A failure to remove the temporary name doesn't affect the object, and the next Open cleans it up.
 	defer func() { _ = t.discard() }()
 	if err := s.dirs.ensure(parentOf(s.prefix + key)); err != nil {
 		return "", noEffect("put", key, err)
@@ -55,8 +54,8 @@ func (s *Store) put(ctx context.Context, key string, body io.Reader, size int64,
 	return t.gen.version(), nil
 }
 
-// install gives the temporary file its name. A missing object is created by
-// link(2), which refuses an existing name by itself, whatever locks may be worth.
+// install gives the temporary file its final name. New objects are created with link(2), which fails if the name exists
+// even where locks are unreliable.
 func (s *Store) install(t *temp, key string, current *generation) error {
 	if current == nil {
 		err := s.sys.link(t.path, s.path(key))
@@ -65,7 +64,7 @@ func (s *Store) install(t *temp, key string, current *generation) error {
 		}
 		return s.installError(key, err)
 	}
-	if t.gen <= *current { // the clock stepped back, or others were faster
+	if t.gen <= *current { // the clock stepped back, or a later writer finished first
 		if err := t.stamp(current.after()); err != nil {
 			return noEffect("put", key, err)
 		}
@@ -97,7 +96,7 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 	})
 }
 
-// check is the precondition; current is nil for a missing object.
+// check evaluates the precondition. current is nil if the object doesn't exist.
 func check(current *generation, cond objectstore.Condition) error {
 	want, match := cond.Match()
 	switch {
@@ -111,7 +110,7 @@ func check(current *generation, cond objectstore.Condition) error {
 	return nil
 }
 
-// current reads the generation of a key, nil if there is no such object.
+// current returns the generation of key, or nil if the object doesn't exist.
 func (s *Store) current(key string) (*generation, error) {
 	fi, err := os.Lstat(s.path(key))
 	if isAbsent(err) {

@@ -9,8 +9,8 @@ import (
 	"os"
 )
 
-// selfTest proves in ~tmp that modification times are kept to the nanosecond
-// and that link(2) exists and refuses a name that is taken.
+// selfTest verifies, in ~tmp, that modification times have nanosecond precision, and that link(2) is supported and
+// rejects an existing name.
 func (s *Store) selfTest(ctx context.Context) (err error) {
 	t, err := s.newTemp(ctx, bytes.NewReader([]byte("self-test")), 9)
 	if err != nil {

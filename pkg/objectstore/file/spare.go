@@ -5,21 +5,21 @@ import (
 	"sync"
 )
 
-// spares has room for one temporary file that was made before it is needed, while the write before was
-// waiting for the disk. To make one can take longer than to write it: ext4 without a journal
-// searches for an inode that wasn't deleted in the last minutes. It is locked as others are, so the next Open
-// removes it once this process is gone. nil: none are made.
+// spares holds one temporary file, created in advance while the previous write waits for the disk. Creating a file can
+// take longer than writing it, because ext4 without a journal searches for an inode that wasn't freed in the last few
+// minutes. The spare is locked like any temporary file, so the next Open removes it after this process exits. A nil
+// *spares disables the optimization.
 type spares struct {
 	made chan *temp
 
 	mu   sync.Mutex
-	more bool // there was a write: there will be more
-	busy bool // one is being made
+	more bool // there has been a write, so more are likely
+	busy bool // a spare is being created
 }
 
 func newSpares() *spares { return &spares{made: make(chan *temp, 1)} }
 
-// takeTemp returns a temporary file that is empty.
+// takeTemp returns an empty temporary file.
 func (s *Store) takeTemp() (*temp, error) {
 	if s.spares != nil {
 		select {
@@ -27,14 +27,15 @@ func (s *Store) takeTemp() (*temp, error) {
 			if _, err := os.Lstat(t.path); err == nil {
 				return t, nil
 			}
-			_ = t.discard() // its directory was removed, and perhaps made again
+			_ = t.discard() // its directory was removed, and possibly recreated
 		default:
 		}
 	}
 	return s.createTemp()
 }
 
-// begin tells whether to make one now: not at the first write, as whoever writes once should leave nothing.
+// begin reports whether to create a spare now. It skips the first write, so that a process that writes only once leaves
+// no file behind.
 func (p *spares) begin() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -49,12 +50,12 @@ func (p *spares) begin() bool {
 func (p *spares) end(t *temp, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.busy = false; err == nil { // else it is for the next write to say
+	if p.busy = false; err == nil { // on failure, the next write tries again and reports the error
 		p.made <- t
 	}
 }
 
-// makeSpare makes a temporary file for the next write meanwhile; wait returns when it is made.
+// makeSpare creates a temporary file for the next write in the background. wait blocks until that is done.
 func (s *Store) makeSpare() (wait func()) {
 	if s.spares == nil || !s.spares.begin() {
 		return func() {}

@@ -20,7 +20,7 @@ func temporary(t *testing.T, dir string) []os.DirEntry {
 	return names
 }
 
-// TestSpare: the first write leaves nothing, the second a file that the third becomes.
+// TestSpare checks that the first write leaves no spare, the second creates one, and the third uses it.
 func TestSpare(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	s := openTest(t, Config{Dir: dir})
@@ -38,7 +38,7 @@ func TestSpare(t *testing.T) {
 	if left := temporary(t, dir); len(left) != 1 || filepath.Base(made.path) != left[0].Name() {
 		t.Fatalf("made %s; there are %v", made.path, left)
 	}
-	// Another process that opens the directory leaves it alone.
+	// Another process that opens the directory doesn't remove the spare.
 	openTest(t, Config{Dir: dir})
 	want, err := made.f.Stat()
 	if err != nil {
@@ -54,7 +54,7 @@ func TestSpare(t *testing.T) {
 	if len(s.spares.made) != 1 {
 		t.Error("there is none for the write after it")
 	}
-	// A write that fails takes nothing from the next.
+	// A failed write doesn't affect the next one.
 	gone, cancel := context.WithCancel(ctx)
 	cancel()
 	if err := put(gone, "d"); err == nil {
@@ -74,7 +74,7 @@ func TestSpare(t *testing.T) {
 	}
 }
 
-// TestSpareOnce: writers that come at once make one spare at a time, and each object has its own bytes.
+// TestSpareOnce checks that concurrent writers create one spare at a time and never share a file.
 func TestSpareOnce(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	s := openTest(t, Config{Dir: dir})

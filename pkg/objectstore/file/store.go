@@ -1,15 +1,13 @@
-// Package file is an object store in a directory: the embedded default for
-// development and for single-machine use. It is safe between processes of one
-// machine, not between machines that share a network file system.
+// Package file implements objectstore.Store on a local directory. It is the default for development and single-machine
+// use. Processes on one machine can safely share a directory, but machines on a network file system can't.
 //
-// An object is a plain file at {directory}/{key prefix}/{key}, byte for byte what
-// was put, so that ordinary tools can look at it and an operator can copy one in.
-// What belongs to the store itself is under names no key can have:
+// Each object is a plain file at {directory}/{key prefix}/{key} that contains exactly the object's bytes, so ordinary
+// tools can inspect it and an operator can copy one in. The store's internal files have names that aren't valid keys:
 //
-//	~lock   taken (flock) for the moment in which a write becomes visible
+//	~lock   locked with flock while a write becomes visible
 //	~tmp/   objects that are still being written
 //
-// DESIGN.md tells why what is acknowledged here survives a power loss.
+// DESIGN.md explains why acknowledged writes survive a power loss.
 package file
 
 import (
@@ -28,15 +26,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Config says which directory holds the objects.
+// Config identifies the directory that holds the objects.
 type Config struct {
 	// Dir is the directory; it is created if it is missing.
 	Dir string
-	// Prefix is put before every key, as a sub-directory.
+	// Prefix is prepended to every key, as a subdirectory.
 	Prefix string
 }
 
-// Store is an objectstore.Store in a directory.
+// Store is an objectstore.Store backed by a directory.
 type Store struct {
 	dir    string // absolute
 	prefix string // "" or ending in a slash
@@ -52,10 +50,9 @@ var (
 	_ objectstore.Reopener = (*Store)(nil)
 )
 
-// Open makes the directory ready: creates what is missing, removes what crashed
-// processes left in ~tmp, and proves that the file system can do what the store
-// relies on. It holds a file descriptor for as long as the Store is reachable, and from the
-// second write on another one.
+// Open creates the directory if necessary, removes temporary files left by crashed processes, and verifies that the
+// file system has the features that the store needs. The Store holds one file descriptor for as long as it is
+// reachable, and two after its second write.
 func Open(ctx context.Context, cfg Config) (*Store, error) {
 	return open(ctx, cfg, realSys())
 }
@@ -83,7 +80,7 @@ func open(ctx context.Context, cfg Config, sys sys) (*Store, error) {
 	return s, nil
 }
 
-// prepare creates the directory and the store's own names in it.
+// prepare creates the directory and the store's internal files.
 func (s *Store) prepare() error {
 	if err := fsutil.MkdirAll(s.dir, 0o700); err != nil {
 		return err
@@ -99,8 +96,8 @@ func (s *Store) prepare() error {
 	return removeLeftovers(filepath.Join(s.dir, tempDir))
 }
 
-// Reopen goes on in a directory that was emptied or replaced. It doesn't create a directory that is missing, which may
-// be on a disk that isn't mounted.
+// Reopen resumes using a directory that was emptied or replaced. It doesn't create a missing directory, which may be on
+// a disk that isn't mounted.
 func (s *Store) Reopen(ctx context.Context) error {
 	if err := makeDir(filepath.Join(s.dir, tempDir)); err != nil {
 		return noEffect("reopen", s.dir, err)
@@ -122,14 +119,14 @@ func (s *Store) Get(ctx context.Context, key string) (*objectstore.Object, error
 	return s.GetRange(ctx, key, 0, -1)
 }
 
-// GetRange opens part of an object. What it returns was durable before it returned.
+// GetRange opens part of an object. The object is durable by the time the call returns.
 func (s *Store) GetRange(ctx context.Context, key string, offset, length int64) (*objectstore.Object, error) {
 	if err := objectstore.CheckRange(ctx, key, offset); err != nil {
 		return nil, err
 	}
 	f, info, err := s.openObject(key)
-	// Also for a missing object: its deletion may not be durable yet.
-	if err := s.settled(ctx, "get", key); err != nil {
+	// Wait even if the object is missing, because its deletion may not be durable yet.
+	if err := s.awaitDurable(ctx, "get", key); err != nil {
 		closeIf(f)
 		return nil, err
 	}
@@ -169,7 +166,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 	if err == nil && !fi.Mode().IsRegular() {
 		err = fs.ErrNotExist
 	}
-	if err := s.settled(ctx, "stat", key); err != nil {
+	if err := s.awaitDurable(ctx, "stat", key); err != nil {
 		return objectstore.Info{}, err
 	}
 	if err != nil {
@@ -205,8 +202,8 @@ func closeIf(f *os.File) {
 	}
 }
 
-// isAbsent covers the ways in which a path can fail to name an object: nothing
-// there, or a file where the key has a directory.
+// isAbsent reports whether err means that no object exists at a path: either the path is missing, or one of its parents
+// is a file.
 func isAbsent(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }

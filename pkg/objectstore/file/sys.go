@@ -6,7 +6,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 )
 
-// sys is the system calls whose failures tests have to produce.
+// sys holds the system calls that tests replace to inject failures.
 type sys struct {
 	link     func(from, to string) error
 	rename   func(from, to string) error

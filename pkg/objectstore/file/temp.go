@@ -14,8 +14,8 @@ import (
 
 const tempDir = "~tmp"
 
-// temp is an object that has no name yet. Its file is flocked for as long as its
-// writer lives: that tells it from what a crashed process left.
+// temp is an object that doesn't have its final name yet. Its writer holds a flock on the file, which distinguishes it
+// from a file left by a crashed process.
 type temp struct {
 	sys  sys
 	path string
@@ -40,8 +40,8 @@ func (s *Store) newTemp(ctx context.Context, body io.Reader, size int64) (*temp,
 	return t, nil
 }
 
-// createTemp tries again when another process, opening the directory, took the
-// new file for a leftover in the instant before it was locked.
+// createTemp creates and locks a temporary file. It retries if another process's Open removed the file as a leftover
+// before it was locked.
 func (s *Store) createTemp() (*temp, error) {
 	for {
 		path := filepath.Join(s.dir, tempDir, rand.Text())
@@ -93,7 +93,7 @@ func (t *temp) stamp(g generation) error {
 	return g.checkStored(fi)
 }
 
-// discard removes the temporary name, which after a rename is no longer there.
+// discard closes the file and removes its temporary name, unless it has been renamed.
 func (t *temp) discard() error {
 	err := os.Remove(t.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -147,7 +147,7 @@ func removeLeftover(path string) error {
 	return err
 }
 
-// contextReader ends a long copy when ctx ends.
+// contextReader aborts a long copy when ctx is done.
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader

@@ -13,31 +13,31 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
-// errThrottled is the cause of what GCS refused as too much, too soon.
+// errThrottled marks a request that GCS rejected because of a rate limit.
 var errThrottled = errors.New("throttled")
 
 // errBeyondEnd is the cause of a range that begins at or beyond the object's end.
 var errBeyondEnd = errors.New("the range begins beyond the end of the object")
 
-// request is what the meaning of an error depends on.
+// request holds the details of a request that are needed to classify its error.
 type request struct {
 	op, key string
 	write   bool
-	list    bool // of the bucket: nothing but the bucket can be missing
+	list    bool // the request lists the bucket, so a 404 means that the bucket is missing
 	cond    objectstore.Condition
 }
 
-// answer is what GCS said.
+// answer is an error response from GCS.
 type answer struct {
 	status int
 	text   string // message, reasons and body
-	said   string // for people
+	said   string // the human-readable message
 }
 
-// failed types an error of the library.
+// failed converts a client library error to an *objectstore.Error.
 func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	e := &objectstore.Error{Kind: a.Unanswered(r.write), Op: r.op, Key: r.key, Err: a.Explain(err)}
-	p := s.place(r)
+	p := s.baseReport(r)
 	if ans, ok := answerOf(err); ok {
 		e.Kind, e.Err = kindOf(r, ans), marked(ans, e.Err)
 		p = report(p, r, ans)
@@ -66,7 +66,7 @@ func answerOf(err error) (answer, bool) {
 	if !errors.As(err, &ge) {
 		return answer{}, false
 	}
-	// Of a failed download the library keeps the body unparsed.
+	// The library doesn't parse the response body of a failed download.
 	said := ge.Message
 	if said == "" {
 		said = strings.TrimSpace(ge.Body)
@@ -74,9 +74,8 @@ func answerOf(err error) (answer, bool) {
 	return answer{status: ge.Code, text: fmt.Sprint(ge.Message, ge.Errors, ge.Body), said: said}, true
 }
 
-// kindOf says what an error answer means. The rule for writes: no effect only where
-// it is certain; everything else is an unknown outcome.
-// https://cloud.google.com/storage/docs/json_api/v1/status-codes
+// kindOf maps an error response to an objectstore sentinel. A write has an unknown outcome unless the response
+// guarantees that it had no effect. See https://cloud.google.com/storage/docs/json_api/v1/status-codes
 func kindOf(r request, ans answer) error {
 	switch {
 	case ans.status == http.StatusPreconditionFailed, ans.status == http.StatusNotModified:
@@ -95,8 +94,8 @@ func kindOf(r request, ans answer) error {
 	}
 }
 
-// throttled reports whether GCS took too many requests, above all writes of one name. What it
-// answers so did not happen.
+// throttled reports whether a request hit a rate limit, usually the one on writes to a single object. A throttled
+// request has no effect.
 func throttled(ans answer) bool {
 	return ans.status == http.StatusTooManyRequests ||
 		ans.status == http.StatusForbidden && strings.Contains(strings.ToLower(ans.text), "ratelimitexceeded")
@@ -105,7 +104,7 @@ func throttled(ans answer) bool {
 func notFound(r request, ans answer) error {
 	_, match := r.cond.Match()
 	switch {
-	case r.list, r.op == "put", bucketMissing(ans): // a put answers 412 where only the object is missing
+	case r.list, r.op == "put", bucketMissing(ans): // a put gets 412 if only the object is missing
 		return objectstore.ErrPermanent
 	case match:
 		return objectstore.ErrPreconditionFailed
@@ -118,7 +117,7 @@ func bucketMissing(ans answer) bool {
 	return strings.Contains(ans.text, "bucket does not exist") || strings.Contains(ans.text, "NoSuchBucket")
 }
 
-// marked adds to err what this package, and objectstore.Probe, look for.
+// marked wraps err with the sentinels that this package and objectstore.Probe test for.
 func marked(ans answer, err error) error {
 	switch {
 	case throttled(ans):

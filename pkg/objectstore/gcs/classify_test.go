@@ -6,7 +6,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// TestEveryStatus goes through all statuses, for a write and for a read.
+// TestEveryStatus classifies every HTTP status for both a write and a read.
 func TestEveryStatus(t *testing.T) {
 	for status := 200; status < 600; status++ {
 		put := kindOf(request{op: "put", write: true, cond: objectstore.IfAbsent()}, answer{status: status})

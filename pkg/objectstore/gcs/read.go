@@ -37,7 +37,7 @@ func (s *Store) GetRange(ctx context.Context, key string, offset, length int64) 
 	return o, err
 }
 
-// empty is the answer to a range without bytes, which HTTP can't ask for.
+// empty returns an object with an empty body, because HTTP can't express an empty range.
 func (s *Store) empty(ctx context.Context, key string) (*objectstore.Object, error) {
 	info, err := s.Stat(ctx, key)
 	if err != nil {
@@ -90,8 +90,8 @@ func (s *Store) infoOf(attrs *storage.ObjectAttrs) objectstore.Info {
 	}
 }
 
-// missingOr makes sure that "not found", or a failed condition, is about the
-// object: GCS answers a missing bucket in the same way.
+// missingOr returns err, unless the real cause is a missing bucket. GCS reports that in the same way as a missing
+// object or a failed condition.
 func (s *Store) missingOr(ctx context.Context, op, key string, err error) error {
 	if !errors.Is(err, objectstore.ErrNotFound) && !errors.Is(err, objectstore.ErrPreconditionFailed) {
 		return err
@@ -102,7 +102,8 @@ func (s *Store) missingOr(ctx context.Context, op, key string, err error) error 
 	return err
 }
 
-// bucketExists asks once, by a listing: the permission for it is needed anyway.
+// bucketExists checks that the bucket exists, unless an earlier request has shown that it does. It uses a listing,
+// which needs no additional permission.
 func (s *Store) bucketExists(ctx context.Context, op, key string) error {
 	if s.seen.Load() {
 		return nil
@@ -117,7 +118,7 @@ func (s *Store) bucketExists(ctx context.Context, op, key string) error {
 	return nil
 }
 
-// objects iterates from startAfter on, that included.
+// objects returns an iterator that starts at startAfter, inclusive.
 func (s *Store) objects(ctx context.Context, prefix, startAfter string, page int) *storage.ObjectIterator {
 	q := &storage.Query{Prefix: s.prefix + prefix, Projection: storage.ProjectionNoACL}
 	if startAfter != "" {
@@ -129,8 +130,7 @@ func (s *Store) objects(ctx context.Context, prefix, startAfter string, page int
 	return it
 }
 
-// List returns one page. Objects whose names aren't keys (a console's "folders")
-// are passed over.
+// List returns one page. It skips objects whose names aren't valid keys, such as a console's "folders".
 func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
 	limit, err := objectstore.CheckList(ctx, prefix, startAfter, limit)
 	if err != nil {
@@ -142,8 +142,7 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 }
 
 func (s *Store) listOnce(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
-	// Two more than are returned, startAfter itself and one that makes More exact, so
-	// that one request is enough.
+	// Fetch two extra entries, so that one request suffices: startAfter itself, and one to make More exact.
 	limit = min(limit, objectstore.MaxPage-2)
 	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
 	defer a.Close()

@@ -11,15 +11,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
-// place is what the words about any failed request have in common.
-func (s *Store) place(r request) provider.Report {
+// baseReport returns a Report with the fields that are common to all failures.
+func (s *Store) baseReport(r request) provider.Report {
 	return provider.Report{
 		Service: "Google Cloud Storage", Bucket: s.cfg.Bucket, Endpoint: s.cfg.Endpoint, Op: r.op, Object: s.cfg.Bucket + "/" + s.prefix + r.key,
 		Credentials: "GOOGLE_APPLICATION_CREDENTIALS, or the service account of the machine or pod",
 	}
 }
 
-// report puts an error answer into words.
+// report fills in p from an error response.
 func report(p provider.Report, r request, ans answer) provider.Report {
 	p.Cause = causeOf(r, ans, p.Endpoint)
 	p.Permission = permissions(r)
@@ -30,8 +30,7 @@ func report(p provider.Report, r request, ans answer) provider.Report {
 	return p
 }
 
-// causeOf says what an error answer complains about.
-// https://cloud.google.com/storage/docs/json_api/v1/status-codes
+// causeOf maps an error response to its cause. See https://cloud.google.com/storage/docs/json_api/v1/status-codes
 func causeOf(r request, ans answer, endpoint string) provider.Cause {
 	says := func(words ...string) bool {
 		for _, w := range words {
@@ -49,19 +48,19 @@ func causeOf(r request, ans answer, endpoint string) provider.Cause {
 	case says("retentionPolicyNotMet", "objectUnderActiveHold"):
 		return provider.Retention
 	case says("accountDisabled", "UserProjectMissing", "userProjectMissing", "UserProjectAccountProblem", "userProjectAccountProblem"):
-		return provider.Other // billing: the message says what
+		return provider.Other // a billing problem, which the server's message explains
 	case ans.status == http.StatusUnauthorized:
 		return provider.WrongCredentials
 	case ans.status == http.StatusForbidden:
 		return provider.MissingPermission
 	case ans.status == http.StatusBadRequest && strings.HasPrefix(endpoint, "http:") && says("HTTPS"):
-		return provider.WrongScheme // what web servers answer to http on a port for https
+		return provider.WrongScheme // a web server's usual response to HTTP on an HTTPS port
 	default:
 		return provider.Other
 	}
 }
 
-// reportAuth puts into words why there is no token.
+// reportAuth fills in p from a failure to obtain a token.
 func reportAuth(a *provider.Attempt, p provider.Report, ae *auth.Error) provider.Report {
 	body := string(ae.Body)
 	switch {
@@ -75,7 +74,7 @@ func reportAuth(a *provider.Attempt, p provider.Report, ae *auth.Error) provider
 	return p
 }
 
-// permissions are what a request takes, as an operator grants them (docs/iam.md):
+// permissions returns the IAM permissions that a request requires. See docs/iam.md and
 // https://cloud.google.com/storage/docs/access-control/iam-json
 func permissions(r request) string {
 	switch {
@@ -88,6 +87,6 @@ func permissions(r request) string {
 	case r.op == "delete":
 		return "storage.objects.delete"
 	default:
-		return "storage.objects.get, and storage.objects.list on the bucket, without which even a missing object is answered so"
+		return "storage.objects.get, and storage.objects.list on the bucket, without which a missing object also causes this error"
 	}
 }

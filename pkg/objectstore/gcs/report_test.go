@@ -35,7 +35,7 @@ func open(t *testing.T, h http.HandlerFunc) *Store {
 	return s
 }
 
-// TestHints: whatever GCS answers, people read the cause and the next step, in one line.
+// TestHints checks that each error response yields one line with the cause and the next step.
 func TestHints(t *testing.T) {
 	for _, c := range []struct {
 		status          int
@@ -61,7 +61,7 @@ func TestHints(t *testing.T) {
 	}
 }
 
-// TestNoToken: a wrong clock also shows where Google gives out tokens.
+// TestNoToken covers errors from Google's token endpoint, including clock skew.
 func TestNoToken(t *testing.T) {
 	bad := &http.Response{StatusCode: 400}
 	for _, c := range []struct {
@@ -80,7 +80,7 @@ func TestNoToken(t *testing.T) {
 	}
 }
 
-// TestThrottled: a write that came too soon is sent again, whole and with its condition.
+// TestThrottled checks that a throttled write is resent with its whole body and its condition.
 func TestThrottled(t *testing.T) {
 	var mu sync.Mutex
 	var seen []string
@@ -109,17 +109,17 @@ func TestThrottled(t *testing.T) {
 	}
 }
 
-// TestThrottledForLong: when the patience ends, the write certainly did not happen.
+// TestThrottledForLong checks that a write that is throttled until the timeout is reported as having had no effect.
 func TestThrottledForLong(t *testing.T) {
 	s := open(t, func(w http.ResponseWriter, _ *http.Request) { refuse(w, 429, "rateLimitExceeded", "slow") })
-	s.cfg.Timeout = time.Second // each attempt's, too: it must be enough for an answer
+	s.cfg.Timeout = time.Second // also bounds each attempt, so it must allow for a response
 	_, err := s.Put(t.Context(), "k", nil, objectstore.IfAbsent())
 	if !errors.Is(err, objectstore.ErrUnavailable) {
 		t.Fatal(err)
 	}
 }
 
-// TestPermission: who reads the message knows what to grant.
+// TestPermission checks that the message names the permission to grant.
 func TestPermission(t *testing.T) {
 	for _, c := range []struct {
 		r    request
@@ -127,7 +127,7 @@ func TestPermission(t *testing.T) {
 	}{
 		{request{op: "put", cond: objectstore.IfAbsent()}, "storage.objects.create, and storage.objects.delete if there is such an object"},
 		{request{op: "put", cond: objectstore.IfMatch("5")}, "storage.objects.create and storage.objects.delete"},
-		{request{op: "get"}, "storage.objects.get, and storage.objects.list on the bucket, without which even a missing object is answered so"},
+		{request{op: "get"}, "storage.objects.get, and storage.objects.list on the bucket, without which a missing object also causes this error"},
 		{request{op: "get", list: true}, "storage.objects.list on the bucket"},
 		{request{op: "list", list: true}, "storage.objects.list on the bucket"},
 		{request{op: "delete"}, "storage.objects.delete"},
@@ -138,7 +138,7 @@ func TestPermission(t *testing.T) {
 	}
 }
 
-// TestRetained: old versions and soft-deleted objects are told, current ones aren't.
+// TestRetained checks that old versions and soft-deleted objects are reported, and current ones aren't.
 func TestRetained(t *testing.T) {
 	s := open(t, func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()

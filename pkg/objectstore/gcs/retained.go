@@ -13,7 +13,7 @@ import (
 
 var _ objectstore.Retainer = (*Store)(nil)
 
-// Retained lists old versions, and what is soft-deleted.
+// Retained lists old versions and soft-deleted objects.
 func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.Info)) error {
 	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
 	defer a.Close()

@@ -1,7 +1,8 @@
-// Package gcs is the object store of Google Cloud Storage: generations as versions,
-// generation preconditions, Application Default Credentials.
+// Package gcs implements objectstore.Store on Google Cloud Storage. It uses generations as versions and preconditions,
+// and authenticates with Application Default Credentials.
 //
-// The library sends each request once, so that it is known which attempt an answer is for. A retry.Pacer repeats requests.
+// The client library's retries are disabled so that each response can be attributed to one attempt. A retry.Pacer
+// retries requests instead.
 package gcs
 
 import (
@@ -24,32 +25,32 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// Config says which bucket, and how to reach it.
+// Config identifies a bucket and how to connect to it.
 type Config struct {
 	Bucket string
 	Prefix string
 
-	// Endpoint is a URL other than Google's. Over plain http (an emulator) no
-	// credentials are sent.
+	// Endpoint overrides Google's URL. No credentials are sent over plain HTTP, as used by emulators.
 	Endpoint string
 
 	// Class is the storage class of new objects; empty for the bucket's default.
 	Class string
-	// KMSKeyName (projects/…/cryptoKeys/…) encrypts with that key; empty: as the bucket says.
+	// KMSKeyName is the key (projects/…/cryptoKeys/…) that encrypts new objects. If empty, the bucket's default
+	// applies.
 	KMSKeyName string
 
-	// Timeout bounds each attempt up to its answer; uploads get a second more for
-	// each MiB. Default 15 s: several times what a healthy store needs.
+	// Timeout bounds each attempt's wait for a response. Uploads get one extra second per MiB. The default is 15 s,
+	// several times longer than a healthy store needs.
 	Timeout time.Duration
 }
 
-// Store is an objectstore.Store in a bucket.
+// Store is an objectstore.Store backed by a GCS bucket.
 type Store struct {
 	cfg    Config
 	prefix string
 	bucket *storage.BucketHandle
 	pacer  retry.Pacer
-	// seen: the bucket has answered, so that "not found" is about the object.
+	// seen is set once the bucket is known to exist. From then on, "not found" is taken to refer to the object.
 	seen atomic.Bool
 }
 
@@ -60,17 +61,18 @@ const (
 	readAttempts   = 3
 )
 
-// Open makes a Store. It fails without credentials, but doesn't talk to the bucket:
-// objectstore.Probe does.
+// Open returns a Store. It fails if there are no credentials, but doesn't contact the bucket. Use objectstore.Probe to
+// check it.
 func Open(ctx context.Context, cfg Config) (*Store, error) {
 	prefix, options, err := validate(&cfg)
 	if err != nil {
 		return nil, &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "open", Key: cfg.Bucket, Err: err, Hint: err.Error()}
 	}
-	// The client lives as long as the process: its background work isn't ctx's.
+	// The client lives as long as the process, so ctx must not cancel its background work.
 	client, err := storage.NewClient(context.WithoutCancel(ctx), options...)
 	if err != nil {
-		// Only a file can come later: the library asks once in a process whether there is a metadata server.
+		// Retrying helps only with a credentials file, because the library checks for a metadata server once per
+		// process.
 		if os.Getenv("GOOGLE_APPLICATION_CREDENTIALS") != "" {
 			err = fmt.Errorf("%w: %w", objectstore.ErrNoCredentials, err)
 		}
@@ -85,7 +87,7 @@ func validate(cfg *Config) (prefix string, options []option.ClientOption, err er
 		cfg.Timeout = defaultTimeout
 	}
 	options = []option.ClientOption{
-		storage.WithJSONReads(), // one API, one way to report errors
+		storage.WithJSONReads(), // use a single API, so that all errors have the same format
 		option.WithScopes(storage.ScopeReadWrite),
 	}
 	switch {
@@ -120,15 +122,15 @@ func (s *Store) String() string {
 	return fmt.Sprintf("gs://%s/%s", s.cfg.Bucket, s.prefix)
 }
 
-// once keeps the library from repeating a request.
+// once disables the library's retries.
 var once = []storage.RetryOption{storage.WithPolicy(storage.RetryNever), storage.WithMaxAttempts(1)}
 
-// object is the handle of an object for one request.
+// object returns a handle for key with retries disabled.
 func (s *Store) object(key string) *storage.ObjectHandle {
 	return s.bucket.Object(s.prefix + key).Retryer(once...)
 }
 
-// retryReads lets the library repeat the requests of a long listing, but not those that no repetition can help.
+// retryReads lets the library retry transient failures during a long listing.
 var retryReads = []storage.RetryOption{
 	storage.WithPolicy(storage.RetryIdempotent), storage.WithMaxAttempts(readAttempts),
 	storage.WithErrorFunc(func(err error) bool {
@@ -137,7 +139,7 @@ var retryReads = []storage.RetryOption{
 	}),
 }
 
-// forWrite is the handle of an object for one conditional request.
+// forWrite is like object, but also applies cond.
 func (s *Store) forWrite(key string, cond objectstore.Condition) (*storage.ObjectHandle, error) {
 	h := s.object(key)
 	if cond.IsAbsent() {

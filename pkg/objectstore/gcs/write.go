@@ -48,17 +48,17 @@ func (s *Store) put(ctx context.Context, key string, cond objectstore.Condition,
 	if err := objectstore.CheckPut(ctx, key, cond); err != nil {
 		return "", err
 	}
-	err = s.whenTaken(ctx, func() error {
+	err = s.retryThrottled(ctx, func() error {
 		v, err = send()
 		return err
 	})
 	return v, err
 }
 
-// whenTaken sends a write again as long as GCS says that it came too soon: an object takes one
-// write a second (https://cloud.google.com/storage/quotas#objects). Such a write certainly did not
-// happen, so the same one, with its condition, still means the same.
-func (s *Store) whenTaken(ctx context.Context, write func() error) error {
+// retryThrottled resends a write while GCS throttles it, up to the timeout. An object accepts one write per second
+// (https://cloud.google.com/storage/quotas#objects). A throttled write has no effect, so it is safe to resend with the
+// same condition.
+func (s *Store) retryThrottled(ctx context.Context, write func() error) error {
 	for began := time.Now(); ; {
 		err := write()
 		if !errors.Is(err, errThrottled) || time.Since(began) > s.cfg.Timeout || retry.Pause(ctx, 3) != nil { // 100 to 200 ms
@@ -90,8 +90,8 @@ func (s *Store) putOnce(ctx context.Context, key string, body io.Reader, size in
 	return versionOf(w.Attrs().Generation), nil
 }
 
-// upload sends the body. Closing the writer commits what it got, so before
-// that a body that broke off must end the request.
+// upload sends the body. Closing the writer commits the data written so far, so if the body is incomplete, the request
+// must be cancelled first.
 func upload(a *provider.Attempt, w *storage.Writer, body io.Reader, size int64) error {
 	n, err := io.Copy(w, body)
 	if err == nil && n != size {
@@ -113,7 +113,7 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 	if err != nil {
 		return &objectstore.Error{Kind: objectstore.ErrPreconditionFailed, Op: "delete", Key: key, Err: err}
 	}
-	err = s.whenTaken(ctx, func() error {
+	err = s.retryThrottled(ctx, func() error {
 		return retry.Delete(ctx, &s.pacer, key, func(ctx context.Context) error {
 			a := provider.Begin(ctx, s.cfg.Timeout)
 			defer a.Close()
@@ -125,7 +125,7 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 	})
 	if err != nil {
 		if errors.Is(err, objectstore.ErrNotFound) {
-			return s.bucketExists(ctx, "delete", key) // Always, and the object is missing: fine, if the bucket isn't
+			return s.bucketExists(ctx, "delete", key) // an unconditional delete of a missing object succeeds if the bucket exists
 		}
 		if errors.Is(err, objectstore.ErrPreconditionFailed) {
 			return s.missingOr(ctx, "delete", key, err)

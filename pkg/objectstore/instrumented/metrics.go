@@ -1,4 +1,4 @@
-// Package instrumented counts and times what is asked of an object store.
+// Package instrumented records metrics about requests to an object store, and tracks the store's availability.
 package instrumented
 
 import (
@@ -12,19 +12,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Metrics of object storage. Labels are bounded: op is get, put, delete, list or
-// stat; result is ok or the kind of the error.
+// Metrics holds the object storage metrics. Labels are bounded: op is get, put, delete, list or stat, and result is ok
+// or the kind of error.
 type Metrics struct {
 	Operations *prometheus.CounterVec   // op, result
 	Duration   *prometheus.HistogramVec // op
 	Bytes      *prometheus.CounterVec   // op: get or put
 
-	Reach Reach // whether it answers
+	Reach Availability // the store's availability, judged by these requests
 
-	Log hclog.Logger // nil: none. Told the details of each failure, at debug: elsewhere people read hints
+	Log hclog.Logger // if not nil, receives each failure in full at debug level; other logs show only hints
 }
 
-// NewMetrics makes the metrics and registers them, unless reg is nil.
+// NewMetrics creates the metrics and registers them, unless reg is nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := promauto.With(reg)
 	return &Metrics{
@@ -56,8 +56,8 @@ func (m *Metrics) observe(op string, start time.Time, err error) {
 	m.Operations.WithLabelValues(op, result(err)).Inc()
 }
 
-// result is the label of an outcome. A missing object and a failed precondition are
-// ordinary answers, but they are not "ok": races show up here.
+// result returns the label for an outcome. Missing objects and failed preconditions are normal, but have their own
+// labels so that races are visible.
 func result(err error) string {
 	switch {
 	case err == nil:

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Wrap counts what passes to inner.
+// Wrap returns a Store that records every request to inner in m.
 func Wrap(inner objectstore.Store, m *Metrics) objectstore.Store {
 	return &store{inner: inner, m: m}
 }
@@ -20,7 +20,7 @@ type store struct {
 
 func (s *store) String() string { return s.inner.String() }
 
-// Unwrap returns the store that is measured.
+// Unwrap returns the underlying store.
 func (s *store) Unwrap() objectstore.Store { return s.inner }
 
 // Reopen implements objectstore.Reopener. A store that can't notice a replaced bucket needs no reopening.

@@ -59,7 +59,7 @@ func TestAnAbandonedPutIsNoFailure(t *testing.T) {
 	}
 }
 
-// gather reads counters, and of histograms how often they were observed.
+// gather returns the values of counters and the sample counts of histograms.
 func gather(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 	t.Helper()
 	families, err := reg.Gather()
@@ -82,7 +82,7 @@ func gather(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 	return got
 }
 
-// TestLog: hints are for people; who looks closer finds all of it at debug.
+// TestLog checks that the details that a hint omits are logged at debug level.
 func TestLog(t *testing.T) {
 	var log bytes.Buffer
 	m := instrumented.NewMetrics(nil)

@@ -1,6 +1,5 @@
-// Package memstore is an object store in memory, for tests and simulations. It
-// obeys the contract of objectstore.Store to the letter and never fails by itself;
-// package fault adds failures.
+// Package memstore implements objectstore.Store in memory, for tests and simulations. It follows the contract exactly
+// and never fails spontaneously. Use package fault to inject failures.
 package memstore
 
 import (
@@ -18,14 +17,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Store is an objectstore.Store in memory. The zero value is not usable: see New.
+// Store is an in-memory objectstore.Store. Use New to create one.
 type Store struct {
 	now func() time.Time
 
 	mu      sync.Mutex
 	objects map[string]object
 	keys    []string // sorted
-	writes  uint64   // counts up over all keys; versions come from it
+	writes  uint64   // total number of writes, used to generate versions
 }
 
 type object struct {
@@ -36,7 +35,7 @@ type object struct {
 
 var _ objectstore.Store = (*Store)(nil)
 
-// New makes an empty store. now is its clock, time.Now if nil.
+// New returns an empty store that uses now as its clock, or time.Now if now is nil.
 func New(now func() time.Time) *Store {
 	if now == nil {
 		now = time.Now
@@ -44,7 +43,7 @@ func New(now func() time.Time) *Store {
 	return &Store{now: now, objects: map[string]object{}}
 }
 
-// Clone copies the store as it is at this moment, versions included.
+// Clone returns an independent copy of the store, including its versions.
 func (s *Store) Clone() *Store {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -16,7 +16,7 @@ func TestConformance(t *testing.T) {
 	storetest.RunWith(t, storetest.Options{Rounds: 1000, Many: 2500}, func(*testing.T) objectstore.Store { return memstore.New(nil) })
 }
 
-// TestClone: what happens to either after cloning doesn't show in the other.
+// TestClone checks that a store and its clone are independent.
 func TestClone(t *testing.T) {
 	ctx := t.Context()
 	a := memstore.New(nil)

@@ -1,4 +1,4 @@
-// Package open makes the configured object store.
+// Package open creates an object store from its configuration.
 package open
 
 import (
@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/s3"
 )
 
-// Providers and encryptions that Config knows.
+// Values for Config.Provider and Config.Encryption.
 const (
 	ProviderS3    = "s3"
 	ProviderGCS   = "gcs"
@@ -29,30 +29,30 @@ const (
 	EncryptionKMS             = "kms"
 )
 
-// Config says where the objects are. Credentials are never part of it: they come
-// from the environment, in each provider's own way.
+// Config identifies an object store. It never contains credentials, which each provider obtains from the environment in
+// its own way.
 type Config struct {
 	Provider string // s3, gcs, azure, file
 	Bucket   string // azure: the container; file: the directory
-	Prefix   string // before every key; a trailing slash may be left out
+	Prefix   string // prepended to every key; the trailing slash is optional
 
-	Class      string // storage class of new objects; empty: the bucket's default
-	Encryption string // provider-managed (also when empty), or kms
-	KMSKeyID   string // s3: id, ARN or alias, empty for the account's own key; gcs: the key's resource name, azure: the encryption scope, both needed with kms
+	Class      string // storage class of new objects; empty for the bucket's default
+	Encryption string // provider-managed (the default) or kms
+	KMSKeyID   string // s3: id, ARN or alias, or empty for the account's key; gcs: resource name, required with kms; azure: encryption scope, required with kms
 
-	Region    string        // s3: empty for the environment's
-	Endpoint  string        // URL of a compatible server or an emulator; azure: of the storage account
-	PathStyle bool          // s3: the bucket in the path instead of the host name
-	Profile   string        // s3: of AWS's shared files; empty for the environment's credentials
-	Timeout   time.Duration // of each request up to its answer; 0 for the default
+	Region    string        // s3: defaults to the region from the environment
+	Endpoint  string        // URL of a compatible server or an emulator; azure: the storage account's URL
+	PathStyle bool          // s3: put the bucket in the path instead of the host name
+	Profile   string        // s3: a profile in AWS's shared files; empty to use the environment's credentials
+	Timeout   time.Duration // how long each request waits for a response; 0 for the default
 
-	// CredentialsDir has files that take the place of the variables of the same names: AWS_ACCESS_KEY_ID,
-	// AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY. Empty: none.
+	// CredentialsDir is an optional directory whose files override the environment variables of the same names:
+	// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY.
 	CredentialsDir string
 }
 
-// MissingDir reports whether the bucket is a directory that isn't there. Open makes it,
-// so with a typo in its name it would look as if a cluster had lost everything.
+// MissingDir reports whether the bucket is a directory that doesn't exist. Open would create it, so a mistyped path
+// would look like a cluster that has lost all its data.
 func (cfg Config) MissingDir() bool {
 	if cfg.Provider != ProviderFile {
 		return false
@@ -61,8 +61,8 @@ func (cfg Config) MissingDir() bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// Open makes the store that cfg describes. It doesn't prove that the store can be
-// used: objectstore.Probe does, and belongs after every Open.
+// Open returns the store that cfg describes. It doesn't verify that the store is usable, so always call
+// objectstore.Probe afterwards.
 func Open(ctx context.Context, cfg Config) (objectstore.Store, error) {
 	if cfg.Provider == ProviderFile {
 		cfg.Endpoint = "" // ignored since the first release, but refused in a cluster file
@@ -84,7 +84,7 @@ func Open(ctx context.Context, cfg Config) (objectstore.Store, error) {
 		}))
 	case ProviderAzure:
 		class := cfg.Class
-		if strings.EqualFold(class, "STANDARD") { // the name that S3 and GCS have for their default
+		if strings.EqualFold(class, "STANDARD") { // the name of the default class in S3 and GCS
 			class = ""
 		}
 		return orNil(azure.Open(azure.Config{
@@ -96,7 +96,7 @@ func Open(ctx context.Context, cfg Config) (objectstore.Store, error) {
 	}
 }
 
-// orNil keeps a nil *Store from becoming an interface that isn't nil.
+// orNil avoids returning a non-nil interface that holds a nil *Store.
 func orNil[S objectstore.Store](s S, err error) (objectstore.Store, error) {
 	if err != nil {
 		return nil, err
@@ -104,7 +104,7 @@ func orNil[S objectstore.Store](s S, err error) (objectstore.Store, error) {
 	return s, nil
 }
 
-// validate refuses what no provider knows, and what the one chosen would silently ignore.
+// validate rejects unknown values, and settings that the chosen provider would silently ignore.
 func (cfg Config) validate() error {
 	switch cfg.Provider {
 	case ProviderS3, ProviderGCS, ProviderAzure, ProviderFile:
@@ -122,15 +122,15 @@ func (cfg Config) validate() error {
 	return nil
 }
 
-// Contradiction is a setting that doesn't go with others. Settings have the names that the
-// cluster file gives them, such as storage.region.
+// Contradiction describes a setting that conflicts with others. Settings are named as in the cluster file, such as
+// storage.region.
 type Contradiction struct {
-	Setting string   // the one to change
-	Others  []string // those that it doesn't go with
+	Setting string   // the setting to change
+	Others  []string // the settings that it conflicts with
 	Message string   // what is wrong with Setting, and what to do
 }
 
-// Contradictions returns every one, given a provider and an encryption that exist.
+// Contradictions returns all conflicts between cfg's settings. It assumes that Provider and Encryption are valid.
 func (cfg Config) Contradictions() []Contradiction {
 	const provider, encryption = "storage.provider", "storage.encryption"
 	var out []Contradiction

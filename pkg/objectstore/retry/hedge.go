@@ -15,13 +15,14 @@ import (
 // costs one deadline, and a request that is only slow still succeeds.
 const (
 	maxAttempts  = 5 // sent after 0, 1, 2, 4 and 8 deadlines
-	readFailures = 3 // after so many failed attempts, a read starts no more
+	readFailures = 3 // a read starts no more attempts after this many failures
 	// slowUpload is the rate, in bytes a second, that a write's deadline allows for.
 	slowUpload = 1 << 20
 )
 
-// Read makes a request without effects. It calls send again, concurrently, if the answer is late or the bucket is
-// unavailable, and returns the first answer. send must have a timeout, and return soon after its context ends.
+// Read performs a request that has no side effects. It calls send again, concurrently, if the response is late or the
+// bucket is unavailable, and returns the first response. send must have a timeout, and must return promptly once its
+// context is done.
 func Read[T any](ctx context.Context, p *Pacer, op, key string, send func(context.Context) (T, error)) (T, error) {
 	r := request[T]{pacer: p, latency: &p.reads, op: op, key: key, send: send}
 	won := r.read(ctx)
@@ -29,7 +30,7 @@ func Read[T any](ctx context.Context, p *Pacer, op, key string, send func(contex
 	return won.value, won.err
 }
 
-// Get is Read for an object, whose body is read after send has returned.
+// Get is like Read, for an object whose body is read after send has returned.
 func Get(ctx context.Context, p *Pacer, key string, send func(context.Context) (*objectstore.Object, error)) (*objectstore.Object, error) {
 	r := request[*objectstore.Object]{pacer: p, latency: &p.reads, op: "get", key: key, send: send}
 	r.discard = func(o *objectstore.Object) { _ = o.Body.Close() }
@@ -52,8 +53,8 @@ func (b cancelOnClose) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// Put is Read for a write of size bytes, which is never repeated after a failure. It is hedged only if it has a
-// condition, because a late copy would otherwise overwrite a later write.
+// Put is like Read, for a write of size bytes, but never retries after a failure. Only conditional writes are hedged,
+// because a late duplicate could otherwise overwrite a newer write.
 func Put(ctx context.Context, p *Pacer, key string, size int, cond objectstore.Condition,
 	send func(context.Context) (objectstore.Version, error)) (objectstore.Version, error) {
 	r := request[objectstore.Version]{pacer: p, latency: &p.writes, op: "put", key: key, send: send}
@@ -61,7 +62,8 @@ func Put(ctx context.Context, p *Pacer, key string, size int, cond objectstore.C
 	return r.write(ctx, cond != objectstore.Always())
 }
 
-// Delete is Put for a deletion. It is hedged only for the scratch objects of a probe, whose keys are never used again.
+// Delete is like Put, for a deletion. It hedges only deletions of a probe's scratch objects, whose keys are never
+// reused.
 func Delete(ctx context.Context, p *Pacer, key string, send func(context.Context) error) error {
 	r := request[any]{pacer: p, latency: &p.writes, op: "delete", key: key}
 	r.send = func(ctx context.Context) (any, error) { return nil, send(ctx) }
@@ -74,9 +76,9 @@ type request[T any] struct {
 	pacer   *Pacer
 	latency *latency
 	op, key string
-	upload  time.Duration // allowed for sending the body
+	upload  time.Duration // extra time allowed for sending the body
 	send    func(context.Context) (T, error)
-	discard func(T) // releases an answer that came second; may be nil
+	discard func(T) // releases the response of a losing attempt; may be nil
 
 	attempts []*attempt[T]
 	open     int // attempts that have not been received from ended
@@ -156,8 +158,8 @@ func (r *request[T]) read(ctx context.Context) *attempt[T] {
 	}
 }
 
-// write returns at the first success. A refusal may be the effect of another attempt, so it waits one more deadline for
-// that attempt's own answer.
+// write returns on the first success. A rejection may have been caused by another attempt of the same write, so write
+// then waits one more deadline for that attempt's response.
 func (r *request[T]) write(ctx context.Context, hedge bool) (v T, err error) {
 	var giveUp <-chan time.Time
 	next := r.start(ctx)
@@ -186,7 +188,7 @@ func (r *request[T]) write(ctx context.Context, hedge bool) (v T, err error) {
 	if errors.Is(best.err, objectstore.ErrUnknownOutcome) && errors.Is(best.err, context.Canceled) && ctx.Err() == nil {
 		for _, a := range r.attempts {
 			if errors.Is(a.err, objectstore.ErrPreconditionFailed) {
-				return v, a.err // which may be an echo of the cancelled attempt, as objectstore.Store allows
+				return v, a.err // the conflict may be with the cancelled attempt, which objectstore.Store allows
 			}
 		}
 		return v, objectstore.Errorf(objectstore.ErrUnknownOutcome, r.op, r.key, "no answer, and a second attempt failed")
@@ -194,8 +196,8 @@ func (r *request[T]) write(ctx context.Context, hedge bool) (v T, err error) {
 	return best.value, best.err
 }
 
-// weight orders the results of a write's attempts. The heaviest stands for all, so the write is reported to have had no
-// effect only if no attempt can have had one.
+// weight ranks the results of a write's attempts. The highest-ranked result is returned, so a write is reported as
+// having had no effect only if none of its attempts can have had one.
 func weight(err error) int {
 	switch {
 	case err == nil:

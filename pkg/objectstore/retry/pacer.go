@@ -14,13 +14,13 @@ const (
 	// An answer is late after lateFactor times the usual latency, and never before pause.Hedge.
 	lateFactor = 3
 
-	// A bucket is down once outageFailures requests in a row have failed, over at least outageAfter. Shorter trouble is
-	// left to the callers' own pauses.
+	// A bucket is considered down after outageFailures consecutive failures that span at least outageAfter. The
+	// callers' own backoff handles shorter disruptions.
 	outageFailures = 10
 	outageAfter    = 5 * time.Second
 	// outageSpacing is the least time between two requests to a bucket that is down.
 	outageSpacing = 600 * time.Millisecond
-	// maxTurnWait is how long a request waits for its turn. Then it fails as the last request did.
+	// maxTurnWait is how long a request waits for its turn before failing with the most recent error.
 	maxTurnWait = 2 * time.Second
 )
 

@@ -1,5 +1,4 @@
-// Package retry does operations on object storage again that had no effect: the pauses
-// and the bounds that all who read from it share.
+// Package retry provides the shared policy for retrying, hedging and pacing requests to object storage.
 package retry
 
 import (
@@ -18,19 +17,17 @@ import (
 )
 
 const (
-	// Attempts bounds how often a read is tried, and retryTimeout for how long where answers
-	// don't come. Then whoever asked decides, and may ask again.
+	// Attempts is the default limit on attempts, and retryTimeout limits their total duration when failures are slow.
+	// After that, the caller decides whether to try again.
 	Attempts     = 10
 	retryTimeout = 10 * time.Second
 )
 
-// Pause waits before attempt n+1 (n counts from 1), up to two seconds. It returns the context's
-// error if that ends first.
+// Pause waits up to two seconds before attempt n+1 (n counts from 1). It returns an error if ctx is done first.
 func Pause(ctx context.Context, n int) error { return pause.Before(ctx, n) }
 
-// Do does fn until it succeeds, fails for good, has been tried attempts times or for
-// longer than ten seconds (attempts 0: no bound), or ctx ends. again is told of each
-// attempt that will be followed by another.
+// Do calls fn until it succeeds, returns an error that isn't retryable, or ctx is done. Unless attempts is 0, it also
+// stops after that many attempts or after ten seconds. It calls again before each retry.
 func Do(ctx context.Context, attempts int, again func(attempt int, err error), fn func() error) error {
 	began := time.Now()
 	for n := 1; ; n++ {
@@ -50,8 +47,8 @@ func Request(ctx context.Context, fn func() error) error {
 	return Do(ctx, Attempts, func(int, error) {}, fn)
 }
 
-// Prove is objectstore.Probe for a process that starts, and as patient as one that runs: while
-// object storage doesn't answer it tries again, and logs every few seconds what it waits for.
+// Prove runs objectstore.Probe for a process that is starting. It retries for as long as object storage is unavailable,
+// and logs the reason every few seconds.
 func Prove(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 	watched := &deletes{Store: s}
 	defer func() {
@@ -72,7 +69,7 @@ func Prove(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 	}
 }
 
-// Probe is objectstore.Probe that logs every few seconds while the store keeps it waiting.
+// Probe is like objectstore.Probe, but logs progress every few seconds if the store is slow.
 func Probe(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 	waiting, done := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -90,7 +87,7 @@ func Probe(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 // progressInterval is longer than the probe of a healthy store takes.
 const progressInterval = 3 * time.Second
 
-// deletes remembers that a delete was refused for good, which ends no proof.
+// deletes records a permanent failure to delete, which the probe itself ignores.
 type deletes struct {
 	objectstore.Store
 	refused atomic.Pointer[error]
@@ -104,5 +101,5 @@ func (d *deletes) Delete(ctx context.Context, key string, cond objectstore.Condi
 	return err
 }
 
-// longestWait is between two proofs, each of which is dozens of requests to a store in trouble.
+// longestWait is the maximum delay between probes, each of which sends dozens of requests to a failing store.
 const longestWait = 5 * time.Second

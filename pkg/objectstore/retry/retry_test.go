@@ -25,7 +25,7 @@ func TestDo(t *testing.T) {
 	permanent := objectstore.Errorf(objectstore.ErrPermanent, "get", "k", "injected")
 	unknown := objectstore.Errorf(objectstore.ErrUnknownOutcome, "put", "k", "injected")
 	for name, c := range map[string]struct {
-		errs     []error // of the first attempts; then success
+		errs     []error // errors of the first attempts; later attempts succeed
 		attempts int
 		calls    int
 		want     error
@@ -53,7 +53,7 @@ func TestDo(t *testing.T) {
 	}
 }
 
-// TestPatience: slow failures end sooner than the attempts do.
+// TestPatience checks that slow failures hit the time limit before the limit on attempts.
 func TestPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
@@ -93,8 +93,8 @@ func TestPausesGrowAndAreBounded(t *testing.T) {
 	})
 }
 
-// TestProve: a start outlasts an outage of minutes, says what it waits for, and ends at once
-// where waiting can't help.
+// TestProve checks that startup survives an outage of several minutes and logs why it is waiting, but fails immediately
+// on a permanent error.
 func TestProve(t *testing.T) {
 	for _, kind := range []error{objectstore.ErrUnavailable, objectstore.ErrUnknownOutcome} {
 		synctest.Test(t, func(t *testing.T) {
@@ -118,7 +118,7 @@ func TestProve(t *testing.T) {
 	}
 }
 
-// TestProveWithoutDeletes: a missing permission to delete ends no start, and is told once.
+// TestProveWithoutDeletes checks that a missing delete permission is logged once and doesn't prevent startup.
 func TestProveWithoutDeletes(t *testing.T) {
 	var log bytes.Buffer
 	s := fault.New(memstore.New(nil), fault.If(fault.Ops("", "delete"), fault.Fail(objectstore.ErrPermanent)))

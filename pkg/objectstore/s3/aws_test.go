@@ -16,8 +16,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// alone keeps the SDK from whatever this machine has configured.
-func alone(t *testing.T) {
+// isolateSDK hides this machine's AWS configuration from the SDK.
+func isolateSDK(t *testing.T) {
 	t.Helper()
 	for _, name := range []string{"AWS_REGION", "AWS_DEFAULT_REGION", "AWS_PROFILE", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3"} {
 		t.Setenv(name, "")
@@ -30,7 +30,7 @@ func alone(t *testing.T) {
 var static = credentials.NewStaticCredentialsProvider("key", "secret", "")
 
 func TestAccessPoint(t *testing.T) {
-	alone(t)
+	isolateSDK(t)
 	s, err := Open(t.Context(), Config{Bucket: "arn:aws:s3:eu-west-1:123456789012:accesspoint/netsy", Region: "us-east-1", Credentials: static})
 	if err != nil {
 		t.Fatal(err)
@@ -44,9 +44,9 @@ func TestAccessPoint(t *testing.T) {
 	}
 }
 
-// TestRefusedByName: buckets that can't hold a cluster, whatever they answer.
+// TestRefusedByName checks that unsupported kinds of bucket are rejected by name alone.
 func TestRefusedByName(t *testing.T) {
-	alone(t)
+	isolateSDK(t)
 	for bucket, want := range map[string]string{
 		"netsy--use1-az4--x-s3":                                   "is a directory bucket (S3 Express One Zone), which doesn't list objects in order: use a general purpose bucket",
 		"arn:aws:s3::123456789012:accesspoint/mfzwi23gnjvgw.mrap": "is a Multi-Region Access Point",
@@ -59,9 +59,9 @@ func TestRefusedByName(t *testing.T) {
 	}
 }
 
-// TestRegionOfInstance: where nothing else names a region, the instance does.
+// TestRegionOfInstance checks that the region defaults to the instance's.
 func TestRegionOfInstance(t *testing.T) {
-	alone(t)
+	isolateSDK(t)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut {
 			w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "60")
@@ -82,10 +82,10 @@ func TestRegionOfInstance(t *testing.T) {
 	}
 }
 
-// TestPutHeaders: buckets with a default Object Lock retention want a checksum, and those where
-// requesters pay their consent, which no other server than Amazon's is told.
+// TestPutHeaders checks that puts carry the checksum required by buckets with a default Object Lock retention, and that
+// the Requester Pays header is sent only to Amazon.
 func TestPutHeaders(t *testing.T) {
-	alone(t)
+	isolateSDK(t)
 	var got http.Header
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		got = r.Header
@@ -93,7 +93,7 @@ func TestPutHeaders(t *testing.T) {
 		w.Header().Set("ETag", `"e"`)
 	}))
 	defer srv.Close()
-	t.Setenv("AWS_ENDPOINT_URL_S3", srv.URL) // stands for Amazon
+	t.Setenv("AWS_ENDPOINT_URL_S3", srv.URL) // stands in for Amazon
 	for endpoint, payer := range map[string]string{"": "requester", srv.URL: ""} {
 		s, err := Open(t.Context(), Config{Bucket: "b", Endpoint: endpoint, Region: "us-east-1", PathStyle: true, Credentials: static})
 		if err != nil {
@@ -123,9 +123,9 @@ func TestPutHeaders(t *testing.T) {
 	}
 }
 
-// TestRetained: versions that aren't current are told, with their sizes, over all pages.
+// TestRetained checks that noncurrent versions are reported with their sizes, across all pages.
 func TestRetained(t *testing.T) {
-	alone(t)
+	isolateSDK(t)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		if !q.Has("versions") || q.Get("prefix") != "prod/" {

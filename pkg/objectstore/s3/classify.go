@@ -15,20 +15,20 @@ import (
 // errBeyondEnd is the cause of a range that begins at or beyond the object's end.
 var errBeyondEnd = errors.New("the range begins beyond the end of the object")
 
-// request is what the meaning of an error depends on.
+// request holds the details of a request that are needed to classify its error.
 type request struct {
 	op, key string
 	write   bool
 	cond    objectstore.Condition
 }
 
-// answer is what a server said.
+// answer is an error response from the server.
 type answer struct {
 	status int
-	code   string // S3's error code; empty for HEAD and for what isn't S3
+	code   string // S3's error code; empty for HEAD requests and non-S3 responses
 }
 
-// failed types an error of the SDK.
+// failed converts an SDK error to an *objectstore.Error.
 func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	e := &objectstore.Error{Kind: a.Unanswered(r.write), Op: r.op, Key: r.key, Err: a.Explain(err)}
 	ans, answered := answerOf(err)
@@ -47,14 +47,14 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 		e.Kind = objectstore.ErrPermanent
 		fallthrough
 	default:
-		e.Hint = s.place(r).Unanswered(a, err).String()
+		e.Hint = s.baseReport(r).Unanswered(a, err).String()
 	}
 	return e
 }
 
 func answerOf(err error) (answer, bool) {
 	re, ok := errors.AsType[*awshttp.ResponseError](err)
-	if !ok || re.HTTPStatusCode() == 0 { // 0 is how the SDK says that there was none
+	if !ok || re.HTTPStatusCode() == 0 { // the SDK uses status 0 if there was no response
 		return answer{}, false
 	}
 	ans := answer{status: re.HTTPStatusCode()}
@@ -64,15 +64,14 @@ func answerOf(err error) (answer, bool) {
 	return ans, true
 }
 
-// meaning is what an error code says: whether to try again, and what stands in the way.
+// meaning is the classification of an S3 error code.
 type meaning struct {
-	kind  error // nil: as the status says
+	kind  error // if nil, the HTTP status determines the kind
 	cause provider.Cause
 }
 
-// codes are those of S3 and of servers that speak its protocol. For writes, the kind is
-// ErrUnavailable only where the code says that nothing was stored.
-// https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html
+// codes classifies the error codes of S3 and compatible servers. The kind is ErrUnavailable only if the code guarantees
+// that a write stored nothing. See https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html and
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html
 var codes = map[string]meaning{
 	"NoSuchBucket": {objectstore.ErrPermanent, provider.NoBucket},
@@ -83,16 +82,16 @@ var codes = map[string]meaning{
 	"ConditionalRequestConflict": {objectstore.ErrUnavailable, provider.Other},
 	"OperationAborted":           {objectstore.ErrUnavailable, provider.Other},
 
-	// The body didn't arrive whole.
+	// The body didn't arrive intact.
 	"RequestTimeout":            {objectstore.ErrUnavailable, provider.Other},
 	"IncompleteBody":            {objectstore.ErrUnavailable, provider.Other},
 	"BadDigest":                 {objectstore.ErrUnavailable, provider.Other},
 	"XAmzContentSHA256Mismatch": {objectstore.ErrUnavailable, provider.Other},
 
-	// The SDK has learnt the time from this answer, and signs the next request by it.
+	// The SDK learns the clock skew from this response, and corrects for it in the next request.
 	"RequestTimeTooSkewed": {objectstore.ErrUnavailable, provider.WrongClock},
 
-	// Credentials of a role are renewed.
+	// A role's credentials are renewed automatically.
 	"ExpiredToken": expired, "ExpiredTokenException": expired, "TokenRefreshRequired": expired,
 
 	"InvalidAccessKeyId":          {nil, provider.WrongCredentials},
@@ -116,8 +115,8 @@ var (
 	expired   = meaning{objectstore.ErrUnavailable, provider.ExpiredCredentials}
 )
 
-// kindOf says what an error answer means. The rule for writes: no effect only where
-// S3 documents it; everything else is an unknown outcome.
+// kindOf maps an error response to an objectstore sentinel. A write has an unknown outcome unless S3 documents that it
+// had no effect.
 func kindOf(r request, ans answer) error {
 	if kind := codes[ans.code].kind; kind != nil {
 		return kind
@@ -139,22 +138,22 @@ func kindOf(r request, ans answer) error {
 	}
 }
 
-// notFound is what 404 means, when it isn't the bucket that is missing.
+// notFound classifies a 404 other than NoSuchBucket.
 func notFound(r request, ans answer) error {
 	_, match := r.cond.Match()
 	switch {
-	case ans.code != "NoSuchKey" && ans.code != "NotFound" && ans.code != "": // some servers say so of an unknown user
+	case ans.code != "NoSuchKey" && ans.code != "NotFound" && ans.code != "": // some servers return 404 for an unknown user
 		return objectstore.ErrPermanent
 	case match: // S3's answer to If-Match on a missing object
 		return objectstore.ErrPreconditionFailed
-	case r.op == "put", r.op == "list": // there is nothing but the bucket that could be missing
+	case r.op == "put", r.op == "list": // only the bucket can be missing
 		return objectstore.ErrPermanent
 	default:
 		return objectstore.ErrNotFound
 	}
 }
 
-// marked adds to err what this package, and objectstore.Probe, look for.
+// marked wraps err with the sentinels that this package and objectstore.Probe test for.
 func marked(ans answer, err error) error {
 	switch ans.status {
 	case http.StatusRequestedRangeNotSatisfiable:

@@ -7,19 +7,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// certain are the statuses after which a write certainly did nothing, whatever
-// code comes with them.
+// certain lists the statuses that guarantee that a write had no effect, regardless of the error code.
 var certain = map[int]error{
 	301: objectstore.ErrPermanent, 307: objectstore.ErrPermanent, 400: objectstore.ErrPermanent, 401: objectstore.ErrPermanent, 403: objectstore.ErrPermanent,
 	405: objectstore.ErrPermanent, 409: objectstore.ErrUnavailable, 411: objectstore.ErrPermanent, 412: objectstore.ErrPreconditionFailed,
 	413: objectstore.ErrPermanent, 416: objectstore.ErrPermanent, 429: objectstore.ErrUnavailable, 501: objectstore.ErrPermanent,
 }
 
-// TestEveryStatus goes through all statuses, for a write and for a read.
+// TestEveryStatus classifies every HTTP status for both a write and a read.
 func TestEveryStatus(t *testing.T) {
 	for status := 200; status < 600; status++ {
 		if status == 404 {
-			continue // TestNotFound
+			continue // covered by TestNotFound
 		}
 		put := kindOf(request{op: "put", write: true, cond: objectstore.IfAbsent()}, answer{status: status})
 		get := kindOf(request{op: "get"}, answer{status: status})
@@ -74,7 +73,7 @@ func TestCodes(t *testing.T) {
 	}
 }
 
-// TestMarked: whatever is added, the SDK's error stays reachable.
+// TestMarked checks that marked keeps the SDK's error in the chain.
 func TestMarked(t *testing.T) {
 	cause := errors.New("cause")
 	for status, mark := range map[int]error{416: errBeyondEnd, 501: errors.ErrUnsupported, 500: cause} {

@@ -25,17 +25,19 @@ func credentialsIn(dir string) (aws.CredentialsProvider, error) {
 	}}, nil
 }
 
-// notFetched describes a provider's failure to give credentials.
+// notFetched describes a failure to retrieve credentials from provider.
 func notFetched(cfg Config, provider aws.CredentialsProvider, err error) error {
 	if !aws.IsCredentialsProvider(provider, (*ec2rolecreds.Provider)(nil)) { // the SDK's last resort
-		return unusable(cfg, fmt.Sprintf("no AWS credentials can be fetched: %v", err), mayCome(err))
+		return unusable(cfg, fmt.Sprintf("no AWS credentials can be fetched: %v", err), notYetAvailable(err))
 	}
-	if asksInstance() || os.Getenv("AWS_SHARED_CREDENTIALS_FILE") != "" {
-		err = mayCome(err)
+	if metadataEnabled() || os.Getenv("AWS_SHARED_CREDENTIALS_FILE") != "" {
+		err = notYetAvailable(err)
 	}
 	return unusable(cfg, "no AWS credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, name a profile, or give the machine or pod a role", err)
 }
 
-func asksInstance() bool { return !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") }
+func metadataEnabled() bool {
+	return !strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true")
+}
 
-func mayCome(err error) error { return fmt.Errorf("%w: %w", objectstore.ErrNoCredentials, err) }
+func notYetAvailable(err error) error { return fmt.Errorf("%w: %w", objectstore.ErrNoCredentials, err) }

@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// etagForm is how a server wants an ETag in If-Match. HTTP wants it in quotes, as it was received.
-// Ceph RGW and DigitalOcean Spaces answer that with 412, and take it without the quotes.
+// etagForm is the ETag format that a server accepts in If-Match. HTTP requires the quoted form, as received. Ceph RGW
+// and DigitalOcean Spaces reject that with 412, and accept only the unquoted form.
 type etagForm int32
 
 const (
@@ -22,13 +22,12 @@ const (
 
 func unquoted(v objectstore.Version) string { return strings.Trim(string(v), `"`) }
 
-// withIfMatch calls send with the If-Match header for cond, nil if there is none, and returns the
-// form that it sent last.
+// withIfMatch calls send with the If-Match header for cond (nil if there is none), and returns the form that it sent
+// last.
 //
-// While the server's form is unknown, a write that is refused although the object has the expected
-// version is sent again without the quotes. That is safe, because the refused write had no effect. The
-// version is compared first so that a real conflict never leads to a header that HTTP calls malformed,
-// and that a server might ignore.
+// Until the server's form is known, a write that is rejected even though the object has the expected version is resent
+// without the quotes. This is safe because the rejected write had no effect. The version is compared first, so that a
+// real conflict never results in a malformed header that a server might ignore.
 func (s *Store) withIfMatch(ctx context.Context, key string, cond objectstore.Condition, send func(ifMatch *string) error) (etagForm, error) {
 	v, match := cond.Match()
 	if !match {

@@ -14,12 +14,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// oneObject is a server of a single object that takes If-Match in one form only.
+// oneObject serves a single object, and accepts only one form of If-Match.
 type oneObject struct {
-	form string // of the ETag in If-Match, for fmt
+	form string // format string for the ETag in If-Match
 
 	mu       sync.Mutex
-	sum      string // empty: there is no object
+	sum      string // empty if the object doesn't exist
 	requests []string
 }
 
@@ -50,7 +50,7 @@ func (o *oneObject) expect(t *testing.T, requests ...string) {
 	o.requests = nil
 }
 
-// TestETagForms: a store finds the server's form without a probe, and from then on sends each write once.
+// TestETagForms checks that a store discovers the server's form without a probe, and then sends each write only once.
 func TestETagForms(t *testing.T) {
 	for form, finding := range map[string][]string{`"%s"`: {"PUT"}, "%s": {"PUT", "HEAD", "PUT"}} {
 		o := &oneObject{form: form}
@@ -67,7 +67,7 @@ func TestETagForms(t *testing.T) {
 			return v
 		}
 		first := put("1", objectstore.IfAbsent(), nil, "PUT")
-		put("stale", objectstore.IfMatch(`"other"`), objectstore.ErrPreconditionFailed, "PUT", "HEAD") // and never without quotes
+		put("stale", objectstore.IfMatch(`"other"`), objectstore.ErrPreconditionFailed, "PUT", "HEAD") // never resent without quotes
 		second := put("2", objectstore.IfMatch(first), nil, finding...)
 		if want := fmt.Sprintf(`"%x"`, md5.Sum([]byte("2"))); string(second) != want {
 			t.Errorf("form %s: the server has %s, expected %s", form, second, want)

@@ -13,20 +13,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// listing is one call of List, and the page that it has collected so far.
+// listing holds the arguments of one List call and the page collected so far.
 type listing struct {
 	prefix, startAfter string
 	limit              int
 	page               objectstore.Page
 }
 
-// List returns one page. Objects whose names aren't keys (a console's "folders") are passed over.
+// List returns one page. It skips objects whose names aren't valid keys, such as a console's "folders".
 func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
 	limit, err := objectstore.CheckList(ctx, prefix, startAfter, limit)
 	if err != nil {
 		return objectstore.Page{}, err
 	}
-	// Some servers forget the prefix if startAfter lies outside of it.
+	// Some servers ignore the prefix if startAfter is outside it.
 	if !strings.HasPrefix(startAfter, prefix) {
 		if startAfter > prefix {
 			return objectstore.Page{}, nil
@@ -52,8 +52,7 @@ func (s *Store) listOnce(ctx context.Context, prefix, startAfter string, limit i
 	return l.page, nil
 }
 
-// add puts o on the page, or notes that there are more objects than the page takes. It skips startAfter
-// itself, which some servers list.
+// add appends o to the page, or sets More if the page is full. It skips startAfter itself, which some servers include.
 func (s *Store) add(l *listing, o types.Object) {
 	key, ours := strings.CutPrefix(aws.ToString(o.Key), s.prefix)
 	switch {
@@ -94,12 +93,12 @@ func (s *Store) listObjects(ctx context.Context, l *listing) error {
 			return nil
 		}
 		if aws.ToString(out.NextContinuationToken) == "" {
-			return errNoWayOn(l)
+			return errNoContinuation(l)
 		}
 		in.ContinuationToken = out.NextContinuationToken
 	}
 }
 
-func errNoWayOn(l *listing) error {
-	return objectstore.Errorf(objectstore.ErrPermanent, "list", l.prefix, "a page says that there are more keys, but not how to go on")
+func errNoContinuation(l *listing) error {
+	return objectstore.Errorf(objectstore.ErrPermanent, "list", l.prefix, "the listing is truncated but has no usable continuation marker")
 }

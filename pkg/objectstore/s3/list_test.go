@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestListAfter: pages are the same whether the server's start-after is exclusive or inclusive.
+// TestListAfter checks that pages are the same whether the server's start-after is exclusive or inclusive.
 func TestListAfter(t *testing.T) {
 	for _, inclusive := range []bool{false, true} {
 		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +41,7 @@ func TestListAfter(t *testing.T) {
 	}
 }
 
-// TestListSeaweedFS: with versioning, the listing of versions is believed, and not the one that ends early.
+// TestListSeaweedFS checks that a versioned bucket is listed by versions, because its object listing ends early.
 func TestListSeaweedFS(t *testing.T) {
 	entry := func(kind, key string, size int, latest bool) string {
 		return fmt.Sprintf("<%s><Key>prod/%s</Key><Size>%d</Size><IsLatest>%t</IsLatest></%[1]s>", kind, key, size, latest)

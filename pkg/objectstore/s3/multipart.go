@@ -16,11 +16,10 @@ import (
 )
 
 const (
-	// defaultPartSize is the size above which a body is sent in parts: a failed request
-	// costs no more than this, and with maxParts it allows for objects of 2.4 TiB; larger
-	// ones get larger parts.
+	// defaultPartSize is the size above which a body is sent in parts. It limits the data resent after a failed
+	// request. With maxParts it allows objects of 2.4 TiB, and larger objects use larger parts.
 	defaultPartSize = 256 << 20
-	// minPartSize, maxPartSize and maxParts are S3's.
+	// minPartSize, maxPartSize and maxParts are S3's limits.
 	minPartSize = 5 << 20
 	maxPartSize = 5 << 30
 	maxParts    = 10_000
@@ -28,8 +27,8 @@ const (
 	maxObject = 5 << 40
 )
 
-// upload is one upload in parts. Nothing is visible under its key before it is completed,
-// and completing it takes the same conditions as a put in one request.
+// upload is one multipart upload. The object is invisible until the upload is completed, and completion supports the
+// same conditions as a single-request put.
 type upload struct {
 	store *Store
 	key   string
@@ -63,8 +62,8 @@ func (u *upload) run(ctx context.Context, body io.ReadSeeker, size int64) (objec
 	return u.complete(ctx, size)
 }
 
-// invisible are the requests that write, but nothing that anybody sees: they can be sent
-// again, and an answer that is missing leaves nothing in doubt.
+// invisible describes a request that has no visible effect. It is classified like a read, because it is safe to resend
+// and a lost response leaves nothing in doubt.
 func (u *upload) invisible() request { return request{op: "put", key: u.key} }
 
 func (u *upload) begin(ctx context.Context) error {
@@ -99,8 +98,8 @@ func (u *upload) part(ctx context.Context, body *window) error {
 	return nil
 }
 
-// complete is the write. It is sent once. A server may take its time to put large
-// objects together.
+// complete commits the upload, without retries. The timeout grows with size, because a server may be slow to assemble a
+// large object.
 func (u *upload) complete(ctx context.Context, size int64) (objectstore.Version, error) {
 	in := &s3.CompleteMultipartUploadInput{
 		Bucket: &u.store.cfg.Bucket, Key: u.store.key(u.key), UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts},
@@ -123,8 +122,8 @@ func (u *upload) complete(ctx context.Context, size int64) (objectstore.Version,
 	return version, err
 }
 
-// abort frees the parts of an upload that failed with err, also when ctx has ended. Where
-// that fails too, err says so: the parts cost storage until a rule of the bucket removes them.
+// abort frees the parts of an upload that failed with err, even if ctx is done. If that also fails, the returned error
+// mentions it, because the parts are billed until a lifecycle rule removes them.
 func (u *upload) abort(ctx context.Context, err error) error {
 	a := provider.Begin(context.WithoutCancel(ctx), u.store.readTimeout())
 	defer a.Close()
@@ -137,11 +136,11 @@ func (u *upload) abort(ctx context.Context, err error) error {
 	if ans, ok := answerOf(abortErr); ok && ans.code == "NoSuchUpload" {
 		return err
 	}
-	// Not wrapped: an error is of one kind.
+	// Don't wrap abortErr: an error must have exactly one kind.
 	return &objectstore.Error{Kind: typed.Kind, Op: typed.Op, Key: typed.Key, Err: fmt.Errorf("%w (its parts could not be removed either: %v)", typed.Err, abortErr)}
 }
 
-// window is a part of a body.
+// window is the section of a body that one part contains.
 type window struct {
 	body       io.ReadSeeker
 	from, size int64

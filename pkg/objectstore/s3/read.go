@@ -46,7 +46,7 @@ func (s *Store) GetRange(ctx context.Context, key string, offset, length int64) 
 	return o, err
 }
 
-// empty is the answer to a range without bytes, which HTTP can't ask for.
+// empty returns an object with an empty body, because HTTP can't express an empty range.
 func (s *Store) empty(ctx context.Context, key string) (*objectstore.Object, error) {
 	info, err := s.Stat(ctx, key)
 	if err != nil {
@@ -72,7 +72,7 @@ func (s *Store) getOnce(ctx context.Context, op, key, rng string) (*objectstore.
 	}
 	body := a.Body(key, out.Body)
 	size := aws.ToInt64(out.ContentLength)
-	if rng != "" && out.ContentRange != nil { // without one, the server sent the whole object
+	if rng != "" && out.ContentRange != nil { // without Content-Range, the server sent the whole object
 		if size, err = totalSize(*out.ContentRange); err != nil {
 			return nil, errors.Join(objectstore.Errorf(objectstore.ErrPermanent, op, key, "%w", err), body.Close())
 		}
@@ -96,8 +96,8 @@ func totalSize(contentRange string) (int64, error) {
 	return n, nil
 }
 
-// Stat describes an object. The answer to HEAD has no body that would say what
-// is wrong, a missing object or a missing bucket: a second request tells.
+// Stat describes an object. A HEAD response has no body to distinguish a missing object from a missing bucket, so Stat
+// follows such a failure with a GET.
 func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) {
 	if err := objectstore.CheckRead(ctx, "stat", key); err != nil {
 		return objectstore.Info{}, err
@@ -120,5 +120,5 @@ func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, err
 	if err != nil {
 		return objectstore.Info{}, err
 	}
-	return o.Info, o.Body.Close() // it has just appeared
+	return o.Info, o.Body.Close() // the object was created between the two requests
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
-// place is what the words about any failed request have in common.
-func (s *Store) place(r request) provider.Report {
+// baseReport returns a Report with the fields that are common to all failures.
+func (s *Store) baseReport(r request) provider.Report {
 	p := provider.Report{Service: "S3", Bucket: s.cfg.Bucket, Endpoint: s.cfg.Endpoint, Op: r.op, Object: s.cfg.Bucket + "/" + s.prefix + r.key}
 	if s.cfg.Endpoint != "" {
 		p.Service = "the S3 server"
@@ -27,9 +27,9 @@ func (s *Store) place(r request) provider.Report {
 	return p
 }
 
-// report puts an error answer into words.
+// report builds the Report for an error response.
 func (s *Store) report(r request, ans answer, err error) provider.Report {
-	p := s.place(r)
+	p := s.baseReport(r)
 	p.Cause = causeOf(r, ans, s.cfg.Endpoint)
 	switch p.Cause {
 	case provider.WrongCredentials:
@@ -39,13 +39,13 @@ func (s *Store) report(r request, ans answer, err error) provider.Report {
 		}
 	case provider.MissingPermission:
 		p.Permission = permissions(r, s.cfg.KMS)
-		if action := kmsAction.FindString(said(ans, err)); action != "" { // then the bucket's permissions are there
+		if action := kmsAction.FindString(serverMessage(ans, err)); action != "" { // the bucket's own permissions are sufficient
 			p.Permission = action + " of the bucket's KMS key"
 		}
 	case provider.Forbidden:
-		p.Said, p.Advice = said(ans, err), "ask the provider about the account"
+		p.Said, p.Advice = serverMessage(ans, err), "ask the provider about the account"
 	case provider.Throttled:
-		p.Advice = "if it goes on and the bucket keeps versions, let a lifecycle rule remove old ones (docs/buckets.md)"
+		p.Advice = "if this persists and the bucket keeps versions, let a lifecycle rule remove old ones (docs/buckets.md)"
 	case provider.WrongClock:
 		if at, err := http.ParseTime(header(err, "Date")); err == nil {
 			p.Ahead = time.Until(at)
@@ -53,12 +53,12 @@ func (s *Store) report(r request, ans answer, err error) provider.Report {
 	case provider.WrongRegion:
 		p.Region = header(err, "X-Amz-Bucket-Region")
 	default:
-		p.Said = said(ans, err)
+		p.Said = serverMessage(ans, err)
 	}
 	return p
 }
 
-// causeOf says what an error answer complains about.
+// causeOf maps an error response to its cause.
 func causeOf(r request, ans answer, endpoint string) provider.Cause {
 	if c := codes[ans.code].cause; c != provider.Other {
 		return c
@@ -75,16 +75,16 @@ func causeOf(r request, ans answer, endpoint string) provider.Cause {
 	case ans.status == http.StatusInsufficientStorage:
 		return provider.DiskFull
 	case ans.status == http.StatusBadRequest && ans.code == "" && r.op != "stat" && strings.HasPrefix(endpoint, "http:"):
-		return provider.WrongScheme // what web servers answer to http on a port for https
+		return provider.WrongScheme // a web server's usual response to HTTP on an HTTPS port
 	default:
 		return provider.Other
 	}
 }
 
-// kmsAction is what AWS names where a permission of the key is missing, and not one of the bucket.
+// kmsAction matches the action in AWS's message when the missing permission is on the KMS key rather than the bucket.
 var kmsAction = regexp.MustCompile(`\bkms:\w+`)
 
-// permissions are what a request takes on AWS, as an operator grants them (docs/iam.md):
+// permissions returns the IAM permissions that a request requires on AWS. See docs/iam.md and
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/using-with-s3-policy-actions.html
 func permissions(r request, kms bool) string {
 	_, match := r.cond.Match()
@@ -99,7 +99,7 @@ func permissions(r request, kms bool) string {
 	case r.op == "delete":
 		need = "s3:DeleteObject"
 	default:
-		need, key = "s3:GetObject, and s3:ListBucket for this key, without which even a missing object is answered so", "kms:Decrypt"
+		need, key = "s3:GetObject, and s3:ListBucket for this key, without which a missing object also causes this error", "kms:Decrypt"
 	}
 	if match && r.op != "get" {
 		need += " and s3:GetObject"
@@ -110,8 +110,8 @@ func permissions(r request, kms bool) string {
 	return need
 }
 
-// said is the server's own explanation.
-func said(ans answer, err error) string {
+// serverMessage formats the status, code and message of an error response.
+func serverMessage(ans answer, err error) string {
 	text := fmt.Sprintf("%d %s", ans.status, http.StatusText(ans.status))
 	if ans.code != "" {
 		text = fmt.Sprintf("%d %s", ans.status, ans.code)

@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// answers makes a server that says the same to every request.
+// answers starts a server that gives the same response to every request.
 func answers(t *testing.T, status int, code string, header ...string) *httptest.Server {
 	t.Helper()
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -41,7 +41,7 @@ func open(t *testing.T, endpoint string) *Store {
 	return s
 }
 
-// TestHints: whatever a server answers, people read the cause and the next step, in one line.
+// TestHints checks that each error response yields one line with the cause and the next step.
 func TestHints(t *testing.T) {
 	ago := func(d time.Duration) []string {
 		return []string{"Date", time.Now().Add(d).UTC().Format(http.TimeFormat)}
@@ -57,14 +57,14 @@ func TestHints(t *testing.T) {
 		{403, "SignatureDoesNotMatch", nil, objectstore.ErrPermanent, "the S3 server refused the credentials: check StaticCredentials"},
 		{403, "InvalidAccessKeyId", nil, objectstore.ErrPermanent, "the S3 server refused the credentials: check StaticCredentials"},
 		{403, "AccessDenied", nil, objectstore.ErrPermanent, "the credentials lack a permission: put of b/prod/k takes s3:PutObject (docs/iam.md)"},
-		{400, "ExpiredToken", nil, objectstore.ErrPermanent, "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed by themselves"},
-		{403, "RequestTimeTooSkewed", ago(30 * time.Minute), objectstore.ErrUnavailable, "this machine's clock is 30 min behind the S3 server's: set it, and keep it right by NTP"},
-		{403, "RequestTimeTooSkewed", ago(-time.Hour), objectstore.ErrUnavailable, "this machine's clock is 60 min ahead of the S3 server's: set it, and keep it right by NTP"},
+		{400, "ExpiredToken", nil, objectstore.ErrPermanent, "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed automatically"},
+		{403, "RequestTimeTooSkewed", ago(30 * time.Minute), objectstore.ErrUnavailable, "this machine's clock is 30 min behind the S3 server's: set it, and keep it synchronized with NTP"},
+		{403, "RequestTimeTooSkewed", ago(-time.Hour), objectstore.ErrUnavailable, "this machine's clock is 60 min ahead of the S3 server's: set it, and keep it synchronized with NTP"},
 		{403, "QuotaExceeded", nil, objectstore.ErrPermanent, `the quota of bucket "b" is used up: raise it or free some space`},
 		{507, "XMinioStorageFull", nil, objectstore.ErrUnknownOutcome, "the object storage server at URL has no space left: free some"},
 		{301, "PermanentRedirect", []string{"X-Amz-Bucket-Region", "eu-west-1"}, objectstore.ErrPermanent, `bucket "b" is in region eu-west-1: set storage.region to it`},
 		{400, "AuthorizationHeaderMalformed", nil, objectstore.ErrPermanent, `bucket "b" is in another region or at another endpoint: correct storage.region or storage.endpoint`},
-		{503, "SlowDown", nil, objectstore.ErrUnavailable, "the S3 server asks for fewer requests (put of b/prod/k): if it goes on and the bucket keeps versions, let a lifecycle rule remove old ones (docs/buckets.md)"},
+		{503, "SlowDown", nil, objectstore.ErrUnavailable, "the S3 server asks for fewer requests (put of b/prod/k): if this persists and the bucket keeps versions, let a lifecycle rule remove old ones (docs/buckets.md)"},
 		{500, "InternalError", nil, objectstore.ErrUnknownOutcome, "the S3 server answered put of b/prod/k: 500 InternalError: in other words"},
 	} {
 		srv := answers(t, c.status, c.code, c.header...)
@@ -78,7 +78,7 @@ func TestHints(t *testing.T) {
 	}
 }
 
-// TestHintsUnanswered: the same where no S3 answers.
+// TestHintsUnanswered is like TestHints, for requests that never reach an S3 server.
 func TestHintsUnanswered(t *testing.T) {
 	h := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	plain, secure := httptest.NewServer(h), httptest.NewUnstartedServer(h)
@@ -105,7 +105,7 @@ func TestHintsUnanswered(t *testing.T) {
 	}
 }
 
-// TestPermission: who reads the message knows the operation, the object and what to grant.
+// TestPermission checks that the message names the operation, the object and the permission to grant.
 func TestPermission(t *testing.T) {
 	match := objectstore.IfMatch("v")
 	for _, c := range []struct {

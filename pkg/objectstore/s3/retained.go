@@ -12,7 +12,7 @@ import (
 
 var _ objectstore.Retainer = (*Store)(nil)
 
-// Retained lists the old versions in a bucket with versioning; in others there are none.
+// Retained lists noncurrent versions, which exist only in versioned buckets.
 func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.Info)) error {
 	pages := s3.NewListObjectVersionsPaginator(s.client, &s3.ListObjectVersionsInput{Bucket: &s.cfg.Bucket, Prefix: &s.prefix})
 	for pages.HasMorePages() {

@@ -15,11 +15,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
-// In a bucket with versioning, SeaweedFS 4.18 counts deleted objects against the size of a page, and then
-// says that the listing is complete. After the compactor has freed a page's worth of chunks, the log would
-// look empty. Its listing of versions has no such fault, so that one is used instead.
+// In a versioned bucket, SeaweedFS 4.18 counts deleted objects against the page size, and then reports the listing as
+// complete. Once the compactor has deleted a page's worth of chunks, the log would appear empty. ListObjectVersions
+// doesn't have this bug, so the store uses it instead.
 //
-// Where this case isn't recognised (a proxy replaces the Server header), objectstore.Probe refuses the store.
+// If SeaweedFS isn't detected, for example because a proxy replaces the Server header, objectstore.Probe rejects the
+// store.
 
 // mayBeIncomplete reports whether a listing comes from SeaweedFS, and from a bucket that has or had versioning.
 // It asks each time, because versioning can be switched on while a process runs.
@@ -35,7 +36,7 @@ func (s *Store) mayBeIncomplete(ctx context.Context, out *s3.ListObjectsV2Output
 		return versioning.Status != "", nil
 	}
 	if err = s.failed(a, request{op: "list"}, err); errors.Is(err, objectstore.ErrPermanent) {
-		return false, nil // a bucket without versioning must work without the permission to ask
+		return false, nil // an unversioned bucket must work without the GetBucketVersioning permission
 	}
 	return false, err
 }
@@ -61,15 +62,15 @@ func (s *Store) listVersions(ctx context.Context, l *listing) error {
 			return nil
 		}
 		if aws.ToString(out.NextKeyMarker) <= aws.ToString(in.KeyMarker) {
-			return errNoWayOn(l)
+			return errNoContinuation(l)
 		}
 		// A key's current version comes first, so its remaining versions needn't be listed.
 		in.KeyMarker = out.NextKeyMarker
 	}
 }
 
-// current returns the objects that exist. SeaweedFS goes on calling a version from before versioning
-// the latest, also after it has listed the delete marker or the version that replaced it.
+// current returns the objects that exist. SeaweedFS marks a version that predates versioning as the latest, even after
+// listing the delete marker or version that replaced it.
 func current(out *s3.ListObjectVersionsOutput) (objects []types.Object) {
 	decided := map[string]bool{}
 	for _, m := range out.DeleteMarkers {

@@ -1,9 +1,10 @@
-// Package s3 is the object store of Amazon S3 and of what speaks its protocol with
-// conditional writes: If-None-Match and If-Match on PutObject and, for bodies above 256
-// MiB, on CompleteMultipartUpload. DeleteObject is sent If-Match, too, which some servers ignore.
+// Package s3 implements objectstore.Store on Amazon S3 and compatible servers. The server must support If-None-Match
+// and If-Match on PutObject and, for bodies above 256 MiB, on CompleteMultipartUpload. If-Match is also sent with
+// DeleteObject, where some servers ignore it.
 //
-// The SDK's retries would hide which attempt an answer is for, and so whether a failed write may have happened.
-// A retry.Pacer repeats requests instead. (etag.go also repeats a write that was refused.)
+// The SDK's retries would hide which attempt a response belongs to, and therefore whether a failed write may have taken
+// effect. A retry.Pacer retries requests instead. A rejected write may also be resent with its ETag in another format;
+// see etag.go.
 package s3
 
 import (
@@ -30,13 +31,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// Config says which bucket, and how to reach it.
+// Config identifies a bucket and how to connect to it.
 type Config struct {
-	Bucket string // or the ARN of an access point
+	Bucket string // a bucket name or an access point ARN
 	Prefix string
 
-	// Region defaults to the access point's, the environment's, the instance's; with an
-	// Endpoint, to us-east-1.
+	// Region defaults to the region of the access point, the environment or the instance, in that order. If Endpoint is
+	// set, the last fallback is us-east-1 instead.
 	Region string
 	// Endpoint is the URL of an S3-compatible server; empty for AWS.
 	Endpoint string
@@ -45,36 +46,36 @@ type Config struct {
 
 	// Class is the storage class of new objects; empty for the bucket's default.
 	Class string
-	// KMS encrypts with KMS: with the key KMSKeyID, or the account's own key for S3 if that
-	// is empty. Without KMS the provider encrypts as the bucket says.
+	// KMS enables server-side encryption with the key KMSKeyID, or with the account's default S3 key if KMSKeyID is
+	// empty. Otherwise the bucket's default encryption applies.
 	KMS      bool
 	KMSKeyID string
 
-	// Profile names the profile in AWS's shared files whose credentials are used, whatever the environment has.
+	// Profile selects a profile in AWS's shared files. Its credentials override those in the environment.
 	Profile string
 	// Credentials default to the SDK's chain: environment, profile, web identity, instance.
 	Credentials aws.CredentialsProvider
-	// CredentialsDir has the files AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, if need be, AWS_SESSION_TOKEN. They go
-	// before the SDK's chain, and after Profile and Credentials.
+	// CredentialsDir is a directory containing the files AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally,
+	// AWS_SESSION_TOKEN. They take precedence over the SDK's chain, but not over Profile or Credentials.
 	CredentialsDir string
-	// Timeout bounds each attempt up to its answer, uploads get a second more for
-	// each MiB. Default 15 s: several times what a healthy store needs.
+	// Timeout bounds each attempt's wait for a response. Uploads get one extra second per MiB. The default is 15 s,
+	// several times longer than a healthy store needs.
 	Timeout time.Duration
-	// PartSize is the size of the parts in which larger bodies are sent, 5 MiB to 5 GiB.
-	// Default 256 MiB. It bounds what a failed request costs.
+	// PartSize is the part size for multipart uploads, from 5 MiB to 5 GiB. It limits the data resent after a failed
+	// request. The default is 256 MiB.
 	PartSize int64
 }
 
-// Store is an objectstore.Store in a bucket.
+// Store is an objectstore.Store backed by an S3 bucket.
 type Store struct {
 	cfg         Config
 	prefix      string
 	client      *s3.Client
 	connections *connections
 	pacer       retry.Pacer
-	credentials string       // where they come from, for people
-	renewed     bool         // the credentials are, by themselves
-	etags       atomic.Int32 // the etagForm that the server takes in If-Match
+	credentials string       // the source of the credentials, for error messages
+	renewed     bool         // the credentials are renewed automatically
+	etags       atomic.Int32 // the etagForm that the server accepts in If-Match
 
 	listsByVersions atomic.Bool // see seaweedfs.go
 }
@@ -87,13 +88,13 @@ const (
 	// maxConns bounds the connections to the store. A reader of the object log has up to 128 requests in flight, and
 	// the renewal of a lock must not queue behind them.
 	maxConns = 192
-	// idleConn is less than what S3 keeps an idle connection for: a write on one that
-	// is just being closed has an unknown outcome.
+	// idleConn is shorter than S3's idle timeout, because a write on a connection that the server is closing has an
+	// unknown outcome.
 	idleConn = 10 * time.Second
 )
 
-// Open makes a Store. It obtains credentials, so that there are any, but doesn't
-// talk to the bucket: objectstore.Probe does.
+// Open returns a Store. It checks that credentials are available, but doesn't contact the bucket. Use objectstore.Probe
+// to check it.
 func Open(ctx context.Context, cfg Config) (*Store, error) {
 	prefix, err := validate(&cfg)
 	if err != nil {
@@ -118,8 +119,8 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		if cfg.Endpoint != "" {
 			o.BaseEndpoint = &cfg.Endpoint
 		} else {
-			// Where the bucket's owner lets others pay, requests must say that they do. Elsewhere
-			// it means nothing: https://docs.aws.amazon.com/AmazonS3/latest/userguide/ObjectsinRequesterPaysBuckets.html
+			// Requester Pays buckets require this header, and other buckets ignore it. See
+			// https://docs.aws.amazon.com/AmazonS3/latest/userguide/ObjectsinRequesterPaysBuckets.html
 			o.APIOptions = append(o.APIOptions, smithyhttp.AddHeaderValue("X-Amz-Request-Payer", string(types.RequestPayerRequester)))
 		}
 		// Trailing checksums, the SDK's default, are refused by many compatible servers: see contentMD5.
@@ -154,7 +155,7 @@ func loadAWS(ctx context.Context, cfg Config, conns connections) (aws.Config, er
 	if err != nil {
 		hint := fmt.Sprintf("the AWS configuration can't be used: %v", err)
 		if errors.As(err, new(config.SharedConfigProfileNotExistError)) {
-			err = mayCome(err)
+			err = notYetAvailable(err)
 		}
 		return ac, unusable(cfg, hint, err)
 	}
@@ -166,14 +167,14 @@ func loadAWS(ctx context.Context, cfg Config, conns connections) (aws.Config, er
 	return ac, nil
 }
 
-// defaultRegion is the region where neither the cluster file nor the environment names one.
+// defaultRegion returns the region to use if neither the cluster file nor the environment sets one.
 func defaultRegion(ctx context.Context, ac aws.Config, endpoint string) (string, error) {
 	if endpoint != "" {
 		return "us-east-1", nil
 	}
 	out, err := imds.NewFromConfig(ac).GetRegion(ctx, nil)
-	if err != nil && asksInstance() {
-		err = mayCome(err)
+	if err != nil && metadataEnabled() {
+		err = notYetAvailable(err)
 	}
 	if err != nil {
 		return "", fmt.Errorf("asking the instance for its region: %w", err)
@@ -198,7 +199,7 @@ func validate(cfg *Config) (prefix string, err error) {
 		cfg.PartSize = defaultPartSize
 	}
 	if arn.IsARN(cfg.Bucket) {
-		// S3 takes a request for an access point only in its region.
+		// S3 accepts requests for an access point only in the access point's region.
 		if cfg.Region, err = accessPointRegion(cfg.Bucket); err != nil {
 			return "", err
 		}
@@ -228,7 +229,7 @@ func accessPointRegion(bucket string) (string, error) {
 	case a.Service != "s3" || !strings.HasPrefix(a.Resource, "accesspoint"):
 		return "", fmt.Errorf("%s is not the ARN of an S3 access point: give that, or the bucket's name", bucket)
 	case a.Region == "":
-		return "", fmt.Errorf("%s is a Multi-Region Access Point: behind it are several buckets, of which each would take a write that only one may; use one bucket, or its own access point", bucket)
+		return "", fmt.Errorf("%s is a Multi-Region Access Point: it routes to several buckets, which could accept conflicting writes; use one bucket, or its own access point", bucket)
 	}
 	return a.Region, nil
 }
@@ -242,5 +243,5 @@ func (s *Store) String() string {
 
 func (s *Store) key(key string) *string { return aws.String(s.prefix + key) }
 
-// once is the option of requests that the SDK must not retry.
+// once disables the SDK's retries for a request.
 func once(o *s3.Options) { o.Retryer = aws.NopRetryer{} }

@@ -26,8 +26,8 @@ func (s *Store) Put(ctx context.Context, key string, body []byte, cond objectsto
 	})
 }
 
-// PutStream writes an object in one request that reads body once: it isn't hashed
-// for the signature. A body larger than Config.PartSize is sent in parts.
+// PutStream writes an object in one request, without hashing the body for the signature. A body larger than
+// Config.PartSize is sent in parts.
 func (s *Store) PutStream(ctx context.Context, key string, body io.ReadSeeker, size int64, cond objectstore.Condition) (objectstore.Version, error) {
 	switch {
 	case body == nil, size < 0:
@@ -102,8 +102,8 @@ func (s *Store) putInput(key string, body io.Reader, size int64, cond objectstor
 	return in
 }
 
-// contentMD5 hashes a body, and rewinds it. Buckets with a default Object Lock retention take
-// no upload without a checksum, and MD5 is the one that every server knows.
+// contentMD5 hashes a body and rewinds it. Buckets with a default Object Lock retention require a checksum on uploads,
+// and every server supports MD5.
 func contentMD5(body io.ReadSeeker) (*string, error) {
 	h := md5.New()
 	if _, err := io.Copy(h, body); err != nil {
@@ -115,9 +115,8 @@ func contentMD5(body io.ReadSeeker) (*string, error) {
 	return aws.String(base64.StdEncoding.EncodeToString(h.Sum(nil))), nil
 }
 
-// Delete removes an object. S3 calls a conditional deletion of a missing object a
-// success, so this looks first; of two deletions of one version that race, both may
-// still be told that they succeeded.
+// Delete removes an object. S3 reports success for a conditional delete of a missing object, so Delete first checks
+// that the object exists. Two concurrent deletes of the same version may still both succeed.
 func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Condition) error {
 	if err := objectstore.CheckDelete(ctx, key, cond); err != nil {
 		return err
@@ -139,12 +138,12 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 		})
 	})
 	if errors.Is(err, objectstore.ErrNotFound) {
-		return nil // Always: some servers say so where S3 says 204
+		return nil // for an unconditional delete of a missing object, some servers return 404 instead of 204
 	}
 	return err
 }
 
-// mustExist is the part of a deletion's condition that S3 doesn't check.
+// mustExist checks that the object exists, which S3 omits when it evaluates a delete's condition.
 func (s *Store) mustExist(ctx context.Context, key string) error {
 	_, err := s.Stat(ctx, key)
 	var typed *objectstore.Error

@@ -31,7 +31,7 @@ func testMissing(s *suite) {
 		}
 	}
 	if !s.o.Directories {
-		s.fails(s.getErr("a"), objectstore.ErrNotFound) // no object, though others are below it
+		s.fails(s.getErr("a"), objectstore.ErrNotFound) // a prefix of other keys is not an object
 	}
 }
 
@@ -106,7 +106,7 @@ func testDeleteConditions(s *suite) {
 	}
 }
 
-// testVersionsDiffer: no version comes back, not for equal bytes, not after a deletion.
+// testVersionsDiffer checks that versions never repeat, even for identical contents or after a deletion.
 func testVersionsDiffer(s *suite) {
 	if s.o.ContentVersions {
 		s.Skip("this backend's versions are content hashes; callers make every version's bytes differ")
@@ -129,7 +129,7 @@ func testVersionsDiffer(s *suite) {
 	}
 }
 
-// testVersionsAgree: every way to learn a version gives the same.
+// testVersionsAgree checks that all methods report the same version for an object.
 func testVersionsAgree(s *suite) {
 	v := s.put("dir/k", "body", objectstore.IfAbsent())
 	_, got := s.get("dir/k")
@@ -153,7 +153,7 @@ func testVersionsAgree(s *suite) {
 func testModified(s *suite) {
 	s.put("k", "x", objectstore.Always())
 	_, info := s.get("k")
-	// The store's clock is not ours: a day is enough to catch a missing or garbled time.
+	// The store's clock may differ from ours. A tolerance of one day still catches a missing or garbled time.
 	if d := time.Since(info.Modified); d > 24*time.Hour || d < -24*time.Hour {
 		s.Fatalf("modified %v", info.Modified)
 	}
@@ -178,7 +178,7 @@ func testBadArguments(s *suite) {
 	s.holds("k", "x", v)
 }
 
-// testCancelled: a caller that has gone gets an error that says that nothing was done.
+// testCancelled checks that calls with a cancelled context have no effect and return ErrUnavailable.
 func testCancelled(s *suite) {
 	v := s.put("k", "x", objectstore.IfAbsent())
 	live := s.ctx

@@ -68,7 +68,7 @@ func testPutStream(s *suite) {
 	}
 }
 
-// testPutStreamSizes: a body that isn't of the given size is refused and leaves nothing.
+// testPutStreamSizes checks that a body of the wrong size is rejected and creates no object.
 func testPutStreamSizes(s *suite) {
 	for _, size := range []int64{-1, 0, 4, 6} {
 		_, err := s.store.PutStream(s.ctx, "k", strings.NewReader("12345"), size, objectstore.IfAbsent())
@@ -81,7 +81,7 @@ func testPutStreamSizes(s *suite) {
 	if _, err := r.Seek(3, io.SeekStart); err != nil {
 		s.Fatal(err)
 	}
-	v, err := s.store.PutStream(s.ctx, "k", r, 5, objectstore.IfAbsent()) // from its start, wherever it stands
+	v, err := s.store.PutStream(s.ctx, "k", r, 5, objectstore.IfAbsent()) // must read from the start, regardless of the current offset
 	if err != nil {
 		s.Fatal(err)
 	}
@@ -91,8 +91,8 @@ func testPutStreamSizes(s *suite) {
 	}
 }
 
-// testBodyOutlivesDelete: an open body is all of one version, whatever happens to
-// its key, or an error; never a mixture.
+// testBodyOutlivesDelete checks that an open body yields either its original version or an error when its key changes,
+// never a mixture of versions.
 func testBodyOutlivesDelete(s *suite) {
 	one, two := strings.Repeat("1", 1<<20), strings.Repeat("2", 1<<20)
 	s.put("k", one, objectstore.Always())
@@ -107,7 +107,7 @@ func testBodyOutlivesDelete(s *suite) {
 	}
 }
 
-// pattern is an endless body of which every byte tells its place.
+// pattern is an endless body in which each byte is derived from its offset.
 type pattern struct{}
 
 func (pattern) ReadAt(p []byte, off int64) (int, error) {

@@ -73,8 +73,8 @@ func testList(s *suite) {
 	}
 }
 
-// testListOrder: keys are in the order of their bytes, where directories would
-// sort otherwise ("a-b" and "a.b" come before "a/b").
+// testListOrder checks that keys are listed in byte order, even where directory order differs ("a-b" and "a.b" come
+// before "a/b").
 func testListOrder(s *suite) {
 	keys := []string{"a/b", "a-b", "a.b", "a_b", "a0", "A", "a-b.c", "z/A", "z/a", "z/_", "z/0/1", "z/0-1", "z/0.1", "z/00"}
 	if s.o.Directories {

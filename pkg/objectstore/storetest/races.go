@@ -26,7 +26,7 @@ func (s *suite) race(fn func(i int)) {
 	wg.Wait()
 }
 
-// testRaceForSlot: of many that create one key, exactly one wins, and its bytes stay.
+// testRaceForSlot checks that exactly one of many writers creates a key, and that its data is stored.
 func testRaceForSlot(s *suite) {
 	s.raceForSlot(func(key string, body []byte) (objectstore.Version, error) {
 		return s.store.Put(s.ctx, key, body, objectstore.IfAbsent())
@@ -64,12 +64,12 @@ func (s *suite) raceForSlot(put func(key string, body []byte) (objectstore.Versi
 	}
 }
 
-// body differs in content and length between racers.
+// body returns data that differs in content and length between racers.
 func body(round, i int) string {
 	return fmt.Sprintf("round %d racer %d %s", round, i, strings.Repeat("x", 100*i))
 }
 
-// retried tries again as long as the store says that nothing happened.
+// retried calls fn until it returns anything other than a retryable error.
 func retried(fn func() (objectstore.Version, error)) (objectstore.Version, error) {
 	for {
 		v, err := fn()
@@ -79,7 +79,7 @@ func retried(fn func() (objectstore.Version, error)) (objectstore.Version, error
 	}
 }
 
-// testRaceCounter: increments by compare-and-swap under contention; none is lost.
+// testRaceCounter checks that no compare-and-swap increment is lost under contention.
 func testRaceCounter(s *suite) {
 	each := max(1, s.o.Rounds/5)
 	s.put("counter", "0", objectstore.IfAbsent())
@@ -113,8 +113,7 @@ func testRaceCounter(s *suite) {
 	}
 }
 
-// testRaceDelete: of those that delete one version (even racers) and those that
-// replace it (odd ones), exactly one succeeds.
+// testRaceDelete races deletes (even racers) and overwrites (odd racers) of one version. Exactly one must succeed.
 func testRaceDelete(s *suite) {
 	if s.o.DeletesAlways {
 		s.Skip("this backend deletes whatever the condition says; callers don't rely on it")
@@ -156,7 +155,8 @@ func testRaceDelete(s *suite) {
 	}
 }
 
-// testAtomicReads: readers beside a writer see whole objects, and never go back.
+// testAtomicReads checks that readers running concurrently with a writer see whole objects, and never an older version
+// after a newer one.
 func testAtomicReads(s *suite) {
 	s.put("k", strings.Repeat("0 ", 4096), objectstore.IfAbsent())
 	stop := make(chan struct{})

@@ -1,5 +1,5 @@
-// Package storetest is the conformance suite of object stores: the contract of
-// objectstore.Store as tests, run alike against every implementation and server.
+// Package storetest is the conformance suite for objectstore.Store. The same tests run against every implementation and
+// server.
 package storetest
 
 import (
@@ -11,25 +11,24 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Options name what a backend is known not to do. Each is to be set with the
-// reason beside it.
+// Options declares a backend's known deviations from the contract, and sizes the tests. Document the reason wherever a
+// deviation is set.
 type Options struct {
-	// ContentVersions: the version is a hash of the content, so that writing equal
-	// bytes again gives the same version.
+	// ContentVersions means that versions are content hashes, so writing identical bytes yields the same version.
 	ContentVersions bool
-	// RacingDeletesWin: of several conditional deletions of one version that race,
-	// more than one may succeed. A deletion and a write never both do.
+	// RacingDeletesWin means that several concurrent conditional deletes of one version may succeed. A delete and a
+	// write still never both succeed.
 	RacingDeletesWin bool
-	// DeletesAlways: a deletion takes no notice of its condition (MinIO, Cloudflare R2).
+	// DeletesAlways means that deletes ignore their condition (MinIO, Cloudflare R2).
 	DeletesAlways bool
-	// MatchCreates: a write that asks for a version creates the object if there is none (MinIO before September 2025).
+	// MatchCreates means that a write with IfMatch creates a missing object (MinIO before September 2025).
 	MatchCreates bool
-	// Directories: the backend keeps what is between slashes as directories (SeaweedFS). A directory
-	// can be read like an object, and its keys sort as its own name does: "a/b" before "a-b".
+	// Directories means that the backend stores key segments as real directories (SeaweedFS). A directory can then be
+	// read like an object, and its keys sort by the directory's name: "a/b" before "a-b".
 	Directories bool
 	// Racers is how many writers take part in each race; default 8.
 	Racers int
-	// Rounds of each race; default 50.
+	// Rounds is how many times each race is run; default 50.
 	Rounds int
 	// Many is how many objects the paging test writes; default 1,100, beyond one page.
 	Many int
@@ -42,7 +41,7 @@ func Run(t *testing.T, newStore func(t *testing.T) objectstore.Store) {
 	RunWith(t, Options{}, newStore)
 }
 
-// RunWith is Run with options.
+// RunWith is like Run, but takes options.
 func RunWith(t *testing.T, o Options, newStore func(t *testing.T) objectstore.Store) {
 	o.Racers = defaultTo(o.Racers, 8)
 	o.Rounds = defaultTo(o.Rounds, 50)
@@ -98,7 +97,7 @@ type suite struct {
 	store objectstore.Store
 }
 
-// put writes and must succeed.
+// put writes an object, and fails the test on error.
 func (s *suite) put(key, body string, cond objectstore.Condition) objectstore.Version {
 	s.Helper()
 	v, err := s.store.Put(s.ctx, key, []byte(body), cond)
@@ -111,7 +110,7 @@ func (s *suite) put(key, body string, cond objectstore.Condition) objectstore.Ve
 	return v
 }
 
-// get reads and must succeed.
+// get reads an object, and fails the test on error.
 func (s *suite) get(key string) (string, objectstore.Info) {
 	s.Helper()
 	b, info, err := objectstore.ReadAll(s.ctx, s.store, key, 1<<30)
@@ -130,7 +129,7 @@ func (s *suite) holds(key, body string, v objectstore.Version) {
 	}
 }
 
-// fails checks an error's kind: that one and no other.
+// fails checks that err wraps kind and no other sentinel.
 func (s *suite) fails(err, kind error) {
 	s.Helper()
 	for _, k := range []error{objectstore.ErrNotFound, objectstore.ErrPreconditionFailed, objectstore.ErrUnavailable, objectstore.ErrUnknownOutcome, objectstore.ErrPermanent} {
@@ -162,7 +161,7 @@ func (s *suite) getErr(key string) error {
 	return err
 }
 
-// rangeOf reads a range and must succeed.
+// rangeOf reads a range, and fails the test on error.
 func (s *suite) rangeOf(key string, offset, length int64) (string, objectstore.Info) {
 	s.Helper()
 	o, err := s.store.GetRange(s.ctx, key, offset, length)

@@ -1,4 +1,4 @@
-// Package pause holds the waits between attempts that package retry and objectstore.Probe share.
+// Package pause defines the retry delays shared by package retry and objectstore.Probe.
 package pause
 
 import (
@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// First and Longest bound the wait before an operation is tried again: long enough for a
-	// throttled bucket, short against an election.
+	// First and Longest bound the delay before a retry. They are long enough for a throttled bucket to recover, but
+	// short compared with an election.
 	First   = 50 * time.Millisecond
 	Longest = 2 * time.Second
 
@@ -19,13 +19,13 @@ const (
 	Hedge = time.Second
 )
 
-// After returns the wait after attempt n (which counts from 1), with jitter so that nodes that failed together don't
-// come back together.
+// After returns the delay after attempt n (counting from 1), with jitter so that nodes that failed together don't retry
+// together.
 func After(n int) time.Duration {
 	backoff := wait.Backoff{First: First, Longest: Longest}
 	d := backoff.After(n)
 	return d/2 + rand.N(d/2+1)
 }
 
-// Before waits before attempt n+1. It returns the context's error if that ends first.
+// Before waits before attempt n+1. It returns an error if ctx is done first.
 func Before(ctx context.Context, n int) error { return wait.For(ctx, After(n)) }

@@ -17,7 +17,7 @@ import (
 // ErrTimeout is the cause of a request that got no answer within its timeout.
 var ErrTimeout = errors.New("no answer within the request timeout")
 
-// slowest is the throughput, in bytes a second, below which an upload is given up.
+// slowest is the minimum upload throughput, in bytes per second. Slower uploads time out.
 const slowest = 1 << 20
 
 // Timeout is how long a request with a body of size bytes may take.
@@ -28,7 +28,7 @@ func Timeout(base time.Duration, size int64) time.Duration {
 // ListTimeout is how long a page of a listing may take. A store may have to skip very many deleted versions.
 func ListTimeout(base time.Duration) time.Duration { return 3 * base }
 
-// Attempt is one request. Close it, or hand it to a Body.
+// Attempt tracks one request. The caller must either call Close, or call Body and close the result.
 type Attempt struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -37,22 +37,22 @@ type Attempt struct {
 	sent    atomic.Bool
 }
 
-// Begin starts the clock of a request; send it with Context.
+// Begin starts a request's timeout. Send the request with the Attempt's Context.
 func Begin(ctx context.Context, timeout time.Duration) *Attempt {
 	a := &Attempt{timeout: timeout}
 	ctx, a.cancel = context.WithCancelCause(ctx)
 	a.ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		// From here on bytes may be on their way. Dialling, proxies and TLS are before it.
+		// From this point the request may have been sent. Dialling, proxy setup and the TLS handshake are complete.
 		GotConn: func(httptrace.GotConnInfo) { a.sent.Store(true) },
 	})
 	a.timer = time.AfterFunc(timeout, func() { a.cancel(fmt.Errorf("%w of %v", ErrTimeout, timeout)) })
 	return a
 }
 
-// Context is the request's.
+// Context returns the context to send the request with.
 func (a *Attempt) Context() context.Context { return a.ctx }
 
-// Renew starts the clock again. A listing calls it as it advances, so that the timeout applies to each page.
+// Renew restarts the timeout. A listing calls it as it advances, so that the timeout applies to each page.
 func (a *Attempt) Renew() { a.timer.Reset(a.timeout) }
 
 // Close ends the request.
@@ -61,7 +61,7 @@ func (a *Attempt) Close() {
 	a.cancel(nil)
 }
 
-// Unanswered is the kind of error of a request that got no (whole) answer.
+// Unanswered returns the error kind for a request that got no complete response.
 func (a *Attempt) Unanswered(write bool) error {
 	if write && a.sent.Load() {
 		return objectstore.ErrUnknownOutcome
@@ -69,7 +69,7 @@ func (a *Attempt) Unanswered(write bool) error {
 	return objectstore.ErrUnavailable
 }
 
-// Explain adds why the request was cut short, if it was.
+// Explain wraps err with the cause of the request's cancellation, if any.
 func (a *Attempt) Explain(err error) error {
 	if cause := context.Cause(a.ctx); cause != nil && err != nil && !errors.Is(err, cause) {
 		return fmt.Errorf("%w: %w", cause, err)
@@ -77,8 +77,8 @@ func (a *Attempt) Explain(err error) error {
 	return err
 }
 
-// Body is the body of an answer. The timeout now applies to each single Read: a
-// reader may take its time, the server may not.
+// Body wraps a response body. The timeout then applies to each Read, so a stalled server times out but a slow reader
+// doesn't.
 func (a *Attempt) Body(key string, body io.ReadCloser) io.ReadCloser {
 	a.timer.Stop()
 	return &answerBody{a: a, key: key, body: body}

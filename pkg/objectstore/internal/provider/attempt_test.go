@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// TestUnanswered: only a write that got as far as a connection may have happened.
+// TestUnanswered checks that only a write that obtained a connection has an unknown outcome.
 func TestUnanswered(t *testing.T) {
 	for _, c := range []struct {
 		write, sent bool
@@ -50,7 +50,7 @@ func TestTimeout(t *testing.T) {
 	})
 }
 
-// stalled is a body that gives some bytes and then nothing until its request ends.
+// stalled is a body that returns some bytes and then blocks until its request is cancelled.
 type stalled struct {
 	ctx  context.Context
 	data *strings.Reader
@@ -66,7 +66,7 @@ func (s *stalled) Read(p []byte) (int, error) {
 
 func (s *stalled) Close() error { return nil }
 
-// TestBody: a slow reader is left alone, a server that stops sending isn't.
+// TestBody checks that a stalled server times out but a slow reader doesn't.
 func TestBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := Begin(t.Context(), 10*time.Second)

@@ -11,21 +11,21 @@ import (
 	"time"
 )
 
-// Cause is what stands in the way of a request. Each provider recognises it in its own
-// server's answers; the words are the same for all.
+// Cause is the reason why a request failed. Each provider derives it from its own error responses, and all providers
+// share the messages.
 type Cause int
 
 const (
-	Other Cause = iota // the server's own words are the best there are
+	Other Cause = iota // unrecognised; the server's message is shown
 	NoBucket
 	WrongCredentials
 	ExpiredCredentials
 	MissingPermission
-	Forbidden // by a setting or the state of the account, whatever the permissions are
+	Forbidden // denied by an account setting or state, regardless of permissions
 	WrongClock
 	QuotaUsedUp
 	DiskFull
-	Retention // what exists may not be replaced or deleted
+	Retention // existing objects may not be replaced or deleted
 	WrongRegion
 	WrongScheme // http where the server speaks https, or the other way round
 	UnknownAuthority
@@ -35,25 +35,25 @@ const (
 	Throttled
 )
 
-// Report is all that the words about a failed request depend on.
+// Report holds the information needed to describe a failed request.
 type Report struct {
 	Cause Cause
 
 	Service  string // such as S3
 	Bucket   string
-	Endpoint string // empty: the service's own
+	Endpoint string // empty for the service's default
 	Op       string
-	Object   string // its full name
+	Object   string // the object's full name
 
-	Credentials string        // WrongCredentials: where they come from
-	Permission  string        // MissingPermission: what it takes
-	Ahead       time.Duration // WrongClock: the server's clock against ours; 0: not known
-	Region      string        // WrongRegion: the right one, if the server told
-	Advice      string        // Forbidden, Throttled, UnknownHost: what may help, in this service
-	Said        string        // Other, Forbidden, Unreachable: what the server, or the network, said
+	Credentials string        // for WrongCredentials, the source of the credentials
+	Permission  string        // for MissingPermission, the required permission
+	Ahead       time.Duration // for WrongClock, how far the server's clock is ahead; 0 if unknown
+	Region      string        // for WrongRegion, the correct region, if the server reported it
+	Advice      string        // for Forbidden, Throttled and UnknownHost, service-specific advice
+	Said        string        // for Other, Forbidden, Unreachable and NoAnswer, the server's or network's error text
 }
 
-// String says in one line what is wrong, and then what to do.
+// String returns one line that states the problem and the next step.
 func (r Report) String() string {
 	at, endpoint := "", "storage.endpoint"
 	if r.Endpoint != "" {
@@ -67,7 +67,7 @@ func (r Report) String() string {
 	case WrongCredentials:
 		return fmt.Sprintf("%s refused the credentials: check %s", r.Service, r.Credentials)
 	case ExpiredCredentials:
-		return "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed by themselves"
+		return "the credentials have expired: renew them and start again, or use a role, whose credentials are renewed automatically"
 	case MissingPermission:
 		return fmt.Sprintf("the credentials lack a permission: %s of %s takes %s (docs/iam.md)", r.Op, r.Object, r.Permission)
 	case Forbidden:
@@ -119,10 +119,10 @@ func (r Report) clock() string {
 	} else if d < 0 {
 		off = fmt.Sprintf("is %d min ahead of", -d/time.Minute)
 	}
-	return fmt.Sprintf("this machine's clock %s %s's: set it, and keep it right by NTP", off, r.Service)
+	return fmt.Sprintf("this machine's clock %s %s's: set it, and keep it synchronized with NTP", off, r.Service)
 }
 
-// Unanswered fills in why there was no answer to a: err, or what ended the request before.
+// Unanswered fills in why attempt a got no response, based on err or on the cause of the attempt's cancellation.
 func (r Report) Unanswered(a *Attempt, err error) Report {
 	var (
 		authority x509.UnknownAuthorityError
@@ -149,7 +149,7 @@ func (r Report) Unanswered(a *Attempt, err error) Report {
 	return r
 }
 
-// innermost is the end of err's chain: what happened, without who reported it.
+// innermost returns the root cause at the end of err's chain.
 func innermost(err error) error {
 	for {
 		next := errors.Unwrap(err)

@@ -12,10 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// This file reads credentials from a directory in which each file is named after an environment variable. That is
-// how Kubernetes mounts a Secret, and unlike a variable, a file can change while a process runs.
-
-// The names of the files.
+// The names of the files in a credentials directory. Each is named after an environment variable, matching the way
+// Kubernetes mounts a Secret. Unlike a variable, a file can change while a process runs.
 const (
 	AWSKeyID  = "AWS_ACCESS_KEY_ID"
 	AWSSecret = "AWS_SECRET_ACCESS_KEY"
@@ -24,11 +22,11 @@ const (
 	AzureKey  = "AZURE_STORAGE_KEY"
 )
 
-// SecretNames lists all of them.
+// SecretNames lists all credential file names.
 var SecretNames = []string{AWSKeyID, AWSSecret, AWSToken, AzureSAS, AzureKey}
 
-// ReadSecrets returns the credentials in dir by name, and keeps them out of all messages from then on. It returns
-// objectstore.ErrNoCredentials unless dir holds a whole set for some provider.
+// ReadSecrets returns the credentials in dir by name, and registers them for redaction. It returns
+// objectstore.ErrNoCredentials unless dir holds a complete set for some provider.
 func ReadSecrets(dir string) (map[string]string, error) {
 	found := map[string]string{}
 	for _, name := range SecretNames {

@@ -20,22 +20,22 @@ func failure(kind error) error {
 	return fmt.Errorf("around: %w", e)
 }
 
-// TestReach: each row is one more request, and what is known after it.
+// TestReach applies one request per row, and checks the state after each.
 func TestReach(t *testing.T) {
 	unavailable, unknown, permanent := failure(objectstore.ErrUnavailable), failure(objectstore.ErrUnknownOutcome), failure(objectstore.ErrPermanent)
-	var r Reach
+	var r Availability
 	for i, c := range []struct {
 		at    int // seconds
 		op    string
 		err   error
-		since int // of the outage; 0: none
+		since int // start of the outage, or 0 if none
 		lasts bool
 		what  string
 	}{
 		{1, "get", unavailable, 1, false, "doesn't answer"},
 		{3, "list", permanent, 1, false, "refuses requests"},
 		{4, "get", unavailable, 1, true, "doesn't answer"},
-		{5, "get", fmt.Errorf("%w: %w", objectstore.ErrUnavailable, context.Canceled), 1, true, "doesn't answer"}, // it was given up
+		{5, "get", fmt.Errorf("%w: %w", objectstore.ErrUnavailable, context.Canceled), 1, true, "doesn't answer"}, // cancelled by the caller
 		{6, "stat", failure(objectstore.ErrNotFound), 0, false, ""},
 		{10, "put", unknown, 10, false, "takes no writes"}, // a full bucket
 		{12, "get", nil, 10, false, "takes no writes"},
@@ -51,9 +51,9 @@ func TestReach(t *testing.T) {
 		{24, "get", unavailable, 21, true, "doesn't answer"},
 		{25, "get", nil, 20, false, "takes no writes"},
 		{34, "get", nil, 20, false, "takes no writes"},
-		{35, "get", nil, 0, false, ""}, // nobody has written again
+		{35, "get", nil, 0, false, ""}, // no further write was attempted
 		{40, opCreate, unknown, 40, false, "takes no writes"},
-		{42, "put", nil, 40, false, "takes no writes"}, // objects are still replaced
+		{42, "put", nil, 40, false, "takes no writes"}, // overwrites still succeed
 		{43, opCreate, unknown, 40, true, "takes no writes"},
 		{44, opCreate, nil, 0, false, ""},
 	} {
@@ -75,7 +75,7 @@ func TestReach(t *testing.T) {
 
 func TestLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var r Reach
+		var r Availability
 		for _, took := range []time.Duration{lateAfter - 1, lateAfter + 1} {
 			answered := r.await()
 			time.Sleep(took)
