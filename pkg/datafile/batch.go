@@ -2,8 +2,8 @@ package datafile
 
 import "github.com/netsy-io/netsy/pkg/record"
 
-// A Batch holds consecutive records of a file in memory that it uses again, for programs that read much and keep
-// little. The zero value is ready.
+// A Batch holds consecutive records of a file in reusable memory. It suits programs that read many records but retain
+// few. The zero value is ready to use.
 type Batch struct {
 	// Records, with their keys and values, are valid until the batch is filled again.
 	Records []record.Record
@@ -11,10 +11,11 @@ type Batch struct {
 	arena arena
 }
 
-// Fill replaces the batch's records by the next ones of r. It stops when it has the given number of records, or at least
-// the given bytes of keys and values. An error, also io.EOF, is what r.Next returned after the last of the records.
+// Fill replaces the batch's contents with the next records from r. It stops at the given number of records, or once
+// their keys and values total at least the given number of bytes. If r.Next returns an error, including io.EOF, Fill
+// returns it and the batch holds the records read before it.
 func (b *Batch) Fill(r *Reader, records, bytes int) error {
-	clear(b.Records) // large records lie outside the arena
+	clear(b.Records) // release large records, which are allocated outside the arena
 	b.Records = b.Records[:0]
 	b.arena.reset()
 	r.arena = &b.arena

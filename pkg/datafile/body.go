@@ -7,19 +7,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// unknownCount and unknownEpoch stand in for what the header will say.
+// unknownCount and unknownEpoch are placeholders for header fields that are known only at Close.
 const (
 	unknownCount = math.MaxInt64
 	unknownEpoch = record.Epoch(math.MaxInt64)
 )
 
-// BodyWriter writes what follows the header of a snapshot, as a stream, for a writer
-// that doesn't know yet what the header has to say. The header is made at the end, and
-// belongs before the body. It refuses (ErrUsage) whatever a reader would find wrong. It
-// is not safe for concurrent use.
+// BodyWriter streams the body of a snapshot whose header isn't known in advance. Close returns the header, which the
+// caller must put before the body. Input that a Reader would reject fails with ErrUsage. A BodyWriter is not safe for
+// concurrent use.
 type BodyWriter struct{ w Writer }
 
-// NewBodyWriter begins a body on w.
+// NewBodyWriter returns a BodyWriter that writes to w.
 func NewBodyWriter(w io.Writer) *BodyWriter {
 	h := Header{Kind: Snapshot, Compression: Zstd, RecordsCount: unknownCount, Epoch: unknownEpoch}
 	z := newStreamEncoder(w)
@@ -29,13 +28,13 @@ func NewBodyWriter(w io.Writer) *BodyWriter {
 // Write appends the next record.
 func (b *BodyWriter) Write(r *record.Record) error { return b.w.Write(r) }
 
-// Written says how many records there are so far, and the position of the last one.
+// Written returns the number of records written so far, and the position of the last one.
 func (b *BodyWriter) Written() (n int64, last record.Pos) { return b.w.count, b.w.order.last }
 
-// Close ends the body and returns the header that belongs before it: h, completed by what
-// follows from the records (Kind, Compression, RecordsCount, Epoch), and its encoding.
-// The file is plain, whatever h says; Encrypt takes it from there.
-// It doesn't close the underlying writer. After an error the body is useless.
+// Close finishes the body. It fills in the fields of h that follow from the records (Kind, Compression, RecordsCount
+// and Epoch), and returns the encoded header, the completed header and the footer. The file is always unencrypted,
+// regardless of h; use Encrypt to encrypt it. Close doesn't close the underlying writer. After an error, the body must
+// be discarded.
 func (b *BodyWriter) Close(h Header) (head []byte, full Header, f Footer, err error) {
 	h.Kind, h.Compression, h.RecordsCount, h.Epoch = Snapshot, Zstd, b.w.count, b.w.order.last.Epoch
 	h.plain()

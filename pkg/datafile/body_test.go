@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// body writes recs and ends with h.
+// body writes recs with a BodyWriter and closes it with h.
 func body(h Header, recs []record.Record) (file []byte, full Header, f Footer, err error) {
 	var buf bytes.Buffer
 	w := NewBodyWriter(&buf)
@@ -21,8 +21,7 @@ func body(h Header, recs []record.Record) (file []byte, full Header, f Footer, e
 	return append(head, buf.Bytes()...), full, f, err
 }
 
-// TestBodyIsTheSameFile: a body with its header before it is, byte for byte, what a
-// Writer that knew the header writes.
+// TestBodyIsTheSameFile checks that a BodyWriter's header and body are byte for byte the same as a Writer's output.
 func TestBodyIsTheSameFile(t *testing.T) {
 	for _, g := range goldens() {
 		if g.header.Kind != Snapshot {
@@ -62,7 +61,7 @@ func TestBodyRefuses(t *testing.T) {
 	}
 }
 
-// TestReaderHoldsTheHeaderAgainstTheRecords: a header that says more than the records do.
+// TestReaderHoldsTheHeaderAgainstTheRecords checks that a header is rejected if the records contradict it.
 func TestReaderHoldsTheHeaderAgainstTheRecords(t *testing.T) {
 	for _, c := range []struct {
 		purged record.Revision

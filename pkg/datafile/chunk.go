@@ -7,8 +7,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// EncodeChunk makes a whole chunk of recs. It sets the header's Kind, RecordsCount
-// and, unless it is set, Compression. Equal arguments give equal bytes.
+// EncodeChunk encodes recs as a chunk. It sets the header's Kind and RecordsCount, and chooses a Compression if none is
+// set. The output is deterministic.
 func EncodeChunk(h Header, recs []record.Record) ([]byte, error) {
 	return encodeChunk(h, recs, func(h Header, body pieces) ([]byte, error) {
 		var buf [256]byte
@@ -21,8 +21,8 @@ func EncodeChunk(h Header, recs []record.Record) ([]byte, error) {
 	})
 }
 
-// encodeChunk completes h, encodes what follows the header, and has assemble make a file of the two. The body is valid
-// only during that call.
+// encodeChunk completes h, encodes the body, and calls assemble to combine them into a file. The body is valid only
+// during that call.
 func encodeChunk(h Header, recs []record.Record, assemble func(h Header, body pieces) ([]byte, error)) ([]byte, error) {
 	h.Kind, h.RecordsCount = Chunk, int64(len(recs))
 	if h.Compression == 0 {
@@ -55,8 +55,8 @@ func encodeChunk(h Header, recs []record.Record, assemble func(h Header, body pi
 	return assemble(h, e.file)
 }
 
-// pieces is a file as it is written. Chunks differ so much in size that one buffer would be copied as it grows, or be
-// cleared for nothing.
+// pieces buffers a file as a list of slices. Chunk sizes vary so much that a single buffer would either be copied as it
+// grows, or be oversized and needlessly zeroed.
 type pieces [][]byte
 
 const pieceSize = 64 << 10
@@ -78,7 +78,7 @@ func (p *pieces) size() (n int) {
 	return n
 }
 
-// take fills b with the first bytes, and removes them.
+// take moves the first len(b) bytes into b.
 func (p *pieces) take(b []byte) {
 	for len(b) > 0 {
 		first := &(*p)[0]
@@ -96,7 +96,7 @@ func chunkCompression(recs []record.Record) Compression {
 	return None
 }
 
-// contentSize is the bytes of keys and values.
+// contentSize returns the total size of the keys and values.
 func contentSize(recs []record.Record) int {
 	size := 0
 	for i := range recs {
@@ -105,17 +105,16 @@ func contentSize(recs []record.Record) int {
 	return size
 }
 
-// DecodeChunk decodes and verifies a whole chunk; of a tombstone it returns no
-// records. The records don't alias b.
+// DecodeChunk decodes and verifies a whole chunk. It returns no records for a tombstone. The records don't alias b.
 func DecodeChunk(b []byte) (Header, []record.Record, error) { return DecodeChunkWithKeys(b, nil) }
 
-// DecodeChunkWithKeys is DecodeChunk for a chunk that may be encrypted. See NewReaderWithKeys.
+// DecodeChunkWithKeys is like DecodeChunk, but also accepts encrypted chunks. See NewReaderWithKeys.
 func DecodeChunkWithKeys(b []byte, keys Keys) (Header, []record.Record, error) {
 	return decodeChunk(b, keys, nil, nil)
 }
 
-// A ChunkDecoder decodes one chunk after the other in the same memory, for programs that
-// read much and keep little. The zero value is ready. It is not safe for concurrent use.
+// A ChunkDecoder decodes successive chunks into the same memory. It suits programs that read many records but retain
+// few. The zero value is ready to use. It is not safe for concurrent use.
 type ChunkDecoder struct {
 	Keys Keys // for chunks that may be encrypted; see NewReaderWithKeys
 
@@ -123,19 +122,18 @@ type ChunkDecoder struct {
 	recs  []record.Record
 }
 
-// Decode is DecodeChunk, but the records, with their keys and values, are valid only until
-// the next call.
+// Decode is like DecodeChunk, but the records, including their keys and values, are valid only until the next call.
 func (d *ChunkDecoder) Decode(b []byte) (Header, []record.Record, error) {
 	d.arena.reset()
 	h, recs, err := decodeChunk(b, d.Keys, &d.arena, d.recs[:0])
 	if err != nil {
-		return DecodeChunkWithKeys(b, d.Keys) // it checks each record by itself, and so names the damage precisely
+		return DecodeChunkWithKeys(b, d.Keys) // decode again without the arena, to report exactly the same error
 	}
 	d.recs = recs
 	return h, recs, nil
 }
 
-// decodeChunk appends the records to recs. Without an arena, each has memory of its own.
+// decodeChunk appends the records to recs. If a is nil, each record is allocated separately.
 func decodeChunk(b []byte, keys Keys, a *arena, recs []record.Record) (Header, []record.Record, error) {
 	r, err := newReader(bytes.NewReader(b), keys, min(len(b), bufferSize))
 	if err != nil {
@@ -147,7 +145,7 @@ func decodeChunk(b []byte, keys Keys, a *arena, recs []record.Record) (Header, [
 	}
 	r.budget, r.arena = MaxChunkSize, a
 	if recs == nil {
-		// A record takes at least a length, a crc, a revision and a key: more can't fit.
+		// Don't trust the header's count. Each record needs at least a length, a crc, a revision and a key.
 		recs = make([]record.Record, 0, min(r.header.RecordsCount, int64(len(b))/8, 4096))
 	}
 	for {
@@ -165,13 +163,14 @@ func decodeChunk(b []byte, keys Keys, a *arena, recs []record.Record) (Header, [
 // arena hands out memory from blocks that it keeps for the next chunk or batch.
 type arena struct {
 	blocks [][]byte
-	used   int // blocks
+	used   int // number of blocks in use
 	free   []byte
 }
 
 const (
 	arenaBlock = 1 << 20
-	// maxArenaItem bounds what is lost at the end of a block. Larger messages are few, and get memory of their own.
+	// maxArenaItem bounds the space wasted at the end of a block. Larger messages are rare, and are allocated
+	// separately.
 	maxArenaItem = arenaBlock / 16
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A ChunkDecoder returns what DecodeChunk returns: for chunks of any size one after the other, and with any bit flipped.
+// A ChunkDecoder must match DecodeChunk, both for a sequence of chunks of varying sizes and with any bit flipped.
 func TestChunkDecoder(t *testing.T) {
 	var d datafile.ChunkDecoder
 	compare := func(what string, b []byte) {

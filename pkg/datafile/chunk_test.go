@@ -22,8 +22,8 @@ func randomRecords(rng *rand.Rand, n int) []record.Record {
 	return recs
 }
 
-// TestEqualInputEqualBytes: the state that encoders keep for reuse must not show. Several
-// goroutines encode different chunks in different orders.
+// TestEqualInputEqualBytes checks that reusing an encoder doesn't affect its output. Several goroutines encode
+// different chunks in different orders.
 func TestEqualInputEqualBytes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	var inputs [][]record.Record
@@ -64,7 +64,7 @@ func TestCompressionBySize(t *testing.T) {
 	}
 }
 
-// Records outlive the chunk they came from; they must not keep it, or change with it.
+// Records outlive their chunk, so they must not share its memory.
 func TestRecordsDoNotAliasTheChunk(t *testing.T) {
 	want := testRecords(1)
 	b := mustEncode(t, testHeader(Chunk, None, 0), want)
@@ -117,7 +117,7 @@ func TestLargestChunk(t *testing.T) {
 	}
 	rng := rand.NewChaCha8([32]byte{1})
 	var recs []record.Record
-	for rev := record.Revision(1); rev < 5; rev++ { // 64 MiB with all that surrounds the values
+	for rev := record.Revision(1); rev < 5; rev++ { // 64 MiB including the encoding overhead
 		r := record.Record{Revision: rev, Key: []byte("k"), Value: make([]byte, MaxChunkSize/4-200)}
 		_, _ = rng.Read(r.Value) // never fails
 		recs = append(recs, r)

@@ -12,19 +12,20 @@ type chunkEncoder struct {
 	zstd        *zstd.Encoder
 	body, frame []byte // see Writer
 	file        pieces
-	first       []byte // piece of the file
+	first       []byte // the reusable first piece of file
 }
 
-// idleChunkEncoder has the encoder that nobody uses: a process writes one chunk at a time.
+// idleChunkEncoder holds the shared encoder while it is idle. One is enough, because a process writes one chunk at a
+// time.
 var idleChunkEncoder = func() chan *chunkEncoder {
 	idle := make(chan *chunkEncoder, 1)
 	idle <- newChunkEncoder()
 	return idle
 }()
 
-// chunkWindow is how far back a chunk's encoder looks. Twice as much is kept for as long as
-// the process lives. The fastest level remembers 32768 places, and has overwritten
-// most of them before so much is through: chunks of 1 MiB are as small as with a larger window.
+// chunkWindow is the zstd window size for chunks. The encoder retains twice this much for the life of the process. The
+// fastest level's hash table has 32768 entries, most of which are overwritten within this distance, so a larger window
+// doesn't make 1 MiB chunks any smaller.
 const chunkWindow = 512 << 10
 
 func newChunkEncoder() *chunkEncoder {
@@ -32,7 +33,7 @@ func newChunkEncoder() *chunkEncoder {
 	return &chunkEncoder{zstd: e, first: make([]byte, 0, pieceSize)}
 }
 
-// takeChunkEncoder returns the idle encoder; or, if it is used, one for this use alone.
+// takeChunkEncoder returns the shared encoder, or a temporary one if that is in use.
 func takeChunkEncoder() (e *chunkEncoder, putBack func()) {
 	select {
 	case e = <-idleChunkEncoder:
@@ -48,22 +49,21 @@ func takeChunkEncoder() (e *chunkEncoder, putBack func()) {
 	}
 }
 
-// maxIdleBuffer is the size beyond which the room for a record isn't kept.
+// maxIdleBuffer is the largest record buffer that the idle encoder retains.
 const maxIdleBuffer = 64 << 10
 
-// newStreamEncoder makes an encoder for a snapshot: written once, read by every start.
-// Concurrency 1 means that it runs in its caller's goroutine and needs no stopping.
+// newStreamEncoder returns an encoder for a snapshot, which is written once but read at every startup. With concurrency
+// 1, it runs in the caller's goroutine and needn't be stopped.
 func newStreamEncoder(w io.Writer) *zstd.Encoder {
 	return must(zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedDefault), zstd.WithEncoderConcurrency(1)))
 }
 
-// idleDecoders bounds the decoders that are kept: each holds tables and a window
-// that cost far more to make than a small chunk costs to decode.
+// idleDecoders is the size of the decoder pool. Allocating a decoder's tables and window costs far more than decoding a
+// small chunk.
 const idleDecoders = 4
 
-// decoders are those that nobody uses. All were made with the package, not in a test's
-// synctest bubble, to which their channels would belong. They run in their caller's
-// goroutine.
+// decoders is the pool of idle decoders. They are created at package initialization, so that their channels never
+// belong to a test's synctest bubble. They run in the caller's goroutine.
 var decoders = func() chan *zstd.Decoder {
 	idle := make(chan *zstd.Decoder, idleDecoders)
 	for range idleDecoders {
@@ -90,7 +90,7 @@ func takeDecoder(kind Kind) (d *zstd.Decoder, putBack bool) {
 	}
 }
 
-// must is for constructors that fail on invalid options alone, which are constants here.
+// must wraps constructors that fail only on invalid options, which are constants in this package.
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(fmt.Sprintf("datafile: invalid options: %v", err))

@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// kubeRecords makes n records of about 1 KiB that look, and compress, like what
-// kube-apiserver writes: names, labels and identifiers, some of them the same everywhere.
+// kubeRecords returns n records of about 1 KiB that resemble kube-apiserver's in content and compressibility: names,
+// labels and identifiers, some of them common to all records.
 func kubeRecords(n int) []record.Record {
 	rng := rand.New(rand.NewPCG(1, 2))
 	recs := make([]record.Record, n)
@@ -29,8 +29,7 @@ func kubeRecords(n int) []record.Record {
 	return recs
 }
 
-// BenchmarkMicroChunk is one whole chunk of so many Kubernetes-like records of 1 KiB.
-// Throughput is of records, before compression.
+// BenchmarkMicroChunk measures whole chunks of 1 KiB Kubernetes-like records. Throughput is in uncompressed bytes.
 func BenchmarkMicroChunk(b *testing.B) {
 	for _, n := range []int{1, 64, 1024} {
 		recs := kubeRecords(n)
@@ -75,7 +74,7 @@ func benchDecode(b *testing.B, want []record.Record, size int64, file []byte) {
 	}
 }
 
-// BenchmarkMicroRecord is one record of 1 KiB by itself, as replicas are sent it.
+// BenchmarkMicroRecord measures a single 1 KiB record, as sent to replicas.
 func BenchmarkMicroRecord(b *testing.B) {
 	want := kubeRecords(1)
 	msg := AppendRecord(nil, &want[0])

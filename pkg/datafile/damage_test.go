@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// kinds are all kinds of damage; every error must be of exactly one.
+// kinds lists every kind of damage. Each error must match exactly one.
 var kinds = []error{ErrTruncated, ErrLength, ErrTooLarge, ErrChecksum, ErrMalformed, ErrZstd, ErrRecordMissing,
 	ErrRecordDuplicated, ErrRecordReordered, ErrRecordExtra, ErrTombstone, ErrEpoch, ErrFooter, ErrTrailing, ErrForged, ErrPlain, ErrSchemaVersion, ErrKind, ErrCompression}
 
@@ -32,7 +32,7 @@ func kindOf(t *testing.T, err error) error {
 	return found[0]
 }
 
-// messages cuts an uncompressed file into its messages, prefixes included.
+// messages splits an uncompressed file into its messages, including their length prefixes.
 func messages(t *testing.T, file []byte) (out [][]byte) {
 	t.Helper()
 	for len(file) > 0 {
@@ -45,14 +45,14 @@ func messages(t *testing.T, file []byte) (out [][]byte) {
 	return out
 }
 
-// compressed makes the same file with everything behind the header in a zstd stream.
+// compressed builds the same file with its body in a zstd stream.
 func compressed(t *testing.T, h Header, parts [][]byte) []byte {
 	t.Helper()
 	h.Compression = Zstd
 	return newChunkEncoder().zstd.EncodeAll(bytes.Join(parts[1:], nil), appendHeader(nil, &h))
 }
 
-// TestDamageIsNamed rearranges whole messages, whose own checksums stay right.
+// TestDamageIsNamed rearranges whole messages, so that their own checksums remain valid.
 func TestDamageIsNamed(t *testing.T) {
 	h := testHeader(Chunk, None, 6)
 	file := mustEncode(t, h, testRecords(10))
@@ -105,7 +105,7 @@ func TestDamageIsNamed(t *testing.T) {
 	}
 }
 
-// Each field of a footer that is itself intact is held against the records.
+// Each field of an otherwise intact footer is checked against the records.
 func TestFooterDisagrees(t *testing.T) {
 	file := mustEncode(t, testHeader(Chunk, None, 6), testRecords(10))
 	_, _, f, err := readAll(file)
@@ -147,9 +147,9 @@ func TestBytesBehindTheEnd(t *testing.T) {
 	}
 }
 
-// TestEveryFlippedBit flips each bit of a file with every field. Without compression
-// every flip is found. Inside a zstd frame some bits mean nothing (the window's size, a
-// reserved bit): then the contents must come out exactly as they were.
+// TestEveryFlippedBit flips each bit of a file that uses every field. Without compression, every flip must be detected.
+// Some bits of a zstd frame are insignificant (the window size, a reserved bit), and flipping those must leave the
+// contents unchanged.
 func TestEveryFlippedBit(t *testing.T) {
 	recs := testRecords(10)
 	for _, c := range []Compression{None, Zstd} {
@@ -241,7 +241,7 @@ func TestZstdBombs(t *testing.T) {
 	}
 }
 
-// A chunk whose records together pass the bound is refused although each is fine.
+// A chunk is rejected if its records together exceed the limit, even though each is within it.
 func TestChunkBound(t *testing.T) {
 	if testing.Short() {
 		t.Skip("hundreds of megabytes")
@@ -263,7 +263,7 @@ func TestChunkBound(t *testing.T) {
 	}
 }
 
-// A source that fails says nothing about the file: that is not damage.
+// An I/O error from the source must not be reported as corruption.
 func TestSourceErrorsAreNotDamage(t *testing.T) {
 	boom := errors.New("connection reset")
 	for _, c := range []Compression{None, Zstd} {

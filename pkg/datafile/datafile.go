@@ -1,13 +1,12 @@
-// Package datafile reads and writes .netsy data files: the chunks and snapshots
-// that make up the history in object storage. docs/data-files.md has the format
-// byte by byte; proto/netsy/datafile/v1 has its messages.
+// Package datafile reads and writes .netsy data files: the chunks and snapshots that make up the history in object
+// storage. docs/data-files.md specifies the format, and proto/netsy/datafile/v1 defines its messages.
 //
-// Everything that can be wrong with a file is found and named (see errors.go), and
-// everything is streamed: memory doesn't grow with the file. Only EncodeChunk and
-// DecodeChunk hold a whole file, and a chunk is bounded by MaxChunkSize.
+// Readers verify the whole file and classify any damage (see [ErrCorrupt]). Files are streamed, so memory use doesn't
+// grow with their size. Only the functions for chunks hold a whole file in memory, and chunks are limited to
+// [MaxChunkSize].
 //
-// A file may be encrypted with a data key (key.go). EncryptChunk and Encrypt make such files, and the functions whose
-// names end in WithKeys read them, as well as plain ones.
+// A file may be encrypted with a data [Key]. [EncryptChunk] and [Encrypt] create encrypted files. The functions whose
+// names end in WithKeys read both encrypted and plain files.
 package datafile
 
 import (
@@ -21,40 +20,38 @@ import (
 
 // The versions of the format.
 const (
-	SchemaVersion          = 1 // of plain files
-	EncryptedSchemaVersion = 2 // of encrypted files
+	SchemaVersion          = 1 // used by plain files
+	EncryptedSchemaVersion = 2 // used by encrypted files
 )
 
-// Bounds. A reader refuses what lies beyond them before it allocates anything, and
-// a writer refuses to write it.
+// Size limits. Readers enforce them before allocating memory, and writers refuse to exceed them.
 const (
-	// MaxHeaderSize bounds an encoded header with its length prefix: a dozen small
-	// fields and a node id of at most 32 characters come to about 120 bytes; the
-	// rest is room for other writers' ids. One range read of this size has it.
+	// MaxHeaderSize bounds an encoded header, including its length prefix, so one range read of this size always
+	// contains the header. Netsy's headers take about 120 bytes, and the rest leaves room for other writers' ids.
 	MaxHeaderSize = 1 << 10
 
-	// MaxRecordSize bounds one encoded record. Clients' requests are limited to a
-	// few MiB (etcd's default is 1.5 MiB); a larger record can only be damage.
+	// MaxRecordSize bounds one encoded record. Client requests are limited to a few MiB (etcd's default is 1.5 MiB), so
+	// a larger record indicates corruption.
 	MaxRecordSize = 16 << 20
 
-	// MaxChunkSize bounds the decoded size of one chunk, which is held in memory.
-	// Chunks are cut at 4 MB, plus at most one transaction that crosses the line.
+	// MaxChunkSize bounds the decoded size of one chunk, which is held in memory. Chunks are cut at 4 MB, and exceed
+	// that by at most one transaction.
 	MaxChunkSize = 64 << 20
 
-	// CompressAbove is the size of keys and values above which a chunk is
-	// compressed; below, zstd saves less than a request's own overhead.
+	// CompressAbove is the total size of keys and values above which a chunk is compressed. For smaller chunks, zstd
+	// saves less than the overhead of a request.
 	CompressAbove = 4 << 10
 
 	// maxFooterSize bounds an encoded footer: four varints of at most ten bytes,
 	// with their tags.
 	maxFooterSize = 64
 
-	// maxWindow bounds what a zstd stream may make its reader hold. Encoders use
-	// 8 MiB by default and 32 MiB at their most thorough.
+	// maxWindow bounds the memory that a zstd stream can make a reader allocate. Encoders use 8 MiB by default, and 32
+	// MiB at the highest level.
 	maxWindow = 32 << 20
 )
 
-// Kind says what a file holds.
+// Kind is the type of a data file.
 type Kind uint8
 
 // The kinds, numbered as on the wire.
@@ -74,10 +71,10 @@ func (k Kind) String() string {
 	}
 }
 
-// Compression says how everything behind the header is stored.
+// Compression is the compression applied to everything after the header.
 type Compression uint8
 
-// The compressions, numbered as on the wire. The zero value lets the writer choose.
+// The compression methods, numbered as on the wire. The zero value lets the writer choose.
 const (
 	None = Compression(datafilepb.Compression_COMPRESSION_NONE)
 	Zstd = Compression(datafilepb.Compression_COMPRESSION_ZSTD)
@@ -94,30 +91,29 @@ func (c Compression) String() string {
 	}
 }
 
-// ChunkID is the random id (its raw bytes) by which a writer knows its own chunk
-// again. It is empty in snapshots and in files of other writers.
+// ChunkID is a random id, as raw bytes, that lets a writer recognise a chunk that it wrote. It is empty in snapshots
+// and in files from other writers.
 type ChunkID string
 
 func (id ChunkID) String() string { return hex.EncodeToString([]byte(id)) }
 
-// Header begins every file. It is comparable, except for CreatedAt, which needs
-// time.Time's Equal.
+// Header is the first message of every file. Its fields can be compared with ==, except for CreatedAt, which needs
+// time.Time.Equal.
 type Header struct {
 	Kind         Kind
 	Compression  Compression
 	RecordsCount int64
 	LeaderID     string    // node id of the Primary that wrote the file; "" for other writers
-	CreatedAt    time.Time // by the writer's clock, for people only; zero = not set
+	CreatedAt    time.Time // informational, from the writer's clock; zero if not set
 
-	// Epoch is, in a chunk, that of the Primary's term that uploaded it, never below its
-	// records' own; in a snapshot, that of its last record.
+	// For a chunk, Epoch is the epoch of the Primary that uploaded it, which is never lower than any of its records'.
+	// For a snapshot, it is the epoch of the last record.
 	Epoch   record.Epoch
 	ChunkID ChunkID
 
-	// Purged is, in a snapshot, the revision up to which history is reduced to the state
-	// at it: of the records at or below it only each key's newest is there, and no
-	// tombstone; above it all are. It is below the snapshot's last revision. 0: nothing
-	// is reduced.
+	// Purged is the revision up to which a snapshot's history is reduced, or 0 if it isn't reduced. At or below Purged,
+	// the snapshot has only the newest record of each live key, and no tombstones. Above Purged, it has every record.
+	// Purged is always less than the snapshot's last revision.
 	Purged record.Revision
 
 	// KeyID names the data key of an encrypted file, and First and Last are the revisions of its first and last record.
@@ -126,12 +122,11 @@ type Header struct {
 	First, Last record.Revision
 }
 
-// Encrypted reports whether the file is encrypted, and so of version 2 of the format.
+// Encrypted reports whether the file is encrypted, and therefore uses version 2 of the format.
 func (h *Header) Encrypted() bool { return !h.KeyID.IsZero() }
 
-// ReducedTo is up to where a snapshot that ends at last is reduced. Other writers don't say
-// it: where there are fewer records than revisions, what is there can only be taken as the
-// state at the end.
+// ReducedTo returns the revision up to which history is reduced in a snapshot that ends at last. Other writers don't
+// set Purged. If such a snapshot has fewer records than revisions, it is assumed to hold only the final state.
 func (h *Header) ReducedTo(last record.Revision) record.Revision {
 	if h.Purged == 0 && h.RecordsCount < int64(last) {
 		return last - 1
@@ -139,8 +134,8 @@ func (h *Header) ReducedTo(last record.Revision) record.Revision {
 	return h.Purged
 }
 
-// Tombstone says whether the file is a header alone: the mark that keeps the slot
-// of a term's first chunk taken once a snapshot has its records.
+// Tombstone reports whether the file consists of only a header. A tombstone keeps the slot of a term's first chunk
+// occupied after a snapshot has absorbed the chunk's records.
 func (h *Header) Tombstone() bool { return h.Kind == Chunk && h.RecordsCount == 0 }
 
 // Footer ends every file but a tombstone.

@@ -23,8 +23,8 @@ func testHeader(kind Kind, c Compression, n int) Header {
 	return Header{Kind: kind, Compression: c, RecordsCount: int64(n), LeaderID: "node-1", CreatedAt: testTime, Epoch: 7, ChunkID: "0123456789abcdef"}
 }
 
-// testRecords makes a chunk's worth of records from revision first on: one of each
-// sort that there is, and one revision of three records.
+// testRecords returns a chunk's records starting at revision first. They include every kind of record, and one revision
+// with three records.
 func testRecords(first record.Revision) []record.Record {
 	full := record.Record{
 		Revision: first + 1, Epoch: 6, Key: []byte("/registry/pods/a"), Value: []byte("encrypted"), CreateRevision: 1, PrevRevision: first - 1,
@@ -95,7 +95,7 @@ func sameRecord(a, b *record.Record) error {
 	return nil
 }
 
-// writeStream is EncodeChunk's counterpart over Writer, for both kinds.
+// writeStream is like EncodeChunk, but uses a Writer and also supports snapshots.
 func writeStream(t testing.TB, h Header, recs []record.Record) []byte {
 	t.Helper()
 	var buf bytes.Buffer

@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// envelope is what the header of an encrypted file holds beside the fields of Header.
+// envelope holds the fields of an encrypted file's header that Header doesn't expose.
 type envelope struct {
 	salt, tag []byte
 	covered   []byte // the bytes of the header that tag authenticates
@@ -25,8 +25,8 @@ func (e *envelope) open(id KeyID, keys Keys) (*fileCipher, error) {
 	return c, nil
 }
 
-// lookahead is what a decrypter sees beyond the plain size of a segment: its tag, and one byte that shows whether
-// another segment follows.
+// lookahead is how many bytes a decrypter peeks beyond a segment's plaintext size: the tag, plus one byte to detect
+// whether another segment follows.
 const lookahead = tagSize + 1
 
 // decrypter reads the body of an encrypted file. It passes on only segments that are authentic, and returns io.EOF
@@ -34,10 +34,10 @@ const lookahead = tagSize + 1
 type decrypter struct {
 	src    *bufio.Reader // its buffer holds a segment and lookahead, or more than the whole file
 	cipher *fileCipher
-	index  int64  // of the next segment
-	buf    []byte // the present segment
-	rest   []byte // of buf
-	err    error  // sticky; comes after rest
+	index  int64  // index of the next segment
+	buf    []byte // the current segment's plaintext
+	rest   []byte // the unread part of buf
+	err    error  // sticky; returned once rest is empty
 }
 
 func (d *decrypter) Read(p []byte) (int, error) {
@@ -71,11 +71,11 @@ func (d *decrypter) next() error {
 	}
 	d.buf, d.rest = plain, plain
 	d.index++
-	_, _ = d.src.Discard(len(sealed)) // they are in the buffer
+	_, _ = d.src.Discard(len(sealed)) // can't fail, because the bytes are buffered
 	return err
 }
 
-// explain says why a segment is not authentic in its place.
+// explain diagnoses a segment that failed authentication.
 func (d *decrypter) explain(sealed []byte, last bool) error {
 	_, err := d.cipher.open(d.buf[:0], sealed, d.index, !last)
 	switch {
@@ -84,6 +84,6 @@ func (d *decrypter) explain(sealed []byte, last bool) error {
 	case last:
 		return corrupt(ErrTruncated, "the file ends with encrypted segment %d, which is not its last", d.index)
 	default:
-		return corrupt(ErrTrailing, "the file goes on after encrypted segment %d, which is its last", d.index)
+		return corrupt(ErrTrailing, "the file continues after encrypted segment %d, which is its last", d.index)
 	}
 }

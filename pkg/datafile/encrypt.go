@@ -14,15 +14,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// An encrypted file is a header, followed by the body of the plain file in segments. Each segment is encrypted on its
-// own with AES-256-GCM. They are called segments here because a "frame" is zstd's.
+// An encrypted file is a header followed by the plain file's body, split into segments. Each segment is encrypted
+// separately with AES-256-GCM. The term "segment" avoids confusion with zstd's frames.
 const (
-	segmentSize = 64 << 10 // of plain bytes; the last segment has from 1 to this many
+	segmentSize = 64 << 10 // plaintext bytes; the last segment may be shorter, but not empty
 	tagSize     = 16
 	saltSize    = 32
 )
 
-// The last byte of a nonce says what is encrypted under it.
+// The last byte of a nonce identifies its purpose.
 const (
 	nonceSegment = iota
 	nonceLastSegment
@@ -68,8 +68,8 @@ func randomSalt() []byte {
 	return salt
 }
 
-// sealHeader begins an encrypted file: it returns the encoding of h, which it completes, and the cipher for the body.
-// salt must never be used again.
+// sealHeader fills in h's encryption fields, and returns the encoded header and the cipher for the body. salt must
+// never be reused.
 func sealHeader(h *Header, k *Key, salt []byte, first, last record.Revision) ([]byte, *fileCipher, error) {
 	h.KeyID, h.First, h.Last = k.ID(), first, last
 	if err := h.validate(); err != nil {
@@ -88,8 +88,8 @@ func sealHeader(h *Header, k *Key, salt []byte, first, last record.Revision) ([]
 
 func segments(plainSize int64) int64 { return (plainSize + segmentSize - 1) / segmentSize }
 
-// EncryptChunk is EncodeChunk for a chunk that is encrypted with key. With a nil key the chunk is plain. Each call
-// gives other bytes, so a writer that must send a chunk again keeps the result.
+// EncryptChunk is like EncodeChunk, but encrypts the chunk with key unless key is nil. Each call produces different
+// bytes, so a writer that may need to resend a chunk must keep the result.
 func EncryptChunk(key *Key, h Header, recs []record.Record) ([]byte, error) {
 	if key == nil {
 		return EncodeChunk(h, recs)
@@ -115,23 +115,24 @@ func encryptChunk(key *Key, salt []byte, h Header, recs []record.Record) ([]byte
 	})
 }
 
-// Encrypted is the encrypted form of a plain file. It encrypts as it is read, one segment at a time, and gives the
-// same bytes however often it is read. It is safe for concurrent use.
+// Encrypted is the encrypted form of a plain file. It encrypts on demand, one segment at a time, and repeated reads
+// return the same bytes. It is safe for concurrent use.
 type Encrypted struct {
 	header    Header
 	head      []byte
 	cipher    *fileCipher
-	body      io.ReaderAt // of the plain file
-	plainSize int64       // of body
+	body      io.ReaderAt // the plain file's body
+	plainSize int64       // the size of body
 
-	mu sync.Mutex // over the use of cipher and body, and what follows
+	mu sync.Mutex // guards the use of cipher and body, and the fields below
 
-	// tags has the beginning of the tag of each segment that was given out, or 0. If the plain file changed, a segment
-	// that is read again would use its nonce for other bytes, which breaks GCM. Its tag shows that before it is given out.
+	// tags holds a prefix of the tag of each segment returned so far, or 0. If the plain file changed, rereading a
+	// segment would reuse its nonce with different plaintext, which breaks GCM. Comparing tags detects this before the
+	// ciphertext is returned.
 	tags []uint64
 
-	segment []byte // the one that was encrypted last; empty if there is none
-	index   int64  // of segment
+	segment []byte // the most recently encrypted segment, if any
+	index   int64  // that segment's index
 }
 
 // Encrypt returns the encrypted form of the plain file of the given size, whose records go from revision first to
@@ -196,7 +197,7 @@ func (e *Encrypted) ReadAt(p []byte, offset int64) (n int, err error) {
 	return n, nil
 }
 
-// from returns the bytes from offset to the end of the header or segment in which it lies.
+// from returns the bytes from offset to the end of the header or segment that contains it.
 func (e *Encrypted) from(offset int64) ([]byte, error) {
 	switch {
 	case offset >= e.Size():

@@ -31,7 +31,7 @@ var (
 	testKeys = fixedKeys{key: testKey}
 )
 
-// fixedKeys answers every id with its one key, or with err.
+// fixedKeys returns the same key, or err, for every id.
 type fixedKeys struct {
 	key  *Key
 	err  error
@@ -58,7 +58,7 @@ func readWith(src io.Reader, keys Keys) (h Header, recs []record.Record, err err
 	}
 }
 
-// noisy returns testRecords(10), of which one has a value of size bytes that don't compress.
+// noisy returns testRecords(10), with one value replaced by size incompressible bytes.
 func noisy(size int) []record.Record {
 	recs := testRecords(10)
 	recs[1].Value = make([]byte, size)
@@ -89,7 +89,7 @@ func cutSegments(t testing.TB, file []byte) [][]byte {
 	return slices.AppendSeq([][]byte{file[:n]}, slices.Chunk(file[n:], segmentSize+tagSize))
 }
 
-// Every way to write meets every way to read, with bodies that end on and around the ends of segments.
+// Every writer is tested with every reader, using bodies that end at and near segment boundaries.
 func TestEncryptedRoundTrip(t *testing.T) {
 	salt, onTheEnd := counting(9, saltSize), 0
 	decoder := ChunkDecoder{Keys: testKeys}
@@ -199,7 +199,7 @@ func TestForgedBodyIsNamed(t *testing.T) {
 	}
 }
 
-// A forger can make the header's checksum right. No bit of it may be changed all the same.
+// Any change to the header must be detected, even if an attacker recomputes its checksum.
 func TestForgedHeader(t *testing.T) {
 	file, err := EncryptChunk(testKey, testHeader(Chunk, None, 6), testRecords(10))
 	if err != nil {
@@ -230,7 +230,7 @@ func TestForgedHeader(t *testing.T) {
 	if forged < 8*(saltSize+tagSize) {
 		t.Errorf("only %d bits were found by the tag", forged)
 	}
-	for i := range file { // an accident, in the key's id too, is damage
+	for i := range file { // accidental changes, even to the key id, are reported as corruption
 		changed := slices.Clone(file)
 		changed[i] ^= 4
 		if _, _, err := DecodeChunkWithKeys(changed, testKeys); !errors.Is(err, ErrCorrupt) {
@@ -306,7 +306,7 @@ func TestPlainFilesAreRefusedFromARevision(t *testing.T) {
 	}
 }
 
-// A header that was read from an encrypted file doesn't lead to a plain file by mistake.
+// Reusing an encrypted file's header must not accidentally produce a plain file.
 func TestEncryptedHeaderInPlainWriters(t *testing.T) {
 	plain := testHeader(Chunk, None, 6)
 	h := plain
@@ -366,7 +366,8 @@ func TestKeyShowsOnlyItsID(t *testing.T) {
 	}
 }
 
-// TestVectors keeps the test vectors of docs/data-files.md true. test/compat/datafile reads them with another program.
+// TestVectors verifies the test vectors in docs/data-files.md. test/compat/datafile reads them with an independent
+// program.
 func TestVectors(t *testing.T) {
 	minimal := goldens()[0]
 	plain := minimal.encode(t)
@@ -412,8 +413,8 @@ func TestVectors(t *testing.T) {
 	}
 }
 
-// FuzzDecrypt changes an encrypted file in its header, with the checksum made right, and in its body. The reader must
-// refuse it by class, or return exactly the records that were written.
+// FuzzDecrypt mutates an encrypted file's body and header, recomputing the header's checksum. The reader must return
+// either a classified error or exactly the original records.
 func FuzzDecrypt(f *testing.F) {
 	recs := testRecords(10)
 	for i, c := range []Compression{None, Zstd} {
@@ -434,8 +435,8 @@ func FuzzDecrypt(f *testing.F) {
 	})
 }
 
-// FuzzSegments encrypts any body, which gets the fuzzer past the authentication. The reader must say of the encrypted
-// file what it says of the plain one.
+// FuzzSegments encrypts an arbitrary body, so that the fuzzer gets past authentication. The reader must give the same
+// result for the encrypted and the plain file.
 func FuzzSegments(f *testing.F) {
 	recs := testRecords(10)
 	for _, c := range []Compression{None, Zstd} {

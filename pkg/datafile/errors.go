@@ -5,66 +5,65 @@ import (
 	"fmt"
 )
 
-// ErrCorrupt is the class of all damage: the bytes are not what a writer wrote. Every
-// damaged file gives an error that is ErrCorrupt and exactly one of the kinds below.
+// ErrCorrupt is the class of errors for damaged files. Each such error wraps ErrCorrupt and exactly one of the kinds
+// below.
 var ErrCorrupt = errors.New("data file is corrupt")
 
 // Kinds of damage.
 var (
-	// ErrTruncated: the file ends before its end.
+	// ErrTruncated means that the file ends prematurely.
 	ErrTruncated = errors.New("truncated")
-	// ErrLength: a length prefix is not a varint, not its shortest form, or zero.
+	// ErrLength means that a length prefix is zero, or is not a varint in its shortest form.
 	ErrLength = errors.New("bad length prefix")
-	// ErrTooLarge: a size is beyond what a writer could have written.
+	// ErrTooLarge means that a size exceeds the format's limits.
 	ErrTooLarge = errors.New("absurd size")
-	// ErrChecksum: a message's bytes don't have its checksum.
+	// ErrChecksum means that a message doesn't match its checksum.
 	ErrChecksum = errors.New("checksum mismatch")
-	// ErrMalformed: a message can't be decoded, or holds impossible values.
+	// ErrMalformed means that a message can't be decoded, or contains invalid values.
 	ErrMalformed = errors.New("malformed message")
-	// ErrZstd: the compressed stream can't be decoded.
+	// ErrZstd means that the compressed stream can't be decoded.
 	ErrZstd = errors.New("bad zstd stream")
-	// ErrRecordMissing: a record that must be there is not.
+	// ErrRecordMissing means that a required record is absent.
 	ErrRecordMissing = errors.New("record missing")
-	// ErrRecordDuplicated: a record is there twice.
+	// ErrRecordDuplicated means that a record appears twice.
 	ErrRecordDuplicated = errors.New("record duplicated")
-	// ErrRecordReordered: records are not in ascending order.
+	// ErrRecordReordered means that the records are not in ascending order.
 	ErrRecordReordered = errors.New("records out of order")
-	// ErrRecordExtra: there are more records than the header says.
+	// ErrRecordExtra means that there are more records than the header declares.
 	ErrRecordExtra = errors.New("more records than the header says")
-	// ErrTombstone: a tombstone where history is reduced to a state, which has none.
+	// ErrTombstone means that a snapshot has a tombstone at or below Header.Purged.
 	ErrTombstone = errors.New("tombstone in a state")
-	// ErrEpoch: epochs go back, or the header's epoch doesn't fit the records'.
+	// ErrEpoch means that epochs decrease, or that the header's epoch is inconsistent with the records.
 	ErrEpoch = errors.New("epochs disagree")
-	// ErrFooter: the footer disagrees with the records.
+	// ErrFooter means that the footer doesn't match the records.
 	ErrFooter = errors.New("footer disagrees with the records")
-	// ErrTrailing: bytes follow the end.
+	// ErrTrailing means that there are bytes after the expected end of the file.
 	ErrTrailing = errors.New("trailing bytes")
-	// ErrForged: a part of an encrypted file is not what a holder of its key wrote there.
+	// ErrForged means that part of an encrypted file failed authentication.
 	ErrForged = errors.New("authentication failed")
-	// ErrPlain: a file is not encrypted, although its history is.
+	// ErrPlain means that a file in an encrypted history is not encrypted.
 	ErrPlain = errors.New("not encrypted")
 )
 
-// Kinds of files that are intact but that this version can't read.
+// Errors for files that are intact, but that this version can't read.
 var (
-	// ErrUnsupported is their class.
+	// ErrUnsupported is the class of these errors.
 	ErrUnsupported = errors.New("data file is not supported by this version")
-	// ErrSchemaVersion: written in another version of the format.
+	// ErrSchemaVersion means that the file uses an unknown version of the format.
 	ErrSchemaVersion = errors.New("unknown schema version")
-	// ErrKind: neither snapshot nor chunk.
+	// ErrKind means that the file's Kind is unknown or unexpected.
 	ErrKind = errors.New("unknown kind")
-	// ErrCompression: neither none nor zstd.
+	// ErrCompression means that the compression is neither None nor Zstd.
 	ErrCompression = errors.New("unknown compression")
 )
 
-// ErrUsage: the writer was asked for a file that no reader would accept. The caller
-// is at fault; nothing usable was written.
+// ErrUsage means that the caller tried to write a file that no reader would accept. Any output is unusable.
 var ErrUsage = errors.New("refusing to write an invalid data file")
 
-// Error says what is wrong with a file, and where.
+// Error describes a problem with a file, and its location.
 type Error struct {
 	Class error  // ErrCorrupt, ErrUnsupported or ErrUsage
-	Kind  error  // one of the kinds; of damage also for ErrUsage
+	Kind  error  // one of the kinds; for ErrUsage, the kind that a reader would have reported
 	At    string // the part of the file: "header", "record 3 of 7", "footer"
 	Err   error  // the cause, never nil
 }
@@ -74,7 +73,7 @@ func (e *Error) Error() string { return fmt.Sprintf("%v: %s: %v: %v", e.Class, e
 // Unwrap lets errors.Is and errors.As reach class, kind and cause.
 func (e *Error) Unwrap() []error { return []error{e.Class, e.Kind, e.Err} }
 
-// fault is an Error that doesn't yet know which part of the file it is in.
+// fault is an Error that has no location yet.
 type fault struct {
 	class, kind, err error
 }
@@ -90,7 +89,8 @@ func unsupported(kind error, format string, args ...any) error {
 	return &fault{class: ErrUnsupported, kind: kind, err: fmt.Errorf(format, args...)}
 }
 
-// at completes a fault with its place; other errors (I/O) are wrapped with it.
+// at converts a fault to an Error at the given location. Other errors, such as I/O errors, are wrapped with the
+// location.
 func at(place string, err error) error {
 	var f *fault
 	if errors.As(err, &f) {
@@ -99,7 +99,7 @@ func at(place string, err error) error {
 	return fmt.Errorf("datafile: %s: %w", place, err)
 }
 
-// refuse turns what would be damage in a file being read into the caller's mistake.
+// refuse is like at, but for writers: it reclassifies a fault as ErrUsage.
 func refuse(place string, err error) error {
 	var f *fault
 	if errors.As(err, &f) {

@@ -21,7 +21,7 @@ func appendFooter(b []byte, f *Footer) []byte {
 func parseFooter(msg []byte) (Footer, error) {
 	var out Footer
 	var crc uint64
-	body := msg // what the crc is over: everything before its field
+	body := msg // the bytes that the crc covers: everything before its field
 	f := fields{rest: msg, num: 1}
 	for before := f.rest; f.next(); before = f.rest {
 		switch f.num {

@@ -8,14 +8,13 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// frameReader passes on exactly one zstd frame and then says io.EOF, without
-// reading a byte further. The decoder alone would go on to whatever follows and
-// silently skip some of it, so that trailing bytes would go unnoticed.
+// frameReader reads exactly one zstd frame and then returns io.EOF, without consuming any further bytes. On its own,
+// the decoder would continue past the frame and silently skip some data, so trailing bytes would go undetected.
 //
 // It walks the frame's blocks (RFC 8878, section 3.1.1) without decoding them.
 type frameReader struct {
 	src  *bufio.Reader
-	left int // bytes of the present part still to pass on
+	left int // unread bytes in the current part of the frame
 
 	state    frameState
 	checksum bool  // 4 bytes follow the last block
@@ -26,7 +25,7 @@ type frameState uint8
 
 const (
 	frameStart frameState = iota
-	frameBlock            // the next thing is a block header
+	frameBlock            // a block header comes next
 	frameTail             // the last block has been passed on
 	frameEnd
 )
@@ -57,7 +56,7 @@ func (f *frameReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// advance looks at what comes next and sets left to its size.
+// advance peeks at the next part of the frame and sets left to its size.
 func (f *frameReader) advance() error {
 	switch f.state {
 	case frameStart:

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// FuzzRead feeds anything to the reader: it must not panic, must name what is wrong,
-// and what it accepts must survive being written and read again.
+// FuzzRead checks that the reader never panics, that it classifies every error, and that accepted input survives a
+// round trip.
 func FuzzRead(f *testing.F) {
 	for _, g := range goldens() {
 		if !g.header.Tombstone() {
@@ -78,7 +78,7 @@ func FuzzRecord(f *testing.F) {
 	})
 }
 
-// FuzzHeader gives each body its right checksum, for the same reason.
+// FuzzHeader gives each input a valid checksum, so that the fuzzer reaches the decoder.
 func FuzzHeader(f *testing.F) {
 	for _, g := range goldens() {
 		_, body, err := cutChecksum(appendHeader(nil, &g.header)[1:])

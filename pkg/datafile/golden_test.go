@@ -18,14 +18,14 @@ type golden struct {
 	name   string
 	header Header
 	recs   []record.Record
-	exact  bool // the encoder must give these very bytes; zstd's may change with its version
+	exact  bool // the output must match byte for byte; zstd's output may vary between versions
 }
 
 func goldens() []golden {
 	minimal := record.Record{Revision: 1, Epoch: 1, Key: []byte("_netsy/epoch"), Created: true, CreateRevision: 1, Version: 1}
 	long := testRecords(100)
 	long[1].Value = bytes.Repeat([]byte("compressible "), 1000)
-	var older []record.Record // as written by others: no epoch, no sub, no chunk id
+	var older []record.Record // as other writers produce them, without epoch, sub or chunk id
 	for i := range record.Revision(3) {
 		older = append(older, record.Record{Revision: i + 1, Key: []byte{'a' + byte(i)}, Value: []byte("v"), Created: true, CreateRevision: i + 1, Version: 1, CreatedAt: testTime, LeaderID: "node-1"})
 	}
@@ -42,10 +42,10 @@ func goldens() []golden {
 	}
 }
 
-// reducedRecords are what stays of testRecords(10) when history is reduced up to 11.
+// reducedRecords returns testRecords(10) with history reduced up to revision 11.
 func reducedRecords() []record.Record {
 	recs := testRecords(10)
-	return append(recs[:1:1], recs[2:5]...) // the state at 11, of which one key is gone; all of 12
+	return append(recs[:1:1], recs[2:5]...) // the state at 11, minus one key, and all of revision 12
 }
 
 func (g *golden) encode(t *testing.T) []byte {
@@ -63,7 +63,7 @@ func (g *golden) encode(t *testing.T) []byte {
 	}
 }
 
-// TestGoldenFiles: files once written stay readable, with the same contents.
+// TestGoldenFiles checks that previously written files still decode to the same contents.
 func TestGoldenFiles(t *testing.T) {
 	for _, g := range goldens() {
 		t.Run(g.name, func(t *testing.T) {
@@ -91,7 +91,7 @@ func TestGoldenFiles(t *testing.T) {
 	}
 }
 
-// TestFilesOfOtherWriters: they are the same but for the schema version, which they leave out.
+// TestFilesOfOtherWriters reads files that omit the schema version, as other writers do.
 func TestFilesOfOtherWriters(t *testing.T) {
 	for _, g := range goldens() {
 		file := g.encode(t)

@@ -74,7 +74,7 @@ func parseHeader(msg []byte) (Header, envelope, error) {
 		}
 		switch f.num {
 		case 2:
-			// Other writers of the same format leave it out.
+			// Other writers of this format omit the version.
 			if version = f.uint(); version > EncryptedSchemaVersion {
 				return Header{}, envelope{}, unsupported(ErrSchemaVersion, "schema version is %d, this version reads up to %d", version, EncryptedSchemaVersion)
 			}
@@ -118,7 +118,7 @@ func parseHeader(msg []byte) (Header, envelope, error) {
 	return h, e, h.validate()
 }
 
-// validate checks what holds for every header, read or about to be written.
+// validate checks the invariants of a header that was read or is about to be written.
 func (h *Header) validate() error {
 	switch {
 	case h.Kind != Snapshot && h.Kind != Chunk:
@@ -149,12 +149,11 @@ func (h *Header) validate() error {
 	return nil
 }
 
-// plain removes what only the header of an encrypted file has.
+// plain clears the fields that only encrypted files use.
 func (h *Header) plain() { h.KeyID, h.First, h.Last = KeyID{}, 0, 0 }
 
-// DecodeHeader decodes the header at the beginning of b; more may follow. The first
-// MaxHeaderSize bytes of a file are always enough. It needs no key, and so can't tell whether
-// the header of an encrypted file is authentic.
+// DecodeHeader decodes the header at the start of b, ignoring any bytes after it. The first MaxHeaderSize bytes of a
+// file are always enough. It takes no key, so it doesn't authenticate the header of an encrypted file.
 func DecodeHeader(b []byte) (Header, error) {
 	h, _, _, err := cutHeader(b)
 	if err != nil {
@@ -163,7 +162,7 @@ func DecodeHeader(b []byte) (Header, error) {
 	return h, nil
 }
 
-// DecodeHeaderWithKeys is DecodeHeader, but it authenticates the header of an encrypted file. For a plain file see
+// DecodeHeaderWithKeys is like DecodeHeader, but authenticates the header of an encrypted file. For plain files, see
 // CheckPlain.
 func DecodeHeaderWithKeys(b []byte, keys Keys) (Header, error) {
 	h, e, _, err := cutHeader(b)

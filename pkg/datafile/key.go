@@ -13,8 +13,8 @@ import (
 // KeySize is the size of a data key's secret, in bytes.
 const KeySize = 32
 
-// KeyID names a data key. It is derived from the key's secret, so a wrong key has another id, and is never tried on a
-// file. The zero KeyID names no key.
+// KeyID identifies a data key. It is derived from the key's secret, so a wrong key has a different id and is never
+// tried on a file. The zero KeyID means no key.
 type KeyID [8]byte
 
 // ParseKeyID is the inverse of KeyID.String.
@@ -69,21 +69,21 @@ func (k *Key) derive(salt []byte, purpose string, size int) []byte {
 	return must(hkdf.Key(sha256.New, k.secret(), salt, purpose, size))
 }
 
-// Keys is what a reader needs to know about a history that is encrypted.
+// Keys provides a reader with the data keys of an encrypted history.
 type Keys interface {
-	// Key returns the data key with the given id, or an error that says why it is not available. An id that the
-	// history never had may come from a forged header, and the error should name that cause, too.
+	// Key returns the data key with the given id, or an error that explains why it is unavailable. An id that the
+	// history has never used may come from a forged header, and the error should mention that possibility.
 	Key(id KeyID) (*Key, error)
 	// EncryptedFrom returns the revision at which encryption began: a plain file that holds this revision or a later
 	// one is refused as a forgery. With 0 every plain file is accepted.
 	EncryptedFrom() record.Revision
 }
 
-// ErrKey is the class of errors for a file that can't be read because its key is not available. It says nothing about
-// the file, and is neither ErrCorrupt nor ErrUnsupported. The error is a *KeyError.
+// ErrKey is wrapped by the *KeyError for a file whose key is unavailable. The file itself may be intact, so the error
+// is neither ErrCorrupt nor ErrUnsupported.
 var ErrKey = errors.New("the key of an encrypted data file is not available")
 
-// KeyError says which data key a file needs.
+// KeyError reports that the data key that a file needs is unavailable.
 type KeyError struct {
 	ID  KeyID
 	Err error // why Keys did not return it; nil if the reader was given no Keys
@@ -96,8 +96,8 @@ func (e *KeyError) Error() string {
 	return fmt.Sprintf("the file needs data key %v: %v", e.ID, e.Err)
 }
 
-// Unwrap returns ErrKey alone. The cause is about the keyring, and callers must not take its "not found" or "corrupt"
-// for the data file's.
+// Unwrap returns only ErrKey. The cause concerns the keyring, and callers must not mistake a missing or corrupt keyring
+// for a missing or corrupt data file.
 func (e *KeyError) Unwrap() error { return ErrKey }
 
 func findKey(keys Keys, id KeyID) (*Key, error) {

@@ -7,8 +7,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// parseLength reads a length prefix at the beginning of b. It is strict: shortest
-// form, not zero, since no message of these files is empty.
+// parseLength parses the length prefix at the start of b. It must be in its shortest form, and nonzero because no
+// message in a data file is empty.
 func parseLength(b []byte) (size uint64, n int, err error) {
 	size, n = protowire.ConsumeVarint(b)
 	switch {
@@ -24,8 +24,8 @@ func parseLength(b []byte) (size uint64, n int, err error) {
 	return size, n, nil
 }
 
-// readLength reads a length prefix from a stream. io.EOF means that there was not one
-// byte; whether the stream may end here is the caller's to say.
+// readLength reads a length prefix from a stream. It returns io.EOF only if no bytes remain, and the caller decides
+// whether the stream may end there.
 func readLength(r io.ByteReader) (uint64, error) {
 	var buf [10]byte
 	for i := range buf {

@@ -2,34 +2,30 @@ package datafile
 
 import "github.com/netsy-io/netsy/pkg/record"
 
-// order is the rule by which records follow each other in one file. It is pure; the
-// reader and the writers apply it.
+// order checks the sequence of records in a file, for both readers and writers. It does no I/O. The rules are:
 //
 //   - Records ascend strictly by (revision, sub).
-//   - In a chunk nothing is left out: each revision is the one before plus one, and
-//     within a revision sub counts from zero.
-//   - In a snapshot that says up to where it is reduced, nothing is left out above that,
-//     no tombstone is at or below it, and its last record is above it. In one that
-//     doesn't say, there may be gaps anywhere: other writers don't.
-//   - Epochs never go back, and the header's is not below any record's; a snapshot's is
-//     its last record's.
+//   - A chunk has no gaps: revisions are consecutive, and sub counts from zero within each.
+//   - A snapshot that sets Header.Purged has no gaps above that revision, has no tombstones at or below it, and ends
+//     above it. A snapshot that doesn't set it, like those of other writers, may have gaps anywhere.
+//   - Epochs never decrease, and none exceeds the header's. A snapshot's header has the epoch of its last record.
 type order struct {
 	kind   Kind
 	header record.Epoch
-	purged record.Revision // the header's; 0 also while it isn't known yet
+	purged record.Revision // Header.Purged, or 0 while that is unknown
 
 	any   bool // a record was seen
 	first record.Revision
 	last  record.Pos
 	sub   int32
 
-	lacking   record.Revision // the highest revision of which something is left out
-	tombstone record.Revision // of the first tombstone; 0: none
+	lacking   record.Revision // the highest revision with a missing record
+	tombstone record.Revision // the revision of the first tombstone, or 0 if none
 }
 
 func newOrder(h *Header) order { return order{kind: h.Kind, header: h.Epoch, purged: h.Purged} }
 
-// add takes the next record, or says why it can't be the next.
+// add accepts the next record, or returns an error if it violates a rule.
 func (o *order) add(r *record.Record) error {
 	if err := o.follows(r.Place()); err != nil {
 		return err
@@ -51,7 +47,7 @@ func (o *order) add(r *record.Record) error {
 	return o.reduced(o.purged)
 }
 
-// place is the last record's.
+// place returns the place of the last record.
 func (o *order) place() record.Place { return record.Place{Revision: o.last.Revision, Sub: o.sub} }
 
 func (o *order) follows(at record.Place) error {
@@ -70,8 +66,8 @@ func (o *order) follows(at record.Place) error {
 	return nil
 }
 
-// skipped returns the highest revision of which something is missing right before the
-// next record; 0 if nothing is.
+// skipped returns the highest incomplete revision in the gap before the record at the given place, or 0 if there is no
+// gap.
 func (o *order) skipped(at record.Place) record.Revision {
 	switch {
 	case o.any && at.Follows(o.place()):
@@ -83,8 +79,8 @@ func (o *order) skipped(at record.Place) record.Revision {
 	}
 }
 
-// reduced checks the records so far against purged, the revision up to which history is
-// said to be reduced; 0 says nothing.
+// reduced checks the records so far against purged, the revision up to which history is declared to be reduced. If
+// purged is 0, there is nothing to check.
 func (o *order) reduced(purged record.Revision) error {
 	switch {
 	case purged == 0:
@@ -97,7 +93,7 @@ func (o *order) reduced(purged record.Revision) error {
 	return nil
 }
 
-// end checks what can only be said after the last record.
+// end performs the checks that need the last record.
 func (o *order) end() error {
 	switch {
 	case o.kind == Chunk:

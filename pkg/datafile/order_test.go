@@ -8,9 +8,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestOrderExhaustively runs all sequences of up to three records of four revisions,
-// three subs and three epochs through the rule, against the rule said otherwise: as a
-// statement about the whole sequence.
+// TestOrderExhaustively checks order against an independent formulation of its rules, for all sequences of up to three
+// records over four revisions, three subs and three epochs.
 func TestOrderExhaustively(t *testing.T) {
 	var all []record.Record
 	for rev := range record.Revision(4) {

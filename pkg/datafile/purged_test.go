@@ -7,10 +7,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestPurgedExhaustively runs all sequences of up to four records of five revisions, two
-// subs, tombstones or not, through the rule of reduced snapshots, against the rule said
-// otherwise: as a statement about the set of records. The revision up to which history is
-// reduced is known from the beginning, as a reader knows it, or at the end alone.
+// TestPurgedExhaustively checks the rules for reduced snapshots against an independent formulation, for all sequences
+// of up to four records over five revisions and two subs, with and without tombstones. The purged revision is supplied
+// either at the start, as for a reader, or only at the end.
 func TestPurgedExhaustively(t *testing.T) {
 	var all []record.Record
 	for rev := range record.Revision(5) {
@@ -36,7 +35,7 @@ func TestPurgedExhaustively(t *testing.T) {
 			return
 		}
 		for _, r := range all {
-			if last := seq[len(seq)-1]; before(&last, &r) { // the others: TestOrderExhaustively
+			if last := seq[len(seq)-1]; before(&last, &r) { // TestOrderExhaustively covers unordered sequences
 				extend(append(seq[:len(seq):len(seq)], r))
 			}
 		}
@@ -68,7 +67,7 @@ func runPurged(purged record.Revision, seq []record.Record, early bool) error {
 }
 
 func wantPurged(purged record.Revision, seq []record.Record) bool {
-	var there [7]bool // by revision: its first record
+	var there [7]bool // whether each revision's first record is present
 	for _, r := range seq {
 		if r.Deleted && r.Revision <= purged {
 			return false

@@ -13,40 +13,40 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// bufferSize is what a reader asks its source for at a time.
+// bufferSize is the number of bytes that a Reader requests from its source at a time.
 const bufferSize = segmentSize
 
-// Reader reads and verifies one file as a stream. It is not safe for concurrent use. Who
-// stops before Next has returned an error closes it.
+// Reader reads and verifies one file as a stream. It is not safe for concurrent use. A caller that stops before Next
+// returns an error must call Close.
 type Reader struct {
 	header Header
 	order  order
 	src    *bufio.Reader // the file; if it is encrypted, its decrypted body
-	body   *bufio.Reader // what follows the header, decompressed; src itself if it isn't compressed
-	zstd   *zstd.Decoder // nil = not compressed, or given back
-	pooled bool          // zstd is one of decoders
+	body   *bufio.Reader // the decompressed body; the same as src if the file is uncompressed
+	zstd   *zstd.Decoder // nil if the file is uncompressed, or after release
+	pooled bool          // zstd came from the decoders pool
 	frame  *frameReader
-	arena  *arena // of a ChunkDecoder or a Batch; nil = each message has memory of its own
-	leader string // of the last record, whose memory the next one can usually share
+	arena  *arena // set by a ChunkDecoder or Batch; if nil, each message is allocated separately
+	leader string // the previous record's LeaderID, reused to avoid an allocation
 	count  int64
 	crc    uint64
-	budget int64 // bytes of records that may still come
+	budget int64 // remaining limit on the total size of the records, in bytes
 	footer Footer
 	err    error // sticky; io.EOF once everything is verified
 
-	encryptedFrom record.Revision // a plain file must end before it; 0: no limit
+	encryptedFrom record.Revision // a plain file must end before this revision; 0 means no limit
 }
 
 // NewReader reads and verifies the header. For an encrypted file it returns a *KeyError.
 func NewReader(r io.Reader) (*Reader, error) { return NewReaderWithKeys(r, nil) }
 
-// NewReaderWithKeys is NewReader for a file that may be encrypted. Every record that Next returns from such a file is
-// authentic. If keys, which may be nil, lack the file's key, the error is a *KeyError.
+// NewReaderWithKeys is like NewReader, but also accepts encrypted files, whose records are authenticated before Next
+// returns them. For an encrypted file, it returns a *KeyError if keys is nil or lacks the file's key.
 func NewReaderWithKeys(r io.Reader, keys Keys) (*Reader, error) {
 	return newReader(r, keys, bufferSize)
 }
 
-// newReader takes a buffer size that is bufferSize, or at least the size of the file.
+// newReader requires buffer to be either bufferSize or at least the size of the file.
 func newReader(src io.Reader, keys Keys, buffer int) (*Reader, error) {
 	r := &Reader{src: bufio.NewReaderSize(src, buffer+lookahead), budget: math.MaxInt64}
 	r.body = r.src
@@ -63,7 +63,7 @@ func newReader(src io.Reader, keys Keys, buffer int) (*Reader, error) {
 		if err != nil {
 			return nil, err
 		}
-		// The buffer is small, since the decrypter has one: larger reads go past it.
+		// A small buffer is enough, because the decrypter has its own and larger reads bypass this one.
 		r.src = bufio.NewReaderSize(&decrypter{src: r.src, cipher: c}, min(buffer, 4<<10))
 		r.body = r.src
 	} else if keys != nil {
@@ -88,9 +88,8 @@ func (r *Reader) Header() Header { return r.header }
 // none: its footer is zero.
 func (r *Reader) Footer() Footer { return r.footer }
 
-// Next returns the next record. io.EOF means that the whole file was read and is
-// sound: only then may one rely on what it left out. The record's key and value are
-// its own memory.
+// Next returns the next record, whose key and value the caller may retain. It returns io.EOF once the whole file has
+// been read and verified. Until then, the caller must not assume that the records are complete.
 func (r *Reader) Next() (record.Record, error) {
 	if r.err != nil {
 		return record.Record{}, r.err
@@ -160,7 +159,7 @@ func (r *Reader) decodeRecord() (record.Record, error) {
 	return rec, nil
 }
 
-// checkedRecord returns a record message without its crc, which it verified.
+// checkedRecord verifies a record message's crc, and returns the rest of the message.
 func checkedRecord(msg []byte) (body []byte, err error) {
 	crc, body, err := cutChecksum(msg)
 	if err != nil {
@@ -169,9 +168,8 @@ func checkedRecord(msg []byte) (body []byte, err error) {
 	return body, verifyChecksum(crc, body)
 }
 
-// missingOrReordered tells two kinds of damage apart that look alike at first: of
-// records out of order the first one seems to follow a gap. It reads on to see
-// whether what is missing comes later. Nothing of this file is used any more.
+// missingOrReordered distinguishes a missing record from reordered ones, since both first appear as a gap. It reads
+// ahead to see whether the missing record comes later, which is harmless because the file has already been rejected.
 func (r *Reader) missingOrReordered(early *record.Record, gap error) error {
 	if !errors.Is(gap, ErrRecordMissing) {
 		return gap
@@ -189,7 +187,7 @@ func (r *Reader) missingOrReordered(early *record.Record, gap error) error {
 }
 
 func (r *Reader) readFooter() error {
-	msg, err := r.message(MaxRecordSize) // it may be a record too many, to be named
+	msg, err := r.message(MaxRecordSize) // allow for an extra record, so that it can be diagnosed
 	if err != nil {
 		return err
 	}
@@ -208,7 +206,7 @@ func (r *Reader) readFooter() error {
 	return r.order.end()
 }
 
-// extraRecord says whether what should be the footer is a record, else returns err.
+// extraRecord returns a more specific error than err if the message in the footer's position is a record.
 func (r *Reader) extraRecord(msg []byte, err error) error {
 	body, bodyErr := checkedRecord(msg)
 	if bodyErr != nil {
@@ -225,7 +223,7 @@ func (r *Reader) extraRecord(msg []byte, err error) error {
 	}
 }
 
-// atEnd checks that nothing follows, inside the compressed stream and behind it.
+// atEnd checks for trailing bytes, both inside and after the compressed stream.
 func (r *Reader) atEnd() error {
 	for _, b := range [...]*bufio.Reader{r.body, r.src} {
 		_, err := b.ReadByte()
@@ -239,7 +237,7 @@ func (r *Reader) atEnd() error {
 	return nil
 }
 
-// message reads one length-delimited message into memory of its own, or of the arena.
+// message reads one length-delimited message into the arena or a new allocation.
 func (r *Reader) message(limit uint64) ([]byte, error) {
 	size, err := readLength(r.body)
 	if err == io.EOF {
@@ -267,7 +265,8 @@ func (r *Reader) message(limit uint64) ([]byte, error) {
 	return msg, nil
 }
 
-// readExactly doesn't trust size with more than 64 KiB before the bytes are there.
+// readExactly reads size bytes. Because size is untrusted, it allocates at most 64 KiB up front and grows the buffer as
+// data arrives.
 func readExactly(src io.Reader, size int) ([]byte, error) {
 	buf := make([]byte, min(size, bufferSize))
 	for n := 0; ; {
@@ -286,10 +285,10 @@ func readExactly(src io.Reader, size int) ([]byte, error) {
 	}
 }
 
-// readError tells damage from a source that failed, which says nothing of the file.
+// readError distinguishes corruption from an I/O error in the source.
 func (r *Reader) readError(err error) error {
 	if r.frame != nil && r.frame.err != nil && r.frame.err != io.EOF {
-		err = r.frame.err // the decoder may have dressed it up
+		err = r.frame.err // the decoder may have wrapped or replaced the original error
 	}
 	var f *fault
 	switch {
@@ -304,8 +303,7 @@ func (r *Reader) readError(err error) error {
 	}
 }
 
-// Close gives back what reading needs. It doesn't close the underlying reader; Next
-// fails from now on.
+// Close releases the Reader's resources, after which Next fails. It doesn't close the underlying reader.
 func (r *Reader) Close() {
 	if r.err == nil {
 		r.err = errors.New("datafile: reader is closed")
@@ -313,7 +311,7 @@ func (r *Reader) Close() {
 	r.release()
 }
 
-// release gives the decoder back. Nothing is read after it.
+// release returns the decoder to the pool, or closes it. No reads may follow.
 func (r *Reader) release() {
 	if r.zstd == nil {
 		return

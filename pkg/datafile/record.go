@@ -5,11 +5,11 @@ import "github.com/netsy-io/netsy/pkg/record"
 // maxChecksumField is the encoded size of the largest crc field: its tag and a varint.
 const maxChecksumField = 1 + 10
 
-// AppendRecord appends r as one netsy.Record with its crc, as it stands in a data file
-// behind its length prefix. r is what a store holds: it is not validated again.
+// AppendRecord appends r to b as a netsy.Record message, as in a data file, with its crc but without a length prefix.
+// It assumes that r is valid.
 func AppendRecord(b []byte, r *record.Record) []byte {
-	// The crc comes first and is known last. The body is written behind room for the
-	// largest, and then moved up to the one that it got.
+	// The crc is the first field, but depends on the body. Reserve space for the longest crc, encode the body, and then
+	// shift the body to close the gap.
 	n := len(b)
 	var room [maxChecksumField]byte
 	b = appendRecord(append(b, room[:]...), r)
@@ -18,9 +18,8 @@ func AppendRecord(b []byte, r *record.Record) []byte {
 	return b[:len(head)+copy(b[len(head):], body)]
 }
 
-// DecodeRecord decodes what AppendRecord made: one whole message and nothing else. Its
-// crc must fit and its values be possible; else the error is ErrCorrupt. Key and value
-// are slices of msg, which must not change afterwards.
+// DecodeRecord decodes exactly one message produced by AppendRecord. It returns ErrCorrupt if the crc doesn't match or
+// a field is invalid. The record's key and value alias msg, which must not be modified afterwards.
 func DecodeRecord(msg []byte) (record.Record, error) {
 	r, err := decodeRecord(msg)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestRecordMessage: each sort of record comes back, after anything that b held
-// before, and is what protobuf's own code makes of the same message.
+// TestRecordMessage checks that every kind of record round-trips when appended to a non-empty buffer, and matches the
+// generated protobuf code.
 func TestRecordMessage(t *testing.T) {
 	for _, r := range testRecords(5) {
 		msg := AppendRecord([]byte("before"), &r)
@@ -40,7 +40,7 @@ func TestRecordMessage(t *testing.T) {
 	}
 }
 
-// TestRecordMessageDamage: whatever bit flips and wherever it is cut, it is refused.
+// TestRecordMessageDamage checks that every bit flip and every truncation is rejected.
 func TestRecordMessageDamage(t *testing.T) {
 	r := testRecords(5)[1]
 	msg := AppendRecord(nil, &r)
@@ -61,7 +61,7 @@ func TestRecordMessageDamage(t *testing.T) {
 	refused(make([]byte, MaxRecordSize+1), "size", MaxRecordSize+1)
 }
 
-// FuzzRecordMessage: nothing makes the decoder panic, and what it takes comes back.
+// FuzzRecordMessage checks that the decoder never panics, and that accepted input round-trips.
 func FuzzRecordMessage(f *testing.F) {
 	for _, r := range testRecords(5) {
 		f.Add(AppendRecord(nil, &r))

@@ -11,7 +11,7 @@ import (
 func epoch(v int64) record.Epoch       { return record.Epoch(v) }
 func revision(v int64) record.Revision { return record.Revision(v) }
 
-// appendRecord appends r's encoding without its crc: what the crc is over.
+// appendRecord appends r's encoding without its crc field. These are the bytes that the crc covers.
 func appendRecord(b []byte, r *record.Record) []byte {
 	b = appendInt(b, 2, int64(r.Revision))
 	b = appendBytes(b, 3, r.Key)
@@ -31,8 +31,8 @@ func appendRecord(b []byte, r *record.Record) []byte {
 	return appendInt(b, 17, int64(r.Sub))
 }
 
-// parseRecord decodes a record from its encoding without crc. Key and value are
-// slices of body, which must not change afterwards. leader is a likely leader id.
+// parseRecord decodes a record that has no crc field. The key and value alias body, which must not be modified
+// afterwards. If the leader id equals leader, that string is reused.
 func parseRecord(body []byte, leader string) (record.Record, error) {
 	var r record.Record
 	f := fields{rest: body, num: 1}
@@ -87,7 +87,7 @@ func parseRecordTime(f *fields, r *record.Record) {
 	}
 }
 
-// validateRecord checks what holds for every record, read or about to be written.
+// validateRecord checks the invariants of a record that was read or is about to be written.
 func validateRecord(r *record.Record) error {
 	for _, n := range []struct {
 		field string

@@ -12,13 +12,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestMemoryDoesNotGrowWithTheFile writes and reads a million records and looks at the
-// heap all along.
+// TestMemoryDoesNotGrowWithTheFile samples the heap while writing and reading a million records.
 func TestMemoryDoesNotGrowWithTheFile(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a million records")
 	}
-	const n, every, slack = 1_000_000, 200_000, 48 << 20 // slack: windows and tables of zstd
+	const n, every, slack = 1_000_000, 200_000, 48 << 20 // slack allows for zstd's windows and tables
 	base := heap()
 	check := func(i int) {
 		if i%every == 0 {

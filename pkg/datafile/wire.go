@@ -10,9 +10,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Messages are encoded and decoded by hand, over protowire: the checksum covers the
-// very bytes, so they are made once and spliced, and records are the hot path. The
-// tests hold this encoding against the generated one.
+// Messages are encoded and decoded directly with protowire, because records are on the hot path, and because the
+// checksum covers the exact bytes, which can then be encoded once and spliced. Tests compare this encoding with the
+// generated code's.
 
 func appendInt(b []byte, num protowire.Number, v int64) []byte { return appendUint(b, num, uint64(v)) }
 
@@ -53,8 +53,8 @@ func sizeInt(num protowire.Number, v int64) int {
 	return protowire.SizeTag(num) + protowire.SizeVarint(uint64(v))
 }
 
-// cutChecksum splits a header's or a record's encoding into the crc that begins it
-// and the bytes that the crc is over. An absent crc is zero.
+// cutChecksum splits an encoded header or record into its leading crc and the bytes that the crc covers. An absent crc
+// is zero.
 func cutChecksum(msg []byte) (crc uint64, body []byte, err error) {
 	if len(msg) == 0 || msg[0] != byte(1<<3|protowire.VarintType) {
 		return 0, msg, nil
@@ -73,12 +73,11 @@ func verifyChecksum(crc uint64, body []byte) error {
 	return nil
 }
 
-// fields walks over one message. It is strict: every field known, at most once, in
-// ascending order, as all writers of these files encode them; what a reader would
-// skip it could neither check nor keep.
+// fields iterates over the fields of one message. Every field must be known, unique and in ascending order, as all
+// writers of this format produce them. It is strict because a skipped field could be neither validated nor preserved.
 type fields struct {
 	rest []byte
-	num  protowire.Number // the field being read; later ones must be above
+	num  protowire.Number // the current field; later fields must have higher numbers
 	typ  protowire.Type
 	err  error
 }
@@ -204,7 +203,7 @@ func (f *fields) time() time.Time {
 	return time.Unix(s, n).UTC()
 }
 
-// validTime says whether a time can be stored.
+// validTime reports whether t can be encoded.
 func validTime(t time.Time) bool {
 	return t.IsZero() || t.Unix() >= minSeconds && t.Unix() <= maxSeconds
 }

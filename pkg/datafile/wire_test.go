@@ -60,7 +60,7 @@ func drawRecord(t *rapid.T) record.Record {
 	}
 }
 
-// The encoding by hand is the generated one, byte for byte, and both read the other's.
+// The protowire encoding matches the generated code's byte for byte, and each decoder reads the other's output.
 func TestRecordEncodingIsTheGeneratedOne(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := drawRecord(t)
@@ -127,7 +127,7 @@ func TestHeaderAndFooterEncodingAreTheGeneratedOnes(t *testing.T) {
 	})
 }
 
-// What a lenient protobuf parser would accept, and could then not keep or compare.
+// Input that a lenient protobuf parser would accept, but couldn't preserve or compare, is rejected.
 func TestFieldsAreStrict(t *testing.T) {
 	good := appendRecord(nil, &record.Record{Revision: 1, Key: []byte("k")})
 	if _, err := parseRecord(good, ""); err != nil {
@@ -183,7 +183,7 @@ func TestLengthIsStrict(t *testing.T) {
 			t.Errorf("%q: %d, %v", in, n, err)
 		}
 		if in == "" {
-			continue // io.EOF, which its caller explains
+			continue // io.EOF, which the caller handles
 		}
 		if _, err := readLength(bytes.NewReader([]byte(in))); !errors.Is(err, want) {
 			t.Errorf("%q, streamed: %v", in, err)

@@ -10,22 +10,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Writer writes one file as a stream. It refuses (ErrUsage) whatever its reader would
-// find wrong. It is not safe for concurrent use.
+// Writer writes one file as a stream. Input that a Reader would reject fails with ErrUsage. A Writer is not safe for
+// concurrent use.
 type Writer struct {
 	header Header
 	order  order
 	out    io.Writer     // where records go
-	zstd   *zstd.Encoder // nil = not compressed
+	zstd   *zstd.Encoder // nil if the file is uncompressed
 	count  int64
 	crc    uint64
 	body   []byte // one record's encoding, reused
-	frame  []byte // the same with length and crc, reused
+	frame  []byte // body plus its length and crc, reused
 	err    error  // sticky
 }
 
-// NewWriter begins a file on w. Header.RecordsCount must be the number of records
-// that will follow. A zero Compression means zstd. Errors show at the first Write.
+// NewWriter writes the header to w and returns a Writer for the records. h.RecordsCount must be the number of records
+// that will follow. A zero Compression means Zstd. Any error is reported by the first Write.
 func NewWriter(w io.Writer, h Header) *Writer {
 	if h.Compression == 0 {
 		h.Compression = Zstd
@@ -84,7 +84,7 @@ func (w *Writer) write(r *record.Record) error {
 	return nil
 }
 
-// encode checks r, counts it in, and appends it to frame; body is scratch space.
+// encode validates r, updates the count and checksum, and appends r to frame. body is scratch space.
 func (w *Writer) encode(body, frame []byte, r *record.Record) (bodyOut, frameOut []byte, err error) {
 	err = validateRecord(r)
 	if err == nil && w.count == w.header.RecordsCount {
@@ -94,7 +94,7 @@ func (w *Writer) encode(body, frame []byte, r *record.Record) (bodyOut, frameOut
 		err = w.order.add(r)
 	}
 	body = appendRecord(body, r)
-	if err == nil && len(body)+11 > MaxRecordSize { // 11: the crc field
+	if err == nil && len(body)+11 > MaxRecordSize { // the crc field takes up to 11 bytes
 		err = tooLarge(uint64(len(body)), MaxRecordSize)
 	}
 	if err != nil {
@@ -106,8 +106,8 @@ func (w *Writer) encode(body, frame []byte, r *record.Record) (bodyOut, frameOut
 	return body, appendChecked(frame, crc, body), nil
 }
 
-// Close writes the footer and returns it. It doesn't close the underlying writer. After
-// an error the file is useless.
+// Close writes the footer and returns it. It doesn't close the underlying writer. After an error, the file must be
+// discarded.
 func (w *Writer) Close() (Footer, error) {
 	if w.err != nil {
 		return Footer{}, w.err
@@ -137,7 +137,7 @@ func (w *Writer) finish() (Footer, error) {
 	return f, nil
 }
 
-// end makes the footer, once all records are there.
+// end checks that all records have been written, and returns the footer.
 func (w *Writer) end() (Footer, error) {
 	if w.count != w.header.RecordsCount {
 		return Footer{}, refuse("footer", corrupt(ErrRecordMissing, "%d records were written, the header says %d", w.count, w.header.RecordsCount))
@@ -155,8 +155,8 @@ func place(n, of int64) string {
 	return fmt.Sprintf("record %d of %d", n, of)
 }
 
-// EncodeTombstone makes the file that keeps a slot taken: a header alone. h should be
-// the header of the chunk that was there; only its epoch and origin are kept. A tombstone is never encrypted.
+// EncodeTombstone returns a header-only file that keeps a slot occupied. h should be the header of the chunk being
+// replaced, of which only the epoch and origin are kept. A tombstone is never encrypted.
 func EncodeTombstone(h Header) ([]byte, error) {
 	h.Kind, h.Compression, h.RecordsCount = Chunk, None, 0
 	h.plain()

@@ -20,7 +20,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// firstOf counts an event in the log, and closes seen at the first.
+// firstOf counts occurrences of an event in the log, and closes seen at the first one.
 type firstOf struct {
 	event string
 	seen  chan struct{}
@@ -40,8 +40,8 @@ func (f *firstOf) Accept(_ string, _ hclog.Level, _ string, args ...any) {
 	}
 }
 
-// TestLoadsAheadOfElections: a node without its disk loads the snapshot before an elector gets
-// the lock, and doesn't load it again once it is Primary.
+// TestLoadsAheadOfElections checks that a node with an empty disk loads the snapshot before an elector acquires the
+// lock, and doesn't reload it on becoming Primary.
 func TestLoadsAheadOfElections(t *testing.T) {
 	dir := t.TempDir()
 	c, conn := begin(t, dir)

@@ -47,7 +47,8 @@ func awaitMetric(t *testing.T, c *devcluster.Cluster, node int, line string) {
 	}
 }
 
-// On a replica and on the Primary, the answer to a write holds its share until its client has read it or is gone.
+// On both a replica and the Primary, a write's response holds its share of the budget until the client reads it or
+// disconnects.
 func TestAnswerBudgetOnEveryNode(t *testing.T) {
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 2, Profile: etcdapi.ProfileEtcd, AnswerBudget: 1 << 20})
 	awaitMode(t, c, registry.ModeQuorum, 2)
@@ -62,7 +63,7 @@ func TestAnswerBudgetOnEveryNode(t *testing.T) {
 		if err != nil || s.SendMsg(txn) != nil || s.CloseSend() != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.Header(); err != nil { // the answer is under way
+		if _, err := s.Header(); err != nil { // the response is being sent
 			t.Fatal(err)
 		}
 		kv := dialNode(t, c, node)
@@ -83,8 +84,8 @@ func TestAnswerBudgetOnEveryNode(t *testing.T) {
 	}
 }
 
-// 64 clients list 300 MiB each, all at once. The heap of the process, which has the clients too, stays far below the
-// 19 GiB of all answers.
+// 64 clients each list 300 MiB concurrently. The process's heap, which includes the clients, stays far below the 19 GiB
+// total.
 func TestManyLargeListsAtOnce(t *testing.T) {
 	testutil.Long(t)
 	const clients, mebibytes = 64, 300

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// A development cluster's certificates: long enough not to be in the way.
+// A development cluster's certificates are long-lived, so that they rarely need renewing.
 const (
 	caValidity   = 10 * 365 * 24 * time.Hour
 	certValidity = 365 * 24 * time.Hour
@@ -28,7 +28,7 @@ func (c certs) files(name string) identity.Files {
 	}
 }
 
-// makeCerts makes what is missing in dir: a CA, and a certificate for each part.
+// makeCerts creates a CA and a certificate for each component in dir, unless they already exist.
 func makeCerts(dir string, o Options) (certs, error) {
 	c := certs{dir}
 	if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -1,6 +1,6 @@
-// Package devcluster runs a whole cluster, nodes and an elector, in one process on the loopback interface. It serves
-// `netsyctl dev` and tests. Nothing is mocked: the parts talk gRPC over TLS, with certificates that the package
-// creates, and keep their data in the file object store.
+// Package devcluster runs a whole cluster, including nodes and an elector, in one process on the loopback interface. It
+// is used by `netsyctl dev` and by tests. Nothing is mocked: the components communicate over gRPC and TLS with
+// generated certificates, and store their data in the file object store.
 package devcluster
 
 import (
@@ -46,8 +46,8 @@ type Options struct {
 	// next higher one. A node whose port is taken uses any free port. 0 means no health ports.
 	HealthPort int
 
-	// ValueCache limits each node's memory for cached values, in bytes, and AnswerBudget its memory for large answers
-	// that are being sent. 0 means a node's default, for an equal share of the memory among MaxNodes.
+	// ValueCache limits each node's memory for cached values, and AnswerBudget its memory for large responses in
+	// flight, both in bytes. 0 selects the default, based on dividing the available memory equally among MaxNodes.
 	ValueCache, AnswerBudget int64
 
 	// Quota limits the size of the Primary's data, in bytes. 0 means no limit.
@@ -72,7 +72,7 @@ type Options struct {
 	WrapNode func(i int, s objectstore.Store) objectstore.Store
 
 	Logger   hclog.Logger
-	Progress func(string) // receives a short message for people at each step of Start
+	Progress func(string) // receives a short human-readable message at each step of Start
 }
 
 // Compactor configures a cluster's compactor. Interval is the time between its passes.
@@ -251,8 +251,8 @@ func (c *Cluster) members() []*member {
 	return slices.Clone(c.nodes)
 }
 
-// goRun runs f in a goroutine, with the cluster's context. If f returns before that context has ended or stopping is
-// set, goRun records the error and ends the cluster.
+// goRun runs f in a goroutine with the cluster's context. If f returns before that context is done and before stopping
+// is set, goRun records the error and stops the cluster.
 func (c *Cluster) goRun(what string, f func(context.Context) error, stopping *atomic.Bool) {
 	c.wg.Go(func() {
 		err := f(c.ctx)
@@ -321,7 +321,7 @@ func (c *Cluster) StatusPages() []string {
 // Node returns node i. Nodes count from 0.
 func (c *Cluster) Node(i int) *node.Node { return c.members()[i].Node }
 
-// Store returns the cluster's object store, without any keys.
+// Store returns the cluster's object store, with no encryption keys attached.
 func (c *Cluster) Store() objectstore.Store { return c.store }
 
 // CertFiles returns the paths of the CA certificate, and of a client's certificate and key.

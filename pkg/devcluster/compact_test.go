@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/devcluster"
 )
 
-// TestCompactThroughReplica compacts through each node in turn: it is found on all of them,
-// as in etcd, by every read that is current.
+// TestCompactThroughReplica compacts through each node in turn. As in etcd, linearizable reads on every node must then
+// observe the compaction.
 func TestCompactThroughReplica(t *testing.T) {
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3})
 	nodes := []clientpb.KVClient{dialNode(t, c, 0), dialNode(t, c, 1), dialNode(t, c, 2)}

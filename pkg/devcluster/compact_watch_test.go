@@ -18,8 +18,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// awaitCompacted waits until the Primary refuses reads below rev, and notes when
-// cluster.json first said what.
+// awaitCompacted waits until the Primary rejects reads below rev. It returns when each compaction revision first
+// appeared in cluster.json.
 func awaitCompacted(t *testing.T, c *devcluster.Cluster, primary clientpb.KVClient, rev int64) map[record.Revision]time.Time {
 	t.Helper()
 	reg := registry.New(c.Store(), "dev-cluster")
@@ -41,19 +41,19 @@ func awaitCompacted(t *testing.T, c *devcluster.Cluster, primary clientpb.KVClie
 		select {
 		case <-ctx.Done():
 			t.Fatalf("compacted at %d, want %d: %v", doc.CompactionRevision, rev, err)
-		case <-time.After(20 * time.Millisecond): // there is nothing to wait for: compaction tells nobody
+		case <-time.After(20 * time.Millisecond): // poll, because compaction sends no notification
 		}
 	}
 }
 
-// watchNode opens a watch of key at the i-th node, whose client holds little by itself.
+// watchNode watches key on node i, using a client with minimal buffering.
 func watchNode(t *testing.T, c *devcluster.Cluster, i int, key string, start int64) clientpb.Watch_WatchClient {
 	t.Helper()
 	tlsConfig, err := c.ClientTLS()
 	if err != nil {
 		t.Fatal(err)
 	}
-	const window = 64 << 10 // the least that there is
+	const window = 64 << 10 // the smallest window that gRPC allows
 	conn, err := grpc.NewClient("passthrough:///"+c.Endpoints()[i][len("https://"):], grpc.WithTransportCredentials(credentials.NewTLS(tlsConfig)),
 		grpc.WithInitialWindowSize(window), grpc.WithInitialConnWindowSize(window))
 	if err != nil {
@@ -75,9 +75,8 @@ func watchNode(t *testing.T, c *devcluster.Cluster, i int, key string, start int
 	return s
 }
 
-// TestSlowWatchOnReplica: a watch whose client doesn't read holds compaction back from
-// another node than the Primary, for one further window; then it is cancelled as
-// compacted, compaction goes on, and every node answers as one that is compacted.
+// TestSlowWatchOnReplica checks that a stalled watch on a replica delays compaction by one extra window. The watch is
+// then cancelled as compacted, and compaction proceeds on every node.
 func TestSlowWatchOnReplica(t *testing.T) {
 	const window = time.Second
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, CompactionInterval: window / 4, CompactionWindow: window})
@@ -126,7 +125,7 @@ func TestSlowWatchOnReplica(t *testing.T) {
 			next++
 		}
 	}
-	// Compaction got to next, which it still had to read, no sooner than two windows later.
+	// Compaction must have taken at least two windows to reach next, the watch's first unread revision.
 	for rev, at := range said {
 		if held := at.Sub(sent[next]); rev >= record.Revision(next) && held < 2*window {
 			t.Errorf("the watch on %d was given up after %v", next, held)
@@ -139,7 +138,7 @@ func TestSlowWatchOnReplica(t *testing.T) {
 	checkCompacted(t, c, nodes, again)
 }
 
-// checkCompacted: history is compacted at rev, the present, for clients of every node.
+// checkCompacted checks that every node reports history as compacted at rev, the current revision.
 func checkCompacted(t *testing.T, c *devcluster.Cluster, nodes []clientpb.KVClient, rev int64) {
 	t.Helper()
 	for i, kv := range nodes {

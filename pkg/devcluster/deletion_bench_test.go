@@ -15,9 +15,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/devcluster"
 )
 
-// BenchmarkLargeDeletion is a deletion of many keys beside a client that writes one key after the other, on three nodes in
-// one process: how long its longest write took, next to its median without the deletion, and the processor
-// time of all nodes from the request to half a second after the answer.
+// BenchmarkLargeDeletion deletes many keys while another client writes sequentially, on three nodes in one process. It
+// reports that client's longest write, its median without the deletion, and the CPU time of all nodes from the request
+// until half a second after the response.
 func BenchmarkLargeDeletion(b *testing.B) {
 	for _, keys := range []int{10_000, 100_000} {
 		b.Run(fmt.Sprintf("keys=%d", keys), func(b *testing.B) { benchLargeDeletion(b, keys) })
@@ -91,7 +91,7 @@ func fillKeys(b *testing.B, kv clientpb.KVClient, keys int) {
 	}
 }
 
-// writeUntil writes one key after the other, and returns the median and the longest time that took.
+// writeUntil writes keys sequentially, and returns the median and maximum latency.
 func writeUntil(b *testing.B, kv clientpb.KVClient, end <-chan time.Time) [2]time.Duration {
 	b.Helper()
 	var took []time.Duration
@@ -110,7 +110,7 @@ func writeUntil(b *testing.B, kv clientpb.KVClient, end <-chan time.Time) [2]tim
 	}
 }
 
-// processorTime is that of the whole process until now.
+// processorTime returns the CPU time that the process has used so far.
 func processorTime(b *testing.B) time.Duration {
 	b.Helper()
 	var t unix.Timespec

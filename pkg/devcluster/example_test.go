@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// A test can run a whole cluster in its own process. Endpoints and ClientTLS also fit etcd's clientv3.Config.
+// A test can run a whole cluster in its own process. Endpoints and ClientTLS also work with etcd's clientv3.Config.
 func Example() {
 	ctx := context.Background()
 	dir, err := os.MkdirTemp("", "netsy-")

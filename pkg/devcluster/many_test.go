@@ -51,7 +51,7 @@ func awaitMode(t *testing.T, c *devcluster.Cluster, mode registry.Mode, voters i
 		select {
 		case <-ctx.Done():
 			t.Fatalf("durability is %+v, want mode %s with %d voters", doc.Durability, mode, voters)
-		case <-time.After(20 * time.Millisecond): // the bucket can only be asked
+		case <-time.After(20 * time.Millisecond): // the bucket must be polled
 		}
 	}
 }
@@ -65,7 +65,7 @@ func TestThreeNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for n := range 3 { // read your writes, everywhere
+		for n := range 3 { // every node must see the write
 			got, err := dialNode(t, c, n).Range(t.Context(), &clientpb.RangeRequest{Key: key})
 			if err != nil || len(got.Kvs) != 1 || got.Kvs[0].ModRevision != put.Header.Revision {
 				t.Fatalf("node %d: %v, %v", n+1, got, err)
@@ -74,16 +74,15 @@ func TestThreeNodes(t *testing.T) {
 	}
 }
 
-// load writes at every node from several goroutines until stop is called, and
-// reports how many writes succeeded. Each write is tried until its outcome is
-// success; every key is written once and never found missing.
+// load writes to every node from several goroutines until stop is called, and counts the successful writes. Each write
+// is retried until it succeeds. Every key is written once, and must never go missing.
 type load struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	wrote  atomic.Int64
 	fails  atomic.Int64
 	mu     sync.Mutex
-	keys   map[string]int64 // acknowledged: key to revision
+	keys   map[string]int64 // the revision of each acknowledged key
 }
 
 func (l *load) stop() { l.cancel(); <-l.done }
@@ -159,7 +158,7 @@ func TestRollingRestart(t *testing.T) {
 		}
 		t.Logf("node-%d stopped after %v, %d writes meanwhile", i+1, time.Since(began), l.wrote.Load()-before)
 		for before = l.wrote.Load(); l.wrote.Load() < before+20; {
-			time.Sleep(5 * time.Millisecond) // writes go on without it
+			time.Sleep(5 * time.Millisecond) // writes continue while the node is stopped
 		}
 		t.Logf("20 more writes %v after the stop began", time.Since(began))
 		if err := c.StartNode(t.Context(), i); err != nil {
@@ -178,7 +177,7 @@ func TestRollingRestart(t *testing.T) {
 	}
 }
 
-// One node becomes five, and five become one again, under load.
+// The cluster grows from one node to five and shrinks back, under load.
 func TestFromOneToFiveAndBack(t *testing.T) {
 	if testing.Short() {
 		t.Skip("nine changes of voters, one after the other")

@@ -61,7 +61,7 @@ func TestMixed(t *testing.T) {
 	}
 	m.watch()
 
-	// Whatever the seed, each limit is met once, while a node is away.
+	// Regardless of the seed, hit each limit once while a node is stopped.
 	m.toggleNode()
 	for i := range 15 {
 		m.write("tenant-a", m.put("tenant-a", fmt.Sprintf("large/%02d", i), largeValue))
@@ -97,7 +97,7 @@ func TestMixed(t *testing.T) {
 	}
 }
 
-// keyspace is what the keys hold.
+// keyspace maps keys to their contents.
 type keyspace map[string]content
 
 type content struct {
@@ -114,7 +114,7 @@ func (c keyspace) below(prefix string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c)), func(key string) bool { return !strings.HasPrefix(key, prefix) })
 }
 
-// mixed is a cluster with the model of it.
+// mixed is a cluster together with its model.
 type mixed struct {
 	t     *testing.T
 	rng   *rand.Rand
@@ -124,12 +124,12 @@ type mixed struct {
 	away  bool // the last node is stopped
 
 	keys     keyspace
-	leases   map[int64]string // with their tenants
-	revision int64            // of the last write
-	seen     map[string]int   // outcomes
+	leases   map[int64]string // the tenant of each lease
+	revision int64            // the revision of the last write
+	seen     map[string]int   // the count of each outcome
 
 	events  pb.Watch_WatchClient
-	watched keyspace // what the events add up to
+	watched keyspace // the state reconstructed from watch events
 }
 
 func (m *mixed) must(_ any, err error) {
@@ -224,7 +224,7 @@ func (m *mixed) put(tenant, name string, size int) *pb.RequestOp {
 	return putOp(&pb.PutRequest{Key: []byte(tenant + "/" + name), Value: value, Lease: m.lease(tenant)})
 }
 
-// touches are small requests that write the first n large values again.
+// touches returns small requests that rewrite the first n large values.
 func (m *mixed) touches(tenant string, n int) (ops []*pb.RequestOp) {
 	keys := m.keys.below(tenant + "/large/")
 	for _, key := range keys[:min(n, len(keys))] {
@@ -259,8 +259,8 @@ func (m *mixed) predict(ops []*pb.RequestOp) (after keyspace, size int64, stores
 	return after, size, stores
 }
 
-// write sends ops in nested transactions, and checks the outcome. If the cluster's quota is reached it takes the
-// documented way out, which must make room.
+// write sends ops in nested transactions, and checks the outcome. If the cluster's quota is reached, it follows the
+// documented recovery procedure, which must free space.
 func (m *mixed) write(tenant string, ops ...*pb.RequestOp) {
 	m.t.Helper()
 	req := &pb.TxnRequest{}
@@ -279,7 +279,7 @@ func (m *mixed) write(tenant string, ops ...*pb.RequestOp) {
 	if errors.Is(err, rpctypes.ErrGRPCNoSpace) && !overQuota {
 		m.seen["cluster's quota"]++
 		m.compact()
-		// The answer says that the node which was asked has freed the space. The Primary may take a moment longer.
+		// The response shows only that the responding node has freed the space. The Primary may take slightly longer.
 		for end := time.Now().Add(30 * time.Second); errors.Is(err, rpctypes.ErrGRPCNoSpace) && time.Now().Before(end); {
 			time.Sleep(10 * time.Millisecond)
 			resp, err = kv.Txn(m.t.Context(), req, anySize)
@@ -309,7 +309,7 @@ func (m *mixed) revoke(id int64) {
 	}
 }
 
-// compact compacts at the present revision, through a node that is not the Primary as often as not.
+// compact compacts at the current revision, through a replica at least half of the time.
 func (m *mixed) compact() {
 	kv := pb.NewKVClient(m.anyConn("admin"))
 	now, err := kv.Range(m.t.Context(), &pb.RangeRequest{Key: []byte("none")})
@@ -320,7 +320,7 @@ func (m *mixed) compact() {
 	}
 }
 
-// read has the tenant read its keys in a read-only transaction, and be refused the other's.
+// read checks that the tenant can read its own keys in a read-only transaction, but not the other tenant's.
 func (m *mixed) read(tenant string) {
 	for _, owner := range tenants {
 		r := &pb.RangeRequest{Key: []byte(owner + "/"), RangeEnd: []byte(owner + "0"), KeysOnly: true}
@@ -340,7 +340,7 @@ func (m *mixed) read(tenant string) {
 }
 
 func (m *mixed) watch() {
-	ctx, cancel := context.WithTimeout(m.t.Context(), 5*time.Minute) // only a missing event meets it
+	ctx, cancel := context.WithTimeout(m.t.Context(), 5*time.Minute) // expires only if an event is missing
 	m.t.Cleanup(cancel)
 	w, err := pb.NewWatchClient(m.anyConn("admin")).Watch(ctx, anySize)
 	m.must(nil, err)
@@ -350,7 +350,7 @@ func (m *mixed) watch() {
 	m.events, m.watched = w, maps.Clone(m.keys)
 }
 
-// written takes in a write, and checks that the watch gets it whole, with the previous values.
+// written applies a write to the model, and checks that the watch receives all of it, with previous values.
 func (m *mixed) written(after keyspace, revision int64) {
 	m.t.Helper()
 	m.keys, m.revision = after, revision
@@ -388,7 +388,7 @@ func (m *mixed) checkNodes() {
 	}
 }
 
-// restore goes on with a new cluster that begins with the old one's last write.
+// restore switches to a new cluster, restored at the old one's last write.
 func (m *mixed) restore() {
 	for _, conn := range m.conns {
 		conn.Close()

@@ -30,10 +30,10 @@ import (
 type member struct {
 	*server.Background
 	sockets server.Sockets
-	asked   atomic.Bool // to stop
+	asked   atomic.Bool // the node was asked to stop
 }
 
-// end asks the node to stop, any number of times.
+// end asks the node to stop. It may be called more than once.
 func (m *member) end() {
 	m.asked.Store(true)
 	m.Stop()
@@ -88,14 +88,14 @@ func (c *Cluster) adjustNode(o *node.Options) {
 	o.ValueCache, o.AnswerBudget = cmp.Or(c.o.ValueCache, available.ValueCache()), cmp.Or(c.o.AnswerBudget, available.AnswerBudget())
 	o.Quota, o.LikeEtcd, o.ProgressInterval = c.o.Quota, c.o.LikeEtcd, c.o.ProgressNotifyInterval
 	o.CompactionInterval, o.CompactionWindow = c.o.CompactionInterval, c.o.CompactionWindow
-	o.Members = nil    // the elector has no port at which to ask it
-	o.StopTimeout = -1 // the data directories stay, in the same directory as the bucket
+	o.Members = nil    // the elector has no port to query
+	o.StopTimeout = -1 // the data directories persist alongside the bucket
 }
 
 func (c *Cluster) runElector(ctx context.Context) error {
 	o := c.serverOptions("elector")
 	o.Adjust.Elector = func(e *elector.Options) {
-		// The nodes' data directories are locked by this process, so no other elector of this cluster lives.
+		// This process has locked the nodes' data directories, so no other elector can be running for this cluster.
 		e.LeaderID, e.SoleLeaderID, e.ElectorCredentials, e.Logger = "elector", true, nil, o.Logger
 	}
 	return server.RunElector(ctx, o)
@@ -119,8 +119,8 @@ func (c *Cluster) listenHealth(i int) (net.Listener, error) {
 	return net.Listen("tcp", "127.0.0.1:0")
 }
 
-// listen opens node i's two ports: the configured ones, those of the last start,
-// or any. They are remembered, for a node can't come back under another address.
+// listen opens node i's client and peer ports. It uses the configured ports, or else the previous start's, or else any
+// free ones. The ports are saved, because a node can't rejoin at a different address.
 func (c *Cluster) listen(i int) (client, peer net.Listener, err error) {
 	file := filepath.Join(c.o.Dir, nodeID(i)+".addresses.json")
 	ports := [2]int{}
@@ -182,7 +182,7 @@ func (c *Cluster) reserve(l net.Listener) error {
 			return errors.Join(err, out.Close())
 		}
 		if in.RemoteAddr().String() != out.LocalAddr().String() {
-			in.Close() // a client that came before the node has started
+			in.Close() // a client that connected before the node started
 			continue
 		}
 		c.reserved = append(c.reserved, addr)

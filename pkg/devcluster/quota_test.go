@@ -14,8 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 )
 
-// TestQuota: clients of every node find the same quota, the same alarm and the same refusals, also after a change of
-// Primary, and make room through any of them.
+// TestQuota checks that every node reports the same quota, alarm and errors, even after a change of Primary, and that
+// space can be freed through any node.
 func TestQuota(t *testing.T) {
 	const limit, value = 2 << 20, 100 << 10
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, Profile: etcdapi.ProfileEtcd, Quota: limit})
@@ -70,7 +70,7 @@ func TestQuota(t *testing.T) {
 			}
 		}
 		stepDown(t, c, "")
-		// The alarm is the Primary's: the new one raises it at the first put that doesn't fit.
+		// The alarm is local to the Primary. The new Primary raises it at the first put that doesn't fit.
 		if err := put(replica(), value*3/2); !errors.Is(rpctypes.Error(err), rpctypes.ErrNoSpace) {
 			t.Errorf("a put after the change of Primary: %v", err)
 		}

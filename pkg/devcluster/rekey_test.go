@@ -20,7 +20,7 @@ import (
 // awaitOnly waits until every data file with records is encrypted with key.
 func awaitOnly(t *testing.T, st objectstore.Store, key *datafile.Key) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) { // the bucket can only be asked
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) { // the bucket must be polled
 		err := objectstore.ListAll(t.Context(), st, "", "", func(o objectstore.Info) error {
 			if !strings.HasSuffix(o.Key, ".netsy") {
 				return nil
@@ -40,7 +40,7 @@ func awaitOnly(t *testing.T, st objectstore.Store, key *datafile.Key) {
 	}
 }
 
-// startWithKeys is start for a cluster whose directory can't be verified without the test's keys.
+// startWithKeys is like start, for a cluster whose directory can't be verified without the test's keys.
 func startWithKeys(t *testing.T, o devcluster.Options) *devcluster.Cluster {
 	t.Helper()
 	o.Logger = logger()

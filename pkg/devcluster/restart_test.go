@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// begin starts a cluster on dir that the test ends itself.
+// begin starts a cluster in dir. The test must close it.
 func begin(t *testing.T, dir string) (*devcluster.Cluster, *grpc.ClientConn) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -51,7 +51,7 @@ func put(t *testing.T, conn *grpc.ClientConn, key, value string, lease int64) in
 	return r.Header.Revision
 }
 
-// watchFrom returns what the watch sends, one event at a time.
+// watchFrom opens a watch and returns a function that yields its next event.
 func watchFrom(t *testing.T, conn *grpc.ClientConn, key string, rev int64) func() *mvccpb.Event {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -108,8 +108,7 @@ func TestLeaseSurvivesRestart(t *testing.T) {
 	}
 }
 
-// Restarts change nothing that a client can see but the revision, by one each: the
-// epoch start.
+// The only visible effect of a restart is one extra revision, for the epoch start.
 func TestHistorySurvivesRestarts(t *testing.T) {
 	dir := t.TempDir()
 	revs := map[string]int64{}
@@ -137,7 +136,7 @@ func TestHistorySurvivesRestarts(t *testing.T) {
 	}
 }
 
-// A compaction holds after a restart, at every door.
+// After a restart, every API still observes a compaction.
 func TestCompactionSurvivesRestart(t *testing.T) {
 	dir := t.TempDir()
 	c, conn := begin(t, dir)
@@ -170,7 +169,7 @@ func TestCompactionSurvivesRestart(t *testing.T) {
 	}
 }
 
-// A damaged local file is set aside, and everything comes back from the bucket.
+// A damaged local database is set aside, and all data is restored from the bucket.
 func TestDamagedFileIsSetAside(t *testing.T) {
 	for name, damage := range map[string]func(path string) error{
 		"garbage": func(path string) error {
@@ -209,9 +208,8 @@ func TestDamagedFileIsSetAside(t *testing.T) {
 	}
 }
 
-// TestUnreadableValue: a node that finds its file damaged while it serves says so and ends; it doesn't
-// go on with what it can't read. The next start sets the file aside, whether it would find the
-// damage or not.
+// TestUnreadableValue checks that a node that finds its database damaged while serving reports the error and stops. The
+// next start sets the file aside, even if it wouldn't detect the damage itself.
 func TestUnreadableValue(t *testing.T) {
 	dir := t.TempDir()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

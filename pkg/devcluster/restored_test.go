@@ -20,7 +20,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// everything is all keys as of rev; 0 is now.
+// everything returns all keys at rev, or at the current revision if rev is 0.
 func everything(t *testing.T, conn *grpc.ClientConn, rev int64) []*mvccpb.KeyValue {
 	t.Helper()
 	r, err := pb.NewKVClient(conn).Range(t.Context(), &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Revision: rev})
@@ -30,8 +30,8 @@ func everything(t *testing.T, conn *grpc.ClientConn, rev int64) []*mvccpb.KeyVal
 	return r.Kvs
 }
 
-// Clusters that begin with an older cluster's history, at several of its revisions, serve
-// exactly what that one did then; and go on from there.
+// Clusters restored at several revisions of an older cluster serve exactly its data at that revision, and accept new
+// writes.
 func TestRestored(t *testing.T) {
 	dir := t.TempDir()
 	was := map[record.Revision][]*mvccpb.KeyValue{}
@@ -70,7 +70,7 @@ func objects(t *testing.T, dir string) *file.Store {
 	return st
 }
 
-// merge makes a snapshot of all that is there, reduced as if compacted at a revision.
+// merge writes a snapshot of the whole history, reduced as if compacted at the given revision.
 func merge(t *testing.T, dir string, compaction record.Revision) {
 	t.Helper()
 	st := objects(t, dir)
@@ -115,7 +115,7 @@ func servesRestored(t *testing.T, from string, rev record.Revision, want []*mvcc
 			}
 		}
 	}
-	if next := put(t, conn, "more", "1", 0); next != int64(rev)+2 { // the term's start is one
+	if next := put(t, conn, "more", "1", 0); next != int64(rev)+2 { // the epoch start uses one revision
 		t.Errorf("restored to %d: the first write has revision %d", rev, next)
 	}
 	cluster, err := registry.New(c.Store(), "dev-cluster").Cluster(ctx)

@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// hasty makes snapshots of nearly nothing and frees what they supersede at once.
+// hasty returns a compactor that writes a snapshot every few records and immediately frees the superseded chunks.
 func hasty() *devcluster.Compactor {
 	return &devcluster.Compactor{
 		Options:  compactor.Options{Thresholds: compactor.Thresholds{Records: 10}, Retention: time.Millisecond, Keep: 2},
@@ -25,7 +25,7 @@ func hasty() *devcluster.Compactor {
 	}
 }
 
-// contents is every key with all that clients see of it.
+// contents returns every key with all of its client-visible fields.
 func contents(t *testing.T, kv clientpb.KVClient) map[string]string {
 	t.Helper()
 	got, err := kv.Range(t.Context(), &clientpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
@@ -100,13 +100,13 @@ func awaitFreed(t *testing.T, c *devcluster.Cluster) {
 		select {
 		case <-ctx.Done():
 			t.Fatal("the first chunk was never freed")
-		case <-time.After(50 * time.Millisecond): // the bucket can only be asked
+		case <-time.After(50 * time.Millisecond): // the bucket must be polled
 		}
 	}
 }
 
-// TestNodesLoadSnapshots: with the log's beginning gone, a new node joins, one that was
-// off for long comes back, and a cluster that lost every disk starts again.
+// TestNodesLoadSnapshots checks that, after the start of the log has been freed, a new node can join, a long-stopped
+// node can rejoin, and a cluster that lost every disk can restart.
 func TestNodesLoadSnapshots(t *testing.T) {
 	dir := t.TempDir()
 	c := start(t, devcluster.Options{Dir: dir, Nodes: 3, MaxNodes: 4, Compactor: hasty()})
@@ -115,7 +115,7 @@ func TestNodesLoadSnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	churn(t, dialNode(t, c, 0), 200)
-	if err := c.StopNode(1); err != nil { // one is left: everything is in the log
+	if err := c.StopNode(1); err != nil { // with one node left, every write is in the object log
 		t.Fatal(err)
 	}
 	churn(t, dialNode(t, c, 0), 20)

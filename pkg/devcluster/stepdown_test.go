@@ -15,8 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// stepDown has the Primary step down as soon as somebody can take over, and waits until another
-// node is active.
+// stepDown makes the Primary step down as soon as a successor is eligible, and waits until another node is active.
 func stepDown(t *testing.T, c *devcluster.Cluster, to string) (from, then *node.Node) {
 	t.Helper()
 	i, doc := primaryOf(t, c)
@@ -25,7 +24,7 @@ func stepDown(t *testing.T, c *devcluster.Cluster, to string) (from, then *node.
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	resp, err := from.PeerServer().StepDown(ctx, &pb.StepDownRequest{Successor: to, Epoch: epoch})
-	for nobodyYet(err) && ctx.Err() == nil {
+	for noSuccessorYet(err) && ctx.Err() == nil {
 		time.Sleep(time.Millisecond)
 		resp, err = from.PeerServer().StepDown(ctx, &pb.StepDownRequest{Successor: to, Epoch: epoch})
 	}
@@ -51,16 +50,14 @@ func stepDown(t *testing.T, c *devcluster.Cluster, to string) (from, then *node.
 	}
 }
 
-// nobodyYet: no node that may take over follows as yet, or its acks are late.
-func nobodyYet(err error) bool {
+// noSuccessorYet reports whether a step-down was refused because no eligible node is following and acking promptly.
+func noSuccessorYet(err error) bool {
 	r, ok := peer.Refusal(err)
 	return ok && (r.Reason == pb.StepDownRefusal_REASON_UNFIT || r.Reason == pb.StepDownRefusal_REASON_ALONE)
 }
 
-// The Primary is passed around under load: to each node by name, and to any. Nothing that
-// was acknowledged is lost, every write succeeds, if not at the first try (one may be under
-// way to the old Primary as the node it came through turns to the new one), and nobody
-// ceases to be a voter.
+// Leadership is transferred under load, to each node by name and then to any node. No acknowledged write is lost, and
+// every node remains a voter. Every write succeeds, although one that is in flight to the old Primary may need a retry.
 func TestStepDown(t *testing.T) {
 	if testing.Short() {
 		t.Skip("test/e2e/process has the same with processes")
@@ -128,8 +125,8 @@ func TestStepDownRefused(t *testing.T) {
 	put(t, dial(t, c), "k", "v", 0)
 }
 
-// away is a cluster whose Primary has a write that object storage doesn't take.
-func away(t *testing.T) (c *devcluster.Cluster, all *fault.Store, i int, epoch int64) {
+// startWithOutage starts a cluster whose Primary has a write that it can't upload.
+func startWithOutage(t *testing.T) (c *devcluster.Cluster, all *fault.Store, i int, epoch int64) {
 	t.Helper()
 	c = start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, Wrap: func(s objectstore.Store) objectstore.Store {
 		all = fault.New(s)
@@ -142,7 +139,7 @@ func away(t *testing.T) (c *devcluster.Cluster, all *fault.Store, i int, epoch i
 	return c, all, i, int64(doc.Epoch)
 }
 
-// askToStepDown does so, and returns once the node hands over.
+// askToStepDown requests a step-down, and returns once the handover has begun.
 func askToStepDown(t *testing.T, n *node.Node, epoch int64) <-chan error {
 	t.Helper()
 	answer := make(chan error, 1)
@@ -166,9 +163,9 @@ func askToStepDown(t *testing.T, n *node.Node, epoch int64) <-chan error {
 	}
 }
 
-// A hand-over that fails leaves the Primary ready all along, active, and without a transfer hint.
+// After a failed handover, the Primary is active and has no transfer hint. It stays ready throughout.
 func TestStepDownThatFails(t *testing.T) {
-	c, all, i, epoch := away(t)
+	c, all, i, epoch := startWithOutage(t)
 	n := c.Node(i)
 	if r, ok := peer.Refusal(<-askToStepDown(t, n, epoch)); !ok || r.Reason != pb.StepDownRefusal_REASON_STORAGE_AWAY {
 		t.Fatal(r)
@@ -177,14 +174,14 @@ func TestStepDownThatFails(t *testing.T) {
 	if err != nil || s.PrimaryState != pb.PrimaryState_PRIMARY_STATE_ACTIVE || s.Resigned != nil || n.Readiness() != (node.Readiness{Code: node.CodeOK}) {
 		t.Errorf("%v, %v, %s", s, err, n.Readiness().Line())
 	}
-	write(t, c, i, "k2") // by acks, with object storage away still
+	write(t, c, i, "k2") // commits through acks, while object storage is still unavailable
 	all.Heal()
 	stepDown(t, c, "")
 }
 
-// A node that is told to stop while it hands over stops, and doesn't say that it goes on.
+// A node that is stopped during a handover shuts down, and doesn't report that it is continuing.
 func TestStopDuringStepDown(t *testing.T) {
-	c, all, i, epoch := away(t)
+	c, all, i, epoch := startWithOutage(t)
 	answer := askToStepDown(t, c.Node(i), epoch)
 	stopped := make(chan error, 1)
 	go func() { stopped <- c.StopNode(i) }()

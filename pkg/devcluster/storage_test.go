@@ -14,13 +14,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// roads are the nodes' ways to the object store.
-type roads struct {
+// nodeStores holds a separate fault-injecting store for each node.
+type nodeStores struct {
 	mu sync.Mutex
 	to map[int]*fault.Store
 }
 
-func (r *roads) wrap(i int, s objectstore.Store) objectstore.Store {
+func (r *nodeStores) wrap(i int, s objectstore.Store) objectstore.Store {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.to == nil {
@@ -30,7 +30,7 @@ func (r *roads) wrap(i int, s objectstore.Store) objectstore.Store {
 	return r.to[i]
 }
 
-func (r *roads) node(i int) *fault.Store {
+func (r *nodeStores) node(i int) *fault.Store {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.to[i]
@@ -69,12 +69,12 @@ func write(t *testing.T, c *devcluster.Cluster, i int, key string) {
 	}
 }
 
-// A node that can't reach object storage, and wins every election by its longer history
-// or later start, costs one failed start at most; and it goes on following and serving.
+// A node that can't reach object storage, but would win every election by its longer history or later start, causes at
+// most one failed term. It keeps replicating and serving.
 func TestNodeCutOffFromStorage(t *testing.T) {
 	for name, kind := range map[string]error{"unreachable": objectstore.ErrUnavailable, "forbidden": objectstore.ErrPermanent} {
 		t.Run(name, func(t *testing.T) {
-			var r roads
+			var r nodeStores
 			c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, WrapNode: r.wrap})
 			before := awaitMode(t, c, registry.ModeQuorum, 3)
 			first, _ := primaryOf(t, c)
@@ -102,14 +102,13 @@ func TestNodeCutOffFromStorage(t *testing.T) {
 	}
 }
 
-// The active Primary is cut off from object storage while it needs it: another takes over.
+// If the active Primary needs object storage but can't reach it, another node takes over.
 func TestPrimaryCutOffFromStorage(t *testing.T) {
-	var r roads
+	var r nodeStores
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, WrapNode: r.wrap})
 	awaitMode(t, c, registry.ModeQuorum, 3)
 	first, before := primaryOf(t, c)
-	// Another one leaves, and a second, which leaves the Primary without acks; when
-	// the first is back, the Primary can't bring it in.
+	// Stop both replicas, which leaves the Primary without acks. When one returns, the Primary can't make it a voter.
 	a, b := (first+1)%3, (first+2)%3
 	for _, i := range []int{a, b} {
 		if err := c.StopNode(i); err != nil {
@@ -131,8 +130,7 @@ func TestPrimaryCutOffFromStorage(t *testing.T) {
 	write(t, c, first, "through the one that was Primary")
 }
 
-// Object storage is away for everybody, long enough that the Primary gives up, and back:
-// writes go on by themselves.
+// Object storage is unavailable to all nodes until the Primary gives up. Once it recovers, writes resume automatically.
 func TestStorageUnavailableForAll(t *testing.T) {
 	var all *fault.Store
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, Wrap: func(s objectstore.Store) objectstore.Store {

@@ -21,8 +21,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// BenchmarkTenants is how long writes of one tenant take, one after the other, while another one writes as fast as 64 clients can:
-// alone, beside an unbounded neighbour, and beside one that may make 200 writes a second. Three nodes in one process.
+// BenchmarkTenants measures the latency of one tenant's sequential writes, on three nodes in one process. The tenant
+// runs alone, alongside a neighbour with 64 unthrottled clients, and alongside the same neighbour limited to 200 writes
+// per second.
 func BenchmarkTenants(b *testing.B) {
 	for _, c := range []struct {
 		name   string
@@ -81,7 +82,7 @@ func percentile(took []time.Duration, p int) float64 {
 	return float64(sorted[len(sorted)*p/100].Microseconds()) / 1000
 }
 
-// makeTenants makes a user and a role for each, and has them in force.
+// makeTenants creates a user and a role for each tenant, and enables authentication.
 func makeTenants(t testing.TB, a pb.AuthClient) {
 	t.Helper()
 	do := func(_ any, err error) {
@@ -103,7 +104,7 @@ func makeTenants(t testing.TB, a pb.AuthClient) {
 	do(a.AuthEnable(ctx, &pb.AuthEnableRequest{}))
 }
 
-// setQuota asks the Primary, as netsyctl cluster quota does.
+// setQuota sets a quota on the Primary, as netsyctl cluster quota does.
 func setQuota(t testing.TB, c *devcluster.Cluster, dir string, q *peerpb.RoleQuota) {
 	t.Helper()
 	certs := filepath.Join(dir, "certs")

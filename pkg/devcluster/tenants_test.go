@@ -27,25 +27,25 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// tenants have a user and a role each, for what is below the name.
+// Each tenant has a user and a role, with access to the keys prefixed by its name.
 var tenants = []string{"tenant-a", "tenant-b"}
 
-// TestTenants: two tenants of one cluster of three can do all that they need with their own keys, and nothing with the other's: by any
-// RPC, through any node, after a restart of all of them, and in a cluster that begins with a restored history.
+// TestTenants checks that two tenants of a three-node cluster have full access to their own keys and none to each
+// other's. It covers every RPC on every node, also after a full restart and after a restore.
 func TestTenants(t *testing.T) {
 	dir := t.TempDir()
 	options := devcluster.Options{Dir: dir, Nodes: 3, Logger: logger()}
 	c := startOwn(t, options)
 	admin := dialAs(t, c, dir, 0, "admin", identity.RoleAdmin)
 	makeTenants(t, pb.NewAuthClient(admin))
-	apart(t, c, dir)
+	checkIsolation(t, c, dir)
 	admin.Close()
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
 
 	c = startOwn(t, options)
-	apart(t, c, dir)
+	checkIsolation(t, c, dir)
 	last := put(t, dialAs(t, c, dir, 0, "x", identity.RoleClient), "last", "", 0)
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
@@ -68,7 +68,7 @@ func TestTenants(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	apart(t, c, restored)
+	checkIsolation(t, c, restored)
 }
 
 func startOwn(t testing.TB, o devcluster.Options) *devcluster.Cluster {
@@ -116,8 +116,8 @@ func dialAs(t testing.TB, c *devcluster.Cluster, dir string, node int, name stri
 	return conn
 }
 
-// apart has each tenant use each node.
-func apart(t *testing.T, c *devcluster.Cluster, dir string) {
+// checkIsolation checks each tenant's access through each node.
+func checkIsolation(t *testing.T, c *devcluster.Cluster, dir string) {
 	t.Helper()
 	for node := range c.Endpoints() {
 		for i, name := range tenants {
@@ -149,7 +149,7 @@ func apart(t *testing.T, c *devcluster.Cluster, dir string) {
 	}
 }
 
-// use does all that there is to do with keys, and returns how each thing went. The lease is the caller's own.
+// use performs every kind of key operation, and returns the result of each. lease must belong to the caller.
 func use(ctx context.Context, conn *grpc.ClientConn, from, to string, lease int64) map[string]error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -195,7 +195,7 @@ func use(ctx context.Context, conn *grpc.ClientConn, from, to string, lease int6
 	return out
 }
 
-// firstAnswer opens a stream and returns how the first request is answered.
+// firstAnswer opens a stream and returns the result of its first request.
 func firstAnswer(ctx context.Context, conn *grpc.ClientConn, method string, req, resp any) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -12,10 +12,10 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// TestManyKeysAtOnce: what is written at one revision is there at one revision on every node, also after a
-// change of Primary and a restart, and watches see all of it, with the values that memory has no room for.
+// TestManyKeysAtOnce checks that keys written in one revision share that revision on every node, even after a change of
+// Primary and a restart. Watches must see all of them, including values that don't fit in the cache.
 func TestManyKeysAtOnce(t *testing.T) {
-	const txns, puts = 15, 100 // more than the thousand deletes of which events have the value in any case
+	const txns, puts = 15, 100 // exceeds the 1,000 deletes up to which events always carry their value
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, Profile: etcdapi.ProfileEtcd, ValueCache: 16 << 10})
 	awaitMode(t, c, registry.ModeQuorum, 3)
 	watches := make([]pb.Watch_WatchClient, 3)
@@ -88,7 +88,7 @@ func TestManyKeysAtOnce(t *testing.T) {
 	}
 }
 
-// watch opens a watch at a node, and returns once it is there.
+// watch opens a watch on node i, and waits until it has been created.
 func watch(t *testing.T, c *devcluster.Cluster, i int, req *pb.WatchCreateRequest) pb.Watch_WatchClient {
 	t.Helper()
 	w, err := pb.NewWatchClient(connect(t, c, i)).Watch(t.Context())

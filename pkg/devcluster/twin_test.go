@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/devcluster"
 )
 
-// twin registers a second process under node-2's id and returns its start id.
-func twin(t *testing.T, c *devcluster.Cluster, change func(*registry.Node)) string {
+// registerDuplicate registers a second process under node-2's id and returns its start id.
+func registerDuplicate(t *testing.T, c *devcluster.Cluster, change func(*registry.Node)) string {
 	t.Helper()
 	other := registry.New(c.Store(), "dev-cluster")
 	n, err := other.Node(t.Context(), "node-2")
@@ -37,8 +37,8 @@ func three(t *testing.T) *devcluster.Cluster {
 	return c
 }
 
-// TestTwinThatIsGone: a second process has registered under a node's id and ended. The node, which
-// electors go on hearing, registers again, and was a voter all the time.
+// TestTwinThatIsGone covers a second process that registered under a node's id and then exited. The original node,
+// whose heartbeats never stopped, registers again and remains a voter throughout.
 func TestTwinThatIsGone(t *testing.T) {
 	c := three(t)
 	defer func() {
@@ -51,7 +51,7 @@ func TestTwinThatIsGone(t *testing.T) {
 		now, err := reg.Cluster(t.Context())
 		return err == nil && slices.Contains(now.Durability.Voters, self)
 	})
-	id := twin(t, c, func(n *registry.Node) { n.Incarnation, n.StartCount = "twin", 1 })
+	id := registerDuplicate(t, c, func(n *registry.Node) { n.Incarnation, n.StartCount = "twin", 1 })
 	await(t, "node-2 is registered again", func() bool {
 		now, err := reg.Cluster(t.Context())
 		if err != nil || !slices.Contains(now.Durability.Voters, self) {
@@ -62,11 +62,11 @@ func TestTwinThatIsGone(t *testing.T) {
 	})
 }
 
-// TestTwinFromACopy: a copy of a node's data directory was started elsewhere, and may have spoken in
-// its name. The node ends and says why.
+// TestTwinFromACopy covers a process that was started from a copy of a node's data directory, and may have acted under
+// its identity. The original node stops and reports why.
 func TestTwinFromACopy(t *testing.T) {
 	c := three(t)
-	twin(t, c, func(n *registry.Node) { n.StartCount++ })
+	registerDuplicate(t, c, func(n *registry.Node) { n.StartCount++ })
 	select {
 	case <-c.Done():
 	case <-time.After(time.Minute):

@@ -37,7 +37,7 @@ import (
 type platform struct {
 	*testing.T
 	bucket     objectstore.Store
-	handshakes atomic.Bool // succeed, as on a network that connects the members
+	handshakes atomic.Bool // if set, handshakes succeed, as if the members could reach each other
 }
 
 func onPlatform(t *testing.T, test func(*testing.T, *platform)) {
@@ -120,7 +120,7 @@ func expectTimeout(t *testing.T, err error, parts ...string) {
 
 func TestStartNamesTheBucket(t *testing.T) {
 	onPlatform(t, func(t *testing.T, p *platform) {
-		c := Config{Name: "a", Registerer: prometheus.NewRegistry()} // a failed start must release it
+		c := Config{Name: "a", Registerer: prometheus.NewRegistry()} // a failed start must release the Registerer
 		_, err := p.start(c, fault.New(p.bucket, fault.Fail(objectstore.ErrUnavailable)))
 		expectTimeout(t, err, p.bucket.String(), "doesn't answer", "injected")
 

@@ -21,25 +21,25 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-// Config describes a member. Bucket and DataDir are required. The NETSY_ variables of the environment are not read.
+// Config describes a member. Bucket and DataDir are required. NETSY_ environment variables are ignored.
 type Config struct {
-	// Bucket is the cluster's home: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX or a directory.
-	// The provider's SDK finds the credentials.
+	// Bucket is where the cluster stores its data: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX or
+	// a directory. The provider's SDK finds the credentials.
 	Bucket string
 
 	// DataDir is the directory for the member's copy of the data. It is created if it is missing.
 	DataDir string
 
-	// Name tells the member from the others in its cluster. The default is the name stored in DataDir, and for a new
-	// directory the machine's host name.
+	// Name identifies the member within its cluster. It defaults to the name stored in DataDir or, for a new directory,
+	// to the machine's host name.
 	Name string
 
 	// PeerAddress is the [host]:port at which the member listens for other members and for netsyctl, with mutual TLS.
 	// Port 0 means any free port. The default is ":2381", or "127.0.0.1:0" if the bucket is a directory.
 	PeerAddress string
 
-	// Flags are further settings of netsy-node, by the names of its flags without the leading dashes, such as
-	// "encryption-key" or "config". The member opens no other port than PeerAddress unless a flag names one.
+	// Flags holds additional netsy-node settings, keyed by flag name without the leading dashes, such as
+	// "encryption-key" or "config". The member listens only on PeerAddress unless a flag configures another port.
 	Flags map[string]string
 
 	// Log receives the member's log in netsy-node's format. Without Log and Logger, nothing is logged.
@@ -48,12 +48,13 @@ type Config struct {
 	// Logger receives the log instead of Log. Its handler decides the level and the format.
 	Logger *slog.Logger
 
-	// Durability decides when a write is acknowledged. The Primary's value applies, so give all members the same.
-	// The default is DurabilityQuorum, or what a cluster file in Flags says.
+	// Durability determines when a write is acknowledged. The Primary's value applies, so set the same value on all
+	// members. It defaults to the cluster file's setting if Flags names one, and otherwise to DurabilityQuorum.
 	Durability Durability
 
-	// HistoryRetention is how long overwritten and deleted values stay available to watches and to reads at an earlier
-	// revision. It is at least a second. By default they stay until a client calls Compact, so the data grows with each write.
+	// HistoryRetention is how long overwritten and deleted values remain available to watches and historical reads. If
+	// set, it must be at least one second. By default, values are kept until a client calls Compact, so the data grows
+	// with every write.
 	HistoryRetention time.Duration
 
 	// Registerer receives the metrics whose names begin with netsy_, until Close. It may be nil.
@@ -64,22 +65,23 @@ type Config struct {
 type Durability string
 
 const (
-	// DurabilityQuorum acknowledges a write once most members have it on their disks, and uploads it seconds later. A lone
-	// member uploads it first. If most members lose their disks at once, the cluster waits for an operator.
+	// DurabilityQuorum acknowledges a write once a majority of members have it on disk, and uploads it seconds later. A
+	// single member uploads before acknowledging. If a majority lose their disks at once, the cluster waits for an
+	// operator.
 	DurabilityQuorum Durability = "quorum"
 
 	// DurabilityBucket acknowledges a write once it is in the bucket. All members may lose their disks at once.
 	DurabilityBucket Durability = "bucket"
 )
 
-// anyLocalPort clashes with no other address.
+// anyLocalPort never conflicts with another address.
 const anyLocalPort = "127.0.0.1:0"
 
 func (c Config) serverOptions() (o server.Options, err error) {
 	if err := c.check(); err != nil {
 		return o, err
 	}
-	if storage, _ := config.ParseBucket(c.Bucket); storage.Provider == config.ProviderFile { // resolve reports a wrong URL
+	if storage, _ := config.ParseBucket(c.Bucket); storage.Provider == config.ProviderFile { // resolve reports an invalid URL
 		c.PeerAddress = cmp.Or(c.PeerAddress, anyLocalPort)
 	}
 	if strings.HasSuffix(c.PeerAddress, ":0") { // the member must know its port before it registers
@@ -109,7 +111,7 @@ func (c Config) serverOptions() (o server.Options, err error) {
 	return o, nil
 }
 
-// override applies the fields that stand for settings of the cluster file.
+// override applies the fields that correspond to cluster file settings.
 func (c Config) override(cluster *config.Cluster) {
 	switch c.Durability {
 	case DurabilityQuorum:
@@ -142,7 +144,7 @@ func (c Config) check() error {
 	case c.HistoryRetention != 0 && c.HistoryRetention < time.Second:
 		return fmt.Errorf("Config.HistoryRetention: must be 0 or at least 1s (got %v)", c.HistoryRetention)
 	}
-	wholeProcess := []string{"validate", "check", "sleep-after", "enable-pprof"} // these end or change the host's process
+	wholeProcess := []string{"validate", "check", "sleep-after", "enable-pprof"} // these would exit or alter the host process
 	var known []string
 	for _, flag := range config.Flags(config.NodeProgram) {
 		if name := flag.Names()[0]; !slices.Contains(wholeProcess, name) {
@@ -160,8 +162,8 @@ func (c Config) check() error {
 	return nil
 }
 
-// resolve returns netsy-node's settings, without the ports that Flags doesn't ask for. The peer port, which others
-// reach at advertised, serves electors and netsyctl in their place.
+// resolve returns the netsy-node settings, disabling the ports that Flags doesn't configure. Electors and netsyctl use
+// the peer port instead, at the address advertised.
 func (c Config) resolve(advertised string) (*config.Process, error) {
 	values := c.fields()
 	for _, port := range []string{"client", "election", "health"} {
@@ -184,7 +186,7 @@ func (c Config) resolve(advertised string) (*config.Process, error) {
 	return p, nil
 }
 
-// configTerms replaces netsy-node's names of settings by the fields of Config.
+// configTerms replaces netsy-node's setting names with the corresponding Config fields.
 var configTerms = strings.NewReplacer(
 	"NETSY_BUCKET (--bucket)", "Config.Bucket", "NETSY_BUCKET", "Config.Bucket", "in --bucket", "in Config.Bucket",
 	"NETSY_DATA_DIR (--data-dir)", "Config.DataDir", "NETSY_DATA_DIR", "Config.DataDir",
@@ -192,7 +194,7 @@ var configTerms = strings.NewReplacer(
 	"NETSY_BIND_PEER (--bind-peer)", "Config.PeerAddress", "NETSY_BIND_PEER", "Config.PeerAddress",
 )
 
-// inConfigTerms rewords err, which may be nil, for the caller of this package, and keeps secrets out of its text.
+// inConfigTerms rewrites err to refer to Config's fields, and redacts secrets. err may be nil.
 func inConfigTerms(err error) error {
 	if err == nil {
 		return nil

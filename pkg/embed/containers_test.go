@@ -47,7 +47,7 @@ func TestNameFollowsTheDataDirectory(t *testing.T) {
 	expectKeys(t, client, 2)
 }
 
-// cancelOn is a log that cancels a context at the first line with an event and a text.
+// cancelOn is a log writer that cancels a context at the first line containing the given event and text.
 type cancelOn struct {
 	event, text string
 	cancel      context.CancelCauseFunc

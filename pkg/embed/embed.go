@@ -1,8 +1,9 @@
-// Package embed runs a member of a Netsy cluster inside a Go program. The member is the node that
-// "netsy-node --bucket" runs, with its elector and compactor. Members and nodes that share a bucket form one cluster.
+// Package embed runs a member of a Netsy cluster inside a Go program. A member is equivalent to "netsy-node --bucket",
+// including its elector and compactor. Members and nodes that share a bucket form one cluster.
 //
-// The program talks to its member with etcd's clientv3, through memory. The package handles no signal, changes no
-// setting of the process and never exits, so a program may run several members. It needs cgo, for SQLite.
+// The program accesses its member with etcd's clientv3, over an in-memory connection. The package doesn't handle
+// signals, change process-wide settings or exit the process, so a program may run several members. It requires cgo, for
+// SQLite.
 package embed
 
 import (
@@ -41,19 +42,19 @@ type Member struct {
 }
 
 const (
-	// connectionBuffer is how many bytes may be under way in each direction of a client's connection.
+	// connectionBuffer is the buffer size, in bytes, for each direction of a client connection.
 	connectionBuffer = 256 << 10
-	// endpoint stands for the connections through memory. It is never resolved.
+	// endpoint is the placeholder URL for in-memory connections. It is never resolved.
 	endpoint = "http://embedded.invalid"
-	// waitReports is the time between two log lines about a start that is waiting.
+	// waitReports is the interval between log lines while Start is waiting.
 	waitReports = 10 * time.Second
 )
 
-// Start starts a member, and returns once it answers requests. It joins the bucket's cluster, or begins a cluster in
-// an empty bucket. It waits for a bucket that doesn't answer, and for a cluster that can't elect a Primary yet.
+// Start starts a member, and returns once it can serve requests. The member joins the bucket's cluster, or creates a
+// cluster if the bucket is empty. Start waits while the bucket is unavailable or the cluster can't elect a Primary.
 //
-// ctx limits only the start. Give it a deadline, because some waits need an operator: the error then names the cause,
-// as the log does meanwhile. Call Close to stop the member.
+// ctx applies only to startup. Give it a deadline, because some conditions need an operator. The reason for waiting is
+// logged, and included in the error when ctx expires. Call Close to stop the member.
 func Start(ctx context.Context, c Config) (*Member, error) {
 	o, err := c.serverOptions()
 	if err != nil {
@@ -63,7 +64,7 @@ func Start(ctx context.Context, c Config) (*Member, error) {
 	return m, inConfigTerms(err)
 }
 
-// start is Start. Tests give it a store of their own and a short stopTimeout; 0 is the default.
+// start implements Start. Tests pass their own store and a short stopTimeout; 0 selects the default.
 func start(ctx context.Context, o server.Options, registerer prometheus.Registerer, stopTimeout time.Duration) (_ *Member, err error) {
 	metrics, err := newExporter(registerer)
 	if err != nil {
@@ -76,7 +77,7 @@ func start(ctx context.Context, o server.Options, registerer prometheus.Register
 			m.metrics.close()
 		}
 	}()
-	// A start that is given up returns soon, and doesn't wait for the cluster to take the member's data.
+	// A cancelled start returns promptly, without waiting to hand the member's data to the cluster.
 	givenUp := make(chan struct{})
 	commit := context.AfterFunc(ctx, func() { close(givenUp) })
 	defer commit()
@@ -96,7 +97,7 @@ func start(ctx context.Context, o server.Options, registerer prometheus.Register
 	}
 	m.server.Stop()
 	if err = errors.Join(err, m.server.Wait()); err == nil {
-		err = node.ErrRemoved // only a removed member ends unasked and without an error
+		err = node.ErrRemoved // only a removed member stops on its own without an error
 	}
 	return nil, err
 }
@@ -114,7 +115,7 @@ func (m *Member) awaitPrimary(ctx context.Context, log hclog.Logger) error {
 	}
 }
 
-// serveClients adds the connections through memory to the node's client listeners.
+// serveClients adds the in-memory listener to the node's client listeners.
 func (m *Member) serveClients(o *node.Options) {
 	openSockets := o.Listeners.Open
 	options, web := (&identity.Listener{Plain: true, Logger: o.Logger}).Server()
@@ -127,8 +128,9 @@ func (m *Member) serveClients(o *node.Options) {
 	}
 }
 
-// listEndpoint gives this member a client URL in the member lists that the program gets, because clientv3's Sync replaces
-// its endpoints with the listed URLs. Other clients must not see it: they can't connect to it.
+// listEndpoint adds the placeholder URL to this member's entry in MemberList responses, because clientv3's Sync
+// replaces its endpoints with the listed URLs. It applies only to in-memory clients, since others can't connect to that
+// URL.
 func listEndpoint(ctx context.Context, request any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	response, err := next(ctx, request)
 	list, _ := response.(*pb.MemberListResponse)
@@ -140,8 +142,8 @@ func listEndpoint(ctx context.Context, request any, _ *grpc.UnaryServerInfo, nex
 	return response, err
 }
 
-// ClientConfig returns the argument for clientv3.New that connects a client to this member, through memory.
-// If etcd's authentication is enabled, set its Username and Password.
+// ClientConfig returns a configuration for clientv3.New that connects to this member in memory. If etcd's
+// authentication is enabled, set its Username and Password.
 func (m *Member) ClientConfig() clientv3.Config {
 	dial := func(ctx context.Context, _ string) (net.Conn, error) { return m.clients.DialContext(ctx) }
 	return clientv3.Config{
@@ -150,15 +152,15 @@ func (m *Member) ClientConfig() clientv3.Config {
 	}
 }
 
-// Done returns a channel that is closed when the member has ended. A member ends by itself if it can't go on, and Close
-// then returns the reason. It also ends, without an error, if it is removed from the cluster.
+// Done returns a channel that is closed when the member has stopped. A member stops on its own after a fatal error,
+// which Close then returns. It also stops, without an error, if it is removed from the cluster.
 func (m *Member) Done() <-chan struct{} { return m.server.Done() }
 
 // Close stops the member. If it returns nil, the bucket or the other members have every acknowledged write, and the
 // data directory may be deleted. After any error, keep the directory.
 //
-// While the bucket doesn't answer, Close keeps trying for about 80 seconds, and then returns ErrDiskNeeded.
-// Further calls return the same result.
+// If the bucket is unavailable, Close retries for about 80 seconds and then returns ErrDiskNeeded. Later calls return
+// the same result.
 func (m *Member) Close() error {
 	defer m.metrics.close()
 	m.server.Stop()

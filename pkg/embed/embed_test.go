@@ -34,7 +34,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// patience returns a context that ends when a test must be stuck.
+// patience returns a context whose timeout only a stuck test reaches.
 func patience(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
@@ -98,7 +98,8 @@ func TestCloseLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-// A member whose bucket is away can't upload the writes of its loss window. It says so, and its next start saves them.
+// If the bucket is unavailable, a member can't upload the writes in its loss window. Close reports this, and the next
+// start uploads them.
 func TestCloseWithoutBucket(t *testing.T) {
 	t.Parallel()
 	store, c := fault.New(memstore.New(time.Now)), Config{Bucket: t.TempDir(), DataDir: t.TempDir(), Log: t.Output()}
@@ -115,7 +116,7 @@ func TestCloseWithoutBucket(t *testing.T) {
 	for ctx := patience(t); ; time.Sleep(20 * time.Millisecond) {
 		term, err := m.server.Node.Active(ctx)
 		must(t, errors.Join(err, ctx.Err()))
-		if mode, _, _ := term.Status(); mode != registry.ModeObjectStorage { // cluster.json says so a moment too early
+		if mode, _, _ := term.Status(); mode != registry.ModeObjectStorage { // cluster.json shows the new mode slightly before it takes effect
 			break
 		}
 	}

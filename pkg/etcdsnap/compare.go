@@ -11,11 +11,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ErrDiffers means that a snapshot is not what an import of the file makes.
+// ErrDiffers means that a Netsy snapshot doesn't match an import of the file.
 var ErrDiffers = errors.New("etcdsnap: not an import of this file")
 
-// Same says whether src is what an earlier Convert of the file made: all is equal but the
-// time of the import and the ids of leases, which must stand for the same leases.
+// Same returns nil if src is the result of an earlier Convert of the file, and ErrDiffers if it isn't. The time of the
+// import may differ, and so may lease ids, provided that they map one-to-one.
 func (f *File) Same(ctx context.Context, plan Plan, o Options, src Source) error {
 	if got := src.Header().Purged; got != plan.Purged {
 		return fmt.Errorf("%w: reduced to revision %d, not %d", ErrDiffers, got, plan.Purged)
@@ -28,7 +28,7 @@ func (f *File) Same(ctx context.Context, plan Plan, o Options, src Source) error
 	case io.EOF:
 		return nil
 	case nil:
-		return fmt.Errorf("%w: it goes on behind revision %d", ErrDiffers, plan.Start)
+		return fmt.Errorf("%w: it continues past revision %d", ErrDiffers, plan.Start)
 	default:
 		return err
 	}
@@ -37,7 +37,7 @@ func (f *File) Same(ctx context.Context, plan Plan, o Options, src Source) error
 type comparison struct {
 	src       Source
 	live      bool
-	ids, back map[int64]int64 // lease ids of one to those of the other
+	ids, back map[int64]int64 // maps lease ids between the two imports, in each direction
 }
 
 func (c *comparison) next(want *record.Record) error {
@@ -60,7 +60,8 @@ func (c *comparison) next(want *record.Record) error {
 	return nil
 }
 
-// ignores reports whether r is a lease's record from a running server, whose leases come and go without a revision.
+// ignores reports whether r is a lease record fetched from a running server, where leases can change without a new
+// revision.
 func (c *comparison) ignores(r *record.Record) bool {
 	return c.live && bytes.HasPrefix(r.Key, []byte(record.LeasesKey))
 }

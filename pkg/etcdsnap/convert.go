@@ -7,49 +7,49 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// What imported records say of their origin. Terms begin at epoch 2.
+// The epoch and leader id of imported records. The first Primary's term has epoch 2.
 const (
 	Epoch    record.Epoch = 1
 	LeaderID              = "import"
 )
 
-// Plan says what an import makes of a file.
+// Plan describes the history that importing a file will produce.
 type Plan struct {
-	Revision  record.Revision `json:"etcd_revision"`   // the current one of etcd
-	Compacted record.Revision `json:"etcd_compaction"` // of etcd; 0 is never
-	Purged    record.Revision `json:"purged_revision"` // history is reduced to the state at it
-	Start     record.Revision `json:"start_revision"`  // of the epoch start, in the last revision
-	Gaps      int64           `json:"gaps"`            // above Compacted; Purged is above the last of them
-	Entries   int64           `json:"etcd_entries"`    // in the file
-	Auth      bool            `json:"etcd_auth"`       // etcd's users and roles are in force
+	Revision  record.Revision `json:"etcd_revision"`   // etcd's current revision
+	Compacted record.Revision `json:"etcd_compaction"` // etcd's compaction revision, or 0 if never compacted
+	Purged    record.Revision `json:"purged_revision"` // history is reduced to the state at this revision
+	Start     record.Revision `json:"start_revision"`  // the last revision, which holds the epoch start
+	Gaps      int64           `json:"gaps"`            // number of gaps above Compacted; Purged covers all of them
+	Entries   int64           `json:"etcd_entries"`    // number of entries in the file
+	Auth      bool            `json:"etcd_auth"`       // etcd's authentication is enabled
 }
 
-// Summary says what was converted.
+// Summary reports the result of a conversion.
 type Summary struct {
 	Plan
 	Records          int64 `json:"records"`
-	Keys             int64 `json:"keys"` // that live at the end
+	Keys             int64 `json:"keys"` // live keys at the last revision
 	Leases           int64 `json:"leases"`
-	LeasesLeftOut    int64 `json:"leases_left_out"`    // no key has held them; 0 with Options.KeepLeases
-	KeysWithoutLease int64 `json:"keys_without_lease"` // living ones, whose lease etcd doesn't know any more
+	LeasesLeftOut    int64 `json:"leases_left_out"`    // leases dropped because no key used them; 0 with Options.KeepLeases
+	KeysWithoutLease int64 `json:"keys_without_lease"` // live keys whose lease no longer exists in etcd
 	Users            int64 `json:"users"`
 	Roles            int64 `json:"roles"`
-	Quotas           int64 `json:"quotas"` // of roles, in a file that Netsy has written
+	Quotas           int64 `json:"quotas"` // role quotas, present only in files exported by Netsy
 }
 
-// Options of a conversion. Now is required.
+// Options configures a conversion. Now is required.
 type Options struct {
 	Now      time.Time
-	Progress func(records, of int64) // nil is nobody
+	Progress func(records, of int64) // optional
 
-	// KeepLeases takes over all leases with their ids, so that their holders can go on renewing them, as with etcd_api
-	// "etcd". Otherwise leases that keys hold get new ids, and others are left out.
+	// KeepLeases imports all leases with their original ids, so that clients can keep renewing them, as with etcd_api
+	// "etcd". Otherwise, leases attached to keys get new ids, and the rest are dropped.
 	KeepLeases bool
 }
 
-// Plan looks where the history begins and ends.
+// Plan scans the file to find where its history begins and ends.
 func (f *File) Plan(ctx context.Context) (Plan, error) {
-	m, err := f.readFacts()
+	m, err := f.readMetadata()
 	if err != nil {
 		return Plan{}, err
 	}
@@ -60,8 +60,8 @@ func (f *File) Plan(ctx context.Context) (Plan, error) {
 	return p, err
 }
 
-// Convert passes all records of Netsy's history to emit, in order, the epoch start in the last revision.
-// Memory: by the number of keys and leases.
+// Convert converts the file to Netsy records and passes them to emit in order. The last revision holds an epoch start.
+// Memory use is proportional to the number of keys and leases.
 func (f *File) Convert(ctx context.Context, plan Plan, o Options, emit func(*record.Record) error) (Summary, error) {
 	leases, err := f.readLeases()
 	if err != nil {
@@ -74,7 +74,7 @@ func (f *File) Convert(ctx context.Context, plan Plan, o Options, emit func(*rec
 	if err := c.leases.records(c.pass); err != nil {
 		return Summary{}, err
 	}
-	err = f.entries(ctx, plan.Purged, func(e *entry) error { c.history.settle(e); return nil })
+	err = f.entries(ctx, plan.Purged, func(e *entry) error { c.history.applyToFloor(e); return nil })
 	if err != nil {
 		return Summary{}, err
 	}
@@ -84,7 +84,7 @@ func (f *File) Convert(ctx context.Context, plan Plan, o Options, emit func(*rec
 	return c.end()
 }
 
-// conversion is one run over the entries.
+// conversion holds the state of one call to Convert.
 type conversion struct {
 	summary Summary
 	file    *File
@@ -93,14 +93,14 @@ type conversion struct {
 	history *history
 	leases  *leaseMap
 	taken   int64
-	last    record.Record // passed on last
+	last    record.Record // the last record emitted
 }
 
-// progressPiece is how many entries pass between two reports.
-const progressPiece = 10_000
+// progressInterval is the number of entries between progress reports.
+const progressInterval = 10_000
 
 func (c *conversion) take(e *entry) error {
-	if c.taken++; c.o.Progress != nil && c.taken%progressPiece == 0 {
+	if c.taken++; c.o.Progress != nil && c.taken%progressInterval == 0 {
 		c.o.Progress(c.taken, c.summary.Entries)
 	}
 	r, ok, err := c.history.record(e)
@@ -113,7 +113,7 @@ func (c *conversion) take(e *entry) error {
 	return c.pass(&r)
 }
 
-// pass numbers a record within its revision and passes it on.
+// pass numbers a record within its revision and emits it.
 func (c *conversion) pass(r *record.Record) error {
 	r.Epoch, r.LeaderID = Epoch, LeaderID
 	if r.Revision == c.last.Revision {
@@ -136,7 +136,7 @@ func (c *conversion) end() (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
-	for i := range users { // beside the epoch start, which stays the first of its revision
+	for i := range users { // these follow the epoch start, in the same revision
 		if err := c.pass(&users[i]); err != nil {
 			return Summary{}, err
 		}

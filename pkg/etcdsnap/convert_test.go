@@ -16,8 +16,7 @@ func TestEmptyEtcd(t *testing.T) {
 	}
 }
 
-// A compaction of everything, the newest of which was deleted, leaves no record at its
-// revision.
+// If the newest change was a deletion, a full compaction leaves no record at the current revision.
 func TestNothingAboveTheCompaction(t *testing.T) {
 	for _, finished := range []record.Revision{0, 9} {
 		s, recs := mustConvert(t, &database{entries: []entry{putAt(2, 0, "a", "1", 2, 1, 0)}, scheduled: 9, finished: finished})
@@ -27,8 +26,8 @@ func TestNothingAboveTheCompaction(t *testing.T) {
 	}
 }
 
-// TestBumpedRevision is what etcdutl snapshot restore --bump-revision --mark-compacted makes,
-// before and after etcd ran on it.
+// TestBumpedRevision imports the output of etcdutl snapshot restore --bump-revision --mark-compacted, both before and
+// after etcd has run on it.
 func TestBumpedRevision(t *testing.T) {
 	for _, after := range [][]entry{nil, {putAt(1_000_004, 0, "a", "3", 2, 3, 0)}} {
 		d := &database{
@@ -40,7 +39,7 @@ func TestBumpedRevision(t *testing.T) {
 		if s.Purged != 1_000_003 || s.Start != record.Revision(1_000_004+len(after)) || len(recs) != 2+len(after) || string(recs[0].Value) != "2" || s.Keys != 1 {
 			t.Errorf("%+v, %+v", s, recs)
 		}
-		d.scheduled = 0 // not marked
+		d.scheduled = 0 // without --mark-compacted
 		if s2, _ := mustConvert(t, d); s2.Purged != s.Purged || s2.Gaps == 0 {
 			t.Errorf("%+v", s2)
 		}
@@ -79,7 +78,7 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%s: %v doesn't say %s", name, err, c.says)
 		}
 	}
-	// What the state doesn't need is no obstacle.
+	// Unsupported data is harmless if it wouldn't be imported.
 	mustConvert(t, &database{entries: []entry{putAt(2, 0, "_netsy/x", "", 2, 1, 0), deleteAt(3, 0, "_netsy/x")}, scheduled: 4})
 	mustConvert(t, &database{leases: []etcdLease{{5, lease.MaxTTL + 1, 0}}})
 	mustConvert(t, long(lease.MaxTTL, 0))
@@ -93,8 +92,7 @@ func TestAuthIsNoticed(t *testing.T) {
 	}
 }
 
-// A compaction that wasn't finished may have left any part of a revision: what is written
-// of it counts from 0.
+// An unfinished compaction may leave any subset of a revision. The remaining records are renumbered from 0.
 func TestPlacesAreRenumbered(t *testing.T) {
 	_, recs := mustConvert(t, &database{
 		entries:   []entry{putAt(2, 1, "a", "", 2, 1, 0), putAt(2, 3, "b", "", 2, 1, 0), putAt(2, 4, "c", "", 2, 1, 0)},

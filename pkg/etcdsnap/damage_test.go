@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// large is a database whose bucket has branches, and values that overflow pages.
+// large returns a database with branch pages and overflow pages.
 func large() *database {
 	d := &database{}
 	for i := range int64(400) {
@@ -25,8 +25,8 @@ func large() *database {
 	return d
 }
 
-// judge reads a damaged database without a hash. Whatever it holds, it is an error of this
-// package or a history; it is never a crash.
+// judge reads a damaged database that has no hash. The result must be a history or one of this package's errors, never
+// a crash.
 func judge(t testing.TB, path string) error {
 	t.Helper()
 	f, err := Open(t.Context(), path, OpenOptions{SkipHash: true})
@@ -41,7 +41,7 @@ func judge(t testing.TB, path string) error {
 	return err
 }
 
-// TestDamageIsFoundByTheHash: with a hash, every flipped byte is.
+// TestDamageIsFoundByTheHash checks that the hash detects every flipped byte.
 func TestDamageIsFoundByTheHash(t *testing.T) {
 	b, err := os.ReadFile(sample().write(t))
 	check(t, err)
@@ -55,7 +55,7 @@ func TestDamageIsFoundByTheHash(t *testing.T) {
 	}
 }
 
-// TestDamageWithoutAHash flips bytes of the structure, where bbolt would go astray.
+// TestDamageWithoutAHash flips structural bytes that bbolt would trust.
 func TestDamageWithoutAHash(t *testing.T) {
 	b, err := os.ReadFile(without(t, large().write(t), true))
 	check(t, err)
@@ -88,7 +88,7 @@ func TestTruncation(t *testing.T) {
 	}
 }
 
-// TestCutShortWhileOpen: the map of the file leads nowhere then.
+// TestCutShortWhileOpen truncates an open file, which makes accesses to its memory map fault.
 func TestCutShortWhileOpen(t *testing.T) {
 	path := large().write(t)
 	f, err := Open(t.Context(), path, OpenOptions{})
@@ -111,7 +111,7 @@ func TestCircle(t *testing.T) {
 		circles++
 		old := bytes.Clone(b[at+pageHeader+8 : at+pageHeader+16])
 		native.PutUint64(b[at+pageHeader+8:], native.Uint64(b[at:]))
-		err := judge(t, written(t, b)) // pages that were given up lie about, too
+		err := judge(t, written(t, b)) // the file also contains freed pages
 		if err != nil && !strings.Contains(err.Error(), "it is in two places") {
 			t.Errorf("page %d: %v", at/pageSize, err)
 		}
@@ -125,7 +125,7 @@ func TestCircle(t *testing.T) {
 	}
 }
 
-// FuzzOpen damages a small database: each three bytes of the input are a place and a value.
+// FuzzOpen damages a small database. Each three bytes of input give an offset and a value.
 func FuzzOpen(f *testing.F) {
 	good, err := os.ReadFile(without(f, sample().write(f), true))
 	check(f, err)
@@ -143,7 +143,7 @@ func FuzzOpen(f *testing.F) {
 
 func FuzzLease(f *testing.F) {
 	f.Add(etcdLease{id: 7, ttl: 60, remaining: 3}.bytes())
-	f.Add(append(etcdLease{id: 7}.bytes(), 0x22, 1, 'x')) // a field 4
+	f.Add(append(etcdLease{id: 7}.bytes(), 0x22, 1, 'x')) // an unknown field 4
 	f.Fuzz(func(t *testing.T, b []byte) {
 		l, err := parseLease(b)
 		if err != nil {

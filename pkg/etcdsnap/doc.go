@@ -1,13 +1,11 @@
-// Package etcdsnap reads and writes etcd's snapshot files, and turns their contents
-// into Netsy's history and back. See DESIGN.md.
+// Package etcdsnap reads and writes etcd's snapshot files, and converts their contents to and from Netsy's history. See
+// DESIGN.md.
 //
-// A snapshot file is etcd's database (bbolt) with its SHA-256 appended, as
-// `etcdctl snapshot save` writes it; a member's own database (member/snap/db) has
-// no hash. What is in which bucket is etcd's storage schema of 3.5 and 3.6.
+// A snapshot file, as written by `etcdctl snapshot save`, is etcd's bbolt database followed by its SHA-256. A member's
+// own database (member/snap/db) has no hash. The package supports the storage schema of etcd 3.5 and 3.6.
 package etcdsnap
 
-// etcd's buckets. Those with a name here hold what is kept; the others exist so that etcd
-// finds them.
+// etcd's bbolt buckets. otherBuckets hold no converted data, and are created only because etcd expects them.
 var (
 	bucketKey   = []byte("key")
 	bucketMeta  = []byte("meta")
@@ -22,7 +20,7 @@ var (
 	otherBuckets = []string{"alarm", "cluster", "members", "members_removed"}
 )
 
-// Keys of the bucket meta.
+// Keys in the meta bucket.
 var (
 	metaScheduledCompact = []byte("scheduledCompactRev")
 	metaFinishedCompact  = []byte("finishedCompactRev")
@@ -31,7 +29,7 @@ var (
 	metaStorageVersion   = []byte("storageVersion")
 )
 
-// Keys of the bucket auth.
+// Keys in the auth bucket.
 var (
 	authEnabled  = []byte("authEnabled")
 	authRevision = []byte("authRevision")

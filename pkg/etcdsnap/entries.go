@@ -11,24 +11,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// entry is one change of one key, as etcd keeps it. A tombstone has a key alone. A filler
-// has nothing: `etcdutl snapshot restore --bump-revision` makes one to raise the revision.
+// entry is one change to one key, as etcd stores it. A tombstone has only a key. A filler is an empty entry, which
+// `etcdutl snapshot restore --bump-revision` writes to raise the revision.
 type entry struct {
 	place
 	filler bool
 	kv     mvccpb.KeyValue
 }
 
-// contextPiece is how many entries are read between two looks at the context.
-const contextPiece = 1024
+// cancelCheckInterval is the number of entries read between checks for cancellation.
+const cancelCheckInterval = 1024
 
-// places passes the places of all entries to fn, in order, and whether they are fillers.
+// places calls fn with each entry's place, in order, and whether the entry is a filler.
 func (f *File) places(ctx context.Context, fn func(p place, filler bool)) error {
 	return f.scan(ctx, func(p place, v []byte) error { fn(p, len(v) == 0); return nil })
 }
 
-// entries passes the entries up to the revision to, in order, to fn. They are only good
-// until fn returns.
+// entries calls fn for each entry up to revision to, in order. An entry is valid only until fn returns.
 func (f *File) entries(ctx context.Context, to record.Revision, fn func(*entry) error) error {
 	var e entry
 	err := f.scan(ctx, func(p place, v []byte) error {
@@ -58,14 +57,14 @@ func (f *File) scan(ctx context.Context, fn func(p place, v []byte) error) error
 		n := 0
 		c := tx.Bucket(bucketKey).Cursor()
 		for k, v := c.First(); k != nil; k, v = c.Next() {
-			if n++; n%contextPiece == 0 && ctx.Err() != nil {
+			if n++; n%cancelCheckInterval == 0 && ctx.Err() != nil {
 				return ctx.Err()
 			}
 			p, err := parsePlace(k)
 			if err != nil {
 				return err
 			}
-			if !last.less(p) { // revisions begin at 1; the same may be there with and without 't'
+			if !last.less(p) { // also catches revision 0, and a place stored both with and without 't'
 				return corrupt(p.String(), "it follows %v", last)
 			}
 			last = p

@@ -5,13 +5,12 @@ import (
 	"fmt"
 )
 
-// Classes of errors. Each error of this package but those of the file system wraps one.
+// Error classes. Every error about a file's contents or state wraps one of these, but file system errors don't.
 var (
-	// ErrCorrupt means that the file is no etcd snapshot, or a damaged one.
-	ErrCorrupt = errors.New("etcdsnap: not a sound etcd snapshot")
+	// ErrCorrupt means that the file is damaged, or is not an etcd snapshot.
+	ErrCorrupt = errors.New("etcdsnap: not a valid etcd snapshot")
 
-	// ErrNoHash means that the file doesn't end with its hash: it is a member's own
-	// database, or was cut off.
+	// ErrNoHash means that the file doesn't end with a hash. It is either a member's own database, or truncated.
 	ErrNoHash = errors.New("etcdsnap: the file has no hash")
 
 	// ErrInUse means that a running etcd has the file open.
@@ -20,11 +19,11 @@ var (
 	// ErrBehindWAL means that a member's own database may lack writes that its write-ahead log has.
 	ErrBehindWAL = errors.New("etcdsnap: the database is behind its WAL")
 
-	// ErrUnsupported means that the contents are sound, but can't be taken over.
+	// ErrUnsupported means that the contents are valid, but can't be converted.
 	ErrUnsupported = errors.New("etcdsnap: not supported")
 )
 
-// Error says what is wrong and where.
+// Error describes a problem with a file, and its location.
 type Error struct {
 	Class error
 	At    string // "page 12", "revision 7/0", "lease 00000000000000ff"; may be empty

@@ -16,37 +16,38 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Source is a Netsy snapshot being read; Next returns io.EOF once all of it was sound.
+// Source reads a Netsy snapshot. Next returns io.EOF once the whole snapshot has been read and verified.
 type Source interface {
 	Header() datafile.Header
 	Next() (record.Record, error)
 }
 
-// ExportSummary says what was written.
+// ExportSummary reports the result of an export.
 type ExportSummary struct {
-	Revision   record.Revision `json:"revision"`        // the current one of the etcd to be
-	Compacted  record.Revision `json:"etcd_compaction"` // up to where history is gone; 0 is nowhere
+	Revision   record.Revision `json:"revision"`        // etcd's current revision after a restore
+	Compacted  record.Revision `json:"etcd_compaction"` // etcd's compaction revision, or 0 if none
 	Keys       int64           `json:"keys"`
 	Entries    int64           `json:"etcd_entries"`
 	Leases     int64           `json:"leases"`
-	Internal   int64           `json:"internal_records"`   // Netsy's own, in whose place are tombstones of nothing
-	Unreadable int64           `json:"keys_without_lease"` // records whose lease isn't known: they have none now
+	Internal   int64           `json:"internal_records"`   // internal records, exported as tombstones of nonexistent keys
+	Unreadable int64           `json:"keys_without_lease"` // records exported without a lease, because theirs is unknown
 	Users      int64           `json:"users"`
 	Roles      int64           `json:"roles"`
-	Quotas     int64           `json:"quotas"` // of roles: in the file for an import, while etcd ignores them
+	Quotas     int64           `json:"quotas"` // role quotas, which etcd ignores but an import restores
 	Size       int64           `json:"size"`
 }
 
-// ExportOptions of Export. The zero value works.
+// ExportOptions configures Export and Spool. The zero value is valid.
 type ExportOptions struct {
-	Progress func(records, of int64) // nil is nobody
+	Progress func(records, of int64) // optional
 
-	// Trimmed says that the source's oldest state is incomplete: etcd is told that the next revision is the oldest.
+	// Trimmed indicates that the source's oldest state is incomplete, so the export is marked as compacted at the
+	// following revision.
 	Trimmed bool
 }
 
-// Export writes the records of src as an etcd snapshot to a new file at path, which
-// appears only once it is whole and durable. Memory: by the number of leases, and of keys with one.
+// Export writes the records of src as an etcd snapshot to a new file at path. The file appears only once it is complete
+// and durable. Memory use is proportional to the number of leases and leased keys.
 func Export(ctx context.Context, path string, src Source, o ExportOptions) (s ExportSummary, err error) {
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 		if err == nil {
@@ -75,8 +76,8 @@ func Export(ctx context.Context, path string, src Source, o ExportOptions) (s Ex
 	return s, nil
 }
 
-// Spool writes what Export does, but for the hash at the end, to a file in dir without a name: it is gone once it is
-// closed, or the process ends.
+// Spool is like Export, but omits the trailing hash and writes to an unlinked file in dir, which disappears when it is
+// closed or the process exits.
 func Spool(ctx context.Context, dir string, src Source, o ExportOptions) (_ *os.File, s ExportSummary, err error) {
 	f, err := os.CreateTemp(dir, "etcd-snapshot-")
 	if err != nil {
@@ -115,11 +116,11 @@ func write(ctx context.Context, db *newDB, src Source, o ExportOptions) (ExportS
 	return e.summary, err
 }
 
-// export is one run over the records.
+// export holds the state of one export.
 type export struct {
 	db       *newDB
 	purged   record.Revision
-	held     map[string]int64 // leases of living keys
+	held     map[string]int64 // the lease of each live key that has one
 	recorded map[int64]int64  // TTLs of the leases that have a record
 	users    *auth.State
 	summary  ExportSummary
@@ -134,10 +135,10 @@ func (e *export) all(ctx context.Context, src Source, progress func(records, of 
 		if err != nil {
 			return err
 		}
-		if n%contextPiece == 0 && ctx.Err() != nil {
+		if n%cancelCheckInterval == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if progress != nil && n%progressPiece == 0 {
+		if progress != nil && n%progressInterval == 0 {
 			progress(n, src.Header().RecordsCount)
 		}
 		if err := e.add(&r); err != nil {
@@ -165,9 +166,9 @@ func (e *export) add(r *record.Record) error {
 	return e.write(&ent)
 }
 
-// internal puts the tombstone of a key that never was in the place of one of Netsy's own
-// records: it can't be seen, but etcd, and an import, find no revision without a record,
-// and the last one isn't given out again. etcd has no record of revision 1 either.
+// internal exports an internal record as the tombstone of a key that never existed. This is invisible to reads, but
+// ensures that every revision has an entry and that etcd doesn't reuse the last revision. Revision 1 is skipped,
+// because etcd never has an entry there.
 func (e *export) internal(r *record.Record, ent entry) error {
 	if id, ttl, ok := record.ParseLease(r); ok && r.Deleted {
 		delete(e.recorded, id)
@@ -179,7 +180,7 @@ func (e *export) internal(r *record.Record, ent entry) error {
 			return err
 		}
 	}
-	if r.Revision <= max(e.purged, 1) || r.Sub > 0 { // beside others, a record isn't needed
+	if r.Revision <= max(e.purged, 1) || r.Sub > 0 { // one entry per revision is enough
 		return nil
 	}
 	e.summary.Internal++
@@ -190,7 +191,7 @@ func (e *export) internal(r *record.Record, ent entry) error {
 func (e *export) put(r *record.Record, ent *entry) {
 	ent.kv.Key, ent.kv.Value, ent.kv.Version = r.Key, r.Value, r.Version
 	ent.kv.CreateRevision, ent.kv.ModRevision = int64(r.CreateRevision), int64(r.Revision)
-	if r.Revision <= e.purged || r.Version == 1 { // what is purged is each living key once
+	if r.Revision <= e.purged || r.Version == 1 { // the purged range has exactly one record per live key
 		e.summary.Keys++
 	}
 	delete(e.held, string(r.Key))
@@ -205,7 +206,7 @@ func (e *export) put(r *record.Record, ent *entry) {
 	e.held[string(r.Key)] = r.Lease
 }
 
-// ttl returns how long a lease lasts, in seconds: its record says so, or else its id.
+// ttl returns a lease's TTL in seconds, from its record or else from its id.
 func (e *export) ttl(id int64) (ttl int64, ok bool) {
 	if ttl, ok := e.recorded[id]; ok {
 		return ttl, true
@@ -238,5 +239,5 @@ func (e *export) end() error {
 	return e.db.end(e.summary.Compacted, leases)
 }
 
-// StorageVersion is the schema that is written, which etcd 3.5 doesn't look at.
+// StorageVersion is the schema version written to exported files. etcd 3.5 ignores it.
 const StorageVersion = "3.6.0"

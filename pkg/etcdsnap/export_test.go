@@ -25,8 +25,8 @@ func exported(t testing.TB, purged record.Revision, recs []record.Record) (path 
 	return path, s
 }
 
-// TestThereAndBack: what was imported, exported, is imported alike; where Netsy's own
-// records were is a record that can't be seen.
+// TestThereAndBack checks that exporting an import and importing it again preserves the history. Internal records
+// become invisible placeholders.
 func TestThereAndBack(t *testing.T) {
 	for seed := range uint64(100) {
 		m := newModel(seed, 30)
@@ -50,7 +50,7 @@ func TestThereAndBack(t *testing.T) {
 		if mark := back[n]; string(mark.Key) != markKey || mark.Revision != s.Start || !mark.Created || mark.CreateRevision != mark.Revision || mark.Version != 1 {
 			t.Fatalf("seed %d: %+v", seed, mark)
 		}
-		// Of a lease that isn't of a living key nobody knows any more.
+		// A lease that no live key uses is lost in the round trip.
 		for i := range recs[:n] {
 			if back[i].Lease == 0 {
 				recs[i].Lease = 0
@@ -66,8 +66,8 @@ func TestThereAndBack(t *testing.T) {
 	}
 }
 
-// TestExportOfTerms: epoch starts are tombstones of nothing, so no revision is missing and
-// the last is never given out again; leases are those of living keys.
+// TestExportOfTerms checks that epoch starts become placeholder tombstones, so that no revision is missing or reused,
+// and that only the leases of live keys are exported.
 func TestExportOfTerms(t *testing.T) {
 	now := time.Unix(1_800_000_000, 0)
 	minter := lease.NewMinter(now)
@@ -110,7 +110,7 @@ func TestExportOfTerms(t *testing.T) {
 	}
 }
 
-// TestExportOfRecordedLeases: a lease that has a record is in the file until it ends, also without keys.
+// TestExportOfRecordedLeases checks that a live lease with a record is exported even if it has no keys.
 func TestExportOfRecordedLeases(t *testing.T) {
 	own := func(rev record.Revision, sub int32, key, value string, deleted bool) record.Record {
 		return record.Record{Revision: rev, Sub: sub, Epoch: 2, Key: []byte(key), Value: []byte(value), Created: !deleted, Deleted: deleted, CreateRevision: rev, Version: 1}
@@ -148,7 +148,7 @@ func TestExportOfRecordedLeases(t *testing.T) {
 	}
 }
 
-// TestSpool: the file is Export's without the hash, and has no name.
+// TestSpool checks that Spool's file is unlinked, and matches Export's without the hash.
 func TestSpool(t *testing.T) {
 	recs := func() *slice {
 		return &slice{recs: []record.Record{{Revision: 2, Key: []byte("a"), Created: true, CreateRevision: 2, Version: 1}}}
@@ -209,7 +209,8 @@ func TestExportLeavesFilesAlone(t *testing.T) {
 	}
 }
 
-// TestTwoExportsAtOnce: the first to end has its own file, whole; the other is refused.
+// TestTwoExportsAtOnce checks that, of two exports to one path, the first to finish leaves a complete file and the
+// other fails.
 func TestTwoExportsAtOnce(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "out.db")
 	second := &nested{fn: func() error {
@@ -226,7 +227,7 @@ func TestTwoExportsAtOnce(t *testing.T) {
 	}
 }
 
-// nested is a Source during which something else is done.
+// nested is a Source that calls fn while it is being read.
 type nested struct {
 	slice
 	fn  func() error

@@ -18,27 +18,29 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// FetchOptions of Fetch. The zero value works.
+// FetchOptions configures Fetch. The zero value is valid.
 type FetchOptions struct {
-	Dir      string               // for a temporary file of the size of the data; empty is the system's
-	Revision record.Revision      // whose state to read; 0 is the present one
-	Progress func(keys, of int64) // nil is nobody
+	Dir      string               // directory for a temporary file as large as the data; defaults to the system's
+	Revision record.Revision      // the revision to read; 0 means the current one
+	Progress func(keys, of int64) // optional
 }
 
 // ErrWentOn means that the server was written to while it was read.
-var ErrWentOn = errors.New("etcdsnap: the server went on")
+var ErrWentOn = errors.New("etcdsnap: the server's data changed")
 
-// Fetch reads all keys of a running server that speaks etcd's API, as they are at one revision, into a File like that of
-// an etcd that has just been compacted. Any such server will do: of the API it needs Range, and LeaseTimeToLive where
-// leases have ids of their own. Unless the revision was asked for, the error is ErrWentOn if anything but the expiry of
-// leases has changed the server's keys by the end, or if the server has no Watch to tell. It is ErrIncomplete if fewer keys
-// were read than the server counts.
+// Fetch copies all keys at one revision from a running etcd-compatible server. The resulting File resembles the
+// snapshot of a freshly compacted etcd. The server must support Range, and also LeaseTimeToLive if it assigns real
+// lease ids.
+//
+// Unless o.Revision is set, Fetch returns ErrWentOn if the server's revision changed during the copy, except where
+// Watch shows that lease expiry was the only cause. It returns ErrIncomplete if it read fewer keys than the server
+// counts.
 func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File, err error) {
 	tmp, err := fsutil.NewDraft(o.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: %w", err)
 	}
-	defer tmp.Discard() // an open file needs no name
+	defer tmp.Discard() // the open file remains usable after it is unlinked
 	if err := tmp.Close(); err != nil {
 		return nil, fmt.Errorf("etcdsnap: %w", err)
 	}
@@ -61,7 +63,7 @@ func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File,
 	return file, nil
 }
 
-// fetch is one reading of a server.
+// fetch holds the state of one call to Fetch.
 type fetch struct {
 	kv        pb.KVClient
 	lease     pb.LeaseClient
@@ -70,11 +72,11 @@ type fetch struct {
 	db        *newDB
 	o         FetchOptions
 	revision  record.Revision
-	kine      bool             // the server is kine, which serves what kube-apiserver needs
-	missorted bool             // its ranges miss keys that it has
-	taken     map[string]bool  // keys
+	kine      bool             // the server is kine, which implements only the API that kube-apiserver needs
+	missorted bool             // the server's range queries miss keys that exist
+	taken     map[string]bool  // the keys copied so far
 	leftOut   []string         // see File.LeftOut
-	held      map[int64][]byte // a key of each lease
+	held      map[int64][]byte // one key attached to each lease
 }
 
 func (f *fetch) all(ctx context.Context) error {
@@ -98,10 +100,10 @@ func (f *fetch) all(ctx context.Context) error {
 	return f.db.end(f.revision, leases)
 }
 
-// leases returns the server's leases, with what they have left.
+// leases returns the server's leases with their remaining TTLs.
 func (f *fetch) leases(ctx context.Context) (map[int64]etcdLease, error) {
 	leases := map[int64]etcdLease{}
-	if f.kine { // there the id of a lease is its TTL
+	if f.kine { // kine uses the TTL as the lease id
 		for id := range f.held {
 			leases[id] = etcdLease{id: id, ttl: id}
 		}
@@ -122,7 +124,7 @@ func (f *fetch) leases(ctx context.Context) (map[int64]etcdLease, error) {
 		switch {
 		case err != nil:
 			return nil, fmt.Errorf("etcdsnap: reading lease %x: %w", id, err)
-		case resp.TTL > 0: // in a lease's last second it is 0, and then negative until the lease is revoked
+		case resp.TTL > 0: // TTL is 0 in a lease's last second, and then negative until the lease is revoked
 			leases[id] = etcdLease{id: id, ttl: resp.GrantedTTL, remaining: resp.TTL}
 		case resp.GrantedTTL > 0:
 			leases[id] = etcdLease{id: id, ttl: resp.GrantedTTL, remaining: 1}
@@ -139,9 +141,10 @@ func (f *fetch) leases(ctx context.Context) (map[int64]etcdLease, error) {
 	return leases, nil
 }
 
-// noteUsers finds out whether the server has users or roles. They are left out: no server tells its users' passwords.
+// noteUsers records a warning if the server has users or roles. They can't be copied, because the API doesn't expose
+// passwords.
 func (f *fetch) noteUsers(ctx context.Context) {
-	const cure = "import a snapshot instead (etcdctl snapshot save), or make them again; until then Auth is off"
+	const advice = "import a snapshot instead (etcdctl snapshot save), or make them again; until then Auth is off"
 	users, err := f.auth.UserList(ctx, &pb.AuthUserListRequest{})
 	var roles *pb.AuthRoleListResponse
 	if err == nil {
@@ -150,10 +153,10 @@ func (f *fetch) noteUsers(ctx context.Context) {
 	switch {
 	case status.Code(err) == codes.Unimplemented:
 	case err != nil:
-		f.leaveOut("the server may have users and roles (%s), and they are not taken over: %s", status.Convert(err).Message(), cure)
+		f.leaveOut("the server may have users and roles (%s), and they are not taken over: %s", status.Convert(err).Message(), advice)
 	case len(users.Users)+len(roles.Roles) > 0:
 		f.leaveOut("the server's %d users and %d roles are not taken over, because a running server doesn't tell passwords: %s",
-			len(users.Users), len(roles.Roles), cure)
+			len(users.Users), len(roles.Roles), advice)
 	}
 }
 
@@ -161,8 +164,8 @@ func (f *fetch) leaveOut(format string, args ...any) {
 	f.leftOut = append(f.leftOut, fmt.Sprintf(format, args...))
 }
 
-// ended reports whether a lease that the server doesn't know has just ended, and taken its keys with it. Else it is one
-// that was lost long ago, and its keys live on.
+// ended reports whether key's lease, which the server doesn't know, has just expired and deleted the key. Otherwise the
+// lease was lost earlier, and its keys are orphans.
 func (f *fetch) ended(ctx context.Context, key []byte) (bool, error) {
 	resp, err := f.kv.Range(ctx, &pb.RangeRequest{Key: key, KeysOnly: true})
 	if err != nil {
@@ -174,8 +177,9 @@ func (f *fetch) ended(ctx context.Context, key []byte) (bool, error) {
 // eventsTimeout bounds the wait for a revision's events: some servers have revisions without any.
 const eventsTimeout = 10 * time.Second
 
-// onlyExpired reports whether all revisions up to now are known to come from leases that ended, and leaves those a last
-// second in left. A Kubernetes that has been stopped has such revisions for another hour, as its events expire.
+// onlyExpired reports whether every revision since the copy, up to now, is known to result from lease expiry. It gives
+// those leases a TTL of one second in left. A stopped Kubernetes cluster keeps producing such revisions for an hour, as
+// its events expire.
 func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[int64]etcdLease) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -196,7 +200,7 @@ func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[i
 			return false
 		}
 		for _, ev := range resp.Events {
-			// Not from the event's previous value: kine's has no lease.
+			// Read the key instead of using the event's previous value, which has no lease in kine.
 			was, err := f.kv.Range(ctx, &pb.RangeRequest{Key: ev.Kv.Key, Revision: int64(f.revision)})
 			if err != nil || ev.Type != mvccpb.DELETE || len(was.Kvs) == 0 || was.Kvs[0].Lease == 0 {
 				return false
@@ -204,7 +208,7 @@ func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[i
 			leases[was.Kvs[0].Lease], seen = true, record.Revision(ev.Kv.ModRevision)
 		}
 	}
-	if f.kine { // its keys expire one by one, and it can't be asked: they expire again after the import
+	if f.kine { // kine expires keys individually and can't report on leases; the keys expire again after the import
 		return true
 	}
 	for id := range leases {

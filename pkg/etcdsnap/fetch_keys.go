@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ErrIncomplete means that the server has keys that reading it did not find.
+// ErrIncomplete means that Fetch couldn't read all of the server's keys.
 var ErrIncomplete = errors.New("etcdsnap: keys are missing")
 
 // allKeys reads every key at the revision.
@@ -38,17 +38,17 @@ func (f *fetch) allKeys(ctx context.Context) error {
 	return f.keys(ctx, "0", "\x00")
 }
 
-// A page has as many keys as make some pageBytes, by the size of those before.
+// The number of keys per page is adjusted to give about pageBytes, based on the previous page.
 const (
 	pageBytes   = 4 << 20
-	minPageKeys = 2    // the last key of the page before, and a new one
-	maxPageKeys = 1000 // of the largest values that etcd takes, less than gRPC's limit of 2 GiB
+	minPageKeys = 2    // the previous page's last key, plus a new one
+	maxPageKeys = 1000 // stays below gRPC's 2 GiB limit even with etcd's largest values
 )
 
-// keys reads a range page by page, and compares what it got with the server's count.
+// keys reads a range page by page, and compares the result with the server's count.
 //
-// A page begins with the last key of the page before. The usual cursor, that key and a NUL, skips keys: kine on MySQL
-// turns the NUL into '#', which sorts after a space.
+// Each page starts at the previous page's last key. The usual cursor, that key plus a NUL, would skip keys: kine on
+// MySQL turns the NUL into '#', which sorts after a space.
 func (f *fetch) keys(ctx context.Context, from, to string) error {
 	start, counted := len(f.taken), int64(0)
 	req := &pb.RangeRequest{Key: []byte(from), RangeEnd: []byte(to), Limit: 100}
@@ -84,7 +84,7 @@ func (f *fetch) keys(ctx context.Context, from, to string) error {
 	return nil
 }
 
-// key reads one key, if it is there at the revision.
+// key reads one key, if it exists at the revision.
 func (f *fetch) key(ctx context.Context, key []byte) error {
 	resp, err := f.read(ctx, &pb.RangeRequest{Key: key})
 	if err != nil || len(resp.Kvs) == 0 {
@@ -93,7 +93,7 @@ func (f *fetch) key(ctx context.Context, key []byte) error {
 	return f.take(resp.Kvs[0])
 }
 
-// read sends req for the revision that is being read. The first answer settles that revision, unless it was asked for.
+// read sends req at the revision being copied. If no revision was requested, the first response determines it.
 func (f *fetch) read(ctx context.Context, req *pb.RangeRequest) (*pb.RangeResponse, error) {
 	req.Revision = int64(f.revision)
 	resp, err := f.kv.Range(ctx, req)
@@ -104,17 +104,17 @@ func (f *fetch) read(ctx context.Context, req *pb.RangeRequest) (*pb.RangeRespon
 		return nil, fmt.Errorf("etcdsnap: reading from key %q on: %w", req.Key, err)
 	}
 	f.revision = cmp.Or(f.revision, record.Revision(resp.GetHeader().GetRevision()))
-	f.kine = f.kine || len(resp.Kvs) > 0 && resp.Kvs[0].Version == 0 // nobody else leaves versions out
+	f.kine = f.kine || len(resp.Kvs) > 0 && resp.Kvs[0].Version == 0 // only kine omits versions
 	return resp, nil
 }
 
-// take stores a key, unless it was taken before.
+// take stores a key, unless it has already been stored.
 func (f *fetch) take(kv *mvccpb.KeyValue) error {
 	if f.taken[string(kv.Key)] {
 		return nil
 	}
 	f.taken[string(kv.Key)] = true
-	if f.kine { // it doesn't count versions
+	if f.kine { // kine doesn't track versions
 		kv.Version = 1
 		if kv.CreateRevision != kv.ModRevision {
 			kv.Version = 2
@@ -123,7 +123,7 @@ func (f *fetch) take(kv *mvccpb.KeyValue) error {
 	if kv.Lease != 0 && f.held[kv.Lease] == nil {
 		f.held[kv.Lease] = kv.Key
 	}
-	// The places of a revision only have to differ: below the compaction they say nothing.
+	// Sub-revisions only need to be unique, because their order is irrelevant in compacted history.
 	e := entry{place: place{revision: record.Revision(kv.ModRevision), sub: int64(len(f.taken))}, kv: *kv}
 	if e.revision > f.revision {
 		return unsupported(e.String(), "key %q is newer than revision %d, which was asked for: the server can't read the past", kv.Key, f.revision)

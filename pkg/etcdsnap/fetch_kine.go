@@ -10,20 +10,19 @@ import (
 )
 
 const (
-	// kineHealthKey is in every kine.
+	// kineHealthKey exists in every kine database.
 	kineHealthKey = "/registry/health"
-	// kineCompactKey is the name under which kine lists its notes of compactions, which mean nothing elsewhere.
+	// kineCompactKey holds kine's compaction bookkeeping, which isn't imported.
 	kineCompactKey = "compact_rev_key"
 )
 
 var errCollation = fmt.Errorf("%w: kine has the key %s, but doesn't list it below /, so its database doesn't sort keys by their bytes. "+
 	`In PostgreSQL, run ALTER TABLE kine ALTER COLUMN name TYPE text COLLATE "C", and import again`, ErrIncomplete, kineHealthKey)
 
-// restOfKine reads the keys of a kine that the range below "/" has missed, and compares the result with kine's count of
-// all keys.
+// restOfKine reads the keys that the range below "/" missed, and compares the total with kine's count of all keys.
 //
-// kine leaves ranges to its database, so a range misses keys where the database sorts by a language's rules, and no upper
-// bound suits all databases. Only the list of all names, which has no pages, and single keys work everywhere.
+// kine delegates ranges to its database, so a range misses keys if the database uses a locale's collation, and no upper
+// bound suits all databases. Only an unpaged listing of all names and single-key reads work everywhere.
 func (f *fetch) restOfKine(ctx context.Context) error {
 	all := []byte{0}
 	counted, err := f.kv.Range(ctx, &pb.RangeRequest{Key: all, RangeEnd: all, CountOnly: true, Revision: int64(f.revision)})
@@ -31,7 +30,7 @@ func (f *fetch) restOfKine(ctx context.Context) error {
 	if err == nil {
 		names, err = f.kv.Range(ctx, &pb.RangeRequest{Key: all, RangeEnd: all, KeysOnly: true})
 	}
-	// Older versions list only what is below a prefix. To this range they answer nothing, or with their database's error.
+	// Older versions support only prefix ranges. For this range they return nothing, or a database error.
 	if code := status.Code(err); code == codes.Unknown || code == codes.Unimplemented || err == nil && counted.Count == 0 {
 		if f.missorted {
 			return errCollation

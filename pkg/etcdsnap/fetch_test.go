@@ -21,20 +21,21 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// live is a server with what Fetch needs of etcd's API. Keys change while it is read, if written says so.
+// live is a fake server with the parts of etcd's API that Fetch needs. If written is set, it changes keys during the
+// fetch.
 type live struct {
 	pb.UnimplementedKVServer
 	pb.UnimplementedLeaseServer
 	pb.UnimplementedAuthServer
 	revision  int64
-	kvs       []*mvccpb.KeyValue // in order of their keys
+	kvs       []*mvccpb.KeyValue // sorted by key
 	ttl       map[int64]int64
 	compacted int64
 	requests  int
 	written   func(*live)
-	rewrite   func(*pb.RangeRequest) // as kine and its database do
+	rewrite   func(*pb.RangeRequest) // simulates kine and its database
 	users     []string
-	denied    error // of the lists of users and leases
+	denied    error // returned when listing users and leases
 }
 
 func (s *live) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
@@ -111,7 +112,7 @@ func (s *live) serve(t *testing.T) *grpc.ClientConn {
 	return conn
 }
 
-// newLive makes a server of n keys, the last of them in the history first.
+// newLive returns a server with n keys, written in reverse key order.
 func newLive(n int) *live {
 	s := &live{revision: int64(n) + 1}
 	for i := range n {
@@ -166,7 +167,7 @@ func TestFetch(t *testing.T) {
 	}
 }
 
-// TestFetchOfAServerThatGoesOn: later writes are never left out without a word.
+// TestFetchOfAServerThatGoesOn checks that concurrent writes are never dropped silently.
 func TestFetchOfAServerThatGoesOn(t *testing.T) {
 	write := func(s *live) {
 		s.revision++
@@ -189,8 +190,8 @@ func TestFetchOfAServerThatGoesOn(t *testing.T) {
 	}
 }
 
-// TestFetchOfLeases: a lease keeps what it has left; one that ended while the server was read ends again; one that was
-// lost before leaves its keys.
+// TestFetchOfLeases checks that a lease keeps its remaining TTL, that one that expired during the fetch expires again,
+// and that the keys of a previously lost lease are kept.
 func TestFetchOfLeases(t *testing.T) {
 	leases := []int64{7, 8, 9, 0}
 	put := func(s *live) *live {
@@ -201,7 +202,7 @@ func TestFetchOfLeases(t *testing.T) {
 	}
 	s := put(newLive(4))
 	s.ttl = map[int64]int64{7: 100}
-	s.written = func(s *live) { s.kvs = slices.Delete(s.kvs, 1, 2) } // with its lease
+	s.written = func(s *live) { s.kvs = slices.Delete(s.kvs, 1, 2) } // the key expires with its lease
 	ending := put(newLive(4))
 	ending.ttl = map[int64]int64{7: 0, 8: -1, 9: -3} // in their last second, or run out and not revoked yet
 	k := &live{revision: 5}
@@ -239,7 +240,7 @@ func ttlOf(id int64) time.Duration {
 	return lease.ID(id).TTL()
 }
 
-// newKine makes a server without versions that has kine's own keys, and these.
+// newKine returns a server that omits versions, holding kine's own keys and the given ones.
 func newKine(keys ...string) *live {
 	s := &live{}
 	for _, key := range slices.Sorted(slices.Values(append(keys, kineHealthKey, kineCompactKey))) {
@@ -249,10 +250,10 @@ func newKine(keys ...string) *live {
 	return s
 }
 
-// TestFetchIsComplete: whatever a server does to ranges, all keys are taken or the import fails.
+// TestFetchIsComplete checks that, however a server distorts ranges, Fetch either copies all keys or fails.
 func TestFetchIsComplete(t *testing.T) {
 	keys := []string{"outside"}
-	for i := range 400 { // wherever a page ends, the next key is the last one and a space
+	for i := range 400 { // at every page boundary, the next key is the previous one plus a space
 		keys = append(keys, "/roles/ops"+strings.Repeat(" ", i))
 	}
 	isAll := func(r *pb.RangeRequest) bool { return string(r.Key) == "\x00" && string(r.RangeEnd) == "\x00" }
@@ -260,7 +261,7 @@ func TestFetchIsComplete(t *testing.T) {
 	for name, c := range map[string]struct {
 		rewrite func(*pb.RangeRequest)
 		keys    int64
-		says    string // empty: it works
+		says    string // the expected error text, or empty for success
 	}{
 		"MySQL": {keys: 402, rewrite: func(r *pb.RangeRequest) {
 			if key, ok := bytes.CutSuffix(r.Key, []byte{0}); ok && !isAll(r) {
@@ -303,7 +304,8 @@ func TestFetchIsComplete(t *testing.T) {
 	}
 }
 
-// TestFetchSaysWhatItLeavesOut: leases without keys come along if the server lists them; users never do.
+// TestFetchSaysWhatItLeavesOut checks that leases without keys are copied if the server lists them, and that users
+// never are.
 func TestFetchSaysWhatItLeavesOut(t *testing.T) {
 	for _, c := range []struct {
 		users  []string

@@ -21,31 +21,31 @@ import (
 // lockTimeout bounds the wait for the lock of a file that etcd may have open.
 const lockTimeout = time.Second
 
-// File is an open etcd snapshot that was checked. It is only read, and safe for concurrent
-// use. It must not be changed meanwhile.
+// File is an open, verified, read-only etcd snapshot. It is safe for concurrent use. The underlying file must not be
+// modified while it is open.
 type File struct {
 	db      *bolt.DB
 	live    *liveServer // nil unless Fetch made the file
-	faulted atomic.Bool // bbolt was left in the midst of something, with its locks held
+	faulted atomic.Bool // bbolt panicked, and may still hold its locks
 }
 
-// liveServer is what a File knows of the running server that it was read from. Such a server's leases have less time
-// left at each reading.
+// liveServer describes the running server that a File was fetched from. The remaining TTLs of its leases shrink from
+// one fetch to the next.
 type liveServer struct {
 	leftOut []string // see LeftOut
 }
 
-// OpenOptions say how careful to be.
+// OpenOptions configures Open.
 type OpenOptions struct {
-	// SkipHash takes a file without a hash, or with a wrong one: a member's own database.
+	// SkipHash accepts a file whose hash is missing or wrong, such as a member's own database.
 	SkipHash bool
-	// Progress is told how much of the file was checked; nil is nobody.
+	// Progress, if not nil, is called with the number of bytes verified so far.
 	Progress func(bytes, of int64)
-	// Dir is where a compressed file is unpacked; empty is the system's directory for temporary files.
+	// Dir is where a compressed file is unpacked. It defaults to the system's temporary directory.
 	Dir string
 }
 
-// Open checks the file at path, hash and structure, and opens it. The file may be compressed with gzip.
+// Open verifies the hash and structure of the file at path, and opens it. The file may be compressed with gzip.
 func Open(ctx context.Context, path string, o OpenOptions) (_ *File, err error) {
 	head, err := readHead(path)
 	if err != nil {
@@ -58,7 +58,7 @@ func Open(ctx context.Context, path string, o OpenOptions) (_ *File, err error) 
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: %w", err)
 	}
-	defer tmp.Discard() // an open file needs no name
+	defer tmp.Discard() // the open file remains usable after it is unlinked
 	if err := errors.Join(gunzip(ctx, tmp, path), tmp.Close()); err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func openUnpacked(ctx context.Context, path string, o OpenOptions) (*File, error
 	return f, nil
 }
 
-// LeftOut says, in sentences for people, what a running server has that Fetch could not take.
+// LeftOut returns human-readable descriptions of the data that Fetch couldn't copy.
 func (f *File) LeftOut() []string {
 	if f.live == nil {
 		return nil
@@ -88,7 +88,7 @@ func (f *File) LeftOut() []string {
 	return f.live.leftOut
 }
 
-// Close closes the file; after a fault that is left to the end of the process.
+// Close closes the file. If bbolt has panicked, the file instead stays open until the process exits.
 func (f *File) Close() error {
 	if f.faulted.Load() {
 		return nil
@@ -130,11 +130,10 @@ func checkFile(ctx context.Context, path string, o OpenOptions) error {
 	return checkPages(f, size)
 }
 
-// hasHash says whether a file of n bytes ends with a hash: databases are of whole pages,
-// and pages of whole sectors.
+// hasHash reports whether a file of n bytes ends with a hash. The database itself is always a multiple of 512 bytes.
 func hasHash(n int64) bool { return n%512 == sha256.Size }
 
-// hashPiece is read between two looks at the context.
+// hashPiece is the number of bytes hashed between checks for cancellation.
 const hashPiece = 4 << 20
 
 func checkHash(ctx context.Context, f io.ReaderAt, size int64, progress func(bytes, of int64)) error {
@@ -173,8 +172,8 @@ func openDB(path string) (db *bolt.DB, err error) {
 	return db, nil
 }
 
-// recovered turns panics into errors: bbolt's, and faults in its map of the file, which
-// someone may cut short while it is read. Call what it returns, deferred.
+// recovered returns a function to defer, which converts panics to errors. It covers bbolt's own panics, and memory
+// faults caused by truncating the file while it is mapped.
 func recovered(err *error, faulted *atomic.Bool) func() {
 	old := debug.SetPanicOnFault(true)
 	return func() {
@@ -188,7 +187,7 @@ func recovered(err *error, faulted *atomic.Bool) func() {
 	}
 }
 
-// view runs fn over the database.
+// view runs fn in a read-only transaction.
 func (f *File) view(fn func(tx *bolt.Tx) error) (err error) {
 	defer recovered(&err, &f.faulted)()
 	return f.db.View(fn)

@@ -18,7 +18,7 @@ import (
 
 var importedAt = time.Date(2026, 5, 4, 3, 2, 1, 0, time.UTC)
 
-// database is what a test puts into an etcd database. Compactions of 0 are absent.
+// database describes the contents of a test's etcd database. Compaction revisions of 0 aren't written.
 type database struct {
 	entries             []entry
 	leases              []etcdLease
@@ -114,7 +114,7 @@ func mustConvert(t testing.TB, d *database) (Summary, []record.Record) {
 	return s, recs
 }
 
-// wantError expects an error of a class that names something.
+// wantError checks that err is a descriptive *Error of the given class.
 func wantError(t testing.TB, err, class error) {
 	t.Helper()
 	var e *Error
@@ -123,7 +123,7 @@ func wantError(t testing.TB, err, class error) {
 	}
 }
 
-// slice is a Source of records that a test holds.
+// slice is a Source backed by a slice of records.
 type slice struct {
 	header datafile.Header
 	recs   []record.Record

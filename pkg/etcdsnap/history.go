@@ -8,23 +8,23 @@ import (
 )
 
 const (
-	// epochMark begins the keys of the tombstones that an export writes in the place of
-	// Netsy's own records, so that no revision is without a record.
+	// epochMark is the key prefix of the placeholder tombstones that an export writes for internal records, so that
+	// every revision has an entry.
 	epochMark = record.EpochStartKey + "/"
-	// markKey is the key of the records that an import makes of them, which can't be seen
-	// either. They begin no term.
+	// markKey is the key of the internal records that an import creates from those placeholders. They don't start a
+	// term.
 	markKey = "_netsy/import"
 )
 
-// isMark says whether an entry is such a tombstone. A put under its name is refused.
+// isMark reports whether e is a placeholder tombstone. A put with the same prefix is rejected by checkName.
 func isMark(e *entry) bool { return e.tombstone && strings.HasPrefix(string(e.kv.Key), epochMark) }
 
-// history follows each living key through the entries, in order. It is pure. Memory: some
-// 100 bytes a living key, and its name.
+// history tracks the state of each live key as entries are processed in order. It does no I/O, and uses about 100 bytes
+// per live key, plus the key itself.
 type history struct {
 	floor  record.Revision
 	living map[string]keyState
-	marked keyState // of markKey
+	marked keyState // the state of markKey
 }
 
 type keyState struct {
@@ -36,9 +36,8 @@ func newHistory(floor record.Revision) *history {
 	return &history{floor: floor, living: map[string]keyState{}}
 }
 
-// settle takes note of an entry at or below the floor. When all have been, living is the
-// state at the floor.
-func (h *history) settle(e *entry) {
+// applyToFloor applies an entry at or below the floor. After all such entries, living holds the state at the floor.
+func (h *history) applyToFloor(e *entry) {
 	switch {
 	case e.filler:
 	case e.tombstone:
@@ -52,8 +51,8 @@ func stateOf(e *entry) keyState {
 	return keyState{revision: e.revision, sub: e.sub, create: record.Revision(e.kv.CreateRevision), version: e.kv.Version}
 }
 
-// record makes the record of an entry, once the floor is settled; ok is false if the
-// state at the floor doesn't need it. Sub, Epoch, LeaderID and Lease are left to the caller.
+// record converts an entry to a record. The state at the floor must be complete. ok is false if the entry isn't needed.
+// The caller sets Sub, Epoch, LeaderID and Lease.
 func (h *history) record(e *entry) (r record.Record, ok bool, err error) {
 	if e.filler {
 		return r, false, nil
@@ -81,7 +80,7 @@ func (h *history) record(e *entry) (r record.Record, ok bool, err error) {
 	return put(e, prev), true, nil
 }
 
-// mark makes the record that stands for a revision of Netsy's own.
+// mark converts a placeholder tombstone to an internal record.
 func (h *history) mark(e *entry) record.Record {
 	prev := h.marked
 	h.marked = keyState{revision: e.revision, create: cmp.Or(prev.create, e.revision), version: prev.version + 1}
@@ -98,7 +97,7 @@ func put(e *entry, prev keyState) record.Record {
 	}
 }
 
-// follows checks that an entry above the floor goes on from the key's state before it.
+// follows checks that an entry above the floor is consistent with the key's previous state.
 func (h *history) follows(e *entry, prev keyState, lives bool) error {
 	const hint = "; if the etcd works otherwise, compact it to its present revision and take another snapshot"
 	if err := checkName(e); err != nil {

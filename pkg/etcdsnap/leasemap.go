@@ -9,15 +9,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// leaseMap turns etcd's leases into Netsy's, in one of two ways. With a minter, each lease that a key holds gets a new id,
-// which carries its terms. Without one, all leases keep their ids and get records.
+// leaseMap converts etcd's leases to Netsy's. With a minter, each lease attached to a key gets a new id that encodes
+// its TTL. Without one, all leases keep their ids and get records.
 //
-// A lease that etcd doesn't know is none: its keys would live for ever in etcd too.
+// A key whose lease is unknown to etcd is imported without one, since it would never expire in etcd either.
 type leaseMap struct {
 	known   map[int64]etcdLease
 	minter  *lease.Minter
-	ids     map[int64]int64     // the new ones, by etcd's
-	orphans map[string]struct{} // living keys whose lease isn't known
+	ids     map[int64]int64     // maps etcd's ids to the new ones
+	orphans map[string]struct{} // live keys whose lease is unknown
 }
 
 func newLeaseMap(known map[int64]etcdLease, o Options) *leaseMap {
@@ -28,7 +28,7 @@ func newLeaseMap(known map[int64]etcdLease, o Options) *leaseMap {
 	return m
 }
 
-// count returns how many leases were taken over, and how many were left out because no key has held them.
+// count returns how many leases were imported, and how many were dropped because no key used them.
 func (m *leaseMap) count() (taken, leftOut int64) {
 	if m.minter == nil {
 		return int64(len(m.known)), 0
@@ -36,8 +36,8 @@ func (m *leaseMap) count() (taken, leftOut int64) {
 	return int64(len(m.ids)), int64(len(m.known) - len(m.ids))
 }
 
-// leasesRevision is where the records of imported leases go. etcd has no entry of its first revision, and every reader of
-// a history expects a lease's record before the keys that hold the lease.
+// leasesRevision is the revision of imported lease records. etcd has no entry at revision 1, and readers of a history
+// expect a lease's record to precede its keys.
 const leasesRevision record.Revision = 1
 
 // records passes the records of the leases that keep their ids to emit.
@@ -55,7 +55,7 @@ func (m *leaseMap) records(emit func(*record.Record) error) error {
 		return err
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.known)) {
-		ttl := max(m.known[id].ttl, m.known[id].remaining, lease.MinTTL) // what a renewal gives, and never less than was left
+		ttl := max(m.known[id].ttl, m.known[id].remaining, lease.MinTTL) // the full TTL, but never less than the time remaining
 		if ttl > maxEtcdTTL {
 			return corrupt(leaseName(id), "it lasts %d s, and etcd grants at most %d s", ttl, maxEtcdTTL)
 		}
@@ -66,7 +66,7 @@ func (m *leaseMap) records(emit func(*record.Record) error) error {
 	return nil
 }
 
-// translate returns the lease of an entry that becomes a record. Entries come in order.
+// translate returns the Netsy lease id for an imported entry. Entries must be passed in order.
 func (m *leaseMap) translate(e *entry) (int64, error) {
 	if len(m.orphans) > 0 {
 		delete(m.orphans, string(e.kv.Key))

@@ -7,7 +7,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestKeptLeasesGoBothWays: every lease that a server can grant survives an import and an export, with its id and its keys.
+// TestKeptLeasesGoBothWays checks that any lease that a server can grant survives an import and an export, with its id
+// and keys.
 func TestKeptLeasesGoBothWays(t *testing.T) {
 	const year, idle, negative, checkpointed, brief = 0x1234, 5, -7, 1 << 62, 9
 	d := &database{
@@ -45,7 +46,7 @@ func TestKeptLeasesGoBothWays(t *testing.T) {
 	}
 }
 
-// TestLeasesWithoutKeysAreCounted: where leases get new ids, those that no key holds are left out, but not silently.
+// TestLeasesWithoutKeysAreCounted checks that, when leases get new ids, unused ones are dropped and counted.
 func TestLeasesWithoutKeysAreCounted(t *testing.T) {
 	s, _ := mustConvert(t, &database{entries: []entry{putAt(2, 0, "a", "", 2, 1, 5)}, leases: []etcdLease{{5, 60, 0}, {6, 60, 0}}})
 	if s.Leases != 1 || s.LeasesLeftOut != 1 {

@@ -8,14 +8,14 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// etcdLease is etcd's leasepb.Lease: ID = 1, TTL = 2, RemainingTTL = 3, all int64. The
-// remaining TTL is only there where etcd checkpoints leases.
+// etcdLease is etcd's leasepb.Lease: ID = 1, TTL = 2, RemainingTTL = 3, all int64. The remaining TTL is set only if
+// etcd checkpoints leases.
 type etcdLease struct{ id, ttl, remaining int64 }
 
 // maxEtcdTTL is the longest TTL that etcd and Netsy grant, in seconds.
 const maxEtcdTTL int64 = 9_000_000_000
 
-// seconds is how long the lease lasts from a start of etcd on.
+// seconds returns how long the lease would last after etcd restarts.
 func (l etcdLease) seconds() int64 {
 	if l.remaining > 0 {
 		return l.remaining
@@ -25,7 +25,7 @@ func (l etcdLease) seconds() int64 {
 
 func leaseName(id int64) string { return fmt.Sprintf("lease %016x", id) }
 
-// readLeases returns all leases by their ids. Memory: some 50 bytes a lease.
+// readLeases returns all leases by id. It uses about 50 bytes per lease.
 func (f *File) readLeases() (map[int64]etcdLease, error) {
 	leases := map[int64]etcdLease{}
 	err := f.view(func(tx *bolt.Tx) error {
@@ -35,7 +35,7 @@ func (f *File) readLeases() (map[int64]etcdLease, error) {
 		}
 		return b.ForEach(func(k, v []byte) error {
 			if len(k) != 8 {
-				return corrupt("", "the key %x of the bucket %q is no lease id", k, bucketLease)
+				return corrupt("", "the key %x of the bucket %q is not a lease id", k, bucketLease)
 			}
 			id := int64(binary.BigEndian.Uint64(k))
 			l, err := parseLease(v)
@@ -61,7 +61,7 @@ func parseLease(b []byte) (l etcdLease, err error) {
 		b = b[n:]
 		to := map[protowire.Number]*int64{1: &l.id, 2: &l.ttl, 3: &l.remaining}[num]
 		switch {
-		case to == nil: // of a newer etcd
+		case to == nil: // an unknown field from a newer etcd
 			n = protowire.ConsumeFieldValue(num, typ, b)
 		case typ != protowire.VarintType:
 			return l, fmt.Errorf("field %d isn't a number", num)

@@ -9,18 +9,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// facts are what the bucket meta says.
-type facts struct {
-	scheduled, finished record.Revision // of the last compaction that was ordered, and done; 0 is none
+// metadata holds the values read from the meta and auth buckets.
+type metadata struct {
+	scheduled, finished record.Revision // the last scheduled and last finished compactions, or 0 if none
 	authEnabled         bool
 	authRevision        uint64
 }
 
-// compacted is the revision up to which history counts as gone: etcd does what was ordered
-// as soon as it starts, and until then answers as if it were done.
-func (f facts) compacted() record.Revision { return max(f.scheduled, f.finished) }
+// compacted returns the effective compaction revision. etcd resumes a scheduled compaction at startup, and responds as
+// if it had already finished.
+func (f metadata) compacted() record.Revision { return max(f.scheduled, f.finished) }
 
-func (f *File) readFacts() (m facts, err error) {
+func (f *File) readMetadata() (m metadata, err error) {
 	err = f.view(func(tx *bolt.Tx) error {
 		b := tx.Bucket(bucketMeta)
 		for name, to := range map[string]*record.Revision{string(metaScheduledCompact): &m.scheduled, string(metaFinishedCompact): &m.finished} {

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// model is an etcd that forgets nothing.
+// model simulates an etcd that keeps its whole history.
 type model struct {
 	rng     *rand.Rand
 	rev     record.Revision
@@ -33,7 +33,7 @@ func newModel(seed uint64, writes int) *model {
 	return m
 }
 
-// write is a transaction of some keys, each put or deleted.
+// write simulates a transaction that puts or deletes a few keys.
 func (m *model) write() {
 	sub := int64(0)
 	for _, k := range m.rng.Perm(modelKeys)[:1+m.rng.IntN(3)] {
@@ -65,13 +65,13 @@ func (m *model) lease() int64 {
 	case n < len(m.leases):
 		return m.leases[n].id
 	case n == 3:
-		return 99 // not known
+		return 99 // an unknown lease
 	}
 	return 0
 }
 
-// compact returns the entries as etcd may have them after a compaction at rev. Not
-// finished, any part of what goes may still be there; newer etcds keep a tombstone at rev.
+// compact returns the entries that etcd might hold after a compaction at rev. If the compaction is unfinished, any of
+// the obsolete entries may remain. Newer versions of etcd keep a tombstone at rev.
 func (m *model) compact(rev record.Revision, finished bool) (kept []entry) {
 	newest := map[string]place{}
 	for _, e := range m.history {
@@ -90,7 +90,7 @@ func (m *model) compact(rev record.Revision, finished bool) (kept []entry) {
 	return kept
 }
 
-// want is the history that an import must make.
+// want returns the history that an import must produce.
 func (m *model) want(purged record.Revision) (recs []record.Record) {
 	newest, living := map[string]place{}, map[string]entry{}
 	for _, e := range m.history {
@@ -109,7 +109,7 @@ func (m *model) want(purged record.Revision) (recs []record.Record) {
 			delete(living, string(e.kv.Key))
 		} else {
 			r.Value, r.Created, r.Version, r.CreateRevision = e.kv.Value, e.kv.Version == 1, e.kv.Version, record.Revision(e.kv.CreateRevision)
-			r.Lease = e.kv.Lease // still etcd's
+			r.Lease = e.kv.Lease // etcd's id, which checkLeases translates
 			living[string(e.kv.Key)] = e
 		}
 		if e.revision <= purged && (e.tombstone || newest[string(e.kv.Key)] != e.place) {
@@ -123,8 +123,7 @@ func (m *model) want(purged record.Revision) (recs []record.Record) {
 	return append(recs, record.EpochStart(m.rev+1, 1, "import", record.KeyState{}, importedAt))
 }
 
-// TestImportOfRandomHistories compares imports of whatever compactions leave with the
-// history that was.
+// TestImportOfRandomHistories imports randomly compacted histories, and compares them with the model.
 func TestImportOfRandomHistories(t *testing.T) {
 	for seed := range uint64(400) {
 		m := newModel(seed, 1+int(seed%40))

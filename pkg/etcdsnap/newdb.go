@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// batchBytes bounds what one transaction holds in memory: each copies the pages on
-	// the way to the last leaf, which is little beside it.
+	// batchBytes bounds the data that one transaction holds in memory. At this size, copying the pages on the path to
+	// the last leaf is a negligible overhead.
 	batchBytes = 16 << 20
-	// entryOverhead is what an entry costs beside its key and value.
+	// entryOverhead is the size of an entry in addition to its key and value.
 	entryOverhead = 64
-	// fillPercent is etcd's: entries come in order, so pages may be full.
+	// fillPercent matches etcd's. Entries are written in order, so pages can be nearly full.
 	fillPercent = 0.9
-	// pageSize is that of the machines that etcd is built for, whatever this one's is.
+	// pageSize is the page size of etcd's usual platforms, regardless of this machine's.
 	pageSize = 4096
 )
 
@@ -89,7 +89,7 @@ func (d *newDB) putEntry(e *entry) error {
 	return d.put(bucketKey, e.bytes(), v)
 }
 
-// end writes what etcd expects beside the entries: the leases, and the revision up to which history is gone, 0 if it isn't.
+// end writes the leases and the metadata that etcd expects. compacted is the compaction revision, or 0 if none.
 func (d *newDB) end(compacted record.Revision, leases map[int64]etcdLease) error {
 	for _, l := range leases {
 		if err := d.put(bucketLease, l.key(), l.bytes()); err != nil {
@@ -104,7 +104,7 @@ func (d *newDB) end(compacted record.Revision, leases map[int64]etcdLease) error
 			}
 		}
 	}
-	one := []byte{0, 0, 0, 0, 0, 0, 0, 1} // a restore sets both anew
+	one := []byte{0, 0, 0, 0, 0, 0, 0, 1} // a restore overwrites both the index and the term
 	return errors.Join(
 		d.put(bucketMeta, metaConsistentIndex, one),
 		d.put(bucketMeta, metaTerm, one),
@@ -121,7 +121,7 @@ func (d *newDB) commit() error {
 	return nil
 }
 
-// close commits and closes. It comes after any error, too.
+// close commits and closes the database. It must be called even after an error.
 func (d *newDB) close() (err error) {
 	if d.tx != nil {
 		err = d.commit()

@@ -8,17 +8,20 @@ import (
 	"io"
 )
 
-// bbolt trusts its file: it follows whatever page numbers and offsets it finds, and a
-// damaged file ends the process in ways that can't be caught (its own Check does so
-// in a goroutine of its own). So checkPages goes over all pages that can be reached
-// before bbolt opens the file: after it, no access leads out of the file or in a circle.
+// bbolt trusts the page numbers and offsets in its file, so a damaged file can crash the process unrecoverably. Its own
+// Check is no help, because it crashes in a separate goroutine. checkPages therefore validates every reachable page
+// before bbolt opens the file, ruling out cycles and references outside the file.
 //
-// The layout, in the byte order of the machine: a page begins with id (8 bytes), flags
-// (2), count (2) and overflow (4), the number of further pages it takes up. Pages 0 and 1
-// are meta pages, of which the newer valid one counts. A branch page has count elements
-// of offset (4), key size (4), page id (8); a leaf page of flags (4), offset (4), key
-// size (4), value size (4). Offsets count from the element. The value of a nested bucket
-// is its root page's id (0: the page follows inline) and a sequence number, 8 bytes each.
+// The layout, in native byte order and with sizes in bytes:
+//
+//   - A page starts with id (8), flags (2), count (2) and overflow (4), the number of additional pages that it
+//     occupies.
+//   - Pages 0 and 1 are meta pages, of which the newer valid one is used.
+//   - A branch page has count elements of offset (4), key size (4) and page id (8).
+//   - A leaf page has count elements of flags (4), offset (4), key size (4) and value size (4).
+//   - Offsets are relative to their element.
+//   - A nested bucket's value is its root page id (8) and a sequence number (8). If the id is 0, the page follows
+//     inline.
 const (
 	pageHeader  = 16
 	elementSize = 16
@@ -36,28 +39,28 @@ const (
 	minPageSize = 1 << 10
 	maxPageSize = 64 << 10
 
-	// maxDepth bounds the descent: with two keys a page, the fewest that bbolt keeps,
-	// 64 levels hold more pages than there can be.
+	// maxDepth bounds the recursion. Even at bbolt's minimum of two keys per page, 64 levels hold more pages than can
+	// exist.
 	maxDepth = 64
 )
 
 var native = binary.NativeEndian
 
-// meta is what counts of a meta page.
+// meta holds the relevant fields of a meta page.
 type meta struct {
 	pageSize          uint32
 	root, pages, txid uint64
 }
 
-// checkPages checks the structure of the database in the first size bytes of r.
-// Memory: a bit for each page, and the pages from the root to a leaf.
+// checkPages checks the structure of the database in the first size bytes of r. It keeps one bit per page in memory,
+// plus the pages on one path from the root to a leaf.
 func checkPages(r io.ReaderAt, size int64) error {
 	m, err := newestMeta(r, size)
 	if err != nil {
 		return err
 	}
 	if need := int64(m.pages) * int64(m.pageSize); m.pages > uint64(size) || need > size {
-		return corrupt("", "cut off: it has %d bytes of the %d that its first page speaks of", size, need)
+		return corrupt("", "cut off: it has %d bytes of the %d that its first page declares", size, need)
 	}
 	c := &pageCheck{r: r, pageSize: int64(m.pageSize), pages: m.pages, seen: make([]uint64, m.pages/64+1)}
 	return c.tree(m.root, nil, nil, 0)
@@ -116,8 +119,7 @@ type pageCheck struct {
 	seen     []uint64 // a bit for each page
 }
 
-// tree checks the pages from id down: their keys ascend, from low (included) to high
-// (excluded); nil is no bound.
+// tree checks the subtree rooted at page id. Its keys must ascend and be in [low, high), where nil means unbounded.
 func (c *pageCheck) tree(id uint64, low, high []byte, depth int) error {
 	if depth > maxDepth {
 		return corrupt(pageName(id), "deeper than %d pages", maxDepth)
@@ -129,7 +131,7 @@ func (c *pageCheck) tree(id uint64, low, high []byte, depth int) error {
 	return c.page(pageName(id), b, low, high, depth)
 }
 
-// read returns a page with its overflow, each only once.
+// read returns a page including its overflow. It fails if any of these pages was read before.
 func (c *pageCheck) read(id uint64) ([]byte, error) {
 	if id < 2 || id >= c.pages {
 		return nil, corrupt(pageName(id), "there are only %d pages", c.pages)
@@ -143,7 +145,7 @@ func (c *pageCheck) read(id uint64) ([]byte, error) {
 	case self != id:
 		return nil, corrupt(pageName(id), "it says that it is page %d", self)
 	case overflow >= c.pages-id:
-		return nil, corrupt(pageName(id), "it goes on for %d pages, but there are only %d", overflow, c.pages)
+		return nil, corrupt(pageName(id), "it overflows into %d pages, but there are only %d", overflow, c.pages)
 	}
 	for p := id; p <= id+overflow; p++ {
 		if c.seen[p/64]&(1<<(p%64)) != 0 {
@@ -158,7 +160,7 @@ func (c *pageCheck) read(id uint64) ([]byte, error) {
 	return b, nil
 }
 
-// page checks one page and what hangs below it.
+// page checks one page and its descendants.
 func (c *pageCheck) page(name string, b, low, high []byte, depth int) error {
 	flags, count := native.Uint16(b[8:]), int(native.Uint16(b[10:]))
 	switch {
@@ -200,7 +202,7 @@ func (c *pageCheck) page(name string, b, low, high []byte, depth int) error {
 	return nil
 }
 
-// leaf checks an element of a leaf: only nested buckets lead on.
+// leaf checks a leaf element, and descends into it if it is a nested bucket.
 func (c *pageCheck) leaf(name string, e pageElement, depth int) error {
 	if e.flags&bucketInLeaf == 0 {
 		return nil
@@ -227,7 +229,7 @@ type pageElement struct {
 	child      uint64
 }
 
-// element cuts element i out of a page that has room for its header.
+// element parses element i of a page. The caller has checked that the element's header fits.
 func element(b []byte, i int, pageFlags uint16) (e pageElement, err error) {
 	at := pageHeader + i*elementSize
 	h := b[at : at+elementSize]

@@ -2,19 +2,17 @@ package etcdsnap
 
 import "github.com/netsy-io/netsy/pkg/record"
 
-// span finds out up to where the history has to be reduced to the state at it. It is pure:
-// it is told the places of all entries, in order.
+// span computes the floor, the revision up to which history must be reduced to a state. It does no I/O, and is given
+// the place of every entry in order.
 //
-// Above the floor every revision has all its records: each revision is the one before plus
-// one, and within it places count from 0. At and below it there is only the state. The
-// floor is where etcd was compacted, unless something is missing above that: a revision
-// that was skipped (as --bump-revision does) or a place within one. Then it is raised, for
-// what is missing can't be told from what never was. Revision 1 of an etcd has no record.
+// Above the floor, history is complete: revisions are consecutive, and sub-revisions count from 0. The floor starts at
+// etcd's compaction revision. It is raised past any skipped revision (as with --bump-revision) or sub-revision, because
+// a lost entry can't be distinguished from one that never existed. etcd has no entry at revision 1.
 type span struct {
 	floor record.Revision
 	last  record.Revision // the current revision of etcd
-	sub   int64           // of the last place seen at last
-	gaps  int64           // how often the floor was raised
+	sub   int64           // the highest sub-revision seen in revision last
+	gaps  int64           // the number of times the floor was raised
 }
 
 func newSpan(compacted record.Revision) span {

@@ -6,8 +6,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestSpanExhaustively goes through all histories of up to four revisions and two places in
-// each, some of them fillers, with any compaction, and holds the span to its definition.
+// TestSpanExhaustively checks span against its definition, for all histories of up to four revisions with two places
+// each, including fillers, and for every compaction revision.
 func TestSpanExhaustively(t *testing.T) {
 	const first, revisions = 2, 4
 	for compacted := record.Revision(0); compacted <= first+revisions; compacted++ {
@@ -39,8 +39,8 @@ func TestSpanExhaustively(t *testing.T) {
 	}
 }
 
-// defined is the definition: the lowest floor, not below the compaction or 1, above which
-// every revision up to the last has all its records.
+// defined computes the floor from its definition: the lowest revision, at least 1 and at least the compaction revision,
+// above which history is complete.
 func defined(places []place, fillers map[record.Revision]bool, compacted record.Revision) (floor, last record.Revision) {
 	subs := map[record.Revision][]int64{}
 	last = max(compacted, 1)

@@ -7,21 +7,21 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A key of the bucket key: the revision (8 bytes, big endian), '_', the place within the
-// revision (8 bytes), and 't' if it is a tombstone.
+// A key in the key bucket consists of the revision (8 bytes, big endian), '_', the sub-revision (8 bytes), and 't' for
+// a tombstone.
 const (
 	revisionSize  = 17
 	separator     = '_'
 	tombstoneMark = 't'
 )
 
-// Bounds of what Netsy can number; see internal/kv/mvcc.
+// The largest revision and sub-revision that Netsy supports; see internal/kv/mvcc.
 const (
 	maxRevision record.Revision = 1<<42 - 1
 	maxSub                      = 1<<20 - 1
 )
 
-// place is where etcd keeps an entry.
+// place is an entry's position in etcd's history, decoded from its bbolt key.
 type place struct {
 	revision  record.Revision
 	sub       int64
@@ -37,13 +37,13 @@ func (p place) less(q place) bool {
 func parsePlace(k []byte) (p place, err error) {
 	marked := len(k) == revisionSize+1 && k[revisionSize] == tombstoneMark
 	if len(k) != revisionSize && !marked || k[8] != separator {
-		return p, corrupt("", "the key %x of the bucket %q is no revision", k, bucketKey)
+		return p, corrupt("", "the key %x of the bucket %q is not a revision", k, bucketKey)
 	}
 	p = place{revision: record.Revision(binary.BigEndian.Uint64(k)), sub: int64(binary.BigEndian.Uint64(k[9:])), tombstone: marked}
 	switch {
 	case p.revision < 0 || p.sub < 0:
 		return p, corrupt(p.String(), "a negative number")
-	case p.revision >= maxRevision: // one more follows
+	case p.revision >= maxRevision: // the import adds one more revision
 		return p, unsupported(p.String(), "Netsy's revisions end at %d", maxRevision)
 	}
 	return p, nil

@@ -12,10 +12,10 @@ import (
 	"os"
 )
 
-// gzipMagic begins a file that gzip has compressed. A database begins with zeros.
+// gzipMagic starts a gzip file. A database starts with zeros.
 const gzipMagic = "\x1f\x8b"
 
-// otherFormats are what people have in place of a snapshot file, with the next step for each.
+// otherFormats lists formats that users may pass by mistake, with advice for each.
 var otherFormats = []struct {
 	at          int
 	magic, text string
@@ -57,11 +57,11 @@ func readHead(path string) ([]byte, error) {
 
 // isDatabase reports whether a file begins with a meta page of bbolt.
 func isDatabase(head []byte) bool {
-	const magicAt = 16 // behind the page's header
+	const magicAt = 16 // after the page header
 	return len(head) >= magicAt+4 && binary.LittleEndian.Uint32(head[magicAt:]) == boltMagic
 }
 
-// checkFormat refuses a file of another format that it knows, and names the format.
+// checkFormat returns a descriptive error if the file is in one of otherFormats.
 func checkFormat(head []byte) error {
 	for _, f := range otherFormats {
 		if !isDatabase(head) && bytes.HasPrefix(head[min(f.at, len(head)):], []byte(f.magic)) {

@@ -33,7 +33,7 @@ func TestGzippedSnapshot(t *testing.T) {
 	}
 }
 
-// TestOtherFormatsAreNamed: the advice to skip the hash is only for files that it helps.
+// TestOtherFormatsAreNamed checks that skipping the hash is suggested only where it would help.
 func TestOtherFormatsAreNamed(t *testing.T) {
 	plain, err := os.ReadFile(sample().write(t))
 	check(t, err)

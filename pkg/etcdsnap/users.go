@@ -15,9 +15,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// users returns the records of etcd's users and roles and of the roles' quotas, none if there are none, and counts them in s.
+// users returns the records for etcd's users, roles and role quotas, if any, and counts them in s.
 func (f *File) users(s *Summary) ([]record.Record, error) {
-	facts, err := f.readFacts()
+	facts, err := f.readMetadata()
 	if err != nil {
 		return nil, err
 	}
@@ -47,8 +47,8 @@ func (f *File) users(s *Summary) ([]record.Record, error) {
 	return append(recs, limits...), err
 }
 
-// quotaRecords returns the records, all of revision at, of the quotas whose roles are among the records users. A role may
-// have been deleted while an etcd held the file.
+// quotaRecords returns records, at revision at, for the quotas of the roles in users. It skips other quotas, whose
+// roles may have been deleted while etcd was using the file.
 func quotaRecords(users []record.Record, quotas map[string][]byte, at record.Revision) (recs []record.Record, _ error) {
 	state := auth.New()
 	for i := range users {
@@ -60,7 +60,7 @@ func quotaRecords(users []record.Record, quotas map[string][]byte, at record.Rev
 		if state.Role(role) == nil {
 			continue
 		}
-		if !utf8.ValidString(role) { // it would get into heartbeats and metrics
+		if !utf8.ValidString(role) { // the name would end up in heartbeats and metrics
 			return nil, corrupt("", "the role %q has a quota, but its name isn't UTF-8", role)
 		}
 		var q auth.Quota
@@ -79,7 +79,7 @@ func quotaRecords(users []record.Record, quotas map[string][]byte, at record.Rev
 	return recs, nil
 }
 
-// writeQuotas writes the quotas of roles, in a bucket that is only there if there are any.
+// writeQuotas writes the role quotas, creating their bucket only if there are any.
 func (e *export) writeQuotas() error {
 	for _, role := range e.users.Quotas() {
 		if _, err := e.db.tx.CreateBucketIfNotExists(bucketQuotas); err != nil {
@@ -97,14 +97,14 @@ func (e *export) writeQuotas() error {
 	return nil
 }
 
-// writeUsers writes users and roles as etcd keeps them, if there ever were any.
+// writeUsers writes users and roles in etcd's format, if any have ever existed.
 func (e *export) writeUsers() error {
 	on, revision := []byte{0}, binary.BigEndian.AppendUint64(nil, e.users.Revision())
 	if e.users.Enabled() {
 		on = []byte{1}
 	}
 	put := func(bucket []byte, name string, m etcdmsg.Message) error {
-		if len(name) > bolt.MaxKeySize { // earlier versions took such names
+		if len(name) > bolt.MaxKeySize { // earlier versions accepted such names
 			return unsupported("", "the user or role %.50q… has a name of %d bytes, and etcd's files hold at most %d: delete it", name, len(name), bolt.MaxKeySize)
 		}
 		b, err := etcdmsg.Marshal(m)

@@ -11,7 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// TestUsersGoBothWays: users and roles that are exported and imported are the same, but for the secret, which etcd has none of.
+// TestUsersGoBothWays checks that users and roles survive an export and an import, except for the secret, which etcd
+// doesn't store.
 func TestUsersGoBothWays(t *testing.T) {
 	encoded := func(m etcdmsg.Message) []byte {
 		b, err := etcdmsg.Marshal(m)
@@ -51,7 +52,7 @@ func TestUsersGoBothWays(t *testing.T) {
 	}
 }
 
-// TestQuotasGoBothWays: etcd has no quotas, but its file carries them from one Netsy to the next.
+// TestQuotasGoBothWays checks that quotas survive an export and an import, although etcd doesn't support them.
 func TestQuotasGoBothWays(t *testing.T) {
 	role, err := etcdmsg.Marshal(&authpb.Role{Name: []byte("tenant")})
 	check(t, err)

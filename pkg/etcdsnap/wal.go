@@ -17,9 +17,9 @@ import (
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 )
 
-// CheckMember is for a member's own database, which was opened from path. etcd acknowledges a write once its write-ahead
-// log (WAL) has it, and saves the database later. The error is ErrBehindWAL if the WAL beside the file has more.
-// Otherwise doubts says, in sentences for people, what the file may still lack.
+// CheckMember checks whether a member's own database, opened from path, is up to date. etcd acknowledges a write once
+// it is in the write-ahead log (WAL), and updates the database later. CheckMember returns ErrBehindWAL if the member's
+// WAL has newer writes. Otherwise, doubts holds human-readable warnings about data that the file may still lack.
 func (f *File) CheckMember(ctx context.Context, path string) (doubts []string, err error) {
 	if info, err := os.Stat(path); err != nil || hasHash(info.Size()) {
 		return nil, err
@@ -40,24 +40,24 @@ func (f *File) CheckMember(ctx context.Context, path string) (doubts []string, e
 	}
 	dir := filepath.Join(filepath.Dir(path), "..", "wal")
 	pending, err := pendingInDir(ctx, dir, applied)
-	const cure = "start etcd again, and import the file of `etcdctl snapshot save`; or, to do without the WAL, import a copy of " +
+	const advice = "start etcd again, and import the file of `etcdctl snapshot save`; or, to do without the WAL, import a copy of " +
 		"the database from another directory"
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		doubts = append(doubts, "there is no WAL beside the file: if etcd was killed, its last acknowledged writes may be missing")
 	case errors.Is(err, errTornWAL):
-		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("%w: %s", err, cure)}
+		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("%w: %s", err, advice)}
 	case err != nil:
 		return nil, fmt.Errorf("etcdsnap: reading the WAL: %w", err)
 	case len(pending) > 0:
-		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("writes that etcd may have acknowledged are only there (%d): %s", len(pending), cure)}
+		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("writes that etcd may have acknowledged are only there (%d): %s", len(pending), advice)}
 	}
 	return doubts, nil
 }
 
 // pendingInDir returns the Raft indexes above applied at which a WAL has writes.
 func pendingInDir(ctx context.Context, dir string, applied uint64) (pending []uint64, err error) {
-	files, err := os.ReadDir(dir) // sorted by name, which is their order
+	files, err := os.ReadDir(dir) // sorted by name, and therefore in log order
 	if err != nil {
 		return nil, err
 	}
@@ -78,13 +78,13 @@ func pendingInDir(ctx context.Context, dir string, applied uint64) (pending []ui
 
 var errTornWAL = errors.New("the WAL can't be read to its end")
 
-// appendPending reads one file of a WAL. Each record follows 8 bytes whose lower seven are its length, and is padded
-// to a multiple of 8. Zeros fill the rest of the file.
+// appendPending scans one WAL file. Each record is preceded by 8 bytes, the lower seven of which hold its length, and
+// is padded to a multiple of 8. The rest of the file is zeros.
 func appendPending(pending []uint64, segment []byte, applied uint64) ([]uint64, error) {
 	const (
 		recordType, recordData           = 1, 3    // fields of walpb.Record
 		entryType, entryIndex, entryData = 1, 3, 4 // fields of raftpb.Entry
-		holdsEntry, normalEntry          = 2, 0    // values of the two types
+		holdsEntry, normalEntry          = 2, 0    // values of recordType and entryType
 	)
 	for len(segment) >= 8 {
 		size := binary.LittleEndian.Uint64(segment) << 8 >> 8
@@ -105,7 +105,7 @@ func appendPending(pending []uint64, segment []byte, applied uint64) ([]uint64, 
 			return nil, err
 		}
 		index := e[entryIndex].number
-		kept, _ := slices.BinarySearch(pending, index) // a new leader's entry replaces those from its index on
+		kept, _ := slices.BinarySearch(pending, index) // a new leader's entry replaces all entries at or above its index
 		if pending = pending[:kept]; index > applied && e[entryType].number == normalEntry && isWrite(e[entryData].bytes) {
 			pending = append(pending, index)
 		}
@@ -118,7 +118,7 @@ type wireField struct {
 	bytes  []byte
 }
 
-// parseFields returns the first fields of a protobuf message, by their numbers.
+// parseFields returns fields 1 to 4 of a protobuf message, indexed by number.
 func parseFields(b []byte) (fields [5]wireField, err error) {
 	for len(b) > 0 {
 		num, kind, length := protowire.ConsumeField(b)

@@ -21,17 +21,16 @@ var (
 	errNotVerified = errors.New("the connection has no verified client certificate")
 )
 
-// Authorizer admits gRPC calls by the caller's identity: its own cluster only, and
-// the roles that the policy names for the method. Others get PERMISSION_DENIED
-// with the reason. It is safe for concurrent use.
+// Authorizer authorizes gRPC calls by the caller's identity. The caller must belong to the same cluster and have a role
+// that the policy allows for the method. Other callers get PERMISSION_DENIED with the reason. It is safe for concurrent
+// use.
 type Authorizer struct {
 	clusterID string
 	policy    Policy
 	refused   *refusals
 }
 
-// NewAuthorizer makes an Authorizer. A nil logger is silent, nil metrics are
-// unregistered.
+// NewAuthorizer returns an Authorizer. log and m may be nil to disable logging and metrics.
 func NewAuthorizer(clusterID string, p Policy, log hclog.Logger, m *Metrics) (*Authorizer, error) {
 	if err := ValidateName(clusterID); err != nil {
 		return nil, fmt.Errorf("identity: cluster id %w", err)
@@ -42,7 +41,7 @@ func NewAuthorizer(clusterID string, p Policy, log hclog.Logger, m *Metrics) (*A
 	return &Authorizer{clusterID: clusterID, policy: p, refused: newRefusals(log, m)}, nil
 }
 
-// UnaryInterceptor admits unary calls.
+// UnaryInterceptor returns an interceptor that authorizes unary calls.
 func (a *Authorizer) UnaryInterceptor() grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 		ctx, err := a.admit(ctx, info.FullMethod)
@@ -54,7 +53,7 @@ func (a *Authorizer) UnaryInterceptor() grpc.UnaryServerInterceptor {
 	}
 }
 
-// StreamInterceptor admits streams, once, when they open.
+// StreamInterceptor returns an interceptor that authorizes each stream once, when it opens.
 func (a *Authorizer) StreamInterceptor() grpc.StreamServerInterceptor {
 	return func(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 		ctx, err := a.admit(ss.Context(), info.FullMethod)
@@ -72,7 +71,7 @@ type identifiedStream struct {
 
 func (s *identifiedStream) Context() context.Context { return s.ctx }
 
-// admit decides about one call, and leaves the caller's identity in the context.
+// admit authorizes one call, and adds the caller's identity to the context.
 func (a *Authorizer) admit(ctx context.Context, method string) (context.Context, error) {
 	id, err := a.decide(ctx, method)
 	if err != nil {
@@ -112,7 +111,7 @@ func (a *Authorizer) decideTLS(state tls.ConnectionState, method string) (Identi
 	return id, Expect{ClusterID: a.clusterID, Roles: roles}.Check(id)
 }
 
-// refusedBy makes a handler's own refusal one like the Authorizer's: an error that wraps ErrNoIdentity or ErrWrongRole.
+// refusedBy reports a handler's error like the Authorizer's own denials if it wraps ErrNoIdentity or ErrWrongRole.
 func (a *Authorizer) refusedBy(ctx context.Context, method string, err error) error {
 	if errors.Is(err, ErrNoIdentity) || errors.Is(err, ErrWrongRole) {
 		return a.deny(ctx, method, err)
@@ -125,8 +124,8 @@ func (a *Authorizer) deny(ctx context.Context, method string, err error) error {
 	return status.Errorf(codes.PermissionDenied, "netsy: %s: %v", method, err)
 }
 
-// RequireName is for handlers whose request says in whose name it speaks: it
-// refuses, as the interceptors do, a caller that isn't the one named.
+// RequireName denies the call, in the same way as the interceptors, unless the caller matches want. Handlers use it
+// when a request names its sender.
 func (a *Authorizer) RequireName(ctx context.Context, method string, want Expect) error {
 	id, ok := FromContext(ctx)
 	if !ok {
@@ -147,8 +146,8 @@ func FromContext(ctx context.Context) (Identity, bool) {
 	return id, ok
 }
 
-// verified returns the caller's certificate. VerifiedChains, not
-// PeerCertificates: only the former is proof of a handshake that checked.
+// verified returns the caller's certificate. It uses VerifiedChains because PeerCertificates is set even if the
+// handshake verified nothing.
 func verified(state tls.ConnectionState) (*x509.Certificate, error) {
 	if len(state.VerifiedChains) == 0 || len(state.VerifiedChains[0]) == 0 {
 		return nil, errNotVerified

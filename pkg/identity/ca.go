@@ -29,12 +29,12 @@ type KeyPair struct {
 
 // CA issues certificates for one cluster.
 type CA struct {
-	ClusterID string // of a CA from elsewhere it may be empty; set it before issuing other certificates than users'
+	ClusterID string // may be empty for an external CA; must be set to issue anything but user certificates
 	KeyPair
 	key crypto.Signer
 }
 
-// NewCA makes a certificate authority: an ECDSA P-256 key that may sign leaves only.
+// NewCA creates a certificate authority with an ECDSA P-256 key. It can sign only leaf certificates.
 func NewCA(clusterID string, validity time.Duration) (*CA, error) {
 	if err := ValidateName(clusterID); err != nil {
 		return nil, fmt.Errorf("identity: cluster id %w", err)
@@ -53,8 +53,8 @@ func NewCA(clusterID string, validity time.Duration) (*CA, error) {
 	return &CA{ClusterID: clusterID, KeyPair: *pair, key: key}, nil
 }
 
-// ReadCA reads the files of a CA: one that NewCA made, or any other, such as kubeadm's or cfssl's. The cluster is the
-// organizational unit of the CA's subject, if that is a valid name.
+// ReadCA loads a CA created by NewCA or by another tool, such as kubeadm or cfssl. ClusterID is set from the subject's
+// organizational unit, if that is a valid name.
 func ReadCA(certFile, keyFile string) (*CA, error) {
 	certPEM, err := readFile(certFile)
 	if err != nil {
@@ -87,8 +87,8 @@ func ReadCA(certFile, keyFile string) (*CA, error) {
 	return ca, nil
 }
 
-// IssueRequest describes a certificate to issue. DNS and IPs are the addresses by
-// which plain etcd clients reach a node; Netsy's own processes look at the identity only.
+// IssueRequest describes a certificate to issue. DNS and IPs are the addresses at which ordinary etcd clients reach a
+// node. Netsy's own processes verify only the identity.
 type IssueRequest struct {
 	Role     Role
 	Name     string
@@ -97,8 +97,8 @@ type IssueRequest struct {
 	Validity time.Duration
 }
 
-// Issue makes a certificate with a key of its own. Those of roles that serve are
-// good for servers and clients, others for clients only. It can't outlive the CA.
+// Issue creates a certificate with a new key. It is valid for client authentication, and also for server authentication
+// if the role serves. Issue fails if the certificate would outlive the CA.
 func (ca *CA) Issue(r IssueRequest) (*KeyPair, error) {
 	id := Identity{ClusterID: ca.ClusterID, Role: r.Role, Name: r.Name}
 	if r.Role == RoleUser {
@@ -118,7 +118,7 @@ func (ca *CA) Issue(r IssueRequest) (*KeyPair, error) {
 	if r.Role.Serves() {
 		tmpl.ExtKeyUsage = append(tmpl.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
-	if r.Role != RoleUser { // who is known by the common name alone
+	if r.Role != RoleUser { // users are identified only by their common name
 		tmpl.URIs = []*url.URL{id.URL()}
 	}
 	tmpl.DNSNames, tmpl.IPAddresses = r.DNS, r.IPs
@@ -137,7 +137,8 @@ func (ca *CA) Issue(r IssueRequest) (*KeyPair, error) {
 	return pair, nil
 }
 
-// checkIssued verifies a new certificate as its peers will. A CA from elsewhere may be restricted to some names or uses.
+// checkIssued verifies a new certificate as peers will, because an external CA may be restricted to certain names or
+// uses.
 func (ca *CA) checkIssued(leaf *x509.Certificate) error {
 	pool := x509.NewCertPool()
 	pool.AddCert(ca.Certificate)
@@ -149,8 +150,8 @@ func (ca *CA) checkIssued(leaf *x509.Certificate) error {
 	return nil
 }
 
-// intermediates returns, as PEM, the certificates that lead from the CA up to its root. A peer that trusts only the root
-// needs them beside each certificate that the CA issues. For a CA that is a root itself there are none.
+// intermediates returns the PEM chain from the CA up to, but excluding, its root. Peers that trust only the root need
+// this chain with each issued certificate. It is empty for a root CA.
 func (ca *CA) intermediates() []byte {
 	certs, _ := parseCertificates("", ca.CertPEM) // ReadCA has parsed them before
 	var chain []byte
@@ -163,7 +164,7 @@ func (ca *CA) intermediates() []byte {
 	return chain
 }
 
-// template holds what all our certificates share.
+// template returns the fields common to all of Netsy's certificates.
 func template(name string, validity time.Duration, now time.Time) (*x509.Certificate, error) {
 	if validity <= 0 {
 		return nil, fmt.Errorf("identity: validity must be positive (got %s)", validity)
@@ -176,7 +177,7 @@ func template(name string, validity time.Duration, now time.Time) (*x509.Certifi
 	}, nil
 }
 
-// sign makes a key and signs tmpl for it: with itself if there is no parent.
+// sign generates a key and creates a certificate for it from tmpl. If parent is nil, the certificate is self-signed.
 func sign(tmpl, parent *x509.Certificate, parentKey crypto.Signer) (*KeyPair, crypto.Signer, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -8,33 +8,31 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// ServerCredentials are ServerTLS for a gRPC server, with refused handshakes
-// logged and counted (gRPC itself drops them silently).
+// ServerCredentials wraps ServerTLS for a gRPC server. It logs and counts failed handshakes, which gRPC drops silently.
 func (s *Source) ServerCredentials(port Port) credentials.TransportCredentials {
 	return &reporting{credentials.NewTLS(s.ServerTLS(port)), newRefusals(s.log, s.metrics), s}
 }
 
-// ClientCredentials are ClientTLS for a gRPC client, with refused servers logged
-// and counted.
+// ClientCredentials wraps ClientTLS for a gRPC client. It logs and counts failed handshakes.
 func (s *Source) ClientCredentials(want Expect) credentials.TransportCredentials {
 	return &reporting{credentials.NewTLS(s.ClientTLS(want)), newRefusals(s.log, s.metrics), s}
 }
 
-// Dial makes a client of another process of the cluster. It connects directly: a proxy that
-// the environment names is the way to object storage, and gRPC would send peers there, too.
+// Dial returns a client for another process in the cluster. It ignores any proxy set in the environment, which is meant
+// for object storage and not for peer traffic.
 func Dial(address string, creds credentials.TransportCredentials, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
 	opts = append([]grpc.DialOption{grpc.WithTransportCredentials(creds), grpc.WithNoProxy()}, opts...)
 	return grpc.NewClient("passthrough:///"+address, opts...)
 }
 
-// reporting adds reports of failed handshakes to other credentials.
+// reporting wraps transport credentials to report failed handshakes.
 type reporting struct {
 	credentials.TransportCredentials
 	refused *refusals
 	source  *Source
 }
 
-// bind is Source.bind for gRPC's description of a connection.
+// bind adapts Source.bind to gRPC's AuthInfo.
 func (r *reporting) bind(c net.Conn, info credentials.AuthInfo) (credentials.AuthInfo, error) {
 	tlsInfo := info.(credentials.TLSInfo) // the credentials are from credentials.NewTLS
 	err := r.source.bind(c, &tlsInfo.State)
@@ -48,7 +46,7 @@ func (r *reporting) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo,
 		info, err = r.bind(c, info)
 	}
 	if err != nil {
-		r.refused.report("server", withCure(err), "peer", c.RemoteAddr().String())
+		r.refused.report("server", withAdvice(err), "peer", c.RemoteAddr().String())
 	}
 	return conn, info, err
 }
@@ -65,8 +63,7 @@ func (r *reporting) ClientHandshake(ctx context.Context, authority string, c net
 	return conn, info, err
 }
 
-// Clone is called by gRPC for each connection it sets up; the limit on logging
-// must outlive them, so it is shared.
+// Clone shares the log rate limiter with the copy, because gRPC clones the credentials for each connection.
 func (r *reporting) Clone() credentials.TransportCredentials {
 	return &reporting{r.TransportCredentials.Clone(), r.refused, r.source}
 }

@@ -6,22 +6,22 @@ import (
 	"slices"
 )
 
-// Refusals: why a valid certificate was not good enough.
+// Reasons for rejecting a certificate that is otherwise valid.
 var (
 	ErrWrongCluster = errors.New("wrong cluster")
 	ErrWrongRole    = errors.New("wrong role")
 	ErrWrongName    = errors.New("wrong identity")
 )
 
-// Expect says who the other end must be. The zero Expect accepts nobody.
+// Expect describes the identity that a peer must have. The zero Expect rejects every identity.
 type Expect struct {
 	ClusterID string
-	Roles     []Role // any of them
-	Name      string // empty: any name
+	Roles     []Role // the acceptable roles
+	Name      string // empty accepts any name
 }
 
-// Check returns nil if id is who was expected, else an error that wraps one of
-// the refusals and names both sides.
+// Check returns nil if id matches e. Otherwise the error wraps ErrWrongCluster, ErrWrongRole or ErrWrongName, and
+// includes the actual and expected values.
 func (e Expect) Check(id Identity) error {
 	switch {
 	case e.ClusterID == "" || id.ClusterID != e.ClusterID:
@@ -39,13 +39,12 @@ func ExpectNode(clusterID, nodeID string) Expect {
 	return Expect{ClusterID: clusterID, Roles: []Role{RolePeer}, Name: nodeID}
 }
 
-// ExpectAnyNode expects some data node of the cluster.
+// ExpectAnyNode expects any data node of the cluster.
 func ExpectAnyNode(clusterID string) Expect {
 	return Expect{ClusterID: clusterID, Roles: []Role{RolePeer}}
 }
 
-// ExpectElector expects whoever may answer on an election port: an elector, or a
-// node that runs the elector within itself.
+// ExpectElector expects a process that may serve an election port: an elector, or a node with a built-in elector.
 func ExpectElector(clusterID string) Expect {
 	return Expect{ClusterID: clusterID, Roles: []Role{RoleElector, RolePeer}}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Every combination of right and wrong parts.
+// TestExpect covers every combination of matching and mismatched fields.
 func TestExpect(t *testing.T) {
 	clusters, names := []string{"c", "d", ""}, []string{"n", "m", ""}
 	for _, wantC := range clusters {

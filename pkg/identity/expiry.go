@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// Expiry says until when a certificate is accepted.
+// Expiry holds the expiry times of a certificate and its issuers.
 type Expiry struct {
 	Certificate time.Time
-	CA          time.Time // the earliest of the CA and the intermediates that vouch for the certificate
+	CA          time.Time // the earliest expiry among the certificate's CA and intermediates
 }
 
 // expired is in the text of every error about an expired certificate. See SaysExpired.
@@ -34,14 +34,14 @@ func (e Expiry) Check(now time.Time) error {
 	return nil
 }
 
-// SaysExpired reports whether the text of an error says that a connection failed because a certificate has expired, at
-// either end. It takes text because gRPC keeps nothing else of a handshake's error.
+// SaysExpired reports whether an error message indicates that a connection failed because either side's certificate has
+// expired. It takes a string because gRPC preserves only the text of a handshake error.
 func SaysExpired(text string) bool {
 	return strings.Contains(text, expired) || strings.Contains(text, "tls: expired certificate")
 }
 
-// CheckExpiry returns an error if the process's own certificate, or its CA, has expired. Connections that are open go on
-// then, but no new one can be made.
+// CheckExpiry returns an error if the process's certificate or its CA has expired. Existing connections keep working in
+// that case, but new ones fail.
 func (s *Source) CheckExpiry() error {
 	s.mu.Lock()
 	expiry := s.cur.expiry
@@ -49,10 +49,10 @@ func (s *Source) CheckExpiry() error {
 	if expiry.Check(time.Now()) == nil {
 		return nil
 	}
-	return s.Expiry().Check(time.Now()) // the files may have been renewed since Watch last looked
+	return s.Expiry().Check(time.Now()) // the files may have been renewed since Watch last checked
 }
 
-// Expiry returns that of the process's own certificate.
+// Expiry returns the expiry of the process's own certificate.
 func (s *Source) Expiry() Expiry { return s.current().expiry }
 
 // ServerExpiry returns the identity and the expiry of the certificate that the server at address presents, even if it
@@ -81,14 +81,14 @@ func (s *Source) ServerExpiry(ctx context.Context, address string, want Expect) 
 	return id, expiry, nil
 }
 
-// expiryOf returns the expiry of a leaf (first, intermediates after it) that a CA of pool has issued. If several CAs
-// vouch for it, as after a renewal with the same key, the one that lasts longest counts.
+// expiryOf returns the expiry of a chain (leaf first) issued by a CA in pool. If several CAs verify it, for example
+// after a CA was renewed with the same key, the one that expires last is used.
 func expiryOf(chain []*x509.Certificate, pool *x509.CertPool, now time.Time) (e Expiry, err error) {
 	if len(chain) == 0 {
 		return e, errNoCertificate
 	}
 	leaf := chain[0]
-	// x509 finds only the paths that are valid at a given time, so an expired one has to be looked for in the past.
+	// x509 finds only paths that are valid at a given time, so finding an expired path requires a time in the past.
 	for _, at := range []time.Time{now, leaf.NotAfter, leaf.NotBefore} {
 		var paths [][]*x509.Certificate
 		if paths, err = verifiedPaths(chain, pool, x509.ExtKeyUsageAny, at); err != nil {

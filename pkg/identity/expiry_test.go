@@ -33,7 +33,7 @@ func TestExpiry(t *testing.T) {
 		time.Sleep(31 * time.Minute)
 		says("the certificate expired at 2000-01-01 00:30:00 UTC")
 
-		pair = ca.forge(t, func(c *x509.Certificate) { c.NotAfter = start.Add(24 * time.Hour) }) // beyond its CA
+		pair = ca.forge(t, func(c *x509.Certificate) { c.NotAfter = start.Add(24 * time.Hour) }) // expires after its CA
 		put(t, filepath.Dir(files.CA), ca.CertPEM, pair.CertPEM, pair.KeyPEM)
 		if err := s.CheckExpiry(); err != nil {
 			t.Errorf("renewed: %v", err)
@@ -43,7 +43,7 @@ func TestExpiry(t *testing.T) {
 	})
 }
 
-// Of a CA file with several CAs, only the one that issued the certificate counts.
+// If the CA file has several CAs, only the certificate's issuer matters.
 func TestExpiryIsOfTheIssuer(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	next, err := NewCA(testCluster, 1000*time.Hour)
@@ -83,7 +83,7 @@ func TestServerExpiry(t *testing.T) {
 		go func() {
 			defer close(served)
 			if conn, err := l.Accept(); err == nil {
-				_ = conn.(*tls.Conn).Handshake() // the client's side is what is tested
+				_ = conn.(*tls.Conn).Handshake() // only the client side is under test
 				conn.Close()
 			}
 		}()

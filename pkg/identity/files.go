@@ -11,13 +11,12 @@ import (
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 )
 
-// ErrExists: a file that must not be overwritten is there.
+// ErrExists means that a file already exists and may not be overwritten.
 var ErrExists = errors.New("file exists")
 
-// WriteFiles stores the pair, the key (mode 0600) before the certificate (0644),
-// each file whole or not at all. Without replace, existing files are refused with
-// ErrExists. With it, a reader may see the new key beside the old certificate for
-// a moment; Source then keeps what it has.
+// WriteFiles writes the key (mode 0600) and then the certificate (mode 0644), each atomically. If replace is false, it
+// returns ErrExists when either file exists. If replace is true, a reader may briefly see the new key with the old
+// certificate, in which case a Source keeps using its previous pair.
 func (p *KeyPair) WriteFiles(certFile, keyFile string, replace bool) error {
 	if !replace {
 		for _, f := range []string{certFile, keyFile} {
@@ -32,8 +31,8 @@ func (p *KeyPair) WriteFiles(certFile, keyFile string, replace bool) error {
 	return WriteFile(certFile, p.CertPEM, 0o644, replace)
 }
 
-// WriteFile stores data atomically and durably: a temporary file beside it,
-// fsync, link or rename, fsync of the directory.
+// WriteFile writes data atomically and durably. It syncs a temporary file in the same directory, links or renames it,
+// and then syncs the directory.
 func WriteFile(name string, data []byte, mode os.FileMode, replace bool) error {
 	if err := writeFile(name, data, mode, replace); err != nil {
 		if errors.Is(err, fs.ErrExist) {

@@ -13,11 +13,11 @@ import (
 	"strings"
 )
 
-// Certificates and keys come in many forms. Those with one meaning are read; of the others the
-// error says what they are, and which command makes a file of them that is read.
+// Certificates and keys come in many formats. Unambiguous formats are accepted. For the others, the error names the
+// format and gives a command to convert it.
 
-// blocks returns the PEM blocks of a file; none if it isn't PEM. pem.Decode skips a damaged block
-// as if it were a comment, so that a CA would be missing and nobody told: here it is an error.
+// blocks returns the PEM blocks in b, or none if b isn't PEM. A damaged block is an error, because pem.Decode would
+// skip it and a CA would silently go missing.
 func blocks(b []byte) (list []*pem.Block, _ error) {
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		list = append(list, block)
@@ -28,8 +28,8 @@ func blocks(b []byte) (list []*pem.Block, _ error) {
 	return list, nil
 }
 
-// ReadCertificates returns the certificates of a file, at least one: PEM, with text or a key beside
-// them, or DER.
+// ReadCertificates returns the certificates in a PEM or DER file, and fails if there are none. Other contents of a PEM
+// file, such as text or a key, are ignored.
 func ReadCertificates(name string) ([]*x509.Certificate, error) {
 	b, err := readFile(name)
 	if err != nil {
@@ -42,7 +42,7 @@ func ReadCertificates(name string) ([]*x509.Certificate, error) {
 	return certs, nil
 }
 
-// parseCertificates is ReadCertificates of a file's content; name is for messages.
+// parseCertificates is like ReadCertificates, but takes the file's contents. name is used in errors.
 func parseCertificates(name string, b []byte) (certs []*x509.Certificate, _ error) {
 	list, err := blocks(b)
 	if err != nil {
@@ -85,7 +85,7 @@ func notCertificates(name string, b []byte, list []*pem.Block) error {
 	return errors.New("it holds no certificate (PEM or DER)")
 }
 
-// parseKey returns the private key of a file's content: the first one in PEM, or DER.
+// parseKey returns the first private key in b, which may be PEM or DER.
 func parseKey(name string, b []byte) (crypto.Signer, error) {
 	list, err := blocks(b)
 	if err != nil {
@@ -97,7 +97,7 @@ func parseKey(name string, b []byte) (crypto.Signer, error) {
 		if i < 0 {
 			return nil, fmt.Errorf("it holds no private key, but a %s", strings.ToLower(list[0].Type))
 		}
-		// The header is of the older form, which OpenSSL before 3 wrote.
+		// The Proc-Type header marks the legacy encrypted format, written by OpenSSL before version 3.
 		if der = list[i].Bytes; list[i].Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(list[i].Headers["Proc-Type"], "ENCRYPTED") {
 			return nil, fmt.Errorf("the key is encrypted, and a server can't be asked for its password; write it without one: openssl pkey -in %s -out %s",
 				name, withEnding(name, ".plain.key"))
@@ -128,9 +128,9 @@ func parseKey(name string, b []byte) (crypto.Signer, error) {
 	return nil, fmt.Errorf("the private key can't be read: %w", err)
 }
 
-// pairOf makes a certificate and its key out of what two files hold, in whatever order the chain is.
+// pairOf combines a key with its certificate chain, which may be in any order.
 func pairOf(certs []*x509.Certificate, key crypto.Signer) (tls.Certificate, error) {
-	public, _ := key.Public().(interface{ Equal(crypto.PublicKey) bool }) // as all of the standard library have
+	public, _ := key.Public().(interface{ Equal(crypto.PublicKey) bool }) // all public keys in the standard library implement it
 	i := slices.IndexFunc(certs, func(c *x509.Certificate) bool { return public != nil && public.Equal(c.PublicKey) })
 	if i < 0 {
 		return tls.Certificate{}, errors.New("it is the key of another certificate")
@@ -142,8 +142,8 @@ func pairOf(certs []*x509.Certificate, key crypto.Signer) (tls.Certificate, erro
 	return pair, nil
 }
 
-// inOrder returns the certificates from the i-th on up to its CA, each before the one that signed
-// it, as TLS 1.2 wants them; those that aren't of this chain come last.
+// inOrder sorts certs into a chain that starts at certs[i], with each certificate followed by its issuer, as TLS 1.2
+// requires. Unrelated certificates come last.
 func inOrder(certs []*x509.Certificate, i int) []*x509.Certificate {
 	rest, chain := slices.Clone(certs), make([]*x509.Certificate, 0, len(certs))
 	for i >= 0 {
@@ -154,7 +154,7 @@ func inOrder(certs []*x509.Certificate, i int) []*x509.Certificate {
 	return append(chain, rest...)
 }
 
-// withEnding is the name for the file that a command is to write: beside the old one, never the same.
+// withEnding returns the output file name for a suggested command: name with a new extension, and never name itself.
 func withEnding(name, ending string) string {
 	base := name
 	for _, old := range []string{".pfx", ".p12", ".p7b", ".p7c", ".pem", ".der", ".cer", ".crt", ".key"} {
@@ -166,7 +166,7 @@ func withEnding(name, ending string) string {
 	return base + ending
 }
 
-// Beginnings of the structures of RFC 7292, 5652 and 5208.
+// The following functions recognise the outer structures defined in RFCs 7292, 5652 and 5208.
 func isPKCS12(b []byte) bool {
 	var pfx struct {
 		Version int

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// utf16Of is what Windows PowerShell makes of "command > file".
+// utf16Of encodes b as Windows PowerShell does for "command > file".
 func utf16Of(t *testing.T, b []byte) []byte {
 	t.Helper()
 	out, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(b)
@@ -33,7 +33,7 @@ func derOf(t *testing.T, b []byte) []byte {
 	return block.Bytes
 }
 
-// TestForms: files in every usual form mean the same.
+// TestForms checks that all common file formats load to the same result.
 func TestForms(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	good := ca.mustIssue(t, RolePeer, "node-1")
@@ -98,7 +98,7 @@ func TestOrderOfChain(t *testing.T) {
 	}
 }
 
-// TestOtherForms: what can't be read is named, with the command that mends it.
+// TestOtherForms checks that the error for an unsupported format names it and gives a command to convert it.
 func TestOtherForms(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	good := ca.mustIssue(t, RolePeer, "node-1")
@@ -152,7 +152,7 @@ func TestOtherForms(t *testing.T) {
 	}
 }
 
-// TestKinds: keys of every kind that people have.
+// TestKinds covers all common key types.
 func TestKinds(t *testing.T) {
 	r, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -176,8 +176,7 @@ func TestKinds(t *testing.T) {
 	}
 }
 
-// TestCheckHost: a node is told when its certificate lacks the address that it advertises, also
-// when a new certificate does.
+// TestCheckHost checks that a certificate that lacks the advertised address is reported, including after a reload.
 func TestCheckHost(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	issue := func(dns ...string) *KeyPair {

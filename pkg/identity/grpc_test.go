@@ -150,7 +150,7 @@ func TestServerTurnsAwayHostileClients(t *testing.T) {
 			}
 		})
 	}
-	srv.stop() // the handlers' reports of handshakes are done once it returns
+	srv.stop() // waits until all handshakes have been reported
 	if n := valueOf(srv.metrics.refusals.WithLabelValues("server", "handshake")); n < 5 {
 		t.Errorf("counted %v refused handshakes, want at least 5", n)
 	}
@@ -228,8 +228,7 @@ func openWatch(t *testing.T, addr string, creds credentials.TransportCredentials
 	return err
 }
 
-// A server without TLS, or whose TLS doesn't verify, must not be opened by the
-// mere presence of a certificate.
+// An unverified certificate must not grant access, whether the server has no TLS or merely doesn't verify clients.
 func TestAuthorizerNeedsAVerifiedConnection(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	p := ca.mustIssue(t, RolePeer, "node-1")
@@ -305,7 +304,7 @@ func TestClientTurnsAwayHostileServers(t *testing.T) {
 	}
 }
 
-// plainServer is a gRPC server without services behind any certificate.
+// plainServer starts a gRPC server that has no services and presents an arbitrary certificate.
 func plainServer(t *testing.T, p *KeyPair) string {
 	t.Helper()
 	pair, err := tls.X509KeyPair(p.CertPEM, p.KeyPEM)
@@ -323,7 +322,7 @@ func plainServer(t *testing.T, p *KeyPair) string {
 	return lis.Addr().String()
 }
 
-// An etcd client knows nothing of identities: it verifies the host as usual.
+// An etcd client is unaware of identities, and verifies the host name as usual.
 func TestPlainClientsVerifyTheHost(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	srv := serve(t, sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1")), ClientPort, Policy{checkMethod: {RoleClient}})
@@ -433,7 +432,7 @@ func TestRefusalsAreLoggedSparingly(t *testing.T) {
 	}
 }
 
-// Who connects and goes away was refused nothing; who talks nonsense was.
+// A client that just disconnects isn't counted as refused, but one that sends garbage is.
 func TestGoneIsNotRefused(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	srv := serve(t, sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1")), PeerPort, Policy{checkMethod: {RolePeer}})
@@ -447,11 +446,11 @@ func TestGoneIsNotRefused(t *testing.T) {
 		}
 		c.Close()
 	}
-	for _, start := range []string{"", "\x16", "\x16\x03\x01\x02\x00\x01"} { // of a ClientHello
+	for _, start := range []string{"", "\x16", "\x16\x03\x01\x02\x00\x01"} { // prefixes of a ClientHello
 		say(start)
 	}
 	say("GET / HTTP/1.1\r\n\r\n")
-	srv.stop() // the handlers' reports of handshakes are done once it returns
+	srv.stop() // waits until all handshakes have been reported
 	if n := valueOf(srv.metrics.refusals.WithLabelValues("server", "handshake")); n > 1 {
 		t.Errorf("counted %v refusals, want at most that of the nonsense", n)
 	}
@@ -459,7 +458,7 @@ func TestGoneIsNotRefused(t *testing.T) {
 		t.Errorf("log:\n%s", out)
 	}
 	for _, err := range []error{ErrWrongRole, errNotVerified, tls.RecordHeaderError{Msg: "no TLS"}, errors.New("remote error: tls: bad certificate")} {
-		if wentAway(fmt.Errorf("handshake: %w", err)) {
+		if isDisconnect(fmt.Errorf("handshake: %w", err)) {
 			t.Errorf("%v is taken for somebody who went away", err)
 		}
 	}

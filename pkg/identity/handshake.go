@@ -21,18 +21,18 @@ import (
 	"github.com/netsy-io/netsy/internal/base/connection"
 )
 
-// sharedProtocols are those of a port that serves HTTP beside gRPC, the preferred one first.
+// sharedProtocols lists the ALPN protocols of a port that serves both HTTP and gRPC, in order of preference.
 var sharedProtocols = []string{"h2", "http/1.1"}
 
-// sharedCredentials begin each connection of a port that serves HTTP beside gRPC: they find out what the client
-// speaks, and do the TLS handshake.
+// sharedCredentials sets up connections on a port that serves both HTTP and gRPC. It detects the client's protocol and
+// performs the TLS handshake.
 type sharedCredentials struct {
 	credentials.TransportCredentials
-	tls       *tls.Config // nil: the port takes no TLS
-	plain     bool        // the port takes plain text
-	hangUp    bool        // on HTTP/2 without TLS, rather than answer its requests with an error
+	tls       *tls.Config // nil if the port doesn't accept TLS
+	plain     bool        // the port accepts plain text
+	hangUp    bool        // close plain-text HTTP/2 connections instead of failing their requests
 	anonymous bool        // TLS clients need no certificate
-	source    *Source     // of tls; nil on a client listener
+	source    *Source     // the source of tls; nil on a client listener
 	http      *HTTP
 	refused   *refusals
 }
@@ -43,8 +43,8 @@ func (c *sharedCredentials) Clone() credentials.TransportCredentials {
 	return &clone
 }
 
-// ServerHandshake takes the connections that aren't HTTP/2 away from gRPC, in the way that gRPC provides for: by
-// ErrConnDispatched. After any other error gRPC closes the connection.
+// ServerHandshake returns credentials.ErrConnDispatched to take over connections that aren't HTTP/2. On any other
+// error, gRPC closes the connection.
 func (c *sharedCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	conn, info, err := c.handshake(c.source.revocable(raw))
 	if observer, ok := raw.(connection.Observer); ok && err != nil {
@@ -64,7 +64,7 @@ func (c *sharedCredentials) publicCause(err error) string {
 		return "the client uses TLS on a port without it"
 	case wrongScheme:
 		return "the client uses plain text on a port with TLS"
-	case wentAway(err), errors.As(err, new(tls.RecordHeaderError)): // a port check, or no etcd client at all
+	case isDisconnect(err), errors.As(err, new(tls.RecordHeaderError)): // a port check, or not an etcd client
 	case strings.Contains(text, "remote error"):
 		return "the client refuses the node's certificate"
 	case strings.Contains(text, "didn't provide a certificate"):
@@ -114,7 +114,7 @@ func (c *sharedCredentials) handshake(raw net.Conn) (net.Conn, credentials.AuthI
 }
 
 func (c *sharedCredentials) report(conn net.Conn, err error) {
-	c.refused.report("server", withCure(err), "peer", conn.RemoteAddr().String())
+	c.refused.report("server", withAdvice(err), "peer", conn.RemoteAddr().String())
 }
 
 // dispatch gives a connection to gRPC or to HTTP. secure is nil for plain text.
@@ -128,14 +128,14 @@ func (c *sharedCredentials) dispatch(conn net.Conn, isHTTP2 bool, secure *tls.Co
 	if isHTTP2 {
 		return connection.Wrap(newHTTP2Conn(conn, state, c.http)), info, nil
 	}
-	if err := c.http.give(conn, state); err != nil { // not for who the other end is: no refusal
+	if err := c.http.give(conn, state); err != nil { // unrelated to the client's identity, so not counted as a refusal
 		c.refused.log.Debug("a connection for HTTP isn't taken", "peer", conn.RemoteAddr().String(), "error", err)
 		return nil, nil, err
 	}
 	return nil, nil, credentials.ErrConnDispatched
 }
 
-// protocol is what a client speaks, by its first bytes.
+// protocol is a client's protocol, as detected from its first bytes.
 type protocol int
 
 const (
@@ -147,7 +147,7 @@ const (
 
 const (
 	sniffLeast = 4       // bytes that tell the protocols apart
-	sniffMost  = 4 << 10 // enough for a client's first message: closing a socket with unread bytes would discard our answer
+	sniffMost  = 4 << 10 // enough for a client's first message; closing a socket with unread bytes would discard our response
 )
 
 // sniff reads the first bytes of a connection, and returns a connection from which they can be read again.
@@ -175,7 +175,7 @@ func protocolOf(head []byte) protocol {
 
 type sniffedConn struct {
 	net.Conn
-	head []byte // was read from Conn, and comes first
+	head []byte // bytes already read from Conn, to be returned first
 }
 
 func (c *sniffedConn) Read(p []byte) (int, error) {
@@ -189,23 +189,24 @@ func (c *sniffedConn) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// turnAway handles a client that speaks TLS to a port without, or plain text to a port with TLS. It tells the log and
-// the client what to change, since the client would otherwise only see its connection end.
-func (c *sharedCredentials) turnAway(conn net.Conn, speaks protocol, cure string) error {
-	err := schemeError{errors.New(cure)}
+// turnAway rejects a client that uses TLS on a plain-text port, or the reverse. It logs the advice and sends it to the
+// client, which would otherwise see only a closed connection.
+func (c *sharedCredentials) turnAway(conn net.Conn, speaks protocol, advice string) error {
+	err := schemeError{errors.New(advice)}
 	c.refused.wrongScheme(conn, err)
-	if speaks != speaksHTTP2 || c.hangUp || !answerHTTP2(conn, "netsy: "+cure) {
-		// A TLS client can't read this either, but most then say that the server speaks HTTP.
-		_, _ = io.WriteString(conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\n"+cure+"\n")
+	if speaks != speaksHTTP2 || c.hangUp || !answerHTTP2(conn, "netsy: "+advice) {
+		// A TLS client can't read this, but most then report that the server speaks HTTP.
+		_, _ = io.WriteString(conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\n"+advice+"\n")
 	}
 	return err
 }
 
-// turnAwayTime is how long the requests of a client that is turned away are answered.
+// turnAwayTime is how long a rejected client's requests are answered before its connection is closed.
 const turnAwayTime = 2 * time.Second
 
-// answerHTTP2 fails each request of a connection with text: gRPC's with a code that clients don't retry, others with
-// status 400. It returns false if the client doesn't speak HTTP/2 after all. Errors of writing end the next read, too.
+// answerHTTP2 fails every request on a connection with text, using a non-retryable code for gRPC and status 400
+// otherwise. It returns false if the client turns out not to speak HTTP/2. Write errors are ignored, because the next
+// read fails too.
 func answerHTTP2(conn net.Conn, text string) (spoken bool) {
 	_ = conn.SetReadDeadline(time.Now().Add(turnAwayTime))
 	if _, err := io.CopyN(io.Discard, conn, int64(len(http2.ClientPreface))); err != nil {
@@ -239,7 +240,7 @@ func answerHTTP2(conn net.Conn, text string) (spoken bool) {
 	}
 }
 
-// writeHeaders writes the fields, which are names and values in turn.
+// writeHeaders writes a HEADERS frame. fields alternates names and values.
 func writeHeaders(fr *http2.Framer, stream uint32, last bool, fields ...string) {
 	var block bytes.Buffer
 	encoder := hpack.NewEncoder(&block)
@@ -250,20 +251,20 @@ func writeHeaders(fr *http2.Framer, stream uint32, last bool, fields ...string) 
 	_ = fr.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: last})
 }
 
-// withCure adds the next step to the errors of a server's handshake that first attempts usually meet.
-func withCure(err error) error {
-	cure := ""
+// withAdvice adds the next step to the server handshake errors that are common during initial setup.
+func withAdvice(err error) error {
+	advice := ""
 	switch text := err.Error(); {
 	case errors.As(err, new(tls.RecordHeaderError)):
-		cure = "this port needs TLS: use https://, and check that the port is the right one"
+		advice = "this port needs TLS: use https://, and check that the port is the right one"
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		cure = "issue the client's certificate from a CA that this port trusts"
+		advice = "issue the client's certificate from a CA that this port trusts"
 	case strings.Contains(text, "didn't provide a certificate"):
-		cure = "give the client a certificate from a CA that this port trusts (etcdctl: --cert and --key)"
+		advice = "give the client a certificate from a CA that this port trusts (etcdctl: --cert and --key)"
 	case strings.Contains(text, "remote error: tls: bad certificate"), strings.Contains(text, "remote error: tls: unknown certificate"):
-		cure = "the client refuses this port's certificate: give it the CA (etcdctl: --cacert), and a host name that the certificate has"
+		advice = "the client refuses this port's certificate: give it the CA (etcdctl: --cacert), and a host name that the certificate has"
 	default:
 		return err
 	}
-	return fmt.Errorf("%w; %s", err, cure)
+	return fmt.Errorf("%w; %s", err, advice)
 }

@@ -15,12 +15,12 @@ import (
 	"google.golang.org/grpc"
 )
 
-// Bounds of HTTP on a gRPC port. The first two end with the first request that is admitted.
+// Limits for HTTP on a gRPC port. The first two apply to a connection only until its first authorized request.
 const (
-	httpConnections = 64               // open at once
-	httpLifetime    = 30 * time.Second // of a connection
-	httpIdle        = 2 * time.Minute  // between requests: longer than clients keep a connection for
-	httpDrain       = 5 * time.Second  // for requests to be answered when the server stops
+	httpConnections = 64               // concurrent connections
+	httpLifetime    = 30 * time.Second // a connection's total lifetime
+	httpIdle        = 2 * time.Minute  // idle time between requests; longer than clients' own idle timeouts
+	httpDrain       = 5 * time.Second  // time for requests to finish when the server stops
 	httpHeaderBytes = 16 << 10
 )
 
@@ -29,31 +29,30 @@ var (
 	errHTTPStopped = errors.New("identity: HTTP isn't served any more")
 )
 
-// HTTP is what isn't gRPC on a gRPC server's port: the connections of clients that, in
-// the TLS handshake (ALPN), don't ask for HTTP/2, and HTTP/2 requests that aren't gRPC's (http2Conn).
-// etcd has both on one port, and so some clients expect. gRPC's own connections are not served by
-// net/http, which would slow its streams down.
+// HTTP serves the non-gRPC traffic on a gRPC server's port: connections that don't negotiate HTTP/2 through ALPN, and
+// HTTP/2 connections whose first request isn't gRPC. etcd serves both on one port, and some clients depend on that.
+// gRPC connections bypass net/http, which would slow down their streams.
 type HTTP struct {
 	decider decider
 	refused *refusals
 
-	conns chan net.Conn // with room for each slot, so that a handshake never waits
-	slots chan struct{} // nil on a client listener, where every connection is admitted and so has no bounds
-	drain time.Duration // httpDrain, but for tests
+	conns chan net.Conn // buffered for every slot, so that a handshake never blocks
+	slots chan struct{} // nil on a client listener, which admits every connection and applies no limits
+	drain time.Duration // httpDrain, except in tests
 
 	stop    sync.Once
 	stopped chan struct{}
 	busy    sync.RWMutex // read-locked by each request
 }
 
-// SharedPort is for a port on which HTTP/1.1 is served beside gRPC, once Serve is called,
-// by the same certificates: the option goes behind those of ServerOptions and replaces
-// their credentials. The policy knows an HTTP request as "/http/" and the first part of its path.
+// SharedPort sets up a port to serve HTTP alongside gRPC, with the same certificates. Pass the returned option after
+// those from ServerOptions, whose credentials it replaces, and call Serve on the returned HTTP. In the policy, an HTTP
+// request's method is "/http/" followed by the first segment of its path.
 func (s *Source) SharedPort(port Port, p Policy, log hclog.Logger, m *Metrics) (grpc.ServerOption, *HTTP, error) {
 	return s.SharedPortWith(Ciphers{}, port, p, log, m)
 }
 
-// SharedPortWith is SharedPort for a port that allows only the given versions and cipher suites of TLS.
+// SharedPortWith is like SharedPort, but allows only the given TLS versions and cipher suites.
 func (s *Source) SharedPortWith(ciphers Ciphers, port Port, p Policy, log hclog.Logger, m *Metrics) (grpc.ServerOption, *HTTP, error) {
 	auth, err := NewAuthorizer(s.Identity().ClusterID, p, log, m)
 	if err != nil {
@@ -78,8 +77,8 @@ func (s *Source) SharedPortWith(ciphers Ciphers, port Port, p Policy, log hclog.
 	return grpc.Creds(shared), h, nil
 }
 
-// Serve answers the admitted requests by handler until ctx ends, and a moment longer those it has. Nothing of handler
-// runs any more when it returns.
+// Serve passes authorized requests to handler until ctx is done, and then gives requests in flight a short time to
+// finish. It returns only after all calls to handler have returned.
 func (h *HTTP) Serve(ctx context.Context, handler http.Handler) error {
 	requests, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
@@ -94,13 +93,13 @@ func (h *HTTP) Serve(ctx context.Context, handler http.Handler) error {
 		ErrorLog: h.refused.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 	}
 	srv.Protocols.SetHTTP1(true)
-	srv.Protocols.SetUnencryptedHTTP2(true) // as net/http sees it: TLS ends before
+	srv.Protocols.SetUnencryptedHTTP2(true) // TLS is terminated before net/http sees the connection
 	drained := make(chan struct{})
 	defer context.AfterFunc(ctx, func() {
 		defer close(drained)
 		drainCtx, cancel := context.WithTimeout(requests, h.drain)
 		defer cancel()
-		_ = srv.Shutdown(drainCtx) // whoever isn't done is cut off
+		_ = srv.Shutdown(drainCtx) // unfinished requests are cancelled below
 		end()
 		srv.Close()
 	})()
@@ -109,7 +108,7 @@ func (h *HTTP) Serve(ctx context.Context, handler http.Handler) error {
 		<-drained
 	}
 	h.drop()
-	h.busy.Lock() // the last request is done, and others find that this has stopped
+	h.busy.Lock() // wait for running requests; later ones see h.stopped
 	defer h.busy.Unlock()
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
@@ -122,7 +121,7 @@ type (
 	connKey     struct{}
 )
 
-// admitted decides about each request as the interceptors do about calls.
+// admitted authorizes each HTTP request in the same way as the gRPC interceptors.
 func (h *HTTP) admitted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		state, _ := r.Context().Value(tlsStateKey{}).(tls.ConnectionState)
@@ -138,7 +137,7 @@ func (h *HTTP) admitted(next http.Handler) http.Handler {
 		defer h.busy.RUnlock()
 		select {
 		case <-h.stopped:
-			http.Error(w, "stopping", http.StatusServiceUnavailable) // read by nobody but HTTP/2's clients
+			http.Error(w, "stopping", http.StatusServiceUnavailable) // only HTTP/2 clients can still receive this
 			return
 		default:
 		}
@@ -153,7 +152,7 @@ func (h *HTTP) admitted(next http.Handler) http.Handler {
 	})
 }
 
-// give hands a connection over, which then is not the caller's any more.
+// give transfers ownership of a connection to the HTTP server.
 func (h *HTTP) give(c net.Conn, state tls.ConnectionState) error {
 	if h.slots == nil {
 		select {
@@ -174,21 +173,20 @@ func (h *HTTP) give(c net.Conn, state tls.ConnectionState) error {
 		return errHTTPFull
 	}
 	hc := &httpConn{Conn: c, state: state, done: func() { <-h.slots }}
-	// gRPC takes its own deadline off the connection after this, at some time: a timer
-	// can't be lost so.
+	// Use a timer rather than a deadline, because gRPC clears the connection's deadline at some point after this.
 	hc.mu.Lock()
 	hc.limit = time.AfterFunc(httpLifetime, func() { hc.Close() })
 	hc.mu.Unlock()
-	h.conns <- hc // there is room: a slot for each
+	h.conns <- hc // never blocks, because we hold a slot
 	select {
 	case <-h.stopped:
-		h.drop() // nobody may have seen it
+		h.drop() // Serve may have exited without accepting hc
 	default:
 	}
 	return nil
 }
 
-// drop closes what nobody accepted.
+// drop closes the connections that were never accepted.
 func (h *HTTP) drop() {
 	for {
 		select {
@@ -200,7 +198,7 @@ func (h *HTTP) drop() {
 	}
 }
 
-// Accept, Close and Addr make HTTP a listener, for Serve.
+// Accept, Close and Addr implement net.Listener, for use by Serve.
 func (h *HTTP) Accept() (net.Conn, error) {
 	select {
 	case c := <-h.conns:
@@ -222,7 +220,7 @@ type httpAddr struct{}
 func (httpAddr) Network() string { return "tcp" }
 func (httpAddr) String() string  { return "the gRPC server's" }
 
-// httpConn is a connection that ends by itself after a while, and gives its slot back, unless it is admitted.
+// httpConn is a connection that closes itself and releases its slot after httpLifetime, unless it is admitted first.
 type httpConn struct {
 	net.Conn
 	state tls.ConnectionState
@@ -237,7 +235,7 @@ func (c *httpConn) Close() error {
 	return c.Conn.Close()
 }
 
-// admit lifts the bounds: the client may do by gRPC what it does here, and has none there.
+// admit lifts the limits. An authorized client could do the same work over gRPC, which has no such limits.
 func (c *httpConn) admit() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -248,7 +246,7 @@ func (c *httpConn) admit() {
 	}
 }
 
-// A decider says who calls on a connection, or why the caller is refused. It is an *Authorizer or a *Listener.
+// A decider identifies the caller on a connection, or rejects it. It is an *Authorizer or a *Listener.
 type decider interface {
 	decideTLS(state tls.ConnectionState, method string) (Identity, error)
 }

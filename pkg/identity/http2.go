@@ -14,37 +14,37 @@ import (
 	"golang.org/x/net/http2/hpack"
 )
 
-// http2Conn is a connection of a client that asked for HTTP/2. gRPC's server has it, and knows no
-// other requests than its own: it answers 415 to curl. So the first request is looked at on its way:
-// if it isn't gRPC's, net/http gets the connection. After that nothing is looked at.
+// http2Conn is an HTTP/2 connection that is initially served by gRPC. gRPC responds with 415 to other clients, such as
+// curl, so http2Conn inspects the first request and hands the connection to net/http if it isn't gRPC. Later requests
+// aren't inspected.
 type http2Conn struct {
 	net.Conn
 	state tls.ConnectionState
 	http  *HTTP
 
-	// Of the reader alone.
-	in     *bufio.Reader // nil once all it held is read, and nothing is looked at any more
+	// These fields are used only by the reading goroutine.
+	in     *bufio.Reader // nil once inspection is over and the buffer is drained
 	pass   int           // bytes that gRPC may read before the next frame begins
-	repeat bool          // they are for net/http as well
-	before []byte        // what net/http has to read first
-	seen   bool          // the first request
+	repeat bool          // those bytes must also be saved in before
+	before []byte        // bytes to replay to net/http
+	seen   bool          // inspection is over, normally because the first request has arrived
 
-	taken atomic.Bool // by net/http: what gRPC still does is without effect
-	mu    sync.Mutex  // of writing
+	taken atomic.Bool // net/http owns the connection, so gRPC's Write and Close are ignored
+	mu    sync.Mutex  // serializes writes
 	acked bool        // gRPC has acknowledged the client's settings
 }
 
-// Windows of flow control on a shared port: as gRPC's server tells them to clients, and net/http has to keep to them.
-// They are how much a client may send before it is read.
+// Flow control windows on a shared port, which limit how much unread data a client may send. The gRPC server advertises
+// them, so net/http must use the same values.
 const (
 	StreamWindow     = 2 << 20
-	ConnectionWindow = 4<<20 - 1 // net/http's most
+	ConnectionWindow = 4<<20 - 1 // the maximum that net/http supports
 )
 
 const (
 	frameHeader = 9
-	// maxRequestFrame is the largest frame that a client may send unless it was told otherwise. A
-	// request that doesn't fit is left to gRPC, and so is one after as much of other frames.
+	// maxRequestFrame is HTTP/2's default maximum frame size, including the header. The connection stays with gRPC if
+	// the first request, or the frames before it, exceed this size.
 	maxRequestFrame = frameHeader + 16<<10
 )
 
@@ -52,14 +52,13 @@ func newHTTP2Conn(c net.Conn, state tls.ConnectionState, h *HTTP) *http2Conn {
 	return &http2Conn{Conn: c, state: state, http: h, in: bufio.NewReaderSize(c, maxRequestFrame), pass: len(http2.ClientPreface), repeat: true}
 }
 
-// Read hands over what gRPC may see: whole frames up to the first request, and everything after it
-// if that is gRPC's.
+// Read passes whole frames to gRPC up to the first request, and everything from there on if that request is gRPC.
 func (c *http2Conn) Read(p []byte) (int, error) {
 	if c.in == nil {
 		return c.Conn.Read(p)
 	}
 	if !c.seen && c.pass == 0 {
-		if err := c.look(); err != nil {
+		if err := c.inspectFrame(); err != nil {
 			return 0, err
 		}
 	}
@@ -79,15 +78,15 @@ func (c *http2Conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// look looks at the next frame. io.EOF: net/http has the connection.
-func (c *http2Conn) look() error {
+// inspectFrame peeks at the next frame. It returns io.EOF if it handed the connection to net/http.
+func (c *http2Conn) inspectFrame() error {
 	h, err := c.in.Peek(frameHeader)
 	if err != nil {
 		return err
 	}
 	size := frameHeader + int(h[0])<<16 + int(h[1])<<8 + int(h[2])
 	if kind := http2.FrameType(h[3]); kind != http2.FrameHeaders {
-		c.pass, c.repeat = size, kind != http2.FramePing // which gRPC answers
+		c.pass, c.repeat = size, kind != http2.FramePing // pings aren't replayed, because gRPC answers them
 		c.seen = c.repeat && len(c.before)+size > maxRequestFrame
 		return nil
 	}
@@ -104,7 +103,7 @@ func (c *http2Conn) look() error {
 	f, err := fr.ReadFrame()
 	req, ok := f.(*http2.MetaHeadersFrame)
 	if err != nil || !ok || isGRPC(req) {
-		return nil // gRPC says what is wrong with it
+		return nil // gRPC handles the request, or reports that it is malformed
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -131,13 +130,13 @@ func (c *http2Conn) Write(p []byte) (int, error) {
 	if c.taken.Load() {
 		return len(p), nil
 	}
-	if !c.acked { // it is soon, and in a write of whole frames
+	if !c.acked { // the ack comes early, in a write of whole frames
 		_, c.acked = greeting(p)
 	}
 	return c.Conn.Write(p)
 }
 
-// Close ends a write that is held up, too, so it can't wait for mu.
+// Close doesn't take mu, because it must be able to interrupt a blocked Write.
 func (c *http2Conn) Close() error {
 	if c.taken.Load() {
 		return nil
@@ -145,12 +144,13 @@ func (c *http2Conn) Close() error {
 	return c.Conn.Close()
 }
 
-// takenConn is a connection as net/http sees it: new. The client has had gRPC's greeting already, and gets no second one.
+// takenConn presents a connection to net/http as if it were new. It suppresses net/http's initial frames, because the
+// client has already received gRPC's.
 type takenConn struct {
 	net.Conn
 	in       io.Reader
-	greeting bool // is still to come
-	acked    bool // by gRPC
+	greeting bool // net/http hasn't finished writing its initial frames
+	acked    bool // gRPC has acknowledged the client's settings
 }
 
 func (c *takenConn) Read(p []byte) (int, error) { return c.in.Read(p) }
@@ -171,8 +171,8 @@ func (c *takenConn) Write(p []byte) (int, error) {
 	return len(p) - len(rest) + n, err
 }
 
-// greeting returns the length of the frames in p with which a server begins, its settings and the connection's window,
-// up to the acknowledgement of the client's settings, which ends them.
+// greeting returns the length of a server's initial SETTINGS and WINDOW_UPDATE frames at the start of p. ended reports
+// whether they include the last such frame, the acknowledgement of the client's settings.
 func greeting(p []byte) (n int, ended bool) {
 	for len(p)-n >= frameHeader {
 		f := p[n:]

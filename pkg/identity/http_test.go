@@ -27,7 +27,7 @@ func newHTTP(t *testing.T) *HTTP {
 	return h
 }
 
-// closed is closed when the other end of the connection is.
+// closed returns a channel that is closed when the peer closes the connection.
 func closed(c net.Conn) <-chan struct{} {
 	done := make(chan struct{})
 	go func() {
@@ -37,7 +37,7 @@ func closed(c net.Conn) <-chan struct{} {
 	return done
 }
 
-// TestHTTPConnectionsEnd: one that is silent ends after a while, and gives its place back.
+// TestHTTPConnectionsEnd checks that a silent connection is eventually closed and releases its slot.
 func TestHTTPConnectionsEnd(t *testing.T) {
 	h := newHTTP(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -60,7 +60,7 @@ func TestHTTPConnectionsEnd(t *testing.T) {
 			t.Errorf("they ended after %s, want %s", d, httpLifetime)
 		}
 		for range ends {
-			(<-h.conns).Close() // a second time, which frees nothing
+			(<-h.conns).Close() // a second Close must not release another slot
 		}
 		if n := len(h.slots); n != 0 {
 			t.Errorf("%d places are still taken", n)
@@ -68,7 +68,7 @@ func TestHTTPConnectionsEnd(t *testing.T) {
 	})
 }
 
-// TestHTTPFullIsNoRefusal: that there is no room says nothing of who came.
+// TestHTTPFullIsNoRefusal checks that hitting the connection limit isn't reported as an identity refusal.
 func TestHTTPFullIsNoRefusal(t *testing.T) {
 	ca, log, m := newTestCA(t, testCluster), &strings.Builder{}, NewMetrics(nil)
 	src := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1"))
@@ -89,7 +89,7 @@ func TestHTTPFullIsNoRefusal(t *testing.T) {
 		defer theirs.Close()
 		client := tls.Client(ours, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}, Certificates: []tls.Certificate{caller}})
 		done := make(chan struct{})
-		go func() { // ends with the pipe
+		go func() { // exits when the pipe is closed
 			defer close(done)
 			_ = client.Handshake()
 			_, _ = client.Read(make([]byte, 1))
@@ -116,8 +116,8 @@ func TestHTTPFullIsNoRefusal(t *testing.T) {
 	}
 }
 
-// TestHTTPStops: Serve returns when the last request is done, and nothing is left. One that is
-// answered soon isn't disturbed.
+// TestHTTPStops checks that Serve waits for the last request and leaks nothing, and that a quick request isn't
+// interrupted.
 func TestHTTPStops(t *testing.T) {
 	t.Run("soon done", func(t *testing.T) { stopDuring(t, 100*time.Millisecond, time.Minute) })
 	t.Run("long", func(t *testing.T) { stopDuring(t, time.Minute, 100*time.Millisecond) })
@@ -164,7 +164,7 @@ func stopDuring(t *testing.T, takes, drain time.Duration) {
 	}
 }
 
-// TestPlainHTTPIsAnswered: whoever writes http:// instead of https:// reads why nothing works.
+// TestPlainHTTPIsAnswered checks that a client that uses http:// instead of https:// gets an explanation.
 func TestPlainHTTPIsAnswered(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	src := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1"))
@@ -191,7 +191,7 @@ func TestPlainHTTPIsAnswered(t *testing.T) {
 	}
 }
 
-// TestCloseEndsAWrite: gRPC closes the connection of a client that doesn't read while it writes to it.
+// TestCloseEndsAWrite checks that gRPC can close a connection while a write is blocked on a client that isn't reading.
 func TestCloseEndsAWrite(t *testing.T) {
 	ours, theirs := net.Pipe()
 	defer ours.Close()
@@ -201,7 +201,7 @@ func TestCloseEndsAWrite(t *testing.T) {
 		_, err := c.Write([]byte("something long"))
 		written <- err
 	}()
-	if _, err := io.ReadFull(ours, make([]byte, 1)); err != nil { // it has begun
+	if _, err := io.ReadFull(ours, make([]byte, 1)); err != nil { // the write has started
 		t.Fatal(err)
 	}
 	if err := c.Close(); err != nil {

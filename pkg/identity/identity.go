@@ -1,16 +1,14 @@
-// Package identity says who is at the other end of a connection, and who may do what.
+// Package identity authenticates and authorizes connections to and within a Netsy cluster.
 //
-// An identity is a cluster, a role and a name, written as the only URI SAN of an
-// X.509 certificate: netsy://{cluster_id}/{role}/{name}. Source loads a process's
-// own certificate, key and CA, follows them as they change on disk, and makes
-// [crypto/tls] configurations from them; Authorizer admits gRPC calls by role; CA
-// issues certificates for development, tests and clusters without a PKI of their own.
+// An identity consists of a cluster, a role and a name, encoded as the only URI SAN of an X.509 certificate:
+// netsy://{cluster_id}/{role}/{name}. [Source] loads a process's certificate, key and CA, reloads them when they
+// change, and builds [crypto/tls] configurations from them. [Authorizer] authorizes gRPC calls by role. [CA] issues
+// certificates for development, tests and clusters without their own PKI.
 //
-// A server's handshake proves only that the caller's certificate comes from the
-// cluster's CA and is valid now. What it may do is decided for each call by the
-// Authorizer, so that a caller with the wrong certificate reads why
-// (PERMISSION_DENIED) rather than a TLS alert. A client's handshake does both at
-// once: the server must be exactly the one that was meant (Expect).
+// A server's handshake verifies only that the client's certificate was issued by the cluster's CA and is currently
+// valid. The Authorizer then checks each call, so that a client with the wrong certificate gets a descriptive
+// PERMISSION_DENIED rather than a TLS alert. A client's handshake verifies both the server's certificate and its
+// identity (see [Expect]).
 package identity
 
 import (
@@ -24,7 +22,7 @@ import (
 
 const scheme = "netsy"
 
-// Role is what the holder of a certificate is to the cluster.
+// Role is the function of a certificate's holder in the cluster.
 type Role string
 
 const (
@@ -34,21 +32,22 @@ const (
 	RoleAdmin   Role = "admin"   // an operator: netsyctl
 )
 
-// RoleUser is what a certificate of the cluster's CA has that names no Netsy identity, where a policy lets it in. Its name is
-// the certificate's common name, and means only what the handler makes of it. No certificate can claim this role.
+// RoleUser is assigned, if the policy allows it, to a caller whose certificate is from the cluster's CA but has no
+// Netsy identity. The name is the certificate's common name, and the handler decides what it means. No certificate can
+// claim this role.
 const RoleUser Role = "user"
 
 // Roles lists every role that a certificate can have.
 func Roles() []Role { return []Role{RolePeer, RoleElector, RoleClient, RoleAdmin} }
 
-// Serves says whether holders of the role listen on a port, so that their
-// certificates must be good for servers as well as for clients.
+// Serves reports whether holders of the role listen on a port, and so need certificates that are valid for both servers
+// and clients.
 func (r Role) Serves() bool { return r == RolePeer || r == RoleElector }
 
-// ErrNoIdentity: a certificate carries no identity, more than one, or a malformed one.
+// ErrNoIdentity means that a certificate has no identity, more than one, or a malformed one.
 var ErrNoIdentity = errors.New("certificate carries no Netsy identity")
 
-// Identity is who a process is. It is comparable.
+// Identity identifies a process or a client. It is comparable.
 type Identity struct {
 	ClusterID string
 	Role      Role
@@ -65,7 +64,7 @@ func (id Identity) URL() *url.URL {
 	return &url.URL{Scheme: scheme, Host: id.ClusterID, Path: "/" + string(id.Role) + "/" + id.Name}
 }
 
-// Validate checks every part.
+// Validate checks the cluster id, role and name.
 func (id Identity) Validate() error {
 	if err := ValidateName(id.ClusterID); err != nil {
 		return fmt.Errorf("identity: cluster id %w", err)
@@ -79,7 +78,7 @@ func (id Identity) Validate() error {
 	return nil
 }
 
-// Parse is the exact inverse of String: it accepts nothing that String doesn't make.
+// Parse is the inverse of Identity.String. It accepts only that exact form.
 func Parse(s string) (Identity, error) {
 	rest, ok := strings.CutPrefix(s, scheme+"://")
 	parts := strings.Split(rest, "/")
@@ -93,10 +92,9 @@ func Parse(s string) (Identity, error) {
 	return id, nil
 }
 
-// FromCertificate reads the identity of a certificate: its one and only URI SAN.
-// Two are refused even if one of them is not ours, because which of them counts
-// must never depend on who looks. Errors wrap ErrNoIdentity. It doesn't verify the
-// certificate.
+// FromCertificate returns the identity in a certificate's only URI SAN. A certificate with several URI SANs is rejected
+// even if only one is Netsy's, so that verifiers can never disagree about its identity. Errors wrap ErrNoIdentity.
+// FromCertificate doesn't verify the certificate.
 func FromCertificate(c *x509.Certificate) (Identity, error) {
 	if len(c.URIs) != 1 {
 		return Identity{}, fmt.Errorf("%w: it has %d URI SANs, want exactly one, netsy://{cluster_id}/{role}/{name}",
@@ -109,7 +107,7 @@ func FromCertificate(c *x509.Certificate) (Identity, error) {
 	return id, nil
 }
 
-// claims reports whether a certificate names a Netsy identity, be it a good one or not.
+// claims reports whether a certificate has a netsy:// URI, valid or not.
 func claims(c *x509.Certificate) bool {
 	return slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return strings.EqualFold(u.Scheme, scheme) })
 }

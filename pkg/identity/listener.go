@@ -16,33 +16,35 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// RoleGuest is the role of every caller on a client listener, where etcd's access rules hold and Netsy's roles count
-// for nothing. A guest's name is the common name of its certificate if the listener takes those as user names, and
-// empty otherwise. No certificate can claim this role.
+// RoleGuest is the role of every caller on a client listener, where etcd's access rules apply instead of Netsy's roles.
+// A guest's name is its certificate's common name if the listener uses those as user names, and empty otherwise. No
+// certificate can claim this role.
 const RoleGuest Role = "guest"
 
-// Nameless is the name of a guest whose certificate would name it, but has no common name. etcd tells such a caller of
-// gRPC from one without a certificate, and its gRPC proxy, whose certificate must have no common name, relies on that.
+// Nameless is a guest's name if the listener uses common names but the certificate has none. etcd distinguishes such a
+// gRPC caller from one without a certificate. Its gRPC proxy, whose certificate must have no common name, relies on
+// this.
 const Nameless = "(no common name)"
 
-// Listener describes a socket that lets clients in as etcd does. It takes plain text, TLS, or both.
+// Listener describes a socket that authenticates clients as etcd does. It accepts plain text, TLS, or both.
 type Listener struct {
 	Plain bool
-	TLS   *ListenerTLS // nil: it takes no TLS
+	TLS   *ListenerTLS // nil disables TLS
 
-	// BothSchemes says that the node advertises URLs both with and without TLS. A gRPC client without TLS then dials all
-	// of them, and must not get a connection here: it would send a share of its calls to it.
+	// BothSchemes indicates that the node advertises both http and https URLs. A plain-text gRPC client then dials all
+	// of them, so a TLS-only listener must drop its connection, or the client would send some of its calls there.
 	BothSchemes bool
 
-	// NoGRPC or NoHTTP, if not empty, is the answer to every request of that protocol, and says where to send it.
+	// NoGRPC and NoHTTP, if not empty, disable that protocol. The text is the error returned for every request, and
+	// should explain where to send it instead.
 	NoGRPC, NoHTTP string
 
-	Logger  hclog.Logger // nil: silent
-	Metrics *Metrics     // nil: unregistered
+	Logger  hclog.Logger // nil disables logging
+	Metrics *Metrics     // nil disables metrics
 }
 
-// Server returns the options for the listener's gRPC server, and the server of its HTTP requests. Each call and each
-// request has a guest's identity in its context.
+// Server returns the options for the listener's gRPC server, and a server for its HTTP requests. The context of every
+// call and request carries a guest identity.
 func (l *Listener) Server() ([]grpc.ServerOption, *HTTP) {
 	refused := newRefusals(l.Logger, l.Metrics)
 	h := &HTTP{decider: l, refused: refused, conns: make(chan net.Conn), drain: httpDrain, stopped: make(chan struct{})}
@@ -77,7 +79,7 @@ func (l *Listener) Server() ([]grpc.ServerOption, *HTTP) {
 // admit puts the caller's identity into the context of a gRPC call.
 func (l *Listener) admit(ctx context.Context) (context.Context, error) {
 	if _, ok := FromContext(ctx); ok {
-		return ctx, nil // the JSON gateway passes on an HTTP request, with the identity of that request's sender
+		return ctx, nil // the JSON gateway forwards HTTP requests with their sender's identity
 	}
 	if l.NoGRPC != "" {
 		return nil, status.Error(codes.FailedPrecondition, "netsy: "+l.NoGRPC)
@@ -106,7 +108,7 @@ func (l *Listener) guest(state tls.ConnectionState, nameless string) Identity {
 	return id
 }
 
-// IsGuest reports whether ctx is that of a request that came in on a client listener.
+// IsGuest reports whether ctx belongs to a request received on a client listener.
 func IsGuest(ctx context.Context) bool {
 	id, _ := FromContext(ctx)
 	return id.Role == RoleGuest

@@ -99,7 +99,7 @@ func listenWith(t *testing.T, l Listener, o *ListenerTLSOptions) *openListener {
 	return s
 }
 
-// ask returns the answers by gRPC, HTTP/1.1 and HTTP/2, or else the errors. Without a config it uses plain text.
+// ask returns the response or error for each of gRPC, HTTP/1.1 and HTTP/2. A nil config means plain text.
 func (s *openListener) ask(t *testing.T, config *tls.Config) []string {
 	t.Helper()
 	creds, scheme := insecure.NewCredentials(), "http://"
@@ -131,7 +131,7 @@ func (s *openListener) ask(t *testing.T, config *tls.Config) []string {
 	return answers
 }
 
-// expect checks that all protocols see the caller as want. If want is empty, none must let the caller in.
+// expect checks that every protocol identifies the caller as want, or rejects the caller if want is empty.
 func (s *openListener) expect(t *testing.T, config *tls.Config, want string) {
 	t.Helper()
 	for i, got := range s.ask(t, config) {
@@ -249,8 +249,8 @@ func TestWrongScheme(t *testing.T) {
 	plain.log.await(t, "this port takes no TLS: use http://")
 }
 
-// TestManyHTTPConnections: unlike the client port, a listener has no small bound on connections that have sent no
-// whole request yet.
+// TestManyHTTPConnections checks that, unlike the client port, a listener has no low limit on connections that haven't
+// sent a complete request.
 func TestManyHTTPConnections(t *testing.T) {
 	s := listenWith(t, Listener{Plain: true}, nil)
 	var conns []net.Conn
@@ -288,7 +288,7 @@ func TestListenerFollowsItsFiles(t *testing.T) {
 	})
 	s.expect(t, ca.ClientTLS(t, joe), "guest:joe")
 
-	// A certificate that can't be used changes nothing, and doesn't hold the revocation list back.
+	// An unusable certificate is ignored, and doesn't prevent the revocation list from being reloaded.
 	write(server.CertFile, []byte("half"))
 	write(crl, asPEM("X509 CRL", ca.Revoke(t, joe)))
 	s.expect(t, ca.ClientTLS(t, ann), "guest:ann")

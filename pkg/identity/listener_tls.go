@@ -18,11 +18,11 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 )
 
-// ListenerTLSOptions are etcd's settings for TLS towards clients. The certificates need no Netsy identity, and any CA
-// may have issued them.
+// ListenerTLSOptions mirrors etcd's settings for client TLS. The certificates need no Netsy identity, and may come from
+// any CA.
 type ListenerTLSOptions struct {
-	// CertFile and KeyFile are the server's. Without them the server makes a self-signed certificate for SelfSigned, a
-	// list of host names and IP addresses.
+	// CertFile and KeyFile hold the server's certificate and key. If they are empty, the server generates a self-signed
+	// certificate for the host names and IP addresses in SelfSigned.
 	CertFile, KeyFile string
 	SelfSigned        []string
 
@@ -36,34 +36,35 @@ type ListenerTLSOptions struct {
 	CommonNames bool
 
 	Ciphers    Ciphers
-	MaxVersion uint16 // 0: the latest
+	MaxVersion uint16 // 0 means the latest
 
-	Logger  hclog.Logger // nil: silent
-	Metrics *Metrics     // nil: unregistered
+	Logger  hclog.Logger // nil disables logging
+	Metrics *Metrics     // nil disables metrics
 }
 
-// Ciphers restricts the TLS that clients may speak. The zero value allows TLS 1.2 and later, with Go's cipher suites.
+// Ciphers restricts the TLS versions and cipher suites that clients may use. The zero value allows TLS 1.2 and later,
+// with Go's default suites.
 type Ciphers struct {
 	MinVersion uint16
-	Suites     []uint16 // of TLS 1.2; those of TLS 1.3 can't be chosen
+	Suites     []uint16 // for TLS 1.2 only; TLS 1.3 suites aren't configurable
 }
 
 func (c Ciphers) restrict(config *tls.Config) {
 	config.MinVersion, config.CipherSuites = max(config.MinVersion, c.MinVersion, tls.VersionTLS12), c.Suites
 }
 
-// ListenerTLS holds the certificate, the CAs and the revocation list of client listeners. Like a Source, it looks at
-// its files for each handshake, and keeps the last good content of a file that can't be used.
+// ListenerTLS holds the certificate, CAs and revocation list for client listeners. Like a Source, it rereads its files
+// on each handshake, and keeps the last good contents of a file that becomes unusable.
 type ListenerTLS struct {
 	o       ListenerTLSOptions
-	pair    followed[tls.Certificate]
-	cas     followed[*x509.CertPool]
-	revoked followed[map[string]bool] // by serial number
+	pair    reloadable[tls.Certificate]
+	cas     reloadable[*x509.CertPool]
+	revoked reloadable[map[string]bool] // by serial number
 
 	pairEnds, casEnd atomic.Int64 // Unix seconds
 }
 
-// OpenListenerTLS loads the files. Anything wrong with one of them is a *FileError.
+// OpenListenerTLS loads the files. It reports a problem with any of them as a *FileError.
 func OpenListenerTLS(o ListenerTLSOptions) (*ListenerTLS, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -93,11 +94,11 @@ func OpenListenerTLS(o ListenerTLSOptions) (*ListenerTLS, error) {
 // CheckHost returns an error if clients that connect to host will refuse the certificate.
 func (t *ListenerTLS) CheckHost(host string) error { return t.pair.current().Leaf.VerifyHostname(host) }
 
-// NotAfter returns when the certificate in use and the last of the clients' CAs expire, in Unix seconds, or 0 where no
-// file is named. It never waits for a disk.
+// NotAfter returns the expiry of the current certificate and the latest expiry among the client CAs, in Unix seconds.
+// Each is 0 if its file isn't configured. NotAfter does no disk I/O.
 func (t *ListenerTLS) NotAfter() (certificate, ca int64) { return t.pairEnds.Load(), t.casEnd.Load() }
 
-// Watch looks at the files at each interval until ctx ends, so that a fault is reported before a client connects.
+// Watch checks the files periodically until ctx is done, so that problems are reported before a client connects.
 func (t *ListenerTLS) Watch(ctx context.Context, every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -111,8 +112,8 @@ func (t *ListenerTLS) Watch(ctx context.Context, every time.Duration) {
 	}
 }
 
-// config returns the configuration for a handshake that begins now. It has no session tickets, because a resumed
-// session would skip the CAs that count now.
+// config returns the configuration for a new handshake. Session tickets are disabled, because a resumed session would
+// skip verification against the current CAs.
 func (t *ListenerTLS) config() *tls.Config {
 	c := &tls.Config{
 		Certificates: []tls.Certificate{t.pair.current()}, MaxVersion: t.o.MaxVersion,
@@ -173,7 +174,7 @@ func (t *ListenerTLS) parsePair(files []file, content [][]byte) (tls.Certificate
 	return pair, nil
 }
 
-// parseClientCAs accepts every certificate, as etcd does: one that is no CA is trusted as itself.
+// parseClientCAs accepts any certificate, as etcd does. A certificate that isn't a CA is trusted directly.
 func (t *ListenerTLS) parseClientCAs(files []file, content [][]byte) (*x509.CertPool, error) {
 	certs, err := parseCertificates(files[0].name, content[0])
 	if err != nil {
@@ -188,8 +189,8 @@ func (t *ListenerTLS) parseClientCAs(files []file, content [][]byte) (*x509.Cert
 	return pool, nil
 }
 
-// parseRevoked returns the serial numbers in a revocation list in DER, or in any number of them in PEM. Like etcd, it
-// checks neither signature nor age: the operator has named the file, and a list can only keep clients out.
+// parseRevoked returns the serial numbers from one DER revocation list, or from any number of PEM lists. Like etcd, it
+// checks neither signature nor age, because the operator configured the file and a list can only deny access.
 func parseRevoked(files []file, content [][]byte) (map[string]bool, error) {
 	list, err := blocks(content[0])
 	if err != nil {
@@ -206,7 +207,7 @@ func parseRevoked(files []file, content [][]byte) (map[string]bool, error) {
 	for _, der := range lists {
 		crl, err := x509.ParseRevocationList(der)
 		if err != nil {
-			return nil, files[0].fault(fmt.Errorf("it is no revocation list of version 2 (PEM or DER): %w", err))
+			return nil, files[0].fault(fmt.Errorf("it is not a version 2 revocation list (PEM or DER): %w", err))
 		}
 		for _, entry := range crl.RevokedCertificateEntries {
 			revoked[entry.SerialNumber.String()] = true
@@ -238,33 +239,33 @@ func selfSignedFor(hosts []string) (tls.Certificate, error) {
 	return pairOf([]*x509.Certificate{pair.Certificate}, key)
 }
 
-// file is a file's name, and the variable of the setting that names it.
+// file is a file name together with the environment variable that configures it.
 type file struct{ variable, name string }
 
 func (f file) fault(err error) error { return &FileError{f.variable, f.name, err} }
 
-// followed is a value that is read from files, and read again when they change. Certificate, CAs and revocation list
-// are followed separately, so that a fault in one of them doesn't hold back a change of another.
-type followed[T any] struct {
+// reloadable is a value parsed from files, and reparsed when they change. The certificate, CAs and revocation list are
+// reloaded separately, so that an error in one doesn't block updates to the others.
+type reloadable[T any] struct {
 	o     *ListenerTLSOptions
-	files []file // none: the value never changes
+	files []file // if empty, the value never changes
 	parse func([]file, [][]byte) (T, error)
 
 	mu      sync.Mutex
 	value   T
-	content [][]byte // that value was made of
+	content [][]byte // the file contents that value was parsed from
 	fault   string   // why the files can't be used now; empty if they can
 }
 
-func (f *followed[T]) open(o *ListenerTLSOptions, parse func([]file, [][]byte) (T, error), files ...file) error {
+func (f *reloadable[T]) open(o *ListenerTLSOptions, parse func([]file, [][]byte) (T, error), files ...file) error {
 	f.o, f.parse, f.files = o, parse, files
 	_, err := f.load()
 	o.Metrics.listenerBroken.WithLabelValues(files[0].name).Set(0)
 	return err
 }
 
-// current returns the value of the files as they are now, or else the last good one. It logs each fault once.
-func (f *followed[T]) current() T {
+// current reloads the files and returns their value, or the last good value on error. It logs each error once.
+func (f *reloadable[T]) current() T {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.files) == 0 {
@@ -274,11 +275,11 @@ func (f *followed[T]) current() T {
 	changed, err := f.load()
 	switch {
 	case err != nil && err.Error() != f.fault:
-		log.Error("new TLS files can't be used; the last good ones are", "event", logevent.TLSReloadRefused, "error", err)
+		log.Error("new TLS files can't be used; the last good ones are still in use", "event", logevent.TLSReloadRefused, "error", err)
 	case changed:
 		log.Info("new TLS files are in use", "event", logevent.TLSReloaded, "file", name)
 	case err == nil && f.fault != "":
-		log.Info("the TLS files are again those in use", "event", logevent.TLSReloadRecovered)
+		log.Info("the TLS files on disk match the ones in use again", "event", logevent.TLSReloadRecovered)
 	}
 	f.fault = ""
 	broken := 0.0
@@ -289,7 +290,7 @@ func (f *followed[T]) current() T {
 	return f.value
 }
 
-func (f *followed[T]) load() (changed bool, err error) {
+func (f *reloadable[T]) load() (changed bool, err error) {
 	content := make([][]byte, len(f.files))
 	for i, file := range f.files {
 		if content[i], err = readFile(file.name); err != nil {

@@ -14,16 +14,15 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// Files names the three files a process proves its identity with, PEM or DER. The
-// certificate file may hold intermediates beside the leaf; the CA file may hold
-// several CAs, as it does while one replaces another.
+// Files names the three PEM or DER files that a process uses for mutual TLS. The certificate file may contain
+// intermediates as well as the leaf. The CA file may contain several CAs, for example during a rotation.
 type Files struct {
 	CA, Cert, Key string
 }
 
-// FileError is what is wrong with one of the files.
+// FileError describes a problem with a TLS file.
 type FileError struct {
-	Variable string // the setting that names it: NETSY_TLS_CA, NETSY_TLS_CERT or NETSY_TLS_KEY
+	Variable string // the setting that names the file, such as NETSY_TLS_CA
 	File     string
 	Err      error
 }
@@ -31,7 +30,7 @@ type FileError struct {
 func (e *FileError) Error() string { return e.Variable + ": " + e.Message() }
 func (e *FileError) Unwrap() error { return e.Err }
 
-// Message is the error for those who have named the setting already.
+// Message is like Error, but omits the name of the setting.
 func (e *FileError) Message() string { return e.File + ": " + e.Err.Error() }
 
 func (f Files) caError(err error) error   { return &FileError{"NETSY_TLS_CA", f.CA, err} }
@@ -54,7 +53,7 @@ func (r rawFiles) equal(o rawFiles) bool {
 	return bytes.Equal(r.ca, o.ca) && bytes.Equal(r.cert, o.cert) && bytes.Equal(r.key, o.key)
 }
 
-// maxFileSize bounds what is read of a file: some hundred CA certificates.
+// maxFileSize limits the size of a TLS file. It allows for several hundred CA certificates.
 const maxFileSize = 1 << 20
 
 func (f Files) read() (r rawFiles, err error) {
@@ -74,7 +73,7 @@ func readFile(name string) ([]byte, error) {
 	b, err := os.ReadFile(name)
 	var path *fs.PathError
 	if errors.As(err, &path) {
-		return nil, path.Err // who reports it names the file
+		return nil, path.Err // the caller adds the file name
 	}
 	if len(b) > maxFileSize {
 		return nil, fmt.Errorf("it has %d bytes, more than the %d a certificate file may have", len(b), maxFileSize)
@@ -82,7 +81,7 @@ func readFile(name string) ([]byte, error) {
 	return text.Decode(b), err
 }
 
-// ReadPair returns the certificate of a file, with its chain, and its key of another: PEM or DER.
+// ReadPair reads a certificate chain and its key from two PEM or DER files.
 func ReadPair(certFile, keyFile string) (tls.Certificate, error) {
 	certs, err := ReadCertificates(certFile)
 	if err != nil {
@@ -103,8 +102,8 @@ func ReadPair(certFile, keyFile string) (tls.Certificate, error) {
 	return pair, nil
 }
 
-// parse checks the files against each other: the key must fit the certificate,
-// and the certificate must be valid now, by the CA, for all that its role does.
+// parse validates the files together. The key must match the certificate, and the certificate must currently verify
+// against the CA for every use that its role needs.
 func (f Files) parse(raw rawFiles, now time.Time) (*material, error) {
 	m := &material{raw: raw}
 	var err error
@@ -131,7 +130,7 @@ func (f Files) parse(raw rawFiles, now time.Time) (*material, error) {
 	return m, nil
 }
 
-// verifyOwn checks the certificate as others will, and notes its expiry.
+// verifyOwn verifies the certificate as peers will, and records its expiry.
 func (m *material) verifyOwn(now time.Time) error {
 	chain, err := parseChain(m.pair.Certificate)
 	if err != nil {
@@ -161,15 +160,15 @@ func parseChain(der [][]byte) ([]*x509.Certificate, error) {
 	return chain, nil
 }
 
-// verifyChain verifies a leaf (first, intermediates after it) for one use. Host
-// names play no part: the identity takes their place.
+// verifyChain verifies a chain (leaf first) for one use. It doesn't check host names, because callers check the
+// identity instead.
 func verifyChain(chain []*x509.Certificate, pool *x509.CertPool, use x509.ExtKeyUsage, now time.Time) error {
 	if len(chain) == 0 {
 		return errNoCertificate
 	}
 	_, err := verifiedPaths(chain, pool, use, now)
 	if err != nil {
-		// x509's own text doesn't say whether the leaf or its CA has expired, nor what to do.
+		// x509's error doesn't state whether the leaf or its CA has expired, or what to do.
 		if e, otherwise := expiryOf(chain, pool, now); otherwise == nil {
 			return cmp.Or(e.Check(now), err)
 		}
@@ -188,9 +187,9 @@ func verifiedPaths(chain []*x509.Certificate, pool *x509.CertPool, use x509.ExtK
 	})
 }
 
-// parsePool is strict where CertPool.AppendCertsFromPEM skips what it can't
-// read, so that a damaged bundle is reported rather than found to lack a CA later.
-// A certificate that is no CA would be trusted as itself, and is refused. ends is when the last one expires.
+// parsePool parses a CA bundle, and also returns its latest expiry. Unlike CertPool.AppendCertsFromPEM, it fails on
+// unreadable entries, so that damage is reported immediately instead of as a missing CA later. It rejects certificates
+// that aren't CAs, which would otherwise be trusted directly.
 func parsePool(name string, b []byte) (_ *x509.CertPool, ends time.Time, _ error) {
 	certs, err := parseCertificates(name, b)
 	if err != nil {

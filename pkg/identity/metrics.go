@@ -5,7 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics of identities: reloads of a Source, refusals at either end.
+// Metrics holds the metrics for certificate reloads, expiry and refused connections.
 type Metrics struct {
 	reloads  *prometheus.CounterVec
 	broken   prometheus.Gauge
@@ -16,7 +16,7 @@ type Metrics struct {
 	listenerNotAfter, listenerBroken *prometheus.GaugeVec
 }
 
-// NewMetrics makes the metrics, and registers them if reg isn't nil.
+// NewMetrics creates the metrics, and registers them if reg isn't nil.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := promauto.With(reg)
 	return &Metrics{
@@ -26,7 +26,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		}, []string{"result"}),
 		broken: f.NewGauge(prometheus.GaugeOpts{
 			Name: "netsy_tls_files_unusable",
-			Help: "1 while the TLS files on disk can't be used and the last good ones are.",
+			Help: "1 while the TLS files on disk can't be used and the last good ones are still in use.",
 		}),
 		notAfter: f.NewGauge(prometheus.GaugeOpts{
 			Name: "netsy_tls_certificate_not_after_timestamp_seconds",
@@ -38,7 +38,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		}),
 		refusals: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "netsy_identity_refusals_total",
-			Help: "Connections and calls refused for who the other end is, by reason.",
+			Help: "Connections and calls refused because of the peer's identity, by reason.",
 		}, []string{"side", "reason"}),
 		listenerNotAfter: f.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "netsy_tls_listener_certificate_not_after_timestamp_seconds",
@@ -46,7 +46,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		}, []string{"file"}),
 		listenerBroken: f.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "netsy_tls_listener_file_unusable",
-			Help: "1 while a TLS file of the client listeners can't be used and its last good content is.",
+			Help: "1 while a TLS file of the client listeners can't be used and its last good content is still in use.",
 		}, []string{"file"}),
 	}
 }

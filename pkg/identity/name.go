@@ -9,14 +9,13 @@ import (
 	"unicode/utf8"
 )
 
-// MaxNameLen bounds cluster and node ids: they are parts of host names, file
-// names, object keys and metric labels, the tightest of which allow 63 bytes
-// for two of them and a separator.
+// MaxNameLen is the maximum length of cluster and node ids. They are kept short because they appear in host names, file
+// names, object keys and metric labels, the most restrictive of which allow 63 bytes.
 const MaxNameLen = 32
 
-// ValidateName checks a cluster_id, a node_id or another identity's name:
-// lowercase letters, digits and single hyphens between them, at most MaxNameLen.
-// The error says what is wrong but not of what: callers name the field.
+// ValidateName checks a cluster_id, node_id or other identity name. A name consists of lowercase letters and digits,
+// optionally separated by single hyphens, and has at most MaxNameLen characters. The error has no subject, so callers
+// should prefix it with the field's name.
 func ValidateName(s string) error {
 	if s == "" {
 		return fmt.Errorf("must not be empty")
@@ -46,11 +45,11 @@ func validateNameByte(s string, i int) error {
 	return nil
 }
 
-// maxCommonName is X.509's bound of a common name, in characters (RFC 5280, ub-common-name).
+// maxCommonName is X.509's limit on a common name, in characters (RFC 5280, ub-common-name).
 const maxCommonName = 64
 
-// validateUser checks the name of a user of etcd's Auth. It is only a certificate's common name, so it may be an
-// e-mail address, or any other text that people can read and type.
+// validateUser checks an etcd Auth user name. It is used only as a certificate's common name, so any printable text is
+// allowed, such as an email address.
 func validateUser(s string) error {
 	switch n := utf8.RuneCountInString(s); {
 	case n == 0 || n > maxCommonName:
@@ -61,9 +60,9 @@ func validateUser(s string) error {
 	return nil
 }
 
-// NameFrom makes a valid name of any text, such as a host name. Text that is a valid name already, apart from its case,
-// stays the same. Other characters become hyphens. A name that would be too long is cut, and ends in a hash of the
-// whole text, so that hosts that differ only at their ends get different names.
+// NameFrom derives a valid name from arbitrary text, such as a host name. It lowercases the text and replaces invalid
+// characters with hyphens. A name that would be too long is truncated and ends in a hash of the whole text, so that
+// hosts that differ only in their suffixes get different names.
 func NameFrom(text string) string {
 	text = strings.ToLower(text)
 	name := strings.Join(strings.FieldsFunc(text, func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }), "-")

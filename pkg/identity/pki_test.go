@@ -34,7 +34,7 @@ func (ca *CA) mustIssue(t testing.TB, role Role, name string) *KeyPair {
 	return p
 }
 
-// forge signs whatever a hostile or careless holder of the CA might.
+// forge signs an arbitrary certificate, as a hostile or careless holder of the CA might.
 func (ca *CA) forge(t testing.TB, change func(*x509.Certificate)) *KeyPair {
 	t.Helper()
 	tmpl, err := template("forged", 30*time.Minute, time.Now())

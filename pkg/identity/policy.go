@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Policy says which roles may call a gRPC method, by its full name
-// ("/etcdserverpb.KV/Range"). "/etcdserverpb.KV/*" stands for the methods of a
-// service that have no entry of their own. What has no entry is denied to all.
+// Policy maps full gRPC method names, such as "/etcdserverpb.KV/Range", to the roles that may call them. An entry such
+// as "/etcdserverpb.KV/*" covers the service's methods that have no entry of their own. Methods without a matching
+// entry are denied.
 type Policy map[string][]Role
 
 // Allowed returns the roles that may call a method; ok is false if no entry
@@ -22,7 +22,7 @@ func (p Policy) Allowed(fullMethod string) (roles []Role, ok bool) {
 	return roles, ok
 }
 
-// Validate finds entries that can never match or that name no known role.
+// Validate returns an error if an entry can never match, or names an unknown role.
 func (p Policy) Validate() error {
 	for m, roles := range p {
 		if parts := strings.Split(m, "/"); len(parts) != 3 || parts[0] != "" || parts[1] == "" || parts[2] == "" {

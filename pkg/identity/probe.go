@@ -9,22 +9,23 @@ import (
 	"strings"
 )
 
-// Presence says who listens at an address, as far as a TLS handshake shows it.
+// Presence is the result of probing an address with a TLS handshake.
 type Presence int
 
 const (
-	Absent   Presence = iota // nobody completes a handshake, or not the process that is looked for
-	Trusted                  // it is there, and each side accepts the other's certificate
-	Stranger                 // it is there, and one side doesn't know the other's CA
-	Refused                  // it is there, and the handshake fails for another reason, such as an expired certificate
+	Absent   Presence = iota // there was no handshake, or it was with a different process
+	Trusted                  // the process is running, and each side accepts the other's certificate
+	Stranger                 // the process is running, but one side doesn't trust the other's CA
+	Refused                  // the process is running, but the handshake fails for another reason, such as expiry
 )
 
-// Probe finds out whether the process that want describes lives at address. Unlike a request, it can tell a process
-// with another CA from one that is down. The name in an unverified certificate is believed only for that.
+// Probe checks whether the process described by want is listening at address. Unlike a request, it can distinguish a
+// process with a different CA from one that is down. It relies on the name in an unverified certificate for this
+// purpose only.
 func (s *Source) Probe(ctx context.Context, address string, want Expect) Presence {
 	var (
 		named   bool
-		refusal error // ours
+		refusal error // the result of verifying the server's certificate
 	)
 	cfg := s.ClientTLS(want)
 	cfg.VerifyConnection = func(st tls.ConnectionState) error {

@@ -7,14 +7,13 @@ import (
 	"google.golang.org/grpc"
 )
 
-// handshakeTimeout bounds a connection's TLS and HTTP/2 handshakes. They take some round trips. A
-// server that stops waits for those under way, so a silent connection holds it up for no
-// longer (gRPC's default is 120 s, longer than service managers wait before they kill).
+// handshakeTimeout bounds a connection's TLS and HTTP/2 handshakes, which take a few round trips. A stopping server
+// waits for handshakes in progress, so this also limits how long a silent connection can delay shutdown. gRPC's default
+// of 120 s is longer than service managers wait before killing a process.
 const handshakeTimeout = 5 * time.Second
 
-// ServerOptions protect a gRPC server: mutual TLS as the port needs it, and every
-// call admitted by its caller's identity, within this process's own cluster. A handshake
-// that isn't done in 5 s ends.
+// ServerOptions returns the options that secure a gRPC server: mutual TLS suited to the port, and authorization of
+// every call against p and this process's cluster. Handshakes time out after 5 s.
 func (s *Source) ServerOptions(port Port, p Policy, log hclog.Logger, m *Metrics) ([]grpc.ServerOption, error) {
 	auth, err := NewAuthorizer(s.Identity().ClusterID, p, log, m)
 	if err != nil {

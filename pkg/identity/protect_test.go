@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 )
 
-// TestSilentConnection: who connects and says nothing doesn't hold up a stop.
+// TestSilentConnection checks that a client that connects but sends nothing doesn't block shutdown.
 func TestSilentConnection(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	src, policy := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1")), Policy{checkMethod: {RolePeer}}

@@ -15,14 +15,14 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 )
 
-// Refusals are logged at most this often: a misconfigured client retries for
-// ever, and a hostile one would fill the disk. The counter misses none.
+// Logging of refusals is rate-limited, because a misconfigured client retries forever and a hostile one could fill the
+// disk. The metric still counts every refusal.
 const (
 	logEvery = time.Second
 	logBurst = 10
 )
 
-// refusals reports who was turned away, to the log and the counter.
+// refusals logs and counts rejected connections and calls.
 type refusals struct {
 	log     hclog.Logger
 	metrics *Metrics
@@ -40,19 +40,19 @@ func newRefusals(log hclog.Logger, m *Metrics) *refusals {
 	return &refusals{log: log, metrics: m, limit: rate.NewLimiter(rate.Every(logEvery), logBurst)}
 }
 
-// report counts and logs a refusal. Who only went away was refused nothing: clients that
-// dial several nodes drop what they don't need, and load balancers look whether a port is open.
+// report counts and logs a refusal. A plain disconnect doesn't count, because clients that dial several nodes drop the
+// connections they don't need, and load balancers probe ports.
 func (r *refusals) report(side string, err error, fields ...any) {
-	if wentAway(err) {
-		r.log.Debug("the other end went away during the handshake", append(fields, "error", err)...)
+	if isDisconnect(err) {
+		r.log.Debug("the peer disconnected during the handshake", append(fields, "error", err)...)
 		return
 	}
 	if fields, ok := r.count(side, err, fields); ok {
-		r.log.Warn("refused for who the other end is", append([]any{"event", logevent.IdentityRefused}, fields...)...)
+		r.log.Warn("refused because of the peer's identity", append([]any{"event", logevent.IdentityRefused}, fields...)...)
 	}
 }
 
-// wrongScheme counts and logs a client that speaks TLS to a port without TLS, or the reverse. err says what to change.
+// wrongScheme counts and logs a client that uses TLS on a plain-text port, or the reverse. err contains the advice.
 func (r *refusals) wrongScheme(conn net.Conn, err error) {
 	if fields, ok := r.count("server", err, []any{"address", conn.LocalAddr().String(), "peer", conn.RemoteAddr().String()}); ok {
 		r.log.Warn("a client uses the wrong scheme", append([]any{"event", logevent.WrongScheme}, fields...)...)
@@ -73,9 +73,9 @@ func (r *refusals) count(side string, err error, fields []any) (_ []any, log boo
 	return fields, true
 }
 
-// wentAway: the connection ended, or nothing came. A refusal by the other end is an alert,
-// which is another error.
-func wentAway(err error) bool {
+// isDisconnect reports whether the connection was closed or timed out. A rejection by the peer arrives as a TLS alert,
+// which doesn't match.
+func isDisconnect(err error) bool {
 	for _, gone := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, os.ErrDeadlineExceeded, syscall.ECONNRESET, syscall.EPIPE} {
 		if errors.Is(err, gone) {
 			return true
@@ -84,7 +84,7 @@ func wentAway(err error) bool {
 	return false
 }
 
-// reasonOf gives the metric's label: one of a handful.
+// reasonOf maps err to one of a fixed set of metric labels.
 func reasonOf(err error) string {
 	for _, r := range []struct {
 		err   error

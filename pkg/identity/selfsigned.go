@@ -18,17 +18,17 @@ import (
 
 // Directory takes the place of a CA: it lists the certificates of a cluster's processes.
 type Directory interface {
-	// Admit returns an error unless the directory lists cert's public key under id. Otherwise it returns a context that
-	// ends when the directory no longer does. It may wait for a read of the directory.
+	// Admit checks that the directory lists cert's public key under id, and returns a context that is cancelled when
+	// the entry is removed. It may block while the directory is read.
 	Admit(id Identity, cert *x509.Certificate) (listed context.Context, err error)
 }
 
 // ErrNotListed is wrapped by a Directory's refusal.
 var ErrNotListed = errors.New("the certificate is not in the cluster's bucket")
 
-// SelfSigned returns a Source whose key exists only in this process's memory, with a self-signed certificate for id.
-// It accepts those who are listed in dir, and closes their gRPC connections when they no longer are. Others accept it
-// once the caller has put its Certificate into their directory. Of o, only Logger and Metrics count.
+// SelfSigned returns a Source with a self-signed certificate for id, whose key exists only in memory. It accepts the
+// peers listed in dir, and closes their gRPC connections when they are removed. Peers accept it once the caller has
+// added its Certificate to their directory. Only o.Logger and o.Metrics are used.
 func SelfSigned(id Identity, validity time.Duration, dir Directory, o Options) (*Source, error) {
 	if err := id.Validate(); err != nil {
 		return nil, err
@@ -69,7 +69,8 @@ func (s *Source) IsSelfSigned() bool { return s.directory != nil }
 // Certificate returns the certificate that this process presents.
 func (s *Source) Certificate() *x509.Certificate { return s.current().pair.Leaf }
 
-// Renew makes a self-signed certificate valid from now on for the given time. The key stays, and so do open connections.
+// Renew reissues a self-signed certificate to expire after the given duration from now. The key and open connections
+// are unaffected.
 func (s *Source) Renew(validity time.Duration) error {
 	if !s.IsSelfSigned() {
 		return errors.New("identity: only its CA can renew a certificate")
@@ -90,7 +91,7 @@ func (s *Source) Renew(validity time.Duration) error {
 	return nil
 }
 
-// admit asks the directory about the other end of a connection. What can be refused without it costs no read.
+// admit checks a peer's certificate against the directory. Local checks come first, to avoid needless reads.
 func (s *Source) admit(chain []*x509.Certificate) (listed context.Context, err error) {
 	if len(chain) == 0 {
 		return nil, errNoCertificate
@@ -109,7 +110,7 @@ func (s *Source) admit(chain []*x509.Certificate) (listed context.Context, err e
 	return s.directory.Admit(id, cert)
 }
 
-// requireListed makes a server ask the directory about its callers, in place of a CA.
+// requireListed configures a server to verify clients against the directory instead of a CA.
 func (s *Source) requireListed(c *tls.Config) {
 	c.ClientAuth, c.ClientCAs = tls.RequireAnyClientCert, nil
 	c.VerifyConnection = func(st tls.ConnectionState) error {
@@ -128,8 +129,9 @@ func (s *Source) revocable(c net.Conn) net.Conn {
 	return r
 }
 
-// bind is called after a successful handshake on a connection from revocable. It has the connection closed when the
-// other end is no longer listed. It also records the verified certificate in state, which crypto/tls does only for a CA.
+// bind is called after a successful handshake on a connection from revocable. It arranges for the connection to be
+// closed when the peer is no longer listed. It also sets state.VerifiedChains, which crypto/tls does only when
+// verifying against a CA.
 func (s *Source) bind(c net.Conn, state *tls.ConnectionState) error {
 	r, ok := c.(*revocableConn)
 	if !ok {
@@ -147,7 +149,7 @@ func (s *Source) bind(c net.Conn, state *tls.ConnectionState) error {
 
 type revocableConn struct {
 	net.Conn
-	open   context.Context // ends with Close
+	open   context.Context // cancelled by Close
 	closed context.CancelFunc
 }
 

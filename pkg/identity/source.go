@@ -11,22 +11,20 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 )
 
-// Options opens a Source.
+// Options configures a Source.
 type Options struct {
 	Files   Files
-	Host    string       // by which clients reach this process; see CheckHost. Empty: none do
-	Logger  hclog.Logger // nil: silent
-	Metrics *Metrics     // nil: unregistered
+	Host    string       // the host at which clients reach this process, if any; see CheckHost
+	Logger  hclog.Logger // nil disables logging
+	Metrics *Metrics     // nil disables metrics
 }
 
-// Source holds a process's certificate, key and CA, and follows the files: each
-// handshake looks at them first, so a new certificate or CA counts from the next
-// connection on, without a restart. Files are compared by content, so symlinks
-// switched by cert-manager's CSI driver or by the kubelet need no special care.
+// Source holds a process's certificate, key and CA. It rereads the files before each handshake, so a new certificate or
+// CA applies to the next connection without a restart. Files are compared by content, so symlink swaps by
+// cert-manager's CSI driver or the kubelet need no special handling.
 //
-// A state of the files that can't be used (half-written, a key of another
-// certificate, another identity, expired) changes nothing: the last good one stays
-// in use, and the fault is logged once, counted, and returned by Check.
+// If the files are unusable (partially written, mismatched, expired, or for another identity), the last good set stays
+// in use. The error is logged once, counted, and returned by Check.
 //
 // A Source is safe for concurrent use.
 type Source struct {
@@ -39,11 +37,11 @@ type Source struct {
 
 	mu     sync.Mutex
 	cur    *material
-	failed rawFiles // the contents last found bad, so that each is reported once
-	broken error    // why the files on disk can't be used now; nil if cur is what they hold
+	failed rawFiles // the last rejected contents, so that each error is reported once
+	broken error    // why the files on disk are unusable, or nil if they match cur
 }
 
-// Open loads the files. Anything wrong with them is an error here.
+// Open loads the files, and fails if they are unusable.
 func Open(o Options) (*Source, error) {
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
@@ -63,15 +61,15 @@ func Open(o Options) (*Source, error) {
 	return s, nil
 }
 
-// Identity returns who this process is. It never changes.
+// Identity returns this process's identity, which never changes.
 func (s *Source) Identity() Identity {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.cur.owner
 }
 
-// CheckHost says what is wrong if the certificate in use isn't good for Options.Host. Netsy's own
-// processes don't mind, but etcd clients that connect to that host refuse it.
+// CheckHost returns an error if the current certificate isn't valid for Options.Host. Netsy's own processes ignore host
+// names, but etcd clients that connect to that host would reject the certificate.
 func (s *Source) CheckHost() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,15 +86,14 @@ func (s *Source) checkHost() error {
 	return nil
 }
 
-// Check looks at the files now and says what is wrong with them, if anything. The
-// last good state stays in use meanwhile.
+// Check rereads the files and returns an error if they are unusable, in which case the last good set stays in use.
 func (s *Source) Check() error {
 	_, err := s.refresh()
 	return err
 }
 
-// Watch calls Check at each interval until ctx ends, so that faults are reported
-// and the expiry metric is right also while no connection is being made.
+// Watch calls Check periodically until ctx is done, so that errors are reported and the expiry metric stays current
+// even when there are no new connections.
 func (s *Source) Watch(ctx context.Context, every time.Duration) {
 	t := time.NewTicker(every)
 	defer t.Stop()
@@ -105,19 +102,19 @@ func (s *Source) Watch(ctx context.Context, every time.Duration) {
 		case <-ctx.Done():
 			return
 		case <-t.C:
-			_ = s.Check() // reported by refresh itself; there is no caller to tell
+			_ = s.Check() // refresh has already logged the error
 		}
 	}
 }
 
-// current returns the material to use for a handshake that begins now.
+// current returns the material to use for a new handshake.
 func (s *Source) current() *material {
 	m, _ := s.refresh()
 	return m
 }
 
-// refresh takes over what is on disk if it is new and good. Reading three small
-// files costs far less than the handshake it serves.
+// refresh loads the files if they have changed and are valid. Reading three small files costs far less than a
+// handshake.
 func (s *Source) refresh() (*material, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +132,7 @@ func (s *Source) refresh() (*material, error) {
 	}
 	next, err := s.files.parse(raw, time.Now())
 	if err == nil && next.owner != s.cur.owner {
-		err = fmt.Errorf("identity: certificate %s is now of %s, but this process is %s; restart it if that is meant",
+		err = fmt.Errorf("identity: certificate %s is now of %s, but this process is %s; restart it if the change is intended",
 			s.files.Cert, next.owner, s.cur.owner)
 	}
 	if err != nil {
@@ -164,15 +161,15 @@ func (s *Source) reject(raw rawFiles, err error) {
 	}
 	s.broken, s.failed = err, raw
 	s.metrics.rejected()
-	s.log.Error("new TLS files can't be used; the last good ones are", "event", logevent.TLSReloadRefused, "error", err, "using_until", s.cur.pair.Leaf.NotAfter)
+	s.log.Error("new TLS files can't be used; the last good ones are still in use", "event", logevent.TLSReloadRefused, "error", err, "using_until", s.cur.pair.Leaf.NotAfter)
 }
 
-// recovered notes that the files are again what is in use.
+// recovered clears the error once the files match the material in use again.
 func (s *Source) recovered() {
 	if s.broken == nil {
 		return
 	}
 	s.broken, s.failed = nil, rawFiles{}
 	s.metrics.recovered()
-	s.log.Info("the TLS files are again those in use", "event", logevent.TLSReloadRecovered)
+	s.log.Info("the TLS files on disk match the ones in use again", "event", logevent.TLSReloadRecovered)
 }

@@ -61,7 +61,7 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-// rotating is a server whose files a test changes, and a client to ask it.
+// rotating is a server whose TLS files a test changes.
 type rotating struct {
 	files  Files
 	source *Source
@@ -163,7 +163,7 @@ func TestReloadRefusesAnotherIdentity(t *testing.T) {
 	}
 }
 
-// The usual three steps: both CAs everywhere, new certificates, new CA alone.
+// TestReloadCA rotates the CA in the usual three steps: trust both CAs, issue new certificates, and drop the old CA.
 func TestReloadCA(t *testing.T) {
 	oldCA, newCA := newTestCA(t, testCluster), newTestCA(t, testCluster)
 	both := append(append([]byte{}, oldCA.CertPEM...), newCA.CertPEM...)
@@ -184,7 +184,7 @@ func TestReloadCA(t *testing.T) {
 		}
 	}
 	check("old CA", true, false)
-	r.write(t, r.files.CA, newCA.CertPEM) // too early: its own certificate wouldn't count
+	r.write(t, r.files.CA, newCA.CertPEM) // too early: the server's own certificate would no longer verify
 	check("CA without its own certificate", true, false)
 	r.write(t, r.files.CA, both)
 	check("both CAs", true, true)
@@ -243,7 +243,7 @@ func TestWatchReportsFaults(t *testing.T) {
 	})
 }
 
-// A client that keeps sessions must not get past a CA that no longer counts.
+// A client must not be able to resume a session after its CA has been removed.
 func TestNoResumption(t *testing.T) {
 	oldCA, newCA := newTestCA(t, testCluster), newTestCA(t, testCluster)
 	r := newRotating(t, oldCA, oldCA.mustIssue(t, RolePeer, "node-1"))
@@ -268,8 +268,7 @@ func TestNoResumption(t *testing.T) {
 	}
 }
 
-// exchange connects, reads a byte (with it come session tickets), and says
-// whether the session was resumed.
+// exchange connects, reads a byte so as to receive any session tickets, and reports whether the session was resumed.
 func exchange(t *testing.T, server, client *tls.Config) bool {
 	t.Helper()
 	lis, err := tls.Listen("tcp", "127.0.0.1:0", server)

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Port is a kind of listener: what connects to it decides the oldest TLS allowed.
+// Port is a kind of listener. It determines the minimum TLS version.
 type Port int
 
 const (
 	// PeerPort is for Netsy's own processes, which all speak TLS 1.3.
 	PeerPort Port = iota
-	// ClientPort is for etcd clients of all ages and languages: TLS 1.2.
+	// ClientPort is for etcd clients, some of which support only TLS 1.2.
 	ClientPort
 )
 
@@ -24,23 +24,21 @@ func (p Port) minVersion() uint16 {
 	return tls.VersionTLS13
 }
 
-// alpn: gRPC speaks HTTP/2 only.
+// alpn offers only HTTP/2, which gRPC requires.
 var alpn = []string{"h2"}
 
-// ServerTLS returns the configuration of a listener: callers must have a
-// certificate of the cluster's CA that is valid now. Which of them may call what
-// is the Authorizer's to say.
+// ServerTLS returns a server configuration that requires a currently valid client certificate from the cluster's CA.
+// Authorizing calls is left to the Authorizer.
 //
-// There are no session tickets: a resumed session would skip the CA that
-// counts now, and connections are few and long.
+// Session tickets are disabled, because a resumed session would skip verification against the current CA, and
+// connections are few and long-lived.
 func (s *Source) ServerTLS(port Port) *tls.Config { return s.serverTLS(port, alpn) }
 
-// serverTLS is ServerTLS of a port that speaks the given protocols, the first rather
-// than the second.
+// serverTLS is like ServerTLS, but offers the given protocols, in order of preference.
 func (s *Source) serverTLS(port Port, protocols []string) *tls.Config {
 	base := &tls.Config{MinVersion: port.minVersion(), NextProtos: protocols, SessionTicketsDisabled: true}
 	cfg := base.Clone()
-	// Reached only if GetConfigForClient is lost in a copy: then nobody gets in.
+	// Fail closed: if a copy of cfg loses GetConfigForClient, the empty pool rejects every client.
 	cfg.ClientAuth, cfg.ClientCAs = tls.RequireAndVerifyClientCert, x509.NewCertPool()
 	cfg.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		m, c := s.current(), base.Clone()
@@ -54,16 +52,14 @@ func (s *Source) serverTLS(port Port, protocols []string) *tls.Config {
 	return cfg
 }
 
-// ClientTLS returns the configuration for dialling a server that must be want:
-// its certificate must come from the cluster's CA, be valid now and good for
-// servers, and carry an identity that want accepts. The address plays no part, so
-// nodes may move and be dialled by IP.
+// ClientTLS returns a client configuration that requires a currently valid server certificate from the cluster's CA,
+// with an identity that matches want. The address isn't checked, so nodes can move and be dialled by IP.
 func (s *Source) ClientTLS(want Expect) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		NextProtos: alpn,
-		// The host name check is replaced, not dropped: VerifyConnection below runs
-		// on each connection, resumed ones included (and none is: there is no cache).
+		// VerifyConnection replaces the standard verification. It runs on every connection, and would also run on
+		// resumed ones if there were a session cache.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(st tls.ConnectionState) error {
 			return s.verifyServer(st.PeerCertificates, want)

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestUsers: where a policy lets users in, a certificate is one's by its common name only if it claims to be nothing else. Elsewhere it
-// is refused, as ever.
+// TestUsers checks that a certificate identifies a user by its common name only if it claims no Netsy identity and the
+// policy allows users.
 func TestUsers(t *testing.T) {
 	ca := newTestCA(t, testCluster)
 	auth, err := NewAuthorizer(testCluster, Policy{"/s/users": {RoleClient, RoleUser}, "/s/clients": {RoleClient}}, nil, nil)

@@ -1,7 +1,7 @@
-// Package objectlog keeps the released names of the types that compactor.Options reaches, so that programs that name
-// them still compile. The code is in internal/bucket/objectlog.
+// Package objectlog provides aliases for previously released types that compactor.Options exposes, so that existing
+// programs still compile. The implementation is in internal/bucket/objectlog.
 //
-// Deprecated: these types are Netsy's insides, and nothing will be added here.
+// Deprecated: these types are internal to Netsy, and this package is frozen.
 package objectlog
 
 import "github.com/netsy-io/netsy/internal/bucket/objectlog"

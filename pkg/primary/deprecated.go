@@ -1,7 +1,7 @@
-// Package primary keeps the released names of the types that node.Node reaches, so that programs that name
-// them still compile. The code is in internal/cluster/primary.
+// Package primary provides aliases for previously released types that node.Node exposes, so that existing programs
+// still compile. The implementation is in internal/cluster/primary.
 //
-// Deprecated: these types are Netsy's insides, and nothing will be added here.
+// Deprecated: these types are internal to Netsy, and this package is frozen.
 package primary
 
 import "github.com/netsy-io/netsy/internal/cluster/primary"

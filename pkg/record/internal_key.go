@@ -7,24 +7,23 @@ import (
 	"time"
 )
 
-// Internal records carry Netsy's own state in the history. They use the reserved
-// key or its prefix, never show in ranges, counts or watches, and no client can
-// write them.
+// Internal records store Netsy's own state in the history, under the reserved key or its prefix. They never appear in
+// ranges, counts or watches, and clients can't write them.
 const (
 	reservedKey    = "_netsy"
 	reservedPrefix = "_netsy/"
 
-	// LeasesKey is written once: from there on each lease has a record.
+	// LeasesKey is written once, to mark the revision from which every lease has a record.
 	LeasesKey   = "_netsy/leases"
 	leasePrefix = LeasesKey + "/"
 
-	// skippedPrefix, with an epoch, is the key of the records that hold the places of lost ones.
+	// skippedPrefix, followed by an epoch, is the key of the placeholder records for lost revisions.
 	skippedPrefix = "_netsy/skipped/"
 
-	// emptyPrefix, with a revision, is the key of records that only make the history longer.
+	// emptyPrefix, followed by a revision, is the key of a record whose only purpose is to add that revision.
 	emptyPrefix = "_netsy/empty/"
 
-	// AuthKey has what there is once of users and roles; each of them has a key of its own below it.
+	// AuthKey holds the cluster-wide authentication state. Each user and role has its own key under AuthPrefix.
 	AuthKey    = "_netsy/auth"
 	AuthPrefix = AuthKey + "/"
 
@@ -33,27 +32,28 @@ const (
 	EpochStartKey = "_netsy/epoch"
 )
 
-// IsReserved says whether a key belongs to Netsy itself.
+// IsReserved reports whether key is reserved for Netsy's internal records.
 func IsReserved(key []byte) bool {
 	return string(key) == reservedKey || bytes.HasPrefix(key, []byte(reservedPrefix))
 }
 
-// Internal says whether the record is one of Netsy's own marks.
+// Internal reports whether r is an internal record, which clients can't see.
 func (r *Record) Internal() bool { return IsReserved(r.Key) }
 
 // Lease is a lease as its record describes it.
 type Lease struct {
 	ID int64
-	// TTL is in seconds. It is 0 if the lease ends in several revisions, and the first of them has been written.
+	// TTL is in seconds. It is 0 while a revocation that spans several revisions is in progress.
 	TTL int64
-	// Created and At are the revisions of the record's first and present version; 0 if the lease has no record.
+	// Created and At are the revisions of the record's first and current versions, or 0 if the lease has no record.
 	Created, At Revision
 }
 
-// LeaseKey is the key of a lease's record, whose value is the TTL in seconds, in decimal.
+// LeaseKey returns the key of a lease's record. The record's value is the TTL in seconds, in decimal.
 func LeaseKey(id int64) []byte { return fmt.Appendf(nil, "%s%016x", leasePrefix, uint64(id)) }
 
-// ParseLease is the inverse, for any record. ok is false if it is none of a lease. A tombstone has no TTL.
+// ParseLease returns the id and TTL in a lease record. ok is false if r is not a lease record. ttl is 0 for a
+// tombstone.
 func ParseLease(r *Record) (id, ttl int64, ok bool) {
 	hex, ok := bytes.CutPrefix(r.Key, []byte(leasePrefix))
 	if !ok || len(hex) != 16 {
@@ -66,8 +66,8 @@ func ParseLease(r *Record) (id, ttl int64, ok bool) {
 	return int64(n), ttl, err == nil
 }
 
-// EpochStart makes the record that begins epoch at revision rev. prev is the
-// epoch-start record's last occurrence (zero values if there was none).
+// EpochStart returns the record that begins epoch at revision rev. prev is the state of the previous epoch-start
+// record, or the zero value if there is none.
 func EpochStart(rev Revision, epoch Epoch, leaderID string, prev KeyState, now time.Time) Record {
 	r := Record{
 		Revision: rev, Epoch: epoch, Key: []byte(EpochStartKey),
@@ -80,8 +80,8 @@ func EpochStart(rev Revision, epoch Epoch, leaderID string, prev KeyState, now t
 	return r
 }
 
-// Skipped makes the records that use up the revisions after start, an epoch's first record, up to until. The last one
-// deletes their key. There are none if start is there already.
+// Skipped returns placeholder records for the revisions after start, an epoch's first record, up to and including
+// until. If there are several, the last one deletes their key. It returns nil if until is not after start.
 func Skipped(start Record, until Revision) []Record {
 	if until <= start.Revision {
 		return nil
@@ -105,7 +105,7 @@ func Skipped(start Record, until Revision) []Record {
 // EmptyKey returns the key of a record that is created at rev only so that the history has another revision.
 func EmptyKey(rev Revision) []byte { return fmt.Appendf(nil, "%s%d", emptyPrefix, rev) }
 
-// KeyState is what a key's next record needs to know of its present one.
+// KeyState holds the fields of a key's current record that are needed to build its next one.
 type KeyState struct {
 	CreateRevision, ModRevision Revision
 	Version                     int64

@@ -2,8 +2,8 @@ package record
 
 import "testing"
 
-// BenchmarkMicroKey is what each change and each object key pays for: is the key Netsy's
-// own, and a revision's fixed-width form and back.
+// BenchmarkMicroKey measures the check for reserved keys, which every change needs, and the conversion of revisions to
+// and from object keys.
 func BenchmarkMicroKey(b *testing.B) {
 	key := []byte("/registry/pods/namespace-00042/pod-007")
 	b.Run("reserved", func(b *testing.B) {

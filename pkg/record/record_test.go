@@ -95,7 +95,7 @@ func TestEpochStart(t *testing.T) {
 	}
 }
 
-// Skipped records are one life of a key that nobody sees, and leave nothing of it.
+// Skipped records create, update and finally delete a single internal key.
 func TestSkipped(t *testing.T) {
 	start := EpochStart(7, 3, "n1", KeyState{}, time.Unix(1, 0))
 	for _, until := range []Revision{0, 6, 7} {

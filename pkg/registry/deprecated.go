@@ -1,7 +1,7 @@
-// Package registry keeps the released names of the types that node.Node reaches, so that programs that name
-// them still compile. The code is in internal/bucket/registry.
+// Package registry provides aliases for previously released types that node.Node exposes, so that existing programs
+// still compile. The implementation is in internal/bucket/registry.
 //
-// Deprecated: these types are Netsy's insides, and nothing will be added here.
+// Deprecated: these types are internal to Netsy, and this package is frozen.
 package registry
 
 import "github.com/netsy-io/netsy/internal/bucket/registry"

@@ -1,7 +1,7 @@
-// Package snapshot keeps the released names of the types that compactor.Options reaches, so that programs that name
-// them still compile. The code is in internal/bucket/snapshot.
+// Package snapshot provides aliases for previously released types that compactor.Options exposes, so that existing
+// programs still compile. The implementation is in internal/bucket/snapshot.
 //
-// Deprecated: these types are Netsy's insides, and nothing will be added here.
+// Deprecated: these types are internal to Netsy, and this package is frozen.
 package snapshot
 
 import "github.com/netsy-io/netsy/internal/bucket/snapshot"
