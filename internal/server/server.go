@@ -93,7 +93,7 @@ func newStoreProcess(ctx context.Context, o Options) (*process, error) {
 	d.setStatus("opening object storage")
 	d.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	promauto.With(d.metrics).NewGauge(prometheus.GaugeOpts{
-		Name: "netsy_build_info", Help: "Always 1; its labels say which build this is.", ConstLabels: prometheus.Labels{"version": version.String(), "goversion": runtime.Version()},
+		Name: "netsy_build_info", Help: "Always 1; the labels identify the build.", ConstLabels: prometheus.Labels{"version": version.String(), "goversion": runtime.Version()},
 	}).Set(1)
 	st, err := d.openStore(ctx)
 	if err != nil {

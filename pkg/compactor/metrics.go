@@ -43,9 +43,9 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		beyondBytes: gauge("log_bytes", "Bytes of chunks beyond the newest snapshot."),
 		newest:      gauge("snapshot_revision", "Revision of the newest intact snapshot."),
 		written:     counter("snapshots_written_total", "Snapshots written and verified."),
-		freed:       f.NewCounterVec(prometheus.CounterOpts(name("freed_total", "Objects freed, by how: delete, tombstone, delete snapshot, delete pin.")), []string{"how"}),
+		freed:       f.NewCounterVec(prometheus.CounterOpts(name("freed_total", "Objects freed, by method: delete, tombstone, delete snapshot, delete pin.")), []string{"how"}),
 		freedBytes:  counter("freed_bytes_total", "Bytes of the objects freed."),
-		corrupt:     gauge("snapshots_corrupt", "Corrupt snapshots that two intact ones don't supersede yet."),
+		corrupt:     gauge("snapshots_corrupt", "Corrupt snapshots not yet superseded by two intact ones."),
 		damaged:     gauge("chunks_damaged", "Damaged superseded chunks that the last pass left in place."),
 	}
 	for _, o := range []Outcome{Done, NoCluster, Busy, LockLost} { // export zeros, so that rate() sees the first increment

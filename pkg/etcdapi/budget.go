@@ -49,14 +49,14 @@ func newBudget(bytes int64, reg prometheus.Registerer, log hclog.Logger) *budget
 	gauge := func(name, help string) *prometheus.GaugeVec {
 		return f.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, []string{"lane"})
 	}
-	inFlight := gauge("netsy_answers_in_flight_bytes", "Memory set aside for large answers that are being read or sent.")
-	waiting := gauge("netsy_answers_waiting", "Requests that wait for memory for their answer (NETSY_ANSWER_BUDGET_MB).")
+	inFlight := gauge("netsy_answers_in_flight_bytes", "Memory reserved for large responses that are being read or sent.")
+	waiting := gauge("netsy_answers_waiting", "Requests waiting for response memory (NETSY_ANSWER_BUDGET_MB).")
 	waited := f.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "netsy_answers_wait_seconds", Help: "Time that requests waited for memory for their answer, if they had to.",
+		Name: "netsy_answers_wait_seconds", Help: "Time that blocked requests waited for response memory.",
 		Buckets: prometheus.ExponentialBuckets(0.001, 4, 10), // 1 ms to 4 minutes
 	}, []string{"lane"})
 	b := &budget{log: log, dropped: f.NewCounter(prometheus.CounterOpts{
-		Name: "netsy_answers_dropped_total", Help: "Answers whose client was disconnected because it read too slowly while others waited.",
+		Name: "netsy_answers_dropped_total", Help: "Responses dropped by disconnecting a slow client while other requests were waiting.",
 	})}
 	newLane := func(name string) *lane {
 		size := max(bytes/4, 1)

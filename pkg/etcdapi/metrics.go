@@ -33,10 +33,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 	return &metrics{
 		pending: f.NewGauge(prometheus.GaugeOpts{
-			Name: "etcd_server_proposals_pending", Help: "Writes of this node's clients that wait for their commit.",
+			Name: "etcd_server_proposals_pending", Help: "Client writes on this node that are waiting to commit.",
 		}),
 		failed: counter("etcd_server_proposals_failed_total",
-			"Writes of this node's clients that got no commit: there was no Primary, it was overloaded, or time ran out."),
+			"Client writes on this node that failed to commit because of a missing Primary, overload or a timeout."),
 		sent:     counter("etcd_network_client_grpc_sent_bytes_total", "Bytes of the gRPC messages sent to clients."),
 		received: counter("etcd_network_client_grpc_received_bytes_total", "Bytes of the gRPC messages received from clients."),
 	}

@@ -22,7 +22,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return &Metrics{
 		reloads: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "netsy_tls_loads_total",
-			Help: "Changes of the TLS files, by result: ok, error.",
+			Help: "Reloads of changed TLS files, by result: ok, error.",
 		}, []string{"result"}),
 		broken: f.NewGauge(prometheus.GaugeOpts{
 			Name: "netsy_tls_files_unusable",

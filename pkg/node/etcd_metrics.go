@@ -32,7 +32,7 @@ func (n *Node) registerEtcdMetrics() {
 		return term != nil
 	})
 	f.NewCounterFunc(prometheus.CounterOpts{
-		Name: "etcd_server_leader_changes_seen_total", Help: "Terms of a Primary that the node has learned of.",
+		Name: "etcd_server_leader_changes_seen_total", Help: "Primary terms seen by this node.",
 	}, func() float64 { return float64(n.termsSeen.Load()) })
 	gauge("etcd_server_proposals_committed_total", "Newest revision that the node knows to be committed.", func() int64 {
 		return max(revision(), int64(n.applier.NewestCommitted()))
@@ -94,7 +94,7 @@ func newPeerMetrics(reg prometheus.Registerer) peerMetrics {
 	f := promauto.With(reg)
 	return peerMetrics{
 		roundTrip: f.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "etcd_network_peer_round_trip_time_seconds", Help: "Time until a member answered a ping; only on the Primary.",
+			Name: "etcd_network_peer_round_trip_time_seconds", Help: "Round-trip time of pings to a member; only on the Primary.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 16),
 		}, []string{"To"}),
 		failures: f.NewCounterVec(prometheus.CounterOpts{

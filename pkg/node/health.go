@@ -144,7 +144,7 @@ func newMeters(reg prometheus.Registerer) meters {
 	terms, follows := metric.NewRole(reg), metric.NewRole(reg)
 	return meters{
 		displaced: promauto.With(reg).NewCounter(prometheus.CounterOpts{
-			Name: "netsy_node_displaced_total", Help: "Times that another process had registered under this node's id.",
+			Name: "netsy_node_displaced_total", Help: "Times that another process was found registered with this node's ID.",
 		}),
 		peers:       newPeerMetrics(terms),
 		primaryRole: terms, replicaRole: follows, snapshots: newSnapshotGauges(terms),
@@ -165,7 +165,7 @@ func (n *Node) registerMetrics() {
 		health, _, _, _ := n.state.view()
 		return metric.Bool(health == pb.Health_HEALTH_HEALTHY)
 	})
-	gauge("netsy_node_unfit", "1 while the node's disk, network or access to the bucket works much worse than another node's.", func() float64 {
+	gauge("netsy_node_unfit", "1 while the node's disk, network or bucket access performs much worse than another node's.", func() float64 {
 		return metric.Bool(n.vitals.unfit(n.o.NodeID) != nil)
 	})
 	gauge("netsy_node_ready", "1 if the node serves reads and writes.", func() float64 {
@@ -174,7 +174,7 @@ func (n *Node) registerMetrics() {
 	gauge("netsy_node_history_mismatch", "1 while the node is not ready because the bucket was emptied, rolled back or replaced.", func() float64 {
 		return metric.Bool(n.Readiness().Code == CodeHistory)
 	})
-	gauge("netsy_node_copy_disputed", "1 while the node's copy differs from another node's, and the bucket has not shown it to be right.", func() float64 {
+	gauge("netsy_node_copy_disputed", "1 while the node's copy differs from another node's and has not been confirmed against the bucket.", func() float64 {
 		return metric.Bool(n.healer.Doubted())
 	})
 	gauge("netsy_node_copy_compared_timestamp_seconds", "When the node's copy last matched the other nodes' copies; 0 if it has not yet.", func() float64 {
@@ -184,7 +184,7 @@ func (n *Node) registerMetrics() {
 		return float64(n.mvcc.CommittedSetAside())
 	})
 	gauge("netsy_node_has_primary", "1 if the node is the Primary or follows it.", func() float64 { return metric.Bool(n.state.HasLeader()) })
-	gauge("netsy_node_epoch", "Epoch that the node last heard of.", func() float64 {
+	gauge("netsy_node_epoch", "Latest epoch known to the node.", func() float64 {
 		_, _, _, cs := n.state.view()
 		return float64(cs.Epoch)
 	})

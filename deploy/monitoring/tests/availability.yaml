@@ -11,8 +11,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: 'No Netsy process is scraped'
-              description: 'Prometheus has no metrics of any Netsy process: either all are down, or it isn''t told where they are.'
+              summary: 'No Netsy process is being scraped'
+              description: 'Prometheus has no metrics from any Netsy process. Either all are down, or the scrape configuration is missing or wrong.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyabsent'
   - name: 'a process is scraped'
     interval: 1m
@@ -34,8 +34,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
-              summary: 'node-2 of Netsy can''t be scraped'
-              description: 'Netsy prod (storage/prod-netsy): node-2 hasn''t answered on its health port for 2 minutes. Its process has exited or hangs, or the network is cut.'
+              summary: 'Netsy target node-2 can''t be scraped'
+              description: 'Netsy prod (storage/prod-netsy): node-2 has not responded on its health port for 2 minutes. The process has exited, is hung or is unreachable.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytargetdown'
   - name: 'the Primary moves from node-1 to node-2 within a minute, and later is gone for good'
     interval: 1m
@@ -56,7 +56,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy has no Primary'
-              description: 'Netsy prod (storage/prod-netsy): no node has been the active Primary for a minute. There are no writes and no linearizable reads.'
+              description: 'Netsy prod (storage/prod-netsy): there has been no active Primary for a minute. Writes and linearizable reads are unavailable.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoprimary'
   - name: 'all processes are down, so that nothing but up is left'
     interval: 1m
@@ -70,7 +70,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy has no Primary'
-              description: 'Netsy prod (storage/prod-netsy): no node has been the active Primary for a minute. There are no writes and no linearizable reads.'
+              description: 'Netsy prod (storage/prod-netsy): there has been no active Primary for a minute. Writes and linearizable reads are unavailable.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoprimary'
       - eval_time: 5m
         alertname: NetsyNoElector
@@ -78,7 +78,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy has no leading elector'
-              description: 'Netsy prod (storage/prod-netsy): no elector has led for 2 minutes. The Primary continues, but would not be replaced.'
+              description: 'Netsy prod (storage/prod-netsy): there has been no leading elector for 2 minutes. The Primary keeps serving, but will not be replaced if it fails.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector'
   - name: 'one Primary'
     interval: 1m
@@ -103,7 +103,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Two Netsy nodes claim to be the Primary'
-              description: 'Netsy prod (storage/prod-netsy): 2 nodes report that they are the active Primary, for longer than a change takes. Only one can acknowledge writes; the other is cut off from the rest.'
+              description: 'Netsy prod (storage/prod-netsy): 2 nodes have claimed to be the active Primary for longer than a failover takes. Only one can acknowledge writes; the other is partitioned from the cluster.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytwoprimaries'
   - name: 'the leading elector goes, and nobody follows for a while'
     interval: 1m
@@ -120,7 +120,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'Netsy has no leading elector'
-              description: 'Netsy prod (storage/prod-netsy): no elector has led for 2 minutes. The Primary continues, but would not be replaced.'
+              description: 'Netsy prod (storage/prod-netsy): there has been no leading elector for 2 minutes. The Primary keeps serving, but will not be replaced if it fails.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector'
       - {eval_time: 12m, alertname: NetsyNoElector, exp_alerts: []}
   - name: 'a loss is accepted, and then another elector leads'
@@ -136,7 +136,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Netsy may have lost acknowledged writes'
-              description: 'Netsy prod (storage/prod-netsy): the cluster continued without lost disks within the last hour. Acknowledged writes that only those disks had are gone. netsyctl status names the revisions.'
+              description: 'Netsy prod (storage/prod-netsy): within the last hour, the cluster accepted the loss of one or more disks. Acknowledged writes stored only on those disks are lost. netsyctl status shows the affected revisions.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylossaccepted'
       - {eval_time: 66m, alertname: NetsyLossAccepted, exp_alerts: []}
   - name: 'one elector refuses, then the bucket is mended'
@@ -153,7 +153,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'The bucket''s contents prevent Netsy from starting'
-              description: 'Netsy prod (storage/prod-netsy): the elector can''t begin the cluster because of what it finds in the bucket. /readyz of the electors names the object and the next step.'
+              description: 'Netsy prod (storage/prod-netsy): the elector can''t initialize the cluster because of the bucket''s contents. Check /readyz on the electors for the object and the next step.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclustercannotbegin'
       - {eval_time: 9m, alertname: NetsyClusterCannotBegin, exp_alerts: []}
   - name: 'the bucket is emptied, and rebuilt'
@@ -169,7 +169,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'The Netsy bucket was emptied, rolled back or replaced'
-              description: 'Netsy prod (storage/prod-netsy): the bucket contradicts the history of 2 of the nodes, which have stopped serving. Their disks hold the data: wipe none. netsyctl status names the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
+              description: 'Netsy prod (storage/prod-netsy): the bucket conflicts with the history on 2 of the nodes, which have stopped serving. Do not wipe their disks, which hold the data. netsyctl status shows the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketlosthistory'
       - {eval_time: 9m, alertname: NetsyBucketLostHistory, exp_alerts: []}
   - name: 'a node restarts; another isn''t ready for long'
@@ -184,7 +184,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
-              summary: 'Node node-2 of Netsy isn''t ready'
+              summary: 'Netsy node node-2 is not ready'
               description: 'Netsy prod (storage/prod-netsy): node-2 has not been able to serve reads and writes for 5 minutes. Its /readyz reports the reason.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodenotready'
   - name: 'the elector loses a node'
@@ -201,7 +201,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'The Netsy elector can''t reach a node'
-              description: 'Netsy prod (storage/prod-netsy): 1 of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they are deregistered.'
+              description: 'Netsy prod (storage/prod-netsy): the leading elector can''t reach 1 of the registered nodes. Unreachable nodes are deregistered after elector.deregistration_timeout.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable'
       - {eval_time: 12m, alertname: NetsyNodeUnreachable, exp_alerts: []}
   - name: 'node-1 is unfit for ten minutes'
@@ -215,8 +215,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1}
             exp_annotations:
-              summary: 'A Netsy machine has partly failed'
-              description: 'Netsy prod (storage/prod-netsy): node-1 neither votes nor leads, because its disk, its network or its access to the bucket works much worse than on another node. netsyctl status says which.'
+              summary: 'A Netsy node has partially failed'
+              description: 'Netsy prod (storage/prod-netsy): node-1 is excluded from voting and leading because its disk, network or bucket access performs much worse than another node''s. netsyctl status shows which.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunfit'
       - {eval_time: 12m, alertname: NetsyNodeUnfit, exp_alerts: []}
   - name: 'a second process registers as node-1'
@@ -231,8 +231,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1}
             exp_annotations:
-              summary: 'Two Netsy processes run as one node'
-              description: 'Netsy prod (storage/prod-netsy): node-1 found another process registered under its id, as on a cloned machine. Its log names the other one (event node_displaced).'
+              summary: 'Two Netsy processes are using the same node ID'
+              description: 'Netsy prod (storage/prod-netsy): node-1 found another process registered with its node ID, possibly on a cloned machine. The node_displaced event in its log identifies that process.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodedisplaced'
       - {eval_time: 25m, alertname: NetsyNodeDisplaced, exp_alerts: []}
   - name: 'one node loads for 10 minutes, another for ever'
@@ -247,8 +247,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
-              summary: 'Node node-2 of Netsy is slow to load'
-              description: 'Netsy prod (storage/prod-netsy): node-2 has been bringing its copy to the end of the object log for 30 minutes.'
+              summary: 'Netsy node node-2 is slow to load'
+              description: 'Netsy prod (storage/prod-netsy): node-2 has been catching up with the object log for 30 minutes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeloading'
   - name: 'a tenth of the requests is not served'
     interval: 1m
@@ -262,8 +262,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Requests to Netsy fail'
-              description: 'Netsy prod (storage/prod-netsy): 10% of the clients'' requests of the last 5 minutes got an error that is the server''s.'
+              summary: 'Requests to Netsy are failing'
+              description: 'Netsy prod (storage/prod-netsy): 10% of client requests failed with a server error in the last 5 minutes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyrequestsfailing'
   - name: 'what clients do wrong, and what nodes say to each other, is no failure of the server'
     interval: 1m

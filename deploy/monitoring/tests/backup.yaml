@@ -14,8 +14,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The second bucket of Netsy is behind'
-              description: 'Netsy prod (storage/prod-netsy): the copy in the second bucket has not been complete for 10m 12s. Writes since then would be lost with the cluster''s bucket and nodes.'
+              summary: 'Netsy''s second bucket is lagging'
+              description: 'Netsy prod (storage/prod-netsy): the second bucket was last up to date 10m 12s ago. Later writes would be lost if the cluster''s bucket and nodes were destroyed.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackuplagging'
   - name: 'one of two copiers is stuck'
     interval: 1m
@@ -36,6 +36,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, stage: archive, severity: warning}
             exp_annotations:
-              summary: 'The second bucket of Netsy is not kept in order'
-              description: 'Netsy prod (storage/prod-netsy): the copier has failed at the stage "archive" for two hours. The copy stays sound, but lacks snapshots or pins, or grows. The copier''s log names the cause.'
+              summary: 'Maintenance of Netsy''s second bucket is failing'
+              description: 'Netsy prod (storage/prod-netsy): the copier''s "archive" stage has been failing for 2 hours. The backup is still valid, but may lack snapshots or pins, or keep growing. Check the copier''s log for the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupfailing'

@@ -14,7 +14,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
               summary: 'The Netsy bucket cannot be restored'
-              description: 'Netsy prod (storage/prod-netsy): objects are missing or damaged, and the nodes have not mended that. Keep the disk of every node, and run netsyctl status.'
+              description: 'Netsy prod (storage/prod-netsy): objects are missing or damaged, and the nodes have not repaired them. Preserve every node''s disk, and run netsyctl status.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunrestorable'
   - name: 'The second bucket of Netsy cannot be restored'
     interval: 1m
@@ -27,8 +27,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The second bucket of Netsy cannot be restored'
-              description: 'Netsy prod (storage/prod-netsy): objects of the copy are missing or damaged, and copying again has not mended that.'
+              summary: 'Netsy''s second bucket cannot be restored'
+              description: 'Netsy prod (storage/prod-netsy): objects in the second bucket are missing or damaged, and copying them again has not repaired it.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupunrestorable'
   - name: 'The bucket of Netsy is not being checked'
     interval: 1m
@@ -42,5 +42,5 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'The Netsy bucket is not being checked'
-              description: 'Netsy prod (storage/prod-netsy): checks of the bucket keep failing, so damage may go unnoticed. The event bucket_check_failed names the cause.'
+              description: 'Netsy prod (storage/prod-netsy): bucket checks keep failing, so damage may go undetected. See the bucket_check_failed event for the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunchecked'

@@ -22,8 +22,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The Netsy history isn''t compacted'
-              description: 'Netsy prod (storage/prod-netsy): watches have held back the compaction of history for more than 30 minutes, or it failed more than 3 times in an hour. The nodes'' disks fill meanwhile.'
+              summary: 'Netsy history is not being compacted'
+              description: 'Netsy prod (storage/prod-netsy): history compaction has been blocked by watches for more than 30 minutes, or has failed more than 3 times in an hour. Disk usage on the nodes will grow until it succeeds.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyhistorynotcompacted'
   - name: 'compactions fail'
     interval: 1m
@@ -36,8 +36,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The Netsy history isn''t compacted'
-              description: 'Netsy prod (storage/prod-netsy): watches have held back the compaction of history for more than 30 minutes, or it failed more than 3 times in an hour. The nodes'' disks fill meanwhile.'
+              summary: 'Netsy history is not being compacted'
+              description: 'Netsy prod (storage/prod-netsy): history compaction has been blocked by watches for more than 30 minutes, or has failed more than 3 times in an hour. Disk usage on the nodes will grow until it succeeds.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyhistorynotcompacted'
   - name: 'compactions are made'
     interval: 1m
@@ -56,8 +56,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The Netsy compactor fails'
-              description: 'Netsy prod (storage/prod-netsy): 3 passes of the compactor have failed in an hour. Its log names the object and the cause.'
+              summary: 'The Netsy compactor is failing'
+              description: 'Netsy prod (storage/prod-netsy): 3 compactor passes failed in the last hour. Check the compactor''s log for the object and the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycompactorfailing'
   - name: 'the compactor is busy elsewhere'
     interval: 1m
@@ -77,8 +77,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Objects of Netsy are damaged'
-              description: 'Netsy prod (storage/prod-netsy): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl bucket verify, bring the object back, and wipe no node meanwhile.'
+              summary: 'The Netsy bucket contains damaged objects'
+              description: 'Netsy prod (storage/prod-netsy): the bucket contains corrupt snapshots or chunks. Run netsyctl bucket verify and restore the affected objects. Do not wipe any node until then.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged'
       - {eval_time: 15m, alertname: NetsyObjectsDamaged, exp_alerts: []}
   - name: 'a chunk is damaged'
@@ -92,8 +92,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Objects of Netsy are damaged'
-              description: 'Netsy prod (storage/prod-netsy): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl bucket verify, bring the object back, and wipe no node meanwhile.'
+              summary: 'The Netsy bucket contains damaged objects'
+              description: 'Netsy prod (storage/prod-netsy): the bucket contains corrupt snapshots or chunks. Run netsyctl bucket verify and restore the affected objects. Do not wipe any node until then.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged'
   - name: 'a node meets a damaged snapshot'
     interval: 1m
@@ -106,6 +106,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Objects of Netsy are damaged'
-              description: 'Netsy prod (storage/prod-netsy): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl bucket verify, bring the object back, and wipe no node meanwhile.'
+              summary: 'The Netsy bucket contains damaged objects'
+              description: 'Netsy prod (storage/prod-netsy): the bucket contains corrupt snapshots or chunks. Run netsyctl bucket verify and restore the affected objects. Do not wipe any node until then.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged'

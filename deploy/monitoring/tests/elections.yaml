@@ -20,8 +20,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The Netsy Primary changes often'
-              description: 'Netsy prod (storage/prod-netsy): 7 new epochs in an hour. Each costs a second or more without writes.'
+              summary: 'The Netsy Primary is changing frequently'
+              description: 'Netsy prod (storage/prod-netsy): the epoch changed 7 times in the last hour. Each change interrupts writes for a second or more.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfrequent'
   - name: 'attempts fail, twice a second'
     interval: 1m
@@ -37,7 +37,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Netsy elections are failing'
-              description: 'Netsy prod (storage/prod-netsy): 600 attempts at an election have failed in 5 minutes. The elector''s log says what is missing.'
+              description: 'Netsy prod (storage/prod-netsy): 600 election attempts failed in the last 5 minutes. Check the elector''s log for the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfailing'
   - name: 'a few fail, and one succeeds'
     interval: 1m

@@ -20,8 +20,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Netsy has a master key, but does not encrypt'
-              description: 'Netsy prod (storage/prod-netsy): new files in the bucket are still plain after an hour. netsyctl status names the process that has no key.'
+              summary: 'Netsy has a master key but is not encrypting'
+              description: 'Netsy prod (storage/prod-netsy): new files in the bucket are still unencrypted after an hour. netsyctl status shows which process lacks the key.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyencryptionpending'
   - name: 'the keyring is deleted once, and later replaced by another'
     interval: 1m
@@ -35,8 +35,8 @@ tests:
         exp_alerts: &changed
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Somebody has changed the keyring of Netsy'
-              description: 'Netsy prod (storage/prod-netsy): keyring.json in the bucket was deleted, damaged or replaced. Running processes still have their keys. Restart none, and wipe no node, until netsyctl status finds no fault.'
+              summary: 'The Netsy keyring changed unexpectedly'
+              description: 'Netsy prod (storage/prod-netsy): keyring.json in the bucket was deleted, damaged or replaced. Running processes still have their keys. Do not restart any process or wipe any node until netsyctl status reports no problems.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsykeyringchanged'
       - {eval_time: 90m, alertname: NetsyKeyringChanged, exp_alerts: []}
       - {eval_time: 110m, alertname: NetsyKeyringChanged, exp_alerts: *changed}

@@ -14,8 +14,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
-              summary: 'Watches at node-2 of Netsy don''t keep up'
-              description: 'Netsy prod (storage/prod-netsy): 3 watches at node-2 have been catching up for 15 minutes. Their clients read too slowly, or the node is overloaded.'
+              summary: 'Watches on Netsy node node-2 are lagging'
+              description: 'Netsy prod (storage/prod-netsy): 3 watches on node-2 have been lagging for 15 minutes. Their clients are reading too slowly, or the node is overloaded.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyslowwatchers'
   - name: 'SQLite can''t be written'
     interval: 1m
@@ -29,8 +29,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-2}
             exp_annotations:
-              summary: 'The local store of node-2 of Netsy fails'
-              description: 'Netsy prod (storage/prod-netsy): node-2 couldn''t write its SQLite file. Its disk is full or fails.'
+              summary: 'The local store on Netsy node node-2 is failing'
+              description: 'Netsy prod (storage/prod-netsy): node-2 could not write to its SQLite file. Its disk is full or failing.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylocalstoreerrors'
       - {eval_time: 20m, alertname: NetsyLocalStoreErrors, exp_alerts: []}
   - name: 'old records can''t be removed; one failure is nothing yet'
@@ -44,8 +44,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-1}
             exp_annotations:
-              summary: 'The local store of node-1 of Netsy fails'
-              description: 'Netsy prod (storage/prod-netsy): node-1 couldn''t write its SQLite file. Its disk is full or fails.'
+              summary: 'The local store on Netsy node node-1 is failing'
+              description: 'Netsy prod (storage/prod-netsy): node-1 could not write to its SQLite file. Its disk is full or failing.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylocalstoreerrors'
   - name: 'every certificate lasts for more than a week'
     interval: 1m
@@ -66,26 +66,26 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-3}
             exp_annotations:
-              summary: 'The certificate of node-3 of Netsy expires within a day'
-              description: 'Netsy prod (storage/prod-netsy): the certificate of node-3 expires in 4h 30m 0s. After that nobody talks to it.'
+              summary: 'The certificate of Netsy instance node-3 expires within a day'
+              description: 'Netsy prod (storage/prod-netsy): the certificate of node-3 expires in 4h 30m 0s. New TLS connections that use it will then fail.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
       - eval_time: 90m
         alertname: NetsyCertificateExpiring
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
-              summary: 'The certificate of node-2 of Netsy expires soon'
-              description: 'Netsy prod (storage/prod-netsy): the certificate of node-2 expires in 2d 22h 30m 0s. (With certificates of less than a week, lower this limit.)'
+              summary: 'The certificate of Netsy instance node-2 expires soon'
+              description: 'Netsy prod (storage/prod-netsy): the certificate of node-2 expires in 2d 22h 30m 0s. (Lower this threshold if your certificates are valid for less than a week.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-3}
             exp_annotations:
-              summary: 'The certificate of node-3 of Netsy expires soon'
-              description: 'Netsy prod (storage/prod-netsy): the certificate of node-3 expires in 3h 30m 0s. (With certificates of less than a week, lower this limit.)'
+              summary: 'The certificate of Netsy instance node-3 expires soon'
+              description: 'Netsy prod (storage/prod-netsy): the certificate of node-3 expires in 3h 30m 0s. (Lower this threshold if your certificates are valid for less than a week.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-3}
             exp_annotations:
-              summary: 'The certificate of node-3 of Netsy expires within a day'
-              description: 'Netsy prod (storage/prod-netsy): the certificate of node-3 expires in 3h 30m 0s. After that nobody talks to it.'
+              summary: 'The certificate of Netsy instance node-3 expires within a day'
+              description: 'Netsy prod (storage/prod-netsy): the certificate of node-3 expires in 3h 30m 0s. New TLS connections that use it will then fail.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
   - name: 'one CA lasts for years, another for a week'
     interval: 1m
@@ -99,8 +99,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
-              summary: 'The CA of node-2 of Netsy expires soon'
-              description: 'Netsy prod (storage/prod-netsy): the last certificate in the CA file of node-2 expires in 6d 22h 30m 0s. After that it trusts nobody.'
+              summary: 'The CA certificate on Netsy instance node-2 expires soon'
+              description: 'Netsy prod (storage/prod-netsy): the last certificate in the CA file on node-2 expires in 6d 22h 30m 0s. The process will then be unable to verify any certificate.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycaexpiring'
   - name: 'files are half written for 2 minutes, and later for long'
     interval: 1m
@@ -114,8 +114,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1}
             exp_annotations:
-              summary: 'The TLS files of node-1 of Netsy can''t be used'
-              description: 'Netsy prod (storage/prod-netsy): the files on node-1''s disk are no certificate, key and CA that fit; it goes on with the last good ones until they expire. Its log says what is wrong.'
+              summary: 'The TLS files on Netsy instance node-1 are unusable'
+              description: 'Netsy prod (storage/prod-netsy): the TLS files on node-1 do not form a valid set of certificate, key and CA. The process keeps using the last valid set until it expires. Check its log for the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytlsfilesunusable'
   - name: 'somebody comes with another cluster''s certificate'
     interval: 1m
@@ -128,8 +128,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1, reason: wrong_cluster}
             exp_annotations:
-              summary: 'node-1 of Netsy refuses connections'
-              description: 'Netsy prod (storage/prod-netsy): node-1 refuses 1.0 connections or calls a second for who the other end is (wrong_cluster).'
+              summary: 'Netsy instance node-1 is rejecting connections'
+              description: 'Netsy prod (storage/prod-netsy): node-1 is rejecting 1.0 connections or calls per second because of failed identity checks (wrong_cluster).'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyconnectionsrefused'
   - name: 'one attempt a minute'
     interval: 1m
@@ -148,8 +148,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-1}
             exp_annotations:
-              summary: 'The copy at node-1 of Netsy may be wrong'
-              description: 'Netsy prod (storage/prod-netsy): the data at node-1 differs from that of another node, and the bucket has not shown it to be right. Keep all data directories.'
+              summary: 'The data on Netsy node node-1 may be incorrect'
+              description: 'Netsy prod (storage/prod-netsy): the data on node-1 differs from another node''s, and has not been confirmed against the bucket. Preserve all data directories.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycopiesdiffer'
   - name: 'a node returns with lost writes'
     interval: 1m
@@ -162,7 +162,7 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-1}
             exp_annotations:
-              summary: 'node-1 of Netsy holds writes that the cluster has lost'
+              summary: 'Netsy node node-1 holds writes that the cluster has lost'
               description: 'Netsy prod (storage/prod-netsy): node-1 has set aside committed writes that the cluster lacks. Its data directory may hold their only copy.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycommittedwriteslost'
   - name: 'only the certificate of the client listeners expires, and its renewal is unusable'
@@ -178,19 +178,19 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1, file: server.crt}
             exp_annotations:
-              summary: 'The certificate of node-1 of Netsy expires soon'
-              description: 'Netsy prod (storage/prod-netsy): the certificate of node-1 expires in 3h 30m 0s. (With certificates of less than a week, lower this limit.)'
+              summary: 'The certificate of Netsy instance node-1 expires soon'
+              description: 'Netsy prod (storage/prod-netsy): the certificate of node-1 expires in 3h 30m 0s. (Lower this threshold if your certificates are valid for less than a week.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, instance: node-1, file: server.crt}
             exp_annotations:
-              summary: 'The certificate of node-1 of Netsy expires within a day'
-              description: 'Netsy prod (storage/prod-netsy): the certificate of node-1 expires in 3h 30m 0s. After that nobody talks to it.'
+              summary: 'The certificate of Netsy instance node-1 expires within a day'
+              description: 'Netsy prod (storage/prod-netsy): the certificate of node-1 expires in 3h 30m 0s. New TLS connections that use it will then fail.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring'
       - eval_time: 90m
         alertname: NetsyTLSFilesUnusable
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1, file: server.crt}
             exp_annotations:
-              summary: 'The TLS files of node-1 of Netsy can''t be used'
-              description: 'Netsy prod (storage/prod-netsy): the files on node-1''s disk are no certificate, key and CA that fit; it goes on with the last good ones until they expire. Its log says what is wrong.'
+              summary: 'The TLS files on Netsy instance node-1 are unusable'
+              description: 'Netsy prod (storage/prod-netsy): the TLS files on node-1 do not form a valid set of certificate, key and CA. The process keeps using the last valid set until it expires. Check its log for the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytlsfilesunusable'

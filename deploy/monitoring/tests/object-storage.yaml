@@ -15,8 +15,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
             exp_annotations:
-              summary: 'Object storage fails for node-2 of Netsy'
-              description: 'Netsy prod (storage/prod-netsy): 10% of the requests of node-2 to object storage fail or have an unknown outcome.'
+              summary: 'Object storage requests from Netsy instance node-2 are failing'
+              description: 'Netsy prod (storage/prod-netsy): 10% of object storage requests from node-2 are failing or have an unknown outcome.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectstoreerrors'
   - name: 'what isn''t there, and lost races, are ordinary answers'
     interval: 1m
@@ -44,8 +44,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, op: put}
             exp_annotations:
-              summary: 'Object storage is slow for Netsy'
-              description: 'Netsy prod (storage/prod-netsy): 10% of the operations put take longer than 3.686s.'
+              summary: 'Netsy requests to object storage are slow'
+              description: 'Netsy prod (storage/prod-netsy): p90 latency of put operations is 3.686s.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectstoreslow'
   - name: 'listings may be slow'
     interval: 1m

@@ -16,8 +16,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'A Netsy node doesn''t follow the Primary'
-              description: 'Netsy prod (storage/prod-netsy): healthy followers of the Primary: 1, fewer than the other registered nodes.'
+              summary: 'A Netsy node is not following the Primary'
+              description: 'Netsy prod (storage/prod-netsy): the Primary has fewer healthy followers (1) than there are other registered nodes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyfollowermissing'
   - name: 'a node alone has no followers'
     interval: 1m
@@ -39,8 +39,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-3}
             exp_annotations:
-              summary: 'Node node-3 of Netsy lags behind'
-              description: 'Netsy prod (storage/prod-netsy): node-3 is 15k revisions behind the Primary. Its serializable reads and watches are as late.'
+              summary: 'Netsy node node-3 is lagging'
+              description: 'Netsy prod (storage/prod-netsy): node-3 is 15k revisions behind the Primary. Its serializable reads and watches lag by the same amount.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreplicationlag'
   - name: 'a follower becomes slow'
     interval: 1m
@@ -54,6 +54,6 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'A Netsy follower acknowledges slowly'
-              description: 'Netsy prod (storage/prod-netsy): on average over 5 minutes, 1.4s pass between acknowledgements of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
+              summary: 'A Netsy follower is slow to acknowledge writes'
+              description: 'Netsy prod (storage/prod-netsy): the time since the slowest follower''s last acknowledgement averaged 1.4s over 5 minutes. If it exceeds replication.quorum_timeout, writes fall back to object storage. (Raise this threshold if heartbeat_interval is above 1 s.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreceiptsold'

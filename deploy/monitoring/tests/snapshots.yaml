@@ -15,7 +15,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Netsy has no recent snapshot'
-              description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, or the newest snapshot is older than a day and a million revisions, or there is none. New nodes load longer and longer, and nothing is freed in the bucket.'
+              description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, the newest snapshot is more than a day and a million revisions old, or no snapshot exists. New nodes take increasingly long to load, and no bucket space is reclaimed.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold'
   - name: 'no compactor is scraped, and the snapshot gets old: a million revisions are passed after a day and a half'
     interval: 10m
@@ -31,7 +31,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Netsy has no recent snapshot'
-              description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, or the newest snapshot is older than a day and a million revisions, or there is none. New nodes load longer and longer, and nothing is freed in the bucket.'
+              description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, the newest snapshot is more than a day and a million revisions old, or no snapshot exists. New nodes take increasingly long to load, and no bucket space is reclaimed.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold'
   - name: 'an old snapshot, and little since'
     interval: 10m
@@ -53,5 +53,5 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Netsy has no recent snapshot'
-              description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, or the newest snapshot is older than a day and a million revisions, or there is none. New nodes load longer and longer, and nothing is freed in the bucket.'
+              description: 'Netsy prod (storage/prod-netsy): no compactor pass has succeeded for 2 hours, the newest snapshot is more than a day and a million revisions old, or no snapshot exists. New nodes take increasingly long to load, and no bucket space is reclaimed.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold'

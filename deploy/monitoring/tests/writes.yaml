@@ -17,7 +17,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
               summary: 'Writes to Netsy are slow'
-              description: 'Netsy prod (storage/prod-netsy): 1% of the commits take longer than 2.028s.'
+              description: 'Netsy prod (storage/prod-netsy): p99 commit latency is 2.028s.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesslow'
   - name: 'commits are quick'
     interval: 1m
@@ -41,8 +41,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, reason: no_space}
             exp_annotations:
-              summary: 'Netsy refuses writes'
-              description: 'Netsy prod (storage/prod-netsy): the Primary refuses 0.3 writes a second (no_space). no_space: too much waits for object storage. queue_full: more writes come than can be committed. quota: the data has reached quota_mb.'
+              summary: 'Netsy is rejecting writes'
+              description: 'Netsy prod (storage/prod-netsy): the Primary is rejecting 0.3 writes per second (no_space). no_space: the upload backlog is full. queue_full: writes are arriving faster than they can be committed. quota: the data has reached quota_mb.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesrefused'
       - {eval_time: 25m, alertname: NetsyWritesRefused, exp_alerts: []}
   - name: 'the quota is reached, step by step'
@@ -60,8 +60,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'The Netsy data is near its quota'
-              description: 'Netsy prod (storage/prod-netsy): 100% of quota_mb are in use. Beyond it puts are refused.'
+              summary: 'The Netsy database is near its quota'
+              description: 'Netsy prod (storage/prod-netsy): 100% of quota_mb is in use. Puts are rejected once the quota is reached.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquotanear'
       - {eval_time: 20m, alertname: NetsyWritesRefused, exp_alerts: []}
       - eval_time: 30m
@@ -69,8 +69,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical, reason: quota}
             exp_annotations:
-              summary: 'Netsy refuses writes'
-              description: 'Netsy prod (storage/prod-netsy): the Primary refuses 1.0 writes a second (quota). no_space: too much waits for object storage. queue_full: more writes come than can be committed. quota: the data has reached quota_mb.'
+              summary: 'Netsy is rejecting writes'
+              description: 'Netsy prod (storage/prod-netsy): the Primary is rejecting 1.0 writes per second (quota). no_space: the upload backlog is full. queue_full: writes are arriving faster than they can be committed. quota: the data has reached quota_mb.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesrefused'
   - name: 'one of two tenants is near its quota'
     interval: 1m
@@ -87,7 +87,7 @@ tests:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, role: b, severity: warning}
             exp_annotations:
               summary: 'A Netsy tenant is near its quota'
-              description: 'Netsy prod (storage/prod-netsy): the keys of role b take 90% of its quota. Beyond it its users'' puts are refused.'
+              description: 'Netsy prod (storage/prod-netsy): role b is using 90% of its quota. Puts from its users are rejected once the quota is reached.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytenantquotanear'
   - name: 'there is no quota'
     interval: 1m
@@ -115,8 +115,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Writes to Netsy wait for object storage although a quorum is configured'
-              description: 'Netsy prod (storage/prod-netsy): for 10 minutes every write has waited for object storage, though acknowledgements of nodes were enough within the last 3 days. Too few voters follow. Writes are slower; nothing is at risk. (After a change to replication.quorum 0 it is meant so.)'
+              summary: 'Netsy has fallen back from quorum to object storage commits'
+              description: 'Netsy prod (storage/prod-netsy): all writes have committed through object storage for 10 minutes, although quorum commits were in use within the last 3 days. Too few voters are following the Primary. Writes are slower, but no data is at risk. (This is expected after setting replication.quorum to 0.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydurabilitydegraded'
   - name: 'quorum is lost with its Primary: another begins, by object storage'
     interval: 1m
@@ -131,8 +131,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Writes to Netsy wait for object storage although a quorum is configured'
-              description: 'Netsy prod (storage/prod-netsy): for 10 minutes every write has waited for object storage, though acknowledgements of nodes were enough within the last 3 days. Too few voters follow. Writes are slower; nothing is at risk. (After a change to replication.quorum 0 it is meant so.)'
+              summary: 'Netsy has fallen back from quorum to object storage commits'
+              description: 'Netsy prod (storage/prod-netsy): all writes have committed through object storage for 10 minutes, although quorum commits were in use within the last 3 days. Too few voters are following the Primary. Writes are slower, but no data is at risk. (This is expected after setting replication.quorum to 0.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydurabilitydegraded'
   - name: 'quorum 0 is configured'
     interval: 1m
@@ -159,8 +159,8 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Netsy''s quorum writes time out repeatedly'
-              description: 'Netsy prod (storage/prod-netsy): 14 times in 30 minutes acknowledgements didn''t come within replication.quorum_timeout, and writes went to object storage. A follower''s disk or the network to it is slow.'
+              summary: 'Netsy quorum writes are timing out repeatedly'
+              description: 'Netsy prod (storage/prod-netsy): writes fell back to object storage 14 times in 30 minutes because acknowledgements did not arrive within replication.quorum_timeout. A follower''s disk or network is slow.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquorumfallbacks'
   - name: 'nodes come and go'
     interval: 1m
@@ -181,27 +181,27 @@ tests:
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Netsy is about to refuse writes: object storage doesn''t take them'
-              description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts are refused in about 57m 0s.'
+              summary: 'Netsy will soon reject writes because uploads to object storage have stalled'
+              description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts will be rejected in about 57m 0s.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'
       - eval_time: 11m
         alertname: NetsyObjectLogBehind
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Netsy is about to refuse writes: object storage doesn''t take them'
-              description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts are refused in about 56m 0s.'
+              summary: 'Netsy will soon reject writes because uploads to object storage have stalled'
+              description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts will be rejected in about 56m 0s.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'
       - eval_time: 14m
         alertname: NetsyObjectLogBehind
         exp_alerts:
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning}
             exp_annotations:
-              summary: 'Acknowledged writes of Netsy wait long for object storage'
-              description: 'Netsy prod (storage/prod-netsy): the oldest write that isn''t in the object log is 9m 0s old. It is on a majority of the nodes'' disks alone. (With replication.chunk_buffer.threshold_age_minutes above 4, raise this limit.)'
+              summary: 'Netsy uploads to object storage are delayed'
+              description: 'Netsy prod (storage/prod-netsy): the oldest write not yet in the object log is 9m 0s old. It is stored only on the disks of a majority of nodes. (Raise this threshold if replication.chunk_buffer.threshold_age_minutes is above 4.)'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'
           - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: critical}
             exp_annotations:
-              summary: 'Netsy is about to refuse writes: object storage doesn''t take them'
-              description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts are refused in about 53m 0s.'
+              summary: 'Netsy will soon reject writes because uploads to object storage have stalled'
+              description: 'Netsy prod (storage/prod-netsy): unless uploads resume, puts will be rejected in about 53m 0s.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind'

@@ -19,7 +19,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 	return &Metrics{
 		pending: f.NewGauge(prometheus.GaugeOpts(name("pending",
-			"1 while files are still plain, because another process has no key."))),
+			"1 while files are still written unencrypted because another process has no key."))),
 		fault: f.NewGauge(prometheus.GaugeOpts(name("fault",
 			"1 while the bucket's keyring is unrelated to this process's, or needs a newer Netsy."))),
 		restored: f.NewCounter(prometheus.CounterOpts(name("restored_total",

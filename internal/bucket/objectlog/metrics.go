@@ -33,7 +33,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		}),
 		hedges:    f.NewCounter(counter("hedged_puts_total", "Chunks sent a second time because a distant bucket was unusually slow to answer.")),
 		readBacks: f.NewCounter(counter("read_backs_total", "Log positions read back after an ambiguous response.")),
-		retries:   f.NewCounterVec(counter("retries_total", "Operations tried again, by operation."), []string{"op"}),
+		retries:   f.NewCounterVec(counter("retries_total", "Retries, by operation."), []string{"op"}),
 		slotsLost: f.NewCounter(counter("slots_lost_total", "Log positions that another writer had taken.")),
 		read:      f.NewCounter(counter("chunks_read_total", "Chunks read and verified.")),
 		readBytes: f.NewCounter(counter("read_bytes_total", "Bytes of the chunks read and verified.")),

@@ -26,11 +26,11 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	}
 	return &Metrics{
 		readBytes:      f.NewCounter(counter("read_bytes_total", "Bytes of snapshots downloaded.")),
-		readRecords:    f.NewCounter(counter("read_records_total", "Records of snapshots read and verified.")),
+		readRecords:    f.NewCounter(counter("read_records_total", "Snapshot records read and verified.")),
 		writtenBytes:   f.NewCounter(counter("written_bytes_total", "Bytes of the snapshots published.")),
-		writtenRecords: f.NewCounter(counter("written_records_total", "Records of the snapshots published.")),
+		writtenRecords: f.NewCounter(counter("written_records_total", "Records in published snapshots.")),
 		damaged:        f.NewCounter(counter("damaged_total", "Damaged snapshots found.")),
-		retries:        f.NewCounterVec(counter("retries_total", "Requests tried again, by operation."), []string{"op"}),
+		retries:        f.NewCounterVec(counter("retries_total", "Retried requests, by operation."), []string{"op"}),
 		durations: f.NewHistogramVec(prometheus.HistogramOpts{
 			Namespace: "netsy", Subsystem: "snapshot", Name: "duration_seconds", Help: "Duration of successful operations: merge, publish, verify.",
 			Buckets: prometheus.ExponentialBuckets(0.01, 4, 10), // 10 ms to 44 min: a handful of records to hundreds of gigabytes

@@ -30,7 +30,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "netsy_loading_snapshots_total", Help: "Snapshots that replaced the local copy.",
 		}),
 		damaged: f.NewCounter(prometheus.CounterOpts{
-			Name: "netsy_loading_damaged_snapshots_total", Help: "Damaged snapshots passed over.",
+			Name: "netsy_loading_damaged_snapshots_total", Help: "Damaged snapshots skipped.",
 		}),
 		seconds: f.NewHistogram(prometheus.HistogramOpts{
 			Name: "netsy_loading_duration_seconds", Help: "Time to catch up with the object log.",

@@ -24,11 +24,11 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	f := promauto.With(reg)
 	m := &Metrics{
 		seconds: f.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "netsy_replica_forward_duration_seconds", Help: "Time until the Primary answered a forwarded request, by kind of request.",
+			Name: "netsy_replica_forward_duration_seconds", Help: "Latency of requests forwarded to the Primary, by request type.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
 		}, []string{"request"}),
 		failures: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "netsy_replica_forward_failures_total", Help: "Forwarded requests that failed or are in doubt, by reason.",
+			Name: "netsy_replica_forward_failures_total", Help: "Forwarded requests that failed or have an unknown outcome, by reason.",
 		}, []string{"reason"}),
 		streams: f.NewCounter(prometheus.CounterOpts{
 			Name: "netsy_replica_forward_streams_total", Help: "Streams opened to forward requests.",

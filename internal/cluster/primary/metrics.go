@@ -57,10 +57,10 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "netsy_primary_start_duration_seconds", Help: "Time from this Primary's election until it was active.",
 		}),
 		refused: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "netsy_primary_refused_writes_total", Help: "Writes refused, by reason: draining, no_space (too much waits for object storage), queue_full, quota (the data has reached it, or the disk is nearly full), tenant_quota, tenant_writes (a role has reached its quota).",
+			Name: "netsy_primary_refused_writes_total", Help: "Writes rejected, by reason: draining, no_space (the upload backlog is full), queue_full, quota (the quota is reached, or the disk is nearly full), tenant_quota, tenant_writes (a role has reached its quota).",
 		}, []string{"reason"}),
 		fallbacks: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "netsy_primary_quorum_fallbacks_total", Help: "Times the quorum path was left for object storage, by reason: leaving, too_few_voters, voters_change, receipts_late, node_joins.",
+			Name: "netsy_primary_quorum_fallbacks_total", Help: "Fallbacks from quorum to object storage, by reason: leaving, too_few_voters, voters_change, receipts_late, node_joins.",
 		}, []string{"reason"}),
 		voters: f.NewGauge(prometheus.GaugeOpts{
 			Name: "netsy_primary_voters", Help: "Number of voters, including this node; 0 in mode object-storage.",
@@ -69,14 +69,14 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "netsy_primary_compactions_total", Help: "Compactions of history, by result: done, failed.",
 		}, []string{"result"}),
 		commitSeconds: f.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "netsy_primary_commit_duration_seconds", Help: "Time to commit a batch, from its first write on, by path: quorum, object-storage.",
+			Name: "netsy_primary_commit_duration_seconds", Help: "Time from a batch's first write to its commit, by path: quorum, object-storage.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16),
 		}, []string{"path"}),
 		switches: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "netsy_primary_path_switches_total", Help: "Changes of the commit path, by the path changed to: quorum, object-storage.",
+			Name: "netsy_primary_path_switches_total", Help: "Commit path switches, by new path: quorum, object-storage.",
 		}, []string{"path"}),
 		quorum: f.NewGauge(prometheus.GaugeOpts{
-			Name: "netsy_primary_quorum_mode", Help: "1 in durability mode quorum.",
+			Name: "netsy_primary_quorum_mode", Help: "1 if the durability mode is quorum.",
 		}),
 		lossWindow: f.NewGauge(prometheus.GaugeOpts{
 			Name: "netsy_primary_loss_window_seconds", Help: "Loss window while this Primary acknowledges writes from its own disk; otherwise 0.",

@@ -48,10 +48,10 @@ func NewMetrics(primary, replica prometheus.Registerer) *Metrics {
 		return f.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
 	}
 	sent := p.NewCounterVec(prometheus.CounterOpts{Name: "netsy_primary_follower_appends_total",
-		Help: "Messages with records sent to followers, by where the records were read."}, []string{"source"})
+		Help: "Messages with records sent to followers, by record source."}, []string{"source"})
 	m := &Metrics{
 		followers:     gauge(p, "netsy_primary_followers", "Replicas that follow this Primary."),
-		streamsServed: counter(p, "netsy_primary_follow_streams_total", "Follow streams begun by replicas."),
+		streamsServed: counter(p, "netsy_primary_follow_streams_total", "Follow streams opened by replicas."),
 		acks:          counter(p, "netsy_primary_receipts_total", "Acknowledgements from followers."),
 		rounds:        counter(p, "netsy_primary_rounds_total", "Rounds that asked followers whether the term is still current."),
 		behind:        counter(p, "netsy_primary_followers_behind_total", "Times that a replica was told to load the object log first."),
@@ -87,7 +87,7 @@ func (m *Metrics) registerFollowers(p promauto.Factory) {
 	}
 	gauge("netsy_primary_followers_healthy", "Replicas that follow this Primary and have responded recently.",
 		func(n followerSummary) float64 { return float64(n.healthy) })
-	gauge("netsy_primary_follower_receipt_age_seconds", "Time since the last acknowledgement of the quietest follower.",
+	gauge("netsy_primary_follower_receipt_age_seconds", "Longest time since any follower's last acknowledgement.",
 		func(n followerSummary) float64 { return n.silent.Seconds() })
 	gauge("netsy_primary_follower_lag_revisions", "Revisions that the slowest follower hasn't stored.",
 		func(n followerSummary) float64 { return float64(n.behind) })

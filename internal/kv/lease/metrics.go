@@ -27,10 +27,10 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	return &Metrics{
 		granted:    counter("granted_total", "Leases granted."),
-		leases:     gauge("leases", "Leases that have keys or may still get some."),
-		keys:       gauge("lease_keys", "Keys that hold a lease."),
+		leases:     gauge("leases", "Leases that have keys or can still have keys attached."),
+		keys:       gauge("lease_keys", "Keys attached to a lease."),
 		unreadable: gauge("lease_unreadable_keys", "Keys whose lease id is not in Netsy's format; they never expire."),
-		expired:    counter("expired_keys_total", "Keys whose lease ran out."),
+		expired:    counter("expired_keys_total", "Keys whose lease expired."),
 		failures:   counter("expire_failures_total", "Failed attempts to delete an expired key."),
 	}
 }

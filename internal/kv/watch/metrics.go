@@ -32,12 +32,12 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		streams:   gauge("streams", "Open watch streams."),
 		watchers:  gauge("watchers", "Open watches."),
 		lagging:   gauge("lagging_watchers", "Watches that are catching up."),
-		events:    counter("events_sent_total", "Events handed to watch streams."),
-		progress:  counter("progress_sent_total", "Progress notifications handed to watch streams."),
+		events:    counter("events_sent_total", "Events sent to watch streams."),
+		progress:  counter("progress_sent_total", "Progress notifications sent to watch streams."),
 		fellBack:  counter("slow_watchers_total", "Times that a watch fell behind because its client reads slowly."),
 		compacted: counter("compacted_total", "Watches cancelled because the history they need was compacted."),
 		steps: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "netsy_watch_catch_up_steps_total", Help: "Catch-up reads by where they were served from.",
+			Name: "netsy_watch_catch_up_steps_total", Help: "Catch-up reads, by source.",
 		}, []string{"source"}),
 	}
 	for _, source := range []string{"ring", "history"} {

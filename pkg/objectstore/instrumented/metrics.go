@@ -34,7 +34,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 		}, []string{"op", "result"}),
 		Duration: f.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "netsy_objectstore_operation_duration_seconds",
-			Help:    "Time until object storage answered.",
+			Help:    "Latency of object storage requests.",
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 16), // 0.5 ms (a local directory) to 16 s (the request timeout)
 		}, []string{"op"}),
 		Bytes: f.NewCounterVec(prometheus.CounterOpts{

@@ -76,7 +76,7 @@ func TestDashboardFormMutations(t *testing.T) {
 		"All doesn't match a lack":      {`"allValue": ".*"`, `"allValue": ".+"`},
 		"a cluster isn't asked for":     {`cluster=~\"$cluster\"`, `cluster=~\".+\"`},
 		"no legend":                     {`"legendFormat": "{{instance}}"`, `"legendFormat": ""`},
-		"two panels with the same name": {`"title": "Receipt age"`, `"title": "Lag"`},
+		"two panels with the same name": {`"title": "Acknowledgement age"`, `"title": "Lag"`},
 	} {
 		changed := bytes.Replace(whole, []byte(m[0]), []byte(m[1]), -1)
 		if name == "an id twice" || name == "an overlap" {

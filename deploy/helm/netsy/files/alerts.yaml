@@ -1,10 +1,10 @@
-# Alerts of Netsy, for Prometheus (rule_files). docs/monitoring.md has them as a table; each one's runbook
-# is the section of its name in docs/guides/troubleshooting.md.
+# Prometheus alerting rules for Netsy (rule_files), listed in docs/monitoring.md. Each alert's runbook is the
+# section of the same name in docs/guides/troubleshooting.md.
 #
-# All processes of one Netsy cluster are expected under one set of the labels cluster, namespace and job, and
-# the job's name to have "netsy" in it: deploy/monitoring/prometheus.yml and the chart's PodMonitor see to
-# both. cluster and namespace may be missing. There are no recording rules: every query here and in the
-# dashboard reads at most some dozens of series.
+# All processes of a cluster must share the same cluster, namespace and job labels, and the job name must
+# contain "netsy". deploy/monitoring/prometheus.yml and the chart's PodMonitor meet both requirements. The
+# cluster and namespace labels are optional. There are no recording rules, because every query here and in the
+# dashboard reads at most a few dozen series.
 groups:
   - name: netsy-availability
     rules:
@@ -13,16 +13,16 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No Netsy process is scraped
-          description: 'Prometheus has no metrics of any Netsy process: either all are down, or it isn''t told where they are.'
+          summary: No Netsy process is being scraped
+          description: 'Prometheus has no metrics from any Netsy process. Either all are down, or the scrape configuration is missing or wrong.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyabsent
       - alert: NetsyTargetDown
         expr: up{job=~".*netsy.*"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} of Netsy can''t be scraped'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} hasn''t answered on its health port for 2 minutes. Its process has exited or hangs, or the network is cut.'
+          summary: 'Netsy target {{ $labels.instance }} can''t be scraped'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has not responded on its health port for 2 minutes. The process has exited, is hung or is unreachable.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytargetdown
       - alert: NetsyNoPrimary
         expr: |-
@@ -33,7 +33,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Netsy has no Primary
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no node has been the active Primary for a minute. There are no writes and no linearizable reads.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): there has been no active Primary for a minute. Writes and linearizable reads are unavailable.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoprimary
       - alert: NetsyTwoPrimaries
         expr: sum by (cluster, namespace, job) (netsy_node_primary) > 1
@@ -41,7 +41,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Two Netsy nodes claim to be the Primary
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} nodes report that they are the active Primary, for longer than a change takes. Only one can acknowledge writes; the other is cut off from the rest.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} nodes have claimed to be the active Primary for longer than a failover takes. Only one can acknowledge writes; the other is partitioned from the cluster.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytwoprimaries
       - alert: NetsyNoElector
         expr: |-
@@ -52,21 +52,21 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Netsy has no leading elector
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no elector has led for 2 minutes. The Primary continues, but would not be replaced.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): there has been no leading elector for 2 minutes. The Primary keeps serving, but will not be replaced if it fails.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynoelector
       - alert: NetsyBucketLostHistory
         expr: sum by (cluster, namespace, job) (netsy_node_history_mismatch) > 0
         labels: {severity: critical}
         annotations:
           summary: The Netsy bucket was emptied, rolled back or replaced
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket contradicts the history of {{ $value }} of the nodes, which have stopped serving. Their disks hold the data: wipe none. netsyctl status names the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket conflicts with the history on {{ $value }} of the nodes, which have stopped serving. Do not wipe their disks, which hold the data. netsyctl status shows the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketlosthistory
       - alert: NetsyLossAccepted
         expr: time() - max by (cluster, namespace, job) (netsy_elector_loss_accepted_timestamp_seconds > 0) < 3600
         labels: {severity: warning}
         annotations:
           summary: Netsy may have lost acknowledged writes
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the cluster continued without lost disks within the last hour. Acknowledged writes that only those disks had are gone. netsyctl status names the revisions.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): within the last hour, the cluster accepted the loss of one or more disks. Acknowledged writes stored only on those disks are lost. netsyctl status shows the affected revisions.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylossaccepted
       - alert: NetsyClusterCannotBegin
         expr: max by (cluster, namespace, job) (netsy_office_origin_refused) == 1
@@ -74,14 +74,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The bucket's contents prevent Netsy from starting
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the elector can''t begin the cluster because of what it finds in the bucket. /readyz of the electors names the object and the next step.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the elector can''t initialize the cluster because of the bucket''s contents. Check /readyz on the electors for the object and the next step.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclustercannotbegin
       - alert: NetsyNodeNotReady
         expr: netsy_node_ready == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'Node {{ $labels.instance }} of Netsy isn''t ready'
+          summary: 'Netsy node {{ $labels.instance }} is not ready'
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has not been able to serve reads and writes for 5 minutes. Its /readyz reports the reason.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodenotready
       - alert: NetsyNodeUnreachable
@@ -90,30 +90,30 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The Netsy elector can't reach a node
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} of the registered nodes can''t be heard by the leading elector. After elector.deregistration_timeout they are deregistered.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the leading elector can''t reach {{ $value }} of the registered nodes. Unreachable nodes are deregistered after elector.deregistration_timeout.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunreachable
       - alert: NetsyNodeUnfit
         expr: netsy_node_unfit == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A Netsy machine has partly failed
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} neither votes nor leads, because its disk, its network or its access to the bucket works much worse than on another node. netsyctl status says which.'
+          summary: A Netsy node has partially failed
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} is excluded from voting and leading because its disk, network or bucket access performs much worse than another node''s. netsyctl status shows which.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeunfit
       - alert: NetsyNodeDisplaced
         expr: increase(netsy_node_displaced_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'Two Netsy processes run as one node'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} found another process registered under its id, as on a cloned machine. Its log names the other one (event node_displaced).'
+          summary: 'Two Netsy processes are using the same node ID'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} found another process registered with its node ID, possibly on a cloned machine. The node_displaced event in its log identifies that process.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodedisplaced
       - alert: NetsyNodeLoading
         expr: netsy_loading_active == 1
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'Node {{ $labels.instance }} of Netsy is slow to load'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has been bringing its copy to the end of the object log for 30 minutes.'
+          summary: 'Netsy node {{ $labels.instance }} is slow to load'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has been catching up with the object log for 30 minutes.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodeloading
       - alert: NetsyRequestsFailing
         expr: |-
@@ -124,8 +124,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Requests to Netsy fail
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | humanizePercentage }} of the clients'' requests of the last 5 minutes got an error that is the server''s.'
+          summary: Requests to Netsy are failing
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | humanizePercentage }} of client requests failed with a server error in the last 5 minutes.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyrequestsfailing
   - name: netsy-writes
     rules:
@@ -135,23 +135,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Writes to Netsy are slow
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): 1% of the commits take longer than {{ $value | humanizeDuration }}.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): p99 commit latency is {{ $value | humanizeDuration }}.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesslow
       - alert: NetsyWritesRefused
         expr: sum by (cluster, namespace, job, reason) (rate(netsy_primary_refused_writes_total{reason=~"no_space|queue_full|quota"}[5m])) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Netsy refuses writes
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the Primary refuses {{ $value | printf "%.1f" }} writes a second ({{ $labels.reason }}). no_space: too much waits for object storage. queue_full: more writes come than can be committed. quota: the data has reached quota_mb.'
+          summary: Netsy is rejecting writes
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the Primary is rejecting {{ $value | printf "%.1f" }} writes per second ({{ $labels.reason }}). no_space: the upload backlog is full. queue_full: writes are arriving faster than they can be committed. quota: the data has reached quota_mb.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywritesrefused
       - alert: NetsyQuotaNear
         expr: max by (cluster, namespace, job) (netsy_node_db_in_use_bytes / (netsy_primary_quota_bytes > 0)) > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: The Netsy data is near its quota
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | humanizePercentage }} of quota_mb are in use. Beyond it puts are refused.'
+          summary: The Netsy database is near its quota
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | humanizePercentage }} of quota_mb is in use. Puts are rejected once the quota is reached.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquotanear
       - alert: NetsyTenantQuotaNear
         expr: max by (cluster, namespace, job, role) (netsy_primary_tenant_in_use_bytes / netsy_primary_tenant_quota_bytes) > 0.8
@@ -159,7 +159,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A Netsy tenant is near its quota
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the keys of role {{ $labels.role }} take {{ $value | humanizePercentage }} of its quota. Beyond it its users'' puts are refused.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): role {{ $labels.role }} is using {{ $value | humanizePercentage }} of its quota. Puts from its users are rejected once the quota is reached.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytenantquotanear
       - alert: NetsyDurabilityDegraded
         expr: |-
@@ -171,31 +171,31 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Writes to Netsy wait for object storage although a quorum is configured
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): for 10 minutes every write has waited for object storage, though acknowledgements of nodes were enough within the last 3 days. Too few voters follow. Writes are slower; nothing is at risk. (After a change to replication.quorum 0 it is meant so.)'
+          summary: Netsy has fallen back from quorum to object storage commits
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): all writes have committed through object storage for 10 minutes, although quorum commits were in use within the last 3 days. Too few voters are following the Primary. Writes are slower, but no data is at risk. (This is expected after setting replication.quorum to 0.)'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsydurabilitydegraded
       - alert: NetsyQuorumFallbacks
         expr: sum by (cluster, namespace, job) (increase(netsy_primary_quorum_fallbacks_total{reason="receipts_late"}[30m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: Netsy's quorum writes time out repeatedly
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} times in 30 minutes acknowledgements didn''t come within replication.quorum_timeout, and writes went to object storage. A follower''s disk or the network to it is slow.'
+          summary: Netsy quorum writes are timing out repeatedly
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): writes fell back to object storage {{ $value | printf "%.0f" }} times in 30 minutes because acknowledgements did not arrive within replication.quorum_timeout. A follower''s disk or network is slow.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyquorumfallbacks
       - alert: NetsyObjectLogBehind
         expr: max by (cluster, namespace, job) (netsy_primary_unlogged_oldest_age_seconds) > 300
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: Acknowledged writes of Netsy wait long for object storage
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the oldest write that isn''t in the object log is {{ $value | humanizeDuration }} old. It is on a majority of the nodes'' disks alone. (With replication.chunk_buffer.threshold_age_minutes above 4, raise this limit.)'
+          summary: Netsy uploads to object storage are delayed
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the oldest write not yet in the object log is {{ $value | humanizeDuration }} old. It is stored only on the disks of a majority of nodes. (Raise this threshold if replication.chunk_buffer.threshold_age_minutes is above 4.)'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind
       - alert: NetsyObjectLogBehind
         expr: min by (cluster, namespace, job) (netsy_primary_unlogged_time_left_seconds) < 3600
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Netsy is about to refuse writes: object storage doesn''t take them'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): unless uploads resume, puts are refused in about {{ $value | humanizeDuration }}.'
+          summary: 'Netsy will soon reject writes because uploads to object storage have stalled'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): unless uploads resume, puts will be rejected in about {{ $value | humanizeDuration }}.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectlogbehind
   - name: netsy-replication
     rules:
@@ -207,24 +207,24 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A Netsy node doesn't follow the Primary
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): healthy followers of the Primary: {{ $value }}, fewer than the other registered nodes.'
+          summary: A Netsy node is not following the Primary
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the Primary has fewer healthy followers ({{ $value }}) than there are other registered nodes.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyfollowermissing
       - alert: NetsyReplicationLag
         expr: netsy_replica_lag_revisions > 5000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'Node {{ $labels.instance }} of Netsy lags behind'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} is {{ $value | humanize }} revisions behind the Primary. Its serializable reads and watches are as late.'
+          summary: 'Netsy node {{ $labels.instance }} is lagging'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} is {{ $value | humanize }} revisions behind the Primary. Its serializable reads and watches lag by the same amount.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreplicationlag
       - alert: NetsyReceiptsOld
         expr: max by (cluster, namespace, job) (avg_over_time(netsy_primary_follower_receipt_age_seconds[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A Netsy follower acknowledges slowly
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): on average over 5 minutes, {{ $value | humanizeDuration }} pass between acknowledgements of the slowest follower. Above replication.quorum_timeout writes wait for object storage. (With a heartbeat_interval above 1 s, raise this limit.)'
+          summary: A Netsy follower is slow to acknowledge writes
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the time since the slowest follower''s last acknowledgement averaged {{ $value | humanizeDuration }} over 5 minutes. If it exceeds replication.quorum_timeout, writes fall back to object storage. (Raise this threshold if heartbeat_interval is above 1 s.)'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyreceiptsold
   - name: netsy-elections
     rules:
@@ -232,8 +232,8 @@ groups:
         expr: max by (cluster, namespace, job) (changes(netsy_node_epoch[1h])) > 5
         labels: {severity: warning}
         annotations:
-          summary: The Netsy Primary changes often
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} new epochs in an hour. Each costs a second or more without writes.'
+          summary: The Netsy Primary is changing frequently
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the epoch changed {{ $value }} times in the last hour. Each change interrupts writes for a second or more.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfrequent
       - alert: NetsyElectionsFailing
         expr: sum by (cluster, namespace, job) (increase(netsy_elector_elections_total{result="failed"}[5m])) > 20
@@ -241,7 +241,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Netsy elections are failing
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} attempts at an election have failed in 5 minutes. The elector''s log says what is missing.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} election attempts failed in the last 5 minutes. Check the elector''s log for the cause.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyelectionsfailing
   - name: netsy-object-storage
     rules:
@@ -254,16 +254,16 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Object storage fails for {{ $labels.instance }} of Netsy'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | humanizePercentage }} of the requests of {{ $labels.instance }} to object storage fail or have an unknown outcome.'
+          summary: 'Object storage requests from Netsy instance {{ $labels.instance }} are failing'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | humanizePercentage }} of object storage requests from {{ $labels.instance }} are failing or have an unknown outcome.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectstoreerrors
       - alert: NetsyObjectStoreSlow
         expr: histogram_quantile(0.90, sum by (cluster, namespace, job, op, le) (rate(netsy_objectstore_operation_duration_seconds_bucket{op=~"get|put"}[5m]))) > 2
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Object storage is slow for Netsy
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): 10% of the operations {{ $labels.op }} take longer than {{ $value | humanizeDuration }}.'
+          summary: Netsy requests to object storage are slow
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): p90 latency of {{ $labels.op }} operations is {{ $value | humanizeDuration }}.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectstoreslow
   - name: netsy-compaction
     rules:
@@ -275,15 +275,15 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The Netsy history isn't compacted
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): watches have held back the compaction of history for more than 30 minutes, or it failed more than 3 times in an hour. The nodes'' disks fill meanwhile.'
+          summary: Netsy history is not being compacted
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): history compaction has been blocked by watches for more than 30 minutes, or has failed more than 3 times in an hour. Disk usage on the nodes will grow until it succeeds.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyhistorynotcompacted
       - alert: NetsyCompactorFailing
         expr: sum by (cluster, namespace, job) (increase(netsy_compactor_passes_total{result="failed"}[1h])) > 2
         labels: {severity: warning}
         annotations:
-          summary: The Netsy compactor fails
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} passes of the compactor have failed in an hour. Its log names the object and the cause.'
+          summary: The Netsy compactor is failing
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value | printf "%.0f" }} compactor passes failed in the last hour. Check the compactor''s log for the object and the cause.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycompactorfailing
       - alert: NetsySnapshotTooOld
         expr: |-
@@ -300,23 +300,23 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Netsy has no recent snapshot
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no compactor pass has succeeded for 2 hours, or the newest snapshot is older than a day and a million revisions, or there is none. New nodes load longer and longer, and nothing is freed in the bucket.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): no compactor pass has succeeded for 2 hours, the newest snapshot is more than a day and a million revisions old, or no snapshot exists. New nodes take increasingly long to load, and no bucket space is reclaimed.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsysnapshottooold
       - alert: NetsyBackupLagging
         expr: min by (cluster, namespace, job) (netsy_backup_lag_seconds) > 120
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The second bucket of Netsy is behind
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the copy in the second bucket has not been complete for {{ $value | humanizeDuration }}. Writes since then would be lost with the cluster''s bucket and nodes.'
+          summary: Netsy's second bucket is lagging
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the second bucket was last up to date {{ $value | humanizeDuration }} ago. Later writes would be lost if the cluster''s bucket and nodes were destroyed.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackuplagging
       - alert: NetsyBackupFailing
         expr: sum by (cluster, namespace, job, stage) (increase(netsy_backup_failures_total{stage!="log"}[90m])) > 0
         for: 2h
         labels: {severity: warning}
         annotations:
-          summary: The second bucket of Netsy is not kept in order
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the copier has failed at the stage "{{ $labels.stage }}" for two hours. The copy stays sound, but lacks snapshots or pins, or grows. The copier''s log names the cause.'
+          summary: Maintenance of Netsy's second bucket is failing
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the copier''s "{{ $labels.stage }}" stage has been failing for 2 hours. The backup is still valid, but may lack snapshots or pins, or keep growing. Check the copier''s log for the cause.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupfailing
       - alert: NetsyBucketUnrestorable
         expr: max by (cluster, namespace, job) (netsy_bucket_unrestorable) > 0
@@ -324,15 +324,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The Netsy bucket cannot be restored
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): objects are missing or damaged, and the nodes have not mended that. Keep the disk of every node, and run netsyctl status.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): objects are missing or damaged, and the nodes have not repaired them. Preserve every node''s disk, and run netsyctl status.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunrestorable
       - alert: NetsyBackupUnrestorable
         expr: max by (cluster, namespace, job) (netsy_backup_unrestorable) > 0
         for: 90m
         labels: {severity: warning}
         annotations:
-          summary: The second bucket of Netsy cannot be restored
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): objects of the copy are missing or damaged, and copying again has not mended that.'
+          summary: Netsy's second bucket cannot be restored
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): objects in the second bucket are missing or damaged, and copying them again has not repaired it.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupunrestorable
       - alert: NetsyBucketUnchecked
         expr: sum by (cluster, namespace, job) (increase(netsy_bucket_check_failures_total[5h])) > 0
@@ -340,7 +340,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The Netsy bucket is not being checked
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): checks of the bucket keep failing, so damage may go unnoticed. The event bucket_check_failed names the cause.'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): bucket checks keep failing, so damage may go undetected. See the bucket_check_failed event for the cause.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunchecked
       - alert: NetsyObjectsDamaged
         expr: |-
@@ -353,8 +353,8 @@ groups:
           sum by (cluster, namespace, job) (increase(netsy_bucket_damage_found_total[1h])) > 0
         labels: {severity: critical}
         annotations:
-          summary: Objects of Netsy are damaged
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket holds snapshots or chunks that can''t be understood. Run netsyctl bucket verify, bring the object back, and wipe no node meanwhile.'
+          summary: The Netsy bucket contains damaged objects
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket contains corrupt snapshots or chunks. Run netsyctl bucket verify and restore the affected objects. Do not wipe any node until then.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectsdamaged
   - name: netsy-encryption
     rules:
@@ -363,8 +363,8 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: Netsy has a master key, but does not encrypt
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): new files in the bucket are still plain after an hour. netsyctl status names the process that has no key.'
+          summary: Netsy has a master key but is not encrypting
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): new files in the bucket are still unencrypted after an hour. netsyctl status shows which process lacks the key.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyencryptionpending
       - alert: NetsyKeyringChanged
         expr: |-
@@ -373,8 +373,8 @@ groups:
           max by (cluster, namespace, job) (netsy_keyring_fault) > 0
         labels: {severity: critical}
         annotations:
-          summary: Somebody has changed the keyring of Netsy
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): keyring.json in the bucket was deleted, damaged or replaced. Running processes still have their keys. Restart none, and wipe no node, until netsyctl status finds no fault.'
+          summary: The Netsy keyring changed unexpectedly
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): keyring.json in the bucket was deleted, damaged or replaced. Running processes still have their keys. Do not restart any process or wipe any node until netsyctl status reports no problems.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsykeyringchanged
   - name: netsy-nodes
     rules:
@@ -383,22 +383,22 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'Watches at {{ $labels.instance }} of Netsy don''t keep up'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} watches at {{ $labels.instance }} have been catching up for 15 minutes. Their clients read too slowly, or the node is overloaded.'
+          summary: 'Watches on Netsy node {{ $labels.instance }} are lagging'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} watches on {{ $labels.instance }} have been lagging for 15 minutes. Their clients are reading too slowly, or the node is overloaded.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyslowwatchers
       - alert: NetsyCopiesDiffer
         expr: netsy_node_copy_disputed > 0
         for: 15m
         labels: {severity: critical}
         annotations:
-          summary: 'The copy at {{ $labels.instance }} of Netsy may be wrong'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the data at {{ $labels.instance }} differs from that of another node, and the bucket has not shown it to be right. Keep all data directories.'
+          summary: 'The data on Netsy node {{ $labels.instance }} may be incorrect'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the data on {{ $labels.instance }} differs from another node''s, and has not been confirmed against the bucket. Preserve all data directories.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycopiesdiffer
       - alert: NetsyCommittedWritesLost
         expr: netsy_node_committed_revisions_set_aside > 0
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} of Netsy holds writes that the cluster has lost'
+          summary: 'Netsy node {{ $labels.instance }} holds writes that the cluster has lost'
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} has set aside committed writes that the cluster lacks. Its data directory may hold their only copy.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycommittedwriteslost
       - alert: NetsyLocalStoreErrors
@@ -408,46 +408,46 @@ groups:
           sum by (cluster, namespace, job, instance) (increase(netsy_mvcc_purge_errors_total[10m])) > 3
         labels: {severity: critical}
         annotations:
-          summary: 'The local store of {{ $labels.instance }} of Netsy fails'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} couldn''t write its SQLite file. Its disk is full or fails.'
+          summary: 'The local store on Netsy node {{ $labels.instance }} is failing'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} could not write to its SQLite file. Its disk is full or failing.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylocalstoreerrors
       - alert: NetsyCertificateExpiring
         expr: (netsy_tls_certificate_not_after_timestamp_seconds or netsy_tls_listener_certificate_not_after_timestamp_seconds) - time() < 7 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} of Netsy expires soon'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. (With certificates of less than a week, lower this limit.)'
+          summary: 'The certificate of Netsy instance {{ $labels.instance }} expires soon'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. (Lower this threshold if your certificates are valid for less than a week.)'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring
       - alert: NetsyCertificateExpiring
         expr: (netsy_tls_certificate_not_after_timestamp_seconds or netsy_tls_listener_certificate_not_after_timestamp_seconds) - time() < 86400
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} of Netsy expires within a day'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. After that nobody talks to it.'
+          summary: 'The certificate of Netsy instance {{ $labels.instance }} expires within a day'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. New TLS connections that use it will then fail.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycertificateexpiring
       - alert: NetsyCAExpiring
         expr: netsy_tls_ca_not_after_timestamp_seconds - time() < 30 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: 'The CA of {{ $labels.instance }} of Netsy expires soon'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the last certificate in the CA file of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. After that it trusts nobody.'
+          summary: 'The CA certificate on Netsy instance {{ $labels.instance }} expires soon'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the last certificate in the CA file on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. The process will then be unable to verify any certificate.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycaexpiring
       - alert: NetsyTLSFilesUnusable
         expr: (netsy_tls_files_unusable or netsy_tls_listener_file_unusable) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The TLS files of {{ $labels.instance }} of Netsy can''t be used'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the files on {{ $labels.instance }}''s disk are no certificate, key and CA that fit; it goes on with the last good ones until they expire. Its log says what is wrong.'
+          summary: 'The TLS files on Netsy instance {{ $labels.instance }} are unusable'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the TLS files on {{ $labels.instance }} do not form a valid set of certificate, key and CA. The process keeps using the last valid set until it expires. Check its log for the cause.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytlsfilesunusable
       - alert: NetsyConnectionsRefused
         expr: sum by (cluster, namespace, job, instance, reason) (rate(netsy_identity_refusals_total[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} of Netsy refuses connections'
-          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} refuses {{ $value | printf "%.1f" }} connections or calls a second for who the other end is ({{ $labels.reason }}).'
+          summary: 'Netsy instance {{ $labels.instance }} is rejecting connections'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} is rejecting {{ $value | printf "%.1f" }} connections or calls per second because of failed identity checks ({{ $labels.reason }}).'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyconnectionsrefused
