@@ -18,10 +18,11 @@ func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.
 	for pages.HasMorePages() {
 		a := provider.Begin(ctx, s.readTimeout())
 		page, err := pages.NextPage(a.Context())
-		a.Close()
 		if err != nil {
+			defer a.Close() // afterwards, or its cancellation would be reported as the cause
 			return s.failed(a, request{op: "list versions"}, err)
 		}
+		a.Close()
 		for _, v := range page.Versions {
 			if !aws.ToBool(v.IsLatest) {
 				fn("old versions", objectstore.Info{Key: aws.ToString(v.Key)[len(s.prefix):], Size: aws.ToInt64(v.Size)})
