@@ -262,7 +262,7 @@ func walk(c *Cfg, limit time.Duration, depth int, seed int64) result {
 				s := c.initial()
 				var tr []string
 				walks++
-				// each walk has its own taste: which rare things are rare
+				// Each walk draws its own weights, so different transitions are rare in each.
 				wt := [nKinds]float64{}
 				for k := range wt {
 					wt[k] = 1

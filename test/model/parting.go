@@ -2,10 +2,10 @@ package main
 
 import "math/bits"
 
-// A voter that stops while no Primary can release it (pkg/node/shutdown.go). It begins an epoch without a Primary,
-// and uploads its records as a starting Primary does, but never seals. Once the log has all its records, it takes itself
-// out of the voters, and elections need one promise fewer. The old Primary may run on, and so may the voter: it may
-// be started again at any step.
+// succParting models a voter that stops while no Primary can release it. The voter starts an epoch without a Primary,
+// and uploads its records as a starting Primary would, but never seals. Once the log has all its records, it removes
+// itself from the voters, and elections need one promise fewer. The old Primary may still be running, and the voter may
+// be restarted at any step.
 
 func (c *Cfg) succParting(s0 *State, emit emitFn) {
 	for n := range c.Nodes {
@@ -28,7 +28,7 @@ func (c *Cfg) succParting(s0 *State, emit emitFn) {
 	}
 }
 
-// endEpoch makes epoch the one of cluster.json, without a Primary. Node n has promised it before.
+// endEpoch writes epoch to cluster.json, without a Primary. Node n promises it first.
 func (c *Cfg) endEpoch(t *State, n int, epoch uint8) {
 	nd := &t.Nd[n]
 	if !c.h.partnopromise {

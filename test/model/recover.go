@@ -2,15 +2,16 @@ package main
 
 import "fmt"
 
-// An accepted loss in quorum mode (netsyctl cluster recover). Acks acknowledge at most Ahead revisions beyond the
-// log. The operator's swap records up to which revision none may be used again, and its own epoch. The first Primary
-// to seal the log in that epoch or later jumps there, and further if the log has grown since the operator looked: the
-// nodes that were given up may be only cut off, and go on acknowledging and uploading.
+// This file models an accepted loss in quorum mode (netsyctl cluster recover). A quorum commits at most Ahead revisions
+// beyond the log. The operator's swap records its own epoch and the highest revision that must not be reused. The first
+// Primary to seal the log in that epoch or later jumps to that revision. It jumps further if the log has grown since
+// the operator read it, because the abandoned nodes may only be partitioned, and may still be committing and uploading.
 //
-// A Primary may also reserve revisions in cluster.json, and acknowledge up to the last of them. Released versions keep
-// that field and ignore it. Here either the operator or the next Primary is always of a released version.
+// A Primary may also reserve revisions in cluster.json, and acknowledge up to the last of them. Released versions
+// preserve that field but ignore it. In this model, either the operator or the next Primary always runs a released
+// version.
 
-// tooFarAhead reports whether acks must wait for the log before they acknowledge revision r.
+// tooFarAhead reports whether a quorum commit of revision r must wait for the log to catch up.
 func (c *Cfg) tooFarAhead(s *State, nd *Node, r uint8) bool {
 	if r <= s.W.Known || c.h.slidingreserve && s.W.Known > 0 && r <= nd.Tip+c.Reserve {
 		return false
@@ -38,8 +39,8 @@ func (c *Cfg) givenUp(s *State, p int) bool {
 	return c.Recover && s.Nd[p].Ep < s.W.LossE && s.Nd[p].Ep < s.ActE
 }
 
-// ackGivenUp is ack for such a Primary. Its writes are lost, as the operator was told, but they must not share
-// a revision with a write of the history that goes on.
+// ackGivenUp is ack for a Primary for which givenUp is true. The operator has accepted the loss of its writes, but they
+// must not share a revision with a write in the surviving history.
 func (c *Cfg) ackGivenUp(s *State, p int, r uint8) string {
 	for k := uint8(1); k <= r; k++ {
 		x := s.Nd[p].Log.at(k)

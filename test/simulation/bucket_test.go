@@ -19,54 +19,53 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// bucket is the one object store of a world. Each party sees it through faults of its own.
+// bucket is a world's object store. Faults are injected separately for each party.
 type bucket struct {
 	mem     *memstore.Store
-	late    sync.WaitGroup // writes that have yet to land
+	late    sync.WaitGroup // pending delayed writes
 	quirks  []fault.Fault  // how this store differs from S3
-	keyFile string         // the master key; "": no encryption
+	keyFile string         // the master key, or "" for no encryption
 
-	client func(*party) []fault.Fault // what stands between a process and its path; nil: nothing
+	client func(*party) []fault.Fault // optional client-side middleware
 
-	abandoned atomic.Int64 // hedged PUTs that were cancelled on their way
+	abandoned atomic.Int64 // hedged PUTs that were cancelled in flight
 
 	mu      sync.Mutex
 	rng     *rand.Rand
 	rates   storeRates
 	delay   delays
-	outages map[string]outage // by party's name; "" is everybody's
-	grace   map[string]int    // by party's name: how many more requests its outage lets through
-	closed  chan struct{}     // when the world ends: late writes are dropped
+	outages map[string]outage // by party name; "" applies to all parties
+	grace   map[string]int    // by party name: requests left before its outage starts
+	closed  chan struct{}     // closed at the end of the run, to drop delayed writes
 
 	clusters []clusterDoc // every version of cluster.json
 	archive  archive
 }
 
-// storeRates are shares of requests to which something happens.
+// storeRates holds the probability of each fault per request.
 type storeRates struct {
-	Refused   float64 // unavailable; it didn't happen
-	LostReply float64 // it happened, nobody hears of it
-	LostWrite float64 // outcome unknown; it didn't happen
-	Late      float64 // a write: outcome unknown; it happens up to a minute later
-	Echo      float64 // a write happens twice, the second answer counts
+	Refused   float64 // fails as unavailable, with no effect
+	LostReply float64 // takes effect, but the response is lost
+	LostWrite float64 // reports an unknown outcome, with no effect
+	Late      float64 // a write reports an unknown outcome, and takes effect up to a minute later
+	Echo      float64 // a write is applied twice, and returns the second response
 }
 
 type outage int
 
 const (
 	outNone   outage = iota
-	outChunks        // writes to the object log are refused, and all else works
-	outStale         // requests for cluster.json are refused, and all else works
+	outChunks        // only writes to the object log are refused
+	outStale         // only requests for cluster.json are refused
 	outFail          // every request is refused at once
-	outBlack         // nothing is answered; writes don't get there
-	outMute          // writes get there, nothing is answered
+	outBlack         // requests hang, and writes have no effect
+	outMute          // requests hang, but writes take effect
 )
 
-// requestTimeout is when a request that gets no answer is given up: a short one, as
-// virtual time is cheap but not free.
+// requestTimeout bounds a bucket request. It is short because simulating virtual time still costs CPU.
 const requestTimeout = 5 * time.Second
 
-// latest is how late a write may land.
+// latest is the maximum delay of a delayed write.
 const latest = time.Minute
 
 func newBucket(rng *rand.Rand, d delays, quirks ...fault.Fault) *bucket {
@@ -77,7 +76,7 @@ func newBucket(rng *rand.Rand, d delays, quirks ...fault.Fault) *bucket {
 	}
 }
 
-// of is the bucket as p sees it.
+// of returns p's view of the bucket, with its faults.
 func (b *bucket) of(p *party) objectstore.Store {
 	observers := []fault.Fault{fault.After(b.watchCluster), b.archive.fault(b.mem)}
 	var client []fault.Fault
@@ -87,7 +86,7 @@ func (b *bucket) of(p *party) objectstore.Store {
 	return fault.New(b.mem, slices.Concat(client, []fault.Fault{b.path(p)}, b.quirks, observers)...)
 }
 
-// view is the bucket as the judge sees it: without faults or delays, and with the key.
+// view returns a decrypted view of the bucket without faults or delays, for the checks.
 func (b *bucket) view() objectstore.Store {
 	if b.keyFile == "" {
 		return b.mem
@@ -110,35 +109,35 @@ func laxConditions(ctx context.Context, r *fault.Request, next fault.Next) (faul
 	return resp, err
 }
 
-// watchCluster notes each version of cluster.json that is written.
+// watchCluster records every version of cluster.json.
 func (b *bucket) watchCluster(r *fault.Request, err error) {
 	if r.Op != "put" || r.Key != registry.ClusterKey || err != nil {
 		return
 	}
 	var c clusterDoc
 	if err := json.Unmarshal(r.Body, &c); err != nil {
-		c.WriteID = err.Error() // seq 0: the judge will say it
+		c.WriteID = err.Error() // the checker reports the resulting seq of 0
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.clusters = append(b.clusters, c)
 }
 
-// setRates changes what happens to requests from now on.
+// setRates sets the fault rates for future requests.
 func (b *bucket) setRates(r storeRates) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.rates = r
 }
 
-// setOutage begins or ends (outNone) an outage as name sees it; "" is everybody.
+// setOutage starts an outage for the named party, or for all parties if name is empty. outNone ends it.
 func (b *bucket) setOutage(name string, o outage) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.outages[name] = o
 }
 
-// failAfter lets so many of name's requests through, and then begins an outage for name.
+// failAfter starts an outage for the named party after the given number of requests.
 func (b *bucket) failAfter(name string, requests int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -152,7 +151,7 @@ func (b *bucket) mend() {
 	clear(b.outages)
 }
 
-// outage returns the outage that a request of name meets, and counts the request.
+// outage counts a request by the named party, and returns the outage that applies to it.
 func (b *bucket) outage(name string) outage {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -163,7 +162,7 @@ func (b *bucket) outage(name string) outage {
 	return max(b.outages[name], b.outages[""])
 }
 
-// fate is what happens to one request.
+// fate is the outcome chosen for one request.
 type fate int
 
 const (
@@ -200,7 +199,7 @@ func (b *bucket) draw() (f fate, there, back, late time.Duration) {
 
 var errWire = errors.New("simulation: the request or its answer was lost")
 
-// path is the way of p's requests to the bucket and back.
+// path returns middleware that applies delays and faults to p's requests.
 func (b *bucket) path(p *party) fault.Fault {
 	return func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -208,7 +207,7 @@ func (b *bucket) path(p *party) fault.Fault {
 		f, there, back, late := b.draw()
 		write := r.Op == "put" || r.Op == "delete"
 		if !sleep(ctx, there) || p.pass(ctx) != nil {
-			if context.Cause(ctx) == objectstore.ErrAbandoned { // cancelling a hedged PUT doesn't call it back
+			if context.Cause(ctx) == objectstore.ErrAbandoned { // a cancelled hedged PUT can still take effect
 				b.abandoned.Add(1)
 				b.land(late, func() { _, _ = next(context.Background(), r) })
 				return fault.Response{}, unanswered(r, true)
@@ -261,7 +260,7 @@ func (b *bucket) path(p *party) fault.Fault {
 	}
 }
 
-// unanswered is what is known of a request without an answer.
+// unanswered returns the error for a request that got no response. maybe means that it may have taken effect.
 func unanswered(r *fault.Request, maybe bool) error {
 	kind := objectstore.ErrUnavailable
 	if maybe {
@@ -270,7 +269,7 @@ func unanswered(r *fault.Request, maybe bool) error {
 	return &objectstore.Error{Kind: kind, Op: r.Op, Key: r.Key, Err: errWire}
 }
 
-// land lets a write happen after d, or never if the world ends before.
+// land applies a write after d, unless the run ends first.
 func (b *bucket) land(d time.Duration, write func()) {
 	b.late.Go(func() {
 		t := time.NewTimer(d)
@@ -283,7 +282,7 @@ func (b *bucket) land(d time.Duration, write func()) {
 	})
 }
 
-// close drops what has yet to land.
+// close drops the pending delayed writes.
 func (b *bucket) close() {
 	close(b.closed)
 	b.late.Wait()

@@ -23,7 +23,7 @@ var (
 	errSilent  = status.Error(codes.Unavailable, "simulation: no answer to keepalive pings")
 )
 
-// conn is a party's connection to a name: whoever has it when a call arrives.
+// conn is a party's connection to a name. The name is resolved again for each call.
 type conn struct {
 	from *party
 	to   string
@@ -31,7 +31,7 @@ type conn struct {
 
 var _ grpc.ClientConnInterface = conn{}
 
-// Close lets conn be a dialer's io.Closer. Its calls end with their contexts.
+// Close implements io.Closer. It does nothing, because calls end with their contexts.
 func (conn) Close() error { return nil }
 
 // Invoke is a unary call: a stream of one message each way.
@@ -48,7 +48,7 @@ func (c conn) Invoke(ctx context.Context, method string, args, reply any, _ ...g
 	return s.RecvMsg(reply)
 }
 
-// NewStream begins a call. Like gRPC's it doesn't wait for the far side.
+// NewStream starts a call. As in gRPC, it doesn't wait for the server.
 func (c conn) NewStream(ctx context.Context, _ *grpc.StreamDesc, method string, _ ...grpc.CallOption) (grpc.ClientStream, error) {
 	n := c.from.net
 	n.mu.Lock()
@@ -74,7 +74,7 @@ func (c conn) NewStream(ctx context.Context, _ *grpc.StreamDesc, method string, 
 	k.cctx, k.leave = context.WithCancelCause(ctx)
 	base := metadata.NewIncomingContext(to.ctx, outgoing(ctx))
 	k.sctx, k.stop = context.WithCancelCause(c.from.caller(base))
-	if d, ok := ctx.Deadline(); ok { // gRPC passes it on
+	if d, ok := ctx.Deadline(); ok { // gRPC propagates deadlines
 		k.sctx, k.stopTimer = context.WithDeadline(k.sctx, d)
 	}
 	k.up, k.down = newPipe(k, c.from, to), newPipe(k, to, c.from)
@@ -92,7 +92,7 @@ func outgoing(ctx context.Context) metadata.MD {
 	return md
 }
 
-// travel takes as long as a message, or until ctx ends.
+// travel sleeps for one message delay, or until ctx is done.
 func (n *network) travel(ctx context.Context) error {
 	if !sleep(ctx, n.transit()) {
 		return status.FromContextError(ctx.Err()).Err()
@@ -100,19 +100,19 @@ func (n *network) travel(ctx context.Context) error {
 	return nil
 }
 
-// call is one call under way.
+// call is an RPC in flight.
 type call struct {
 	net            *network
 	client, server *party
 	method         string
-	up, down       *pipe // requests, answers
+	up, down       *pipe // requests, responses
 
 	cctx, sctx  context.Context // the client's and the handler's
 	leave, stop context.CancelCauseFunc
 	stopTimer   context.CancelFunc
 
 	mu     sync.Mutex
-	silent time.Time // since when a way has been seen closed; zero if open
+	silent time.Time // when either direction was first seen blocked; zero if both are open
 }
 
 // fail breaks the call at both ends.
@@ -121,7 +121,7 @@ func (k *call) fail(err error) {
 	k.stop(err)
 }
 
-// watch tells the server that its client has left, once that news gets there.
+// watch propagates the client's cancellation to the server, after the network delay.
 func (k *call) watch() {
 	defer k.net.calls.Done()
 	select {
@@ -129,7 +129,7 @@ func (k *call) watch() {
 		return
 	case <-k.cctx.Done():
 	}
-	_ = k.up.arrive(k.sctx) // if it doesn't get through, silence says the same
+	_ = k.up.arrive(k.sctx) // on a cut link, the keepalive timeout has the same effect
 	k.stop(context.Canceled)
 }
 
@@ -150,7 +150,7 @@ func (k *call) serve() {
 	delete(k.net.open, k)
 }
 
-// fromContext gives context errors their codes, as gRPC does.
+// fromContext converts context errors to status errors, as gRPC does.
 func fromContext(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		if _, ok := status.FromError(err); !ok {
@@ -193,7 +193,7 @@ func (k *call) handle() error {
 	return status.Errorf(codes.Unimplemented, "unknown method %s", k.method)
 }
 
-// guardedServices begins the names of the services whose callers are looked at: clients are trusted here.
+// guardedServices is the name prefix of the services that authorize their callers. The simulation trusts etcd clients.
 const guardedServices = "netsy.peer.v1."
 
 func (p *party) unary(service string) grpc.UnaryServerInterceptor {
@@ -218,8 +218,8 @@ func (s *clientStream) Trailer() metadata.MD     { return nil }
 func (s *clientStream) CloseSend() error         { s.up.finish(nil); return nil }
 func (s *clientStream) SendMsg(m any) error      { return s.up.send(s.cctx, m) }
 
-// Header waits until the handler has taken the call, by saying so or by answering. As
-// gRPC's it returns nil, without an error, for a call that ended instead.
+// Header waits until the handler sends a header or a response. As in gRPC, it returns nil and no error if the call ends
+// first.
 func (s *clientStream) Header() (metadata.MD, error) {
 	e, err := s.down.first(s.cctx)
 	if err != nil || e.end {
@@ -250,8 +250,7 @@ func (s *serverStream) SendHeader(md metadata.MD) error {
 	return nil
 }
 
-// window bounds the messages under way in one direction: a sender that is ahead of its
-// reader by more waits, as gRPC's flow control makes it.
+// window limits the messages in flight in one direction. A sender blocks at the limit, as under gRPC's flow control.
 const window = 256
 
 // pipe carries one direction of a call, in order.
@@ -268,9 +267,9 @@ type pipe struct {
 type envelope struct {
 	due    time.Time
 	body   []byte
-	header metadata.MD    // if not nil, the envelope has only the news that the handler has taken the call
-	end    bool           // the last: nothing, or the status, follows
-	st     *status.Status // of the call, if end
+	header metadata.MD    // if set, the envelope carries only a header
+	end    bool           // marks the end of the stream
+	st     *status.Status // the call's status, if end is set
 }
 
 func newPipe(k *call, from, to *party) *pipe {
@@ -305,7 +304,7 @@ func (p *pipe) send(ctx context.Context, m any) error {
 			return errReset
 		}
 		if ctx.Err() != nil {
-			return io.EOF // as gRPC: the status comes from receiving
+			return io.EOF // as in gRPC, RecvMsg returns the status
 		}
 		p.mu.Lock()
 		full, changed := len(p.queue) >= window, p.changed
@@ -321,7 +320,7 @@ func (p *pipe) send(ctx context.Context, m any) error {
 	}
 }
 
-// finish ends the direction. What a dead process leaves behind is a broken connection.
+// finish closes the pipe. If the sender is dead, the receiver sees a connection reset.
 func (p *pipe) finish(st *status.Status) {
 	if p.from.isDead() {
 		st = status.Convert(errReset)
@@ -343,7 +342,7 @@ func (p *pipe) recv(ctx context.Context, m any) error {
 	return unmarshal(e.body, m)
 }
 
-// first waits for the first envelope to be there, due, and let through.
+// first waits until the first envelope can be delivered, and returns it without removing it.
 func (p *pipe) first(ctx context.Context) (e envelope, err error) {
 	err = p.await(ctx, func() (due time.Time, there bool, changed <-chan struct{}) {
 		p.mu.Lock()
@@ -362,11 +361,11 @@ func (p *pipe) first(ctx context.Context) (e envelope, err error) {
 	return e, nil
 }
 
-// next takes the first envelope that is no header.
+// next removes and returns the next envelope, skipping headers.
 func (p *pipe) next(ctx context.Context) (envelope, error) {
 	for {
 		e, err := p.first(ctx)
-		if err != nil || e.end { // the end stays, for whoever asks again
+		if err != nil || e.end { // keep the end marker for later calls
 			return e, err
 		}
 		p.mu.Lock()
@@ -379,14 +378,14 @@ func (p *pipe) next(ctx context.Context) (envelope, error) {
 	}
 }
 
-// arrive waits as long as one message takes.
+// arrive waits for the time that it takes to deliver one message.
 func (p *pipe) arrive(ctx context.Context) error {
 	due := time.Now().Add(p.call.transit())
 	return p.await(ctx, func() (time.Time, bool, <-chan struct{}) { return due, true, nil })
 }
 
-// await waits until what look tells of is there and due, and the way is open. It breaks
-// the call when either way has been closed for so long that pings would have told.
+// await waits until look reports a message that is due, and the link is open. It breaks the call if either direction
+// stays blocked for the keepalive timeout.
 func (p *pipe) await(ctx context.Context, look func() (due time.Time, there bool, changed <-chan struct{})) error {
 	for {
 		due, there, changed := look()
@@ -417,7 +416,7 @@ func (p *pipe) await(ctx context.Context, look func() (due time.Time, there bool
 	}
 }
 
-// patience is how long the call stands yet, given whether its ways are open.
+// patience returns the time left before the keepalive timeout, given whether both directions are open.
 func (k *call) patience(open bool) time.Duration {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -432,7 +431,7 @@ func (k *call) patience(open bool) time.Duration {
 	return keepalive
 }
 
-// ended is what a call says once its context has ended.
+// ended returns the error for a call whose context is done.
 func ended(ctx context.Context) error {
 	cause := context.Cause(ctx)
 	if s, ok := status.FromError(cause); ok && s.Code() != codes.OK {
@@ -447,7 +446,7 @@ func ended(ctx context.Context) error {
 	return status.FromContextError(ctx.Err()).Err()
 }
 
-// sleep waits for d; false if ctx ended first.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -13,8 +13,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// play runs a story in a group whose machines have become voters. The group's probes check that writes go on, and the
-// judge that none is lost.
+// play runs a story in a group once all its machines are voters. The probes check that writes continue, and the final
+// checks that none is lost.
 func play(t *testing.T, name string, size int, story func(*group)) {
 	playIn(t, groupSwarm(*seed), name, size, story)
 }
@@ -37,7 +37,7 @@ func playIn(t *testing.T, s swarm, name string, size int, story func(*group)) {
 	})
 }
 
-// TestMachinesFail: machines that fail ten seconds apart cost no write and need no person.
+// TestMachinesFail checks that failures ten seconds apart lose no writes and need no operator.
 func TestMachinesFail(t *testing.T) {
 	play(t, "down-to-the-last", 5, func(g *group) {
 		for range 2 {
@@ -60,7 +60,7 @@ func TestMachinesFail(t *testing.T) {
 			g.outage(o, 30*time.Second, func() { g.unplug(g.replicas()[0]) })
 		})
 	}
-	for name, other := range map[string]string{"flapping": anyPeer, "flapping-link": "machine-1"} { // one bad link makes no node unfit
+	for name, other := range map[string]string{"flapping": anyPeer, "flapping-link": "machine-1"} { // one bad link doesn't make a node unfit
 		play(t, name, 3, func(g *group) {
 			const flaps = 12 // each would take two swaps
 			m, before := g.replicas()[0], g.cluster().Seq
@@ -91,7 +91,7 @@ func TestMachinesFail(t *testing.T) {
 	})
 }
 
-// TestMachinesStop: the disk of a node that ends with status 0 may be deleted.
+// TestMachinesStop checks that a node's disk can be deleted once the node has exited with status 0.
 func TestMachinesStop(t *testing.T) {
 	play(t, "the-last-one", 3, func(g *group) {
 		g.kill(g.replicas()[0])
@@ -144,8 +144,8 @@ func TestMachinesStop(t *testing.T) {
 	})
 }
 
-// TestStopBetweenTwoFailures: a voter that stops before the Primary's successor is elected holds the election up. The
-// last machine may still fail ten seconds after the Primary, also on a store that takes only one write a second.
+// TestStopBetweenTwoFailures delays an election by stopping a voter just after the Primary fails. The last machine must
+// still be able to fail safely ten seconds after the Primary, even if the store allows only one write per second.
 func TestStopBetweenTwoFailures(t *testing.T) {
 	s := groupSwarm(*seed)
 	s.OneWriteASecond = true
@@ -161,8 +161,8 @@ func TestStopBetweenTwoFailures(t *testing.T) {
 	}
 }
 
-// TestNewLeaderFails: an elector that has only just taken the lock has no standby yet, so this is the slowest failover.
-// Its machine is the Primary's, and the next machine may still fail ten seconds later.
+// TestNewLeaderFails covers the slowest failover: the Primary's machine fails just after its elector took the lock,
+// when there is no standby yet. Another failure ten seconds later must still be safe.
 func TestNewLeaderFails(t *testing.T) {
 	s := groupSwarm(*seed)
 	s.Store.Usual = 100 * time.Millisecond
@@ -196,7 +196,7 @@ func (g *group) stopLeader() *machine {
 	return nil
 }
 
-// TestOutageDuringStart: a node waits for the bucket, whichever request of its start is the first to fail.
+// TestOutageDuringStart checks that a node waits for the bucket, whichever startup request fails first.
 func TestOutageDuringStart(t *testing.T) {
 	const outage = 15 * time.Second // longer than a bounded retry
 	s := groupSwarm(*seed)
@@ -216,7 +216,7 @@ func TestOutageDuringStart(t *testing.T) {
 	})
 }
 
-// TestGreyFailures: when a machine hangs or is cut off, the others take writes again within 20 s.
+// TestGreyFailures checks that the other machines accept writes within 20 s when one hangs or is partitioned.
 func TestGreyFailures(t *testing.T) {
 	for name, a := range map[string]ailment{"frozen": frozenDisk, "cut-off": cutOff, "deaf": deaf, "mute": mute, "firewalled": firewalled} {
 		play(t, name+"-primary", 3, func(g *group) {
@@ -253,8 +253,8 @@ func TestGreyFailures(t *testing.T) {
 	})
 }
 
-// TestNothingGrows with the number of machines that have come and gone: of 38 past machines, the bucket keeps only the
-// last few registrations and member ids.
+// TestNothingGrows checks that metadata doesn't grow as machines are replaced. After 38 machines, the bucket must hold
+// only the last few registrations and member ids.
 func TestNothingGrows(t *testing.T) {
 	play(t, "twelve-generations", 3, func(g *group) {
 		for range 12 {

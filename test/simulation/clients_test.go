@@ -14,26 +14,25 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// keyPrefix begins every key; keyEnd ends the range of them all.
+// All keys are in the range [keyPrefix, keyEnd).
 const (
 	keyPrefix = "k/"
 	keyEnd    = "k0"
 )
 
-// client asks one thing after the other, of nodes at random, as kube-apiservers do:
-// each write is a transaction that compares the key's mod revision. Beside that it uses
-// leases and, where there is more of etcd's API, transactions over several keys.
+// client sends one request at a time to random nodes. Like kube-apiserver, it writes with transactions that compare the
+// key's mod revision. It also uses leases and, if the API profile allows them, multi-key transactions.
 type client struct {
 	w         *world
 	name      string
 	number    int
-	rng, more *rand.Rand // more: for leases and transactions over several keys
+	rng, more *rand.Rand // more is for leases and multi-key transactions
 	party     *party
 
 	values, txns int
-	known        map[string]check.Event // what it last saw of each key
-	granted      int                    // leases that it chose an id for
-	leases       []int64                // its last ones
+	known        map[string]check.Event // last observed state of each key
+	granted      int                    // number of lease ids that the client has chosen
+	leases       []int64                // most recent leases
 }
 
 func (w *world) newClient(i int) *client {
@@ -41,25 +40,25 @@ func (w *world) newClient(i int) *client {
 	return &client{w: w, name: name, number: i, rng: w.rng(name), more: w.rng(name + ", more"), party: w.net.join(name, identity.RoleClient), known: map[string]check.Event{}}
 }
 
-// run asks until ctx ends.
+// run sends requests until ctx is done.
 func (c *client) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		node := c.w.anyNode(c.rng)
 		pause := 2 * c.w.swarm.Think
 		if err := c.next(ctx, node); err != nil {
-			pause += time.Second // refused connections come at once
+			pause += time.Second // don't spin on refused connections
 		}
 		sleep(ctx, time.Duration(c.rng.Int64N(int64(pause))))
 	}
 }
 
-// next asks a node for something.
+// next sends one random request to node.
 func (c *client) next(ctx context.Context, node string) error {
 	switch x := c.more.IntN(100); {
 	case x < 20:
-		return c.aboutLeases(ctx, node)
+		return c.randomLeaseOp(ctx, node)
 	case x < 40 && c.w.swarm.API == etcdapi.ProfileEtcd:
-		return c.together(ctx, node)
+		return c.multiKeyTxn(ctx, node)
 	}
 	o := c.choose()
 	o.Client, o.Node = c.name, node
@@ -82,7 +81,7 @@ func (c *client) choose() check.Op {
 	}
 }
 
-// write expects what the client last saw, so that most of them hold.
+// write returns a write that is conditional on the key's last observed state, so that most writes succeed.
 func (c *client) write(key string) check.Op {
 	known := c.known[key]
 	if known.Live() && c.rng.IntN(4) == 0 {
@@ -91,7 +90,7 @@ func (c *client) write(key string) check.Op {
 	c.values++
 	o := check.Op{Kind: check.Put, Key: key, Value: fmt.Sprintf("%s:%d", c.name, c.values)}
 	if c.rng.IntN(20) == 0 {
-		o.Value += string(make([]byte, 4096)) // beyond what chunks hold uncompressed
+		o.Value += string(make([]byte, 4096)) // large enough for the chunk to be compressed
 	}
 	if known.Live() {
 		o.If = known.Rev
@@ -100,7 +99,7 @@ func (c *client) write(key string) check.Op {
 	return o
 }
 
-// lease is what a put holds: mostly nothing.
+// lease returns the lease to attach to a put, usually 0.
 func (c *client) lease() int64 {
 	if len(c.leases) == 0 || c.more.IntN(3) > 0 {
 		return 0
@@ -108,14 +107,14 @@ func (c *client) lease() int64 {
 	return c.anyLease()
 }
 
-// patience bounds one call.
-func patience(ctx context.Context, rng *rand.Rand) (context.Context, context.CancelFunc) {
+// withCallTimeout returns a context with a random timeout for one call.
+func withCallTimeout(ctx context.Context, rng *rand.Rand) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Second+time.Duration(rng.Int64N(int64(11*time.Second))))
 }
 
 // do makes one call and records it.
 func (c *client) do(ctx context.Context, o check.Op) check.Op {
-	ctx, cancel := patience(ctx, c.rng)
+	ctx, cancel := withCallTimeout(ctx, c.rng)
 	defer cancel()
 	kv := kvClient{conn{c.party, o.Node}}
 	o.Call = c.w.tick()
@@ -162,7 +161,7 @@ func write(ctx context.Context, kv kvClient, o *check.Op) {
 	o.Outcome, o.Saw, o.Shown = check.Refused, check.EventsOfKVs(resp.Responses[0].GetResponseRange().Kvs), true
 }
 
-// learn remembers what o says of its key.
+// learn updates the last observed state of o's key.
 func (c *client) learn(o check.Op) {
 	switch {
 	case o.Kind == check.Read && o.End == "" && o.At == 0 && o.Shown, o.Write() && o.Shown:
@@ -182,7 +181,7 @@ func (c *client) learn(o check.Op) {
 	}
 }
 
-// until writes key on a node again and again until one write is acknowledged.
+// until retries a write of key on node until it is acknowledged.
 func (c *client) until(ctx context.Context, node, key string) (rev int64, err error) {
 	for {
 		o := c.write(key)
@@ -196,14 +195,14 @@ func (c *client) until(ctx context.Context, node, key string) (rev int64, err er
 	}
 }
 
-// clock gives each moment a time of its own: under fake time much happens at once.
+// clock issues unique timestamps. Under fake time, many events would otherwise share one.
 type clock struct {
 	began time.Time
 	mu    sync.Mutex
 	last  time.Duration
 }
 
-// tick is the time since the world began, always later than the tick before.
+// tick returns the time since the run started. Its results strictly increase.
 func (c *clock) tick() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()

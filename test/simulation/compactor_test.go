@@ -19,25 +19,24 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// compaction is how a world's log is turned into snapshots: far more often than any real
-// one, and freed much sooner, because nothing may rest on either.
+// compaction configures a world's compactors. They take snapshots and free chunks far sooner than in production,
+// because safety must not depend on either interval.
 type compaction struct {
 	Compactors int
 	Every      time.Duration // between passes
-	Records    int64         // beyond the newest snapshot that make another
+	Records    int64         // records since the last snapshot that trigger a new one
 	Retention  time.Duration
 	Keep       int
 }
 
-// archive keeps every chunk that was part of the log when a compactor removed it or put a
-// tombstone in its place: the judge wants to see the whole history. What later
-// comes to lie in a freed slot is none of it.
+// archive keeps the chunks that compactors delete or replace with tombstones, because the checker needs the whole
+// history. It ignores objects that are later written to a freed slot.
 type archive struct {
 	mu     sync.Mutex
 	chunks map[string][]byte // by key
 }
 
-// fault stands right before the bucket.
+// fault returns the middleware that fills the archive. It must wrap the store directly.
 func (a *archive) fault(mem objectstore.Store) fault.Fault {
 	return func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 		_, replaces := r.Cond.Match()
@@ -98,8 +97,8 @@ func (b *bucket) newest() (rev record.Revision, err error) {
 	return rev, err
 }
 
-// snapshots checks every snapshot against the history: each key's newest record up to
-// where it is reduced, and everything above.
+// checkSnapshots compares every snapshot with the history. A snapshot must hold each key's newest record up to its
+// purge revision, and all later records.
 func (w *world) checkSnapshots(chunks []objectlog.Chunk) {
 	snaps := snapshot.New(w.bucket.view(), snapshot.Options{})
 	listed, err := snaps.List(context.Background())
@@ -133,7 +132,7 @@ func checkSnapshot(snaps *snapshot.Store, rev record.Revision, chunks []objectlo
 	}
 }
 
-// expected is what a snapshot at rev holds that is reduced up to purged.
+// expected returns the records of a snapshot at rev whose purge revision is purged.
 func expected(chunks []objectlog.Chunk, rev, purged record.Revision) (want []record.Record) {
 	newest := map[string]record.Pos{}
 	each := func(fn func(r *record.Record)) {

@@ -26,7 +26,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// objectDamage is what happens to a chunk.
+// objectDamage is a kind of damage to a chunk.
 type objectDamage string
 
 const (
@@ -37,7 +37,7 @@ const (
 	chunkForged      objectDamage = "forged" // it has valid checksums and a wrong value
 )
 
-// copies says which disks there are. A wrong one has valid checksums and a wrong value.
+// copies describes the nodes' disks. A wrong copy has valid checksums but an incorrect value.
 type copies string
 
 const (
@@ -47,7 +47,7 @@ const (
 	wrongPrimary copies = "wrong-primary"
 )
 
-// canary is the key whose value the damage hits.
+// canary is the key whose value is corrupted.
 const canary, rightValue, wrongValue = keyPrefix + "canary", "right", "wrong"
 
 // TestDamageMatrix is the part of the fault matrix in which data is damaged: an object × the copies × what follows. No
@@ -66,7 +66,7 @@ func TestDamageMatrix(t *testing.T) {
 	for i, object := range []objectDamage{chunkIntact, chunkDeleted, chunkGarbled, lastChunkGarbled, chunkForged} {
 		for j, disks := range []copies{oneCopy, threeCopies, wrongReplica, wrongPrimary} {
 			if wrong := disks == wrongReplica || disks == wrongPrimary; object == chunkIntact && !wrong || object == chunkForged && wrong {
-				continue // no fault, or two that no checksum shows
+				continue // no fault, or two that checksums can't detect
 			}
 			for k, sequel := range sequels {
 				if *allCells || k == (i+j+int(*seed%4))%len(sequels) {
@@ -128,7 +128,7 @@ type damaged struct {
 	*group
 	object objectDamage
 	key    string // of the damaged chunk
-	intact []byte // its contents before
+	intact []byte // the chunk's original contents
 	wrong  *machine
 	good   map[*machine]string // the incarnations of the first machines, except for the wrong one
 }
@@ -273,7 +273,8 @@ func (d *damaged) join() {
 	d.wait(joinWithin)
 }
 
-// crashAll restarts all processes at once. A damaged chunk may cost them little time and few epochs.
+// crashAll restarts all processes at once, and checks that recovery takes little time and few epochs despite the
+// damage.
 func (d *damaged) crashAll() {
 	before := d.cluster().Epoch
 	d.eachMember((*machine).crash)
@@ -344,7 +345,7 @@ func (d *damaged) checkBucket() {
 	})
 }
 
-// judge adds a machine, and checks the outcome. Then it undoes the damage, because the world's judge reads every chunk.
+// judge adds a machine and checks the outcome. It then undoes the damage, because the final checks read every chunk.
 func (d *damaged) judge() {
 	defer d.restoreChunk()
 	fresh := d.launchIdle()

@@ -34,8 +34,8 @@ const (
 	isRefused      failure = "refused"
 	isHung         failure = "hung"
 	isSlow         failure = "slow"
-	isIntermittent failure = "intermittent" // in turns hung and working, each for up to two flapPeriods
-	isFull         failure = "full"         // of the network: open connections work, and new ones get no answer
+	isIntermittent failure = "intermittent" // alternates between hung and working, for up to two flapPeriods each
+	isFull         failure = "full"         // for the network: existing connections work, and new ones hang
 )
 
 const (

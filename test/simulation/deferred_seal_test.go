@@ -108,7 +108,7 @@ func (l *loss) dieWithBacklog(primary *machine) (rev int64) {
 	}
 	primary.crash()
 	time.Sleep(apart)
-	l.w.net.mend()
+	l.w.net.heal()
 	l.w.bucket.mend()
 	return rev
 }

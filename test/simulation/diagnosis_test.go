@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// status does what netsyctl status does, from a machine that has no defect.
+// status runs the equivalent of netsyctl status from a healthy machine.
 func (g *group) status() findings.Report {
 	admin := dialer{g.net.join(fmt.Sprint("admin-", int64(g.tick())), identity.RoleAdmin)}
 	defer admin.from.kill()
@@ -94,8 +94,8 @@ func (g *group) expectSharedDiagnosis(story string) {
 	}
 }
 
-// checkVerdictInStalls fails if status reports a healthy cluster while some machine has been taking no write for
-// maxStall. It gives the defective node's probes ten seconds, and then runs until the story ends.
+// checkVerdictInStalls fails if status reports a healthy cluster while writes on some machine have stalled for
+// maxStall. It allows the defective node's probes ten seconds, and then runs until the story ends.
 func (g *group) checkVerdictInStalls(defective *machine) {
 	stalledWithin := func(d time.Duration) bool { return g.tick()-time.Duration(g.stalled.Load()) < d }
 	for defective.node.Load() == nil && g.ctx.Err() == nil {

@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// disk decides how long the writes of a machine's database take. The zero value takes no time.
+// disk injects latency and errors into a machine's database writes. The zero value injects neither.
 type disk struct {
-	mu     sync.Mutex
-	delay  time.Duration
-	err    error         // of every write
-	mended chan struct{} // closed when delay changes
+	mu      sync.Mutex
+	delay   time.Duration
+	err     error         // returned by every write
+	changed chan struct{} // closed when delay changes
 }
 
-// frozen is the delay of a disk that finishes no write.
+// frozen is the delay of a disk whose writes hang.
 const frozen = 24 * time.Hour
 
-// setDelay sets the time of later writes, and lets the waiting ones finish.
+// setDelay sets the latency of future writes, and releases blocked ones.
 func (d *disk) setDelay(delay time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.mended != nil {
-		close(d.mended)
+	if d.changed != nil {
+		close(d.changed)
 	}
-	d.delay, d.mended = delay, make(chan struct{})
+	d.delay, d.changed = delay, make(chan struct{})
 }
 
 // write waits for as long as a write takes, or until the writing process is killed.
 func (d *disk) write(p *party) {
 	d.mu.Lock()
-	delay, mended := d.delay, d.mended
+	delay, mended := d.delay, d.changed
 	d.mu.Unlock()
 	if delay == 0 {
 		return

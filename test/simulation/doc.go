@@ -1,20 +1,22 @@
-// Package simulation runs whole clusters in one process under fake time: real nodes
-// and electors (elections, replication, forwarding, the object log, SQLite files,
-// watches), and between them a network and an object store that delay, lose, hold
-// and break whatever a seeded random generator says. Processes crash, pause, lose
-// their disks, join and leave. Clients write, read, watch and use leases all the while,
-// and transactions over several keys where etcd_api is etcd; at the end the judge holds
-// what they saw against the object log and every node's copy.
+// Package simulation runs whole clusters in one process under fake time. Nodes and electors run the real code,
+// including elections, replication, the object log, SQLite and watches. The network and the object store are simulated,
+// and delay, drop or fail requests as a seeded random generator decides. Processes crash, pause, lose their disks, join
+// and leave. Meanwhile clients write, read, watch and use leases, and also multi-key transactions if etcd_api is etcd.
+// At the end, the checker compares their observations with the object log and with every node's database.
 //
 //	make simulate                        # new seeds, for ten minutes
 //	go -C test test ./simulation -run TestSwarm -seed 7 -seeds 1 -v
 //
-// A seed fixes every choice of the simulation: the swarm's options, faults and their
-// times, requests. It doesn't fix the order in which Go runs goroutines that are ready
-// at the same instant, so a failure that hangs on it may need -seeds N -seed S -same.
+// A seed determines the configuration, the faults, their timing and the requests. It doesn't determine the order of
+// goroutines that are runnable at the same instant, so reproducing a failure may need -seeds N -seed S -same.
 //
-// world: the cluster and its end. swarm: what a seed chooses. network, bucket, machine:
-// what is simulated. faults: what befalls it. clients, together, leases, watchers: what is asked of it.
-// group: a scaling group of one-command nodes, which must also keep taking writes.
-// terms, and test/internal/check: what must hold.
+// The main concepts are:
+//   - world: one simulated cluster, with its network, bucket, machines, clients and watchers
+//   - swarm: the configuration of a world, derived from a seed
+//   - party: one process or client, as the network and the bucket see it
+//   - nemesis: the injector of random faults
+//   - story: a scripted scenario, which runs instead of the nemesis
+//   - group: a scaling group of netsy-node --bucket machines, which must also keep accepting writes
+//
+// The invariants are in terms_test.go and test/internal/check.
 package simulation

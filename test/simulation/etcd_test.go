@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// etcd's generated code knows grpc.Server and grpc.ClientConn only, not their
-// interfaces; here is as much of it as the clients need.
+// etcd's generated code requires a concrete grpc.Server and grpc.ClientConn, so this file provides the stubs that the
+// simulated clients need.
 
 const (
 	kvService    = "etcdserverpb.KV"
@@ -100,7 +100,7 @@ func (c leaseClient) Leases(ctx context.Context, req *pb.LeaseLeasesRequest) (*p
 	return resp, c.Invoke(ctx, "/"+leaseService+"/LeaseLeases", req, resp)
 }
 
-// keepAlive renews a lease once, and returns its TTL in seconds; 0: it isn't there.
+// keepAlive renews a lease once. It returns the TTL in seconds, or 0 if the lease doesn't exist.
 func (c leaseClient) keepAlive(ctx context.Context, id int64) (ttl int64, err error) {
 	resp := new(pb.LeaseKeepAliveResponse)
 	err = c.Invoke(ctx, "/"+leaseService+"/LeaseKeepAlive", &pb.LeaseKeepAliveRequest{ID: id}, resp)
@@ -135,7 +135,7 @@ func (c watchClient) Recv() (*pb.WatchResponse, error) {
 	return r, c.RecvMsg(r)
 }
 
-// marshal and unmarshal carry messages of both generators.
+// marshal and unmarshal support both gogo and standard protobuf messages.
 func marshal(m any) ([]byte, error) {
 	switch m := m.(type) {
 	case proto.Message:

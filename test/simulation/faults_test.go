@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// faultKind is one kind of thing that befalls a world.
+// faultKind is a kind of fault that the nemesis injects.
 type faultKind string
 
 const (
@@ -45,23 +45,22 @@ var allKinds = []faultKind{
 	cutElector, splitAll, breakCalls, outageOfOne, outageOfAll, badStore, joinNode, corner, failTwice, deafen, ghost, crashJanitor, pauseJanitor, handOver,
 }
 
-// nemesis does one thing after the other to a world. Everything that it does has an
-// end of its own, so that several things are wrong at once.
+// nemesis injects random faults. Each fault ends on its own schedule, so several can overlap.
 type nemesis struct {
 	w     *world
 	rng   *rand.Rand
-	wiped time.Time // when it last took a disk away
+	wiped time.Time // time of the last disk wipe
 	ends  []ending
 }
 
-// ending is when something that the nemesis did is over.
+// ending is the scheduled end of a fault.
 type ending struct {
 	at time.Time
 	do func()
 }
 
-// rage runs until ctx ends.
-func (n *nemesis) rage(ctx context.Context) {
+// run injects faults until ctx is done.
+func (n *nemesis) run(ctx context.Context) {
 	if len(n.w.swarm.Kinds) == 0 {
 		<-ctx.Done()
 		return
@@ -85,7 +84,7 @@ func (n *nemesis) rage(ctx context.Context) {
 	}
 }
 
-// first is the next ending.
+// first returns the earliest scheduled ending.
 func (n *nemesis) first() (first *ending) {
 	for i := range n.ends {
 		if e := &n.ends[i]; first == nil || e.at.Before(first.at) {
@@ -104,7 +103,7 @@ func (n *nemesis) drop(e *ending) {
 	}
 }
 
-// later does f after a while: mostly soon, sometimes long after.
+// later schedules f after a random delay, which is usually short.
 func (n *nemesis) later(f func()) {
 	d := time.Duration(n.rng.Int64N(int64(3 * time.Second)))
 	if n.rng.IntN(3) == 0 {
@@ -116,12 +115,12 @@ func (n *nemesis) later(f func()) {
 func (n *nemesis) node() *machine    { return n.w.nodes[n.rng.IntN(len(n.w.nodes))] }
 func (n *nemesis) elector() *machine { return n.w.electors[n.rng.IntN(len(n.w.electors))] }
 
-// janitor is one of the compactors; nil if there is none.
-func (n *nemesis) janitor() *machine {
-	if len(n.w.janitors) == 0 {
+// compactor returns a random compactor, or nil if there is none.
+func (n *nemesis) compactor() *machine {
+	if len(n.w.compactors) == 0 {
 		return nil
 	}
-	return n.w.janitors[n.rng.IntN(len(n.w.janitors))]
+	return n.w.compactors[n.rng.IntN(len(n.w.compactors))]
 }
 
 func (n *nemesis) do(ctx context.Context, k faultKind) {
@@ -144,11 +143,11 @@ func (n *nemesis) do(ctx context.Context, k faultKind) {
 	case pauseElector:
 		n.pause(n.elector())
 	case crashJanitor:
-		if m := n.janitor(); m != nil {
+		if m := n.compactor(); m != nil {
 			n.down(m, (*machine).crash)
 		}
 	case pauseJanitor:
-		if m := n.janitor(); m != nil {
+		if m := n.compactor(); m != nil {
 			n.pause(m)
 		}
 	case cutNode:
@@ -189,8 +188,8 @@ func (n *nemesis) do(ctx context.Context, k faultKind) {
 	}
 }
 
-// handOver asks the Primary to hand over, as an operator does: to anybody or to one node,
-// fit for it or not, and sometimes hardly waits for the answer.
+// handOver requests a handover, as an operator would. The target is either unspecified or a random node, which may be
+// unfit. Some requests have a very short timeout.
 func (n *nemesis) handOver(ctx context.Context) {
 	p := n.w.primary()
 	if p == nil {
@@ -213,8 +212,8 @@ func (n *nemesis) handOver(ctx context.Context) {
 	n.w.note("%s is asked to hand over to %q: %v", p.name, req.Successor, err)
 }
 
-// corner does several things to the Primary, those who follow it and what lies between,
-// in quick succession: most ways to lose something need more than one thing to fail.
+// corner injects several faults into the Primary, its replicas and their links in quick succession, because most data
+// loss takes more than one failure.
 func (n *nemesis) corner(ctx context.Context) {
 	p := n.w.primary()
 	if p == nil {
@@ -249,8 +248,8 @@ func (n *nemesis) corner(ctx context.Context) {
 	}
 }
 
-// failTwice cuts a Primary off until another one is Primary, and ends that one the moment
-// the first is back with whatever it had begun: the copies that are left differ most.
+// failTwice partitions the Primary until a successor is elected, and kills the successor just as the old Primary
+// returns with its uncommitted writes. This maximizes the divergence between the surviving copies.
 func (n *nemesis) failTwice(ctx context.Context) {
 	p := n.w.primary()
 	if p == nil || len(n.w.nodes) < 2 {
@@ -286,10 +285,9 @@ func (n *nemesis) failTwice(ctx context.Context) {
 	n.w.bucket.setOutage(p.name, outNone)
 }
 
-// deafen cuts the Primary off from the electors and, the moment that one of the other
-// nodes has promised the next epoch, that node from everybody but the Primary: it
-// doesn't learn who is Primary next. The two could go on committing behind the back of
-// the others, were it not for the promise.
+// deafen partitions the Primary from the electors. As soon as another node has promised the next epoch, it partitions
+// that node from all but the old Primary, so that it never learns of the new one. Only the promise then prevents the
+// two from committing more writes.
 func (n *nemesis) deafen(ctx context.Context) {
 	p := n.w.primary()
 	var others []*machine
@@ -328,9 +326,8 @@ func (n *nemesis) deafen(ctx context.Context) {
 	set(p, false, deaf)
 }
 
-// ghost stops the Primary for so long that another is Primary, and what the old one wanted to
-// write next may have been merged and freed; then lets it go on, with nobody to tell it, but
-// with clients and the bucket at hand.
+// ghost pauses the Primary until it has been replaced and its next slot may have been compacted and freed. It
+// then resumes the process, which can reach clients and the bucket but no peer.
 func (n *nemesis) ghost(ctx context.Context) {
 	p := n.w.primary()
 	if p == nil || !p.up() || len(n.w.present()) < 2 {
@@ -353,7 +350,7 @@ func (n *nemesis) ghost(ctx context.Context) {
 	set(false)
 }
 
-// down ends a machine's process and starts it again later.
+// down stops a machine by calling how, and restarts it later.
 func (n *nemesis) down(m *machine, how func(*machine)) {
 	if !m.up() || !m.member.Load() {
 		return
@@ -366,11 +363,10 @@ func (n *nemesis) down(m *machine, how func(*machine)) {
 	})
 }
 
-// wipe takes a node's disk away, if what is acknowledged survives it by the rules:
-// where acks commit, R of V voters may be lost and no more. What is decided
-// here must stay true while the voters are being changed, so disks go one at a time.
+// wipe deletes a node's disk if acknowledged writes are guaranteed to survive: in quorum mode, at most R of V voters
+// may be lost. It wipes one disk at a time, so that the decision stays valid while the voter set changes.
 func (n *nemesis) wipe(m *machine) {
-	if !m.up() || !m.member.Load() || time.Since(n.wiped) < wipeEvery || !n.w.spares(m) {
+	if !m.up() || !m.member.Load() || time.Since(n.wiped) < wipeEvery || !n.w.canLoseDisk(m) {
 		return
 	}
 	n.wiped = time.Now()
@@ -382,7 +378,7 @@ func (n *nemesis) wipe(m *machine) {
 	n.later(m.start)
 }
 
-// wipeEvery is long enough for a wiped node to be back and a voter again.
+// wipeEvery is long enough for a wiped node to restart and become a voter again.
 const wipeEvery = 20 * time.Second
 
 func (n *nemesis) pause(m *machine) {
@@ -397,7 +393,7 @@ func (n *nemesis) pause(m *machine) {
 	})
 }
 
-// cut cuts the way from a to b, and back if both.
+// cut blocks traffic from a to b, and also from b to a if both is set.
 func (n *nemesis) cut(a, b string, both bool) {
 	n.w.note("%s can't reach %s (both ways: %v)", a, b, both)
 	n.w.net.sever(a, b, true)
@@ -410,7 +406,7 @@ func (n *nemesis) cut(a, b string, both bool) {
 	})
 }
 
-// isolate cuts a machine off from all others, or only its way out, or only in.
+// isolate blocks a machine's inbound traffic, its outbound traffic, or both.
 func (n *nemesis) isolate(m *machine) {
 	way := n.rng.IntN(4) // 0: out, 1: in, else both
 	n.w.note("%s is cut off (way %d)", m.name, way)
@@ -428,7 +424,7 @@ func (n *nemesis) isolate(m *machine) {
 	n.later(func() { set(false) })
 }
 
-// split puts each machine on one of two sides.
+// split partitions the machines into two random groups.
 func (n *nemesis) split() {
 	side := map[string]bool{}
 	for _, m := range n.w.machines() {
@@ -455,7 +451,7 @@ func (n *nemesis) outage(name string) {
 	n.later(func() { n.w.bucket.setOutage(name, outNone) })
 }
 
-// joinOrLeave makes a node a member, or lets one leave for good, with its disk.
+// joinOrLeave adds a node to the cluster, or permanently removes one and its disk.
 func (n *nemesis) joinOrLeave() {
 	m := n.node()
 	switch {
@@ -463,7 +459,7 @@ func (n *nemesis) joinOrLeave() {
 		n.w.note("%s joins", m.name)
 		m.member.Store(true)
 		m.start()
-	case m.up() && len(n.w.present()) > 1 && time.Since(n.wiped) >= wipeEvery && n.w.spares(m):
+	case m.up() && len(n.w.present()) > 1 && time.Since(n.wiped) >= wipeEvery && n.w.canLoseDisk(m):
 		n.wiped = time.Now()
 		n.w.note("%s leaves", m.name)
 		m.halt()
@@ -474,8 +470,8 @@ func (n *nemesis) joinOrLeave() {
 	}
 }
 
-// spares says whether the cluster can lose m's disk, as cluster.json has it.
-func (w *world) spares(m *machine) bool {
+// canLoseDisk reports whether the cluster can safely lose m's disk, according to cluster.json.
+func (w *world) canLoseDisk(m *machine) bool {
 	c, err := registry.New(w.bucket.mem, clusterID).Cluster(context.Background())
 	if err != nil {
 		return false

@@ -14,24 +14,25 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// The times that a scaling group is promised.
+// Timing guarantees for a scaling group.
 const (
-	apart      = 10 * time.Second  // between failures that cost no write
-	maxStall   = 5 * time.Second   // of writes, when a machine dies or stops
-	greyStall  = 20 * time.Second  // of writes, when a machine hangs or is cut off
-	startStall = 15 * time.Second  // until a new machine takes writes, or all do after an outage of the bucket
-	stopWithin = 120 * time.Second // that a supervisor gives a node after SIGTERM
+	apart      = 10 * time.Second  // failures this far apart lose no writes
+	maxStall   = 5 * time.Second   // longest write stall when a machine dies or stops
+	greyStall  = 20 * time.Second  // longest write stall when a machine hangs or is partitioned
+	startStall = 15 * time.Second  // longest write stall on a new machine, or after a bucket outage
+	stopWithin = 120 * time.Second // the supervisor's grace period after SIGTERM
 )
 
-// group is a scaling group of machines that run the one command. Each has a new name and an empty disk, and none comes
-// back. There is no operator. A probe writes through each machine, and reports a stall that no promise allows.
+// group is a scaling group of machines that run netsy-node --bucket without an operator. Each machine starts with a new
+// name and an empty disk, and never returns once removed. A probe writes through each machine, and reports stalls that
+// exceed the guarantees.
 type group struct {
 	*world
 	ctx     context.Context
 	rng     *rand.Rand
 	client  *client
 	tasks   sync.WaitGroup // probes
-	stops   sync.WaitGroup // machines that have got SIGTERM
+	stops   sync.WaitGroup // machines that have received SIGTERM
 	removed time.Time      // when the last machine left the group
 	stalled atomic.Int64   // when a probe last waited for longer than maxStall, by the world's clock
 
@@ -40,7 +41,7 @@ type group struct {
 	excused time.Time // writes may stall until then
 }
 
-// ailment is a failure of a machine whose process goes on.
+// ailment is a machine failure that leaves the process running.
 type ailment string
 
 const (
@@ -56,7 +57,7 @@ var ailments = []ailment{frozenDisk, slowDisk, cutOff, deaf, mute, firewalled}
 
 func (a ailment) ofNetwork() bool { return a != "" && a != frozenDisk && a != slowDisk }
 
-// groupSwarm is a world without machines, whose network and bucket are as quick as those within a cloud's region.
+// groupSwarm configures a world with no machines, and with the latencies of a single cloud region.
 func groupSwarm(seed uint64) swarm {
 	s := newSwarm(seed, 0)
 	return swarm{
@@ -66,7 +67,7 @@ func groupSwarm(seed uint64) swarm {
 	}
 }
 
-// asGroup makes a story of a group into what happens to a world. At its end the voters must be the machines that are left.
+// asGroup adapts a group's story for [simulate]. When it ends, the voters must be exactly the remaining machines.
 func asGroup(story func(*group)) func(*world, context.Context) {
 	return func(w *world, ctx context.Context) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -87,7 +88,7 @@ func asGroup(story func(*group)) func(*world, context.Context) {
 
 func (g *group) wait(d time.Duration) { sleep(g.ctx, d) }
 
-// settle waits until each machine has taken a write, and they are the voters.
+// settle waits until every machine has accepted a write, and the voters are exactly these machines.
 func (g *group) settle() {
 	for _, m := range g.present() {
 		g.write(m)
@@ -133,7 +134,7 @@ func (g *group) launchWith(a ailment) *machine {
 	return m
 }
 
-// kill is kill -9, and deletes the disk. The machine's connections are reset.
+// kill simulates kill -9 and deletes the disk. The machine's connections are reset.
 func (g *group) kill(m *machine) {
 	g.note("%s is killed", m.name)
 	g.remove(m)
@@ -141,14 +142,14 @@ func (g *group) kill(m *machine) {
 	g.discard(m)
 }
 
-// unplug is kill, but no connection is reset: the machine falls silent.
+// unplug is like kill, but connections hang instead of being reset.
 func (g *group) unplug(m *machine) {
 	g.net.sever(m.name, anyPeer, true)
 	g.net.sever(anyPeer, m.name, true)
 	g.kill(m)
 }
 
-// terminate sends SIGTERM, and doesn't wait. Each machine must end with status 0, and then its disk is deleted.
+// terminate sends SIGTERM without waiting. Each machine must exit with status 0, after which its disk is deleted.
 func (g *group) terminate(machines ...*machine) {
 	for _, m := range machines {
 		g.note("%s gets SIGTERM", m.name)
@@ -163,7 +164,7 @@ func (g *group) terminate(machines ...*machine) {
 	}
 }
 
-// remove takes m out of the group. The shortest stall is promised only if the cluster has got over the last event.
+// remove takes m out of the group. maxStall applies only if the cluster has recovered from the previous event.
 func (g *group) remove(m *machine) {
 	if time.Since(g.removed) < apart || g.tick()-time.Duration(g.stalled.Load()) < maxStall {
 		g.excuse(greyStall)
@@ -210,7 +211,7 @@ func (g *group) ailment(m *machine) ailment {
 	return g.ailing[m]
 }
 
-// outage takes the bucket away for d, and calls meanwhile at the start of that time.
+// outage makes the bucket unavailable for d, and calls meanwhile when the outage starts.
 func (g *group) outage(o outage, d time.Duration, meanwhile func()) {
 	g.note("the bucket is away for %v (%d)", d, o)
 	end := time.Now().Add(d)
@@ -267,8 +268,8 @@ func (g *group) probe(c *client, m *machine) {
 	}
 }
 
-// excusedUntil returns the time before which m need not take a write. A sound machine that reaches no other is excused,
-// too: between two sides of the same size, the side that leads goes on leading.
+// excusedUntil returns the time until which writes on m may stall. A healthy machine that can reach no peer is also
+// excused, because in an even split the current leader's side keeps the leadership.
 func (g *group) excusedUntil(m *machine) time.Time {
 	if n := len(g.sound()); n == 0 || n == 1 && g.anyAils(ailment.ofNetwork) {
 		g.excuse(greyStall)

@@ -24,19 +24,19 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// accident is what somebody does to the bucket of a cluster.
+// accident describes an operator's mistake that deletes or rolls back a bucket.
 type accident struct {
 	nodes     int
-	deleted   string // prefix of the keys that are deleted, unless a copy is put back
-	copyAge   int    // 0: no copy; else a copy is put back that is copyAge-1 elections old
+	deleted   string // prefix of the keys to delete, unless a copy is restored
+	copyAge   int    // if positive, restore a copy that is copyAge-1 elections old
 	stopped   bool   // all processes are down meanwhile
 	blind     bool   // an elector starts on the emptied bucket before any node, and begins a new history
 	compacted bool   // nodes have purged history, and the compactor has freed chunks
-	heals     bool   // no command is needed
+	heals     bool   // the cluster recovers without an operator
 }
 
-// TestAccidents: a cluster whose bucket forgets stops and says why, and once the bucket is rebuilt from the nodes it
-// has every write that was ever acknowledged.
+// TestAccidents checks that a cluster stops and reports the cause when its bucket loses data. Once the bucket is
+// rebuilt from the nodes, it must hold every acknowledged write.
 func TestAccidents(t *testing.T) {
 	for name, a := range map[string]accident{
 		"emptied":                 {nodes: 3},
@@ -65,15 +65,16 @@ func TestAccidents(t *testing.T) {
 				s.Snapshots = compaction{Compactors: 1, Every: 5 * time.Second, Records: 1, Retention: time.Millisecond, Keep: 2}
 			}
 			if a.heals {
-				s.Quorum = 0 // so that the log alone has acknowledged the writes
+				s.Quorum = 0 // commit through the object log only
 			}
 			script(t, s, func(d *drill) { d.suffer(a) })
 		})
 	}
 }
 
-// TestRebuildWithoutANode: the only disk with the last write is away while the bucket is rebuilt. Its revision gets no
-// second meaning, and when the disk comes back, the cluster goes on and the write is still on that disk.
+// TestRebuildWithoutANode rebuilds the bucket while the only disk with the last write is unavailable. That write's
+// revision must not be reused. When the disk returns, the cluster must keep running and the disk must still hold the
+// write.
 func TestRebuildWithoutANode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the jump takes some seconds")
@@ -114,8 +115,8 @@ func TestRebuildWithoutANode(t *testing.T) {
 	})
 }
 
-// TestStranger: a second cluster with a copy of the cluster file and its own CA leaves the bucket alone, even while
-// the first one's electors restart. Once no member lives, a new CA works.
+// TestStranger checks that a second cluster with the same cluster file but another CA doesn't touch the bucket, even
+// while the first cluster's electors restart. A new CA is accepted once no old member is running.
 func TestStranger(t *testing.T) {
 	script(t, calmSwarm(1), func(d *drill) {
 		d.write()
@@ -138,7 +139,7 @@ func TestStranger(t *testing.T) {
 	})
 }
 
-// calmSwarm is a world without faults of its own.
+// calmSwarm configures a world without random faults.
 func calmSwarm(nodes int) swarm {
 	s := newSwarm(1, 0)
 	s.Nodes, s.Spare, s.Electors, s.Quorum, s.Clients, s.Watchers = nodes, 0, 1, -1, 0, 0
@@ -148,7 +149,7 @@ func calmSwarm(nodes int) swarm {
 	return s
 }
 
-// drill is a world that follows a script. Its bucket loses chunks, so the judge of the other worlds can't be used.
+// drill is a scripted world. Its bucket loses chunks, so the usual checker doesn't apply.
 type drill struct {
 	*world
 	client *client
@@ -240,7 +241,7 @@ func (d *drill) suffer(a accident) {
 	}
 	d.expectAllWrites()
 	d.expectSoundBucket()
-	for _, m := range d.nodes { // the bucket alone has it all
+	for _, m := range d.nodes { // the bucket alone must hold all writes
 		m.halt()
 	}
 	for _, m := range d.nodes {
@@ -280,7 +281,7 @@ func (d *drill) startAll(first *machine) {
 	}
 }
 
-// replace deletes the objects under a prefix, and puts those of old in their place, if there is one.
+// replace deletes the objects under prefix, and restores those of old if it is not nil.
 func (d *drill) replace(prefix string, old *memstore.Store) {
 	ctx, mem := context.Background(), d.bucket.mem
 	err := objectstore.ListAll(ctx, mem.Clone(), prefix, "", func(o objectstore.Info) error { return mem.Delete(ctx, o.Key, objectstore.Always()) })
@@ -348,7 +349,7 @@ func (d *drill) expectSoundBucket() {
 	}
 }
 
-// rebuild does what netsyctl cluster recover does, for a plan that lacks so many members.
+// rebuild runs the equivalent of netsyctl cluster recover, and expects the given number of missing members.
 func (d *drill) rebuild(missing int) error {
 	ctx, reg := context.Background(), registry.New(d.bucket.mem, clusterID)
 	admin := dialer{d.net.join("admin", identity.RoleAdmin)}

@@ -15,17 +15,17 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// Clients use leases as kube-apiservers do, who put keys with them and let them run out. With etcd_api etcd they also keep
-// them alive, revoke them and ask about them, their own and others', those that are gone, too.
+// Like kube-apiserver, clients attach keys to leases and let them expire. If etcd_api is etcd, they also renew, revoke
+// and query leases, including expired ones and those of other clients.
 
-// ttls are what clients ask for, in seconds: about as long as a change of Primary takes, shorter and longer.
+// ttls lists the TTLs that clients request, in seconds. They range from shorter to longer than a failover.
 var ttls = []int64{2, 4, 8, 20}
 
-// remembered is how many leases a client goes on to ask about.
+// remembered is the number of recent leases that a client keeps using.
 const remembered = 6
 
-// aboutLeases does something with a lease.
-func (c *client) aboutLeases(ctx context.Context, node string) error {
+// randomLeaseOp performs a random lease operation.
+func (c *client) randomLeaseOp(ctx context.Context, node string) error {
 	o := check.LeaseOp{Client: c.name, Node: node, ID: c.anyLease()}
 	switch x := c.more.IntN(100); {
 	case x < 25 || o.ID == 0 || c.w.swarm.API != etcdapi.ProfileEtcd:
@@ -40,7 +40,8 @@ func (c *client) aboutLeases(ctx context.Context, node string) error {
 	return c.ask(ctx, o, leaseClient{conn{c.party, node}}).Err
 }
 
-// grant asks for a lease: half of the time for an id, so that it can be asked for when nobody has answered.
+// grant requests a lease. Half of the requests choose the id, so that the lease can be queried even if the response is
+// lost.
 func (c *client) grant(ctx context.Context, o check.LeaseOp) error {
 	o.Kind, o.ID = check.Grant, 0
 	if c.w.swarm.API == etcdapi.ProfileEtcd && c.more.IntN(2) == 0 {
@@ -55,9 +56,9 @@ func (c *client) grant(ctx context.Context, o check.LeaseOp) error {
 	return o.Err
 }
 
-// holdLate is what one more client does until ctx ends: it gives a short lease several keys, and renews it at the
-// moment at which it runs out, or while its end is being committed.
-func (c *client) holdLate(ctx context.Context) {
+// renewAtExpiry runs until ctx is done. It attaches several keys to a short lease, and renews the lease just as it
+// expires or while its expiry is being committed.
+func (c *client) renewAtExpiry(ctx context.Context) {
 	for sleep(ctx, c.w.swarm.Think) {
 		o := c.askAnyNode(ctx, check.LeaseOp{Kind: check.Grant, TTL: 2 * time.Second})
 		for i := 0; i < 4 && o.Outcome == check.Done; i++ {
@@ -71,7 +72,7 @@ func (c *client) holdLate(ctx context.Context) {
 	}
 }
 
-// lateness is nothing, or up to a few commits by the voters or by the object log.
+// lateness returns zero, or a random delay of up to a few quorum or object log commits.
 func (c *client) lateness() time.Duration {
 	commit := []time.Duration{0, c.w.swarm.Network.Usual, c.w.swarm.Store.Usual}[c.more.IntN(3)]
 	return time.Duration(c.more.Int64N(int64(4*commit) + 1))
@@ -85,7 +86,7 @@ func (c *client) askAnyNode(ctx context.Context, o check.LeaseOp) check.LeaseOp 
 // leaseID is the nth id that a client chooses.
 func leaseID(client, n int) int64 { return int64(1000*(client+1) + n) }
 
-// anyLease is a lease of the client's, one that another has asked for, perhaps, or 0.
+// anyLease returns one of the client's leases, an id that another client may have requested, or 0.
 func (c *client) anyLease() int64 {
 	if c.w.swarm.API == etcdapi.ProfileEtcd && c.more.IntN(4) == 0 {
 		return leaseID(c.more.IntN(c.w.swarm.Clients), 1+c.more.IntN(c.granted+1))
@@ -96,9 +97,9 @@ func (c *client) anyLease() int64 {
 	return c.leases[c.more.IntN(len(c.leases))]
 }
 
-// ask makes one call about a lease and records it. A Grant asks for o.TTL, if that is set.
+// ask performs and records one lease operation. A Grant requests o.TTL, if set.
 func (c *client) ask(ctx context.Context, o check.LeaseOp, cl leaseClient) check.LeaseOp {
-	ctx, cancel := patience(ctx, c.more)
+	ctx, cancel := withCallTimeout(ctx, c.more)
 	defer cancel()
 	ttl := cmp.Or(int64(o.TTL/time.Second), ttls[c.more.IntN(len(ttls))])
 	o.Call = c.w.tick()
@@ -127,12 +128,12 @@ func (c *client) ask(ctx context.Context, o check.LeaseOp, cl leaseClient) check
 	return o
 }
 
-// refusedLease notes that puts were refused because the lease that they name isn't there.
+// refusedLease records that puts were rejected because their lease doesn't exist.
 func (c *client) refusedLease(puts ...check.Op) {
 	o := puts[0]
 	for _, p := range puts {
 		if p.Lease != 0 && o.Lease != 0 && p.Lease != o.Lease {
-			return // one of them isn't
+			return // we can't tell which lease is missing
 		}
 		o.Lease = max(o.Lease, p.Lease)
 	}
@@ -141,7 +142,7 @@ func (c *client) refusedLease(puts ...check.Op) {
 	}
 }
 
-// leasesEnd waits until all leases have run out, which nobody keeps alive any more.
+// leasesEnd waits until all leases have expired. Clients must have stopped renewing them.
 func (c *client) leasesEnd(ctx context.Context, node string) error {
 	for {
 		keys, err := c.all(ctx, node)

@@ -75,7 +75,7 @@ func hang(ctx context.Context, r *fault.Request, next fault.Next) (fault.Respons
 	return serverError(ctx, r, next)
 }
 
-// cloud counts the requests that leave the processes, and lets a share of them meet a fault.
+// cloud counts the processes' bucket requests, and injects a fault into a fraction of them.
 type cloud struct {
 	mu    sync.Mutex
 	rng   *rand.Rand
@@ -132,7 +132,8 @@ func playInCloud(t *testing.T, seed uint64, story func(*group, *cloud)) {
 	}))
 }
 
-// TestRequestsInAnOutage: each node sends fewer than two failing requests a second, and writes continue.
+// TestRequestsInAnOutage checks that each node sends fewer than two failing requests per second, and that writes
+// continue.
 func TestRequestsInAnOutage(t *testing.T) {
 	const seconds = 40
 	for name, f := range map[string]fault.Fault{
@@ -161,7 +162,7 @@ func TestRequestsInAnOutage(t *testing.T) {
 	}
 }
 
-// TestFailoverWithAFlakyBucket: the machine of the Primary and of the leading elector dies.
+// TestFailoverWithAFlakyBucket kills the machine that runs both the Primary and the leading elector.
 func TestFailoverWithAFlakyBucket(t *testing.T) {
 	for name, f := range map[string]struct {
 		share float64
@@ -181,7 +182,7 @@ func TestFailoverWithAFlakyBucket(t *testing.T) {
 				})
 			}
 			slices.Sort(took)
-			if t.Log(took); len(took) > 0 && took[len(took)/2] > 10*time.Second { // enough bad luck breaks any limit
+			if t.Log(took); len(took) > 0 && took[len(took)/2] > 10*time.Second { // use the median, because an unlucky run can exceed any limit
 				t.Error("the median is above 10 s")
 			}
 		})
@@ -196,8 +197,9 @@ func TestOutageOfSixHours(t *testing.T) {
 // TestOutageOfSixMinutes outlasts the age at which a node must read the keyring again.
 func TestOutageOfSixMinutes(t *testing.T) { rideOut(t, 6*time.Minute) }
 
-// rideOut takes the bucket away from an encrypted cluster. Each machine takes a write a second, a client watches, another
-// keeps a lease alive, and a third compacts as kube-apiserver does. At the end a new Primary must upload everything.
+// rideOut makes the bucket of an encrypted cluster unavailable for d. Each machine serves one write per second, while
+// other clients watch, renew a lease, and compact as kube-apiserver does. Afterwards a new Primary must upload the
+// whole backlog.
 func rideOut(t *testing.T, d time.Duration) {
 	playInCloud(t, 2**seed, func(g *group, c *cloud) {
 		replica := g.replicas()[0]
@@ -222,7 +224,7 @@ func rideOut(t *testing.T, d time.Duration) {
 	})
 }
 
-// TestLossAfterALongOutage: all disks are lost with more writes than a jump without a reservation would skip.
+// TestLossAfterALongOutage loses all disks after more writes than a revision jump would skip without a reservation.
 func TestLossAfterALongOutage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes some seconds")

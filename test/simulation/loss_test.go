@@ -19,9 +19,9 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// TestAcceptedLosses loses a quorum's disks in several ways. Afterwards revisions go on above all that a client has seen,
-// and a watch from a lost revision is cancelled as compacted, on every node. These worlds lose acknowledged writes on
-// purpose, so the swarm's checks of the clients' history don't apply.
+// TestAcceptedLosses loses a quorum's disks in several ways. Afterwards, new revisions must exceed any that a client
+// has seen, and every node must cancel a watch from a lost revision as compacted. Acknowledged writes are lost on
+// purpose, so the usual history checks don't apply.
 func TestAcceptedLosses(t *testing.T) {
 	for name, story := range map[string]func(*loss){
 		"a majority, and an old disk turns up": func(l *loss) {
@@ -80,7 +80,7 @@ type loss struct {
 	w       *world
 	client  *client
 	seen    int64         // the revision of the last write before a loss
-	watches []watchClient // that resume after seen
+	watches []watchClient // watches that resume after seen
 }
 
 func (l *loss) end() {
@@ -129,7 +129,7 @@ func (l *loss) replica() *machine {
 	return l.w.nodes[(slices.Index(l.w.nodes, l.w.primary())+1)%len(l.w.nodes)]
 }
 
-// write makes writes that only the disks have.
+// write commits writes that are on the disks but not yet in the bucket.
 func (l *loss) write() {
 	l.must(l.w.awaitVoters(l.t.Context()))
 	for i := range 10 {
@@ -150,7 +150,7 @@ func (l *loss) put(m *machine, key string) int64 {
 
 // accept is netsyctl cluster recover --accept-data-loss.
 func (l *loss) accept() {
-	time.Sleep(5 * time.Second) // nodes that were just started register
+	time.Sleep(5 * time.Second) // let newly started nodes register
 	reg := registry.New(l.w.bucket.mem, clusterID)
 	f, err := recovery.Inspect(l.t.Context(), l.w.bucket.mem, reg, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
 		for _, m := range l.w.nodes {

@@ -21,33 +21,32 @@ import (
 
 const clusterID = "simulated"
 
-// machine is the host of one process, a node or an elector, and what starts it again
-// when it ends, as systemd would. Its disk outlives the process. One goroutine (the
-// nemesis) gives it orders.
+// machine hosts one process and restarts it when it exits, as systemd would. Its disk outlives the process. Only one
+// goroutine, the nemesis, may control it.
 type machine struct {
 	w    *world
 	name string
-	run  func(ctx context.Context, p *party) error // one life of the process
-	dir  string                                    // of a node; "" for an elector
+	run  func(ctx context.Context, p *party) error // runs the process once
+	dir  string                                    // data directory; empty for an elector
 	disk disk
 
 	defective atomic.Bool // see inject
 
-	member atomic.Bool     // it is to be up, but for faults
+	member atomic.Bool     // the machine should be running, barring faults
 	lost   map[string]bool // incarnations whose disk is gone
 	life   *life           // nil while down
 	node   atomic.Pointer[node.Node]
 }
 
-// life is a machine that is switched on: it may go through several processes.
+// life is the period from powering a machine on to powering it off. It may span several processes.
 type life struct {
 	stop context.CancelFunc // asks the process to stop, and keeps it from starting again
 	done chan struct{}
-	now  chan *party // of capacity 1: the party of the present process
-	exit error       // of the last process, once done is closed
+	now  chan *party // holds the current process's party; capacity 1
+	exit error       // result of the last process, valid once done is closed
 }
 
-// restartAfter is the pause before a process that ended by itself is started again.
+// restartAfter is the delay before a process that exited is restarted.
 const restartAfter = time.Second
 
 func (w *world) newNode(name string) *machine {
@@ -98,7 +97,7 @@ func (m *machine) start() {
 			if ctx.Err() == nil {
 				m.w.note("%s ended by itself: %v", m.name, err)
 				if !m.defective.Load() {
-					m.w.endedByItself(m.name, err)
+					m.w.exited(m.name, err)
 				}
 				sleep(ctx, restartAfter)
 			}
@@ -106,14 +105,14 @@ func (m *machine) start() {
 	})
 }
 
-// crash ends the process as kill -9 does: from this moment on nothing that it does
-// reaches anybody. What is left of it in this program stops in good order, which takes time
-// and writes to its files. So the machine goes on with a copy of the files as they are now.
+// crash simulates kill -9: nothing that the process does afterwards is visible to others. Its goroutines still shut
+// down gracefully, which takes time and writes to its files, so the machine continues with a copy of the files taken at
+// the crash.
 func (m *machine) crash() {
 	if !m.up() {
 		return
 	}
-	time.Sleep(time.Nanosecond) // a process that was just started gets its party
+	time.Sleep(time.Nanosecond) // let a newly started process get its party
 	select {
 	case p := <-m.life.now:
 		p.kill()
@@ -147,7 +146,7 @@ func (m *machine) terminate() error {
 	}
 }
 
-// halt asks the process to stop in good order, and waits.
+// halt stops the process gracefully and waits for it to exit.
 func (m *machine) halt() {
 	if !m.up() {
 		return
@@ -157,7 +156,7 @@ func (m *machine) halt() {
 	m.life = nil
 }
 
-// hold stops the process for a while, as SIGSTOP does.
+// hold pauses or resumes the process, like SIGSTOP and SIGCONT.
 func (m *machine) hold(held bool) {
 	if !m.up() {
 		return
@@ -170,10 +169,10 @@ func (m *machine) hold(held bool) {
 	}
 }
 
-// wipe takes the disk of a machine that is off away.
+// wipe deletes the disk of a stopped machine.
 func (m *machine) wipe() error {
 	if n, err := registry.New(m.w.bucket.view(), clusterID).Node(context.Background(), m.name); err == nil {
-		m.lost[n.Incarnation] = true // one that never registered is no voter
+		m.lost[n.Incarnation] = true // an unregistered disk can't be a voter
 	}
 	return os.RemoveAll(m.dir)
 }
@@ -189,7 +188,7 @@ func (d dialer) Dial(_ context.Context, _ registry.NodeRef, address string) (pee
 	return peerpb.NewPeerClient(c), c, nil
 }
 
-// Probe finds out whether a process lives at an address, and whether it shares the CA.
+// Probe reports whether a process is listening at address, and whether it uses the same CA.
 func (d dialer) Probe(_ context.Context, address string, _ identity.Expect) identity.Presence {
 	n := d.from.net
 	n.mu.Lock()
@@ -226,8 +225,8 @@ func (d dialer) Handshake(ctx context.Context, address string, want identity.Exp
 	return d.from.verify(to, want)
 }
 
-// verify returns an error unless p finds the certificate of other in the bucket. It is the check of a TLS handshake,
-// made at each call. Parties that have published no certificate take no part in it.
+// verify returns an error unless p finds other's certificate in the bucket. It replaces the TLS handshake, and runs on
+// every call. Parties without a published certificate are exempt.
 func (p *party) verify(other *party, want identity.Expect) error {
 	own, theirs := p.source.Load(), other.source.Load()
 	if own == nil || theirs == nil {
@@ -246,7 +245,7 @@ const peerPort = ":2381"
 // host is the party's name in an address.
 func host(address string) string { return address[:len(address)-len(peerPort)] }
 
-// state is what the node says of itself; nil if there is none to ask.
+// state returns the state that the node reports, or nil if it is unavailable.
 func (m *machine) state() *peerpb.NodeState {
 	n := m.node.Load()
 	if n == nil {

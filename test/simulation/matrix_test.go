@@ -47,7 +47,7 @@ const (
 	sequelAfter   = 30 * time.Second
 	normalLatency = 500 * time.Millisecond
 	uploadWithin  = 7 * time.Second
-	keepzGrace    = 30 * time.Second // for which /keepz must fail before the scaling group acts
+	keepzGrace    = 30 * time.Second // how long /keepz must fail before the scaling group acts
 )
 
 // TestFaultMatrix judges every cell by one oracle: no acknowledged write is lost, and 20 s after each event the intact
@@ -83,7 +83,7 @@ func (c cell) stall() time.Duration {
 	return greyStall
 }
 
-// makeExceptions lists the cells for which the oracle asks less, with the reasons.
+// makeExceptions relaxes the oracle for some cells.
 func (c cell) makeExceptions(s *scaler) {
 	// A node whose requests succeed every few seconds isn't unfit, because a high error rate of the bucket itself looks
 	// the same. As Primary it serves at normal latency, but an upload may need several attempts.
@@ -149,7 +149,7 @@ type scaler struct {
 
 func newScaler(g *group) *scaler { return &scaler{g, map[*machine]time.Duration{}, uploadWithin} }
 
-// run lets d pass, and meanwhile replaces the machines whose /keepz asks for it.
+// run waits for d, and meanwhile replaces machines whose /keepz keeps failing.
 func (s *scaler) run(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end) && !s.failed(); s.wait(min(time.Second, time.Until(end))) {
 		for _, m := range s.present() {
@@ -231,7 +231,7 @@ func (s *scaler) expectService(stall time.Duration) {
 	}
 }
 
-// TestSharedFaults checks that a fault of all machines causes no election and costs no quorum, also when it ends.
+// TestSharedFaults checks that a fault common to all machines causes no election or loss of quorum, even when it ends.
 func TestSharedFaults(t *testing.T) {
 	stories := map[string]func(*group){
 		"a-third-of-requests-fail": func(g *group) { g.bucket.setRates(storeRates{Refused: 0.3}) },
@@ -292,7 +292,7 @@ func TestKeyringRefused(t *testing.T) {
 	})
 }
 
-// TestUnfitVoterInAnElection lets the Primary die before anybody has noticed that a voter can't write to the bucket.
+// TestUnfitVoterInAnElection kills the Primary before the cluster has detected that a voter can't write to the bucket.
 func TestUnfitVoterInAnElection(t *testing.T) {
 	for i := range 2 { // one of the two wins a tie
 		play(t, fmt.Sprint("its-promise-counts-", i), 3, func(g *group) {

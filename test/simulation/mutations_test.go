@@ -18,14 +18,14 @@ import (
 
 var mutations = flag.String("mutations", "", "run the mutations whose names match this regular expression, instead of nothing")
 
-// TestMutations proves that the simulation would notice: each patch in
-// testdata/mutations takes one safety rule out of the product, and the worlds that it
-// names must find that out. A patch begins with the rule in words and a line
+// TestMutations checks that the simulation detects bugs. Each patch in testdata/mutations removes one safety rule from
+// the product, and the worlds that it selects must then fail. A patch starts with a description of the rule and the
+// line
 //
 //	Run: flags of TestSwarm
 //
-// It is applied to copies of the files, so the product has no hooks for it. A fault counts
-// only if the same world passes without the patch.
+// Patches are applied to copies of the files, so the product needs no hooks. A failure counts only if the same world
+// passes without the patch.
 func TestMutations(t *testing.T) {
 	if *mutations == "" {
 		t.Skip("takes minutes; make simulate MUTATIONS=. runs it")
@@ -50,8 +50,8 @@ func TestMutations(t *testing.T) {
 	}
 }
 
-// TestMutationsApply to the product as it is: a change of the code that a patch touches
-// changes the patch, too.
+// TestMutationsApply checks that every patch still applies. Update a patch whenever you change the code that it
+// touches.
 func TestMutationsApply(t *testing.T) { mutate(t, allPatches(t)) }
 
 func allPatches(t *testing.T) []string {
@@ -64,7 +64,7 @@ func allPatches(t *testing.T) []string {
 
 func mutationName(patch string) string { return strings.TrimSuffix(filepath.Base(patch), ".patch") }
 
-// runFlags is what a patch says of how to find it out.
+// runFlags returns the flags on a patch's Run line.
 func runFlags(t *testing.T, patch string) []string {
 	b, err := os.ReadFile(patch)
 	if err != nil {
@@ -77,10 +77,10 @@ func runFlags(t *testing.T, patch string) []string {
 	return strings.Fields(string(m[1]))
 }
 
-// faultLine is how simulate reports what the judge found. A panic is found out, too.
+// faultLine matches a violation reported by simulate, or a panic.
 var faultLine = regexp.MustCompile(`(?m)fault: .*|^panic: .*|^fatal error: .*`)
 
-// seedLine is what simulate prints before each world.
+// seedLine matches the line that simulate prints before each world.
 var seedLine = regexp.MustCompile(`simulation: seed (\d+)`)
 
 // firstFault runs the binary with one mutation, or with none. It returns the first fault that was found
@@ -103,14 +103,14 @@ func firstFault(t *testing.T, bin, mutation string, flags ...string) (seed, faul
 	return string(seeds[len(seeds)-1][1]), fmt.Sprintf("%.300s", found)
 }
 
-// mutantTimeout is far beyond what any patch asks for.
+// mutantTimeout is far longer than any mutant needs.
 const mutantTimeout = 30 * time.Minute
 
 func moduleRoot(t *testing.T) string {
 	return strings.TrimSpace(command(t, ".", "go", "list", "-m", "-f", "{{.Dir}}", "github.com/netsy-io/netsy"))
 }
 
-// command runs a command to its end and returns what it says.
+// command runs a command and returns its output.
 func command(t *testing.T, dir, name string, args ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), mutantTimeout)

@@ -49,7 +49,7 @@ func onNetwork(t *testing.T, f func(t *testing.T, r *rig)) {
 		}
 		f(t, r)
 		cancel()
-		r.net.mend()
+		r.net.heal()
 		r.net.calls.Wait()
 	})
 }
@@ -118,8 +118,8 @@ func TestUnaryCalls(t *testing.T) {
 	})
 }
 
-// TestCuts: what is under way waits for a short cut to end, one way as both ways, and
-// the call breaks when it lasts.
+// TestCuts checks that messages survive a short partition in either or both directions, and that a long one breaks the
+// call.
 func TestCuts(t *testing.T) {
 	for name, cut := range map[string]func(n *network, cut bool){
 		"there": func(n *network, cut bool) { n.sever("client", "server", cut) },
@@ -136,7 +136,7 @@ func TestCuts(t *testing.T) {
 				if time.Since(begun) < keepalive-time.Second {
 					t.Fatal("a message passed")
 				}
-				time.Sleep(time.Second) // or nobody may notice that it was mended
+				time.Sleep(time.Second) // let the call observe that the link has healed
 				cut(r.net, true)
 				r.send(t, 2)
 				if _, err := r.stream.Recv(); status.Code(err) != codes.Unavailable {
@@ -150,8 +150,7 @@ func TestCuts(t *testing.T) {
 	}
 }
 
-// TestDeath: nothing of what a dead party does reaches anybody, and its peers hear of
-// its end.
+// TestDeath checks that a killed party can send nothing, and that its peers see their calls fail.
 func TestDeath(t *testing.T) {
 	onNetwork(t, func(t *testing.T, r *rig) {
 		r.send(t, 1)
@@ -176,13 +175,13 @@ func TestDeath(t *testing.T) {
 	})
 }
 
-// TestBucket: what a bucket's faults do to a write.
+// TestBucket checks the effect of each bucket fault on a write.
 func TestBucket(t *testing.T) {
 	for name, c := range map[string]struct {
 		rates   storeRates
 		outage  outage
 		err     error
-		at, end bool // whether it has happened when its caller learns, and in the end
+		at, end bool // whether the write has taken effect when the call returns, and eventually
 	}{
 		"fine":       {err: nil, at: true, end: true},
 		"refused":    {rates: storeRates{Refused: 1}, err: objectstore.ErrUnavailable},

@@ -18,25 +18,25 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// keepalive is how long a connection that carries nothing stands before its ends take
-// it for dead: gRPC's ping and its timeout as internal/cluster/peerapi sets them.
+// keepalive is how long a blocked connection lasts before it is considered dead. It is gRPC's ping interval plus
+// timeout, as set in internal/cluster/peerapi.
 const keepalive = 15 * time.Second
 
-// network carries calls between parties: each message with a delay of its own, in
-// order within a stream. Links may be cut, one way or both, and parties held; what is
-// under way waits then, and if that lasts, the call breaks.
+// network carries calls between parties. Each message has a random delay, but streams stay ordered. Links can be cut in
+// either direction, and parties can be paused. Messages in flight then wait, and the call breaks after the keepalive
+// timeout.
 type network struct {
 	calls sync.WaitGroup // goroutines that serve calls
 
 	mu      sync.Mutex
 	rng     *rand.Rand
-	parties map[string]*party // by name: the living
+	parties map[string]*party // live parties, by name
 	cut     map[link]bool
 	open    map[*call]bool
-	changed chan struct{} // closed and replaced when what may pass changes
+	changed chan struct{} // closed and replaced when connectivity changes
 	delay   delays
 
-	firewalled map[string]bool   // by name: these call their peers, and their peers' calls get no answer
+	firewalled map[string]bool   // by name: outbound calls work, but inbound calls from peers hang
 	defects    map[string]defect // by the machine's name
 }
 
@@ -45,7 +45,7 @@ type link struct{ from, to string }
 // anyPeer at one end of a link stands for all other nodes, also those that start later.
 const anyPeer = "*"
 
-// delays of messages: mostly up to Usual, a share of Odd of them up to Most.
+// delays is a latency distribution. Most delays are at most Usual, and a fraction Odd are at most Most.
 type delays struct {
 	Usual, Most time.Duration
 	Odd         float64
@@ -55,19 +55,19 @@ func newNetwork(rng *rand.Rand, d delays) *network {
 	return &network{rng: rng, parties: map[string]*party{}, cut: map[link]bool{}, firewalled: map[string]bool{}, defects: map[string]defect{}, open: map[*call]bool{}, changed: make(chan struct{}), delay: d}
 }
 
-// party is one life of a process, or a client, as the network and the bucket know it.
+// party is a client or one run of a process, as the network and the bucket see it.
 type party struct {
 	net      *network
 	name     string
 	client   bool
-	dir      string               // of a node's data
-	info     credentials.AuthInfo // proves who it is
+	dir      string               // a node's data directory
+	info     credentials.AuthInfo // the party's TLS identity
 	services map[string]service
-	guard    *identity.Authorizer // of calls to guarded services
-	ctx      context.Context      // its life
+	guard    *identity.Authorizer // authorizes calls to guardedServices
+	ctx      context.Context      // cancelled when the party is killed
 	cancel   context.CancelFunc
 
-	source atomic.Pointer[identity.Source] // its certificate in the bucket; nil: it has a CA
+	source atomic.Pointer[identity.Source] // its certificate in the bucket, or nil if it uses a CA
 
 	// Guarded by network.mu.
 	dead, held bool
@@ -79,7 +79,7 @@ type service struct {
 	impl any
 }
 
-// join makes a party; it takes the place of one of the same name that has died.
+// join creates a party, replacing any dead party of the same name.
 func (n *network) join(name string, role identity.Role) *party {
 	u := &url.URL{Scheme: "netsy", Host: clusterID, Path: "/" + string(role) + "/" + name}
 	cert := &x509.Certificate{URIs: []*url.URL{u}}
@@ -89,12 +89,12 @@ func (n *network) join(name string, role identity.Role) *party {
 	return p
 }
 
-// RegisterService makes a party serve, as a grpc.Server would.
+// RegisterService implements grpc.ServiceRegistrar.
 func (p *party) RegisterService(desc *grpc.ServiceDesc, impl any) {
 	p.services[desc.ServiceName] = service{desc, impl}
 }
 
-// kill ends a party: nothing that it does from now on reaches anybody.
+// kill disconnects a party permanently.
 func (p *party) kill() {
 	p.net.change(func() {
 		p.dead = true
@@ -106,7 +106,7 @@ func (p *party) kill() {
 	p.net.breakCalls(func(k *call) bool { return k.client == p }, func(k *call) { k.leave(errReset) })
 }
 
-// hold stops a party, as SIGSTOP would: nothing leaves or reaches it until it is let go.
+// hold pauses or resumes a party. As under SIGSTOP, a paused party neither sends nor receives.
 func (p *party) hold(held bool) { p.net.change(func() { p.held = held }) }
 
 func (p *party) isDead() bool {
@@ -115,7 +115,7 @@ func (p *party) isDead() bool {
 	return p.dead
 }
 
-// pass waits until the party isn't held. It fails when it is dead or ctx ends.
+// pass blocks while the party is paused. It fails if the party is dead or ctx is done.
 func (p *party) pass(ctx context.Context) error {
 	for {
 		p.net.mu.Lock()
@@ -135,7 +135,7 @@ func (p *party) pass(ctx context.Context) error {
 	}
 }
 
-// change changes what may pass, and wakes what waits for it.
+// change runs f to modify connectivity, and wakes blocked calls.
 func (n *network) change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -144,13 +144,13 @@ func (n *network) change(f func()) {
 	n.changed = make(chan struct{})
 }
 
-// sever cuts or mends the way from one name to another.
+// sever cuts or restores one direction of a link.
 func (n *network) sever(from, to string, cut bool) {
 	n.change(func() { n.cut[link{from, to}] = cut })
 }
 
-// mend removes all cuts and odd delays, and lets everybody go.
-func (n *network) mend() {
+// heal restores all links, disables long delays, and resumes all parties.
+func (n *network) heal() {
 	n.change(func() {
 		clear(n.cut)
 		n.delay.Odd = 0
@@ -160,8 +160,8 @@ func (n *network) mend() {
 	})
 }
 
-// ways says whether messages of a call get from one of its parties to the other, and back, and returns what
-// is closed when that changes.
+// ways reports whether k's messages can pass from a to b, and from b to a. The channel is closed when connectivity
+// changes.
 func (n *network) ways(k *call, a, b *party) (forth, back bool, changed <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -187,12 +187,12 @@ func (n *network) transit() time.Duration {
 	return time.Duration(n.rng.Int64N(int64(most) + 1))
 }
 
-// breakSome breaks a share of the calls under way that sel selects.
+// breakSome resets a fraction of the active calls that match sel.
 func (n *network) breakSome(share float64, sel func(from, to string) bool) {
 	n.breakCalls(func(k *call) bool { return sel(k.client.name, k.server.name) && n.rng.Float64() < share }, func(k *call) { k.fail(errReset) })
 }
 
-// breakCalls does how to the calls that sel, which is called with mu held, selects.
+// breakCalls applies how to the calls that match sel. It calls sel with mu held.
 func (n *network) breakCalls(sel func(*call) bool, how func(*call)) {
 	n.mu.Lock()
 	var ks []*call
@@ -207,7 +207,7 @@ func (n *network) breakCalls(sel func(*call) bool, how func(*call)) {
 	}
 }
 
-// caller is the context in which a handler finds who calls.
+// caller returns a context that identifies p to a handler.
 func (p *party) caller(ctx context.Context) context.Context {
 	return peer.NewContext(ctx, &peer.Peer{AuthInfo: p.info})
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// TestLeaseOutlivesOutage: for 25 s nobody can answer a renewal. The holder of a lease of 4 s, who asks all the time
-// and waits long for each answer, still has it afterwards.
+// TestLeaseOutlivesOutage blocks renewals for 25 s. A 4 s lease must survive if its holder keeps sending renewals with
+// a long timeout.
 func TestLeaseOutlivesOutage(t *testing.T) {
 	storeHangs := func(w *world, on bool) {
 		w.bucket.setOutage("", map[bool]outage{true: outBlack, false: outNone}[on])

@@ -10,9 +10,9 @@ import (
 
 var steps = flag.Int("steps", 10, "events in the life of each scaling group")
 
-// TestScalingGroup lets a seed choose what befalls a group of zero to five machines. Failures are ten seconds apart, and
-// stops and starts come at any moment. No write may be lost, and no stall may last longer than promised. Nobody ever
-// calls recover: TestAcceptedLosses has the failures that need it.
+// TestScalingGroup applies random events to a group of zero to five machines. Failures are ten seconds apart, while
+// stops and starts can occur at any time. No write may be lost, and no stall may exceed the guarantees. Failures that
+// need cluster recover are covered by TestAcceptedLosses.
 func TestScalingGroup(t *testing.T) {
 	eachSeed(t, 12, func(t *testing.T, seed uint64) result {
 		return simulate(t, groupSwarm(seed), asGroup(func(g *group) {
@@ -27,7 +27,7 @@ func TestScalingGroup(t *testing.T) {
 
 const maxSize = 5
 
-// step is at most one failure, and the ten seconds after it, in which the group may change its size.
+// step injects at most one failure, and may resize the group in the following ten seconds.
 func (g *group) step() {
 	size := len(g.present())
 	if size > 0 {
@@ -65,7 +65,7 @@ func (g *group) strike() {
 			g.wait(g.upTo(d))
 			pick(g, g.kill, g.retire, func(*machine) { g.resize(0) }, func(*machine) {})(m)
 		})
-		g.wait(startStall) // the ten seconds count from when the cluster has the bucket again
+		g.wait(startStall) // the ten seconds start once the cluster has recovered from the outage
 	}
 }
 
@@ -86,7 +86,7 @@ func (g *group) resize(size int) {
 	}
 }
 
-// retire terminates m. A frozen disk thaws first, because no process can end while it waits for its disk.
+// retire terminates m. It first unfreezes the disk, because a process can't exit while blocked on disk I/O.
 func (g *group) retire(m *machine) {
 	if g.ailment(m) == frozenDisk {
 		g.cure(m)
@@ -96,7 +96,7 @@ func (g *group) retire(m *machine) {
 
 func pick[T any](g *group, from ...T) T { return from[g.rng.IntN(len(from))] }
 
-// readiness is what the machine's /readyz says.
+// readiness returns the machine's /readyz status line.
 func (m *machine) readiness() string {
 	if n := m.node.Load(); n != nil {
 		return n.Readiness().Line()

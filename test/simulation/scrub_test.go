@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// TestBucketIsMended: a chunk is damaged while a replica is down. Nobody acts. The replica then leads alone, and has
-// every write.
+// TestBucketIsMended damages a chunk while a replica is down. The chunk must be repaired without an operator, so that
+// the replica has every write when it later leads alone.
 func TestBucketIsMended(t *testing.T) {
 	s := calmSwarm(2)
 	s.Quorum = 0
@@ -30,7 +30,7 @@ func TestBucketIsMended(t *testing.T) {
 		sound, _, _ := objectstore.ReadAll(ctx, d.bucket.mem, key, datafile.MaxChunkSize)
 		put := func(body []byte) { _, _ = d.bucket.mem.Put(ctx, key, body, objectstore.Always()) }
 		put([]byte("junk"))
-		defer put(sound) // for the judge, which reads every chunk
+		defer put(sound) // the final checks read every chunk
 		time.Sleep(6 * time.Minute)
 		if r, err := scrub.Read(ctx, d.bucket.mem, scrub.Key); !r.Lists(key) || r.Broken || r.Mended < slot {
 			_ = d.fail("the record is %+v (%v)", r, err)

@@ -15,8 +15,8 @@ import (
 
 // The processes of a world are wired by package server, like real ones, on the world's bucket and network.
 
-// runOneCommand is netsy-node --bucket at its default settings: a node with an elector and a compactor in it, and with
-// trust through the bucket.
+// runOneCommand runs netsy-node --bucket with default settings: an embedded elector and compactor, and trust through
+// the bucket.
 func (m *machine) runOneCommand(ctx context.Context, p *party) error {
 	o := m.serverOptions(p)
 	o.Settings.Bucket, o.Settings.WithElector, o.Settings.WithCompactor = "simulated", true, true
@@ -72,7 +72,7 @@ func (m *machine) serverOptions(p *party) server.Options {
 	}
 }
 
-// attach gives a node the machine's disk. The node hands nothing over once it is killed, or the world has ended.
+// attach gives a node the machine's disk. It also disables the handover once the node is killed or the run is over.
 func (m *machine) attach(o *node.Options, p *party) {
 	patience, abandon := context.WithCancel(p.ctx)
 	context.AfterFunc(m.w.existence, abandon)

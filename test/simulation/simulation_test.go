@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// TestSwarm lives through one world after the other.
+// TestSwarm simulates one world with random faults for each seed.
 func TestSwarm(t *testing.T) {
 	eachSeed(t, 40, func(t *testing.T, seed uint64) result { return simulate(t, chosen(t, seed), (*world).storm) })
 }
@@ -76,7 +76,7 @@ func eachSeed(t *testing.T, count int, live func(*testing.T, uint64) result) {
 	t.Logf("%d worlds, %v of virtual time, %d operations, %d revisions in %v", total.worlds, total.lived.Round(time.Second), total.ops, total.revisions, time.Since(began).Round(time.Second))
 }
 
-// chosen is what the seed says, and what flags say instead.
+// chosen returns the seed's swarm, with the overrides from flags.
 func chosen(t *testing.T, seed uint64) swarm {
 	s := newSwarm(seed, *duration)
 	if *nodes > 0 {
@@ -107,16 +107,16 @@ func chosen(t *testing.T, seed uint64) swarm {
 	return s
 }
 
-// searching bounds the search for an order of one world's operations, in real time.
+// searching bounds the linearizability search for one world, in real time.
 const searching = 20 * time.Second
 
-// simulate lives through one world and judges it.
+// simulate runs one world and checks the result.
 func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r result) {
 	t.Logf("seed %d: %v", s.Seed, s)
-	if s.Seed%2 == 0 { // then each deletion goes the way of the large ones
+	if s.Seed%2 == 0 { // treat every deletion as large
 		s.LargeDeletion = 1
 	}
-	if s.API == etcdapi.ProfileEtcd && s.Seed%3 != 0 { // then a lease ends as the very large ones do
+	if s.API == etcdapi.ProfileEtcd && s.Seed%3 != 0 { // revoke leases in parts, like very large ones
 		s.LeasePartKeys = 1
 	}
 	dir := diskDir(t)
@@ -125,7 +125,7 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	if *verbose {
 		level = hclog.Trace
 	}
-	fmt.Printf("simulation: seed %d begins\n", s.Seed) // a panic names no test
+	fmt.Printf("simulation: seed %d begins\n", s.Seed) // a panic doesn't identify the subtest
 	began := time.Now()
 	inBubble(t, s.Seed, func(*testing.T) {
 		log := hclog.New(&hclog.LoggerOptions{Output: logs, Level: level, TimeFormat: "04:05.000000"})
@@ -148,14 +148,14 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	}
 	if len(found) > 0 {
 		t.Errorf("logs: %s", logs.keep(t, s.Seed))
-		t.Errorf("again: %s", again(t, s.Seed))
+		t.Errorf("again: %s", reproCommand(t, s.Seed))
 	} else if *verbose {
 		t.Logf("logs: %s", logs.keep(t, s.Seed))
 	}
 	return r
 }
 
-// String counts what happened.
+// String summarizes the run's counts.
 func (r result) String() string {
 	count := map[string]int{}
 	for _, o := range r.evidence.Leases {
@@ -182,8 +182,8 @@ func (r result) String() string {
 		r.evidence.End, len(r.evidence.Chunks), r.freed, r.snapshot, c.Epoch, c.Office, len(r.clusters), quorum)
 }
 
-// again is the command that lives through a world again.
-func again(t *testing.T, seed uint64) string {
+// reproCommand returns the command that reruns a seed.
+func reproCommand(t *testing.T, seed uint64) string {
 	test, _, _ := strings.Cut(t.Name(), "/seed=")
 	c := fmt.Sprintf("go -C test test ./simulation -run %s -v -seed %d -seeds 1 -duration %v -steps %d", test, seed, *duration, *steps)
 	for name, v := range map[string]string{"kinds": *kinds, "quorum": *quorum, "api": *api} {
@@ -200,8 +200,8 @@ func again(t *testing.T, seed uint64) string {
 	return c
 }
 
-// diskDir is where the nodes' disks are: in memory where that is possible, as nobody
-// cuts the power here and every fsync would be waited for in real time.
+// diskDir returns a directory for the nodes' disks, in memory if possible. Power loss isn't simulated, so a real fsync
+// would only cost time.
 func diskDir(t *testing.T) string {
 	in := *disks
 	if in == "" && runtime.GOOS == "linux" {
@@ -215,7 +215,7 @@ func diskDir(t *testing.T) string {
 	return dir
 }
 
-// tail keeps the end of what is written to it.
+// tail is a writer that keeps only its most recent output.
 type tail struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -233,7 +233,7 @@ func (l *tail) Write(p []byte) (int, error) {
 	return l.buf.Write(p)
 }
 
-// keep writes the logs to a file that stays.
+// keep saves the logs to a file that outlives the test, and returns its path.
 func (l *tail) keep(t *testing.T, seed uint64) string {
 	path := filepath.Join(os.TempDir(), fmt.Sprintf("netsy-simulation-%s-%d.log", filepath.Base(t.Name()), seed))
 	l.mu.Lock()

@@ -11,30 +11,29 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// swarm is what a seed chooses before anything runs. Each world has some kinds of
-// faults only, and its own sizes and times: all of everything at once hides what one
-// thing alone would show.
+// swarm is the configuration of a world, derived from a seed. Each world has its own sizes and timings, and enables
+// only some kinds of faults, because faults can mask each other.
 type swarm struct {
-	Paced bool // processes repeat late requests to the bucket, as the cloud providers' stores do
+	Paced bool // processes retry slow bucket requests, as with the cloud providers
 
 	Damage bool // the story damages objects and copies
 
 	Seed     uint64
-	Duration time.Duration // of the part with faults
+	Duration time.Duration // length of the fault injection phase
 
-	Group     bool // machines run the one command, whose defaults replace the settings of nodes and electors below
+	Group     bool // machines run netsy-node --bucket, whose defaults replace the node and elector settings below
 	Encrypted bool // with the key in bucket.keyFile
 
 	Nodes, Spare, Electors, Quorum int // Spare: nodes that may join later
 	Clients, Watchers, Keys        int
 	API                            etcdapi.Profile
 	Think                          time.Duration // mean pause between a client's calls
-	Ask                            time.Duration // between a watcher's questions for progress
+	Ask                            time.Duration // interval between a watcher's progress requests
 
 	Network, Store  delays
-	OneWriteASecond bool       // of the same object, as Google Cloud Storage has it
-	LaxConditions   bool       // as older releases of MinIO have them
-	Rates           storeRates // while faults of the store are on
+	OneWriteASecond bool       // per object, as in Google Cloud Storage
+	LaxConditions   bool       // as in older releases of MinIO
+	Rates           storeRates // apply while store faults are active
 
 	Snapshots compaction
 
@@ -42,16 +41,16 @@ type swarm struct {
 
 	Kinds  []faultKind
 	Calm   time.Duration // mean pause between faults
-	AtOnce int           // things that may be wrong at the same time
+	AtOnce int           // maximum number of concurrent faults
 
 	Heartbeat, QuorumTimeout, FlushAge, PriorTimeout, Lease, Deregistration, Compaction, Progress time.Duration
 	FlushBytes                                                                                    int
 	CommitInterval                                                                                time.Duration
-	Window                                                                                        time.Duration // that a lone node may lose with its disk, which no fault takes from it then
-	ValueCache                                                                                    int64         // room for all values, for a few, for none
+	Window                                                                                        time.Duration // loss window of a single node; if set, its disk is never wiped
+	ValueCache                                                                                    int64         // sized for all values, a few, or none
 }
 
-// newSwarm chooses by seed alone.
+// newSwarm derives a swarm deterministically from seed.
 func newSwarm(seed uint64, duration time.Duration) swarm {
 	rng := newRand(seed, "swarm")
 	pick := func(ds ...time.Duration) time.Duration { return ds[rng.IntN(len(ds))] }
@@ -106,8 +105,7 @@ func (s swarm) quirks() (quirks []fault.Fault) {
 	return quirks
 }
 
-// newRand makes the random numbers of one part of a world: what one part draws doesn't
-// change what the others do.
+// newRand returns an independent generator for one component, so that its draws don't affect the others.
 func newRand(seed uint64, part string) *rand.Rand {
 	return rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Appendf(nil, "%d %s", seed, part))))
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// clusterDoc is what the judge looks at in cluster.json.
+// clusterDoc holds the fields of cluster.json that are checked.
 type clusterDoc struct {
 	Seq        int64               `json:"seq"`
 	WriteID    string              `json:"write_id"`
@@ -21,8 +21,8 @@ type clusterDoc struct {
 	Durability registry.Durability `json:"durability"`
 }
 
-// terms: cluster.json has one history, moves forward only, and names one Primary an
-// epoch. Acks may commit (mode quorum) only where there are voters.
+// terms checks that cluster.json has a linear history, never regresses, and names one Primary per epoch. Quorum mode
+// must have voters.
 func terms(cs []clusterDoc) (faults []string) {
 	cs = slices.SortedFunc(slices.Values(cs), func(a, b clusterDoc) int { return cmp.Compare(a.Seq, b.Seq) })
 	named := map[int64]registry.NodeRef{}

@@ -8,8 +8,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// TestOneWriteASecond: where the same object may be written once a second, three nodes are ready in 8 s from nothing,
-// and a lost Primary is replaced within 4 s.
+// TestOneWriteASecond uses a store that allows one write per object per second. Three new nodes must be ready within 8
+// s, and a failed Primary must be replaced within 4 s.
 func TestOneWriteASecond(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a while")
@@ -48,7 +48,7 @@ func TestOneWriteASecond(t *testing.T) {
 	}
 }
 
-// writable writes on a node, asking often, until it is acknowledged.
+// writable retries a write on node at short intervals until it is acknowledged.
 func (c *client) writable(ctx context.Context, node string) {
 	for ctx.Err() == nil {
 		o := c.write(keyPrefix + "writable")

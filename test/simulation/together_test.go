@@ -10,13 +10,13 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// together puts some keys and deletes a range of others in one transaction, on conditions, and reads everything in it. It needs
-// etcd_api etcd.
-func (c *client) together(ctx context.Context, node string) error {
+// multiKeyTxn runs a conditional transaction that puts some keys, deletes a range of others, and reads all keys. It
+// requires etcd_api etcd.
+func (c *client) multiKeyTxn(ctx context.Context, node string) error {
 	parts := c.parts()
 	c.txns++
 	name := fmt.Sprintf("%s:%d", c.name, c.txns)
-	ctx, cancel := patience(ctx, c.more)
+	ctx, cancel := withCallTimeout(ctx, c.more)
 	defer cancel()
 	read := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte(keyPrefix), RangeEnd: []byte(keyEnd)}}}
 	req := check.TxnOf(parts...)
@@ -44,7 +44,7 @@ func (c *client) together(ctx context.Context, node string) error {
 	return err
 }
 
-// parts chooses up to four keys to put, and, among the others, a range to delete now and then.
+// parts chooses up to four keys to put, and sometimes a range of other keys to delete.
 func (c *client) parts() (parts []check.Op) {
 	keys := c.more.Perm(c.w.swarm.Keys)
 	puts := keys[:1+c.more.IntN(min(4, len(keys)))]

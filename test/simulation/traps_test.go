@@ -17,9 +17,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// TestTraps plays sequences of faults that the swarm meets once in hundreds of worlds, or never. Each leads three
-// voters to the point where only one safety rule keeps a promise to a client from being broken. The mutations that take
-// these rules out show that the traps still work.
+// TestTraps runs fault sequences that the swarm rarely or never generates. Each drives three voters into a state where
+// a single safety rule protects a client guarantee. Mutations that remove these rules show that the traps still work.
 func TestTraps(t *testing.T) {
 	for name, story := range map[string]func(*trap){
 		// The old Primary has more records than the others, but none that the next Primary has committed.
@@ -35,7 +34,7 @@ func TestTraps(t *testing.T) {
 			x.w.bucket.setOutage(x.primary.name, outNone)
 			x.allowElection()
 		},
-		// Nobody can write the object log during an election, and the old Primary is the first that can again.
+		// No node can write the object log during an election, and the old Primary regains access first.
 		"late-chunk-of-a-deposed-primary": func(x *trap) {
 			for _, m := range x.w.nodes {
 				x.w.bucket.setOutage(m.name, outChunks)
@@ -95,7 +94,8 @@ func TestTraps(t *testing.T) {
 			x.wait(2 * time.Second)
 			x.leaveAlone(x.a)
 		},
-		// The Primary is to drop the only other voter that has a write, and can write cluster.json but not the object log.
+		// The Primary must drop the only other voter that has a write, and can write cluster.json but not the object
+		// log.
 		"drop-without-a-flush": func(x *trap) {
 			x.w.bucket.setOutage(x.primary.name, outChunks)
 			x.isolate(x.a, true)
@@ -153,7 +153,7 @@ func TestTraps(t *testing.T) {
 				x.wait(100 * time.Millisecond)
 				x.w.net.breakSome(1, func(from, _ string) bool { return from == x.a.name })
 				x.wait(100 * time.Millisecond)
-				x.w.net.mend()
+				x.w.net.heal()
 			})
 			x.write(x.a)
 		},
@@ -271,7 +271,7 @@ func threeVoters() swarm {
 	return s
 }
 
-// awaitVoters waits until acks commit, and every node is a voter with the disk that it has now.
+// awaitVoters waits until writes commit by quorum, and every node is a voter with its current disk.
 func (w *world) awaitVoters(ctx context.Context) error {
 	return w.awaitVoterCount(ctx, len(w.present()))
 }
@@ -344,7 +344,7 @@ func (x *trap) leaveAlone(m *machine) {
 // isolate cuts m off from all other machines, or connects it again. Clients and the bucket still reach it.
 func (x *trap) isolate(m *machine, cut bool) {
 	if !cut {
-		x.wait(2 * time.Second) // m gives up its streams, or the records that were held up in them would still arrive
+		x.wait(2 * time.Second) // let m's streams time out, or their buffered records would still arrive
 	}
 	for _, other := range x.w.machines() {
 		if other != m {
@@ -367,7 +367,7 @@ func (x *trap) awaitSuccessor(of *machine) *machine {
 	return next
 }
 
-// write makes a write that is acknowledged, and that only disks have.
+// write commits a write that is on the disks but not yet in the bucket.
 func (x *trap) write(m *machine) {
 	ctx, cancel := context.WithTimeout(x.ctx, recoverWithin)
 	defer cancel()

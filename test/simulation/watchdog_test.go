@@ -14,7 +14,7 @@ import (
 const (
 	// standstill is the real time that one second of fake time may take. It usually takes some milliseconds.
 	standstill = 5 * time.Minute
-	// longestLife is more fake time than any world takes. Counting ends there, or synctest could never report a deadlock.
+	// longestLife exceeds the fake time of any run. The counter stops there, or synctest could never report a deadlock.
 	longestLife = 7 * 24 * time.Hour
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// watcher watches a range of keys for as long as the world lasts, on one node after
-// the other: whenever a watch breaks it goes on behind the last revision it has seen.
+// watcher watches a key range for the whole run. When a watch breaks, it resumes on a random node after the last
+// revision that it saw.
 type watcher struct {
 	w        *world
 	name     string
@@ -25,8 +25,8 @@ type watcher struct {
 	key, end string
 
 	mu      sync.Mutex
-	from    int64 // where the next watch begins; 0: now
-	through int64 // everything up to here was shown, since the last time history was lost
+	from    int64 // start revision of the next watch, or 0 for the current revision
+	through int64 // all events up to this revision were delivered, apart from compacted ones
 	seen    []check.Watch
 	changed chan struct{}
 }
@@ -45,10 +45,10 @@ func (x *watcher) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		node := x.w.anyNode(x.rng)
 		life, cancel := ctx, context.CancelFunc(func() {})
-		if !x.w.quiet.Load() { // clients leave, too
+		if !x.w.quiet.Load() { // clients also cancel watches
 			life, cancel = context.WithTimeout(ctx, time.Duration(x.rng.Int64N(int64(40*time.Second))))
 		}
-		_ = x.watch(life, node) // however it ended, the next one goes on
+		_ = x.watch(life, node) // the next watch resumes after any error
 		cancel()
 		sleep(ctx, time.Duration(x.rng.Int64N(int64(time.Second))))
 	}
@@ -56,7 +56,7 @@ func (x *watcher) run(ctx context.Context) {
 
 var errCompacted = errors.New("compacted")
 
-// watch is one watch, from its creation to its end. What it showed is kept.
+// watch runs one watch until it ends, and records its events.
 func (x *watcher) watch(ctx context.Context, node string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -73,7 +73,7 @@ func (x *watcher) watch(ctx context.Context, node string) error {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	defer cancel()
-	asking.Go(func() { // for progress, now and then
+	asking.Go(func() { // occasional progress requests
 		var silent time.Duration
 		for sleep(ctx, time.Second) {
 			if silent += time.Second; silent < x.w.swarm.Ask && !x.w.quiet.Load() {
@@ -119,16 +119,16 @@ func (x *watcher) watch(ctx context.Context, node string) error {
 		switch n := len(resp.Events); {
 		case n > 0:
 			h.To = max(h.To, resp.Events[n-1].Kv.ModRevision)
-		case resp.Header.Revision > h.To: // progress: everything up to here was shown
+		case resp.Header.Revision > h.To: // a progress notification
 			h.To = resp.Header.Revision
-			x.keep(h) // as it is now: a later event at or below it would be a fault
+			x.keep(h) // a later event at or below this revision is a violation
 		}
 		x.moved(h.To)
 	}
 }
 
-// next is where the next watch begins: mostly behind what was seen, sometimes now, so
-// that created notifications of a stream without a past are judged too.
+// next returns the start revision of the next watch. It usually resumes, but sometimes starts at the current revision,
+// so that the created response of a fresh watch is checked too.
 func (x *watcher) next() int64 {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -146,18 +146,18 @@ func (x *watcher) moved(through int64) {
 	x.changed = make(chan struct{})
 }
 
-// keep takes a watch as it is into the evidence.
+// keep adds a snapshot of h to the evidence.
 func (x *watcher) keep(h check.Watch) {
-	h.Events = slices.Clip(h.Events) // later events don't come into this one
+	h.Events = slices.Clip(h.Events) // later appends must not affect the snapshot
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.seen = append(x.seen, h)
 }
 
-// cancelled: the only good reason is that history was compacted.
+// cancelled handles a watch that the server has cancelled.
 func (x *watcher) cancelled(resp *pb.WatchResponse) error {
 	if resp.CompactRevision == 0 {
-		return nil // the node is stopping, or lags; the next watch goes on
+		return nil // the node is stopping or lagging; the next watch resumes
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -168,7 +168,7 @@ func (x *watcher) cancelled(resp *pb.WatchResponse) error {
 	return errCompacted
 }
 
-// await waits until everything up to rev was shown.
+// await waits until all events up to rev have been delivered.
 func (x *watcher) await(ctx context.Context, rev int64) error {
 	for {
 		x.mu.Lock()

@@ -26,24 +26,24 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// world is one simulated cluster with all that belongs to it. It lives in a synctest
-// bubble: time passes when nothing else can happen.
+// world is a simulated cluster with its network, bucket and clients. It runs in a synctest bubble, so time advances
+// only when all goroutines are blocked.
 type world struct {
 	clock
-	swarm    swarm
-	dir      string // of the nodes' disks
-	log      hclog.Logger
-	net      *network
-	bucket   *bucket
-	nodes    []*machine // members and those that may become one
-	electors []*machine
-	janitors []*machine // compactors
-	clients  []*client
-	watchers []*watcher
-	history  *check.History
-	lives    sync.WaitGroup // of machines, with what is left of killed processes
+	swarm      swarm
+	dir        string // holds the nodes' disks
+	log        hclog.Logger
+	net        *network
+	bucket     *bucket
+	nodes      []*machine // members and spare nodes
+	electors   []*machine
+	compactors []*machine
+	clients    []*client
+	watchers   []*watcher
+	history    *check.History
+	lives      sync.WaitGroup // the machines' goroutines, including those of killed processes
 
-	quiet atomic.Bool // faults are over: watchers stay, so that they can be waited for
+	quiet atomic.Bool // set when faults stop; watchers then keep their watches open
 
 	existence context.Context // ends before the last machines are stopped
 	end       context.CancelFunc
@@ -56,11 +56,11 @@ type world struct {
 	clusterRead registry.Cluster
 }
 
-// result is what a world comes to: pure data, to be judged outside of the bubble.
+// result is the outcome of a run. It is plain data, so that it can be checked outside the bubble.
 type result struct {
 	evidence check.Evidence
 	clusters []clusterDoc
-	faults   []string // found on the way
+	faults   []string // violations found during the run
 	freed    int      // chunks that compactors removed
 	snapshot int64    // revision of the newest snapshot
 	lived    time.Duration
@@ -94,7 +94,7 @@ func newWorld(s swarm, dir string, log hclog.Logger) *world {
 	for i := range s.Snapshots.Compactors {
 		m := w.newCompactor(fmt.Sprintf("compactor-%d", i+1))
 		m.member.Store(true)
-		w.janitors = append(w.janitors, m)
+		w.compactors = append(w.compactors, m)
 	}
 	for i := range s.Clients {
 		w.clients = append(w.clients, w.newClient(i))
@@ -105,15 +105,15 @@ func newWorld(s swarm, dir string, log hclog.Logger) *world {
 	return w
 }
 
-// rng makes the random numbers of one part of the world.
+// rng returns the random number generator for one component of the world.
 func (w *world) rng(part string) *rand.Rand { return newRand(w.swarm.Seed, part) }
 
-// note writes into the log what the world does.
+// note logs a simulation event.
 func (w *world) note(format string, args ...any) {
 	w.log.Named("world").Info(fmt.Sprintf(format, args...))
 }
 
-// fail notes a fault that shows before the judge sees the evidence.
+// fail records a violation that is detected during the run.
 func (w *world) fail(format string, args ...any) error {
 	err := fmt.Errorf(format, args...)
 	w.log.Named("world").Error("FAULT", "error", err)
@@ -131,9 +131,9 @@ func (w *world) failed() bool {
 	return len(w.faults) > 0
 }
 
-// endedByItself: a process may end when it finds its object store away as it starts,
-// not for what it found there or on its disk, which nobody has damaged. A scaling group's node waits for its store.
-func (w *world) endedByItself(name string, err error) {
+// exited checks why a process exited on its own. It may exit if the bucket is unavailable at startup, but not because
+// of the contents of an undamaged bucket or disk. A node in a scaling group must wait for the bucket instead.
+func (w *world) exited(name string, err error) {
 	if errors.Is(err, resync.ErrDifferent) && w.swarm.Damage {
 		return
 	}
@@ -143,11 +143,10 @@ func (w *world) endedByItself(name string, err error) {
 }
 
 func (w *world) machines() []*machine {
-	return slices.Concat(w.nodes, w.electors, w.janitors)
+	return slices.Concat(w.nodes, w.electors, w.compactors)
 }
 
-// anyNode is the name of a member, mostly: of a node that has left, if that is drawn
-// three times.
+// anyNode returns the name of a random node. It returns a non-member only after drawing one three times in a row.
 func (w *world) anyNode(rng *rand.Rand) string {
 	if w.swarm.Group { // its load balancer knows the members
 		if all := w.present(); len(all) > 0 {
@@ -162,7 +161,7 @@ func (w *world) anyNode(rng *rand.Rand) string {
 	return m.name
 }
 
-// intact says whether what a voter holds is still there.
+// intact reports whether a voter's disk still exists.
 func (w *world) intact(v registry.NodeRef) bool {
 	for _, m := range w.nodes {
 		if m.name == v.NodeID {
@@ -172,7 +171,7 @@ func (w *world) intact(v registry.NodeRef) bool {
 	return false
 }
 
-// present returns the members: the nodes that are to be up.
+// present returns the current members, which should be running.
 func (w *world) present() []*machine {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -202,15 +201,15 @@ func (w *world) primary() *machine {
 	return nil
 }
 
-// storm is what most worlds go through: faults of every kind, for as long as the swarm says.
+// storm is the default scenario. It injects random faults for the swarm's duration.
 func (w *world) storm(ctx context.Context) {
 	ctx, calm := context.WithTimeout(ctx, w.swarm.Duration)
 	defer calm()
 	n := &nemesis{w: w, rng: w.rng("nemesis")}
-	n.rage(ctx)
+	n.run(ctx)
 }
 
-// live is a world's life, from its first process to the evidence. happens is what it goes through.
+// live starts the world, runs the scenario happens, and collects the evidence.
 func (w *world) live(happens func(context.Context)) result {
 	for _, m := range w.machines() {
 		if m.member.Load() {
@@ -224,7 +223,7 @@ func (w *world) live(happens func(context.Context)) result {
 	}
 	if w.swarm.API == etcdapi.ProfileEtcd {
 		holder := w.newClient(len(w.clients) + 2)
-		users.Go(func() { holder.holdLate(ctx) })
+		users.Go(func() { holder.renewAtExpiry(ctx) })
 	}
 	watchCtx, stopWatching := context.WithCancel(context.Background())
 	for _, x := range w.watchers {
@@ -243,11 +242,11 @@ func (w *world) live(happens func(context.Context)) result {
 	return r
 }
 
-// heal ends all faults. What was sent late may still land.
+// heal stops all faults. Delayed writes may still take effect.
 func (w *world) heal() {
 	w.note("all faults end")
 	w.quiet.Store(true)
-	w.net.mend()
+	w.net.heal()
 	w.bucket.mend()
 	for _, m := range w.machines() {
 		if m.member.Load() {
@@ -256,23 +255,21 @@ func (w *world) heal() {
 	}
 }
 
-// recoverWithin bounds each step back to health, in virtual time. What has to pass are
-// timeouts of seconds, the longest a request to the store of 5 s and a flush's age of a
-// minute; late writes may start one or the other anew for a minute.
+// recoverWithin bounds each recovery step, in virtual time. The longest timers are the 5 s request timeout and the
+// flush age of one minute, and delayed writes can restart them for another minute.
 const recoverWithin = 3 * time.Minute
 
-// settled is longer than anything that a client gave up can still be under way.
+// settled exceeds the time for which an abandoned client request can remain in flight.
 const settled = 20 * time.Second
 
-// recover sees the cluster become whole: every node takes a write, everything
-// acknowledged comes to every node, into the object log and to every watch. It
-// returns the last revision, and up to where each node has shown to have come.
+// recover waits until every node accepts a write, and all acknowledged writes have reached every node, the object log
+// and every watch. It returns the last revision, and the revision that each node has published.
 func (w *world) recover(stop context.CancelFunc, users *sync.WaitGroup) (end int64, published map[string]int64) {
 	published = map[string]int64{}
 	c := w.newClient(len(w.clients))
 	step := func(what string, f func(context.Context) error) {
 		within := recoverWithin
-		if w.failed() { // each later step would probably wait in vain, too
+		if w.failed() { // later steps would probably time out too
 			within = 10 * time.Second
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), within)
@@ -289,13 +286,13 @@ func (w *world) recover(stop context.CancelFunc, users *sync.WaitGroup) (end int
 		})
 	}
 	w.eachMember(write)
-	stop() // the clients, which had to go on meanwhile
+	stop() // the clients have kept running until now
 	users.Wait()
 	sleep(context.Background(), settled)
 	w.eachMember(func(m *machine) {
 		step("a lease does not end", func(ctx context.Context) error { return c.leasesEnd(ctx, m.name) })
 	})
-	w.eachMember(write) // after everything that clients did
+	w.eachMember(write) // ordered after all client requests
 	w.eachMember(func(m *machine) {
 		step("a node lags", func(ctx context.Context) (err error) {
 			published[m.name], err = c.reaches(ctx, m.name, end)
@@ -323,7 +320,7 @@ func (w *world) eachMember(f func(*machine)) {
 	}
 }
 
-// reaches waits until a node shows rev in a local read, and returns what it shows.
+// reaches waits until a serializable read on node reaches rev, and returns the revision of that read.
 func (c *client) reaches(ctx context.Context, node string, rev int64) (int64, error) {
 	for {
 		o := c.do(ctx, check.Op{Client: c.name, Node: node, Kind: check.Read, Key: keyPrefix, End: keyEnd, Serializable: true})
@@ -336,7 +333,7 @@ func (c *client) reaches(ctx context.Context, node string, rev int64) (int64, er
 	}
 }
 
-// all reads everything.
+// all reads all keys.
 func (c *client) all(ctx context.Context, node string) ([]check.Event, error) {
 	for {
 		o := c.do(ctx, check.Op{Client: c.name, Node: node, Kind: check.Read, Key: keyPrefix, End: keyEnd})
@@ -362,7 +359,7 @@ func (w *world) logged(ctx context.Context, rev int64) error {
 	}
 }
 
-// logEnd reads the object log as a node does that knows nothing.
+// logEnd returns the last revision of the object log, which it reads as a new node would.
 func (w *world) logEnd() (record.Revision, error) {
 	from, err := w.bucket.newest()
 	if err != nil {
@@ -370,7 +367,7 @@ func (w *world) logEnd() (record.Revision, error) {
 	}
 	end, err := objectlog.New(w.bucket.view(), objectlog.Options{}).Read(context.Background(), from, func(objectlog.Chunk) error { return nil })
 	if errors.Is(err, objectlog.ErrGap) || errors.Is(err, objectlog.ErrSuperseded) {
-		return 0, nil // a compactor was at work meanwhile
+		return 0, nil // raced with a compactor
 	}
 	return end.Last.Revision, err
 }
@@ -378,7 +375,7 @@ func (w *world) logEnd() (record.Revision, error) {
 // collect stops everything and gathers the evidence.
 func (w *world) collect(end int64, published map[string]int64) result {
 	w.end()
-	for _, m := range slices.Concat(w.janitors, w.electors, w.nodes) { // no election while nodes stop
+	for _, m := range slices.Concat(w.compactors, w.electors, w.nodes) { // no election while nodes stop
 		if w.swarm.Group { // the electors stop only with their nodes
 			m.crash()
 		}
@@ -419,7 +416,7 @@ func (w *world) collect(end int64, published map[string]int64) result {
 	return r
 }
 
-// read reads what is on the disk of a machine that is off.
+// read returns the contents of a stopped machine's database.
 func (m *machine) read(published int64) (c check.Copy, err error) {
 	st, err := mvcc.Open(context.Background(), mvcc.Options{Dir: m.dir, ClusterID: clusterID, NodeID: m.name})
 	if err != nil {

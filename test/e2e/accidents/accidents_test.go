@@ -18,8 +18,8 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 
-// An accident happens to a cluster that holds data. The story's only cure is scene.follow, beside starting the nodes
-// where a finding says so.
+// An accident happens to a cluster that holds data. A story may repair it only with scene.follow, and by starting nodes
+// when a finding advises that.
 type accident struct {
 	name  string
 	nodes int
@@ -125,7 +125,7 @@ var accidents = []accident{
 	}},
 }
 
-// atOnce bounds the clusters that run together. They mostly wait, so it is above go test's own limit.
+// atOnce limits the concurrent clusters. They mostly wait, so it exceeds go test's default parallelism.
 const atOnce = 6
 
 func TestStatusCuresEveryAccident(t *testing.T) {

@@ -73,7 +73,8 @@ func (s *scene) awaitFinding(text string, flags ...string) (got status) {
 	return got
 }
 
-// follow pastes the command of that finding, once, into a shell whose variables name another cluster.
+// follow waits for a finding that mentions text, and runs its command once, in a shell whose variables name another
+// cluster.
 func (s *scene) follow(text string, flags ...string) {
 	s.t.Helper()
 	got := s.awaitFinding(text, flags...)
@@ -85,8 +86,8 @@ func (s *scene) follow(text string, flags ...string) {
 	}
 }
 
-// isWhole checks that the nodes serve every acknowledged key and take writes, that the bucket can be restored, and that
-// status has no more to cure.
+// isWhole checks that the nodes serve every acknowledged key and accept writes, that the bucket can be restored, and
+// that status suggests no further fix.
 func (s *scene) isWhole() {
 	s.t.Helper()
 	s.AwaitReady()
@@ -120,7 +121,7 @@ func (s *scene) putObject(key, content string) {
 	s.must(err)
 }
 
-// whilePaused lets the nodes see all of a change at once.
+// whilePaused pauses the nodes during change, so that it appears atomic to them.
 func (s *scene) whilePaused(change func()) {
 	for _, n := range s.Nodes() {
 		n.Pause()
@@ -139,7 +140,7 @@ func (s *scene) interruptMove() *cluster.Bucket {
 	return next
 }
 
-// refused checks that the node doesn't start, and sends its operator to status.
+// refused checks that the node refuses to start, and refers the operator to netsyctl status.
 func (s *scene) refused(n *cluster.Member) {
 	s.t.Helper()
 	if status := n.Run(); status != 78 {

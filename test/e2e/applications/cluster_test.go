@@ -15,7 +15,7 @@ import (
 type netsy struct {
 	*cluster.Cluster
 	t    testing.TB
-	etcd *clientv3.Client // for what operators do
+	etcd *clientv3.Client // for administrative requests
 }
 
 func startCluster(t testing.TB) *netsy {
@@ -24,9 +24,8 @@ func startCluster(t testing.TB) *netsy {
 	return &netsy{Cluster: c, t: t, etcd: c.Etcd()}
 }
 
-// use writes things 0 to n-1 through or for an application, and reads each there. Halfway it kills
-// the Primary, for good, and a thing later it compacts history, as operators should. In the end
-// the application must have all of them.
+// use writes items 0 to n-1, and reads each through the application. Halfway it permanently kills the Primary, and one
+// item later it compacts the history, as an operator would. At the end the application must have every item.
 func (c *netsy) use(app *proc.Proc, n int, write, read func(ctx context.Context, i int) error) {
 	c.t.Helper()
 	ctx := c.t.Context()

@@ -13,8 +13,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// TestCoreDNS: names that are written to Netsy can be resolved, also those from before the Primary
-// was lost. CoreDNS keeps none, but reads Netsy for each answer.
+// TestCoreDNS checks that names stored in Netsy resolve, including those written before a failover. CoreDNS has no
+// cache here, and reads Netsy for every query.
 func TestCoreDNS(t *testing.T) {
 	coredns := tools.Path(t, "coredns")
 	c := startCluster(t)

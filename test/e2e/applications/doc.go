@@ -1,3 +1,3 @@
-// Package applications holds tests of real programs that keep their data in etcd: each runs on a
-// Netsy of three nodes, of which the Primary is killed meanwhile.
+// Package applications tests real programs that store their data in etcd. Each runs against a three-node cluster whose
+// Primary is killed during the test.
 package applications

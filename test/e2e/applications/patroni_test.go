@@ -21,9 +21,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// TestPatroni: by way of Netsy's JSON gateway, Patroni decides which of two PostgreSQL servers is
-// the leader. Rows are written while Netsy's Primary is killed; then the leader is, and the other
-// takes its place and has every row.
+// TestPatroni has Patroni elect a leader among two PostgreSQL servers through Netsy's JSON gateway. It writes rows
+// while killing Netsy's Primary, and then kills the PostgreSQL leader. The other server must take over with every row.
 func TestPatroni(t *testing.T) {
 	t.Parallel() // with the other test that waits for a lease to end
 	patroni, psql := tools.Path(t, "patroni"), tools.Path(t, "psql")
@@ -63,7 +62,7 @@ func TestPatroni(t *testing.T) {
 	leader, other := first, second
 	first.Await(t.Context(), "or the other leads", func(ctx context.Context) error {
 		err := first.is("leader")(ctx)
-		if err != nil && second.is("leader")(ctx) == nil { // Netsy was away for longer than Patroni waits
+		if err != nil && second.is("leader")(ctx) == nil { // Netsy was unavailable for longer than Patroni's timeout
 			leader, other, err = second, first, nil
 		}
 		return err
@@ -182,7 +181,7 @@ postgresql:
 	return p
 }
 
-// is reports by an error whether Patroni says that the server is a "leader" or a "synchronous" one.
+// is returns a condition that succeeds if Patroni reports the role, which is "leader" or "synchronous".
 func (p *postgres) is(role string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		status, body, err := proc.Page(ctx, p.rest, "/"+role)
@@ -193,8 +192,8 @@ func (p *postgres) is(role string) func(context.Context) error {
 	}
 }
 
-// crash ends both processes without a shutdown. PostgreSQL outlives Patroni, and keeps its output
-// open, so that only then Patroni counts as done.
+// crash kills both processes. PostgreSQL would outlive Patroni and hold its output pipe open, which blocks the wait for
+// Patroni.
 func (p *postgres) crash() {
 	p.Signal(syscall.SIGKILL)
 	p.killPostgres()
@@ -209,14 +208,14 @@ func (p *postgres) killPostgres() {
 	line, _, _ := strings.Cut(string(file), "\n")
 	pid, err := strconv.Atoi(line)
 	must(p.t, err)
-	running := func() bool { // its own process, not another one that has got the id since
+	running := func() bool { // guards against pid reuse
 		dir, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid))
 		return err == nil && dir == p.data
 	}
 	if !running() {
 		return
 	}
-	must(p.t, syscall.Kill(pid, syscall.SIGQUIT)) // PostgreSQL's immediate shutdown, to recover from as from a crash
+	must(p.t, syscall.Kill(pid, syscall.SIGQUIT)) // immediate shutdown, which requires crash recovery
 	proc.Until(p.t, context.Background(), "PostgreSQL has ended", func(context.Context) error {
 		if running() {
 			return fmt.Errorf("process %d runs", pid)
@@ -236,8 +235,8 @@ func postgresPrograms(t *testing.T) string {
 	return filepath.Dir(found[len(found)-1])
 }
 
-// postgresUser returns who is to run PostgreSQL, which refuses to run as root, and lets that user
-// read the client's certificate.
+// postgresUser returns the user for PostgreSQL, which refuses to run as root, and lets that user read the client's
+// certificate.
 func postgresUser(t *testing.T, c *netsy) *syscall.Credential {
 	t.Helper()
 	who := &syscall.Credential{Uid: uint32(os.Getuid()), Gid: uint32(os.Getgid()), NoSetGroups: true}

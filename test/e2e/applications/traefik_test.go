@@ -16,8 +16,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// TestTraefik: Traefik follows its routes in Netsy, by a watch. With each change it reads all of
-// them again, so that one that was lost would be gone.
+// TestTraefik has Traefik watch its routes in Netsy. It rereads all routes on every change, so a lost route would
+// disappear.
 func TestTraefik(t *testing.T) {
 	traefik := tools.Path(t, "traefik")
 	c := startCluster(t)

@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// member is a process called etcd. It is told only what an operator would tell etcd, and its bucket.
+// member is a netsy-node process running under the name etcd. It gets only etcd's settings and a bucket.
 type member struct {
 	*proc.Proc
 	t                  *testing.T
@@ -65,7 +65,7 @@ func (m *member) ready() *member {
 	return m
 }
 
-// ends waits for the process to end with a status, having said something.
+// ends waits for the process to exit, and checks its status and output.
 func (m *member) ends(status int, saying string) {
 	m.t.Helper()
 	if got := m.Exit(proc.EventTimeout); got != status {

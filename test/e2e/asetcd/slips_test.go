@@ -108,7 +108,8 @@ func TestBucketAddedLater(t *testing.T) {
 	m.inBucket("").start().ends(78, "set NETSY_BUCKET again")
 }
 
-// TestImportOfAKilledEtcd goes on to what etcd's recipe for a restore leaves: etcd's files, beside a bucket with data.
+// TestImportOfAKilledEtcd also covers the state after etcd's restore procedure: etcd's files alongside a bucket that
+// has data.
 func TestImportOfAKilledEtcd(t *testing.T) {
 	t.Parallel()
 	m := newMember(t, "a", filepath.Join(proc.Dir(t), "prod"))

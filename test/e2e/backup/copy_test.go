@@ -11,7 +11,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestLostRegion has the compactor inside a node keep a copy, loses the node and its bucket, and goes on from the copy.
+// TestLostRegion has an embedded compactor maintain a second bucket, loses the node and its bucket, and recovers from
+// the copy.
 func TestLostRegion(t *testing.T) {
 	t.Parallel()
 	second := cluster.S3(t)

@@ -55,7 +55,7 @@ func startWriter(t *testing.T, etcd *clientv3.Client) *writer {
 				w.acked[key], w.pause, last = resp.Header.Revision, max(w.pause, time.Since(last)), time.Now()
 				w.mu.Unlock()
 			} else {
-				etcd.ActiveConnection().ResetConnectBackoff() // the pause to be measured is the cluster's
+				etcd.ActiveConnection().ResetConnectBackoff() // don't count the client's backoff as part of the outage
 			}
 			cancel()
 			time.Sleep(50 * time.Millisecond)
@@ -178,7 +178,7 @@ func TestMoveToNewDisks(t *testing.T) {
 	}
 }
 
-// TestMoveBucketOnly moves a node that is known by its bucket alone, and commits every write there.
+// TestMoveBucketOnly moves a node that is configured with --bucket alone, and commits every write to the bucket.
 func TestMoveBucketOnly(t *testing.T) {
 	testutil.Long(t)
 	t.Parallel()

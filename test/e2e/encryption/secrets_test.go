@@ -27,13 +27,14 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// Every secret has one of these in it: a mark, or the beginning of a password's hash.
+// Every secret contains either a marker or the prefix of a password hash.
 const (
 	mark     = "marked-"
 	hashMark = "$2a$"
 )
 
-// secrets are written once each, by the path or as the thing that they name. The password is stored only as its hash.
+// secrets are written once each, and are named after their write path or their kind. The password is stored only as a
+// hash.
 var secrets = []string{
 	"marked-import-key", "marked-import-value", "marked-lone-key", "marked-lone-value", "marked-window-key", "marked-window-value",
 	"marked-quorum-key", "marked-quorum-value", "marked-leased-key", "marked-leased-value", "marked-user", "marked-role", hashMark,
@@ -61,7 +62,7 @@ func TestPlainBucketsHoldEverySecret(t *testing.T) {
 	}
 }
 
-// takeEveryPath returns, for each bucket that it has filled, the secrets that an object of it showed at any time.
+// takeEveryPath exercises every write path. It returns, by bucket, the secrets that were ever visible in an object.
 func takeEveryPath(t *testing.T, opts ...cluster.Option) map[string]map[string]string {
 	c := cluster.New(t, append(opts, cluster.WithCA(), cluster.Nodes(1), cluster.Electors(1), cluster.EtcdAPI(), cluster.Set("snapshot.threshold_records", 1))...)
 	ctx, node := t.Context(), c.Node("node-1")

@@ -35,7 +35,8 @@ func awaitEncryption(c *cluster.Cluster) {
 	})
 }
 
-// TestSlips starts nodes in the bucket of a plain cluster that is briefly down, and then follows the cures.
+// TestSlips starts nodes by mistake in the bucket of an unencrypted cluster that is briefly down, and then applies the
+// suggested fixes.
 func TestSlips(t *testing.T) {
 	t.Parallel()
 	// Staging comes first, so that its key file still exists when prod's bucket is verified at the end.
@@ -53,7 +54,7 @@ func TestSlips(t *testing.T) {
 
 	prod.StopAll()
 	staging.StopAll()
-	plain.KillAll() // so that its memory is in SQLite's log
+	plain.KillAll() // leaves the node's stored state in SQLite's WAL
 	newcomer := prod.Node("newcomer")
 	newcomer.Env[keyVariable] = staging.Key
 	before := versions(t, prod.Bucket)

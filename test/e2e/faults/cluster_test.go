@@ -22,7 +22,7 @@ type site struct {
 	*cluster.Cluster
 	t    testing.TB
 	ctx  context.Context
-	work []load.Job // beside what clients usually do
+	work []load.Job // in addition to the default jobs
 }
 
 // The shapes of most clusters here.
@@ -93,8 +93,8 @@ func (c *site) isolating(some ...*cluster.Member) []cluster.Link {
 	return cluster.Between(some, cluster.Except(c.Members(), some...))
 }
 
-// roamingClient returns etcd's own client, of all nodes. What it asks about leases it asks once: etcd's client repeats
-// grants and revocations in doubt, and then says "exists" of what it has made.
+// roamingClient returns etcd's client, connected to all nodes. Lease calls aren't retried, because a retried grant or
+// revocation could report an error after the first attempt succeeded.
 func (c *site) roamingClient() *load.Client {
 	c.t.Helper()
 	cl, err := clientv3.New(clientv3.Config{

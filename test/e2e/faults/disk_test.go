@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// TestFullDisks fills the disk of a replica, which the others do without, and then that
-// of the Primary, which another replaces.
+// TestFullDisks fills a replica's disk, which must not stop writes, and then the Primary's, which must cause a
+// failover.
 func TestFullDisks(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, threeNodes)

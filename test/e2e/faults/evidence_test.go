@@ -17,11 +17,11 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// pace leaves some of a small machine to those who serve.
+// pace throttles the clients, to leave CPU for the servers on a small machine.
 const pace = 20 * time.Millisecond
 
-// use is the clients of a run: writers and readers at every node and through etcd's own
-// client of them all, and a watch of every node from the beginning.
+// use is the workload of a run. It has writers, readers and a watch of the whole history on every node, plus an etcd
+// client that is connected to all nodes.
 type use struct {
 	c       *site
 	h       *check.History
@@ -30,7 +30,7 @@ type use struct {
 	clients map[*cluster.Member]*load.Client
 	gone    []*load.Watcher // of nodes that have left
 	begun   int
-	pace    time.Duration // of the loads that begin from now on
+	pace    time.Duration // applies to loads that start later
 
 	startWatch func(t testing.TB, c *load.Client, from int64) *load.Watcher
 }
@@ -46,7 +46,7 @@ func (c *site) use(t testing.TB) *use {
 	return u
 }
 
-// watch starts the watches only: who writes is the caller's choice.
+// watch starts only the watches, and leaves the writers to the caller.
 func (c *site) watch(t testing.TB) *use {
 	t.Helper()
 	u := &use{
@@ -89,7 +89,7 @@ func (u *use) more(n int64) {
 	load.More(u.c.t, u.c.ctx, u.h, n)
 }
 
-// unanswered returns the linearizable ops, written or read, that got neither yes nor no.
+// unanswered returns the ops that returned an error.
 func (u *use) unanswered() (ops []check.Op) {
 	for _, o := range u.h.Ops() {
 		if o.Err != nil {
@@ -99,8 +99,8 @@ func (u *use) unanswered() (ops []check.Op) {
 	return ops
 }
 
-// conclude ends the run: when all members run and nothing is cut, each node shows the
-// same history; then all are stopped, and it is what is in the bucket and on the disks.
+// conclude checks that all nodes serve the same history, then stops them and compares that history with the bucket and
+// their disks. All members must be running and connected.
 func (u *use) conclude() check.Evidence {
 	t, c := u.c.t, u.c
 	t.Helper()
@@ -110,9 +110,9 @@ func (u *use) conclude() check.Evidence {
 	}
 	load.EndLeases(t, c.ctx, u.h, u.clients[c.Nodes()[0]])
 	e := check.Evidence{Counters: []string{load.CounterKey}, Patience: time.Minute}
-	for _, m := range c.Nodes() { // through each, so each has everything before
+	for _, m := range c.Nodes() { // write through each node, so that it has all earlier writes
 		e.End = load.Sentinel(t, c.ctx, u.h, u.clients[m])
-		load.ReadAll(t, c.ctx, u.h, u.clients[m]) // judged as any read
+		load.ReadAll(t, c.ctx, u.h, u.clients[m]) // checked like any other read
 	}
 	for _, m := range c.Nodes() {
 		fresh := u.startWatch(t, u.clients[m], max(1, e.End/2))
@@ -160,8 +160,7 @@ func (u *use) report(e check.Evidence) {
 		count[check.Done], count[check.Refused], count[check.Unknown], reads, len(e.Leases), e.End, len(e.Chunks), len(epochs), len(e.State))
 }
 
-// readCopies reads what each node, now stopped, has on its disk. Each had shown its
-// clients everything through rev.
+// readCopies reads the stopped nodes' databases. Each node must have published rev.
 func (c *site) readCopies(rev record.Revision) (copies []check.Copy) {
 	c.t.Helper()
 	for _, m := range c.Nodes() {
@@ -185,7 +184,7 @@ func (c *site) readCopy(m *cluster.Member, rev record.Revision, cp *check.Copy) 
 	})
 }
 
-// leave ends the clients of a node that is gone for good. What its watch saw is judged.
+// leave stops the clients of a permanently removed node. Its watch is still checked.
 func (u *use) leave(m *cluster.Member) {
 	for _, l := range u.loads {
 		if l.C == u.clients[m] {

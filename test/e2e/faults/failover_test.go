@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// failover is a way in which the Primary goes.
+// failover is one way of losing the Primary.
 type failover struct {
 	name  string
 	shape []cluster.Option
@@ -47,9 +47,8 @@ func failovers() []failover {
 	return ways
 }
 
-// TestFailover measures how long no write is acknowledged when a machine goes, with
-// the timings that clusters have by default, and sees that none is lost. It asserts nothing about the times. -runs
-// says how often; it is skipped by default.
+// TestFailover measures the write outage after losing a machine, with default timings. It checks that no write is lost,
+// but asserts nothing about durations. It is skipped unless -runs is set.
 func TestFailover(t *testing.T) {
 	if *runs == 0 {
 		t.Skip("nothing is measured without -runs")
@@ -99,15 +98,14 @@ func row(gaps []time.Duration, failed int) string {
 	return fmt.Sprintf("%8v %8v %8v %8v %8d", at(0), at(0.5), at(0.9), at(1), failed)
 }
 
-// meter has clients write through every node and finds the time without an answer.
+// meter measures write outages.
 type meter struct {
 	c *site
 	h *check.History
 }
 
-// gap ends the victim while clients write through the other nodes, and returns the
-// longest time from just before that until they are served again in which no write was
-// acknowledged, and how many failed.
+// gap calls end to stop the victim while clients write through the other nodes. It returns the longest interval without
+// an acknowledged write until service resumes, and the number of failed writes.
 func (m *meter) gap(name string, victim *cluster.Member, end func()) (longest time.Duration, failed int) {
 	m.c.t.Helper()
 	var loads []*load.Load

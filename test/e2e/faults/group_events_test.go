@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// groupEvents are what happens to a scaling group, in two halves that take about the same time.
+// groupEvents lists the scaling group's scenarios, in two halves of similar duration.
 var groupEvents = [2][]func(*group){
 	{(*group).replaceInTurn, (*group).freezeDisk, (*group).cutOneWay, (*group).stopAllWithoutBucket, (*group).scaleOutAndIn},
 	{(*group).dwindle, (*group).slowDisk, (*group).cutBothWays, (*group).loseReplicaAndBucket, (*group).stopAllWithoutPrimary},
@@ -82,7 +82,8 @@ func (g *group) stop(machines []*cluster.Member, meanwhile func()) {
 	}
 }
 
-// loseReplicaAndBucket checks that writes go on by acks, also after the Primary has had time to give the replica up.
+// loseReplicaAndBucket checks that quorum commits continue, even after the Primary has had time to give up on the
+// replica.
 func (g *group) loseReplicaAndBucket() {
 	g.loseBucket()
 	g.kill(g.replica())
@@ -142,7 +143,7 @@ func (g *group) cut(m *cluster.Member, what string, links []cluster.Link) {
 	g.doWithout(m, func() { g.Network.Heal(links...) })
 }
 
-// doWithout checks that the other machines go on while a machine is sick.
+// doWithout checks that the other machines keep serving while one is faulty.
 func (g *group) doWithout(sick *cluster.Member, mend func()) {
 	g.failed = time.Now()
 	g.serves(cluster.Except(g.Nodes(), sick))

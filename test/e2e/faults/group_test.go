@@ -21,18 +21,18 @@ import (
 )
 
 const (
-	failureGap   = 10 * time.Second // failures that are so far apart cost no write and need no person
-	recoveryTime = 20 * time.Second // after which every healthy machine takes writes again
+	failureGap   = 10 * time.Second // failures this far apart lose no writes and need no operator
+	recoveryTime = 20 * time.Second // time within which healthy machines accept writes again
 	largestGroup = 5
 
 	// longestValidated is the longest -duration for etcd's model, whose memory grows with the square of a run's length.
 	longestValidated = 5 * time.Minute
 )
 
-// TestScalingGroup lets each kind of event happen once, half of them to an encrypted cluster. Nobody types a command,
-// and no disk is used again. After each event every healthy machine takes writes, and in the end none is lost.
-// Our checker judges the history, and then etcd's validators do.
-// The test doesn't run beside the other tests here, whose load would slow the clusters down, but not the failures.
+// TestScalingGroup runs each event once, half of them on an encrypted cluster, with no operator commands and no reuse
+// of disks. Every healthy machine must accept writes after each event, and no write may be lost. Both our checker and
+// etcd's validators verify the history. The test isn't parallel, because other tests' load would slow recovery while
+// failures kept their schedule.
 func TestScalingGroup(t *testing.T) {
 	plainAndEncrypted(t, func(g *group, half int) {
 		g.rnd = rand.New(rand.NewPCG(cmp.Or(*seed, 1), uint64(half)))
@@ -41,8 +41,8 @@ func TestScalingGroup(t *testing.T) {
 	})
 }
 
-// TestScalingGroupAtLength lets all events happen to both clusters, with a new seed, and again until -duration is over.
-// It also holds the clusters to recoveryTime.
+// TestScalingGroupAtLength repeats all events on both clusters for -duration, with a new seed. It also enforces
+// recoveryTime.
 func TestScalingGroupAtLength(t *testing.T) {
 	testutil.Long(t)
 	plainAndEncrypted(t, func(g *group, _ int) {
@@ -104,8 +104,7 @@ func (g *group) logf(format string, args ...any) {
 	g.t.Log(time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 }
 
-// awaitTurn waits until the next failure may come. It goes by the clock alone, and never asks whether the cluster is
-// prepared for that failure.
+// awaitTurn waits until failureGap has passed. It deliberately doesn't check whether the cluster has recovered.
 func (g *group) awaitTurn() {
 	ctx, cancel := proc.WithTimeout(g.ctx, time.Until(g.failed.Add(failureGap)))
 	defer cancel()
@@ -147,7 +146,8 @@ func (g *group) announce(m *cluster.Member, what string) {
 		m, what, len(g.Nodes()), len(s.Durability.Voters), s.Primary.NodeID, g.LeadingNode())
 }
 
-// kill is kill -9, and the machine's end. Half of the machines lose their power, so that their peers hear nothing at all.
+// kill kills a machine and discards it. Half of the time it simulates a power failure, so that peers get no connection
+// reset.
 func (g *group) kill(m *cluster.Member) {
 	g.t.Helper()
 	if g.rnd.IntN(2) == 0 {

@@ -24,7 +24,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// healingSite is three nodes of the one command. Nothing restarts their processes.
+// healingSite is three netsy-node --bucket processes without a supervisor to restart them.
 type healingSite struct {
 	*site
 	victim *cluster.Member // has a disk of 40 MiB
@@ -119,7 +119,7 @@ func TestDamagedReplicaReloadsOnAHalfFullDisk(t *testing.T) {
 	c.victim.AwaitReady()
 }
 
-// The victim's file has right checksums and a wrong value, as a fault in the memory or in Netsy would leave it.
+// The victim's file has valid checksums but a wrong value, as after a memory error or a bug in Netsy.
 func TestDifferentReplicaReloads(t *testing.T) {
 	testutil.Long(t)
 	t.Parallel()

@@ -26,8 +26,7 @@ func TestMain(m *testing.M) {
 	os.Exit(proc.Main(m))
 }
 
-// random returns the source of a test's choices. What the processes do meanwhile is
-// theirs: a seed repeats the plan, not the timing.
+// random returns a test's random source. Its seed reproduces the test's choices, but not the processes' timing.
 func random(t testing.TB) *rand.Rand {
 	s := *seed
 	if s == 0 {

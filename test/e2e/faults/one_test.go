@@ -9,8 +9,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestOneNode: a node and two electors, killed in turn, through an object storage that
-// fails in every way.
+// TestOneNode kills a single node and its two electors in turn, and applies each bucket fault.
 func TestOneNode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, oneNode)
@@ -29,7 +28,7 @@ func TestOneNode(t *testing.T) {
 		t.Logf("the bucket's fault: %s", fault)
 		node.SetBucketFault(fault)
 		if fault == cluster.Hanging || fault == cluster.Late {
-			<-time.After(3 * time.Second) // longer than a term without proof
+			<-time.After(3 * time.Second) // longer than a Primary keeps a term that it can't confirm
 		} else {
 			u.more(5)
 		}

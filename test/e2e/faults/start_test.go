@@ -25,9 +25,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
-// TestStart measures how long a node without a disk takes until it answers, when the
-// bucket has a snapshot of -keys keys of 1 KiB, and what memory it needs. It asserts nothing
-// about either; it is skipped by default.
+// TestStart measures the startup time and memory of a node with an empty disk, from a snapshot of -keys keys of 1 KiB.
+// It asserts nothing about either, and is skipped by default.
 func TestStart(t *testing.T) {
 	c := planted(t)
 	c.Elector("elector-1").Start()
@@ -38,20 +37,19 @@ func TestStart(t *testing.T) {
 	}
 }
 
-// TestStartAlone measures the same of a node that has the only elector in its process, and was killed
-// and lost its disk.
+// TestStartAlone is like TestStart for a node that embeds the only elector, after a kill and the loss of its disk.
 func TestStartAlone(t *testing.T) {
 	c := planted(t)
 	node := c.Node("node-1")
 	node.Args = []string{"--with-elector"}
-	c.measureStart(node) // the first time nobody's lock or read lease is in the way
+	c.measureStart(node) // the first start waits for no old lock or read lease
 	for range max(*runs, 1) {
 		node.Wipe()
 		c.measureStart(node)
 	}
 }
 
-// planted is a cluster with the timings that one has by default, and a snapshot of -keys keys.
+// planted returns a cluster with default timings and a snapshot of -keys keys.
 func planted(t *testing.T) *site {
 	if *keys == 0 {
 		t.Skip("nothing is measured without -keys")
@@ -62,7 +60,7 @@ func planted(t *testing.T) *site {
 	return c
 }
 
-// measureStart starts a node and logs how long it takes until it answers, and with what.
+// measureStart starts a node, and logs its time to the first response and its resource usage.
 func (c *site) measureStart(m *cluster.Member) {
 	c.t.Helper()
 	began := time.Now()
@@ -82,7 +80,7 @@ func (c *site) measureStart(m *cluster.Member) {
 	}
 }
 
-// processorTime is what a process has used, in user and kernel mode.
+// processorTime returns a process's user and system CPU time.
 func processorTime(pid int) time.Duration {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -97,7 +95,7 @@ func processorTime(pid int) time.Duration {
 	return time.Duration(ticks) * time.Second / 100 // USER_HZ
 }
 
-// plant puts a lone snapshot into the bucket: what a cluster begins with that was restored.
+// plant writes a snapshot of n keys to the empty bucket, as a restore would.
 func (c *site) plant(n int) {
 	c.t.Helper()
 	store, err := s3.Open(c.ctx, s3server.Config(c.Bucket.Server.URL()))
@@ -122,7 +120,7 @@ func (c *site) plant(n int) {
 	c.t.Logf("a snapshot of %d records, %d MB", info.Records, info.Size>>20)
 }
 
-// peak is the most memory that a process had.
+// peak returns a process's peak memory usage.
 func peak(pid int) string {
 	f, err := os.Open(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
@@ -137,5 +135,5 @@ func peak(pid int) string {
 	return "unknown"
 }
 
-// telling matches the lines of a node's log that say where the time went.
+// telling matches the log lines that mark the phases of startup.
 var telling = regexp.MustCompile(`node_serving|elector_took_office|leader_lock_taken|snapshot_load|caught_up|primary_starting|primary_active|state_loaded|loading_|sealed`)

@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// storm is a cluster to which random things happen, several at a time.
+// storm injects random, overlapping faults into a cluster.
 type storm struct {
 	*site
 	u       *use
@@ -27,18 +27,18 @@ type storm struct {
 	counted map[string]int           // events of each kind
 }
 
-// ill is something that was done to the cluster and not yet undone.
+// ill is an active fault.
 type ill struct {
 	what  string
-	whose []*cluster.Member // members that nothing else is done to meanwhile; none: links and the bucket
+	whose []*cluster.Member // members exempt from other faults meanwhile; empty for link and bucket faults
 	mend  func()
 }
 
-// most bounds what is wrong at a time: more would stop everything nearly always.
+// most limits the concurrent faults. With more, the cluster would rarely make progress.
 const most = 3
 
-// TestStorm does random things to nodes, electors, links, disks and the bucket. At the
-// end all is mended: the cluster works again, and there is one history.
+// TestStorm injects random faults into nodes, electors, links, disks and the bucket. Once all are repaired, the cluster
+// must serve again with a consistent history.
 func TestStorm(t *testing.T) {
 	rnd := random(t)
 	// Nodes that lost their disk load snapshots. The log is kept, because the checks read all of it.
@@ -59,8 +59,7 @@ func TestStorm(t *testing.T) {
 	s.u.more(50)
 	for end := time.Now().Add(*duration); time.Now().Before(end); {
 		s.event()
-		// A fault lasts for a random while, from far below to beyond the time in which
-		// another Primary is elected.
+		// Faults last from much less than a failover to more than one.
 		<-time.After(time.Duration(s.rnd.Int64N(int64(2 * cluster.FastPriorTimeout))))
 	}
 	for len(s.ills) > 0 {
@@ -75,7 +74,7 @@ func TestStorm(t *testing.T) {
 	s.u.conclude()
 }
 
-// event mends something or, as often, does something new.
+// event either repairs a fault or injects a new one, with equal probability.
 func (s *storm) event() {
 	s.t.Helper()
 	s.survivors()
@@ -103,11 +102,11 @@ func (s *storm) mend(i int) {
 	s.ills = slices.Delete(s.ills, i, i+1)
 }
 
-// unproved is what a process of 0.1.0 (-beside) says that ends because it can't prove, at its start,
-// that the bucket keeps its conditions. Whoever runs it starts it again.
+// unproved matches the error with which version 0.1.0 (see -beside) exits if it can't verify the bucket's conditional
+// writes at startup. A supervisor would restart it.
 var unproved = regexp.MustCompile(`probing s3:|the probe's scratch object`)
 
-// survivors starts what has ended by itself. Without a reason that is an error.
+// survivors restarts processes that exited on their own. An unexplained exit fails the test.
 func (s *storm) survivors() {
 	s.t.Helper()
 	for _, m := range s.Members() {
@@ -126,7 +125,7 @@ func (s *storm) busy(m *cluster.Member) bool {
 	return slices.ContainsFunc(s.ills, func(i ill) bool { return slices.Contains(i.whose, m) })
 }
 
-// member chooses one to which nothing is being done; half of the time the Primary.
+// member picks a member without an active fault, preferring the Primary half of the time.
 func (s *storm) member(among []*cluster.Member) (*cluster.Member, bool) {
 	among = slices.DeleteFunc(slices.Clone(among), s.busy)
 	if p := s.Primary(); slices.Contains(among, p) && s.rnd.IntN(2) == 0 {
@@ -169,8 +168,7 @@ func (s *storm) machine() (ill, bool) {
 	}}, true
 }
 
-// restart is a SIGTERM, and a kill if the process takes longer than usual: what it
-// waits for may have been cut off.
+// restart sends SIGTERM, and kills the process if it is slow to exit, because a partition may be blocking its shutdown.
 func (s *storm) restart() (ill, bool) {
 	m, ok := s.member(s.Members())
 	if !ok {
@@ -180,7 +178,7 @@ func (s *storm) restart() (ill, bool) {
 	return ill{what: "stop: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
 		select {
 		case <-m.Done:
-			if status := m.State().ExitCode(); status > 1 && status != 75 { // 1: it says what it could not do; 75: its disk is needed
+			if status := m.State().ExitCode(); status > 1 && status != 75 { // 1 is a reported failure, and 75 means that its disk is still needed
 				s.t.Errorf("%s: exit status %d", m.Name, status)
 			}
 		case <-time.After(cluster.FastPriorTimeout):
@@ -212,14 +210,14 @@ func (s *storm) twin() (ill, bool) {
 	return ill{what: "twin: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
 		m.Resume()
 		<-time.After(time.Duration(s.rnd.Int64N(int64(5 * time.Second))))
-		if clone.Running() { // it may have found out by itself
+		if clone.Running() { // it may have detected the duplicate and exited
 			clone.Kill()
 		}
 	}}, true
 }
 
-// wipe deletes a disk if the other voters have theirs: acks are on a majority, so
-// more than that is beyond what Netsy promises to survive.
+// wipe deletes a disk if the other voters still have theirs. Writes commit on a majority, so Netsy doesn't promise to
+// survive more.
 func (s *storm) wipe() (ill, bool) {
 	m, ok := s.member(s.Nodes())
 	if !ok || !s.spare(m) {
@@ -276,8 +274,8 @@ func (s *storm) cutOff() (ill, bool) {
 	return i, true
 }
 
-// crowd cuts the Primary off from everything, while many clients ask it for what only a Primary can answer: its term has
-// to end all the same.
+// crowd isolates the Primary while many clients send requests that only a Primary can answer. Its term must end despite
+// the load.
 func (s *storm) crowd() (ill, bool) {
 	m := s.Primary()
 	if m == nil || s.busy(m) {
@@ -291,7 +289,7 @@ func (s *storm) crowd() (ill, bool) {
 	var asking sync.WaitGroup
 	for range 50 {
 		asking.Go(func() {
-			for ctx.Err() == nil { // a compare that fails: a batch without writes, which must be proven
+			for ctx.Err() == nil { // a failed compare makes a batch without writes, for which the Primary must confirm its term
 				_, _ = client.PutIf(ctx, "crowd", "", -1)
 				<-time.After(10 * time.Millisecond)
 			}
@@ -305,7 +303,7 @@ func (s *storm) crowd() (ill, bool) {
 	}}, true
 }
 
-// split parts the members in two.
+// split partitions the members into two groups.
 func (s *storm) split() (ill, bool) {
 	var a, b []*cluster.Member
 	for _, m := range s.Members() {
@@ -323,7 +321,7 @@ func (s *storm) cutting(what string, links []cluster.Link) ill {
 	return ill{what: what, mend: func() { s.Network.Heal(links...) }}
 }
 
-// badBucket has the bucket fail one member or all.
+// badBucket injects a bucket fault for one member or for all.
 func (s *storm) badBucket() (ill, bool) {
 	fault := bucketFaults[s.rnd.IntN(len(bucketFaults))]
 	members := s.Members()
@@ -348,7 +346,7 @@ func (s *storm) slowLinks() (ill, bool) {
 	return ill{what: "slow links: all", mend: func() { s.Network.Delay(0, links...) }}, true
 }
 
-// fullDisk fills a node's disk. The node may end because of it.
+// fullDisk fills a node's disk, which may make the node exit.
 func (s *storm) fullDisk() (ill, bool) {
 	m, ok := s.member(s.Nodes())
 	if !ok || !s.small[m] {

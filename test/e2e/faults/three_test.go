@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// three starts three nodes, all voters, and two electors, with clients at work that use more of etcd's API than kube-apiservers do.
+// three starts three voters, two electors, and a workload that uses more of etcd's API than kube-apiserver does.
 func three(t *testing.T) (*site, *use) {
 	t.Helper()
 	c := newCluster(t, threeNodes)
@@ -44,7 +44,7 @@ func TestKills(t *testing.T) {
 	u.conclude()
 }
 
-// TestAllKilled kills everything at once, in the midst of writes by acks.
+// TestAllKilled kills all processes at once during quorum commits.
 func TestAllKilled(t *testing.T) {
 	t.Parallel()
 	c, u := three(t)
@@ -103,7 +103,7 @@ func TestWiped(t *testing.T) {
 	u.conclude()
 }
 
-// TestPaused pauses the Primary until another is Primary, and lets it go on.
+// TestPaused pauses the Primary until it is replaced, and then resumes it.
 func TestPaused(t *testing.T) {
 	t.Parallel()
 	c, u := three(t)
@@ -127,8 +127,8 @@ func TestPartitions(t *testing.T) {
 	isolated := func(c *site, p members) links { return c.isolating(p...) }
 	for name, s := range map[string]struct {
 		links   func(c *site, primary members) links
-		fault   cluster.Fault // of the Primary's way to the bucket
-		deposes bool          // surely
+		fault   cluster.Fault // applies to the Primary's bucket requests
+		deposes bool          // a failover is certain
 	}{
 		"the Primary from all":          {links: isolated, fault: cluster.Hanging, deposes: true},
 		"the Primary from members":      {links: isolated, deposes: true},
@@ -157,7 +157,7 @@ func TestPartitions(t *testing.T) {
 				c.AwaitNewPrimary(p)
 				u.more(50)
 			}
-			<-time.After(3 * cluster.FastPriorTimeout) // of use while it lasts
+			<-time.After(3 * cluster.FastPriorTimeout) // run the workload during the partition
 			c.Network.Heal(cut...)
 			p.SetBucketFault(cluster.NoFault)
 			c.AwaitPrimary()
@@ -169,8 +169,8 @@ func TestPartitions(t *testing.T) {
 	}
 }
 
-// TestBucketFaults: the bucket fails all members in one way after the other. Writes by
-// acks go on while it can be done without.
+// TestBucketFaults applies each bucket fault to all members in turn. Quorum commits continue as long as they don't need
+// the bucket.
 func TestBucketFaults(t *testing.T) {
 	t.Parallel()
 	c, u := three(t)
@@ -178,7 +178,7 @@ func TestBucketFaults(t *testing.T) {
 		t.Logf("the bucket's fault: %s", fault)
 		c.Bucket.SetFault(fault)
 		u.more(50)
-		<-time.After(2 * cluster.FastPriorTimeout) // longer than a term that can't be proved
+		<-time.After(2 * cluster.FastPriorTimeout) // longer than a Primary keeps a term that it can't confirm
 		c.Bucket.SetFault(cluster.NoFault)
 		c.AwaitPrimary()
 		u.more(50)
@@ -186,7 +186,7 @@ func TestBucketFaults(t *testing.T) {
 	u.conclude()
 }
 
-// TestSlowLinks: every message takes its time, in one direction more than in the other.
+// TestSlowLinks adds asymmetric latency to the links.
 func TestSlowLinks(t *testing.T) {
 	t.Parallel()
 	c, u := three(t)

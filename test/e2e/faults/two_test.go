@@ -44,7 +44,7 @@ var losses = []struct {
 	}},
 }
 
-// TestTwo loses either of two machines in every way: writes go on by the other.
+// TestTwo loses each of two machines in every way, and checks that writes continue on the other.
 func TestTwo(t *testing.T) {
 	t.Parallel()
 	for _, loss := range losses {

@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// lossWindow lets a lone node lose so much with its disk.
+// lossWindow configures the loss window of a single node.
 func lossWindow(window, acceptAfter time.Duration) cluster.Option {
 	return cluster.Set("durability", map[string]any{"window": window.String(), "accept_loss_after": acceptAfter.String()})
 }
@@ -25,8 +25,8 @@ func (c *site) awaitLocal() {
 	c.AwaitPrimary().AwaitHealth("/readyz", "acknowledges from its own disk", func(h proc.Health) bool { return h.Term.Durability == "local" })
 }
 
-// TestLossWindow: a node that may lose writes with its disk loses none while it has that, however often it is killed and
-// whatever the bucket does, nor when others join.
+// TestLossWindow checks that a node with a loss window loses no writes while its disk survives, despite kills, bucket
+// faults and joining nodes.
 func TestLossWindow(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, oneNode, lossWindow(5*time.Second, 0))
@@ -63,8 +63,8 @@ func TestLossWindow(t *testing.T) {
 	u.conclude()
 }
 
-// TestLostDiskOfALoneNode: its disk costs no more than the window. The cluster goes on when the operator's time is over, uses no
-// lost revision again, and a disk that comes back brings nothing back.
+// TestLostDiskOfALoneNode checks that losing the disk loses at most one window of writes. The cluster must resume after
+// accept_loss_after, never reuse a lost revision, and not revive lost writes if the disk returns.
 func TestLostDiskOfALoneNode(t *testing.T) {
 	t.Parallel()
 	const window = 3 * time.Second

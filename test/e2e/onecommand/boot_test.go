@@ -44,7 +44,8 @@ func TestNetworkComesLate(t *testing.T) {
 	m.AwaitReady()
 }
 
-// TestCredentialsComeLateAndChange: nodes wait for their access key, outlive one that the bucket refuses, and take the next.
+// TestCredentialsComeLateAndChange checks that nodes wait for an access key, survive a rejected one, and pick up its
+// replacement.
 func TestCredentialsComeLateAndChange(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -69,7 +70,8 @@ func TestCredentialsComeLateAndChange(t *testing.T) {
 	c.AwaitVoters()
 }
 
-// TestTwinsStartTogether: of three machines with one name, one stays, and its certificate is the one in the bucket.
+// TestTwinsStartTogether starts three nodes with the same id. Exactly one must remain, with its certificate in the
+// bucket.
 func TestTwinsStartTogether(t *testing.T) {
 	t.Parallel()
 	c := cluster.New(t, cluster.Nodes(3), cluster.Store(cluster.S3(t)), cluster.Env("NETSY_NODE_ID", "same"))

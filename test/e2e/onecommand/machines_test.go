@@ -75,7 +75,7 @@ func TestThreeMachines(t *testing.T) {
 	}
 }
 
-// TestWrongFirstAttempts: the last line names the cause and the cure, in the terms of --bucket.
+// TestWrongFirstAttempts checks that the last line of output names the cause and the fix, in terms of --bucket.
 func TestWrongFirstAttempts(t *testing.T) {
 	if !isolate(t) {
 		return

@@ -23,7 +23,7 @@ func awaitPut(c *cluster.Cluster, m *cluster.Member, key string) {
 	})
 }
 
-// TestRevokedNode: the cluster goes on without a Primary whose certificate is deleted.
+// TestRevokedNode checks that the cluster replaces a Primary whose certificate is deleted.
 func TestRevokedNode(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(3))
@@ -35,7 +35,7 @@ func TestRevokedNode(t *testing.T) {
 	awaitPut(c, cluster.Except(c.Nodes(), revoked)[0], "key")
 }
 
-// TestAnotherCluster: a copy of the bucket, which every reader can make, is no way into the cluster.
+// TestAnotherCluster checks that a copy of the bucket, which any reader could make, grants no access to the cluster.
 func TestAnotherCluster(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.Nodes(1))

@@ -20,7 +20,7 @@ const (
 	diskSize      = 512 << 20
 	checkInterval = 250 * time.Millisecond
 	restartDelay  = 5 * time.Second  // as in the systemd unit
-	stopInterval  = 30 * time.Second // for which a node runs again after it could not release its disk
+	stopInterval  = 30 * time.Second // how long a node runs again after failing to release its disk
 	exitConfig    = 78               // the one status after which systemd doesn't restart a node
 )
 
@@ -35,7 +35,7 @@ type group struct {
 type machine struct {
 	*cluster.Member
 	endpoint *endpoint // nil once the machine is out of service
-	passed   bool      // /keepz once, which ends the grace period of a new machine
+	passed   bool      // /keepz has succeeded once, which ends a new machine's grace period
 	faulty   bool
 	deleted  bool
 	fate     string // for the report

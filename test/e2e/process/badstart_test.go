@@ -20,21 +20,20 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// nobody is the user without any rights that tests run a process as when they are
-// run by root, whom permissions don't stop.
+// nobody is the unprivileged uid for processes when the tests run as root, which would bypass file permissions.
 const nobody = 65534
 
 // badStart is a start that must fail.
 type badStart struct {
 	name    string
 	elector bool
-	// spoil changes what the process is told or finds. The cluster has a node-1, which
-	// has run, if ran is set, and is running if running is.
+	// spoil breaks the process's settings or environment. The cluster's node-1 has run before if ran is set, and is
+	// still running if running is set.
 	spoil   func(t *testing.T, c *site, n *cluster.Member)
 	ran     bool
 	running bool
-	say     []string // what the message must contain
-	config  bool     // it is the configuration that is wrong: the exit status is another
+	say     []string // substrings of the expected message
+	config  bool     // expect the exit status of a configuration error
 	args    []string
 }
 
@@ -134,7 +133,7 @@ var badStarts = []badStart{
 func (c *site) giveTo(t *testing.T, n *cluster.Member, forbidden string) {
 	if os.Getuid() == 0 {
 		n.Attr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
-		// The source tree, in which the program was built, may be closed to that user.
+		// That user may be unable to read the source tree, where the program was built.
 		bin, err := os.MkdirTemp("", "netsy-bin-")
 		c.must(err)
 		t.Cleanup(func() { c.must(os.RemoveAll(bin)) })
@@ -152,8 +151,8 @@ func (c *site) giveTo(t *testing.T, n *cluster.Member, forbidden string) {
 	t.Cleanup(func() { c.must(os.Chmod(forbidden, 0o755)) })
 }
 
-// TestBadStart: what can't be right ends the process at once, with one message that
-// says what and where, and before any port answers but the one for health.
+// TestBadStart checks that an invalid setup makes the process exit immediately, with one message that names the problem
+// and its location. Only the health port may have responded.
 func TestBadStart(t *testing.T) {
 	t.Parallel()
 	for _, b := range badStarts {
@@ -190,7 +189,7 @@ func (b badStart) run(t *testing.T) {
 	if open := ports.stop(); len(open) > 0 {
 		t.Errorf("ports were open: %v", open)
 	}
-	want := daemon.StatusFailure // it may be there the next time
+	want := daemon.StatusFailure // a restart may succeed
 	if b.config {
 		want = daemon.StatusConfig
 	}
@@ -212,7 +211,7 @@ func (b badStart) run(t *testing.T) {
 	t.Logf("the message:\n%s", message)
 }
 
-// lastParagraph is what follows the log.
+// lastParagraph returns the output after the last log line.
 func lastParagraph(out string) string {
 	lines := strings.SplitAfter(out, "\n")
 	for i := len(lines) - 1; i >= 0; i-- {
@@ -223,10 +222,10 @@ func lastParagraph(out string) string {
 	return out
 }
 
-// tryEvery keeps a watch of ports from taking the machine to itself.
+// tryEvery is the interval between a portWatch's connection attempts.
 const tryEvery = 5 * time.Millisecond
 
-// portWatch tries all the time whether a port answers.
+// portWatch polls ports to detect whether any responds.
 type portWatch struct {
 	cancel context.CancelFunc
 	found  chan []string
@@ -234,7 +233,7 @@ type portWatch struct {
 
 func watchPorts(addrs ...string) *portWatch {
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &portWatch{cancel: cancel, found: make(chan []string, 1)} // room for one: stop may not come
+	w := &portWatch{cancel: cancel, found: make(chan []string, 1)} // buffered, because stop may never be called
 	go func() {                                                    // ends with stop
 		open := map[string]bool{}
 		var list []string
@@ -252,8 +251,8 @@ func watchPorts(addrs ...string) *portWatch {
 	return w
 }
 
-// answers reports whether somebody speaks at addr: a port that is bound and never
-// served takes connections, but says nothing.
+// answers reports whether a server responds at addr. A port that is bound but not served accepts connections and stays
+// silent.
 func answers(addr string) bool {
 	conn, err := net.DialTimeout("tcp", addr, time.Second)
 	if err != nil {
@@ -275,8 +274,7 @@ func (w *portWatch) stop() []string {
 	return <-w.found
 }
 
-// TestReplacement: a machine takes the place of one that is gone for good, at its address and under
-// another id. What is registered there is no obstacle, because nobody answers.
+// TestReplacement starts a node with a new id at the address of a dead one. The stale registration must not block it.
 func TestReplacement(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

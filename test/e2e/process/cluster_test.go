@@ -18,8 +18,7 @@ type site struct {
 	byQuorum bool // its nodes acknowledge by quorum, so conclude must stop them to find everything in the log
 }
 
-// wholeCluster is the test of real processes that go test -short runs beside manyLeases: three nodes and an
-// elector, under load.
+// wholeCluster and manyLeases name the tests that run under -short. This one has three nodes and an elector under load.
 const wholeCluster = "TestStepDown"
 
 // newCluster prepares a cluster. Compaction is off, so that watches can begin at revision 1.

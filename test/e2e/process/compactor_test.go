@@ -17,12 +17,12 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// compactorMoments are when a compactor is killed: when it has just said this, or, if it
-// is empty, after some more acknowledged writes.
+// compactorMoments lists the log events after which a compactor is killed. An empty string means after a few more
+// acknowledged writes.
 var compactorMoments = []string{"event=snapshot_written", "event=compactor_step", "", "event=leader_lock_taken"}
 
-// TestKilledCompactor kills compactors while a node is written to, which now and then
-// loses its data and has to load what they left.
+// TestKilledCompactor kills compactors under write load. The node occasionally loses its data, and must reload from the
+// bucket as they left it.
 func TestKilledCompactor(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Set("snapshot", map[string]any{"threshold_records": 20, "retention": "10m", "keep": 2}))
@@ -45,7 +45,7 @@ func TestKilledCompactor(t *testing.T) {
 		t.Logf("round %d: killed (moment %q) at revision %d", round, moment, h.Acked())
 		p.Kill()
 		if err := os.Remove(filepath.Join(c.Bucket.Dir, "leader", "compactor.json")); !errors.Is(err, fs.ErrNotExist) {
-			c.must(err) // the lock's holder is dead: nobody need wait
+			c.must(err) // the lock's holder is dead, so don't wait for it to expire
 		}
 		if round%2 == 1 {
 			node.Kill()
@@ -63,7 +63,7 @@ func TestKilledCompactor(t *testing.T) {
 	c.verify(ctx)
 }
 
-// compactOnce runs a compactor to its end, as a timer does.
+// compactOnce runs a compactor with --once, as a timer would.
 func (c *site) compactOnce() {
 	c.t.Helper()
 	if code := c.Compactor("compactor-1").Run("--once"); code != 0 {
@@ -71,7 +71,7 @@ func (c *site) compactOnce() {
 	}
 }
 
-// growOld makes what is in the log, and what stands for it, two hours older.
+// growOld backdates the chunks and snapshots by two hours.
 func (c *site) growOld() {
 	c.t.Helper()
 	old := time.Now().Add(-2 * time.Hour)
@@ -79,7 +79,7 @@ func (c *site) growOld() {
 		names, err := filepath.Glob(filepath.Join(c.Bucket.Dir, dir, "*.netsy"))
 		c.must(err)
 		for i, name := range names {
-			c.must(os.Chtimes(name, old, old.Add(time.Duration(i)))) // each its own version
+			c.must(os.Chtimes(name, old, old.Add(time.Duration(i)))) // distinct times give distinct versions
 		}
 	}
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// smallDisk puts a file system of its own, of so many bytes, under the node's data
-// directory. That takes the right to mount; without it the test is skipped.
+// smallDisk mounts a file system of size bytes on the node's data directory. It skips the test if mounting isn't
+// permitted.
 func (c *site) smallDisk(id string, size int, flags uintptr) string {
 	c.t.Helper()
 	dir := c.Node(id).DataDir
@@ -31,14 +31,14 @@ func (c *site) smallDisk(id string, size int, flags uintptr) string {
 	if err := unix.Mount("netsy-process", dir, "tmpfs", flags, fmt.Sprintf("size=%d", size)); err != nil {
 		tools.Unable(c.t, "no file system of its own for the data directory: mount: %v", err)
 	}
-	c.t.Cleanup(func() { // before the directory is removed; after the node is dead, or soon
+	c.t.Cleanup(func() { // runs before the directory is removed; the node may still be exiting
 		c.must(unix.Unmount(dir, unix.MNT_DETACH))
 	})
 	return dir
 }
 
-// TestFullDisk fills the disk under a node at work and makes room again. In between
-// the node acknowledges nothing, and says why.
+// TestFullDisk fills a running node's disk and then frees it. While it is full, the node must acknowledge no writes and
+// report the cause.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -74,7 +74,7 @@ func TestFullDisk(t *testing.T) {
 	c.conclude(ctx, h, w, cl)
 }
 
-// fill writes a file until nothing more goes in.
+// fill writes a file until the disk is full.
 func fill(t testing.TB, dir string) (path string) {
 	t.Helper()
 	path = filepath.Join(dir, "ballast")
@@ -93,7 +93,7 @@ func fill(t testing.TB, dir string) (path string) {
 	return path
 }
 
-// awaitAlarm waits until Status and Alarm tell clients of the node's trouble, or no more.
+// awaitAlarm waits until Status and Alarm report that the alarm is raised or cleared.
 func (c *site) awaitAlarm(ctx context.Context, cl *load.Client, raised bool) {
 	c.t.Helper()
 	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
@@ -120,8 +120,7 @@ func stopsAcknowledging(t testing.TB, ctx context.Context, h *check.History) {
 	t.Helper()
 	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
-	// What was acknowledged just before may only now be recorded by its writer: each
-	// of them is through with that once its next op is.
+	// A writer may not yet have recorded an earlier acknowledgement. It has done so by the time its next op completes.
 	acked, failed := int64(-1), 0
 	proc.Until(t, ctx, "writes fail and none succeeds", func(context.Context) error {
 		a, _ := h.Writes()
@@ -136,9 +135,8 @@ func stopsAcknowledging(t testing.TB, ctx context.Context, h *check.History) {
 	})
 }
 
-// TestFileSizeLimit makes the kernel refuse writes with an error that leaves SQLite in
-// doubt about what it has stored: the node must end and say so. The next start finds
-// the truth.
+// TestFileSizeLimit causes a write error after which SQLite can't tell what it has stored. The node must report that
+// and exit, and the next start must recover.
 func TestFileSizeLimit(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

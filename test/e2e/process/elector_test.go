@@ -10,11 +10,11 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// unanswered counts the ops that got neither yes nor no.
+// unanswered reports whether an op returned an error.
 func unanswered(o check.Op) bool { return o.Err != nil }
 
-// TestElectorGone restarts and kills the elector while clients write: the Primary
-// goes on without it, and no write fails.
+// TestElectorGone restarts and kills the elector under write load. The Primary must keep serving, and no write may
+// fail.
 func TestElectorGone(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -35,7 +35,7 @@ func TestElectorGone(t *testing.T) {
 	}
 	start := func() {
 		elector.Start()
-		c.AwaitLeader() // after a kill, that takes until its own old lock is stale
+		c.AwaitLeader() // after a kill, the old lock must expire first
 	}
 	step("the elector stopped", elector.Stop)
 	step("the stopped elector came back", start)

@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// TestTwoElectors kills the leading elector: the other takes over, in an elector term of
-// its own, and finds the Primary at work. When that one dies too, it is replaced.
+// TestTwoElectors kills the leading elector. The other must start a new elector term, keep the current Primary, and
+// replace it when it is killed too.
 func TestTwoElectors(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Electors(2))

@@ -15,8 +15,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// conclude makes the last write through c, gathers the evidence and has it judged.
-// Writers must have been stopped. live ran all the time; dead ones until their node died.
+// conclude makes a final write through cl, and collects and checks the evidence. Stop all writers first. live is a
+// watcher that ran throughout, and each of dead ran until its node died.
 func (c *site) conclude(ctx context.Context, h *check.History, live *load.Watcher, cl *load.Client, dead ...*load.Watcher) {
 	c.t.Helper()
 	load.EndLeases(c.t, ctx, h, cl)
@@ -45,8 +45,8 @@ func (c *site) conclude(ctx context.Context, h *check.History, live *load.Watche
 		h.Count(is(check.Done)), h.Count(is(check.Refused)), h.Count(is(check.Unknown)), e.End, len(e.Chunks), live.Streams())
 }
 
-// readLog reads the object log straight from the bucket. What compactors have put into a
-// snapshot counts as one chunk: nothing is reduced here, since revisions aren't compacted.
+// readLog reads the object log directly from the bucket. It treats a snapshot as one chunk, which is complete because
+// revision compaction is off.
 func (c *site) readLog(ctx context.Context) (chunks []objectlog.Chunk) {
 	c.t.Helper()
 	store := c.Bucket.Open()
@@ -78,6 +78,6 @@ func (c *site) readSnapshot(ctx context.Context, store objectstore.Store, rev re
 		}
 		c.must(err)
 		ch.Records = append(ch.Records, rec)
-		ch.Header.LeaderID = rec.LeaderID // of whom the term is that the snapshot ends in
+		ch.Header.LeaderID = rec.LeaderID // the Primary of the snapshot's last term
 	}
 }

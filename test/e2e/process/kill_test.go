@@ -12,15 +12,15 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// moments at which a node is killed: when it has just written this, or, if it is
-// empty, after some more acknowledged writes.
+// moments lists the log events after which a node is killed. An empty string means after a few more acknowledged
+// writes.
 var moments = []string{
-	"", "", "", // under load is where acknowledged writes can be lost
+	"", "", "", // weighted, because kills under load are the ones that can lose writes
 	"event=node_serving", "event=primary_starting", "event=caught_up", "event=preflight_sealed", "event=primary_active",
 }
 
-// TestKilledNode kills the node again and again: under load, right after its start,
-// in the midst of taking over the log. Now and then it comes back without its data.
+// TestKilledNode repeatedly kills the node: under load, just after startup, and while it takes over the log. Some
+// restarts have an empty data directory.
 func TestKilledNode(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.EtcdAPI())
@@ -52,12 +52,12 @@ func TestKilledNode(t *testing.T) {
 	c.conclude(ctx, h, w, cl)
 }
 
-// awaitMoment waits for the moment in the node's start that is of interest.
+// awaitMoment waits until the starting node logs the given event.
 func awaitMoment(t testing.TB, m *cluster.Member, moment string, rnd *rand.Rand) {
 	t.Helper()
 	if moment != "" {
 		m.AwaitOutput(moment)
 	}
-	// Nothing is waited for here: rounds of the same kind are to differ.
+	// Add jitter, so that rounds of the same kind differ.
 	<-time.After(time.Duration(rnd.IntN(20)) * time.Millisecond)
 }

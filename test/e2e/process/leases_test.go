@@ -47,8 +47,8 @@ type keeper struct {
 	stream pb.Lease_LeaseKeepAliveClient
 }
 
-// TestManyLeases: ten thousand leases that clients of three nodes keep alive cost no write, neither to a disk nor to object
-// storage. None is lost, shortened or revived when the Primary is killed or hands over.
+// TestManyLeases checks that renewing ten thousand leases through three nodes writes to neither disks nor object
+// storage. No lease may be lost, shortened or revived by a failover or handover.
 func TestManyLeases(t *testing.T) {
 	c := newCluster(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
 	ctx := t.Context()
@@ -65,7 +65,7 @@ func TestManyLeases(t *testing.T) {
 		}
 	}
 	c.AwaitPrimary()
-	c.handOver(ctx, "") // once it may, nodes follow
+	c.handOver(ctx, "") // succeeds only once the replicas have caught up
 	idle := usage(t, nodes)
 	each(t, all, func(k *keeper) error { return k.grant(ctx, count/len(all)) })
 	granted := usage(t, nodes)
@@ -112,7 +112,7 @@ func each(t testing.TB, all []*keeper, f func(*keeper) error) {
 	}
 }
 
-// grant makes n leases, each with a key, and revokes one of ten.
+// grant creates n leases with one key each, and revokes every tenth.
 func (k *keeper) grant(ctx context.Context, n int) error {
 	for i := range n {
 		resp, err := k.cl.Lease.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: leaseTTL})
@@ -134,7 +134,7 @@ func (k *keeper) grant(ctx context.Context, n int) error {
 	return nil
 }
 
-// renew keeps all leases alive, and sees that those that were revoked can't be.
+// renew renews all leases, and checks that revoked ones can't be renewed.
 func (k *keeper) renew(ctx context.Context) error {
 	for _, l := range k.leases {
 		want := int64(leaseTTL)
@@ -172,7 +172,7 @@ func (k *keeper) keepAlive(ctx context.Context, id int64) (ttl int64, err error)
 	return ttl, err
 }
 
-// check sees that no lease lost any of its time, and that none that was revoked is back.
+// check verifies that no lease was shortened, and that no revoked lease has reappeared.
 func (k *keeper) check(ctx context.Context) error {
 	for _, l := range k.leases {
 		var got *pb.LeaseTimeToLiveResponse
@@ -193,7 +193,7 @@ func (k *keeper) check(ctx context.Context) error {
 	return nil
 }
 
-// checkList sees that there are no other leases, nor keys.
+// checkList checks that there are no unexpected leases or keys.
 func (c *site) checkList(ctx context.Context, all []*keeper) {
 	c.t.Helper()
 	want := map[int64]bool{}
@@ -218,10 +218,11 @@ func (c *site) checkList(ctx context.Context, all []*keeper) {
 	}
 }
 
-// elected are the files that an elector writes to stay leader, and those of the directory's store that every write touches.
+// elected matches the files that change whenever an elector renews its lock, including the directory store's own files.
 var elected = regexp.MustCompile(`/objects/(leader/|~)`)
 
-// written says of each file of the nodes and of object storage when it was written last, but for those elected.
+// written returns the modification time of each file in the data directories and the bucket, except those that match
+// elected.
 func (c *site) written() map[string]string {
 	c.t.Helper()
 	out := map[string]string{}
@@ -260,7 +261,7 @@ func changed(before, after map[string]string) error {
 	return fmt.Errorf("written: %v", slices.Sorted(slices.Values(names)))
 }
 
-// spent is what the nodes have used, in all.
+// spent is the total resource usage of the nodes.
 type spent struct {
 	cpu    time.Duration
 	memory int64 // resident, in bytes
@@ -282,7 +283,7 @@ func usage(t testing.TB, nodes []*cluster.Member) (sum spent) {
 		if _, err := fmt.Sscan(f[11]+" "+f[12]+" "+f[21], &user, &system, &pages); err != nil {
 			t.Fatal(err)
 		}
-		sum.cpu += time.Duration(user+system) * 10 * time.Millisecond // a tick of Linux
+		sum.cpu += time.Duration(user+system) * 10 * time.Millisecond // USER_HZ
 		sum.memory += pages * int64(os.Getpagesize())
 	}
 	return sum

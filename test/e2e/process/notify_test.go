@@ -49,8 +49,8 @@ func (m *manager) until(what string) (before []string) {
 	}
 }
 
-// TestServiceManager: a node is started once it is ready, not before, and an elector once
-// it stands by or leads.
+// TestServiceManager checks that a node notifies the service manager only once it is ready, and an elector once it is
+// the leader or a standby.
 func TestServiceManager(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -72,7 +72,7 @@ func TestServiceManager(t *testing.T) {
 	if h, err := proc.AskHealth(ctx, n.HealthAddr, "/readyz"); err != nil || h.Status != 200 {
 		t.Errorf("it was called ready, and /readyz says %+v, %v", h, err)
 	}
-	if !slices.ContainsFunc(before, isLeader) { // it may have led already at the first look
+	if !slices.ContainsFunc(before, isLeader) { // it may already have been the leader at the first check
 		electors.until("STATUS=ready, in_office")
 	}
 	n.Stop()

@@ -16,10 +16,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// TestPausedPrimary stops the Primary in the midst of writes and lets it go on only
-// after the other node has been elected and has acknowledged writes of its own; then
-// the same to that one, and so on. At last the Primary dies, and the one before it
-// has to take everything from the log.
+// TestPausedPrimary repeatedly pauses the Primary under load, and resumes it after the other node has been elected and
+// has acknowledged writes. Finally it kills the Primary, and the previous one must catch up from the log.
 func TestPausedPrimary(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Nodes(2))
@@ -61,7 +59,7 @@ type pauses struct {
 	paused  int
 }
 
-// pause has active deposed while it is paused, and returns its successor.
+// pause pauses active until it is deposed, and returns its successor.
 func (p *pauses) pause(ctx context.Context, active *cluster.Member) (successor *cluster.Member) {
 	p.t.Helper()
 	p.paused++
@@ -70,7 +68,7 @@ func (p *pauses) pause(ctx context.Context, active *cluster.Member) (successor *
 	epoch := active.AwaitActive().Epoch
 	under := impatientLoad(p.t, p.h, p.clients[active], name("under-way"))
 	under.More(p.t, ctx, 100)
-	p.awaitLease() // that the paused node must not use
+	p.awaitLease() // the paused node must not use this lease later
 
 	active.Pause()
 	began := time.Now()
@@ -80,7 +78,7 @@ func (p *pauses) pause(ctx context.Context, active *cluster.Member) (successor *
 	p.t.Logf("%s is active %v after %s was paused", successor, time.Since(began).Round(time.Millisecond), active)
 	next := load.Start(p.t, p.h, p.clients[successor], name("next"))
 	next.More(p.t, ctx, 50)
-	late := impatientLoad(p.t, p.h, p.clients[active], name("late")) // which comes to a door that is shut
+	late := impatientLoad(p.t, p.h, p.clients[active], name("late")) // these requests queue at the paused node
 	next.More(p.t, ctx, 50)
 
 	active.Resume()
@@ -105,8 +103,7 @@ func (p *pauses) awaitLease() {
 	})
 }
 
-// impatientLoad starts writers that never rest, so that some of their writes are
-// under way at any moment, and that never give up an op.
+// impatientLoad starts writers with no pause and a long timeout, so that writes are always in flight.
 func impatientLoad(t testing.TB, h *check.History, c *load.Client, name string) *load.Load {
 	l := load.New(h, c, name)
 	l.Pace, l.Limit = 0, proc.EventTimeout

@@ -11,8 +11,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// TestProxy: the processes reach each other where the environment names a proxy, which is there
-// for object storage.
+// TestProxy checks that peer connections ignore a proxy in the environment, which is meant for object storage.
 func TestProxy(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Nodes(2))

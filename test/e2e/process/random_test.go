@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// rounds is how often to do what is done in rounds.
+// rounds returns NETSY_PROCESS_ROUNDS, or the default number of rounds.
 func rounds(t testing.TB, usual int) int {
 	n, err := strconv.Atoi(os.Getenv("NETSY_PROCESS_ROUNDS"))
 	switch {
@@ -22,8 +22,8 @@ func rounds(t testing.TB, usual int) int {
 	return n
 }
 
-// random returns the source of a test's choices and logs how to repeat them. What
-// the processes do meanwhile is theirs: a seed repeats the plan, not the timing.
+// random returns a test's random source and logs its seed. The seed reproduces the test's choices, but not the
+// processes' timing.
 func random(t testing.TB) *rand.Rand {
 	seed := uint64(time.Now().UnixNano())
 	if s := os.Getenv("NETSY_PROCESS_SEED"); s != "" {

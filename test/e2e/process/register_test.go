@@ -13,9 +13,9 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// follower looks at cluster.json all the time and holds what it sees against the
-// rules: seq, the elector's term and epoch never go back, one Primary an epoch.
-type follower struct { // of its goroutine alone until that has ended
+// follower polls cluster.json. It checks that seq, the elector term and the epoch never decrease, and that each epoch
+// has one Primary.
+type follower struct { // owned by the polling goroutine until it exits
 	faults []string
 	seen   int
 }

@@ -35,7 +35,7 @@ func TestGracefulRestart(t *testing.T) {
 	elector.Stop()
 }
 
-// notChosenWhileStopping: an election of a node that is about to end is one in vain.
+// notChosenWhileStopping checks that no election was wasted on a node that was shutting down.
 func notChosenWhileStopping(t testing.TB, p *cluster.Member) {
 	t.Helper()
 	_, after, ok := strings.Cut(p.Out.String(), "event=node_stopping")

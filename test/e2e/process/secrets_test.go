@@ -24,7 +24,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// secrets are what must never be written by a process, by what they are.
+// secrets maps descriptions to values that no process may print.
 type secrets map[string]string
 
 const (
@@ -34,7 +34,7 @@ const (
 	userInfo     = "hunter2endpoint"
 )
 
-// newSecrets are all secrets of a cluster: those above, and its private keys.
+// newSecrets returns the constants above, plus the cluster's private keys.
 func newSecrets(c *site) secrets {
 	c.t.Helper()
 	s := secrets{"AWS secret access key": accessSecret, "AWS session token": sessionToken, "value of a key": storedValue, "password in an endpoint": userInfo}
@@ -60,7 +60,7 @@ func (s secrets) addPEM(name, text string) {
 	}
 }
 
-// check looks for them in what a process wrote, as they are and as programs write bytes.
+// check searches a process's output for the secrets, both verbatim and in common encodings.
 func (s secrets) check(t testing.TB, where string, out []byte) {
 	t.Helper()
 	if len(out) == 0 {
@@ -72,7 +72,7 @@ func (s secrets) check(t testing.TB, where string, out []byte) {
 			"itself": secret, "base64": strings.TrimRight(base64.StdEncoding.EncodeToString(b), "="), "hex": hex.EncodeToString(b),
 			"decimal": strings.Trim(fmt.Sprint(b), "[]"), "escaped": strings.ReplaceAll(secret, "/", `\/`),
 		} {
-			// What stands before it shifts base64: the middle of it is looked for as well.
+			// Surrounding bytes change the base64 encoding, so also search for the middle of the secret.
 			if bytes.Contains(out, []byte(x)) || form == "base64" && len(b) > 24 && bytes.Contains(out, []byte(base64.RawStdEncoding.EncodeToString(b[3:3+3*(len(b)/3-2)]))) {
 				t.Errorf("%s has the %s (%s)", where, what, form)
 			}
@@ -85,8 +85,8 @@ func (s secrets) check(t testing.TB, where string, out []byte) {
 	}
 }
 
-// TestNoSecretIsLogged runs a cluster at trace level with credentials in its environment,
-// stores values, and reads all that it says.
+// TestNoSecretIsLogged runs a cluster at trace level with credentials in its environment, stores values, and searches
+// all its output.
 func TestNoSecretIsLogged(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -135,8 +135,8 @@ func TestNoSecretIsLogged(t *testing.T) {
 	}
 }
 
-// TestNoSecretInStorageErrors: an S3 server that refuses in every way, also by echoing what
-// it was sent, as S3 does with a wrong signature.
+// TestNoSecretInStorageErrors uses an S3 server that fails in several ways, including by echoing the request, as S3
+// does for a bad signature.
 func TestNoSecretInStorageErrors(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -177,7 +177,7 @@ func TestNoSecretInStorageErrors(t *testing.T) {
 		s.check(t, what, []byte(m.Out.String()))
 	}
 	c.Set("storage", storage(srv.URL))
-	for range 5 { // begins at each of the answers
+	for range 5 { // start once with each kind of response
 		run("a node", node)
 	}
 	run("an elector", elector)

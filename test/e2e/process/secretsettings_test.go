@@ -38,8 +38,8 @@ type misplaced struct {
 	keys    []string // one private key, in the forms that people paste
 }
 
-// TestNoSecretInAnySetting puts a private key and a signed URL with a password into every flag, variable,
-// argument and field of all four programs, lets every provider fail, and reads all that the programs say.
+// TestNoSecretInAnySetting puts a private key and a signed URL with a password into every flag, variable, argument and
+// field of all four programs. It also makes every provider fail, and searches all output.
 func TestNoSecretInAnySetting(t *testing.T) {
 	m := &misplaced{site: newCluster(t)}
 	m.Node("node-1")
@@ -67,7 +67,7 @@ func (m *misplaced) start(t *testing.T, binary string, env []string, args ...str
 }
 
 func (m *misplaced) servers(t *testing.T) {
-	own := map[config.Program]map[string]string{ // beside the settings: each flag's variable
+	own := map[config.Program]map[string]string{ // flags outside the shared settings, with their variables
 		config.NodeProgram:      {"with-elector": "NETSY_WITH_ELECTOR"},
 		config.ElectorProgram:   {},
 		config.CompactorProgram: {"interval": "NETSY_COMPACTOR_INTERVAL", "dir": "NETSY_COMPACTOR_DIR", "output": ""},

@@ -21,8 +21,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// sleeper is a node that sleeps, with a service manager's socket. It sleeps soon, and its start is that of a cluster
-// with the timings that clusters have by default.
+// sleeper is a socket-activated node with a short idle timeout. Its other timings are the defaults.
 type sleeper struct {
 	c      *site
 	node   *cluster.Member
@@ -43,7 +42,7 @@ func newSleeper(t *testing.T) *sleeper {
 	return s
 }
 
-// awaitClient waits, as a service manager does, until somebody connects to the node, which doesn't run.
+// awaitClient waits for a connection to the stopped node's socket, as a service manager would.
 func (s *sleeper) awaitClient(ctx context.Context) {
 	s.c.t.Helper()
 	proc.Until(s.c.t, ctx, "a client connects", func(context.Context) error {
@@ -55,7 +54,7 @@ func (s *sleeper) awaitClient(ctx context.Context) {
 	})
 }
 
-// wake is a client that finds the node asleep: its first request is answered after the start.
+// wake sends a request to the sleeping node and starts the node, which must then answer it.
 func (s *sleeper) wake(t *testing.T, first func(context.Context, *grpc.ClientConn) error) (*proc.Proc, *grpc.ClientConn) {
 	t.Helper()
 	ctx, cancel := proc.WithTimeout(t.Context(), proc.EventTimeout)
@@ -83,8 +82,8 @@ func (s *sleeper) asleep(t *testing.T, p *proc.Proc) {
 	p.AwaitOutput(t.Context(), "event=node_asleep")
 }
 
-// TestSleep: a node stops while nobody is connected, whoever looks at its health port, and the next client finds
-// everything, though the disk may be gone.
+// TestSleep checks that a node without clients exits despite requests to its health port. The next client must see all
+// data, even if the disk is gone.
 func TestSleep(t *testing.T) {
 	t.Parallel()
 	s := newSleeper(t)
@@ -113,7 +112,7 @@ func TestSleep(t *testing.T) {
 	s.c.must(put(t.Context(), conn, "leased", lease.ID))
 	s.c.must(conn.Close())
 	for p.Running() { // scrapes
-		_, _, _ = proc.Page(t.Context(), s.node.HealthAddr, "/metrics") // it may be going
+		_, _, _ = proc.Page(t.Context(), s.node.HealthAddr, "/metrics") // the node may be exiting
 		proc.Rest(t.Context(), 100*time.Millisecond)
 	}
 	s.asleep(t, p)
@@ -138,7 +137,8 @@ func TestSleep(t *testing.T) {
 	s.asleep(t, p)
 }
 
-// TestSleepRefused: what would not wake up, or not be all that sleeps, isn't started.
+// TestSleepRefused checks that a node refuses to start in sleep mode if it couldn't be woken, or isn't the whole
+// cluster.
 func TestSleepRefused(t *testing.T) {
 	t.Parallel()
 	s := newSleeper(t)

@@ -18,10 +18,9 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// TestStepDown passes the Primary from node to node while clients write through all of
-// them, by netsyctl. What they saw is judged as after a crash: nothing is lost, nothing
-// happens twice, reads are linearizable and watches complete. A node that was Primary and
-// handed over goes on without a new start, and can be Primary again.
+// TestStepDown uses netsyctl to move the Primary role between nodes while clients write through all of them. The
+// history gets the same checks as after a crash. A former Primary must keep running without a restart, and be able to
+// become Primary again.
 func TestStepDown(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
@@ -54,7 +53,7 @@ func TestStepDown(t *testing.T) {
 	t.Logf("at worst %.3f s", worst)
 }
 
-// handOver has the Primary hand over as soon as it may: while nodes still catch up it refuses.
+// handOver retries a handover until it succeeds. The Primary refuses while nodes are catching up.
 func (c *site) handOver(ctx context.Context, to string) (r transfer.Result) {
 	c.t.Helper()
 	f := c.AdminCerts
@@ -71,7 +70,7 @@ func (c *site) handOver(ctx context.Context, to string) (r transfer.Result) {
 		doc, err := reg.Cluster(ctx)
 		if err == nil && doc.Primary.NodeID == to {
 			r = transfer.Result{Before: transfer.Term{Epoch: doc.Epoch, Primary: doc.Primary}, After: &transfer.Term{Epoch: doc.Epoch, Primary: doc.Primary}}
-			return nil // it is there already
+			return nil // the target is already the Primary
 		}
 		var out, progress bytes.Buffer
 		app := ctl.App()

@@ -13,20 +13,19 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// storm is a cluster of two nodes and two electors to which random things happen.
+// storm injects random faults into a cluster of two nodes and two electors.
 type storm struct {
 	*site
 	rnd *rand.Rand
 	h   *check.History
 }
 
-// TestStorm kills, wipes, pauses and continues nodes and electors at random while
-// clients write through both nodes. At the end everything runs again, and there is
-// one history.
+// TestStorm randomly kills, wipes, pauses and resumes nodes and electors while clients write through both nodes. It
+// then restores all members and checks the history.
 func TestStorm(t *testing.T) {
 	t.Parallel()
-	// All in object storage: any disk may be deleted at any moment. test/e2e/faults does this
-	// to clusters that commit by acks.
+	// Commit through object storage, so that any disk can be deleted at any time. test/e2e/faults covers quorum
+	// commits.
 	c := newCluster(t, cluster.Nodes(2), cluster.Electors(2), cluster.EtcdAPI(), cluster.Set("replication.quorum", 0))
 	s := &storm{site: c, rnd: random(t), h: check.NewHistory()}
 	ctx := t.Context()
@@ -42,8 +41,7 @@ func TestStorm(t *testing.T) {
 	loads[0].More(t, ctx, 50)
 	for round := range rounds(t, 12) {
 		s.event(round)
-		// A fault lasts for a random while, from far below to beyond the time in which
-		// another Primary is elected.
+		// Faults last from much less than a failover to more than one.
 		<-time.After(time.Duration(s.rnd.Int64N(int64(2 * cluster.FastPriorTimeout))))
 	}
 	for _, m := range s.Members() {
@@ -58,7 +56,7 @@ func TestStorm(t *testing.T) {
 	s.conclude(ctx, s.h, watchers[active], clients[active])
 }
 
-// event mends a member or, as often, does something new to one that is well.
+// event either restores a member or injects a fault into a healthy one, with equal probability.
 func (s *storm) event(round int) {
 	well := slices.DeleteFunc(s.Members(), func(m *cluster.Member) bool { return m.Paused() || !m.Running() })
 	if ill := cluster.Except(s.Members(), well...); len(well) == 0 || len(ill) > 0 && s.rnd.IntN(2) == 0 {
@@ -68,7 +66,7 @@ func (s *storm) event(round int) {
 		return
 	}
 	m := well[s.rnd.IntN(len(well))]
-	// Half of what happens, happens to the Primary.
+	// Half of the faults target the Primary.
 	if primary := s.Primary(); s.rnd.IntN(2) == 0 && slices.Contains(well, primary) {
 		m = primary
 	}
@@ -98,7 +96,7 @@ func (s *storm) mend(m *cluster.Member) {
 	case m.Paused():
 		m.Resume()
 	case !m.Running():
-		if m.State().Exited() { // not killed: it gave up by itself
+		if m.State().Exited() { // it exited on its own
 			s.t.Errorf("%s ended by itself: %v", m.Name, m.State())
 		}
 		m.Start()

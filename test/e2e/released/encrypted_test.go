@@ -9,8 +9,9 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestEncryptedCluster opens what netsy-node --bucket of a release stored: first in plain, then with master.key,
-// and then with a rotated data key. It has a recovery key, a pin and a second bucket. The keys protect nothing else.
+// TestEncryptedCluster opens data written by a released netsy-node --bucket: first unencrypted, then with master.key,
+// and then with a rotated data key. The cluster has a recovery key, a pin and a second bucket. The keys are used only
+// by this test.
 func TestEncryptedCluster(t *testing.T) {
 	for _, release := range []string{third, latest} {
 		t.Run(release, func(t *testing.T) { openEncrypted(t, release) })

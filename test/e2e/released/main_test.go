@@ -1,8 +1,7 @@
 //go:build linux
 
-// Package released keeps two promises to whoever runs a released version of Netsy: what they
-// name in their scripts, units, dashboards and programs is still there (testdata/surface.txt),
-// and what their cluster has stored opens and answers as it did.
+// Package released tests compatibility with released versions of Netsy. Every name that scripts, units, dashboards and
+// programs may rely on must still exist (testdata/surface.txt), and stored data must open and yield the same responses.
 package released
 
 import (

@@ -19,8 +19,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// stored is a cluster of one node, as a released version left it. Its archive holds the bucket, the data directory,
-// and what etcdctl -w json answered then.
+// stored is a single-node cluster written by a released version. Its archive holds the bucket, the data directory, and
+// the output of etcdctl -w json at the time.
 type stored struct {
 	*cluster.Cluster
 	node   *cluster.Member
@@ -35,12 +35,12 @@ const (
 // The released commits. Each has left an archive in testdata.
 const (
 	first  = "b69de55"
-	second = "a438b3d"  // from here on with transactions of many keys, a large deletion, users and a role, and ended by kill -9
-	third  = "d3e319c4" // from here on with a second archive, of an encrypted cluster
+	second = "a438b3d"  // adds multi-key transactions, a large deletion, users, a role, and a final kill -9
+	third  = "d3e319c4" // adds a second archive, of an encrypted cluster
 	latest = "7a3d4743"
 )
 
-// open starts today's node on the stored cluster. The settings are those of the release.
+// open starts the current version on the stored cluster, with the release's settings.
 func open(t *testing.T, release string, withDataDir bool, opts ...cluster.Option) *stored {
 	t.Helper()
 	c := unpack(t, release, append(opts, cluster.WithCA(), cluster.EtcdAPI())...)
@@ -72,8 +72,8 @@ func unpack(t *testing.T, release string, opts ...cluster.Option) *stored {
 	return c
 }
 
-// TestStoredCluster: the cluster answers as it did, from its data directory and from the bucket alone,
-// and goes on from there.
+// TestStoredCluster checks that the cluster returns the recorded responses and accepts new writes, both with its data
+// directory and from the bucket alone.
 func TestStoredCluster(t *testing.T) {
 	for _, run := range []struct {
 		release     string
@@ -164,7 +164,7 @@ func (c *stored) checkWatch(t *testing.T, file string, from int64) {
 	same(t, file, got, want)
 }
 
-// checkUsersAndLeases compares user u, role t and the list of leases with what etcdctl printed of them.
+// checkUsersAndLeases compares user u, role t and the list of leases with etcdctl's recorded output.
 func (c *stored) checkUsersAndLeases(t *testing.T, file string) {
 	t.Helper()
 	conn := c.node.ClientAs(c.AdminCerts).Conn

@@ -25,7 +25,7 @@ import (
 
 var update = flag.Bool("update", false, "add what is there today to testdata/surface.txt: it is released")
 
-// TestSurface: each name that users of a release rely on is there today. The list only grows.
+// TestSurface checks that every name that users of a release rely on still exists. Never remove a name from the list.
 func TestSurface(t *testing.T) {
 	t.Parallel()
 	const file = "testdata/surface.txt"
@@ -59,7 +59,7 @@ func surface(t *testing.T) names {
 	}
 	n.addCommands(t, "netsyctl", ctl.App().Commands)
 	n.addClusterFile(t)
-	// Tests of internal/server and internal/base/logevent see to it that these pages are complete.
+	// Tests in internal/server and internal/base/logevent ensure that these pages are complete.
 	n.addLists(t, "metric", "../../../docs/metrics.md")
 	n.addLists(t, "event", "../../../docs/logs.md")
 	n.addAnswers(t, open(t, latest, true, cluster.CertificatesLast(time.Hour))) // so that the status has a finding
@@ -151,7 +151,7 @@ func (n names) addLists(t *testing.T, kind, page string) {
 	}
 }
 
-// addAnswers adds the routes of a node, and the fields of what programs read.
+// addAnswers adds a node's HTTP routes, and the fields of machine-readable output.
 func (n names) addAnswers(t *testing.T, c *stored) {
 	c.Await("the status page has what it gathers in the background", func(context.Context) error {
 		const document = "GET /status.json"

@@ -19,8 +19,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// TestCapabilities upgrades a cluster that serves any client, and compacts it, while the machine of one node is off. What
-// all nodes must know of begins to work when that node returns, with its data and as this version; nothing else is restarted.
+// TestCapabilities upgrades and compacts a cluster with the full etcd API while one node is down. Features that need
+// every node's support must start working when that node returns upgraded, with its data, and without other restarts.
 func TestCapabilities(t *testing.T) {
 	t.Parallel()
 	c := newClusterWithCA(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
@@ -94,6 +94,6 @@ func keepAlive(ctx context.Context, c *load.Client, lease int64) (ttl int64, err
 		return 0, err
 	}
 	sent := s.Send(&pb.LeaseKeepAliveRequest{ID: lease})
-	resp, err := s.Recv() // says why it couldn't be sent
+	resp, err := s.Recv() // returns the cause if Send failed
 	return resp.GetTTL(), errors.Join(err, sent)
 }

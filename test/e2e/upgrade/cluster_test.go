@@ -13,10 +13,10 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// patience ends calls to a cluster that doesn't come back: several times what a test takes on a busy machine.
+// patience bounds calls to a cluster that never recovers. It is several times a test's duration on a busy machine.
 const patience = 5 * time.Minute
 
-// mixed is a cluster whose members are each of one version or another.
+// mixed is a cluster whose members may run different versions.
 type mixed struct {
 	*cluster.Cluster
 	t        testing.TB
@@ -49,8 +49,8 @@ func (c *mixed) must(err error) {
 	}
 }
 
-// as makes a member's next start one of the version. A node that goes back to an earlier layout gets its data directory
-// converted first, as the guide says.
+// as sets the version for a member's next start. Before a downgrade to an earlier layout, it converts the node's data
+// directory, as the guide describes.
 func (c *mixed) as(v version, m *cluster.Member) *cluster.Member {
 	c.t.Helper()
 	if m.Program == "netsy-node" && c.versions[m] == now && slices.Contains([]version{first, beforeUsers, second}, v) && mvcc.Exists(m.DataDir) {
@@ -69,7 +69,7 @@ func (c *mixed) startAll(v version) *cluster.Member {
 	return c.awaitReady()
 }
 
-// restart replaces a member's process by one of the version, and returns the Primary when all are ready again.
+// restart restarts a member with version v, and returns the Primary once all members are ready.
 func (c *mixed) restart(m *cluster.Member, v version) *cluster.Member {
 	c.t.Helper()
 	m.Stop()

@@ -1,3 +1,3 @@
-// Package upgrade turns a cluster of each released commit into one of this version, and back, in the order of
-// docs/guides/upgrade.md and under load. build.sh builds the releases' programs first. Linux only.
+// Package upgrade upgrades a cluster from each release to this version and downgrades it again, under load, following
+// docs/guides/upgrade.md. build.sh first builds the releases' binaries. Linux only.
 package upgrade

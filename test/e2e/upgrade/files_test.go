@@ -17,9 +17,8 @@ import (
 // everything is the range of all keys.
 var everything = []byte{0}
 
-// TestFiles: what one version leaves in its data directory, and in the bucket when it has compacted the history and
-// written a snapshot, the other reads as it was. So the way back is open after transactions of many keys and leases with a
-// record, too; and after it, leases go on.
+// TestFiles checks that each version reads the other's data directory, and its bucket after a compaction and a
+// snapshot. A downgrade must work even after multi-key transactions and leases with records, and must preserve leases.
 func TestFiles(t *testing.T) { fromEachRelease(t, files) }
 
 func files(t *testing.T, old version) {
@@ -86,7 +85,7 @@ func (c *mixed) fill(node *cluster.Member, v version) (lease, compacted int64) {
 	return granted.ID, compacted
 }
 
-// compactor runs a version's compactor to its end, as a timer does, and expects so many snapshots after it.
+// compactor runs version v's compactor once, and checks the resulting number of snapshots.
 func (c *mixed) compactor(v version, snapshots int) {
 	c.t.Helper()
 	p := c.as(v, c.Compactor("compactor-1"))
@@ -98,7 +97,8 @@ func (c *mixed) compactor(v version, snapshots int) {
 	}
 }
 
-// answers is all that a client can read: the present, the oldest state that there is, and every event since.
+// answers returns everything that a client can read: the current state, the oldest available state, and all events
+// since.
 func (c *mixed) answers(node *cluster.Member, compacted int64) (text string) {
 	c.t.Helper()
 	cl := node.Client()

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestKeyringInTheWrongBucket lets a node of 0.3.0 spoil a plain cluster's bucket, and takes the way back that
+// TestKeyringInTheWrongBucket lets a 0.3.0 node write a keyring into an unencrypted cluster's bucket, and recovers as
 // docs/encryption.md describes.
 func TestKeyringInTheWrongBucket(t *testing.T) {
 	t.Parallel()

@@ -14,15 +14,15 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// version is whose binaries a process runs.
+// version identifies the commit whose binaries a process runs.
 type version string
 
 const (
 	first       version = "b69de55" // the first release
-	second      version = "a438b3d" // the last release that can't move, and has the earlier layout of the data directory
+	second      version = "a438b3d" // the last release without cluster move, and with the old data directory layout
 	third       version = "d3e319c" // the first release with --bucket
 	latest      version = "7a3d474" // the latest release
-	beforeUsers version = "49a5230" // the last one that knows no users and roles
+	beforeUsers version = "49a5230" // the last commit without users and roles
 	now         version = "this version"
 )
 
@@ -51,7 +51,7 @@ func fromEachRelease(t *testing.T, test func(t *testing.T, old version)) {
 	}
 }
 
-// skip says why there is no test; empty: there are tests.
+// skip returns the reason to skip the tests, or "".
 func skip() string {
 	if testing.Short() {
 		return "-short has no upgrade"
@@ -59,7 +59,7 @@ func skip() string {
 	return ""
 }
 
-// binary is what to start for a program of the version.
+// binary returns the executable of a program at version v.
 func (v version) binary(t testing.TB, program string) string {
 	t.Helper()
 	if v == now {

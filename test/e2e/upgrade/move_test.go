@@ -16,8 +16,8 @@ import (
 	harness "github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestFence moves a cluster of a release while it runs. No program of that release may then extend the old bucket's
-// log or remove its fence, not even after somebody has put the earlier cluster.json back.
+// TestFence moves a running cluster of a released version. That version's programs must then neither extend the old
+// bucket's log nor remove its fence, even if the earlier cluster.json is restored.
 func TestFence(t *testing.T) {
 	t.Parallel()
 	if why := skip(); why != "" {

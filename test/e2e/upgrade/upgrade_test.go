@@ -15,8 +15,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// become replaces all processes that are up by those of a version, in the order of the guide: electors, replicas, and the
-// Primary last. whileMixed is called after each.
+// become restarts all running members with version v, in the guide's order: electors, replicas, then the Primary. It
+// calls whileMixed after each restart.
 func (c *mixed) become(v version, whileMixed func()) {
 	c.t.Helper()
 	last := c.awaitReady()
@@ -51,8 +51,8 @@ func thereAndBack(t *testing.T, old version) {
 	u.conclude()
 }
 
-// kubernetes checks at each node what the load doesn't: a list of a moment ago, and that both versions refuse alike what
-// only other clients use.
+// kubernetes checks two cases that the load omits, on every node: a list at a past revision works, and both versions
+// reject requests outside Kubernetes' subset in the same way.
 func (u *use) kubernetes() {
 	u.t.Helper()
 	past := u.h.Acked()

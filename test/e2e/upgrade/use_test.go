@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// use is clients at every node, which write, read and watch all the while.
+// use is a workload that continuously writes, reads and watches on every node.
 type use struct {
 	*mixed
 	h       *check.History
@@ -27,7 +27,7 @@ type use struct {
 	loads   []*load.Load
 	retried atomic.Int64
 
-	compacted int64 // the history before is gone
+	compacted int64 // the compaction revision
 }
 
 // use starts clients at the nodes.
@@ -61,7 +61,7 @@ func (u *use) more() {
 	load.More(u.t, u.ctx, u.h, 50)
 }
 
-// compact drops, through a node, what every watch has been sent.
+// compact compacts, through m, up to a revision that every watch has received.
 func (u *use) compact(m *cluster.Member) {
 	u.t.Helper()
 	revision := u.h.Acked()
@@ -74,8 +74,7 @@ func (u *use) compact(m *cluster.Member) {
 	u.compacted = revision
 }
 
-// tryAgain creates a key, and tries again once if that fails: more isn't asked of a client while a cluster is
-// upgraded.
+// tryAgain creates a key with at most one retry, which must be enough during an upgrade.
 func (u *use) tryAgain(ctx context.Context, r load.Recorded, n int) {
 	key := fmt.Sprintf("again/%s/%d", r.Name, n)
 	first := r.Write(ctx, check.Op{Key: key, Value: "first"})
@@ -88,7 +87,7 @@ func (u *use) tryAgain(ctx context.Context, r load.Recorded, n int) {
 	}
 }
 
-// lease gives two keys one lease, as kube-apiserver does with events, and sees them go.
+// lease attaches two keys to one lease, as kube-apiserver does with events, and waits for them to expire.
 func (u *use) lease(ctx context.Context, r load.Recorded, n int) {
 	const ttl = 2 * time.Second
 	began := time.Now()
@@ -99,8 +98,8 @@ func (u *use) lease(ctx context.Context, r load.Recorded, n int) {
 	first, last := fmt.Sprintf("event/%s/%d/a", r.Name, n), fmt.Sprintf("event/%s/%d/b", r.Name, n)
 	put := u.putLeased(ctx, r, first, lease)
 	u.putLeased(ctx, r, last, lease)
-	// The old version deletes one key after the other, which the judge doesn't know from a lease: so to it somebody
-	// deletes both, and never hears whether he did.
+	// The old version deletes the keys one at a time, which the checker doesn't accept as a lease expiry. Record them
+	// as client deletions with unknown outcomes instead.
 	var err error
 	gone := r.H.Do(check.Op{Client: r.Name, Node: r.Node, Kind: check.Delete, Key: first, If: check.Always}, func(*check.Op) {
 		err = proc.Poll(ctx, func(ctx context.Context) error {
@@ -118,7 +117,7 @@ func (u *use) lease(ctx context.Context, r load.Recorded, n int) {
 	}
 }
 
-// grant makes a lease; 0: nobody knows whether there is one.
+// grant creates a lease and returns its id, or 0 if the outcome is unknown.
 func (u *use) grant(ctx context.Context, r load.Recorded, ttl time.Duration) int64 {
 	return r.H.DoLease(check.LeaseOp{Client: r.Name, Node: r.Node, Kind: check.Grant}, func(o *check.LeaseOp) {
 		resp, err := r.Lease.LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: int64(ttl.Seconds())})
@@ -140,15 +139,15 @@ func (u *use) putLeased(ctx context.Context, r load.Recorded, key string, lease 
 	})
 }
 
-// complain reports what a client met, unless the test has ended, and the processes with it.
+// complain reports a client's error, unless the test has already ended and killed the processes.
 func (u *use) complain(format string, args ...any) {
 	if u.ctx.Err() == nil {
 		u.t.Errorf(format, args...)
 	}
 }
 
-// conclude ends the run. Each node shows the same history, from before the upgrade on; then all are stopped, and it is
-// what is in the bucket and on the disks.
+// conclude checks that all nodes serve the same history, including the part before the upgrade. It then stops them, and
+// compares that history with the bucket and their disks.
 func (u *use) conclude() {
 	u.t.Helper()
 	for _, l := range u.loads {
@@ -178,7 +177,7 @@ func (u *use) conclude() {
 		u.h.Count(func(o check.Op) bool { return o.Value == "first" }))
 }
 
-// readCopy reads what a node, now stopped, has on its disk.
+// readCopy reads a stopped node's database.
 func (c *mixed) readCopy(m *cluster.Member, through record.Revision) check.Copy {
 	c.t.Helper()
 	s, err := mvcc.Open(c.ctx, mvcc.Options{Dir: m.DataDir, ClusterID: c.ID, NodeID: m.ID})

@@ -17,8 +17,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestUsers: users can be made once every node knows them. An older node that returns lets no user in. As Primary it keeps what it doesn't
-// know, and so does an older compactor: when all are of this version again, users find everything as it was.
+// TestUsers checks that users can be created once every node supports them. A downgraded node must reject all users. An
+// older Primary or compactor must preserve their records, so that they work again after the next upgrade.
 func TestUsers(t *testing.T) {
 	t.Parallel()
 	for _, from := range []version{first, beforeUsers} {
@@ -47,7 +47,7 @@ func TestUsers(t *testing.T) {
 	}
 }
 
-// olderPrimary has a node go back to an earlier version and become Primary, and then be of this version again.
+// olderPrimary downgrades a node, makes it the Primary, and upgrades it again.
 func (u *use) olderPrimary(from version, m *cluster.Member, others ...*cluster.Member) {
 	u.t.Helper()
 	u.restart(m, from)
@@ -67,7 +67,7 @@ func (u *use) olderPrimary(from version, m *cluster.Member, others ...*cluster.M
 	u.restart(m, now)
 }
 
-// noUsers tries at each node to make a user.
+// noUsers checks that every node refuses to create a user.
 func (u *use) noUsers(why string) {
 	u.t.Helper()
 	for _, m := range u.Nodes() {
@@ -78,7 +78,7 @@ func (u *use) noUsers(why string) {
 	}
 }
 
-// makeTenant makes a user for what begins with "tenant/".
+// makeTenant creates a user with access to the prefix "tenant/".
 func (u *use) makeTenant() {
 	u.t.Helper()
 	a := pb.NewAuthClient(u.Nodes()[0].ClientAs(u.AdminCerts).Conn)

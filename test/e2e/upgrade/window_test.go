@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestLossWindowAndBack: a node acknowledges from its own disk alone, and is killed. An elector of the old version elects nobody without that
-// disk, and a node of the old version finds everything on it.
+// TestLossWindowAndBack kills a node that acknowledges writes from its own disk. An old elector must elect no Primary
+// without that disk, and an old node must find every write on it.
 func TestLossWindowAndBack(t *testing.T) {
 	t.Parallel()
 	c := newClusterWithCA(t)
@@ -32,7 +32,7 @@ func TestLossWindowAndBack(t *testing.T) {
 	node.Kill()
 
 	c.as(now, other).Start()
-	<-time.After(5 * time.Second) // three times what an election takes
+	<-time.After(5 * time.Second) // three times the duration of an election
 	if j, err := c.State(); err != nil || j.Primary.NodeID != "node-1" {
 		t.Fatalf("elected without the disk: %+v, %v", j, err)
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 )
 
-// bounds says when each revision took effect, as far as the answers tell: after the time in after, and before
-// the one in before. Both only grow.
+// bounds holds the interval in which each revision took effect, as inferred from the responses. Both slices are
+// non-decreasing.
 type bounds struct{ after, before []time.Duration }
 
 // boundsOf bounds the revisions of the object log.
@@ -29,7 +29,7 @@ func boundsOf(ops []Op, leases []LeaseOp, chunks []objectlog.Chunk) bounds {
 		}
 		b.before[rev] = min(b.before[rev], ret)
 		if !made {
-			rev++ // whoever is shown this revision has asked before the next one
+			rev++ // a request that observed this revision started before the next one took effect
 		}
 		b.after[rev] = max(b.after[rev], call)
 	}

@@ -14,8 +14,8 @@ import (
 
 const count = "count"
 
-// sound is a small history in which nothing is wrong: two terms, a counter, a key
-// that comes and goes, writes in doubt of which one happened, reads of all kinds.
+// sound returns a small valid history. It has two terms, a counter, a key that is created and deleted, every kind of
+// read, and writes with unknown outcomes, one of which took effect.
 func sound() Evidence {
 	put := func(rev record.Revision, epoch record.Epoch, leader, key, value string, create record.Revision, version int64) record.Record {
 		return record.Record{Revision: rev, Epoch: epoch, LeaderID: leader, Key: []byte(key), Value: []byte(value), CreateRevision: create, Version: version}
@@ -29,7 +29,7 @@ func sound() Evidence {
 		Chunks: []objectlog.Chunk{
 			chunk(1, "n1", put(1, 1, "n1", record.EpochStartKey, "", 1, 1)),
 			chunk(1, "n1", put(2, 1, "n1", count, "1:a", 2, 1), put(3, 1, "n1", "k", "b", 3, 1)),
-			chunk(2, "n2", put(4, 1, "n1", count, "2:c", 2, 2)), // uploaded by the next
+			chunk(2, "n2", put(4, 1, "n1", count, "2:c", 2, 2)), // uploaded by the next Primary
 			chunk(2, "n2", put(5, 2, "n2", record.EpochStartKey, "", 1, 2)),
 			chunk(2, "n2", put(6, 2, "n2", "x", "y", 6, 1), del, put(8, 2, "n2", "end", "e", 8, 1)),
 		},
@@ -54,7 +54,7 @@ func sound() Evidence {
 		{Kind: Read, Key: "k", Outcome: Unknown, Err: lost},
 		{Kind: Put, Key: "end", Value: "e", If: Always, Outcome: Done, Rev: 8},
 	}
-	for i := range e.Ops { // one after the other
+	for i := range e.Ops { // the ops don't overlap
 		e.Ops[i].Call, e.Ops[i].Return = time.Duration(10*i), time.Duration(10*i+9)
 	}
 	e.State = []Event{log[2], log[3], log[5]}
@@ -84,7 +84,7 @@ func TestSound(t *testing.T) {
 	}
 }
 
-// TestFaults: each fault that is put into a sound history is found.
+// TestFaults checks that each violation injected into a valid history is detected.
 func TestFaults(t *testing.T) {
 	rec := func(e *Evidence, chunk, i int) *record.Record { return &e.Chunks[chunk].Records[i] }
 	for name, c := range map[string]struct {
@@ -162,28 +162,28 @@ func swapTimes(e *Evidence, i, j int) {
 	a.Call, a.Return, b.Call, b.Return = b.Call, b.Return, a.Call, a.Return
 }
 
-// readOf reads the counter as revision rev left it.
+// readOf returns a read that observes the counter as written at rev.
 func readOf(key string, rev int64, at time.Duration) Op {
 	return Op{Kind: Read, Key: key, Outcome: Done, Rev: 8, Shown: true, Saw: []Event{{Rev: rev, Key: key, Value: "2:c"}}, Call: at, Return: at + 1}
 }
 
-// TestManyFaults: a report stays short.
+// TestManyFaults checks that a long report is truncated.
 func TestManyFaults(t *testing.T) {
 	e := sound()
 	for range 100 {
 		e.Ops = append(e.Ops, Op{Key: "q", Value: "v", Outcome: Done, Rev: 6})
 	}
 	faults := e.Faults()
-	if len(faults) != most+1 || !strings.Contains(faults[most], "more") {
+	if len(faults) != maxFaults+1 || !strings.Contains(faults[maxFaults], "more") {
 		t.Errorf("%d faults, the last %q", len(faults), faults[len(faults)-1])
 	}
 }
 
-// TestImpatient: a search that takes too long is not a verdict of innocence.
+// TestImpatient checks that a search that times out doesn't count as a pass.
 func TestImpatient(t *testing.T) {
 	v := &verdict{}
 	var ops []Op
-	for i := range 40 { // all at once, and none explains what the last one saw
+	for i := range 40 { // concurrent ops, none of which explains the last op's result
 		ops = append(ops, Op{Kind: Put, Key: "k", Value: string(rune('a' + i)), If: Always, Outcome: Done, Rev: int64(i + 1), Return: 100})
 	}
 	ops = append(ops, readOf("k", 99, 50))
@@ -193,14 +193,14 @@ func TestImpatient(t *testing.T) {
 	}
 }
 
-// compacted makes the second copy one that has compacted to rev and lacks the record at gone.
+// compacted marks the second copy as compacted to rev, and removes its record at revision gone.
 func compacted(e *Evidence, rev, gone record.Revision) {
 	c := &e.Copies[1]
 	c.Compacted = rev
 	c.Records = slices.DeleteFunc(slices.Clone(c.Records), func(r record.Record) bool { return r.Revision == gone })
 }
 
-// TestCompacted: a copy may lack what was replaced, and deletions, up to its compaction.
+// TestCompacted checks that a copy may lack superseded records and tombstones up to its compaction revision.
 func TestCompacted(t *testing.T) {
 	for rev, gone := range map[record.Revision]record.Revision{4: 2, 5: 1, 7: 7} {
 		e := sound()
@@ -211,8 +211,8 @@ func TestCompacted(t *testing.T) {
 	}
 }
 
-// TestManyInDoubt: hundreds of deletions that nobody answered are no burden to the
-// search, whether one of them happened, none, or another did it.
+// TestManyInDoubt checks that hundreds of unanswered deletions don't slow the search, whichever op deleted the key, if
+// any.
 func TestManyInDoubt(t *testing.T) {
 	for name, known := range map[string]Outcome{"one of them": Refused, "another": Done} {
 		v := &verdict{}

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// watch: it was sent each event of its keys and revisions once, in order.
+// watch checks that w received every event in its key and revision ranges exactly once, in order.
 func (v *verdict) watch(w Watch, log []Event) {
 	var want []Event
 	for _, e := range log {
@@ -29,7 +29,7 @@ func (v *verdict) watch(w Watch, log []Event) {
 		default:
 			continue
 		}
-		return // what follows is shifted
+		return // all later events would mismatch too
 	}
 }
 
@@ -45,7 +45,7 @@ func inRange(key, from, end string) bool {
 	}
 }
 
-// state: reading everything gives what the history leads to.
+// state checks that the final read of all keys matches the result of replaying the log.
 func (v *verdict) state(got []Event, log []Event) {
 	want, state := map[string]Event{}, map[string]Event{}
 	for _, e := range log {
@@ -71,9 +71,8 @@ func (v *verdict) state(got []Event, log []Event) {
 	}
 }
 
-// copy: a node holds the records of the object log, each from the epoch it was
-// assigned in, without a gap up to what it has published (but for what compaction has
-// removed), and nothing that differs.
+// copy checks that a node's records match the object log, including their epochs. Up to its published revision, only
+// compacted records may be missing.
 func (v *verdict) copy(c Copy, chunks []objectlog.Chunk) {
 	log := map[[2]int64]record.Record{}
 	newest := map[string]record.Record{} // as of the compaction revision
@@ -115,7 +114,7 @@ func (v *verdict) copy(c Copy, chunks []objectlog.Chunk) {
 }
 
 // compactable reports whether compaction may have removed r, given each key's newest
-// record up to the compaction revision. Netsy's own records go like any others.
+// record up to the compaction revision. Internal records are compacted like any others.
 func compactable(r record.Record, newest map[string]record.Record) bool {
 	n, ok := newest[string(r.Key)]
 	return ok && (r.Pos() != n.Pos() || r.Sub != n.Sub || r.Deleted) && r.Revision <= n.Revision

@@ -1,7 +1,7 @@
-// Package check judges the history of a cluster: what clients were told, what watches
-// were sent and what each copy holds against the object log, which decided it all. It
-// is pure, with no I/O and no clock but for its own patience, so that the judge can be tested itself.
+// Package check verifies a cluster's history. It compares client responses, watch events and each node's database with
+// the object log, which is the source of truth. It does no I/O, and uses the clock only to bound its search, so it is
+// easy to test.
 //
-// The process tests, the fault runs and the simulation record into a [History], put
-// what they find at the end into an [Evidence], and ask it for its [Evidence.Faults].
+// The process, fault and simulation tests record operations in a [History], collect the final state in an [Evidence],
+// and call [Evidence.Faults]. A write is "in doubt" if its client doesn't know whether it took effect.
 package check

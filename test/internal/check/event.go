@@ -6,8 +6,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Event is one change of one key, as a watch, a read or the object log tells it. In
-// a state it stands for the key's present value.
+// Event is a change to one key, as reported by a watch, a read or the object log. In a state, it represents the key's
+// current value.
 type Event struct {
 	Rev                    int64
 	Delete                 bool
@@ -18,7 +18,7 @@ type Event struct {
 // Live reports whether the key exists after the event. The zero Event is not live.
 func (e Event) Live() bool { return e.Rev != 0 && !e.Delete }
 
-// EventOf translates what a watch sent.
+// EventOf converts a watch event.
 func EventOf(e *mvccpb.Event) Event {
 	if e.Type == mvccpb.DELETE {
 		return Event{Rev: e.Kv.ModRevision, Delete: true, Key: string(e.Kv.Key)}
@@ -26,7 +26,7 @@ func EventOf(e *mvccpb.Event) Event {
 	return EventOfKV(e.Kv)
 }
 
-// EventOfKV translates what a read answered.
+// EventOfKV converts a key-value pair from a read.
 func EventOfKV(kv *mvccpb.KeyValue) Event {
 	return Event{
 		Rev: kv.ModRevision, Key: string(kv.Key), Value: string(kv.Value),
@@ -34,7 +34,7 @@ func EventOfKV(kv *mvccpb.KeyValue) Event {
 	}
 }
 
-// EventsOfKVs translates what a range answered.
+// EventsOfKVs converts the key-value pairs of a range response.
 func EventsOfKVs(kvs []*mvccpb.KeyValue) (out []Event) {
 	for _, kv := range kvs {
 		out = append(out, EventOfKV(kv))

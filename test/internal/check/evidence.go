@@ -10,35 +10,34 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Evidence is everything that is known of a cluster's history at the end of a run,
-// when all that was in doubt is decided.
+// Evidence is the data collected at the end of a run, once every write has either committed or failed.
 type Evidence struct {
 	Ops      []Op
 	Leases   []LeaseOp
 	Chunks   []objectlog.Chunk // the object log, from its first revision
 	End      int64             // revision of the last acknowledged write, which the log ends with
 	Watches  []Watch
-	Copies   []Copy   // of the nodes
-	State    []Event  // of a linearizable range over all keys at the end, in any order
-	Counters []string // keys that count: see [CounterValue]
+	Copies   []Copy   // the nodes' databases
+	State    []Event  // result of a final linearizable read of all keys, in any order
+	Counters []string // keys that hold counters; see [CounterValue]
 
-	// PartKeys is how many keys go at one revision with a lease that has more; 0: no lease has so many.
+	// PartKeys is the number of keys deleted per revision when a large lease ends. It is 0 if no lease is that large.
 	PartKeys int
 
-	// Began is when the times of Ops began, if the cluster has the same clock: then its records tell to the
-	// moment when something was decided.
+	// Began is the origin of the times in Ops. Set it only if the cluster uses the same clock, so that record
+	// timestamps can be compared with those times.
 	Began time.Time
 
-	// Patience bounds the search for an order of each key's ops; 0: no search. It is of
-	// real time: don't search within a synctest bubble.
+	// Patience bounds the linearizability search for each key, and 0 disables the search. It is real time, so don't
+	// search inside a synctest bubble.
 	Patience time.Duration
 }
 
-// Watch is what was sent on one watch, over all streams on which it was continued.
+// Watch holds the events of one watch, across all the streams on which it was resumed.
 type Watch struct {
 	Name     string
 	Key, End string // as in etcd's API
-	From, To int64  // first revision asked for; last revision that must have come
+	From, To int64  // the start revision, and the last revision that must have been delivered
 	Events   []Event
 	Streams  []Stream // only for package etcdcheck
 }
@@ -49,42 +48,42 @@ type Stream struct {
 	Responses []*pb.WatchResponse
 }
 
-// Copy is what one node holds, in the order of the history.
+// Copy holds one node's records, in revision order.
 type Copy struct {
 	Name    string
 	Records []record.Record
-	Through record.Revision // the last revision that it says it has published
+	Through record.Revision // the last revision that the node has published
 
-	// Compacted is up to where it may have dropped what a later record up to there
-	// replaced, and deletions; 0: nowhere.
+	// Compacted is the compaction revision, or 0. Superseded records and tombstones up to it may be missing.
 	Compacted record.Revision
 }
 
-// Broken is what a test says before each fault, so that whoever runs it sees that time
-// has nothing to do with it.
+// Broken prefixes each reported violation, to distinguish it from a failure caused by timing.
 const Broken = "BROKEN PROMISE:"
 
-// most is how many faults are reported: more would say the same thing again.
-const most = 20
+// maxFaults limits the reported violations. Later ones usually have the same cause.
+const maxFaults = 20
 
-// verdict collects what is wrong.
+// verdict collects violations.
 type verdict struct {
 	faults []string
 	more   int
 }
 
 func (v *verdict) add(format string, args ...any) {
-	if len(v.faults) < most {
+	if len(v.faults) < maxFaults {
 		v.faults = append(v.faults, fmt.Sprintf(format, args...))
 	} else {
 		v.more++
 	}
 }
 
-// Faults returns what contradicts the promises: that no acknowledged write is lost or
-// doubled, that refused writes never happen, that operations take effect in one order
-// that agrees with their times, that what was asked for together happens together, that no lease ends early,
-// leaves keys behind or comes back, that watches are complete and in order, and that there is one history.
+// Faults returns the violations of these guarantees:
+//   - No acknowledged write is lost or duplicated, and no rejected write takes effect.
+//   - Operations are linearizable, and transactions are atomic.
+//   - No lease expires early, leaves keys behind, or reappears.
+//   - Watches are complete and ordered.
+//   - All copies have the same history.
 func (e Evidence) Faults() []string {
 	v := &verdict{}
 	v.terms(e.Chunks)

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// History is what all clients together have seen. Its methods are safe for
-// concurrent use.
+// History records the operations of all clients. It is safe for concurrent use.
 type History struct {
 	began time.Time
 	acked atomic.Int64
@@ -17,11 +16,11 @@ type History struct {
 	ops    []Op
 	leases []LeaseOp
 	writes int64
-	ids    int64 // of leases
+	ids    int64 // counter for lease ids
 	wake   chan struct{}
 }
 
-// NewHistory begins a history. Times in it are since now, by the monotonic clock.
+// NewHistory returns an empty history. Its times are relative to this call, on the monotonic clock.
 func NewHistory() *History {
 	return &History{began: time.Now(), wake: make(chan struct{})}
 }
@@ -33,9 +32,8 @@ func (h *History) When(o Op) struct{ From, To time.Time } {
 	return struct{ From, To time.Time }{h.began.Add(o.Call), h.began.Add(o.Return)}
 }
 
-// Do records one call: it notes the time, calls f, which sets the op's Outcome and what
-// was answered, notes the time again, and adds the op. A write that nobody answered is
-// judged by its error.
+// Do times and records one call. f makes the call, and stores the outcome and the response in the op. The outcome of a
+// failed write is derived from its error.
 func (h *History) Do(o Op, f func(*Op)) Op {
 	o.Call = h.now()
 	f(&o)
@@ -62,7 +60,7 @@ func (h *History) Add(o Op) {
 	h.wake = make(chan struct{})
 }
 
-// DoLease is Do for a call about a lease. f sets what was answered.
+// DoLease is like Do for a lease operation.
 func (h *History) DoLease(o LeaseOp, f func(*LeaseOp)) LeaseOp {
 	o.Call = h.now()
 	f(&o)
@@ -86,25 +84,24 @@ func (h *History) NextLease() int64 {
 	return h.ids
 }
 
-// Leases returns a copy of the calls about leases, in the order in which they ended.
+// Leases returns a copy of the lease operations, in order of completion.
 func (h *History) Leases() []LeaseOp {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Clone(h.leases)
 }
 
-// Acked is the highest revision that anyone was told of.
+// Acked returns the highest revision acknowledged to any client.
 func (h *History) Acked() int64 { return h.acked.Load() }
 
-// Writes returns the number of acknowledged writes, and what is closed when the next op
-// is recorded.
+// Writes returns the number of acknowledged writes, and a channel that is closed when the next op is recorded.
 func (h *History) Writes() (n int64, next <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.writes, h.wake
 }
 
-// Ops returns a copy of what is recorded, in the order in which calls ended.
+// Ops returns a copy of the recorded ops, in order of completion.
 func (h *History) Ops() []Op {
 	h.mu.Lock()
 	defer h.mu.Unlock()

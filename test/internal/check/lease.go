@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// LeaseKind is what a call asks for.
+// LeaseKind is the type of a lease operation.
 type LeaseKind int
 
 const (
@@ -26,20 +26,20 @@ const (
 
 func (k LeaseKind) String() string { return [...]string{"grant", "renew", "revoke", "look at"}[k] }
 
-// LeaseOp is one call about a lease as its client saw it. No id is asked for twice.
+// LeaseOp is a lease operation as its client observed it. Clients must not request the same id twice.
 type LeaseOp struct {
 	Client string
 	Node   string
 	Kind   LeaseKind
-	ID     int64 // 0: of a Grant of which nobody heard
+	ID     int64 // 0 for a Grant whose id is unknown because the response was lost
 
-	// Outcome is Done if the lease was there (a Grant: it is now), Refused if not.
+	// Outcome is Done if the lease existed or was granted, and Refused otherwise.
 	Outcome Outcome
-	TTL     time.Duration // if Done: it lasts for so long, from some moment of the call on, if nobody revokes it
-	Rev     int64         // of the answer's header, if a Grant or a Revoke is Done
+	TTL     time.Duration // if Done, the remaining lifetime at some point during the call
+	Rev     int64         // header revision of a successful Grant or Revoke
 	Err     error
 
-	Call, Return time.Duration // as of an [Op]
+	Call, Return time.Duration // as in [Op]
 }
 
 func (o LeaseOp) String() string {
@@ -51,42 +51,43 @@ func (o LeaseOp) wrote() bool {
 	return o.Outcome == Done && (o.Kind == Grant && !bare(o.ID) || o.Kind == Revoke)
 }
 
-// bare reports whether a lease has no record: its id says its terms.
+// bare reports whether a lease has no record, because its id encodes its parameters.
 func bare(id int64) bool {
 	_, err := lease.Parse(id)
 	return err == nil
 }
 
-// span is the life of a lease as the object log tells it.
+// span is a lease's lifetime according to the object log.
 type span struct {
-	granted, ended int64 // revisions; 0: never
-	ending         int64 // the revision from which on it can't be renewed: before ended if its keys went in parts
+	granted, ended int64 // revisions, or 0 if it never happened
+	ending         int64 // first revision at which it can't be renewed; less than ended if it was deleted in parts
 	ttl            time.Duration
 }
 
-// endsAt notes that the lease, or a part of it, went at rev.
+// endsAt records that the lease, or some of its keys, was deleted at rev.
 func (s *span) endsAt(rev int64) {
 	if s.ending == 0 || rev < s.ending {
 		s.ending = rev
 	}
 }
 
-// leases is what is known of them.
+// leases holds the state of the lease checks.
 type leases struct {
 	*verdict
 	bounds
-	spans map[int64]*span   // those that have a record
-	ends  map[int64][]int64 // by lease: the revisions at which keys went with it
+	spans map[int64]*span   // leases that have a record
+	ends  map[int64][]int64 // by lease: the revisions that deleted its keys
 	wrote map[int64]time.Duration
 
 	partKeys int
 }
 
-// resolution is how exactly a record tells when it was written.
+// resolution is the precision of record timestamps.
 const resolution = time.Millisecond
 
-// leases judges leases: none ends before its time is up, all its keys go with it at one revision or in full parts, what
-// has begun to end never comes back, and what clients are told of one agrees with that. It returns the deletions that the ends of leases made.
+// leases checks that no lease expires early, that its keys are deleted in one revision or in full-sized parts, that a
+// lease that has started to end never returns, and that the responses agree. It returns the deletions caused by expiry
+// and revocation.
 func (v *verdict) leases(e Evidence, ops []Op, log []Event, b bounds) []Op {
 	l := &leases{verdict: v, bounds: b, spans: map[int64]*span{}, ends: map[int64][]int64{}, wrote: map[int64]time.Duration{}}
 	l.partKeys = e.PartKeys
@@ -98,7 +99,7 @@ func (v *verdict) leases(e Evidence, ops []Op, log []Event, b bounds) []Op {
 	return deletions
 }
 
-// read takes the leases' records out of the log.
+// read extracts the lease records from the log.
 func (l *leases) read(chunks []objectlog.Chunk, began time.Time) {
 	for _, c := range chunks {
 		for _, r := range c.Records {
@@ -126,8 +127,8 @@ func (l *leases) read(chunks []objectlog.Chunk, began time.Time) {
 	}
 }
 
-// follow goes through the history: keys hold leases that are there, and go with them. A lease without a record has
-// ended, and a part of a large one has gone, where its keys went and no client can have deleted them.
+// follow replays the history, and checks that keys are attached to existing leases and are deleted with them. A
+// deletion that no client can have made marks the end of a lease without a record, or of one part of a large lease.
 func (l *leases) follow(ops []Op, log []Event) (deletions []Op) {
 	ended := map[int64]int64{} // by revision
 	for id, s := range l.spans {
@@ -163,7 +164,7 @@ func (l *leases) follow(ops []Op, log []Event) (deletions []Op) {
 	return deletions
 }
 
-// end judges what went with a lease at one revision.
+// end checks the keys that were deleted with a lease at one revision.
 func (l *leases) end(id, rev int64, before *state, gone []*change) (deletions []Op) {
 	l.ends[id] = append(l.ends[id], rev)
 	held := map[string]bool{}
@@ -194,7 +195,7 @@ func (l *leases) end(id, rev int64, before *state, gone []*change) (deletions []
 	return deletions
 }
 
-// answer judges what a client was told.
+// answer checks the response to o.
 func (l *leases) answer(o LeaseOp, all []LeaseOp) {
 	s := l.spans[o.ID]
 	switch {
@@ -229,8 +230,8 @@ func (l *leases) answer(o LeaseOp, all []LeaseOp) {
 	}
 }
 
-// revokedAt reports whether a revocation may be answered with rev. If the lease went in parts, another may have
-// written the last of them.
+// revokedAt reports whether rev is a valid revision for a revocation's response. If the lease was deleted in parts,
+// another request may have written the last part.
 func (s *span) revokedAt(rev int64) bool {
 	return rev == s.ended || s.ending < s.ended && rev > s.ended
 }
@@ -238,7 +239,8 @@ func (s *span) revokedAt(rev int64) bool {
 // notBefore is a time before which the revision had not taken effect.
 func (l *leases) notBefore(rev int64) time.Duration { return max(l.after[rev], l.wrote[rev]) }
 
-// early: a lease lasts for as long as o was told, from when o was asked: the client's own clock says so.
+// early checks that the lease lasted for the TTL returned to o, measured from the start of the call on the client's
+// clock.
 func (l *leases) early(o LeaseOp, all []LeaseOp) {
 	known, due := o.Call, o.Call+o.TTL
 	if o.Kind == Grant && bare(o.ID) {
@@ -249,7 +251,7 @@ func (l *leases) early(o LeaseOp, all []LeaseOp) {
 		if at += resolution; !exact {
 			at = l.before[rev]
 		}
-		if at < known && bare(o.ID) { // of another lease: without records, ids may be given twice
+		if at < known && bare(o.ID) { // an earlier lease: ids without a record can be reused
 			continue
 		}
 		if o.TTL > 0 && at < due && !revoked(o.ID, rev, l.before[rev], all) {
@@ -257,9 +259,9 @@ func (l *leases) early(o LeaseOp, all []LeaseOp) {
 		}
 	}
 	if !bare(o.ID) {
-		return // the log says when it was there
+		return // the log shows its lifetime
 	}
-	for _, p := range all { // a lease without a record: the answers to puts say whether it is there
+	for _, p := range all { // without a record, only responses to puts show whether the lease exists
 		if p.ID == o.ID && p.Outcome == Refused && p.Call > o.Return && p.Return < due {
 			l.add("%v was told that the lease is gone, too early after %v", p, o)
 		}
@@ -273,8 +275,7 @@ func revoked(id, rev int64, at time.Duration, all []LeaseOp) bool {
 	})
 }
 
-// Judge sets what an answer means: an error, or the TTL in seconds that was answered. Of a lease that is not there the TTL
-// is 0, or -1.
+// Judge sets the outcome from o.Err and the response's TTL in seconds. A missing lease has a TTL of 0 or -1.
 func (o *LeaseOp) Judge(ttl int64) {
 	switch {
 	case status.Code(o.Err) == codes.NotFound:
@@ -282,7 +283,7 @@ func (o *LeaseOp) Judge(ttl int64) {
 	case o.Err != nil && o.Kind == Grant:
 		o.Outcome = Judge(o.Err)
 	case o.Err != nil:
-		o.Outcome = Unknown // it says nothing of the lease
+		o.Outcome = Unknown // the error doesn't show whether the lease exists
 	case ttl <= 0 && (o.Kind == Renew || o.Kind == Look && ttl < 0):
 		o.Outcome = Refused
 	default:

@@ -14,9 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// together is a history in which nothing is wrong: transactions over several keys, a lease that runs out after it was
-// kept alive, one that is revoked, and one without a record. Revision n is written in second n,
-// 10 and 11 three seconds later.
+// together is a valid history with multi-key transactions and three leases: one expires after a renewal, one is
+// revoked, and one has no record. Revision n is written at second n, except that 10 and 11 are three seconds later.
 type together struct {
 	Evidence
 	began time.Time
@@ -130,7 +129,7 @@ func TestTogether(t *testing.T) {
 	}
 }
 
-// TestIDGivenTwice: a lease without a record ends while a grant waits for the next Primary, which gives out the same id.
+// TestIDGivenTwice lets a lease without a record expire while a grant waits for the next Primary, which reuses the id.
 func TestIDGivenTwice(t *testing.T) {
 	g := soundTogether(t)
 	g.Leases = append(g.Leases, LeaseOp{Kind: Grant, ID: g.bare, TTL: 5 * time.Second, Outcome: Done, Rev: 11, Call: 12 * time.Second, Return: 15 * time.Second})
@@ -139,7 +138,7 @@ func TestIDGivenTwice(t *testing.T) {
 	}
 }
 
-// TestTogetherFaults: each fault that is put into a sound history is found.
+// TestTogetherFaults checks that each violation injected into a valid history is detected.
 func TestTogetherFaults(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil func(g *together)
@@ -182,7 +181,7 @@ func TestTogetherFaults(t *testing.T) {
 	}
 }
 
-// TestEndInParts: lease 7 loses a at revision 9, and b with its record at 12.
+// TestEndInParts ends lease 7 in two parts: key a at revision 9, and key b and the lease's record at 12.
 func TestEndInParts(t *testing.T) {
 	inParts := func() *together {
 		g := soundTogether(t)

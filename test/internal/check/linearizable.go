@@ -10,10 +10,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// linearizable searches, for each key alone, for an order of its ops that agrees with
-// the times and in which each saw what was there. Unlike [verdict.times] and
-// [verdict.reads] it does not ask the log for the order: only, for writes in doubt,
-// whether and at which revision they happened.
+// linearizable searches for a linearization of each key's ops. Unlike [verdict.times] and [verdict.reads], it doesn't
+// take the order from the log. It uses the log only to resolve writes in doubt.
 func (v *verdict) linearizable(ops []Op, log []Event, patience time.Duration) {
 	x := indexOf(changes(log))
 	byKey := map[string][]porcupine.Operation{}
@@ -36,17 +34,16 @@ func (v *verdict) linearizable(ops []Op, log []Event, patience time.Duration) {
 	}
 }
 
-// SettledOps returns the answered ops, and as Done the writes in doubt that the object log has.
+// SettledOps returns the answered ops, plus the writes in doubt that are in the object log, marked Done.
 func (e Evidence) SettledOps() []Op {
 	log := new(verdict).chain(e.Chunks, e.End) // its faults are for Faults to report
 	return indexOf(changes(log)).settle(e.Ops)
 }
 
-// settle leaves out what tells nothing: reads without an answer, and writes that the
-// log says never happened. Those in doubt that did happen become Done, at a time that
-// nobody knows the end of. Of several that may have made one deletion the first is as
-// good as any, and none if another is known to have made it: so the search needn't try
-// them all. Only a deletion that may have made several stays in doubt.
+// settle drops unanswered reads, and writes that the log shows had no effect. Writes in doubt that did take effect
+// become Done, with an unbounded return time. To keep the search small, it attributes a deletion to the first
+// candidate, unless another op is known to have made it. Only an op that could have made several deletions stays in
+// doubt.
 func (x index) settle(ops []Op) (out []Op) {
 	made := map[*change]bool{}
 	for _, o := range ops {
@@ -77,14 +74,14 @@ func (x index) settle(ops []Op) (out []Op) {
 	return out
 }
 
-// version is the state of one key: what identifies its present value.
+// version identifies a key's current value.
 type version struct {
 	mod   int64
 	value string
 }
 
-// oneKey is a key with etcd's conditional writes. A write in doubt whose condition
-// doesn't hold has no effect: it stands for one that failed, or comes after everything.
+// oneKey models one key with etcd's conditional writes. A write in doubt whose condition is false has no effect, which
+// represents a write that failed or is ordered last.
 var oneKey = porcupine.Model{
 	Init: func() any { return version{} },
 	Step: func(s, input, _ any) (bool, any) {
@@ -105,7 +102,7 @@ var oneKey = porcupine.Model{
 	Equal: func(a, b any) bool { return a == b },
 }
 
-// shows reports whether what o was shown, if anything, is the key's present value.
+// shows reports whether the value that o observed, if any, is the key's current value.
 func shows(o Op, now version) bool {
 	switch {
 	case !o.Shown:

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// terms: epochs never go back, each is one node's and begins with its one seal.
+// terms checks that epochs never decrease, and that each has one Primary and starts with its only seal.
 func (v *verdict) terms(chunks []objectlog.Chunk) {
 	leader, uploader := map[record.Epoch]string{}, map[record.Epoch]string{}
 	var last, lastHeader record.Epoch
@@ -40,7 +40,7 @@ func (v *verdict) terms(chunks []objectlog.Chunk) {
 	}
 }
 
-// chain: the object log has every revision once. It returns the clients' part.
+// chain checks that the object log has every revision exactly once. It returns the events on client keys.
 func (v *verdict) chain(chunks []objectlog.Chunk, end int64) (events []Event) {
 	var rev record.Revision
 	var sub int32
@@ -62,7 +62,7 @@ func (v *verdict) chain(chunks []objectlog.Chunk, end int64) (events []Event) {
 	return events
 }
 
-// versions: create revisions and versions are what etcd would have made them.
+// versions checks that create revisions and versions follow etcd's rules.
 func (v *verdict) versions(log []Event) {
 	live := map[string]Event{}
 	for _, e := range log {
@@ -82,8 +82,7 @@ func (v *verdict) versions(log []Event) {
 	}
 }
 
-// CounterValue reads a counter's value, "{number}:{anything}". It is -1 for what no
-// increment has written.
+// CounterValue parses a counter value of the form "{number}:{anything}". It returns -1 for an invalid value.
 func CounterValue(s string) int64 {
 	digits, _, _ := strings.Cut(s, ":")
 	n, err := strconv.ParseInt(digits, 10, 64)
@@ -93,7 +92,7 @@ func CounterValue(s string) int64 {
 	return n
 }
 
-// counter: each increment saw the one before.
+// counter checks that each increment observed the previous one.
 func (v *verdict) counter(key string, log []Event) {
 	want := int64(1)
 	for _, e := range log {

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Lost judges what is left of the keys that ops created after a disk was lost that could cost up to window: the first
-// writes, without a gap, and all that were acknowledged a window or more before the last. State is of a
-// range over all keys. It returns how many acknowledged writes are missing.
+// Lost checks which of the keys created by ops survived the loss of a disk. They must form a prefix of the writes that
+// includes every write acknowledged at least window before the last one. state is the result of reading all keys. Lost
+// also returns the number of missing acknowledged writes.
 func Lost(ops []Op, state []Event, window time.Duration) (lost int, faults []string) {
 	left := map[string]bool{}
 	for _, e := range state {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Kind is what a call asks for.
+// Kind is the type of an operation.
 type Kind int
 
 const (
@@ -17,48 +17,48 @@ const (
 
 func (k Kind) String() string { return [...]string{"put", "delete", "read"}[k] }
 
-// Always is the If of a write without a condition.
+// Always is the value of Op.If for an unconditional write.
 const Always = -1
 
-// Op is one call as its client saw it. Every put of a run writes a value of its own,
-// so that each write can be recognised wherever it turns up.
+// Op is one call as its client observed it. Every put writes a unique value, so that it can be identified in logs,
+// reads and watches.
 type Op struct {
-	Client string // who asked: one call at a time
-	Node   string // asked
+	Client string // each client makes one call at a time
+	Node   string // the target node
 	Kind   Kind
 	Key    string
-	End    string // the range's end as in etcd's API; "": the one key. A Delete has one only in a transaction that puts something
-	Value  string // of a Put
-	Lease  int64  // of a Put
-	If     int64  // of a write: the mod revision that the key must have, 0 for no such key, or Always
-	Txn    string // of a write: names the transaction that it is a part of, in order; "": it is alone
+	End    string // range end as in etcd's API; a Delete has one only in a transaction with a put
+	Value  string // Put only
+	Lease  int64  // Put only
+	If     int64  // writes only: the required mod revision, 0 for a missing key, or Always
+	Txn    string // writes only: the enclosing transaction, if any, whose parts are recorded in order
 
-	Serializable bool  // of a Read: may be of the past
-	At           int64 // of a Read: the revision asked for; 0: the present
+	Serializable bool  // Read only: the result may be stale
+	At           int64 // Read only: the requested revision, or 0 for the latest
 
 	Outcome Outcome
-	// Rev is the revision of the answer's header: valid if Answered. A deletion of
-	// nothing is Refused, without an error.
+	// Rev is the response's header revision, and is valid if Answered. Deleting a missing key is Refused, without an
+	// error.
 	Rev int64
-	// Saw, if Shown, is what a Read found, in the order of keys, or what the failure
-	// branch of a refused write read of its key.
+	// Saw holds a Read's result in key order, or the result of a refused write's failure branch. It is valid if Shown
+	// is set.
 	Saw   []Event
 	Shown bool
 	Err   error // nil if there was an answer
 
-	// Call and Return are when the call began and ended, since the run did. Return is
-	// of no meaning while the Outcome of a write is Unknown.
+	// Call and Return are the call's start and end, relative to the start of the run. Return is meaningless for a write
+	// whose Outcome is Unknown.
 	Call, Return time.Duration
 }
 
-// Write reports whether the op changes something.
+// Write reports whether the op is a put or a deletion.
 func (o Op) Write() bool { return o.Kind != Read }
 
 // Answered reports whether the op has a header revision: it happened, or its
 // condition did not hold.
 func (o Op) Answered() bool { return o.Err == nil && o.Outcome != Unknown }
 
-// Linearizable reports whether the op's answer tells of the present.
+// Linearizable reports whether the response must reflect the latest state.
 func (o Op) Linearizable() bool { return o.Write() || !o.Serializable && o.At == 0 }
 
 func (o Op) String() string {

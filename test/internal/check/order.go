@@ -7,18 +7,17 @@ import (
 	"time"
 )
 
-// The revision of an answer's header is where the op stands in the one order of all
-// ops. So linearizability, over all keys together, comes to two questions that need no
-// search: does this order agree with the times (times), and did each op see the state
-// at its place (reads)?
+// The header revision of a response gives the op's position in the total order. Linearizability across all keys
+// therefore reduces to two checks that need no search: the order must agree with real time (times), and each op must
+// observe the state at its position (reads).
 
-// times: an op that began after another had ended has at least its revision, a write a
-// higher one; and no answer is of a revision that was written only later.
+// times checks that revisions agree with real time. An op that starts after another has returned must have at least its
+// revision, and a write must have a higher one.
 func (v *verdict) times(ops []Op) {
 	ops = slices.DeleteFunc(slices.Clone(ops), func(o Op) bool { return !o.Answered() || !o.Linearizable() })
 	byCall := slices.SortedFunc(slices.Values(ops), func(a, b Op) int { return cmp.Compare(a.Call, b.Call) })
 	byReturn := slices.SortedFunc(slices.Values(ops), func(a, b Op) int { return cmp.Compare(a.Return, b.Return) })
-	var known *Op // of the highest revision among those that ended before
+	var known *Op // the completed op with the highest revision
 	next := 0
 	for _, o := range byCall {
 		for ; next < len(byReturn) && byReturn[next].Return < o.Call; next++ {
@@ -36,7 +35,7 @@ func (v *verdict) times(ops []Op) {
 	}
 }
 
-// reads: each answer shows the state at its revision, and that had been written.
+// reads checks that each response matches the state at its revision, and doesn't precede the write of that revision.
 func (v *verdict) reads(ops []Op, log []Event) {
 	began := begun(ops, log)
 	ops = slices.DeleteFunc(slices.Clone(ops), func(o Op) bool { return !o.Answered() })
@@ -58,7 +57,7 @@ func (v *verdict) reads(ops []Op, log []Event) {
 	}
 }
 
-// place is the revision whose state the op was shown.
+// place returns the revision whose state the op observed.
 func (o Op) place() int64 {
 	if o.Kind == Read && o.At > 0 {
 		return o.At
@@ -74,8 +73,7 @@ func (o Op) refutedBy(mod int64) bool {
 	return o.If == mod
 }
 
-// begun returns, for each event of the log, the time before which neither it nor one
-// before it can have been seen.
+// begun returns, for each event, the earliest time at which the log up to that event could have been observed.
 func begun(ops []Op, log []Event) []time.Duration {
 	all := changes(log)
 	x := indexOf(all)

@@ -8,12 +8,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
-// Outcome is what a client knows of its call once that is over.
+// Outcome is the result of a call, as far as its client knows.
 type Outcome int
 
 const (
-	Unknown Outcome = iota // a write may have happened, and may yet; a read told nothing
-	Done                   // it happened; a write, at the acknowledged revision
+	Unknown Outcome = iota // a write may have taken effect, or still may; a read returned nothing
+	Done                   // succeeded; a write took effect at the acknowledged revision
 	Refused                // a write did not happen and never will
 )
 

@@ -2,7 +2,7 @@ package check
 
 import pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-// TxnOf is the transaction that the writes are parts of: all of them are made if the conditions of all hold.
+// TxnOf returns a transaction that applies all the writes if all their conditions hold.
 func TxnOf(writes ...Op) *pb.TxnRequest {
 	txn := &pb.TxnRequest{}
 	for _, o := range writes {

@@ -2,7 +2,7 @@ package check
 
 import "github.com/tidwall/btree"
 
-// state is what the keys are at some revision.
+// state is the key space at one revision.
 type state struct{ keys btree.Map[string, Event] }
 
 func newState() *state { return &state{} }
@@ -21,7 +21,7 @@ func (s *state) mod(key string) int64 {
 	return e.Rev
 }
 
-// between returns what a read of etcd's range [key, end) finds.
+// between returns the keys in etcd's range [key, end).
 func (s *state) between(key, end string) (out []Event) {
 	s.keys.Ascend(key, func(k string, e Event) bool {
 		if !inRange(k, key, end) {

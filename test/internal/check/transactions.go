@@ -7,15 +7,15 @@ import (
 	"slices"
 )
 
-// transaction is some writes that were asked for at once. Each has the outcome, the revision and the times of all.
+// transaction is a group of writes from one request. They share their outcome, revision and times.
 type transaction struct {
 	parts []Op
-	rev   int64 // where it happened; 0: nowhere, or nobody knows
+	rev   int64 // 0 if it had no effect or its revision is unknown
 }
 
-// transactions judges what was asked for together: all of it happened at one revision, in order, with nothing else,
-// or nothing did. It returns ops with a deletion of each key that a transaction deleted in the place of those that
-// name a range, and with the outcome of those in doubt whose place the log tells.
+// transactions checks atomicity: either all parts took effect in order, alone in one revision, or none did. It returns
+// ops with range deletions expanded into single-key deletions, and with unknown outcomes resolved from the log where
+// possible.
 func (v *verdict) transactions(ops []Op, log []Event) (single []Op) {
 	var all []*transaction
 	named := map[string]*transaction{}
@@ -52,7 +52,7 @@ func (v *verdict) transactions(ops []Op, log []Event) (single []Op) {
 	return single
 }
 
-// met is the revision of the state that the transaction met.
+// met returns the revision against which the transaction was evaluated.
 func (t *transaction) met() int64 {
 	if t.parts[0].Outcome == Refused {
 		return t.rev
@@ -62,7 +62,7 @@ func (t *transaction) met() int64 {
 
 func (o Op) puts() bool { return o.Kind == Put }
 
-// locate finds where transactions happened. Those in doubt are known by what they put.
+// locate finds each transaction's revision. It identifies those in doubt by the values that they put.
 func (v *verdict) locate(all []*transaction, log []Event) {
 	at := map[[2]string]int64{}
 	for _, e := range log {
@@ -83,7 +83,7 @@ func (v *verdict) locate(all []*transaction, log []Event) {
 	}
 }
 
-// whole judges a transaction that happened, given the state before and the events from its revision on.
+// whole checks a committed transaction, given the previous state and the events from its revision onwards.
 func (v *verdict) whole(t *transaction, before *state, log []Event) (single []Op) {
 	var want []Event
 	for _, o := range t.parts {
@@ -111,7 +111,7 @@ func (v *verdict) whole(t *transaction, before *state, log []Event) (single []Op
 	return single
 }
 
-// put is the event that a put makes of the state before it.
+// put returns the event that o would produce in state s.
 func (s *state) put(o Op) Event {
 	e := Event{Rev: o.Rev, Key: o.Key, Value: o.Value, Lease: o.Lease, Create: o.Rev, Version: 1}
 	if old, ok := s.keys.Get(o.Key); ok {
@@ -120,10 +120,10 @@ func (s *state) put(o Op) Event {
 	return e
 }
 
-// errOther is why a part of a transaction was refused whose own condition may have held.
+// errOther marks a part of a refused transaction whose own condition may have held.
 var errOther = errors.New("refused together with others")
 
-// refused judges a transaction that was refused, given the state that it met.
+// refused checks a refused transaction against the state in which it was evaluated.
 func (v *verdict) refused(t *transaction, met *state) (single []Op) {
 	first := t.parts[0]
 	if first.Answered() && !slices.ContainsFunc(t.parts, func(o Op) bool { return o.If != Always && o.If != met.mod(o.Key) }) {

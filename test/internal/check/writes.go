@@ -2,14 +2,14 @@ package check
 
 import "time"
 
-// change is an event of the log with what it replaced.
+// change is a log event, with the revision that it replaced.
 type change struct {
 	Event
-	prev    int64 // mod revision of the key before; 0: there was no such key
-	claimed bool  // by an op that did it, or may have
+	prev    int64 // the key's previous mod revision, or 0 if it didn't exist
+	claimed bool  // some op made this change, or may have
 }
 
-// changes numbers what each event replaced.
+// changes annotates each event with the key's previous mod revision.
 func changes(log []Event) []*change {
 	mod := map[string]int64{}
 	var out []*change
@@ -41,8 +41,8 @@ func identity(del bool, key, value string) [3]string {
 	return [3]string{"put", key, value}
 }
 
-// of returns the changes that o can have made: those of its key and value whose
-// condition held, if they are at the revision that o was told.
+// of returns the changes that o could have made. They match its key, value and condition, and its revision if it was
+// acknowledged.
 func (x index) of(o Op) (out []*change) {
 	for _, c := range x[identity(o.Kind == Delete, o.Key, o.Value)] {
 		if (o.If == Always || o.If == c.prev) && (o.Outcome != Done || o.Rev == c.Rev) {
@@ -52,8 +52,8 @@ func (x index) of(o Op) (out []*change) {
 	return out
 }
 
-// claim marks the changes that ops made, or may have made: what took effect before the time in before was not made by
-// who asked later.
+// claim marks the changes that ops made or may have made. An op can't have made a change if it started after that
+// revision's upper bound in before.
 func claim(ops []Op, x index, before []time.Duration) {
 	for _, o := range ops {
 		if !o.Write() || o.Outcome == Refused {
@@ -65,8 +65,8 @@ func claim(ops []Op, x index, before []time.Duration) {
 	}
 }
 
-// writes: acknowledged writes are there once, at the acknowledged revision; refused
-// ones are not there; those in doubt are there at most once; and nobody else wrote.
+// writes checks that the log has each acknowledged write exactly once, at its revision, each write in doubt at most
+// once, and no other writes.
 func (v *verdict) writes(ops []Op, log []Event, b bounds) {
 	all := changes(log)
 	x := indexOf(all)
@@ -101,7 +101,7 @@ func (v *verdict) writes(ops []Op, log []Event, b bounds) {
 	}
 }
 
-// once judges where the value of a put turned up.
+// once checks the changes in which a put's value appears.
 func (v *verdict) once(o Op, at []*change) {
 	switch {
 	case len(at) > 1:

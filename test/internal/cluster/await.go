@@ -30,7 +30,7 @@ func (c *Cluster) AwaitState(what string, cond func(State) bool) (s State) {
 	return s
 }
 
-// AwaitPrimary waits until cluster.json names a Primary, and that node says that it is active in the same epoch.
+// AwaitPrimary waits until cluster.json names a Primary, and that node reports that it is active in the same epoch.
 func (c *Cluster) AwaitPrimary() *Member {
 	c.t.Helper()
 	return c.AwaitNewPrimary(nil)
@@ -116,7 +116,7 @@ func (c *Cluster) AwaitVoters() {
 	})
 }
 
-// AwaitLeader waits until exactly one of the running electors says that it leads, and returns it.
+// AwaitLeader waits until exactly one of the running electors reports that it leads, and returns it.
 func (c *Cluster) AwaitLeader() (leader *Member) {
 	c.t.Helper()
 	c.Await("one elector leads", func(ctx context.Context) error {
@@ -179,7 +179,7 @@ func (m *Member) Page(path string) (text string) {
 	return text
 }
 
-// readyPath returns the page that says whether the member works. An elector that stands by works, too.
+// readyPath returns the endpoint that reports whether the member is working. A standby elector counts as working.
 func (m *Member) readyPath() string {
 	if m.Program == nodeProgram {
 		return "/readyz"

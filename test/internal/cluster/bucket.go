@@ -29,8 +29,8 @@ type Bucket struct {
 	Server *s3server.Server // nil for a directory
 
 	t       testing.TB
-	store   objectstore.Store // of a server; its requests meet no faults
-	proxy   *bucketProxy      // for everybody but the members, which each have their own
+	store   objectstore.Store // direct access to the server, without faults
+	proxy   *bucketProxy      // for clients other than the members, which have their own proxies
 	proxies []*bucketProxy    // all that SetFault affects
 
 	// versitygw 1.8.0 checks and deletes in two steps, so that a conditional delete and a conditional write of the
@@ -67,7 +67,7 @@ func BucketOn(t testing.TB, server *s3server.Server) *Bucket {
 	return b
 }
 
-// newProxy returns a new way to the server that can be made to fail, or nil for a directory.
+// newProxy returns a new fault-injecting proxy for the server, or nil for a directory.
 func (b *Bucket) newProxy() *bucketProxy {
 	if b.Server == nil {
 		return nil

@@ -28,11 +28,11 @@ const (
 	OverQuota   Fault = "over quota"   // every PUT gets Ceph's 403 QuotaExceeded
 	ReadOnly    Fault = "read-only"    // writes and deletions get 403 AccessDenied
 	Slow        Fault = "slow"         // each request takes up to a second
-	Hanging     Fault = "hanging"      // requests wait until the fault ends; those that were given up are dropped
-	Late        Fault = "late"         // like Hanging, but requests that were given up are carried out all the same
+	Hanging     Fault = "hanging"      // requests block until the fault ends; cancelled ones are dropped
+	Late        Fault = "late"         // like Hanging, but cancelled requests still take effect
 )
 
-// bucketProxy is one client's way to an S3 server.
+// bucketProxy injects faults between one client and an S3 server.
 type bucketProxy struct {
 	url    string
 	bucket *Bucket

@@ -26,13 +26,14 @@ import (
 // DefaultID is the id of a cluster that isn't [Named].
 const DefaultID = "test-cluster"
 
-// Certificates last so long that no status warns of their expiry, and that netsyctl cert can sign with the CA.
+// Certificates are valid long enough that status doesn't warn about expiry, and that netsyctl cert can sign with the
+// CA.
 const (
 	caValidity   = 10 * 365 * 24 * time.Hour
 	certValidity = 90 * 24 * time.Hour
 )
 
-// Cluster is some members, and everything that they need to run.
+// Cluster is a set of members with their bucket, certificates and configuration.
 type Cluster struct {
 	ID      string
 	Dir     string // holds the certificates, cluster files, logs and data directories
@@ -269,8 +270,8 @@ func (c *Cluster) KillAll() {
 	}
 }
 
-// StopAll stops the cluster so that all its writes end up in the bucket: first the electors, so that nobody else is
-// elected, then the Primary, which uploads what it has, and then the other members.
+// StopAll stops the cluster so that all writes reach the bucket. It stops the electors first, to prevent an election,
+// then the Primary, which uploads its backlog, and then the other members.
 func (c *Cluster) StopAll() {
 	c.t.Helper()
 	for _, m := range slices.Concat(c.Electors(), []*Member{c.Primary()}, c.Members()) {

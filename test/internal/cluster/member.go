@@ -106,7 +106,7 @@ func (m *Member) Start(args ...string) *Member {
 	return m
 }
 
-// Run starts the member, waits for it to end by itself, and returns its exit status. Its output is in m.Out.
+// Run starts the member, waits for it to exit, and returns its status. Its output is in m.Out.
 func (m *Member) Run(args ...string) int {
 	m.c.t.Helper()
 	m.Start(args...)
@@ -158,7 +158,7 @@ func (m *Member) advertised() map[string]string {
 	}
 }
 
-// configFile returns the cluster file, or a copy of it if the member has its own way to the bucket.
+// configFile returns the cluster file, or a copy if the member has its own storage settings or proxy.
 func (m *Member) configFile() string {
 	m.c.t.Helper()
 	if m.Storage != nil {
@@ -177,7 +177,7 @@ func (m *Member) Stop() {
 	m.AwaitStop()
 }
 
-// AwaitStop is the rest of [Member.Stop] after BeginStop.
+// AwaitStop completes a [Member.Stop] that was started with BeginStop.
 func (m *Member) AwaitStop() {
 	m.c.t.Helper()
 	m.up, m.paused = false, false
@@ -186,7 +186,7 @@ func (m *Member) AwaitStop() {
 	}
 }
 
-// Kill is kill -9. It fails the test if the process has already ended by itself.
+// Kill sends SIGKILL. It fails the test if the process has already exited.
 func (m *Member) Kill() {
 	m.c.t.Helper()
 	m.up, m.paused = false, false
@@ -207,7 +207,7 @@ func (m *Member) Wipe() {
 		m.Kill()
 	}
 	must(m.c.t, os.RemoveAll(m.DataDir))
-	if disk, err := m.Disk(); err == nil { // a node that has never registered has no disk to be missed
+	if disk, err := m.Disk(); err == nil { // an unregistered disk doesn't count as lost
 		m.c.lost[disk] = true
 	}
 }
@@ -226,7 +226,7 @@ func (m *Member) Pause() {
 	m.c.t.Fatalf("%s holds the bucket's lock whenever it is paused", m.Name)
 }
 
-// Resume lets a paused member go on.
+// Resume resumes a paused member.
 func (m *Member) Resume() {
 	m.c.t.Helper()
 	m.Signal(syscall.SIGCONT)

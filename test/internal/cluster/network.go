@@ -74,24 +74,25 @@ func (n *Network) Cut(links ...Link) { n.setCut(links, true) }
 // Heal undoes [Network.Cut].
 func (n *Network) Heal(links ...Link) { n.setCut(links, false) }
 
-// Unplug cuts all links of a member for good, also those to members that come later. If the member is killed after that,
-// its peers get no reset and no refusal, as when a machine loses its power.
+// Unplug permanently cuts all links of a member, including those to future members. If the member is then killed, its
+// peers see no reset or refusal, as after a power failure.
 func (n *Network) Unplug(m *Member) {
 	n.cutForGood(func(c connection) bool { return c.From == m || c.To == m })
 }
 
-// CutInbound cuts for good the connections that other members make to m, as a firewall does. Its own still work.
+// CutInbound permanently blocks connections from other members to m, as a firewall would. Outbound connections still
+// work.
 func (n *Network) CutInbound(m *Member) {
 	n.cutForGood(func(c connection) bool { return c.From != m && c.To == m })
 }
 
-// CutOutbound cuts for good the connections that m makes to other members.
+// CutOutbound permanently blocks connections from m to other members.
 func (n *Network) CutOutbound(m *Member) {
 	n.cutForGood(func(c connection) bool { return c.From == m && c.To != m })
 }
 
-// ChangeAddress acts as if the member's machine had got another address: its open connections hang, and nobody reaches
-// the address that it advertises, not even the member itself. It can still open new connections.
+// ChangeAddress simulates a change of the member's IP address. Its open connections hang, and its advertised address
+// becomes unreachable, even for itself. It can still open new connections.
 func (n *Network) ChangeAddress(m *Member) {
 	now := time.Now()
 	n.cutForGood(func(c connection) bool { return c.To == m || c.From == m && c.opened.Before(now) })
@@ -128,7 +129,7 @@ func (n *Network) Delay(d time.Duration, links ...Link) {
 	}
 }
 
-// register makes the connections of a process count as those of a member.
+// register attributes p's connections to m.
 func (n *Network) register(p *proc.Proc, m *Member) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -218,7 +219,7 @@ func (n *Network) source(conn net.Conn) *Member {
 	return nil
 }
 
-// carry copies from src to dst, and passes on how src ends.
+// carry copies from src to dst, and propagates a close or reset.
 func (n *Network) carry(c connection, l Link, src, dst *net.TCPConn) {
 	buf := make([]byte, 64<<10)
 	for {

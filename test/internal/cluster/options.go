@@ -84,5 +84,5 @@ func WithCA() Option { return func(o *options) { o.withCA = true } }
 // Encrypted calls [Cluster.UseKey] with a new key file.
 func Encrypted() Option { return func(o *options) { o.encrypted = true } }
 
-// Unverified is for tests that damage or remove the bucket: it need not be sound when the test ends.
+// Unverified skips the final verification of the bucket, for tests that damage or remove it.
 func Unverified() Option { return func(o *options) { o.unverified = true } }

@@ -14,10 +14,10 @@ import (
 	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
-// runTimeout bounds a command that ends by itself. Most take less than a second.
+// runTimeout bounds a one-shot command. Most take less than a second.
 const runTimeout = 2 * time.Minute
 
-// Result is what a command has printed, and its exit status.
+// Result holds a command's output and exit status.
 type Result struct {
 	Stdout, Stderr string
 	Status         int

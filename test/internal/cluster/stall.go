@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// stallLimit is the shortest standstill of the machine that can make one member take another for dead.
+	// stallLimit is the shortest machine stall that can make one member consider another dead.
 	stallLimit = time.Second
-	// stallEffect is how long a standstill can disturb a cluster after it has ended: the time of an election.
+	// stallEffect is how long a stall can affect a cluster after it ends, which is the duration of an election.
 	stallEffect = 3 * time.Second
 )
 
@@ -24,7 +24,7 @@ type Span struct{ From, To time.Time }
 // Since returns the span from a moment until now.
 func Since(from time.Time) Span { return Span{from, time.Now()} }
 
-// stallWatch notices when the machine stands still, as a virtual one does while its host is busy.
+// stallWatch detects machine stalls, such as those of a VM on a busy host.
 type stallWatch struct {
 	mu       sync.Mutex
 	lastTick time.Time
@@ -82,10 +82,10 @@ func (w *stallWatch) skipIfExcused(t testing.TB) {
 	}
 }
 
-// ErrorUnlessStalled is t.Errorf for something that Netsy promises only while its processes get to run, such as that a
-// healthy Primary isn't replaced. during says when the failure happened, as exactly as the test knows. If the machine
-// stood still then, or just before, the test ends as skipped, unless it fails for another reason.
-// Never use it for what must hold whatever the clocks do. Any goroutine may call it.
+// ErrorUnlessStalled is t.Errorf for guarantees that depend on processes being scheduled, such as that a healthy
+// Primary isn't replaced. during is the narrowest known span of the failure. If the machine stalled in or just before
+// that span, the test is skipped, unless it fails for another reason. Never use it for properties that must hold
+// regardless of timing. It is safe for concurrent use.
 func (c *Cluster) ErrorUnlessStalled(during Span, format string, args ...any) {
 	c.t.Helper()
 	c.stalls.tick(time.Now()) // a stall may have only just ended

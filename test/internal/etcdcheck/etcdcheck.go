@@ -1,5 +1,5 @@
-// Package etcdcheck has a history judged by the model and the validators of etcd's robustness tests, unmodified.
-// It translates the evidence of package check into their types. test/e2e/faults/README.md says what they don't see.
+// Package etcdcheck checks a history with the unmodified model and validators of etcd's robustness tests. It translates
+// the evidence of package check into their types. test/e2e/faults/README.md lists their limits.
 package etcdcheck
 
 import (
@@ -53,7 +53,7 @@ func Validate(t *testing.T, e check.Evidence) {
 	}
 }
 
-// tally counts what the validators are given.
+// tally counts the validators' inputs.
 type tally struct {
 	writes, linearizableReads, serializableReads  int
 	events, previousValues, progressNotifications int

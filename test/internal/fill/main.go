@@ -1,5 +1,5 @@
-// Command fill writes to an etcd-compatible server, for measurements: a number of keys as fast as it takes
-// them, or so many writes a second for some time.
+// Command fill loads an etcd-compatible server for measurements. It writes a number of keys as fast as possible, or
+// writes at a fixed rate for a given time.
 //
 //	fill -endpoint node-1:2378 -ca ca.crt -cert c.crt -key c.key -keys 10000 -size 1024
 //	fill … -keys 1000 -size 1024 -rate 100 -for 1m
@@ -34,8 +34,8 @@ var (
 )
 
 const (
-	writers = 32          // as many requests at once as a busy kube-apiserver has
-	most    = time.Minute // for one write
+	writers      = 32          // as many requests at once as a busy kube-apiserver has
+	writeTimeout = time.Minute // timeout of one write
 )
 
 func main() {
@@ -98,7 +98,7 @@ func feed(numbers chan<- int, stop func() bool) {
 
 // put writes random bytes: they don't compress, so sizes are at their worst.
 func put(ctx context.Context, kv pb.KVClient, n int) error {
-	ctx, cancel := context.WithTimeout(ctx, most)
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	value := make([]byte, *size)
 	_, _ = rand.Read(value) // never fails

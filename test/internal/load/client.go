@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// Client is an etcd client. It connects again as often as it must.
+// Client is an etcd client that reconnects indefinitely.
 type Client struct {
-	Node        string // whom it asks
+	Node        string // name of the target node
 	KV          pb.KVClient
 	Watch       pb.WatchClient
 	Lease       pb.LeaseClient
@@ -51,8 +51,7 @@ func (c *Client) Get(ctx context.Context, key string) (*pb.RangeResponse, error)
 	return c.KV.Range(ctx, &pb.RangeRequest{Key: []byte(key)})
 }
 
-// PutIf writes key if its mod revision is still mod (0: it does not exist), and else
-// reads it.
+// PutIf writes key if its mod revision is mod, and otherwise reads it. A missing key has mod revision 0.
 func (c *Client) PutIf(ctx context.Context, key, value string, mod int64) (*pb.TxnResponse, error) {
 	return c.KV.Txn(ctx, &pb.TxnRequest{
 		Compare: []*pb.Compare{modIs(key, mod)},

@@ -1,4 +1,3 @@
-// Package load is the clients of the tests that run real processes: writers, readers
-// and watches that go on whatever happens, and record what they are told into a
-// [check.History].
+// Package load provides clients for tests of real processes. Its writers, readers and watchers keep running through
+// failures, and record the responses in a [check.History].
 package load

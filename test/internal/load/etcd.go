@@ -12,10 +12,11 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// Etcd are the jobs that need etcd_api etcd.
+// Etcd lists the jobs that require etcd_api etcd.
 var Etcd = []Job{Together, Leased}
 
-// Together makes three keys at once; then it makes another, together with the deletion of two of them; then it removes what is left.
+// Together runs three transactions. The first creates three keys, the second creates another and deletes two, and the
+// third deletes the rest.
 func Together(ctx context.Context, r Recorded, n int) {
 	name := fmt.Sprintf("together/%s/%d", r.Name, n)
 	put := func(i int) check.Op { return check.Op{Key: fmt.Sprintf("%s/%d", name, i), Value: value(r, n)} }
@@ -29,8 +30,8 @@ func Together(ctx context.Context, r Recorded, n int) {
 	r.WriteTogether(ctx, name+" removed", remove(0, 4), check.Op{Key: "together/" + r.Name, Value: value(r, n), If: check.Always})
 }
 
-// Leased makes a lease and two keys that hold it, keeps it alive once, and revokes it or lets it run out. Then it asks for others': some
-// are kept alive by that, some have ended.
+// Leased grants a lease, attaches two keys, renews it once, and either revokes it or lets it expire. It then queries or
+// renews other workers' leases, some of which have expired.
 func Leased(ctx context.Context, r Recorded, n int) {
 	id := r.H.NextLease()
 	if r.AboutLease(ctx, check.Grant, id, int64(2+n%9)).Outcome == check.Refused {
@@ -47,7 +48,7 @@ func Leased(ctx context.Context, r Recorded, n int) {
 	r.AboutLease(ctx, check.Renew, 1+id/2, 0)
 }
 
-// AboutLease makes one call about a lease. ttl is of a Grant, in seconds.
+// AboutLease performs one lease operation. ttl applies to a Grant, and is in seconds.
 func (r Recorded) AboutLease(ctx context.Context, kind check.LeaseKind, id, ttl int64) check.LeaseOp {
 	return r.H.DoLease(check.LeaseOp{Client: r.Name, Node: r.Node, Kind: kind, ID: id}, func(o *check.LeaseOp) {
 		var header *pb.ResponseHeader
@@ -72,7 +73,7 @@ func (r Recorded) AboutLease(ctx context.Context, kind check.LeaseKind, id, ttl 
 	})
 }
 
-// keepAlive renews a lease once and returns its TTL; 0: it isn't there.
+// keepAlive renews a lease once. It returns the TTL, or 0 if the lease doesn't exist.
 func (c *Client) keepAlive(ctx context.Context, id int64) (int64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -87,7 +88,7 @@ func (c *Client) keepAlive(ctx context.Context, id int64) (int64, error) {
 	return resp.GetTTL(), err
 }
 
-// EndLeases revokes every lease that there is, so that nothing changes any more.
+// EndLeases revokes all leases, so that no expiry changes the store later.
 func EndLeases(t testing.TB, ctx context.Context, h *check.History, c *Client) {
 	t.Helper()
 	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)

@@ -10,12 +10,12 @@ import (
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
-// opTimeout bounds one call of a writer. It is shorter than the server's own, so
-// that both kinds of doubt occur.
+// opTimeout bounds one call of a writer. It is shorter than the server's timeout, so that unknown outcomes originate in
+// clients as well as in servers.
 const opTimeout = 5 * time.Second
 
-// pace is the pause of a writer between ops: it keeps writers from spinning while
-// nobody answers, and histories at a length that is judged in a moment.
+// pace is a writer's pause between ops. It prevents spinning during an outage, and keeps histories short enough to
+// check quickly.
 const pace = 5 * time.Millisecond
 
 // CounterKey holds "{number}:{op}"; each increment adds one to the number.
@@ -26,18 +26,18 @@ type Load struct {
 	H     *check.History
 	C     *Client
 	Name  string        // makes keys and values differ from those of other loads
-	Limit time.Duration // of one call
+	Limit time.Duration // timeout of one call
 	Pace  time.Duration // between two ops of a worker
 	Work  []Job         // one worker each
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	calls  context.Context // of every op
+	calls  context.Context // parent context of every op
 	cut    context.CancelFunc
 	wg     sync.WaitGroup
 }
 
-// Job is what a worker does again and again; n counts, from 0.
+// Job is one iteration of a worker. n counts the iterations from 0.
 type Job func(ctx context.Context, r Recorded, n int)
 
 // New makes a load with the usual workers. "race" and "count" keys are shared by all loads.
@@ -48,7 +48,7 @@ func New(h *check.History, c *Client, name string) *Load {
 	}
 }
 
-// Start starts New's load.
+// Start creates a load with [New] and starts it.
 func Start(t testing.TB, h *check.History, c *Client, name string) *Load {
 	l := New(h, c, name)
 	l.Start(t)
@@ -64,7 +64,7 @@ func (l *Load) Start(t testing.TB) {
 		r := Recorded{Client: l.C, H: l.H, Name: fmt.Sprintf("%s-%d", l.Name, i)}
 		l.wg.Go(func() {
 			for n := 0; l.ctx.Err() == nil; n++ {
-				// The call goes on when the load is stopped, so that stopping leaves no doubts.
+				// Stop doesn't cancel the call, because its outcome would then be unknown.
 				ctx, cancel := context.WithTimeout(l.calls, l.Limit)
 				work(ctx, r, n)
 				cancel()
@@ -80,7 +80,7 @@ func (l *Load) Stop() {
 	l.wg.Wait()
 }
 
-// Abort ends every op as well: what is not answered stays in doubt.
+// Abort is like Stop, but cancels ops in flight, which leaves their outcome unknown.
 func (l *Load) Abort() {
 	l.cut()
 	l.Stop()
@@ -96,12 +96,12 @@ func rest(ctx context.Context, d time.Duration) {
 	}
 }
 
-// Create makes a key that nobody else touches.
+// Create creates a key that no other worker uses.
 func Create(ctx context.Context, r Recorded, n int) {
 	r.Write(ctx, check.Op{Key: fmt.Sprintf("create/%s/%d", r.Name, n), Value: value(r, n)})
 }
 
-// value is unlike any other of its key.
+// value returns a value that is unique among the writes to a key.
 func value(r Recorded, n int) string { return fmt.Sprintf("%s/%d", r.Name, n) }
 
 // CreateAndDelete makes a key and removes it again.
@@ -112,12 +112,12 @@ func CreateAndDelete(ctx context.Context, r Recorded, n int) {
 	}
 }
 
-// Race makes a key that the other racers want to make too.
+// Race competes with other workers to create the same key.
 func Race(ctx context.Context, r Recorded, n int) {
 	r.Write(ctx, check.Op{Key: fmt.Sprintf("race/%d", n), Value: value(r, n)})
 }
 
-// Increment adds one to the counter that everybody uses.
+// Increment increments the shared counter.
 func Increment(ctx context.Context, r Recorded, n int) {
 	o := r.Read(ctx, check.Op{Key: CounterKey})
 	if o.Outcome != check.Done {
@@ -133,12 +133,12 @@ func Increment(ctx context.Context, r Recorded, n int) {
 // ReadOne reads the counter.
 func ReadOne(ctx context.Context, r Recorded, _ int) { r.Read(ctx, check.Op{Key: CounterKey}) }
 
-// ReadRace reads a key that is raced for about now, of a range of a few.
+// ReadRace reads a small range at a key that [Race] is likely to be creating.
 func ReadRace(ctx context.Context, r Recorded, n int) {
 	r.Read(ctx, check.Op{Key: fmt.Sprintf("race/%d", n), End: fmt.Sprintf("race/%d0", n)})
 }
 
-// ReadSerializable reads the counter as the node knows it.
+// ReadSerializable reads the counter from the node's local state.
 func ReadSerializable(ctx context.Context, r Recorded, _ int) {
 	r.Read(ctx, check.Op{Key: CounterKey, Serializable: true})
 }

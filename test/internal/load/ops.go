@@ -40,7 +40,7 @@ func (r Recorded) Write(ctx context.Context, o check.Op) check.Op {
 	})
 }
 
-// Read reads a key, or the range up to o.End, as o says.
+// Read reads o.Key, or the range up to o.End.
 func (r Recorded) Read(ctx context.Context, o check.Op) check.Op {
 	o.Kind, o.Client, o.Node = check.Read, r.Name, r.Node
 	return r.H.Do(o, func(o *check.Op) {

@@ -32,8 +32,8 @@ func (l *Load) More(t testing.TB, ctx context.Context, n int64) {
 	More(t, ctx, l.H, n)
 }
 
-// Sentinel makes one last write, however long it takes, and returns its revision:
-// whatever was in doubt before has been decided by then.
+// Sentinel retries a final write until it succeeds, and returns its revision. By then, every earlier write with an
+// unknown outcome has either committed or failed.
 func Sentinel(t testing.TB, ctx context.Context, h *check.History, c *Client) int64 {
 	t.Helper()
 	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
@@ -66,7 +66,7 @@ func ReadAll(t testing.TB, ctx context.Context, h *check.History, c *Client) []c
 	ctx, cancel := proc.WithTimeout(ctx, proc.EventTimeout)
 	defer cancel()
 	r := Recorded{Client: c, H: h, Name: "reader of all"}
-	var first error // the last one is the deadline's, as a rule
+	var first error // the last error is usually just the timeout
 	for {
 		o := r.Read(ctx, check.Op{Key: "\x00", End: "\x00"})
 		if o.Outcome == check.Done {

@@ -15,11 +15,11 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// askProgress is how often a watch asks how far it has come.
+// askProgress is the interval between progress requests.
 const askProgress = 200 * time.Millisecond
 
-// Watcher watches everything from a revision on. When its stream breaks it goes on, on
-// a new one, behind the last event that it has.
+// Watcher watches all keys from a given revision. If its stream breaks, it resumes after the last event that it
+// received.
 type Watcher struct {
 	name   string
 	from   int64
@@ -27,7 +27,7 @@ type Watcher struct {
 
 	mu       sync.Mutex
 	events   []check.Event
-	promised int64 // by a progress notification: nothing up to here is still to come
+	promised int64 // revision of the last progress notification
 	faults   []string
 	streams  []check.Stream
 	wake     chan struct{}
@@ -64,7 +64,7 @@ func (w *Watcher) Stop() {
 	<-w.ended
 }
 
-// errBadWatch marks what no server may do, unlike a stream that breaks.
+// errBadWatch marks a protocol violation, as opposed to a broken stream.
 var errBadWatch = errors.New("watch")
 
 func (w *Watcher) fault(ctx context.Context, err error) {
@@ -101,7 +101,7 @@ func (w *Watcher) stream(ctx context.Context, c *Client) error {
 	asking.Go(func() {
 		for rest(ctx, askProgress); ctx.Err() == nil; rest(ctx, askProgress) {
 			if s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}) != nil {
-				return // Recv says why
+				return // Recv returns the error
 			}
 		}
 	})
@@ -132,7 +132,7 @@ func (w *Watcher) take(r *pb.WatchResponse, from int64) error {
 		if n := len(w.events); n > 0 {
 			last = w.events[n-1].Rev
 		}
-		if ev.Rev < from || ev.Rev < last || ev.Rev == last && i == 0 { // a revision comes whole
+		if ev.Rev < from || ev.Rev < last || ev.Rev == last && i == 0 { // a revision must not span responses
 			return fmt.Errorf("%w from revision %d: event of revision %d comes again or out of order", errBadWatch, from, ev.Rev)
 		}
 		if ev.Rev <= w.promised {
@@ -151,8 +151,8 @@ func (w *Watcher) take(r *pb.WatchResponse, from int64) error {
 	return nil
 }
 
-// Through waits for the event of rev, a client's, and returns what was seen up to it. A long history may take its time,
-// as long as events come.
+// Through waits for the event at rev, which must be a client's write, and returns the events up to it. It doesn't time
+// out as long as events keep arriving.
 func (w *Watcher) Through(t testing.TB, ctx context.Context, rev int64) check.Watch {
 	t.Helper()
 	for {
@@ -189,7 +189,7 @@ func (w *Watcher) awaitMore(ctx context.Context, n int, wake <-chan struct{}) er
 	return nil
 }
 
-// Seen returns what was seen up to rev; 0: up to the last event that came.
+// Seen returns the events up to rev, or all events if rev is 0.
 func (w *Watcher) Seen(rev int64) check.Watch {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -207,14 +207,14 @@ func (w *Watcher) Seen(rev int64) check.Watch {
 	return seen
 }
 
-// Faults returns what the server did wrong on the wire.
+// Faults returns the server's protocol violations.
 func (w *Watcher) Faults() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.faults
 }
 
-// Streams is how often the watch was begun and continued.
+// Streams returns the number of streams that the watcher has opened.
 func (w *Watcher) Streams() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -10,9 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Dir makes a directory for one test: in memory where possible, for a kill -9 leaves
-// the kernel's caches as they are, so a disk would prove nothing more and cost much
-// time. It is removed at the end of the test, unless NETSY_TEST_KEEP names a directory to put it in.
+// Dir creates a directory for one test, in memory if possible: kill -9 leaves the page cache intact, so a disk would
+// only slow the test down. The directory is removed after the test, unless NETSY_TEST_KEEP names a place to keep it.
 func Dir(t testing.TB) string {
 	t.Helper()
 	keep := os.Getenv("NETSY_TEST_KEEP")

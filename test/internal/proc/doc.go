@@ -1,3 +1,3 @@
-// Package proc runs programs as processes under test: it starts them with nothing but a given environment, keeps what
-// they write, asks their health pages, signals them, and sees to it that none outlives the test. Linux only.
+// Package proc manages processes under test. It starts them with an explicit environment, captures their output,
+// queries their health endpoints, signals them, and ensures that none outlives the test. It supports only Linux.
 package proc

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Health is what /readyz and /healthz say, of nodes and electors.
+// Health is a node's or an elector's response to /readyz or /healthz.
 type Health struct {
 	OK           bool   `json:"ok"`
 	NodeID       string `json:"node_id"`
@@ -26,13 +26,13 @@ type Health struct {
 		Durability string `json:"durability"`
 	} `json:"reign"`
 
-	Status int `json:"-"` // of HTTP
+	Status int `json:"-"` // HTTP status code
 }
 
 // Active reports whether the node is the active Primary.
 func (h Health) Active() bool { return h.PrimaryState == "PRIMARY_STATE_ACTIVE" }
 
-// healthClient keeps no connections: each question is a new one to whoever listens now.
+// healthClient doesn't reuse connections, so each request reaches the process that is listening now.
 var healthClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 5 * time.Second}
 
 // Page reads a page of a process's health port.
@@ -60,7 +60,7 @@ func AskHealth(ctx context.Context, addr, path string) (h Health, err error) {
 	return h, json.Unmarshal(body, &h)
 }
 
-// AwaitHealth waits until path says what cond wants, or the process ends.
+// AwaitHealth waits until the response from path satisfies cond. It fails if the process exits.
 func (p *Proc) AwaitHealth(ctx context.Context, addr, path, what string, cond func(Health) bool) (h Health) {
 	p.t.Helper()
 	p.Await(ctx, what, func(ctx context.Context) (err error) {

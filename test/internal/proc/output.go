@@ -11,8 +11,7 @@ import (
 	"sync"
 )
 
-// Output is what a process has written to stdout and stderr: kept in memory to be
-// searched and waited for, and in a file for people.
+// Output captures a process's stdout and stderr, in memory for assertions and in a file for debugging.
 type Output struct {
 	mu      sync.Mutex
 	file    *os.File
@@ -63,7 +62,7 @@ func (o *Output) Await(ctx context.Context, s string, ended <-chan struct{}) err
 		select {
 		case <-changed:
 		case <-ended:
-			if strings.Contains(o.String(), s) { // it may have come just before the end
+			if strings.Contains(o.String(), s) { // s may have been written just before the exit
 				return nil
 			}
 			return fmt.Errorf("the process ended without writing %q", s)

@@ -23,27 +23,26 @@ import (
 // raceExit is the exit status of a binary in which the race detector found something.
 const raceExit = 66
 
-// Proc is one process. Its methods are for one goroutine, but Done, Out and Running
-// are for all.
+// Proc is a process under test. Only Done, Out and Running are safe for concurrent use.
 type Proc struct {
 	Name string
 	Out  *Output
-	Done chan struct{} // closed when the process has ended
+	Done chan struct{} // closed when the process has exited
 
 	t   testing.TB
 	cmd *exec.Cmd
 }
 
-// Config says what to start.
+// Config describes a process to start.
 type Config struct {
 	Name    string // for messages
 	Binary  string // an absolute path, or a name that package tools knows
 	Args    []string
-	Env     []string // all of it
+	Env     []string // the complete environment
 	LogFile string   // also names the working directory
 	Attr    *syscall.SysProcAttr
-	Socket  *os.File  // handed over as by a service manager; nil: none
-	Stdout  io.Writer // takes standard output, so that Out has only standard error; nil: Out has both
+	Socket  *os.File  // optional socket, passed as in socket activation
+	Stdout  io.Writer // if set, receives standard output, and Out gets only standard error
 }
 
 // Start starts a process. It is killed at the end of the test at the latest; its
@@ -65,7 +64,7 @@ func Start(t testing.TB, c Config) *Proc {
 	}
 	cmd.Env = append([]string{fmt.Sprintf("GORACE=halt_on_error=1 exitcode=%d", raceExit)}, c.Env...)
 	cmd.Dir, cmd.SysProcAttr = filepath.Dir(c.LogFile), c.Attr
-	cmd.Stdout, cmd.Stderr = out, out // the same: one pipe, one copier, which Wait waits for
+	cmd.Stdout, cmd.Stderr = out, out // one writer means one pipe and one copier, which Wait waits for
 	if c.Stdout != nil {
 		cmd.Stdout = c.Stdout
 	}
@@ -75,7 +74,7 @@ func Start(t testing.TB, c Config) *Proc {
 	}
 	go func() { // ends with the process, which the cleanup below kills
 		defer close(p.Done)
-		_ = cmd.Wait() // ProcessState says it
+		_ = cmd.Wait() // ProcessState has the result
 	}()
 	t.Cleanup(p.cleanup)
 	return p
@@ -97,13 +96,13 @@ func (p *Proc) cleanup() {
 	}
 }
 
-// Pid is the process's id, its own as long as it runs.
+// Pid returns the process id, which may be reused after the process exits.
 func (p *Proc) Pid() int { return p.cmd.Process.Pid }
 
-// State says how the process ended, once Done is closed.
+// State returns the exit state. It is valid once Done is closed.
 func (p *Proc) State() *os.ProcessState { return p.cmd.ProcessState }
 
-// Running reports whether the process has not ended: a stopped one runs.
+// Running reports whether the process has not exited. A paused process counts as running.
 func (p *Proc) Running() bool {
 	select {
 	case <-p.Done:
@@ -116,13 +115,13 @@ func (p *Proc) Running() bool {
 // Signal sends s, if the process runs.
 func (p *Proc) Signal(s syscall.Signal) {
 	p.t.Helper()
-	// By way of os.Process, which knows when the pid is no longer the process's.
+	// os.Process guards against pid reuse.
 	if err := p.cmd.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		p.t.Errorf("sending %v to %s: %v", s, p.Name, err)
 	}
 }
 
-// Kill is kill -9. It is an error if the process had ended by itself.
+// Kill sends SIGKILL. It fails the test if the process has already exited.
 func (p *Proc) Kill() {
 	p.t.Helper()
 	if !p.Running() {
@@ -148,21 +147,21 @@ func (p *Proc) Pause() {
 // StopTimeout bounds a graceful stop, as a node's supervisor does.
 const StopTimeout = 2 * time.Minute
 
-// Stop asks the process to end and returns its exit status.
+// Stop sends SIGTERM and returns the exit status.
 func (p *Proc) Stop() int {
 	p.t.Helper()
 	p.BeginStop()
 	return p.Exit(StopTimeout)
 }
 
-// BeginStop asks the process to end, and doesn't wait.
+// BeginStop sends SIGTERM without waiting.
 func (p *Proc) BeginStop() {
 	p.t.Helper()
 	p.Signal(syscall.SIGTERM)
 	p.Signal(syscall.SIGCONT) // it may be paused
 }
 
-// Exit waits for the process to end by itself and returns its exit status.
+// Exit waits for the process to exit and returns its status.
 func (p *Proc) Exit(within time.Duration) int {
 	p.t.Helper()
 	ctx, cancel := WithTimeout(context.Background(), within) // cleanups call it, too
@@ -171,7 +170,7 @@ func (p *Proc) Exit(within time.Duration) int {
 	case <-p.Done:
 		return p.State().ExitCode()
 	case <-ctx.Done():
-		p.Signal(syscall.SIGQUIT) // shows what it is doing
+		p.Signal(syscall.SIGQUIT) // dump the goroutines
 		<-p.Done
 		p.t.Fatalf("%s did not end within %v", p.Name, within)
 		return -1
@@ -188,5 +187,5 @@ func (p *Proc) AwaitOutput(ctx context.Context, s string) {
 	}
 }
 
-// Binary is the base name of what runs.
+// Binary returns the base name of the executable.
 func (p *Proc) Binary() string { return filepath.Base(p.cmd.Path) }

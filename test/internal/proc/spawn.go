@@ -11,17 +11,16 @@ import (
 	"go.uber.org/goleak"
 )
 
-// The kernel kills a process whose parent death signal is set when the *thread*
-// that started it ends. So one goroutine, on a thread of its own that ends only
-// with the test process, starts them all: whatever way the tests end (panic,
-// timeout, kill -9), no process outlives them.
+// spawner starts all processes from one locked thread that lives as long as the test binary, because the kernel sends
+// the parent death signal when the parent thread exits. No process then outlives the tests, even after a panic, a
+// timeout or kill -9.
 var spawner = sync.OnceValue(func() chan<- func() {
 	work := make(chan func())
 	go spawn(work) // ends with the test process: see above
 	return work
 })
 
-// IgnoreSpawner keeps goleak from reporting it.
+// IgnoreSpawner tells goleak to ignore the goroutine that starts processes.
 func IgnoreSpawner() goleak.Option {
 	return goleak.IgnoreTopFunction("github.com/netsy-io/netsy/test/internal/proc.spawn")
 }

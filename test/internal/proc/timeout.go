@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// EventTimeout bounds every wait for something that must happen: several times what it can take on a busy machine.
-// The longest is the elector's lock, which goes stale after 10 s.
+// EventTimeout bounds every wait for an expected event, with a wide margin for busy machines. The slowest event is the
+// expiry of the elector's lock after 10 s.
 const EventTimeout = 60 * time.Second
 
 // WithTimeout is [context.WithTimeout] on a clock that runs only while this process does. A virtual machine can stand

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// PollEvery is the pace of polling where there is nothing to be woken by.
+// PollEvery is the polling interval.
 const PollEvery = 20 * time.Millisecond
 
-// Until polls cond until it returns nil. what says what is waited for.
+// Until polls cond until it returns nil. what describes the condition in the failure message.
 func Until(t testing.TB, ctx context.Context, what string, cond func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := WithTimeout(ctx, EventTimeout)
@@ -22,7 +22,7 @@ func Until(t testing.TB, ctx context.Context, what string, cond func(context.Con
 	}
 }
 
-// Await is Until for something that the process must do. It fails at once if the process ends.
+// Await is like Until, but fails immediately if the process exits.
 func (p *Proc) Await(ctx context.Context, what string, cond func(context.Context) error) {
 	p.t.Helper()
 	Until(p.t, ctx, p.Name+" "+what, func(ctx context.Context) error {
@@ -33,7 +33,7 @@ func (p *Proc) Await(ctx context.Context, what string, cond func(context.Context
 	})
 }
 
-// Poll is Until without its bound, and with the failure as an error.
+// Poll is like Until, but has no timeout of its own and returns an error.
 func Poll(ctx context.Context, cond func(context.Context) error) error {
 	tick := time.NewTicker(PollEvery)
 	defer tick.Stop()

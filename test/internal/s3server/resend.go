@@ -17,7 +17,7 @@ func ResendOnReset(next http.RoundTripper) http.RoundTripper { return resender{n
 
 type resender struct{ next http.RoundTripper }
 
-// maxSends bounds the repetitions. Each one seldom loses the race.
+// maxSends limits the attempts. A single attempt rarely loses the race.
 const maxSends = 20
 
 func (s resender) RoundTrip(r *http.Request) (*http.Response, error) {

@@ -1,5 +1,5 @@
-// Package stoptime tells how long a node may take to stop. It reads the timeouts from pkg/node's source, so that they
-// can't change without the units, the chart and the compose file.
+// Package stoptime reports how long a node may take to stop. It reads the timeouts from pkg/node's source, so that
+// tests can keep the systemd units, the chart and the compose file consistent with them.
 package stoptime
 
 import (

@@ -7,7 +7,7 @@ const (
 	kubernetesClient conda = "kubernetes-client=1.34.3"
 )
 
-// programs says where each program comes from. Compiling is the last resort, for versions that no registry has.
+// programs maps each program to its source. Compiling is the last resort, for versions that no registry has.
 var programs = map[string]source{
 	"netsy-node":      netsy{".", "./cmd/netsy-node"},
 	"netsy-elector":   netsy{".", "./cmd/netsy-elector"},

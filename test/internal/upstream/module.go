@@ -10,12 +10,12 @@ import (
 	"path/filepath"
 )
 
-// module is what `go mod download -json` says of one.
+// module is the output of `go mod download -json`.
 type module struct{ Path, Version, Dir string }
 
-// copyModule puts a copy of a module, at the version in go.mod, into the user's cache directory, unless it
-// is there, and returns its path. The go command takes no overlay over its module cache. The path is
-// the same each time, so that what was compiled is found again.
+// copyModule copies the version of a module that go.mod requires into the user's cache directory, if necessary, and
+// returns its path. The go command doesn't allow overlays in the module cache. The path is stable so that the build
+// cache stays valid.
 func copyModule(ctx context.Context, name string) (string, error) {
 	m, err := download(ctx, name)
 	if err != nil {
@@ -68,8 +68,8 @@ func download(ctx context.Context, name string) (module, error) {
 	return m, nil
 }
 
-// writeModfile writes into dir a copy of the current module's go.mod, and of its go.sum, in which
-// the named module is the one at tree. It returns the file's path.
+// writeModfile copies the current go.mod and go.sum into dir, and replaces the named module with tree. It returns the
+// path of the new go.mod.
 func writeModfile(ctx context.Context, name, tree, dir string) (string, error) {
 	path := filepath.Join(dir, "go.mod")
 	original, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
@@ -92,8 +92,8 @@ func writeModfile(ctx context.Context, name, tree, dir string) (string, error) {
 	return path, nil
 }
 
-// WriteOverlay writes a file for `go test -overlay` into dir, and returns its path. replace has the
-// file that is read instead of another one, or "" if that is to be gone.
+// WriteOverlay writes a file for `go test -overlay` into dir, and returns its path. replace maps each file to its
+// replacement, or to "" to remove it.
 func WriteOverlay(replace map[string]string, dir string) (string, error) {
 	text, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
@@ -103,7 +103,7 @@ func WriteOverlay(replace map[string]string, dir string) (string, error) {
 	return path, os.WriteFile(path, text, 0o600)
 }
 
-// GoFiles returns the absolute paths of the Go files in dir. None is an error.
+// GoFiles returns the absolute paths of the Go files in dir. It fails if there are none.
 func GoFiles(dir string) ([]string, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {

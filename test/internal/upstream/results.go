@@ -2,7 +2,7 @@ package upstream
 
 import "strings"
 
-// outcome is what became of one test, the worst of all its runs.
+// outcome is a test's worst result over all its runs.
 type outcome int
 
 const (
@@ -28,20 +28,20 @@ func (id testID) top() testID {
 	return id
 }
 
-// Results collects what `go test -json` says.
+// Results collects the output of `go test -json`.
 type Results struct {
-	prefix   string             // that is left out of packages' paths
+	prefix   string             // trimmed from package paths
 	tests    map[testID]outcome // with subtests
 	packages map[string]outcome
 	output   map[testID]*strings.Builder // of tests that haven't ended
-	excused  map[testID]Exception        // whose output nobody needs
+	excused  map[testID]Exception        // expected failures, whose output is suppressed
 }
 
 func newResults(prefix string, exceptions []Exception) *Results {
 	return &Results{prefix: prefix, tests: map[testID]outcome{}, packages: map[string]outcome{}, output: map[testID]*strings.Builder{}, excused: byID(exceptions)}
 }
 
-// add takes in one event, and returns what of the output so far is to be printed now.
+// add records an event, and returns any output that should be printed now.
 func (r *Results) add(e event, verbose bool) string {
 	id := testID{pkg: strings.TrimPrefix(e.Package, r.prefix), test: e.Test}
 	switch e.Action {

@@ -17,18 +17,18 @@ import (
 // maxLine bounds one line of test output; a failed comparison of objects prints long ones.
 const maxLine = 16 << 20
 
-// Options say what Run runs.
+// Options configures Run.
 type Options struct {
-	Module          string                                 // whose tests run
+	Module          string                                 // the module under test
 	Overlay         func(tree, dir string) (string, error) // calls WriteOverlay for the files to replace in tree
 	Packages        []string                               // of the module
-	Prefix          string                                 // of the packages' paths, left out in results and exceptions
+	Prefix          string                                 // trimmed from package paths in results and exceptions
 	Pattern         string                                 // as in go test -run
-	Count, Parallel int                                    // runs, and packages at once
-	Timeout         string                                 // of one package's tests
-	Flags, Env      []string                               // in addition, for go test
+	Count, Parallel int                                    // go test's -count and -p
+	Timeout         string                                 // per package
+	Flags, Env      []string                               // extra flags and variables for go test
 	Exceptions      []Exception
-	Least           int  // tests that there are; 0 if only some packages run
+	Least           int  // minimum number of tests; 0 if only some packages run
 	Verbose         bool // print the output of passing tests and of exceptions, too
 }
 
@@ -63,8 +63,8 @@ func Run(ctx context.Context, dir string, o Options) (Verdict, error) {
 	return v, nil
 }
 
-// goTest returns what became of each test, or nil if it can't start. Its error is go test's own: it is there whenever a test
-// failed, and also when a package didn't build.
+// goTest returns the results, or nil if go test can't start. The error comes from go test, and is set if a test fails
+// or a package doesn't build.
 func goTest(ctx context.Context, modfile, overlay string, o Options) (*Results, error) {
 	args := []string{"test", "-json", "-vet=off", "-modfile", modfile, "-overlay", overlay, "-timeout", o.Timeout,
 		"-count", strconv.Itoa(o.Count), "-p", strconv.Itoa(o.Parallel)}
@@ -92,7 +92,7 @@ type event struct {
 	Elapsed                       float64 // seconds
 }
 
-// read takes in the output of `go test -json` and prints that of tests that failed unexpectedly, or of all.
+// read parses `go test -json` output. It prints the output of unexpected failures, or of all tests if verbose is set.
 func (r *Results) read(in io.Reader, out io.Writer, verbose bool) error {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxLine)

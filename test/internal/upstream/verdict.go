@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Exception is a test that fails, and why that is right.
+// Exception is a test that is expected to fail, with the reason.
 type Exception struct {
 	Pkg, Test string // package path without the prefix of Options, and the name of a top-level test
 	Reason    string
@@ -17,12 +17,12 @@ type Exception struct {
 // Verdict is the conclusion from a run.
 type Verdict struct {
 	Summary  string
-	Excepted []Exception // that failed, as expected
+	Excepted []Exception // tests that failed as expected
 	Err      error       // nil if the target conforms
 }
 
-// judge compares results with its exceptions. At least so many tests must have run. If it is 0, only
-// some tests were asked for, and nothing is concluded from what didn't run, except when nothing did.
+// judge compares the results with the expected failures. least is the minimum number of tests. If it is 0, a subset was
+// requested, and missing tests are an error only if none ran.
 func judge(r *Results, least int) Verdict {
 	var v Verdict
 	var errs []error

@@ -59,7 +59,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// A run in which nothing ran, or less than there is, proves nothing.
+// A run with missing tests must not pass.
 func TestJudgeTooFew(t *testing.T) {
 	for _, least := range []int{allTests, 0} {
 		if err := judge(newResults(prefix, nil), least).Err; err == nil || !strings.Contains(err.Error(), "no test ran") {

@@ -1,11 +1,11 @@
-// Command history is a model of a bucket that forgets: it is emptied, an old copy is put back, or a second cluster is
-// pointed at it. The rules are those of internal/bucket/registry and internal/admission. Each can be taken out, which shows the
-// shortest schedule that goes wrong without it.
+// Command history models a bucket that is emptied, rolled back to an old copy, or used by a second cluster. The rules
+// are those of internal/bucket/registry and internal/admission. Each can be disabled to show the shortest schedule that
+// fails without it.
 //
-// An election with its preflight is one step here; the main model shows that it acts like one. No rule can help if
-// only nodes answer that have never seen what the bucket lost. So after an accident each election is assumed to hear
-// at least one node that has, and any others. And it is the bucket that fences a deposed Primary, so the accident is
-// assumed to happen while none of those is still running unaware.
+// An election and its preflight are one step here, which the main model justifies. There are two assumptions. First,
+// every election after an accident reaches at least one node that saw the lost data, because no rule could help
+// otherwise. Second, no deposed Primary is still running unaware at the time of the accident, because only the bucket
+// fences it.
 package main
 
 import (
@@ -46,7 +46,7 @@ func (l log) longer(o log) bool {
 	return a > b
 }
 
-// mark is cluster.json as a node remembers it. id 0: there is none.
+// mark is cluster.json as a node remembers it. An id of 0 means that there is none.
 type mark struct{ id, epoch, changes int8 }
 
 type bucket struct {
@@ -59,7 +59,7 @@ type node struct {
 	log      log
 	promised int8
 	seen     mark
-	logged   int8 // so many of its records are known to have been in the object log
+	logged   int8 // number of its records known to have been in the object log
 	leads    bool // in the epoch that it has promised
 	byQuorum bool
 }
@@ -74,7 +74,7 @@ type state struct {
 	terms        [maxEpoch + 2]int8 // the Primary of each epoch, from 1
 }
 
-// rules are those that are taken out.
+// rules names the disabled rule, or is "all".
 type rules string
 
 func (r rules) has(rule string) bool { return r != "all" && string(r) != rule }
@@ -88,7 +88,7 @@ const (
 	stops // cluster.json is missing or older, or the log has a hole
 )
 
-// check is what node i finds when it compares the bucket with its memory.
+// check compares the bucket with the state that node i remembers.
 func (s *state) check(i int, r rules) verdict {
 	n, b := &s.nodes[i], &s.bucket
 	switch {
@@ -124,7 +124,7 @@ type model struct {
 	rules    rules
 }
 
-// visit is called with each successor of a state, and with what has gone wrong in that step, if anything has.
+// visit is called with each successor of a state, and with that step's violation, if any.
 type visit func(next state, violation, format string, args ...any)
 
 func (m model) steps(s state, visit visit) {
@@ -160,7 +160,7 @@ func (m model) accidents(s state, visit visit) {
 		t.bucket, t.copy, t.hurt = s.copy, bucket{}, true
 		visit(t, "", "the copy is put back")
 	case m.accident == "stranger" && !s.bucket.quorum:
-		// The stranger can't talk to the members, so it takes them for dead. In quorum mode it finds no voters.
+		// The second cluster can't reach the members, so it considers them dead. In quorum mode it finds no voters.
 		lives := slices.ContainsFunc(s.nodes[:], func(n node) bool { return n.leads })
 		if lives && !m.rules.has("stranger") {
 			visit(t, "a second cluster takes over from a live Primary", "a stranger takes the lock and elects its own node")
@@ -168,7 +168,7 @@ func (m model) accidents(s state, visit visit) {
 	}
 }
 
-// create is an elector that finds no cluster.json. It may hear no node at all: they aren't registered any more.
+// create models an elector that finds no cluster.json. It may reach no node, because their registrations are gone.
 func (m model) create(s state, visit visit) {
 	if s.bucket.id != 0 || s.electorSaw && m.rules.has("seen") {
 		return
@@ -273,7 +273,7 @@ func (m model) begin(s state, promisers, p int, visit visit, step string) {
 	visit(s, violation, "%s", step)
 }
 
-// lead is what a Primary can do.
+// lead visits the transitions of Primary p.
 func (m model) lead(s state, p int, visit visit) {
 	n := s.nodes[p]
 	t := s

@@ -1,10 +1,9 @@
-// Command lock is a model of the electors' lock in discrete time: who may act as leader, and when the read
-// leases that an elector granted must be over. Each rule can be taken out, which shows the shortest schedule that
-// goes wrong without it. The rules are those of internal/bucket/leaderlock.
+// Command lock models the electors' lock (internal/bucket/leaderlock) in discrete time. It checks which elector may act
+// as leader, and when its read leases must have expired. Each rule can be disabled to show the shortest schedule that
+// fails without it.
 //
-// There are two electors. Messages have no place of their own: an answer was given any time before it arrives, a
-// question may arrive at any time after it was sent, and a write lands at any time or never. Any process may pause,
-// for it does something only if it is chosen to.
+// There are two electors. Messages are implicit: requests and responses may be delayed arbitrarily, and a write may
+// take effect at any time or never. Any process may pause, because it acts only when the search selects it.
 package main
 
 import (
@@ -13,16 +12,15 @@ import (
 	"os"
 )
 
-// Times in ticks. Who leads acts for less than these, and the other waits for at least as long.
+// Durations in ticks. The leader acts for less than these, and the other elector waits at least as long.
 const (
-	timeout = 3 // of the lock, since a version was sent, or seen
-	touch   = 2 // of the standby that the lock names
-	lease   = 2 // of the Primary, since it was granted
+	timeout = 3 // the lock's timeout, from when a version was sent or seen
+	touch   = 2 // timeout of the standby that the lock names
+	lease   = 2 // duration of the Primary's read lease
 	never   = 9 // or so long ago that it doesn't matter
 )
 
-// Whom a version of the lock names as standby: nobody, or the elector that doesn't lead, under its name or under
-// the one that it had before.
+// The standby that a version of the lock names: none, or the other elector under its current or former name.
 const (
 	nobody = iota
 	other
@@ -34,15 +32,15 @@ type elector struct {
 	inTerm bool // it has begun its term in cluster.json, and was sure of the lock afterwards
 	behind bool // the other has named another Primary since its term began
 
-	sent    uint8    // since it sent the newest version of its own that it knows to have landed
-	writes  [2]write // sent on top of that one, their fate unknown
-	named   [3]bool  // whom the newest version may name
-	shown   [3]uint8 // since it gave the newest answer that the standby has shown, under each name
-	granted uint8    // since its last read lease
-	vacant  uint8    // since when it knows that nobody else acts
+	sent    uint8    // age of its newest write that is known to have succeeded
+	writes  [2]write // later writes with unknown outcomes
+	named   [3]bool  // standbys that the newest version may name
+	shown   [3]uint8 // by name: age of the newest response that the standby has echoed
+	granted uint8    // age of its last read lease
+	vacant  uint8    // how long it has known that no other elector is acting
 
-	answer       [3]uint8 // since the newest answer was given that it shows when it asks, under each name
-	sinceContact uint8    // since it got its last answer
+	answer       [3]uint8 // by name: age of the newest response, which it echoes in its requests
+	sinceContact uint8    // time since it last received a response
 	seen         uint8    // how long it has known the present version of the lock; never: it knows an older one
 }
 
@@ -50,7 +48,7 @@ type write struct {
 	state   uint8
 	sent    uint8
 	standby uint8
-	vacant  uint8 // of one that takes the lock
+	vacant  uint8 // set on a write that takes the lock
 }
 
 const (
@@ -62,17 +60,18 @@ const (
 
 type state struct {
 	e        [2]elector
-	leader   uint8 // in the lock; released: nobody
+	leader   uint8 // the lock's holder, or released
 	standby  uint8 // in the lock
 	recorded uint8 // the elector that cluster.json names as the last leader
 }
 
 const released = 2
 
-// rules are those that are taken out.
+// rules is the set of disabled rules.
 type rules map[string]bool
 
-// world is what a search goes through: two writes of one elector that are unanswered, or one, and leases. Both at once are too many states.
+// world bounds a search to either two unanswered writes per elector, or one write plus leases. Both together have too
+// many states.
 type world struct {
 	writes int
 	leases bool
@@ -93,7 +92,7 @@ var breakages = []struct{ name, what string }{
 	{"challenge", "a challenger takes the lock without waiting for the holder to hand it over"},
 }
 
-// mayAct: the lock was renewed in time, and whoever may be its standby has asked lately.
+// mayAct reports whether e renewed the lock in time, and has recently heard from every possible standby.
 func (e *elector) mayAct() bool {
 	return e.leads && e.sent < timeout && (!e.named[other] || e.shown[other] < touch) && (!e.named[former] || e.shown[former] < touch)
 }
@@ -161,7 +160,7 @@ func tick(s state) state {
 	return s
 }
 
-// leading is what elector i may do while it leads.
+// leading emits the transitions of elector i as the leader.
 func (r rules) leading(w world, s *state, i int, emit emit) {
 	e, o := &s.e[i], &s.e[1-i]
 	if k := e.free(w.writes); k >= 0 && e.seen != never {
@@ -179,7 +178,7 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 			emit(t, nm(i)+" renews the lock, with "+[]string{"no standby", "the other as standby"}[standby], "")
 		}
 	}
-	for _, name := range []uint8{other, former} { // a question arrives
+	for _, name := range []uint8{other, former} { // a request arrives
 		ago := o.answer[name]
 		if ago != never && r["mark"] || name == other && r["identity"] {
 			ago = 0
@@ -229,7 +228,7 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 	}
 }
 
-// waiting is what elector i may do while it competes.
+// waiting emits the transitions of elector i while it competes for the lock.
 func (r rules) waiting(w world, s *state, i int, emit emit) {
 	e := &s.e[i]
 	if s.e[1-i].leads {
@@ -283,7 +282,7 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 	}
 }
 
-// fates is what may become of the writes of elector i.
+// fates emits the possible outcomes of elector i's pending writes.
 func (r rules) fates(s *state, i int, emit emit) {
 	for k, w := range s.e[i].writes {
 		t := *s
@@ -309,7 +308,8 @@ func (r rules) fates(s *state, i int, emit emit) {
 	}
 }
 
-// changed: the lock has a new version, by write k of elector i. What is conditional on the last one can't land.
+// changed records a new version of the lock, from write k of elector i. Writes conditional on the previous version now
+// fail.
 func (s *state) changed(i, k int) {
 	for j := range s.e {
 		s.e[j].seen = never
@@ -326,8 +326,8 @@ func (s *state) changed(i, k int) {
 	}
 }
 
-// rename: elector i stands by under a new name from here on. Questions under the old one may still arrive. Of
-// several old names those count that the lock may name, and of these the one that asked longest ago.
+// rename gives standby i a new name. Requests under the old name may still arrive. Of the old names that the lock may
+// contain, the model keeps the one with the oldest request.
 func (s *state) rename(i int) {
 	e, o := &s.e[i], &s.e[1-i]
 	switch {
@@ -353,7 +353,7 @@ func (e *elector) end() {
 	e.sent, e.vacant, e.shown = never, never, [3]uint8{never, never, never}
 }
 
-// free returns a place for a write, -1 if most are under way.
+// free returns the index of an unused entry among the first most writes, or -1.
 func (e *elector) free(most int) int {
 	for k := range most {
 		if e.writes[k].state == none {
@@ -365,7 +365,7 @@ func (e *elector) free(most int) int {
 
 func nm(i int) string { return string(rune('A' + i)) }
 
-// initial: A leads and has begun its term, B has just come.
+// initial returns the state in which A has begun its term as leader, and B has just started.
 func initial() (s state) {
 	for i := range s.e {
 		e := &s.e[i]
@@ -382,7 +382,7 @@ type step struct {
 	what string
 }
 
-// run searches breadth first, and returns the shortest schedule that goes wrong, or nil if none does.
+// run searches breadth first, and returns the shortest failing schedule, or nil.
 func run(w world, r rules) (trace []string, states int) {
 	init := initial()
 	came := map[state]step{init: {}}

@@ -1,9 +1,9 @@
-// Command move is a model of moving a cluster to another bucket, by the rules of internal/bucket/backup. Each rule can be
-// taken out, which shows the shortest schedule that goes wrong without it.
+// Command move models moving a cluster to another bucket, by the rules of internal/bucket/backup. Each rule can be
+// disabled to show the shortest schedule that fails without it.
 //
-// Primaries don't know of the move at all, like those of earlier versions, or like ones that are paused for any length of
-// time. They change the durability mode whenever the protocol lets them. An election with its preflight is one step; the
-// main model shows that it acts like one. The mover may die after any step, and start over.
+// Primaries are unaware of the move, as if they ran an earlier version or were paused. They change the durability mode
+// whenever the protocol allows. An election and its preflight are one step, which the main model justifies. The mover
+// may crash after any step and start over.
 package main
 
 import (
@@ -42,7 +42,7 @@ func (l log) fenced() bool { return slices.Contains(l[:], fence) }
 type primary struct {
 	active   bool
 	next     int8 // the slot that it writes next
-	byQuorum bool // acks commit; a lone node's loss window acts the same
+	byQuorum bool // writes commit by quorum; a single node's loss window behaves the same
 	unlogged int8 // a write that is acknowledged and not in the log, or 0
 	lease    bool
 }
@@ -72,7 +72,7 @@ type state struct {
 	waited            bool
 }
 
-// without is the rule that is taken out.
+// without names the disabled rule.
 type without string
 
 type emit func(next state, format string, args ...any)
@@ -173,7 +173,7 @@ func (w without) fencing(s state, emit emit) {
 		emit(n, "the mover deletes the lock")
 	}
 	if n := s; !s.lock || w == "lock" {
-		n.waited, n.mayLease = true, s.lock // an elector that can renew its lock goes on
+		n.waited, n.mayLease = true, s.lock // an elector that can renew its lock keeps granting leases
 		for e := range n.primaries {
 			n.primaries[e].lease = false
 		}
@@ -186,7 +186,7 @@ func (w without) fencing(s state, emit emit) {
 	}
 }
 
-// violation says what is wrong once the new cluster may take writes.
+// violation returns the invariant that is broken once the new cluster may accept writes, or "".
 func (s *state) violation() string {
 	if s.step != done {
 		return ""

@@ -29,7 +29,7 @@ type state struct {
 	corrupted               bool // the one silent fault has happened
 }
 
-// without names the rule that is taken out.
+// without names the disabled rule.
 type without string
 
 var breakages = []struct {
@@ -50,7 +50,7 @@ var breakages = []struct {
 	{"disputed", "a disputed copy is released like any other"},
 }
 
-// view is what one node learns from a comparison.
+// view is the result of a comparison, as one node sees it.
 type view struct {
 	self            node
 	same, different []node
