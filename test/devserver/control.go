@@ -9,15 +9,15 @@ import (
 	"io"
 )
 
-// nodes is what control needs of a cluster.
+// nodes is the part of a cluster that control uses.
 type nodes interface {
 	Endpoints() []string
 	StopNode(i int) error
 	StartNode(ctx context.Context, i int) error
 }
 
-// control stops and starts nodes as in says, until it ends: each line is "stop I" or "start I", with
-// the first node as 0, and is answered with a line of JSON, {} or {"error":"…"}, once that is done.
+// control executes commands from in until EOF. Each line is "stop I" or "start I", where I is a zero-based node index.
+// When a command completes, control writes one line of JSON: {} or {"error":"…"}.
 func control(c nodes, in io.Reader, out io.Writer) error {
 	lines := bufio.NewScanner(in)
 	for lines.Scan() {

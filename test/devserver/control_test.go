@@ -27,7 +27,7 @@ func (r *recorder) StartNode(_ context.Context, i int) error {
 	return nil
 }
 
-// TestControl: each line is answered once it is done, and what makes no sense does nothing.
+// TestControl checks that each command gets a response, and that invalid commands have no effect.
 func TestControl(t *testing.T) {
 	r, out := &recorder{}, &strings.Builder{}
 	if err := control(r, strings.NewReader("stop 0\nstart 0\nstop 1\nstop 2\nstop -1\nstop\nkill 0\n"), out); err != nil {

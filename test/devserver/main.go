@@ -1,9 +1,8 @@
-// Command devserver runs a development cluster as a server under test, for the test modules beside
-// it: they start it as a process, so that their dependencies and Netsy's don't meet.
+// Command devserver runs a development cluster for the other test modules. They start it as a subprocess, to keep their
+// dependencies separate from Netsy's.
 //
-// Once it serves it prints one line, a JSON object: the client endpoints, and the files of the CA
-// and of a client certificate. It ends when its standard input does, and stops or starts single nodes
-// as that says (see control).
+// Once it is serving, it prints one line of JSON with the client endpoints and the paths of the CA and a client
+// certificate. It reads commands from standard input (see control), and exits at EOF.
 package main
 
 import (
@@ -66,7 +65,7 @@ func run(o devcluster.Options, replica bool) (err error) {
 			endpoints = []string{endpoints[(primary+1)%len(endpoints)]}
 		}
 	}
-	admin := cluster.AdminFiles() // who may do all that etcd's clients can ask for
+	admin := cluster.AdminFiles() // authorized for all of etcd's API
 	ready := struct {
 		Endpoints []string `json:"endpoints"`
 		CA        string   `json:"ca"`
@@ -79,7 +78,7 @@ func run(o devcluster.Options, replica bool) (err error) {
 	return serve(cluster)
 }
 
-// serve returns when standard input ends, or with an error when the cluster does.
+// serve returns when standard input is closed, or with an error if the cluster stops.
 func serve(cluster *devcluster.Cluster) error {
 	ended := make(chan error, 1)
 	// Nothing can interrupt the read; the process ends with it.

@@ -11,8 +11,7 @@ import (
 
 const clusterID = "dev-cluster"
 
-// awaitQuorum waits until all nodes count for acknowledging, and returns the place of the Primary
-// among them.
+// awaitQuorum waits until all nodes are voters, and returns the Primary's index.
 func awaitQuorum(ctx context.Context, c *devcluster.Cluster, nodes int) (primary int, err error) {
 	reg := registry.New(c.Store(), clusterID)
 	for {
@@ -29,7 +28,7 @@ func awaitQuorum(ctx context.Context, c *devcluster.Cluster, nodes int) (primary
 		select {
 		case <-ctx.Done():
 			return 0, fmt.Errorf("%d nodes don't acknowledge by quorum: %w", nodes, ctx.Err())
-		case <-time.After(10 * time.Millisecond): // the bucket can only be asked
+		case <-time.After(10 * time.Millisecond): // the bucket has no notifications
 		}
 	}
 }

@@ -20,8 +20,8 @@ var (
 	maxStall = flag.Duration("max-stall", time.Minute, "the longest time without an acknowledged write that TestMachinesInARow accepts")
 )
 
-// TestMachinesInARow runs kube-apiserver on three nodes of netsy-node --bucket. Every ten seconds one is killed with its
-// disk, and a node with a new name and new peer addresses starts. Nobody types a command, and no write is lost.
+// TestMachinesInARow runs kube-apiserver on three netsy-node --bucket nodes. Every ten seconds, one node and its disk
+// are replaced by a node with a new name and new peer addresses. No operator intervenes, and no write may be lost.
 func TestMachinesInARow(t *testing.T) {
 	onlyOnNetsy(t)
 	last := harness.CleanUpLast(t)

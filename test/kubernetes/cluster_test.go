@@ -1,8 +1,8 @@
-// Package kubernetes_test runs an unmodified kube-apiserver on Netsy and uses it as people do:
-// everything through Kubernetes' own clients, while its processes are stopped and killed.
+// Package kubernetes_test runs an unmodified kube-apiserver on Netsy, and exercises it through Kubernetes' own clients
+// while processes are stopped and killed.
 //
-// With NETSY_TEST_TARGET=etcd it runs on etcd, which checks the tests. NETSY_TEST_KUBERNETES=1.34 chooses
-// the older release of Kubernetes.
+// NETSY_TEST_TARGET=etcd runs it on etcd, to validate the tests themselves. NETSY_TEST_KUBERNETES=1.34 selects the
+// older release of Kubernetes.
 package kubernetes_test
 
 import (
@@ -21,8 +21,7 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// patience bounds every wait for something that kube-apiserver does on its own time. What is
-// waited for takes seconds; a wait that lasts this long has failed.
+// patience bounds every wait for kube-apiserver's background work, which normally takes seconds.
 const patience = 2 * time.Minute
 
 const (
@@ -45,7 +44,7 @@ type controlPlane struct {
 	client kubernetes.Interface
 }
 
-// startCluster starts both, as [prepare] describes.
+// startCluster starts a store and a kube-apiserver. See [prepare].
 func startCluster(t *testing.T, shape harness.Shape, etcdAPI string, o harness.Options, explained ...harness.Explained) *controlPlane {
 	t.Helper()
 	c := prepare(t, harness.NewStore(harness.CleanUpLast(t), target, etcdAPI, shape), o, explained...)
@@ -54,8 +53,8 @@ func startCluster(t *testing.T, shape harness.Shape, etcdAPI string, o harness.O
 	return c
 }
 
-// prepare puts a kube-apiserver on a store that was made with [harness.CleanUpLast], and stops both when the test
-// ends. Then kube-apiserver's log must hold no errors but those that explained, or the list of all tests, explains.
+// prepare sets up a kube-apiserver on a store that was created with [harness.CleanUpLast]. When the test ends, it stops
+// both, and checks that every error in kube-apiserver's log matches explained or explainedAlways.
 func prepare(t *testing.T, store *harness.Store, o harness.Options, explained ...harness.Explained) *controlPlane {
 	t.Helper()
 	c := &controlPlane{store: store, api: harness.NewAPIServer(store, o)}
@@ -75,7 +74,7 @@ func (c *controlPlane) startAPI(t *testing.T) {
 	check(t, err)
 }
 
-// judgeLog reports the errors that kube-apiserver logged and nothing explains.
+// judgeLog reports unexpected errors in kube-apiserver's log.
 func (c *controlPlane) judgeLog(t *testing.T, explained []harness.Explained) {
 	unexplained, all, err := harness.LogProblems(c.api.LogFile, explained)
 	if err != nil {
@@ -112,7 +111,8 @@ var explainedAlways = []harness.Explained{
 	{Pattern: regexp.MustCompile(`compact failed: context canceled$`), Reason: "it is stopped in the midst of a compaction, which the next start makes up for"},
 }
 
-// explainedOutage are errors while the store is away. None of them may say that data is wrong.
+// explainedOutage lists the errors expected while the store is unavailable. Never add one that indicates incorrect
+// data.
 var explainedOutage = []harness.Explained{
 	{Pattern: regexp.MustCompile(`connection refused|connection reset|transport is closing|error reading from server`), Reason: "the store's port is closed"},
 	{Pattern: regexp.MustCompile(`"Cache consistency check error" err="failed calculating etcd digest: The resourceVersion for the provided list is too old`),
@@ -139,7 +139,7 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// await polls until done says so, at most for patience. An error of done's is final.
+// await polls done until it returns true. An error from done, or a timeout, fails the test.
 func await(t testing.TB, what string, done func(context.Context) (bool, error)) {
 	t.Helper()
 	ctx, cancel := proc.WithTimeout(t.Context(), patience)

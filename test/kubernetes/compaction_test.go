@@ -23,7 +23,7 @@ func onlyOnNetsy(t *testing.T) {
 	}
 }
 
-// TestDefaultFlags: kube-apiserver's cache hears of the compactions that Netsy makes by itself.
+// TestDefaultFlags checks that kube-apiserver's cache learns of Netsy's automatic compactions.
 func TestDefaultFlags(t *testing.T) {
 	onlyOnNetsy(t)
 	t.Parallel() // it mostly waits for a compaction
@@ -52,8 +52,8 @@ func (c *controlPlane) testCachedListExpires(t *testing.T) {
 	})
 }
 
-// TestCompactionLeftToNetsy has --etcd-compaction-interval=0. With that kube-apiserver never looks whether history
-// was compacted, on any store, so only the lists that it doesn't answer from its cache expire with a compaction.
+// TestCompactionLeftToNetsy sets --etcd-compaction-interval=0. kube-apiserver then never checks for compactions, on any
+// store, so only lists that bypass its cache expire.
 func TestCompactionLeftToNetsy(t *testing.T) {
 	onlyOnNetsy(t)
 	t.Parallel() // it mostly waits for a compaction
@@ -72,7 +72,7 @@ func TestCompactionLeftToNetsy(t *testing.T) {
 	})
 }
 
-// awaitExpired waits until list is answered with 410. kube-apiserver's own leases make revisions go on meanwhile.
+// awaitExpired waits until list returns 410. kube-apiserver's own leases keep the revision advancing.
 func awaitExpired(t *testing.T, list func(context.Context) error) {
 	t.Helper()
 	await(t, "the continue token expires", func(ctx context.Context) (bool, error) {

@@ -42,7 +42,7 @@ func (c *controlPlane) testCustomResources(t *testing.T) {
 	await(t, "a lamp is made", func(ctx context.Context) (bool, error) {
 		made, err := lamps.Create(ctx, lamp, metav1.CreateOptions{})
 		if apierrors.IsNotFound(err) {
-			return false, nil // established is not yet served
+			return false, nil // an established definition may not be served yet
 		}
 		if err == nil {
 			lamp = made

@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// testConsistentReads checks that kube-apiserver serves consistent lists from its watch cache,
-// which needs prompt progress of watches, and that it found nothing wrong in it.
+// testConsistentReads checks that kube-apiserver serves consistent lists from its watch cache, which requires prompt
+// progress notifications, and that it detected no inconsistency.
 func (c *controlPlane) testConsistentReads(t *testing.T) {
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "consistent"))
 	const reads = 20
@@ -35,8 +35,8 @@ func (c *controlPlane) testConsistentReads(t *testing.T) {
 	c.checkedItself(t)
 }
 
-// checkedItself checks that kube-apiserver found no difference between its watch caches and the
-// store, which it looks for every five minutes or so.
+// checkedItself checks that kube-apiserver found no difference between its watch caches and the store. It compares them
+// about every five minutes.
 func (c *controlPlane) checkedItself(t *testing.T) {
 	t.Helper()
 	text := c.metrics(t)

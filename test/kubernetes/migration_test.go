@@ -23,8 +23,8 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// TestMigration moves a Kubernetes from etcd to Netsy as docs/migration.md says. To its
-// clients kube-apiserver was away for a while.
+// TestMigration migrates Kubernetes from etcd to Netsy, following docs/migration.md. Clients must see only an outage of
+// kube-apiserver.
 func TestMigration(t *testing.T) {
 	if target != harness.TargetNetsy {
 		t.Skip("it moves to Netsy")
@@ -134,7 +134,7 @@ func testLiveMigration(t *testing.T, from string) {
 	}
 	for key, want := range keys {
 		is, there := got[key]
-		want.version = cmp.Or(want.version, is.version) // kine counts none
+		want.version = cmp.Or(want.version, is.version) // kine doesn't track versions
 		if expired := want.leased && !there; is != want && !expired {
 			t.Errorf("%s is %+v, and was %+v", key, is, want)
 		}
@@ -174,7 +174,7 @@ func event(name, namespace string) *corev1.Event {
 	}
 }
 
-// stored is a key's value but for its lease, whose id changes.
+// stored is a key's state without its lease id, which the migration changes.
 type stored struct {
 	value                string
 	create, mod, version int64
@@ -194,7 +194,7 @@ func everyKey(t *testing.T, s *harness.Store) (map[string]stored, int64) {
 	return keys, resp.Header.Revision
 }
 
-// putLeased creates a key as kube-apiserver does an event, the only way that kine knows.
+// putLeased creates a key as kube-apiserver creates an event, which is the only form that kine supports.
 func putLeased(t *testing.T, s *harness.Store, key string, seconds int64) {
 	t.Helper()
 	c := s.Client(s.Endpoints...)
@@ -217,7 +217,7 @@ func save(t *testing.T, s *harness.Store) string {
 	return path
 }
 
-// sameMaps compares down to the resourceVersions.
+// sameMaps compares ConfigMaps, including their resourceVersions.
 func sameMaps(t *testing.T, got, want []corev1.ConfigMap) {
 	t.Helper()
 	if len(got) != len(want) {
@@ -231,9 +231,8 @@ func sameMaps(t *testing.T, got, want []corev1.ConfigMap) {
 	}
 }
 
-// testWatchGoesOn watches from resourceVersions given out by the old kube-apiserver. The new
-// one knows no events from before its start, on whatever store, and may say so; then its
-// client lists and watches from there.
+// testWatchGoesOn watches from resourceVersions issued by the old kube-apiserver. On any store, the new one lacks
+// events from before its start and may reject the watch. The client then lists again, and watches from there.
 func (c *controlPlane) testWatchGoesOn(t *testing.T, ns, before string, last *corev1.ConfigMapList) {
 	ctx, cancel := proc.WithTimeout(t.Context(), patience)
 	defer cancel()

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	pagedObjects = 24 // few, so that a slow machine, too, has the last page before the first one's revision is compacted
+	pagedObjects = 24 // few enough that a slow machine finishes the list before its revision is compacted
 	pageSize     = 7
 )
 
-// testPages lists in pages while every object is changed, and others come and go: all pages must
-// be of one moment, that of the first.
+// testPages paginates a list while objects are updated, created and deleted. All pages must reflect the first page's
+// revision.
 func (c *controlPlane) testPages(t *testing.T) {
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "pages"))
 	for i := range pagedObjects {
@@ -50,11 +50,11 @@ func (c *controlPlane) testPages(t *testing.T) {
 	c.listAt(t, maps, revision)
 }
 
-// listAt reads the whole list again as it was.
+// listAt repeats the whole list at the given revision.
 func (c *controlPlane) listAt(t *testing.T, maps typedcorev1.ConfigMapInterface, revision string) {
 	then, err := maps.List(t.Context(), metav1.ListOptions{ResourceVersion: revision, ResourceVersionMatch: metav1.ResourceVersionMatchExact})
 	if apierrors.IsResourceExpired(err) {
-		return // compacted meanwhile, which testCompaction is about
+		return // compacted meanwhile; testCompaction covers that case
 	}
 	check(t, err)
 	if then.ResourceVersion != revision || len(then.Items) != pagedObjects {
@@ -85,8 +85,8 @@ func changeEverything(t *testing.T, maps typedcorev1.ConfigMapInterface, listed 
 	}
 }
 
-// testCompaction waits until an old revision is gone, and that a paged list begun before it can
-// only be begun again.
+// testCompaction waits until an old revision is compacted, and checks that a paginated list at that revision must be
+// restarted.
 func (c *controlPlane) testCompaction(t *testing.T) {
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "compaction"))
 	for i := range 3 {
@@ -101,7 +101,7 @@ func (c *controlPlane) testCompaction(t *testing.T) {
 	}
 	i := 0
 	await(t, "the revision of the list is compacted", func(ctx context.Context) (bool, error) {
-		i++ // revisions must go on for the next compaction to be later than the list
+		i++ // advance the revision, so that the next compaction passes the list
 		if _, err := maps.Create(ctx, configMap("more-"+strconv.Itoa(i), ""), metav1.CreateOptions{}); err != nil {
 			return false, err
 		}

@@ -6,8 +6,8 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// TestStoreRestarts stops and kills the store's processes under a kube-apiserver that stays: to
-// its clients it is a pause, in which no watch ends for good.
+// TestStoreRestarts stops and kills the store under a running kube-apiserver. Clients must see only a pause, and every
+// watch must be resumable.
 func TestStoreRestarts(t *testing.T) {
 	c := startCluster(t, oneNode, "etcd", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval}, explainedOutage...)
 	w := newWitness(t, c.client, c.namespace(t, "witness"), 1)
@@ -34,8 +34,8 @@ func TestStoreRestarts(t *testing.T) {
 	w.finish(t, 0)
 }
 
-// TestAPIServerRestarts stops and kills kube-apiserver. A new one knows no history from before its
-// start, so watches begin anew.
+// TestAPIServerRestarts stops and kills kube-apiserver. A new process has no earlier history, so watchers must list
+// again.
 func TestAPIServerRestarts(t *testing.T) {
 	c := startCluster(t, oneNode, "etcd", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval}, explainedAPIRestart...)
 	w := newWitness(t, c.client, c.namespace(t, "witness"), 1)

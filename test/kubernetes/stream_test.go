@@ -11,9 +11,8 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// testStreamedLists lists objects of which kube-apiserver has no watch cache, in pages and at once. Since
-// 1.37 it has the store send them in a stream (KV.RangeStream). If it can't, it uses KV.Range without
-// a word, so that the store must tell.
+// testStreamedLists lists uncached objects, with and without pagination. Since 1.37, kube-apiserver uses KV.RangeStream
+// for this, but silently falls back to KV.Range, so the test checks the store's metrics.
 func (c *controlPlane) testStreamedLists(t *testing.T) {
 	revisions := c.client.AppsV1().ControllerRevisions(c.namespace(t, "streamed"))
 	for i := range 5 {

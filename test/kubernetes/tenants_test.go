@@ -19,9 +19,9 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// TestTenants has two kube-apiservers share three nodes, as users whom docs/users.md sets up. They use the same names at the
-// same time, and neither meets what is the other's: also after a kill of the Primary, a kill of everything, and in a new
-// cluster that begins with the restored history.
+// TestTenants runs two kube-apiservers on three shared nodes, as users set up by docs/users.md. They use the same
+// object names concurrently, and must stay isolated after a failover, a kill of all processes, and a restore into a new
+// cluster.
 func TestTenants(t *testing.T) {
 	if target != harness.TargetNetsy {
 		t.Skip("the other stores have no certificates here")
@@ -164,7 +164,7 @@ func (s *shared) goOn(t *testing.T, after string) {
 	}
 }
 
-// apart waits until both go on. Then neither may touch the other's keys.
+// apart waits until both tenants make progress, and checks that neither can access the other's keys.
 func (s *shared) apart(t *testing.T, after string) {
 	t.Helper()
 	s.goOn(t, after)
@@ -173,7 +173,7 @@ func (s *shared) apart(t *testing.T, after string) {
 	}
 }
 
-// keptFrom asks every node, with the tenant's certificate, for what it mustn't give.
+// keptFrom checks that every node denies the tenant access to prefix.
 func (c *tenant) keptFrom(t *testing.T, prefix, after string) {
 	t.Helper()
 	ctx, cancel := proc.WithTimeout(t.Context(), patience)
@@ -193,7 +193,7 @@ func (c *tenant) keptFrom(t *testing.T, prefix, after string) {
 	}
 }
 
-// sawNothingOf looks for the other's writes among the events of the tenant's own watch: a revision is one of them alone.
+// sawNothingOf checks that the tenant's watch saw none of the other tenant's writes, which it identifies by revision.
 func (c *tenant) sawNothingOf(t *testing.T, other *tenant) {
 	t.Helper()
 	for _, a := range other.acked {

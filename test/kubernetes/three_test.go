@@ -17,8 +17,8 @@ import (
 // pausedFor is longer than the store needs to choose another Primary.
 const pausedFor = 10 * time.Second
 
-// TestThreeNodes has kube-apiserver use three nodes, at first as people do, and then while they fail
-// one after another: it goes on by itself each time, and no watch has to begin anew.
+// TestThreeNodes runs kube-apiserver on three nodes, first without faults and then while they fail in turn. It must
+// recover unaided each time, and no watcher may have to list again.
 func TestThreeNodes(t *testing.T) {
 	c := startCluster(t, threeNodes, "etcd", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval}, explainedOutage...)
 	t.Run("pages", c.testPages)
@@ -41,7 +41,7 @@ func TestThreeNodes(t *testing.T) {
 	c.checkedItself(t)
 }
 
-// rounds is how many times everything fails: NETSY_TEST_ROUNDS, once by default.
+// rounds returns how often to repeat the faults: NETSY_TEST_ROUNDS, or 1.
 func rounds(t *testing.T) int {
 	n, err := strconv.Atoi(cmp.Or(os.Getenv("NETSY_TEST_ROUNDS"), "1"))
 	check(t, err)
@@ -70,7 +70,7 @@ func (c *controlPlane) killLeader(t *testing.T, w *witness) {
 	c.recovers(t, w, "its return")
 }
 
-// pauseLeader stops the Primary where it is: its connections stay, but nothing comes from them.
+// pauseLeader freezes the Primary. Its connections stay open but silent.
 func (c *controlPlane) pauseLeader(t *testing.T, w *witness) {
 	t.Helper()
 	leader, began := c.leader(t), time.Now()
@@ -83,13 +83,13 @@ func (c *controlPlane) pauseLeader(t *testing.T, w *witness) {
 	}
 	c.store.Leader(others)
 	t.Logf("another Primary after %s", time.Since(began).Round(time.Millisecond))
-	time.Sleep(time.Until(began.Add(pausedFor))) // that it lasts is what is tested
+	time.Sleep(time.Until(began.Add(pausedFor))) // the duration is part of the scenario
 	leader.Resume()
 	c.recovers(t, w, "a pause of the Primary")
 	leader.AwaitReady()
 }
 
-// restartEach restarts the nodes as an upgrade does: the next one when the last one is ready.
+// restartEach performs a rolling restart, waiting for each node to be ready.
 func (c *controlPlane) restartEach(t *testing.T, w *witness) {
 	t.Helper()
 	for _, m := range c.store.Nodes {
@@ -100,7 +100,7 @@ func (c *controlPlane) restartEach(t *testing.T, w *witness) {
 	}
 }
 
-// killEverything kills the whole store: what was acknowledged by a majority alone is on its disks.
+// killEverything kills the whole store. Writes that haven't been uploaded survive only on the disks.
 func (c *controlPlane) killEverything(t *testing.T, w *witness) {
 	t.Helper()
 	for _, m := range c.store.Members() {
@@ -110,7 +110,7 @@ func (c *controlPlane) killEverything(t *testing.T, w *witness) {
 	c.recovers(t, w, "a kill of everything")
 }
 
-// killElector kills the leading elector, which is nothing that a client notices.
+// killElector kills the leading elector, which clients must not notice.
 func (c *controlPlane) killElector(t *testing.T, w *witness) {
 	t.Helper()
 	if len(c.store.Electors) == 0 {
@@ -124,7 +124,7 @@ func (c *controlPlane) killElector(t *testing.T, w *witness) {
 	c.recovers(t, w, "the other elector's takeover")
 }
 
-// sameEverywhere compares what kube-apiserver's watch cache holds with what each node does.
+// sameEverywhere compares kube-apiserver's watch cache with each node's data.
 func (c *controlPlane) sameEverywhere(t *testing.T) {
 	t.Helper()
 	list, err := c.client.CoreV1().ConfigMaps(metav1.NamespaceAll).List(t.Context(), metav1.ListOptions{})

@@ -140,7 +140,8 @@ func (s *shop) undoKubectlDelete() {
 	works()
 }
 
-// appCheck returns a check that the application has the same objects as now, a Pod, and a token of now that still has its rights.
+// appCheck returns a function that checks that the application still has its current objects and a Pod, and that a
+// token issued now is still authorized.
 func (s *shop) appCheck() func() {
 	const uids = "get -o jsonpath={..uid} " + appObjects
 	s.awaitPods(s.t, "shop", 1)
@@ -168,7 +169,7 @@ func (s *shop) undoTerminatingClaim() {
 	s.says(s.ctl(undo), "shop/data (undone)", "1 unchanged")
 	s.says(s.kubectl("get pvc data"), "Bound")
 
-	// So does the first advice alone.
+	// Following only the first suggested command also saves it.
 	s.kubectl("delete pvc data --wait=false")
 	s.sh(s.find(s.refusal(undo), "still terminating.\n.*: (kubectl .*)"))
 	s.kubectl("delete pod db --force")

@@ -62,7 +62,7 @@ func TestUndoDeletion(t *testing.T) {
 	s.badApply()
 }
 
-// TestUndoDeletionLasts waits two minutes after the undo, and goes on with the other kinds of deletion.
+// TestUndoDeletionLasts waits two minutes after the undo, and then tests the other kinds of deletion.
 func TestUndoDeletionLasts(t *testing.T) {
 	testutil.Long(t)
 	s := openShop(t)
@@ -184,7 +184,7 @@ func (s *shop) undoAfterGitOps() {
 	s.awaitPods(s.t, "shop", 1)
 }
 
-// objects returns the Namespace and everything in it, apart from the kinds and the fields that controllers make anew.
+// objects returns the Namespace and its contents, except for the kinds and fields that controllers regenerate.
 func (s *shop) objects() map[string]any {
 	kinds := slices.DeleteFunc(strings.Fields(s.kubectl("api-resources --namespaced --verbs list -o name")), func(kind string) bool {
 		return kind == "pods" || strings.HasPrefix(kind, "events") || strings.HasPrefix(kind, "endpointslices")
@@ -223,7 +223,7 @@ func (s *shop) ctl(line string) string {
 	return s.store.Netsy.Ctl(strings.Fields(line)...)
 }
 
-// try runs kubectl, and returns its output or, if it fails, its complaint.
+// try runs kubectl, and returns its output or its error message.
 func (s *shop) try(input, line string) (string, error) {
 	ctx, cancel := proc.WithTimeout(s.t.Context(), patience)
 	defer cancel()

@@ -26,7 +26,7 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// undoneFor is how long the objects must stay after the undo, while the garbage collector looks at them.
+// undoneFor is how long restored objects must survive the garbage collector.
 const undoneFor = 2 * time.Minute
 
 const encryptSecrets = `
@@ -62,7 +62,7 @@ var shopObjects = []shopObject{
 		"spec": {"selector": {"app": "web"}, "clusterIP": "10.96.0.77", "ports": [{"port": 80}]}}`},
 }
 
-// lostObjects can't come back whole: another Service gets the node port, and the volume is deleted.
+// lostObjects can't be fully restored, because another Service takes the node port and the volume is deleted.
 var lostObjects = []shopObject{
 	{coreResource("services"), `{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "public"},
 		"spec": {"type": "NodePort", "ports": [{"port": 80, "nodePort": 30080}]}}`},

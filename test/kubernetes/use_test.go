@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// TestUse is a cluster's ordinary life, without faults. TestThreeNodes has the parts in which the nodes must work together.
+// TestUse covers normal operation on one node. TestThreeNodes covers the cases that involve several.
 func TestUse(t *testing.T) {
 	c := startCluster(t, oneNode, "etcd", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval})
 	t.Run("objects", c.testObjects)
@@ -23,7 +23,7 @@ func TestUse(t *testing.T) {
 	t.Run("consistent reads", c.testConsistentReads)
 }
 
-// TestKubernetesProfile is what the default etcd_api must be enough for.
+// TestKubernetesProfile checks that the default etcd_api is sufficient for kube-apiserver.
 func TestKubernetesProfile(t *testing.T) {
 	c := startCluster(t, oneNode, "kubernetes", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval})
 	t.Run("objects", c.testObjects)
@@ -74,7 +74,7 @@ func (c *controlPlane) testObjects(t *testing.T) {
 	}
 }
 
-// testNamespaceDeletion does the namespace controller's part, which doesn't run here.
+// testNamespaceDeletion deletes a namespace, acting as the namespace controller, which doesn't run here.
 func (c *controlPlane) testNamespaceDeletion(t *testing.T) {
 	ctx, namespaces := t.Context(), c.client.CoreV1().Namespaces()
 	name := c.namespace(t, "going")
@@ -99,7 +99,7 @@ func (c *controlPlane) testNamespaceDeletion(t *testing.T) {
 	}
 }
 
-// testOwnEndpoints sees the address that kube-apiserver keeps under a lease.
+// testOwnEndpoints checks that kube-apiserver publishes its address, which it stores under a lease.
 func (c *controlPlane) testOwnEndpoints(t *testing.T) {
 	await(t, "kube-apiserver is an endpoint of its own service", func(ctx context.Context) (bool, error) {
 		slices, err := c.client.DiscoveryV1().EndpointSlices(metav1.NamespaceDefault).List(ctx, metav1.ListOptions{})

@@ -25,7 +25,7 @@ func (c *controlPlane) testWatch(t *testing.T) {
 			t.Errorf("event %d: got %s, want %s", i, got[i].seen, want[i])
 		}
 	}
-	// Again after each event: the rest, and nothing twice.
+	// Resuming after each event must yield exactly the remaining ones.
 	for i := range got[:len(got)-1] {
 		rest := collect(t, maps, got[i].revision, len(want)-i-1)
 		for j := range rest {
@@ -78,8 +78,8 @@ func collect(t *testing.T, maps v1.ConfigMapInterface, from string, n int) []obs
 	return got
 }
 
-// awaitBookmark uses that a watch gets a bookmark shortly before its time is over, if something
-// was written since its start that it doesn't see.
+// awaitBookmark waits for the bookmark that a watch gets shortly before its timeout if there were writes outside its
+// scope.
 func (c *controlPlane) awaitBookmark(t *testing.T, maps v1.ConfigMapInterface, from string) {
 	t.Helper()
 	seconds := int64(5)
@@ -102,7 +102,7 @@ func (c *controlPlane) awaitBookmark(t *testing.T, maps v1.ConfigMapInterface, f
 	}
 }
 
-// testEventsExpire sees an event go by itself.
+// testEventsExpire checks that an event is deleted when its TTL expires.
 func (c *controlPlane) testEventsExpire(t *testing.T) {
 	events := c.client.CoreV1().Events(c.namespace(t, "events"))
 	made, err := events.Create(t.Context(), &corev1.Event{

@@ -15,8 +15,8 @@ import (
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 )
 
-// witness writes and watches through outages, and remembers what was acknowledged and what was
-// seen. Its goroutines, one a writer and one that watches, run from newWitness to finish.
+// witness writes and watches through outages, and records the acknowledged writes and the observed events. Its
+// goroutines run from newWitness until finish.
 type witness struct {
 	maps                      typedcorev1.ConfigMapInterface
 	stopWriting, stopWatching context.CancelFunc
@@ -30,11 +30,11 @@ type witness struct {
 	seen    map[string]bool // by event: "TYPE name revision", and "DELETED name"
 	current map[string]string
 	lastRV  uint64
-	relists []span // what of the history was skipped by listing anew
+	relists []span // revisions that were skipped by listing again
 	faults  []error
 }
 
-// ack is one acknowledged write. The revision of a delete isn't told.
+// ack is an acknowledged write. The API returns no revision for a deletion.
 type ack struct {
 	name     string
 	deleted  bool
@@ -42,7 +42,7 @@ type ack struct {
 	value    string
 }
 
-// span is a part of the history: after from, and up to to.
+// span is the revision range (from, to].
 type span struct{ from, to uint64 }
 
 func newWitness(t *testing.T, client kubernetes.Interface, namespace string, writers int) *witness {
@@ -68,7 +68,7 @@ func newWitness(t *testing.T, client kubernetes.Interface, namespace string, wri
 	return w
 }
 
-// goesOn waits until writers and watch are past an outage, and tells how long it was.
+// goesOn waits until the writers and the watch have recovered from an outage, and returns its duration.
 func (w *witness) goesOn(t *testing.T, after string) time.Duration {
 	t.Helper()
 	const enough = 20
@@ -116,8 +116,8 @@ func (w *witness) lastPut() (last uint64) {
 	return last
 }
 
-// finish stops the witness and checks what it has seen: every acknowledged write is there and
-// was watched, in order. maxRelists is how often the watch may have had to begin anew.
+// finish stops the witness, and checks that every acknowledged write is stored and was watched in order. maxRelists
+// limits how often the watcher may have listed again.
 func (w *witness) finish(t *testing.T, maxRelists int) (lost int) {
 	t.Helper()
 	w.goesOn(t, "everything")
@@ -154,7 +154,7 @@ func (w *witness) missed(t *testing.T) (missed int) {
 	return missed
 }
 
-// watched tells whether there was an event for a write, or a list anew in its stead.
+// watched reports whether a write was covered by an event or by a new list.
 func (w *witness) watched(a ack) bool {
 	if a.deleted {
 		_, there := w.current[a.name]
@@ -168,7 +168,7 @@ func (w *witness) watched(a ack) bool {
 	return w.seen[fmt.Sprintf("ADDED %s %d", a.name, a.revision)] || w.seen[fmt.Sprintf("MODIFIED %s %d", a.name, a.revision)]
 }
 
-// compare checks that what was acknowledged last of each object is there.
+// compare checks that each object matches its last acknowledged write.
 func (w *witness) compare(t *testing.T) (lost int) {
 	t.Helper()
 	list, err := w.maps.List(t.Context(), metav1.ListOptions{})

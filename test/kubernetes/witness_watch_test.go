@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 )
 
-// watch follows the namespace, over any number of watches, each from where the last one ended.
+// watch watches the namespace, and resumes whenever a watch ends.
 func (w *witness) watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := w.watchOnce(ctx)
@@ -67,7 +67,7 @@ func (w *witness) observe(kind watch.EventType, o *corev1.ConfigMap) {
 	}
 }
 
-// list begins anew, where a watch can't go on.
+// list resynchronizes when a watch can't be resumed.
 func (w *witness) list(ctx context.Context) error {
 	list, err := w.maps.List(ctx, metav1.ListOptions{})
 	if err != nil {

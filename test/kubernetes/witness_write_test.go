@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	writePause     = 20 * time.Millisecond // between writes: others use the same machine
-	requestTimeout = 15 * time.Second      // of one request, which an outage may take
+	writePause     = 20 * time.Millisecond // leaves CPU for other tests
+	requestTimeout = 15 * time.Second      // long enough to span an outage
 )
 
-// write creates objects, changes every second, and deletes every fourth, until the context ends. It
-// gives up no request for that, for kube-apiserver would log it.
+// write creates objects until ctx is done. It updates one in two, and deletes one in four. It doesn't cancel requests
+// in flight, because kube-apiserver would log an error.
 func (w *witness) write(ctx context.Context, writer string) {
 	for i := 0; ctx.Err() == nil; i++ {
 		name := fmt.Sprintf("%s-%06d", writer, i)
@@ -69,7 +69,7 @@ func (w *witness) remove(name string) {
 	w.note(ack{name: name, deleted: true})
 }
 
-// note needs mu.
+// note records an acknowledged write. The caller holds mu.
 func (w *witness) note(a ack) {
 	now := time.Now()
 	w.pause, w.lastAck = max(w.pause, now.Sub(w.lastAck)), now

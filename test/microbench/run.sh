@@ -1,7 +1,7 @@
 #!/bin/bash
 # Runs the micro-benchmarks of the working tree: the functions BenchmarkMicro*. With a
 # revision as its argument it runs them there, too, taking turns, and prints benchstat's table.
-# docs/benchmarks.md says more.
+# See docs/benchmarks.md.
 #
 #   BENCH      which ones, by what follows BenchmarkMicro (Tree, Tree/keys=100000/get); default all
 #   COUNT      rounds; default 6
@@ -22,7 +22,7 @@ cleanup() {
 trap cleanup EXIT
 trap 'exit 130' INT TERM
 
-# build TREE NAME makes the test programs of a tree.
+# build TREE NAME builds a tree's test binaries.
 build() {
   mkdir "$work/$2"
   for p in "${packages[@]}"; do
@@ -30,7 +30,7 @@ build() {
   done
 }
 
-# round TREE NAME runs each program once, where its package is.
+# round TREE NAME runs each binary once, in its package's directory.
 round() {
   for p in "${packages[@]}"; do
     [ -x "$work/$2/${p//\//-}" ] || continue
@@ -39,8 +39,8 @@ round() {
   done
 }
 
-# bring gives a package of the other tree the present benchmarks, so that both run the same
-# ones; where they don't compile, it keeps its own.
+# bring copies the current benchmarks into a package of the other tree, so that both run the same
+# ones. If they don't compile there, the package keeps its own.
 bring() {
   [ -d "$work/tree/$1" ] || return 0
   rm -f "$work/tree/$1"/*_bench_test.go

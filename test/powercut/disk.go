@@ -20,7 +20,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// A Disk is a mounted file system in memory that records what happens to it.
+// A Disk is a mounted in-memory file system that records all changes.
 type Disk struct {
 	Dir string
 
@@ -57,7 +57,7 @@ func Mount(t testing.TB, past Trace) *Disk {
 	return d
 }
 
-// Trace returns what has happened so far.
+// Trace returns the events recorded so far.
 func (d *Disk) Trace() Trace {
 	defer d.lock()()
 	return slices.Clip(d.trace)
@@ -110,7 +110,7 @@ func (n *node) newNode(ctx context.Context, i inode) *node {
 	return child
 }
 
-// populate tells the library of the names that the disk starts with.
+// populate registers the disk's initial directory entries with the FUSE library.
 func (n *node) populate(ctx context.Context, known map[inode]*node) {
 	for name, i := range n.content().entries {
 		if known[i] == nil {

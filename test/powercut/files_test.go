@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 )
 
-// playFiles writes a file in the way of keys, certificates, exports and the keyring's copy.
+// playFiles writes a file with the helpers used for keys, certificates, exports and the keyring's copy.
 func playFiles(t *testing.T, r *run) {
 	path := filepath.Join(r.Dir, "a/b/file")
 	r.reached("absent")
@@ -43,7 +43,7 @@ func digest(b []byte) string {
 	return fmt.Sprintf("%d bytes with sum %x", len(b), crc32.ChecksumIEEE(b))
 }
 
-// TestDisk: cuts leave every mixture of unsynced sectors and names, and nothing else.
+// TestDisk checks that power cuts produce every combination of unsynced sectors and names, and no other state.
 func TestDisk(t *testing.T) {
 	d := Mount(t, nil)
 	must(t, fsutil.Create(d.Dir+"/old", bytes.NewReader(bytes.Repeat([]byte("o"), 3*sectorSize)), 0o600))

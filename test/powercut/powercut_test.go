@@ -83,7 +83,7 @@ func (s scenario) test(t *testing.T) {
 	}
 }
 
-// cut makes n power cuts, going round the points, and returns an error for the first cut that leaves a wrong state.
+// cut simulates n power cuts, cycling through points, and returns an error for the first that leaves an invalid state.
 func (s scenario) cut(t *testing.T, trace Trace, points []int, n int, allowed func(at int) []string) error {
 	dir := filepath.Join(proc.Dir(t), "disk")
 	for i := range n {
@@ -99,14 +99,14 @@ func (s scenario) cut(t *testing.T, trace Trace, points []int, n int, allowed fu
 			err = among(state, allowed(at))
 		}
 		if err != nil {
-			must(t, left.Extract(dir)) // as it was before the look, for NETSY_TEST_KEEP
+			must(t, left.Extract(dir)) // restore the state before recovery, for NETSY_TEST_KEEP
 			return fmt.Errorf("cut %d, after %d of %d events: %w", i, at, len(trace), err)
 		}
 	}
 	return nil
 }
 
-// cutRestart cuts the power while Netsy recovers from an earlier failure. A state that it has seen must stay.
+// cutRestart cuts the power while Netsy recovers from an earlier failure. Any state that it has observed must survive.
 func (s scenario) cutRestart(t *testing.T, past Trace, before []string) {
 	r := &run{Disk: Mount(t, past)}
 	must(t, s.look(t, r.Dir, r.reached))

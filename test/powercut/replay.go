@@ -14,7 +14,7 @@ import (
 
 const sectorSize = 512
 
-// content is what a file or a directory holds.
+// content is the state of a file or a directory.
 type content struct {
 	data     []byte
 	modified time.Time
@@ -54,7 +54,7 @@ func (m image) of(i inode) *content {
 	return m[i]
 }
 
-// replay returns what a program sees at the end of the trace.
+// replay returns the disk's contents at the end of the trace.
 func (t Trace) replay() image {
 	m, unsynced := image{}, map[inode][]event{}
 	keep := func(i inode, events []event) {
@@ -85,8 +85,8 @@ func (t Trace) replay() image {
 	return m
 }
 
-// survivors chooses which unsynced changes of one file or directory reach the disk. Tossing a coin for each sector is
-// not enough, because that would hardly ever leave a whole page behind a lost one.
+// survivors chooses which unsynced changes to a file or directory reach the disk. An independent choice per sector
+// isn't enough, because it would rarely keep a whole page after a lost one.
 func survivors(random *rand.Rand, events []event) []event {
 	if random.IntN(2) == 0 {
 		events = bySector(events)

@@ -149,7 +149,7 @@ func newReplica(t *testing.T, r *run) replica {
 	return replica{s, t, r}
 }
 
-// did takes the result of a call that has changed the store.
+// did checks the error of a call that changed the store, and records the new state.
 func (s replica) did(err error) {
 	s.t.Helper()
 	must(s.t, err)
@@ -211,7 +211,7 @@ func lookAtStore(t *testing.T, dir string, report func(string)) error {
 	return errors.Join(err, s.Close())
 }
 
-// describeStore sums up all that a node has promised to remember.
+// describeStore summarizes the state that a node must keep durable.
 func describeStore(ctx context.Context, s *mvcc.Store) (string, error) {
 	if s.ElectionState() == (mvcc.ElectionState{}) {
 		return emptyStore, nil

@@ -38,11 +38,11 @@ type CustomRole struct {
 	IncludedPermissions []string `json:"includedPermissions"`
 }
 
-// maxOperators is what a condition may have of && || !.
-// https://cloud.google.com/iam/docs/conditions-overview (Limits)
+// maxOperators is the limit on &&, || and ! operators in a condition. See "Limits" in
+// https://cloud.google.com/iam/docs/conditions-overview
 const maxOperators = 12
 
-// ParseBindings reads a file of bindings; nothing in it may be unknown.
+// ParseBindings parses a file of bindings, and rejects unknown fields.
 func ParseBindings(doc []byte) (*Bindings, error) {
 	b := &Bindings{}
 	d := json.NewDecoder(bytes.NewReader(doc))
@@ -59,7 +59,7 @@ func ParseRole(doc []byte) (*CustomRole, error) {
 // clauseGrant is one permission, where one clause of the condition holds.
 type clauseGrant struct {
 	role, permission, clause string
-	program                  cel.Program // nil: everywhere
+	program                  cel.Program // nil if unconditional
 }
 
 func (g clauseGrant) String() string {
@@ -85,7 +85,7 @@ func (g clauseGrant) Allows(n Need) bool {
 	return ok && yes
 }
 
-// Grants takes the bindings apart: by permission, and by the clauses that || joins.
+// Grants splits the bindings into one grant for each permission and || clause.
 func (b *Bindings) Grants(roles map[string]*CustomRole) ([]Grant, error) {
 	var out []Grant
 	for _, bind := range b.Bindings {

@@ -49,7 +49,7 @@ func (c *site) startElector(id, prefix string) *cluster.Member {
 	return c.as("elector", prefix, c.Elector(id)).Start()
 }
 
-// compact runs a compactor to its end.
+// compact runs a compactor until it exits.
 func (c *site) compact(args ...string) string {
 	c.t.Helper()
 	m := c.as("compactor", keyPrefix, c.Compactor("compactor-1"))

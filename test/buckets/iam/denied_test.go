@@ -10,15 +10,15 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// denial is one permission that is missing, and what the program says then.
+// denial is a missing permission, and the messages that it must cause.
 type denial struct {
 	name, role, without string
 	says                []string
-	runs                bool // the program goes on, and says it
+	runs                bool // the program logs the error and keeps running
 }
 
-// TestS3Denied: a program whose policy lacks something says which operation on which
-// object was refused, and what to grant.
+// TestS3Denied checks that a program that lacks a permission names the operation, the object, and the permission to
+// grant.
 func TestS3Denied(t *testing.T) {
 	t.Parallel()
 	for _, d := range []denial{
@@ -88,7 +88,7 @@ func (d denial) check(t *testing.T, c *site) {
 	t.Log(out)
 }
 
-// TestWithoutStatusPage: the statement is for the status page alone, which shows what it may.
+// TestWithoutStatusPage checks that only the status page needs its policy statement, and that it degrades without it.
 func TestWithoutStatusPage(t *testing.T) {
 	t.Parallel()
 	g, _ := startS3(t)

@@ -1,15 +1,13 @@
-// Package iam checks the policies in deploy/iam against what Netsy's programs really ask
-// of object storage: every request that is recorded is allowed by its role's policy, and
-// every grant of a policy is one that some recorded request could not do without.
+// Package iam checks the policies in deploy/iam against the requests that Netsy's programs really make. Every recorded
+// request must be allowed by its role's policy, and every grant must be needed by some request.
 //
-// need.go, policy.go, s3.go, binding.go and gcs.go are the rules, pure and with tests of
-// their own. The runs are of the real binaries, before real servers (versitygw,
-// fake-gcs-server), each role through an address of its own: a gate that asks the policies
-// and refuses as S3 and GCS do. The providers' own engines are not asked.
+// need.go, policy.go, s3.go, binding.go and gcs.go implement the rules as pure, tested functions. The real binaries run
+// against versitygw and fake-gcs-server. Each role uses its own address on a proxy, the gate, which evaluates the
+// policies and denies requests as S3 and GCS would. The providers' own policy engines are not used.
 //
-// s3.go and gcs.go turn a request into the permissions that the providers' documentation asks for:
-// https://docs.aws.amazon.com/AmazonS3/latest/userguide/using-with-s3-policy-actions.html,
-// https://repost.aws/knowledge-center/s3-large-file-encryption-kms-key and
-// https://cloud.google.com/storage/docs/access-control/iam-json. A request with a parameter
-// or header that they don't know fails the test.
+// s3.go and gcs.go map a request to the permissions that the providers' documentation requires. A request with an
+// unknown parameter or header fails the test. See:
+//   - https://docs.aws.amazon.com/AmazonS3/latest/userguide/using-with-s3-policy-actions.html
+//   - https://repost.aws/knowledge-center/s3-large-file-encryption-kms-key
+//   - https://cloud.google.com/storage/docs/access-control/iam-json
 package iam

@@ -15,7 +15,7 @@ import (
 
 const page = "../../../deploy/iam/README.md"
 
-// rows are the lines of a role's table: what each cloud's policy says of each key.
+// rows returns the rows of a role's table, with each cloud's permissions for each key.
 func rows(t *testing.T, role string) (out []string) {
 	t.Helper()
 	s3, gcs := map[string][]string{}, map[string][]string{}
@@ -70,8 +70,8 @@ func rows(t *testing.T, role string) (out []string) {
 	return out
 }
 
-// TestDocs: deploy/iam/README.md has the table of what the policies say, with a reason for each
-// line; -update writes it.
+// TestDocs checks that the table in deploy/iam/README.md matches the policies, with a reason for each row. -update
+// regenerates it.
 func TestDocs(t *testing.T) {
 	var b strings.Builder
 	for _, role := range roles {
@@ -94,7 +94,7 @@ func TestDocs(t *testing.T) {
 	}
 }
 
-// TestReasons: the calls that are named are there.
+// TestReasons checks that the functions named in reasons exist.
 func TestReasons(t *testing.T) {
 	for role, keys := range reasons {
 		for key, r := range keys {
@@ -118,7 +118,7 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-// TestRender: the script fills in what the tests fill in, and nothing is left over.
+// TestRender checks that the script substitutes all variables, in the same way as the tests.
 func TestRender(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(dir, "*", "*.json"))
 	must(t, err)

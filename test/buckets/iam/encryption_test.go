@@ -17,7 +17,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// encrypt switches encryption on in the three clusters of elsewhere. Each role is the first to have the key in one of them.
+// encrypt enables encryption in the three clusters created by [lifetime.elsewhere]. A different role gets the key first
+// in each.
 func (l *lifetime) encrypt() {
 	prefixes := []string{"restored/", "imported/", "booted/"}
 	for _, prefix := range prefixes {
@@ -58,7 +59,7 @@ func (l *lifetime) encrypt() {
 	elector.Stop()
 }
 
-// damageKeyring replaces the keyring by nonsense, and waits until the process that runs there has put it back.
+// damageKeyring corrupts the keyring, and waits until the running process has restored it.
 func (l *lifetime) damageKeyring(prefix string) {
 	l.t.Helper()
 	l.put(prefix+keyring.Key, []byte("nonsense"))
@@ -90,7 +91,7 @@ func encrypt(t *testing.T, st objectstore.Store) (key string) {
 	key = filepath.Join(t.TempDir(), "master.key")
 	master, err := keyring.GenerateKeyFile(key)
 	must(t, err)
-	_, err = scratch.Put(ctx, "bootstrap.netsy", nil, objectstore.Always()) // beside it, a new keyring refuses no plain file
+	_, err = scratch.Put(ctx, "bootstrap.netsy", nil, objectstore.Always()) // with this object present, a new keyring accepts unencrypted files
 	must(t, err)
 	ring, err := keyring.Create(ctx, scratch, master)
 	must(t, err)

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// TestTrust: each example lets one kind of principal take the role, and nothing else.
+// TestTrust checks that each example only lets one kind of principal assume the role.
 func TestTrust(t *testing.T) {
 	for name, action := range map[string]string{"ec2": "sts:AssumeRole", "eks-pod-identity": "sts:AssumeRole sts:TagSession", "irsa": "sts:AssumeRoleWithWebIdentity"} {
 		p, err := ParsePolicy(render(t, "s3/trust/"+name+".json", keyPrefix))
@@ -32,7 +32,7 @@ func TestTrust(t *testing.T) {
 	}
 }
 
-// TestBucketPolicy: it denies what isn't TLS, and allows nobody anything.
+// TestBucketPolicy checks that the policy denies requests without TLS, and grants nothing.
 func TestBucketPolicy(t *testing.T) {
 	p, err := ParsePolicy(render(t, "s3/bucket-policy.json", keyPrefix))
 	must(t, err)
@@ -50,8 +50,8 @@ func TestBucketPolicy(t *testing.T) {
 	}
 }
 
-// TestLifecycle: uploads that were never completed and old versions end, soon those of objects that
-// are written every few seconds; what is current stays.
+// TestLifecycle checks that incomplete uploads and noncurrent versions expire, and do so quickly for frequently written
+// objects. Current versions must never expire.
 func TestLifecycle(t *testing.T) {
 	type rule struct {
 		ID, Status                     string
@@ -62,7 +62,7 @@ func TestLifecycle(t *testing.T) {
 	}
 	var doc struct{ Rules []rule }
 	d := json.NewDecoder(bytes.NewReader(render(t, "s3/lifecycle.json", keyPrefix)))
-	d.DisallowUnknownFields() // such as the days after which current objects expire
+	d.DisallowUnknownFields() // rejects a rule that expires current objects, for example
 	must(t, d.Decode(&doc))
 	days := map[string]int{}
 	for _, r := range doc.Rules {
@@ -78,8 +78,8 @@ func TestLifecycle(t *testing.T) {
 	}
 }
 
-// TestGCSLifecycle: the same for Cloud Storage, where a rule without daysSinceNoncurrentTime would
-// delete what is current.
+// TestGCSLifecycle is TestLifecycle for Cloud Storage, where a rule without daysSinceNoncurrentTime would delete live
+// objects.
 func TestGCSLifecycle(t *testing.T) {
 	var doc struct {
 		Rule []struct {
@@ -100,7 +100,7 @@ func TestGCSLifecycle(t *testing.T) {
 	}
 }
 
-// TestGCSBucketPolicy: bindings are added to those that are there.
+// TestGCSBucketPolicy checks that existing bindings are preserved.
 func TestGCSBucketPolicy(t *testing.T) {
 	current := filepath.Join(t.TempDir(), "current.json")
 	must(t, os.WriteFile(current, []byte(`{"version": 1, "etag": "e", "bindings": [{"role": "roles/storage.admin", "members": ["user:a"]}]}`), 0o644))
@@ -128,7 +128,7 @@ func TestGCSBucketPolicy(t *testing.T) {
 	}
 }
 
-// TestRoles: every role's file is used, and has what gcloud asks for.
+// TestRoles checks that every role file is used, and has the fields that gcloud requires.
 func TestRoles(t *testing.T) {
 	used := map[string]bool{}
 	for _, role := range roles {
@@ -143,7 +143,7 @@ func TestRoles(t *testing.T) {
 	}
 }
 
-// TestEmptyPrefix: without a key prefix the policies are about the whole bucket's keys.
+// TestEmptyPrefix checks that the policies apply at the bucket's root if the key prefix is empty.
 func TestEmptyPrefix(t *testing.T) {
 	for _, role := range roles {
 		if !Allowed(s3Grants(t, role, ""), Need{"s3:ListBucket", "arn:aws:s3:::netsy", map[string]string{"s3:prefix": ""}}) ||
@@ -154,7 +154,7 @@ func TestEmptyPrefix(t *testing.T) {
 	}
 }
 
-// TestApart: what no role may do, whatever it is granted besides.
+// TestApart checks the operations that each role must never be allowed.
 func TestApart(t *testing.T) {
 	const s3, gcs = "arn:aws:s3:::netsy/prod/", "projects/_/buckets/netsy/objects/prod/"
 	for _, c := range []struct{ role, s3, gcs, key string }{

@@ -17,10 +17,10 @@ const (
 	subscription = "00000000-0000-0000-0000-000000000000" // Azure's
 )
 
-// roles are Netsy's users of a bucket, each with a file of its name in s3 and in gcs.
+// roles lists the roles that access a bucket. Each has a policy file of the same name in s3 and in gcs.
 var roles = []string{"node", "elector", "compactor", "operator-readonly", "operator-admin"}
 
-// kmsOf is the policy that a role has besides, where objects are encrypted with KMS.
+// kmsOf maps each role to the additional policy that it needs if objects are encrypted with KMS.
 var kmsOf = map[string]string{
 	"backup-source": "kms-write", "backup-copy": "kms-write", "move": "kms-write", oneCommand: "kms-write",
 	"node": "kms-write", "elector": "kms-write", "compactor": "kms-write", "operator-admin": "kms-write", "operator-readonly": "kms-read",
@@ -40,7 +40,7 @@ func render(t testing.TB, name, prefix string) []byte {
 	return []byte(strings.NewReplacer(pairs...).Replace(string(b)))
 }
 
-// s3Grants are what a role's policies on AWS give.
+// s3Grants returns the grants in a role's AWS policies.
 func s3Grants(t testing.TB, role, prefix string) (out []Grant) {
 	t.Helper()
 	for _, name := range []string{role, kmsOf[role]} {
@@ -57,7 +57,7 @@ func s3Grants(t testing.TB, role, prefix string) (out []Grant) {
 	return out
 }
 
-// gcsGrants are what a role's bindings on Google Cloud give.
+// gcsGrants returns the grants in a role's Google Cloud bindings.
 func gcsGrants(t testing.TB, role, prefix string) []Grant {
 	t.Helper()
 	b, err := ParseBindings(render(t, "gcs/"+role+".json", prefix))

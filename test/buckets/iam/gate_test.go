@@ -14,47 +14,45 @@ import (
 	"testing"
 )
 
-// request is one that passed the gate, or was refused at it.
+// request is a request that the gate recorded, whether allowed or denied.
 type request struct {
 	Role, Operation, Key string
 	Prefix               string // the key prefix of its cluster
 	Needs                []Need
 	Denied               *Need // the first that the role's policy doesn't allow
-	Status               int   // of the server's answer; 0: it wasn't asked
+	Status               int   // the server's HTTP status, or 0 if the request wasn't forwarded
 	Streamed             bool  // a body that the client didn't hash: it may be sent in parts
 }
 
-// cloud is what differs between S3 and GCS.
+// cloud abstracts the differences between S3 and GCS.
 type cloud interface {
-	// classify says what a request is and needs; ifMissing is what else it needs if the
-	// answer is 404.
+	// classify returns a request's operation and required permissions. ifMissing lists those that a 404 response also
+	// requires.
 	classify(r *http.Request) (name, key string, needs, ifMissing []Need, err error)
-	// refuse answers as the cloud does where need isn't allowed.
+	// refuse writes the provider's response for a missing permission.
 	refuse(w http.ResponseWriter, r *http.Request, need Need)
-	// answered is told what came of a request.
+	// answered is called with the status of each forwarded request.
 	answered(r *http.Request, status int)
 }
 
-// gate stands before a server. Each role has a front of its own, which asks the role's
-// grants, refuses what they don't allow, and records everything.
+// gate is a proxy with one endpoint per role. It enforces the role's grants, and records every request.
 type gate struct {
 	t         *testing.T
 	cloud     cloud
 	target    *url.URL
 	transport http.RoundTripper
 
-	// Neither server checks and deletes in one step (see test/buckets/objectstore): conditional
-	// deletes have the server to themselves.
+	// writes serializes conditional deletes, which neither server performs atomically (see test/buckets/objectstore).
 	writes sync.RWMutex
 
 	mu       sync.Mutex
 	requests []request
-	strange  []string // requests that nobody can say the needs of
+	strange  []string // requests that could not be classified
 	// disturb may answer a request in the server's place.
 	disturb func(w http.ResponseWriter, r *http.Request) bool
 }
 
-// front opens the way to the bucket for a role.
+// front starts a role's endpoint, and returns its URL.
 func (g *gate) front(role, prefix string, grants []Grant) string {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { g.serve(w, r, role, prefix, grants) }))
 	g.t.Cleanup(func() {
@@ -101,8 +99,7 @@ func (g *gate) record(r request) {
 	g.requests = append(g.requests, r)
 }
 
-// forward asks the server. missing is asked what to do with a 404; if it refuses, refuse
-// writes the answer.
+// forward sends r to the server. On a 404 it calls missing, which decides whether refuse writes the response instead.
 func (g *gate) forward(w http.ResponseWriter, r *http.Request, missing func() bool, refuse func(http.ResponseWriter)) (status int) {
 	if r.Method == http.MethodDelete && (r.Header.Get("If-Match") != "" || r.URL.Query().Has("ifGenerationMatch")) {
 		g.writes.Lock()
@@ -128,12 +125,12 @@ func (g *gate) forward(w http.ResponseWriter, r *http.Request, missing func() bo
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) { w.WriteHeader(http.StatusBadGateway) },
 	}).ServeHTTP(held, r)
-	// A server may refuse before it has read the body; what is left would cut the answer off.
+	// A server may reject a request without reading its body. Drain the body, or the response could be lost.
 	_, _ = io.Copy(io.Discard, body)
 	return held.status
 }
 
-// held keeps a 404 back until it is known whether the role may be told so.
+// held withholds a 404 until the gate knows whether the role may see it.
 type held struct {
 	http.ResponseWriter
 	missing func() bool
@@ -161,7 +158,7 @@ func (h *held) Write(b []byte) (int, error) {
 	return h.ResponseWriter.Write(b)
 }
 
-// of returns what was recorded of a role.
+// of returns a role's recorded requests.
 func (g *gate) of(role string) (out []request) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -173,15 +170,14 @@ func (g *gate) of(role string) (out []request) {
 	return out
 }
 
-// misbehave has f asked before the server; nil ends it.
+// misbehave lets f intercept requests. nil removes it.
 func (g *gate) misbehave(f func(w http.ResponseWriter, r *http.Request) bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.disturb = f
 }
 
-// normal returns n as it would be under the key prefix of the policies that are judged:
-// some commands work under another one.
+// normal rewrites n from prefix to keyPrefix, for which the policies are checked. Some commands use another prefix.
 func normal(n Need, prefix string) Need {
 	swap := func(s string) string { return strings.ReplaceAll(s, prefix, keyPrefix) }
 	c := map[string]string{}

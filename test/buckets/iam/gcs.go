@@ -7,20 +7,19 @@ import (
 	"strings"
 )
 
-// GCSOperation is what a request to Cloud Storage's JSON API is, and what it takes.
+// GCSOperation describes a Cloud Storage JSON API request and the permissions that it requires.
 type GCSOperation struct {
 	Name      string
 	Key       string
 	Needs     []Need
-	IfMissing []Need // as of S3Operation
+	IfMissing []Need // as in S3Operation
 }
 
 var gcsParams = []string{"alt", "prettyPrint", "projection", "uploadType", "name", "ifGenerationMatch", "prefix", "startOffset", "endOffset",
 	"delimiter", "includeTrailingDelimiter", "includeFoldersAsPrefixes", "versions", "pageToken", "maxResults", "fields", "matchGlob", "filter"}
 
-// GCS says what a request is and what it takes. exists reports whether the bucket has an
-// object: an insert over one takes the right to delete it.
-// https://cloud.google.com/storage/docs/access-control/iam-json
+// GCS classifies a request. exists reports whether an object exists, because overwriting one requires permission to
+// delete it. See https://cloud.google.com/storage/docs/access-control/iam-json
 func GCS(r *http.Request, exists func(bucket, key string) bool) (GCSOperation, error) {
 	op, bucket := gcsName(r)
 	if op.Name == "" {
@@ -42,14 +41,14 @@ func GCS(r *http.Request, exists func(bucket, key string) bool) (GCSOperation, e
 		op.Needs = []Need{onBucket("storage.objects.list")}
 	case "objects.get":
 		op.Needs = []Need{onObject("storage.objects.get")}
-		// Without it, GCS says 403 of an object that isn't there, as S3 does.
+		// Without this permission, GCS returns 403 for a missing object, as S3 does.
 		op.IfMissing = []Need{onBucket("storage.objects.list")}
 	case "objects.delete":
 		op.Needs = []Need{onObject("storage.objects.delete")}
 	case "objects.insert":
 		op.Needs = []Need{onObject("storage.objects.create")}
-		// The documentation says "only if the object already exists"; not whether that is
-		// asked before the precondition. Taken at its word.
+		// The documentation says "only if the object already exists", but not whether preconditions are evaluated
+		// first. Assume that they are not.
 		if exists(bucket, op.Key) {
 			op.Needs = append(op.Needs, onObject("storage.objects.delete"))
 		}

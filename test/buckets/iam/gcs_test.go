@@ -15,8 +15,7 @@ import (
 	"github.com/fsouza/fake-gcs-server/fakestorage"
 )
 
-// gcsCloud is fake-gcs-server, with what it doesn't know of Cloud Storage: IAM, and
-// preconditions of deletions.
+// gcsCloud adds IAM and delete preconditions to fake-gcs-server.
 type gcsCloud struct{ server *fakestorage.Server }
 
 func (c *gcsCloud) classify(r *http.Request) (string, string, []Need, []Need, error) {
@@ -37,7 +36,7 @@ func (c *gcsCloud) refuse(w http.ResponseWriter, _ *http.Request, need Need) {
 
 func (c *gcsCloud) answered(*http.Request, int) {}
 
-// stale answers a deletion of another generation than there is: 412, as Cloud Storage does.
+// stale responds with 412 to a deletion whose generation doesn't match, as Cloud Storage does.
 func (c *gcsCloud) stale(w http.ResponseWriter, r *http.Request) bool {
 	want := r.URL.Query().Get("ifGenerationMatch")
 	if r.Method != http.MethodDelete || want == "" {
@@ -79,7 +78,7 @@ func (c *gcsCloud) growOld(t *testing.T) {
 			continue // deleted since
 		}
 		o.Updated = time.Now().Add(-2 * time.Hour)
-		c.server.CreateObject(o) // the same generation: in its place
+		c.server.CreateObject(o) // replaces the object, keeping its generation
 	}
 }
 

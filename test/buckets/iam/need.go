@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// Need is one permission that a request takes: an action on a resource, in a context
-// that conditions may ask about.
+// Need is a permission that a request requires: an action on a resource, with the context for evaluating conditions.
 type Need struct {
 	Action   string
 	Resource string
@@ -24,7 +23,7 @@ func (n Need) String() string {
 	return b.String()
 }
 
-// Grant is the smallest thing that a policy gives: taking it out takes nothing else away.
+// Grant is the smallest part of a policy that can be removed independently.
 type Grant interface {
 	Allows(Need) bool
 	String() string
@@ -35,8 +34,8 @@ func Allowed(grants []Grant, n Need) bool {
 	return slices.ContainsFunc(grants, func(g Grant) bool { return g.Allows(n) })
 }
 
-// Judge holds grants against everything that was needed. denied are the needs that no
-// grant allows; idle are the grants that could be taken out without denying anything.
+// Judge compares grants with needs. It returns the needs that no grant allows, and the grants that could each be
+// removed without denying any need.
 func Judge(grants []Grant, needs []Need) (denied []Need, idle []Grant) {
 	alone := make([]bool, len(grants)) // some need has no other grant
 	for _, n := range needs {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestJudge: what isn't allowed is denied; what is never the only way to anything is idle.
+// TestJudge checks the detection of denied needs and redundant grants.
 func TestJudge(t *testing.T) {
 	grant := func(action, resource string) Grant {
 		return statementGrant{Statement{Sid: "S", Effect: "Allow", Action: list{action}, Resource: list{resource}}}

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
-// TestS3Operations is the documentation's table, as far as Netsy goes.
+// TestS3Operations checks the documented permissions of the operations that Netsy uses.
 func TestS3Operations(t *testing.T) {
 	const b, o = "arn:aws:s3:::netsy", "arn:aws:s3:::netsy/prod/chunks/1"
 	kms := func(action string) string {
@@ -62,7 +62,7 @@ func said(needs []Need) string {
 	return strings.Join(out, "\n")
 }
 
-// TestS3Unknown: what isn't known is an error, for it may take any permission.
+// TestS3Unknown checks that an unknown request is an error, because it could require any permission.
 func TestS3Unknown(t *testing.T) {
 	for _, c := range []struct{ method, target, header string }{
 		{"GET", "/netsy", ""}, {"GET", "/netsy?location", ""}, {"GET", "/", ""}, {"HEAD", "/netsy", ""}, {"DELETE", "/netsy", ""}, {"PUT", "/netsy", ""},
@@ -80,7 +80,7 @@ func TestS3Unknown(t *testing.T) {
 	}
 }
 
-// TestGCSOperations is the documentation's table, as far as Netsy goes.
+// TestGCSOperations checks the documented permissions of the operations that Netsy uses.
 func TestGCSOperations(t *testing.T) {
 	const b = "projects/_/buckets/netsy"
 	const o = b + "/objects/prod/chunks/1"
@@ -112,7 +112,7 @@ func TestGCSOperations(t *testing.T) {
 	}
 }
 
-// TestBindings: the permission, and the clause, evaluated as CEL.
+// TestBindings checks that a grant matches on both its permission and its CEL clause.
 func TestBindings(t *testing.T) {
 	b, err := ParseBindings([]byte(`{"bindings": [
 	 {"role": "projects/p/roles/list", "members": ["serviceAccount:n"]},

@@ -9,15 +9,14 @@ import (
 	"strings"
 )
 
-// Policy is an IAM policy document of AWS, as far as the ones in deploy/iam go: what it
-// doesn't know it refuses.
+// Policy is an AWS IAM policy document, limited to the features that deploy/iam uses. See
 // https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_grammar.html
 type Policy struct {
 	Version   string
 	Statement []Statement
 }
 
-// Statement is one statement. Principal is of bucket and trust policies only.
+// Statement is a policy statement. Only bucket and trust policies have a Principal.
 type Statement struct {
 	Sid       string
 	Effect    string
@@ -46,7 +45,7 @@ var operators = map[string]func(value, pattern string) bool{
 	"Bool":         strings.EqualFold,
 }
 
-// ParsePolicy reads a policy document. Nothing in it may be unknown.
+// ParsePolicy parses a policy document, and rejects unknown elements.
 func ParsePolicy(doc []byte) (*Policy, error) {
 	p := &Policy{}
 	d := json.NewDecoder(bytes.NewReader(doc))
@@ -95,8 +94,8 @@ func (s Statement) Matches(n Need) bool {
 		s.holds(n.Context)
 }
 
-// holds evaluates the conditions: all operators and keys must hold, each by any of its
-// values; a key that the request doesn't have holds nothing.
+// holds evaluates the conditions. Every key of every operator must match at least one of its values. A key that the
+// request lacks never matches.
 func (s Statement) holds(context map[string]string) bool {
 	for op, keys := range s.Condition {
 		for key, patterns := range keys {
@@ -134,7 +133,7 @@ func (g statementGrant) String() string {
 	return s
 }
 
-// Grants takes the policy of a role apart. A role's policy only allows.
+// Grants splits a role's policy into grants. The policy must contain only Allow statements.
 func (p *Policy) Grants() ([]Grant, error) {
 	var out []Grant
 	for _, s := range p.Statement {
@@ -152,7 +151,7 @@ func (p *Policy) Grants() ([]Grant, error) {
 	return out, nil
 }
 
-// single returns every choice of one value to each condition.
+// single returns every combination of one value per condition.
 func single(all map[string]map[string]list) []map[string]map[string]list {
 	out := []map[string]map[string]list{{}}
 	for op, keys := range all {
@@ -180,7 +179,7 @@ func single(all map[string]map[string]list) []map[string]map[string]list {
 	return out
 }
 
-// wildcard matches * (any characters, also none, also slashes) and ? (one).
+// wildcard matches s against a pattern in which * matches any string, including slashes, and ? matches one character.
 func wildcard(s, pattern string) bool {
 	star, mark := -1, 0
 	i, j := 0, 0

@@ -23,7 +23,7 @@ func TestWildcard(t *testing.T) {
 	}
 }
 
-// FuzzWildcard holds the matcher against the definition.
+// FuzzWildcard compares wildcard with a reference implementation.
 func FuzzWildcard(f *testing.F) {
 	f.Add("prod/chunks/1", "prod/*/?")
 	f.Fuzz(func(t *testing.T, s, p string) {
@@ -64,7 +64,7 @@ func TestPolicy(t *testing.T) {
 		want bool
 	}{
 		{Need{Action: "s3:GetObject", Resource: "arn:aws:s3:::b/prod/a/b"}, true},
-		{Need{Action: "S3:getobject", Resource: "arn:aws:s3:::b/y"}, true}, // actions have no case, resources do
+		{Need{Action: "S3:getobject", Resource: "arn:aws:s3:::b/y"}, true}, // actions are case-insensitive, but resources are not
 		{Need{Action: "s3:GetObject", Resource: "arn:aws:s3:::B/y"}, false},
 		{Need{Action: "s3:GetObject", Resource: "arn:aws:s3:::b/z"}, false},
 		{Need{Action: "s3:PutObject", Resource: "arn:aws:s3:::b/y"}, false},
@@ -82,7 +82,7 @@ func TestPolicy(t *testing.T) {
 	}
 }
 
-// TestConditions: all of them must hold.
+// TestConditions checks that a statement applies only if all its conditions hold.
 func TestConditions(t *testing.T) {
 	s := Statement{Sid: "K", Effect: "Allow", Action: list{"kms:Decrypt"}, Resource: list{"k"}, Condition: map[string]map[string]list{
 		"StringLike": {"kms:ViaService": {"s3.*.amazonaws.com"}, "kms:EncryptionContext:aws:s3:arn": {"b", "b/*"}}, "Bool": {"aws:SecureTransport": {"true"}}}}
@@ -107,7 +107,7 @@ func TestConditions(t *testing.T) {
 	}
 }
 
-// TestPolicyRefused: what isn't understood is refused, not passed over.
+// TestPolicyRefused checks that unsupported elements are rejected instead of ignored.
 func TestPolicyRefused(t *testing.T) {
 	for name, change := range map[string][2]string{
 		"unknown element":   {`"Sid": "List"`, `"Sid": "List", "NotAction": "s3:*"`},

@@ -2,27 +2,26 @@
 
 package iam
 
-// reason says why a role may do what it may to the objects under a key: which of the
-// program's calls needs it, and when.
+// reason justifies a role's access to a key by naming the calls that need it, and when they run.
 type reason struct{ calls, when string }
 
-// prober is of everybody's who writes.
+// prober applies to every role that writes.
 var prober = reason{"objectstore.Probe", "at each start: tries whether the store honours conditional writes"}
 
-// Of trust through the bucket.
+// Reasons related to trust through the bucket.
 var (
 	readsTrust  = reason{"trust.Run", "without a CA: the others' certificates"}
 	writesTrust = reason{"trust.Publish, trust.Leave", "without a CA: its own certificate, from start to stop"}
 )
 
-// Of encryption.
+// Reasons related to encryption.
 var (
 	keepsKeyring = reason{"keyring.Join, keyring.Run", "with encryption: the first process makes it; all read it every minute, and put it back if it is lost"}
 	holdsKey     = reason{"keyring.Run, keyring.Leave", "with encryption: which keys it uses, from start to stop"}
 	findsTraces  = reason{"keyring.Create, keyring.ReadStatus", "with encryption: reads the header, to see which key the file needs"}
 )
 
-// reasons are one for each role and key of the policies; deploy/iam/README.md shows when.
+// reasons has an entry for each role and key in the policies. The when fields appear in deploy/iam/README.md.
 var reasons = map[string]map[string]reason{
 	"node": {
 		"keyring.json":          keepsKeyring,

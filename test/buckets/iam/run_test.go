@@ -15,11 +15,11 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// lifetime is a cluster's: everything that a role ever asks of the bucket is in it.
+// lifetime is a scenario in which each role makes every kind of bucket request that it can.
 type lifetime struct {
 	*site
 	growOld func()
-	get     func(key string) ([]byte, bool) // from the server itself, past the gate
+	get     func(key string) ([]byte, bool) // bypasses the gate
 	put     func(key string, body []byte)
 	gate    *gate
 }
@@ -30,14 +30,14 @@ func (l *lifetime) begin(ids ...string) {
 	}
 }
 
-// live goes through all of it.
+// live runs the scenario.
 func (l *lifetime) live() {
 	l.startElector("elector-1", keyPrefix)
 	l.startElector("elector-2", keyPrefix)
 	l.begin("node-1", "node-2")
 	l.AwaitReady()
-	l.begin("node-3") // a member more
-	for range 4 {     // terms, each with chunks of its own and a snapshot behind it
+	l.begin("node-3") // add a member
+	for range 4 {     // each term gets its own chunks and a snapshot
 		primary := l.AwaitReady()
 		l.write(primary, 8)
 		primary.Stop()
@@ -121,7 +121,7 @@ func (l *lifetime) first(prefix string) string {
 	return out[i : i+len(prefix)+1+19+len(".netsy")]
 }
 
-// ask asks nodes and electors what they look up in the bucket for others.
+// ask sends the queries that make nodes and electors read the bucket.
 func (l *lifetime) ask() {
 	l.t.Helper()
 	m, err := l.Node("node-1").Etcd().MemberList(l.t.Context())
@@ -129,7 +129,7 @@ func (l *lifetime) ask() {
 	if len(m.Members) != 3 {
 		l.t.Errorf("members: %v", m.Members)
 	}
-	// The status page answers before it has read everything: it is looked at until it has.
+	// The status page loads its data in the background, so poll it until it has finished.
 	l.Await("the status pages have read the bucket", func(ctx context.Context) error {
 		for _, m := range append(l.Electors(), l.Node("node-1")) {
 			if _, _, err := proc.Page(ctx, m.HealthAddr, "/"); err != nil {
@@ -147,8 +147,7 @@ func (l *lifetime) ask() {
 	})
 }
 
-// loss kills all nodes, of which one comes back: too few to go on, for what was
-// acknowledged may be on the others.
+// loss kills all nodes and restarts one. It can't be elected, because acknowledged writes may exist only on the others.
 func (l *lifetime) loss() {
 	primary := l.AwaitReady()
 	l.Await("all three vote and acks may acknowledge", func(context.Context) error {
@@ -165,7 +164,7 @@ func (l *lifetime) loss() {
 	primary.Kill() // first: it would fall back to object storage when the others are gone
 	l.KillAll()
 	l.ctl("operator-admin", keyPrefix, "cluster", "forget", "node-3")
-	l.ctl("operator-admin", keyPrefix, "cluster", "forget", "node-3") // also what was left
+	l.ctl("operator-admin", keyPrefix, "cluster", "forget", "node-3") // a second run removes any leftovers
 	l.begin("node-1")
 	l.Node("node-1").AwaitHealth("/healthz", "is up", func(h proc.Health) bool { return h.OK })
 	if out := l.ctl("operator-admin", keyPrefix, "cluster", "recover", "--accept-data-loss", "--yes"); !strings.Contains(out, "Done") {
@@ -177,8 +176,8 @@ func (l *lifetime) loss() {
 	e.Stop()
 }
 
-// elsewhere begins clusters under other prefixes: restored, imported, and from a
-// bootstrap file, which somebody has put there who is none of Netsy's roles.
+// elsewhere creates clusters under other prefixes by a restore, an import, and a bootstrap file that is uploaded
+// outside Netsy's roles.
 func (l *lifetime) elsewhere() {
 	l.ctl("operator-admin", keyPrefix, "restore", "--to-revision", "20", "--into-config", l.config("operator-admin", "restored/"))
 	l.ctl("operator-admin", "imported/", "import", "etcd", "--snapshot", l.Path("etcd.db"))

@@ -7,19 +7,18 @@ import (
 	"strings"
 )
 
-// S3Operation is what a request to S3 is, and what it takes.
+// S3Operation describes an S3 request and the permissions that it requires.
 type S3Operation struct {
-	Name  string // of the API
-	Key   string // of the object; of a listing its prefix
+	Name  string // the API operation
+	Key   string // the object's key, or a listing's prefix
 	Needs []Need
-	// IfMissing is what it takes besides for S3 to say 404 of an object that isn't there;
-	// without, it says 403.
+	// IfMissing lists the additional permissions without which S3 returns 403 instead of 404 for a missing object.
 	IfMissing []Need
 }
 
-// S3Object is what S3 knows of the object of a request.
+// S3Object holds the stored metadata of a request's object.
 type S3Object struct {
-	KMSKey string // ARN of the key it is encrypted with; "" if it isn't, or isn't there
+	KMSKey string // ARN of its KMS key; empty if it has none or doesn't exist
 }
 
 // paramsOf are the query parameters that an operation may have. An unknown one may mean
@@ -38,15 +37,15 @@ var actionOf = map[string]string{
 	"ListObjectsV2": "s3:ListBucket",
 }
 
-// headers with the prefix x-amz- that take no permission of s3: signature, credentials,
-// the SDK's own, and what s3KMS is about. Storage classes are a matter of conditions only.
+// plainHeaders lists the x-amz- headers that require no S3 permission: those for signing, and those that s3KMS handles.
+// The storage class affects only conditions.
 var plainHeaders = []string{
 	"X-Amz-Date", "X-Amz-Content-Sha256", "X-Amz-Security-Token", "X-Amz-Storage-Class",
 	"X-Amz-Server-Side-Encryption", "X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id",
 }
 
-// S3 says what a path-style request is and what it takes, of S3 and, if objects are
-// encrypted so, of KMS. A request that it doesn't know is an error: it may take anything.
+// S3 classifies a path-style request, and returns the S3 and KMS permissions that it requires. An unknown request is an
+// error, because it could require any permission.
 func S3(r *http.Request, region string, object S3Object) (S3Operation, error) {
 	bucket, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	op := S3Operation{Name: s3Name(r, key), Key: key}
@@ -70,8 +69,8 @@ func S3(r *http.Request, region string, object S3Object) (S3Operation, error) {
 		return op, nil
 	}
 	op.Needs = []Need{{Action: actionOf[op.Name], Resource: bucketARN + "/" + key}}
-	// https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html and
-	// conditional-deletes.html: a comparison of ETags takes the right to read.
+	// Comparing ETags requires read permission. See
+	// https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html and conditional-deletes.html.
 	if r.Header.Get("If-Match") != "" && r.Method != http.MethodGet && r.Method != http.MethodHead {
 		op.Needs = append(op.Needs, Need{Action: "s3:GetObject", Resource: bucketARN + "/" + key})
 	}
@@ -129,11 +128,9 @@ func given(r *http.Request, param, key string) map[string]string {
 	return nil
 }
 
-// s3KMS is what the request takes of KMS: writing takes GenerateDataKey, reading takes
-// Decrypt, an upload in parts takes both.
-// https://docs.aws.amazon.com/AmazonS3/latest/userguide/UsingKMSEncryption.html
-// The encryption context is the object's ARN or, with an S3 Bucket Key, the bucket's: a
-// policy has to allow both: which of them it is depends on the bucket.
+// s3KMS returns the KMS permissions that a request requires: GenerateDataKey to write, Decrypt to read, and both for a
+// multipart upload. The encryption context is the object's ARN, or the bucket's with an S3 Bucket Key, so a policy must
+// allow both. See https://docs.aws.amazon.com/AmazonS3/latest/userguide/UsingKMSEncryption.html
 func s3KMS(name string, h http.Header, region, bucketARN, key string, object S3Object) (needs []Need) {
 	var actions []string
 	keyARN := object.KMSKey

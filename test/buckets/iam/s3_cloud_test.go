@@ -20,13 +20,13 @@ import (
 
 const kmsKey = "arn:aws:kms:us-east-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab"
 
-// s3Cloud is versitygw, with what it doesn't know of S3: policies, and KMS.
+// s3Cloud adds policies and KMS to versitygw.
 type s3Cloud struct {
 	dir string // of the bucket
 
 	mu        sync.Mutex
 	encrypted map[string]string // key → KMS key that it was written with
-	uploads   map[string]string // as of uploads in parts
+	uploads   map[string]string // the same, for multipart uploads in progress
 }
 
 func (c *s3Cloud) classify(r *http.Request) (string, string, []Need, []Need, error) {
@@ -72,7 +72,7 @@ func startS3(t *testing.T) (*gate, *s3Cloud) {
 	return &gate{t: t, cloud: c, target: &url.URL{Scheme: "http", Host: server.Addr}, transport: server.Transport}, c
 }
 
-// growOld makes what is in the log, and what stands for it, two hours older.
+// growOld backdates the chunks and snapshots by two hours.
 func (c *s3Cloud) growOld(t *testing.T) {
 	t.Helper()
 	old := time.Now().Add(-2 * time.Hour)

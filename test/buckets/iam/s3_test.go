@@ -17,7 +17,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
-// s3Storage returns what a cluster file says of storage; each role and prefix has a front.
+// s3Storage returns a function that builds a cluster file's storage section. Each role and prefix gets its own gate
+// endpoint.
 func s3Storage(t *testing.T, g *gate, without ...string) func(role, prefix string) map[string]any {
 	fronts := map[string]string{}
 	return func(role, prefix string) map[string]any {
@@ -29,7 +30,7 @@ func s3Storage(t *testing.T, g *gate, without ...string) func(role, prefix strin
 	}
 }
 
-// grantsOf returns a role's grants; a node with an elector in it has both's.
+// grantsOf returns a role's grants. Roles joined by "+" get the union.
 func grantsOf(role string, of func(string) []Grant) (out []Grant) {
 	for r := range strings.SplitSeq(role, "+") {
 		out = append(out, of(r)...)
@@ -37,15 +38,14 @@ func grantsOf(role string, of func(string) []Grant) (out []Grant) {
 	return out
 }
 
-// except returns the grants but for those whose text contains one of without.
+// except drops the grants whose text contains any string in without.
 func except(grants []Grant, without []string) []Grant {
 	return slices.DeleteFunc(grants, func(g Grant) bool {
 		return slices.ContainsFunc(without, func(w string) bool { return strings.Contains(g.String(), w) })
 	})
 }
 
-// TestS3: a cluster's whole life under the policies. Nothing is denied, and nothing that
-// the policies grant could be left out.
+// TestS3 runs a cluster's whole life cycle under the policies. No request may be denied, and no grant may be unused.
 func TestS3(t *testing.T) {
 	t.Parallel()
 	g, c := startS3(t)
@@ -66,8 +66,8 @@ func TestS3(t *testing.T) {
 	judgeAll(t, g, func(role string) []Grant { return s3Grants(t, role, keyPrefix) })
 }
 
-// inParts sends again, in parts, what each role was seen to send as a stream: a body above
-// 256 MiB would have been. Then a part fails, and the upload is aborted.
+// inParts repeats each role's streamed uploads as multipart uploads, which bodies above 256 MiB would use. It then
+// fails a part, so that an upload is aborted.
 func inParts(t *testing.T, g *gate, c *site) {
 	for _, role := range roles {
 		var streamed []string
@@ -99,7 +99,7 @@ func inParts(t *testing.T, g *gate, c *site) {
 	}
 }
 
-// openS3 opens the bucket by a front.
+// openS3 opens the bucket through a gate endpoint.
 func openS3(t *testing.T, endpoint, prefix string, part int64) *s3.Store {
 	t.Helper()
 	cfg := s3server.Config(endpoint)
@@ -120,7 +120,7 @@ func TestS3EmbeddedElector(t *testing.T) {
 	noneDenied(t, g)
 }
 
-// classOf is a request's key without what differs from one object to the next.
+// classOf returns a request's key without its per-object suffix.
 func classOf(r request) string {
 	key := strings.Replace(r.Key, r.Prefix, keyPrefix, 1)
 	if strings.HasPrefix(key, keyPrefix+"pins/") {
@@ -160,7 +160,7 @@ func hedged(g *gate, r request) bool {
 	})
 }
 
-// judgeAll: no request was denied, no grant is idle.
+// judgeAll checks that no request was denied and no grant is unused.
 func judgeAll(t *testing.T, g *gate, grantsFor func(role string) []Grant) {
 	t.Helper()
 	noneDenied(t, g)
@@ -193,7 +193,7 @@ func judgeAll(t *testing.T, g *gate, grantsFor func(role string) []Grant) {
 	}
 }
 
-// mutations: the judgement notices each grant that is taken out, and each that nobody needs.
+// mutations checks that Judge detects each removed grant, and an unnecessary one.
 func mutations(t *testing.T, role string, grants []Grant, needs []Need) {
 	t.Helper()
 	for i, g := range grants {

@@ -20,7 +20,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// Azurite's only account, the same everywhere: its documentation names it and its key.
+// Azurite's well-known account and key, from its documentation.
 const (
 	azuriteAccount = "devstoreaccount1"
 	azuriteKey     = "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw=="

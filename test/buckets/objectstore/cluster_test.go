@@ -20,8 +20,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// A whole node lives in the bucket: it writes while requests are lost, late and
-// refused, its disk is deleted, and everything acknowledged is there again.
+// TestNodeOnS3 writes through a node while bucket requests are lost, delayed and refused. Every acknowledged write must
+// survive the deletion of its disk.
 
 func TestNodeOnS3(t *testing.T) {
 	t.Parallel()
@@ -49,9 +49,9 @@ func nodeOn(t *testing.T, s objectstore.Store, p *proxy) {
 		}
 		switch n.Add(1) % 5 {
 		case 1:
-			loseReply(w, r, forward) // it happened, and nobody says so
+			loseReply(w, r, forward) // the request takes effect
 		case 3:
-			cut(w, r, forward) // it didn't
+			cut(w, r, forward) // the request has no effect
 		default:
 			forward(w, r)
 		}
@@ -82,7 +82,7 @@ func nodeOn(t *testing.T, s objectstore.Store, p *proxy) {
 	}
 }
 
-// createSome creates keys by several writers at once and returns their revisions.
+// createSome creates keys concurrently, and returns their revisions.
 func createSome(t *testing.T, conn *grpc.ClientConn) map[string]int64 {
 	t.Helper()
 	kv := pb.NewKVClient(conn)

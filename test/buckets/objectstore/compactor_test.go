@@ -28,8 +28,8 @@ func TestCompactorOnGCS(t *testing.T) {
 	g.reached(t, compactor.LockKey)
 }
 
-// compactorOn writes a log and lets a compactor work between its terms, with next to no
-// retention: conditions, versions and times are the server's.
+// compactorOn writes a log and runs a compactor between terms, with minimal retention, to exercise the server's
+// conditions, versions and timestamps.
 func compactorOn(t *testing.T, s objectstore.Store) {
 	ctx := t.Context()
 	if _, err := registry.New(s, "test").EnsureCluster(ctx, registry.QuorumMajority); err != nil {
@@ -65,8 +65,7 @@ func compactorOn(t *testing.T, s objectstore.Store) {
 	}
 }
 
-// awaitLater returns once what is written now is younger, by the server's clock, which may
-// count whole seconds, than what was written before.
+// awaitLater waits until the server's clock has advanced. Its resolution may be a whole second.
 func awaitLater(ctx context.Context, t *testing.T, s objectstore.Store) {
 	t.Helper()
 	before, err := s.Stat(ctx, compactor.LockKey)

@@ -8,8 +8,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// TestS3UnquotedETags: a server that refuses If-Match with quotes, as Ceph RGW does, passes the probe, and
-// serves a compactor that has run none.
+// TestS3UnquotedETags uses a server that rejects a quoted If-Match, as Ceph RGW does. The probe must pass, and a
+// compactor must work without having probed.
 func TestS3UnquotedETags(t *testing.T) {
 	t.Parallel()
 	g := startS3(t)

@@ -37,8 +37,8 @@ func startFakeGCS(t *testing.T) *gcsServer {
 	return g
 }
 
-// refuseStaleDelete is the precondition that fake-gcs-server doesn't know: as GCS
-// does, it answers 412 for another generation and 404 for a missing object.
+// refuseStaleDelete implements delete preconditions, which fake-gcs-server ignores. Like GCS, it returns 412 for
+// another generation and 404 for a missing object.
 func (g *gcsServer) refuseStaleDelete(w http.ResponseWriter, r *http.Request) bool {
 	want := r.URL.Query().Get("ifGenerationMatch")
 	if r.Method != http.MethodDelete || want == "" {
@@ -68,7 +68,7 @@ func (g *gcsServer) open(t *testing.T, cfg gcs.Config) *gcs.Store {
 	return s
 }
 
-// reached proves that the object went to fake-gcs-server: it holds it.
+// reached checks that fake-gcs-server holds the object.
 func (g *gcsServer) reached(t *testing.T, key string) {
 	t.Helper()
 	if _, err := g.server.GetObject(gcsBucket, key); err != nil {

@@ -17,7 +17,7 @@ import (
 
 const partSize = 5 << 20
 
-// parted is a store that sends what is above 5 MiB in parts.
+// parted returns a store that uses multipart uploads above 5 MiB.
 func parted(t *testing.T) (*gateway, *s3.Store) {
 	g := startS3(t)
 	cfg := g.config()
@@ -57,7 +57,7 @@ func (g *gateway) noUploads(t *testing.T) {
 	}
 }
 
-// TestS3Parts: bodies of several parts are whole, and their conditions hold.
+// TestS3Parts checks that multipart uploads arrive intact and honor their conditions.
 func TestS3Parts(t *testing.T) {
 	t.Parallel()
 	g, s := parted(t)
@@ -98,7 +98,7 @@ func TestS3Parts(t *testing.T) {
 	g.reached(t, "size/5242881")
 }
 
-// TestS3PartsRace: of writers in parts and in one request exactly one wins.
+// TestS3PartsRace checks that exactly one writer wins a race between multipart and single-request uploads.
 func TestS3PartsRace(t *testing.T) {
 	t.Parallel()
 	g, s := parted(t)
@@ -135,7 +135,7 @@ func TestS3PartsRace(t *testing.T) {
 	g.noUploads(t)
 }
 
-// TestS3PartsOutcomes: only completing leaves anything in doubt.
+// TestS3PartsOutcomes checks that only the completion request can leave the outcome unknown.
 func TestS3PartsOutcomes(t *testing.T) {
 	t.Parallel()
 	g, s := parted(t)

@@ -18,8 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A cluster begins with bootstrap.netsy, copied from the bucket into the bucket, while
-// replies are lost and requests cut off.
+// TestBeginOnS3 bootstraps a cluster from bootstrap.netsy in its bucket, while requests and responses are lost.
 
 func TestBeginOnS3(t *testing.T) {
 	t.Parallel()
@@ -37,7 +36,7 @@ func TestBeginOnGCS(t *testing.T) {
 
 func beginOn(t *testing.T, s objectstore.Store, p *proxy) {
 	t.Helper()
-	const last = 2000 // of 4 KiB that don't compress: many reads of every kind
+	const last = 2000 // incompressible 4 KiB records, enough for many reads of every kind
 	var b bytes.Buffer
 	w := datafile.NewWriter(&b, datafile.Header{Kind: datafile.Snapshot, RecordsCount: last, Epoch: 3})
 	for rev := record.Revision(1); rev <= last; rev++ {
@@ -64,9 +63,9 @@ func beginOn(t *testing.T, s objectstore.Store, p *proxy) {
 		}
 		switch n.Add(1) {
 		case 1, 4:
-			cut(w, r, forward) // it didn't happen
+			cut(w, r, forward) // the request has no effect
 		case 2, 5:
-			loseReply(w, r, forward) // it happened, and nobody says so
+			loseReply(w, r, forward) // the request takes effect
 		default:
 			forward(w, r)
 		}
@@ -86,8 +85,7 @@ func beginOn(t *testing.T, s objectstore.Store, p *proxy) {
 	}
 }
 
-// settle tries until it succeeds; in between only what is in doubt or unavailable may be
-// reported.
+// settle retries the bootstrap until it succeeds. Attempts may fail only as unavailable or with an unknown outcome.
 func settle(t *testing.T, o *bootstrap.Bootstrapper) registry.Cluster {
 	t.Helper()
 	var said []string

@@ -20,7 +20,7 @@ type wireCase struct {
 	happened bool  // the Put took effect
 }
 
-// outcomes puts, deletes and gets through each failure and then looks what happened.
+// outcomes runs Put, Delete and Get under each failure, and checks their errors and effects.
 func outcomes(t *testing.T, s objectstore.Store, p *proxy, cases []wireCase) {
 	for i, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -66,7 +66,7 @@ func mustBe(t *testing.T, err, kind error) {
 
 // silence never answers; the client gives up.
 func silence(_ http.ResponseWriter, r *http.Request, _ http.HandlerFunc) {
-	_, _ = r.Body.Read(make([]byte, 1)) // to its end, so that the server notices a client that hangs up
+	_, _ = r.Body.Read(make([]byte, 1)) // read to the end, so that the server notices when the client disconnects
 	<-r.Context().Done()
 }
 
@@ -77,7 +77,7 @@ func lateReply(w http.ResponseWriter, r *http.Request, forward http.HandlerFunc)
 	<-done
 }
 
-// missingBucket: a bucket that isn't there is never taken for objects that aren't.
+// missingBucket checks that a missing bucket is never reported as a missing object.
 func missingBucket(t *testing.T, s objectstore.Store, bucket string) {
 	ctx := t.Context()
 	_, err := s.Get(ctx, "k")
@@ -95,7 +95,7 @@ func missingBucket(t *testing.T, s objectstore.Store, bucket string) {
 	mustBe(t, s.Delete(ctx, "k", objectstore.IfMatch("17")), objectstore.ErrPermanent)
 }
 
-// unreachable: a request that was never sent certainly did nothing.
+// unreachable checks that a request that was never sent is reported as having no effect.
 func unreachable(t *testing.T, s objectstore.Store) {
 	ctx := t.Context()
 	_, err := s.Put(ctx, "k", []byte("x"), objectstore.IfAbsent())

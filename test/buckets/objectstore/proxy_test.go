@@ -13,22 +13,20 @@ import (
 	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
-// proxy stands between a store and a real server. It records what passes and
-// misbehaves as it is told.
+// proxy records the requests from a store to a real server, and injects faults.
 type proxy struct {
 	URL string
 
-	// Neither server checks and deletes in one step: versitygw 1.8.0 lets a conditional
-	// delete and a conditional write of one version both succeed, fake-gcs-server
-	// 1.56.1 ignores ifGenerationMatch on a delete. So conditional deletes have the
-	// server to themselves. All other races are the servers' own to decide.
+	// writes serializes conditional deletes, which neither server performs atomically. versitygw 1.8.0 lets a
+	// conditional delete and a conditional write of the same version both succeed, and fake-gcs-server 1.56.1 ignores
+	// ifGenerationMatch on a delete. All other races are left to the servers.
 	writes sync.RWMutex
 	// refuse may answer a request in the server's place.
 	refuse func(w http.ResponseWriter, r *http.Request) bool
 
 	mu       sync.Mutex
 	behave   func(w http.ResponseWriter, r *http.Request, forward http.HandlerFunc)
-	over     context.Context // ends with the behaviour, and ends the requests under it
+	over     context.Context // cancelled when the fault ends, which aborts the affected requests
 	end      context.CancelFunc
 	requests []*http.Request // headers and URL only
 	servers  []string        // the Server header of each answer
@@ -99,7 +97,7 @@ func newProxyVia(t *testing.T, target string, transport http.RoundTripper) *prox
 	return p
 }
 
-// exclude takes the lock that a request needs and returns how to give it back.
+// exclude takes the lock that a request needs, and returns the unlock function.
 func (p *proxy) exclude(r *http.Request) func() {
 	switch {
 	case r.Method == http.MethodDelete && (r.Header.Get("If-Match") != "" || r.URL.Query().Has("ifGenerationMatch")):
@@ -113,7 +111,7 @@ func (p *proxy) exclude(r *http.Request) func() {
 	}
 }
 
-// misbehave replaces forwarding; nil brings it back.
+// misbehave installs a fault handler. nil restores normal forwarding.
 func (p *proxy) misbehave(f func(w http.ResponseWriter, r *http.Request, forward http.HandlerFunc)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -131,7 +129,7 @@ func (p *proxy) take() []*http.Request {
 	return r
 }
 
-// answer answers every request itself, without the server.
+// answer returns a handler that sends a fixed response without contacting the server.
 func answer(status int, contentType, body string) func(http.ResponseWriter, *http.Request, http.HandlerFunc) {
 	return func(w http.ResponseWriter, r *http.Request, _ http.HandlerFunc) {
 		w.Header().Set("Content-Type", contentType)
@@ -142,7 +140,7 @@ func answer(status int, contentType, body string) func(http.ResponseWriter, *htt
 	}
 }
 
-// cut closes the connection without a word.
+// cut closes the connection without a response.
 func cut(w http.ResponseWriter, _ *http.Request, _ http.HandlerFunc) {
 	c, _, err := w.(http.Hijacker).Hijack()
 	if err == nil {

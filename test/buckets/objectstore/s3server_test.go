@@ -33,8 +33,7 @@ func (g *gateway) open(t *testing.T, cfg s3.Config) *s3.Store {
 	return s
 }
 
-// reached proves that the objects went to the server: it says so itself, and the
-// object lies in its directory.
+// reached checks that requests reached the real server, by its Server header and by the object's file.
 func (g *gateway) reached(t *testing.T, key string) {
 	t.Helper()
 	g.mu.Lock()

@@ -39,7 +39,8 @@ func TestSeaweedFS(t *testing.T) {
 	}
 }
 
-// listsPastDeleted leaves objects behind more deleted ones than a page holds, as the compactor does.
+// listsPastDeleted checks that a listing finds objects after more than a page of deleted ones, as the compactor leaves
+// them.
 func listsPastDeleted(t *testing.T, s objectstore.Store) {
 	const deleted = objectstore.MaxPage + 10
 	key := func(i int) string { return fmt.Sprintf("chunks/%04d", i) }

@@ -17,8 +17,7 @@ func gcsError(status int, reason, message string) func(http.ResponseWriter, *htt
 	return answer(status, "application/json", fmt.Sprintf(`{"error":{"code":%d,"message":%q,"errors":[{"domain":"global","reason":%q,"message":%q}]}}`, status, message, reason, message))
 }
 
-// TestGCSOutcomes: what each failure on the wire is reported as, and whether the
-// write happened.
+// TestGCSOutcomes checks the error for each kind of failure, and whether the write took effect.
 func TestGCSOutcomes(t *testing.T) {
 	t.Parallel()
 	g := startFakeGCS(t)
@@ -41,7 +40,7 @@ func TestGCSOutcomes(t *testing.T) {
 	})
 }
 
-// TestGCSOneAttempt: writes are sent once, reads again.
+// TestGCSOneAttempt checks that reads are retried and writes are not.
 func TestGCSOneAttempt(t *testing.T) {
 	t.Parallel()
 	g := startFakeGCS(t)
@@ -77,7 +76,7 @@ func TestGCSUnreachable(t *testing.T) {
 	unreachable(t, s)
 }
 
-// TestGCSWithoutConditions: a server that ignores preconditions is found out.
+// TestGCSWithoutConditions checks that a server that ignores preconditions is detected.
 func TestGCSWithoutConditions(t *testing.T) {
 	t.Parallel()
 	g := startFakeGCS(t)

@@ -22,8 +22,7 @@ func s3Error(status int, code string) func(http.ResponseWriter, *http.Request, h
 	return answer(status, "application/xml", fmt.Sprintf(`<?xml version="1.0" encoding="UTF-8"?><Error><Code>%s</Code><Message>test</Message></Error>`, code))
 }
 
-// TestS3Outcomes: what each failure on the wire is reported as, and whether the
-// write happened.
+// TestS3Outcomes checks the error for each kind of failure, and whether the write took effect.
 func TestS3Outcomes(t *testing.T) {
 	t.Parallel()
 	g := startS3(t)
@@ -49,7 +48,7 @@ func TestS3Outcomes(t *testing.T) {
 	})
 }
 
-// TestS3OneAttempt: writes are sent once, reads again.
+// TestS3OneAttempt checks that reads are retried and writes are not.
 func TestS3OneAttempt(t *testing.T) {
 	t.Parallel()
 	g := startS3(t)
@@ -112,8 +111,7 @@ func TestS3Unreachable(t *testing.T) {
 	unreachable(t, g.open(t, cfg))
 }
 
-// TestS3WithoutConditions: a proxy that drops the conditional headers, like a server
-// that doesn't know them, is found out.
+// TestS3WithoutConditions checks that a proxy or server that ignores conditional headers is detected.
 func TestS3WithoutConditions(t *testing.T) {
 	t.Parallel()
 	g := startS3(t)
@@ -150,7 +148,7 @@ func TestS3WithoutConditions(t *testing.T) {
 	}
 }
 
-// sign signs a request anew after a header was dropped: all of them are signed.
+// sign signs a request again after a signed header was removed.
 func sign(t *testing.T, r *http.Request) {
 	t.Helper()
 	c, err := s3server.Config("").Credentials.Retrieve(context.Background())
@@ -171,8 +169,8 @@ func sign(t *testing.T, r *http.Request) {
 	r.Header = out.Header
 }
 
-// TestS3Wire: the configured headers and the prefix are on the wire, where they
-// belong and nowhere else. The server isn't asked: versitygw knows no KMS.
+// TestS3Wire checks that the configured headers and prefix appear in exactly the right requests. It bypasses versitygw,
+// which doesn't support KMS.
 func TestS3Wire(t *testing.T) {
 	t.Parallel()
 	ok := func(w http.ResponseWriter, r *http.Request, _ http.HandlerFunc) {

@@ -27,7 +27,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// python returns what the second reader prints for a file.
+// python returns the output of testdata/reader.py for a file.
 func python(t *testing.T, file, secret []byte) (string, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file.netsy")
@@ -41,7 +41,7 @@ func line(r *record.Record) string {
 	return fmt.Sprintf("%d.%d %x=%x\n", r.Revision, r.Sub, r.Key, r.Value)
 }
 
-// vector returns the bytes that the page gives under a name.
+// vector returns a named test vector from docs/data-files.md.
 func vector(t *testing.T, name string) []byte {
 	t.Helper()
 	page, err := os.ReadFile(root + "/docs/data-files.md")

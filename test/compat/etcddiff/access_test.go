@@ -19,8 +19,8 @@ import (
 // A caller presents a certificate with a common name, the token of a user, both, or neither.
 type caller struct{ cert, token string }
 
-// accessTable has the listeners and the callers that TestSameAccess tries with every RPC. put is what the caller's Put of
-// joe's key gets by gRPC while Auth is on; it shows that the servers don't merely agree in refusing everybody.
+// accessTable lists the listeners and callers with which TestSameAccess tries every RPC. put is the expected result of
+// a gRPC Put to joe's key with auth enabled. It ensures that the servers don't agree merely by rejecting everyone.
 var accessTable = []struct {
 	clients clientTLS
 	scheme  string
@@ -68,7 +68,7 @@ const (
 	nameRefused  = "CommonName of client sending a request against gateway will be ignored and not used as expected"
 )
 
-// refusals are the outcomes by which a caller is kept out.
+// refusals lists the outcomes that mean access was denied.
 var refusals = []string{noConnection, noUser, denied, badToken, nameRefused, rpctypes.ErrUserNotFound.Error()}
 
 // accessRequests has a request for each RPC that takes one. A request that is allowed fails, or changes nothing that

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// broken are faults that a server might well have, put before an etcd. Each must be found.
+// broken lists plausible server bugs, which are injected in front of a real etcd. The comparison must detect each.
 var broken = []struct {
 	name string
 	opts []grpc.DialOption
@@ -60,7 +60,7 @@ var broken = []struct {
 	{"watch ends without compact_revision", onEvents(func(r *pb.WatchResponse) { r.CompactRevision = 0 })},
 }
 
-// enough is how many cases a fault may take to be found; TestSame runs as many.
+// enough is the number of cases within which a bug must be detected. TestSame runs the same number.
 const enough = 150
 
 func TestFindsFaults(t *testing.T) {
@@ -88,7 +88,7 @@ func TestFindsFaults(t *testing.T) {
 	}
 }
 
-// unary makes the option that a client's calls go through f.
+// unary returns dial options that install the interceptor f.
 func unary(f grpc.UnaryClientInterceptor) []grpc.DialOption {
 	return []grpc.DialOption{grpc.WithChainUnaryInterceptor(f)}
 }
@@ -124,7 +124,7 @@ func onError(from, to error) []grpc.DialOption {
 	})
 }
 
-// skipCompaction answers a compaction in the server's name when it would succeed.
+// skipCompaction acknowledges a valid compaction without performing it.
 func skipCompaction(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 	r, ok := req.(*pb.CompactionRequest)
 	if !ok {

@@ -115,8 +115,8 @@ func (p *pairs) discard() {
 	p.made = nil
 }
 
-// run runs one case. The servers stay if they are in the same state even after a difference, as
-// after one in a read: finding a shorter case takes many runs.
+// run runs one case. After a difference, it reuses the servers if their states still match, because shrinking takes
+// many runs.
 func (p *pairs) run(ctx context.Context, steps []request) error {
 	s, err := p.get(ctx)
 	if err != nil {
@@ -131,7 +131,7 @@ func (p *pairs) run(ctx context.Context, steps []request) error {
 	return nil
 }
 
-// TestSame is the comparison. When it fails, it prints the shortest case it found, and the seed.
+// TestSame compares the servers on random cases. On failure it prints the shortest case found, and the seed.
 func TestSame(t *testing.T) {
 	t.Parallel()
 	p := &pairs{t: t}
@@ -140,7 +140,7 @@ func TestSame(t *testing.T) {
 		steps := genSteps.Draw(rt, "steps")
 		if err := p.run(t.Context(), steps); err != nil {
 			rt.Logf("%s\n%v", describe(steps), err)
-			rt.Fatal("the servers differ") // the same each time: rapid takes another text for another failure
+			rt.Fatal("the servers differ") // a constant message, because rapid distinguishes failures by their text
 		}
 	})
 }

@@ -1,16 +1,16 @@
-// Package etcddiff compares a server request by request with a real etcd: random sequences of
-// requests must get the same answers, the same errors and the same watch events from both.
+// Package etcddiff compares a server with a real etcd. Random request sequences must produce the same responses, errors
+// and watch events on both.
 //
-// Netsy's first revision is an internal record, and an empty etcd is at revision 1 too, so
-// revisions are compared as they are. These differ on purpose: the ids of the cluster, of members and of leases, and
-// the number in raft_term (normalize.go); a response that ends a watch has the current revision in its header, where
-// etcd has 0 (watch.go); a lease, and a change of users, has a revision of its own. A transaction that would write a key twice is refused, as
-// etcd says it does; but etcd overlooks a delete without an upper bound, and one in a later nested transaction. generate.go
-// makes neither.
+// Revisions are compared directly, because both servers start at revision 1. These differences are intentional:
+//   - Cluster, member and lease ids, and the value of raft_term (normalize.go).
+//   - The response that ends a watch has the current revision in its header, where etcd has 0 (watch.go).
+//   - Leases and changes to users consume a revision.
+//   - Netsy rejects every transaction that writes a key twice. etcd misses a delete without an upper bound, and one in
+//     a later nested transaction. generate.go produces neither.
 //
-// The server compared is Netsy; with NETSY_TEST_TARGET=netsy-replica a node of three that isn't the
-// Primary; with NETSY_TEST_TARGET=etcd a second etcd, which checks the harness: it must find no
-// difference there, and must find those that broken_test.go makes.
+// The default target is Netsy. NETSY_TEST_TARGET=netsy-replica selects a replica in a three-node cluster.
+// NETSY_TEST_TARGET=etcd selects a second etcd, to validate the harness: it must find no differences except those that
+// broken_test.go injects.
 //
-// etcd is 3.6, within this process. TestSameStreams compares with a 3.7 of the module in etcd37, since that has RangeStream.
+// The reference is an in-process etcd 3.6. TestSameStreams uses etcd 3.7, which has RangeStream.
 package etcddiff

@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// TestEtcdctl uses the server as people do first.
+// TestEtcdctl runs the basic etcdctl commands.
 func TestEtcdctl(t *testing.T) {
 	t.Parallel()
 	ctl := etcdctl(t, subjectFor(t).access)
@@ -30,7 +30,7 @@ func TestEtcdctl(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _, _ = watch.Process.Kill(), watch.Wait() }()
-	// It doesn't say when it watches, so put until it has seen one.
+	// etcdctl doesn't report when its watch is established, so put until it prints an event.
 	lines := bufio.NewScanner(events)
 	first := make(chan string, 1)
 	go func() {
@@ -80,12 +80,14 @@ func TestEtcdctlMaintenance(t *testing.T) {
 	}
 }
 
-// TestEtcdctlLocks: etcdctl writes its keys for locks and elections by itself, and shares them with the Lock and Election services.
+// TestEtcdctlLocks checks that etcdctl's client-side locks and elections interoperate with the Lock and Election
+// services.
 func TestEtcdctlLocks(t *testing.T) {
 	t.Parallel()
 	s := subjectFor(t)
 	ctl := etcdctl(t, s.access)
-	// hold runs a command that says what it holds, and ends it by the function it returns.
+	// hold starts a command that acquires a lock or leadership. It returns the output, and a function that stops the
+	// command.
 	hold := func(args ...string) (says string, release func()) {
 		t.Helper()
 		cmd := ctl(t.Context(), args...)
@@ -164,7 +166,7 @@ func TestEtcdctlLocks(t *testing.T) {
 	}
 }
 
-// etcdctl returns how to call etcdctl.
+// etcdctl returns a function that builds etcdctl commands.
 func etcdctl(t *testing.T, a access) func(ctx context.Context, args ...string) *exec.Cmd {
 	t.Helper()
 	path := tools.Path(t, "etcdctl")

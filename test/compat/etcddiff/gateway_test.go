@@ -14,15 +14,15 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 )
 
-// TestSameGateway sends the same JSON to both gateways. Ids and revisions differ: leases have revisions in Netsy. So do
-// the codes of what KV refuses within Lock and Election: etcd's are all Unknown there.
+// TestSameGateway sends the same JSON to both gateways. Ids differ, and so do revisions, because Netsy's leases consume
+// them. The codes of KV errors within Lock and Election also differ, because etcd returns Unknown for all.
 func TestSameGateway(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	l.Close()
-	// etcd's gateway connects to the port that etcd was told, so this has to be a real one.
+	// etcd's gateway dials the configured port, so it can't be 0.
 	etcd, err := startEtcdAt(t.Context(), l.Addr().String(), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -134,6 +134,6 @@ func post(t *testing.T, s *server, path, body string, header http.Header) string
 			t.Fatal(err)
 		}
 		out += " " + strings.ReplaceAll(differing.ReplaceAllString(string(b), ""), ",}", "}")
-		out = strings.ReplaceAll(out, "\u00a0", " ") // protobuf chooses one for its errors at random, by program
+		out = strings.ReplaceAll(out, "\u00a0", " ") // protobuf randomizes the kind of space in its errors for each binary
 	}
 }

@@ -20,10 +20,10 @@ var (
 
 	genKey   = rapid.Map(pick(keys...), toBytes)
 	genValue = rapid.Map(pick(values...), toBytes)
-	// genAnyKey has the keys that only ranges, or nobody, may use.
+	// genAnyKey also generates keys that are invalid, or valid only as range bounds.
 	genAnyKey = rapid.Map(pick(append([]string{"\x00", "b/", ""}, keys...)...), toBytes)
 	genSlot   = pick[int64](0, 0, 0, 0, 0, 1, 1, 2, unknownLease)
-	// genRev is most often none; then around the base, where the store is compacted, and above.
+	// genRev usually generates 0, and otherwise a revision near or above the base, where the store is compacted.
 	genRev       = pickOf(rapid.Just[int64](0), rapid.Just[int64](0), rapid.Just[int64](0), genSomeRev)
 	genSomeRev   = pick[int64](1, 2, 3, 3, 4, 4, 5, 5, 6, 6, 7, 7, 8, 9, 10, 11, 12, 14, 16, 20, -1, 1<<40)
 	genBool      = rapid.Bool()
@@ -31,11 +31,11 @@ var (
 	genSortOrder = pick[int32](0, 0, 0, 0, 1, 1, 2, 2, 2)
 )
 
-// evenBits is enough for the choices here to be nearly even.
+// evenBits is the number of random bits that makes pick nearly uniform.
 const evenBits = 8
 
-// pick chooses evenly, unlike rapid.SampledFrom and rapid.IntRange, which take the last much more
-// often than others. It shrinks to the first.
+// pick chooses uniformly, unlike rapid.SampledFrom and rapid.IntRange, which favor the last value. It shrinks to the
+// first.
 func pick[T any](choices ...T) *rapid.Generator[T] {
 	return rapid.Custom(func(t *rapid.T) T {
 		n := 0
@@ -68,7 +68,7 @@ func toBytes(s string) []byte { return []byte(s) }
 
 // genSteps makes cases. It draws lists of lists since rapid's lists are short on average.
 var genSteps = rapid.Map(rapid.SliceOfN(rapid.SliceOfN(pickOf(
-	// What is listed more often happens more often.
+	// Repeated entries have more weight.
 	as(genPut), as(genPut), as(genPut), as(genPut),
 	as(genTxn), as(genTxn), as(genTxn),
 	as(genRange), as(genRange), as(genRange),
@@ -105,7 +105,7 @@ var genRange = rapid.Custom(func(t *rapid.T) *pb.RangeRequest {
 	return r
 })
 
-// genTxnRange is seldom refused, or the whole transaction would be.
+// genTxnRange rarely generates an invalid range, which would fail the whole transaction.
 var genTxnRange = rapid.Custom(func(t *rapid.T) *pb.RangeRequest {
 	r := genRange.Draw(t, "range")
 	if !genRarely.Draw(t, "revision") {
@@ -160,7 +160,7 @@ var genPut = rapid.Custom(func(t *rapid.T) *pb.PutRequest {
 			r.Lease = 0
 		}
 		if r.Lease == unknownLease {
-			r.IgnoreValue = false // of a lease and a key that are both missing, etcd 3.6 and 3.7 name different ones
+			r.IgnoreValue = false // if both the lease and the key are missing, etcd 3.6 and 3.7 return different errors
 		}
 	}
 	return r
@@ -180,7 +180,7 @@ var genDelete = rapid.Custom(func(t *rapid.T) *pb.DeleteRangeRequest {
 
 var genTxn = rapid.Custom(func(t *rapid.T) *pb.TxnRequest { return drawTxn(t, 2) })
 
-// drawTxn makes a transaction with transactions in it, up to a depth.
+// drawTxn generates a transaction with up to depth levels of nesting.
 func drawTxn(t *rapid.T, depth int) *pb.TxnRequest {
 	return &pb.TxnRequest{
 		Compare: rapid.SliceOfN(genCompare, 0, 3).Draw(t, "compares"),
@@ -189,7 +189,7 @@ func drawTxn(t *rapid.T, depth int) *pb.TxnRequest {
 	}
 }
 
-// drawBranch makes ranges around mutations, and rarely what servers refuse.
+// drawBranch generates mutations surrounded by ranges, and occasionally an invalid branch.
 func drawBranch(t *rapid.T, depth int) []*pb.RequestOp {
 	ops := rapid.SliceOfN(rapid.Map(genTxnRange, rangeOp), 0, 2).Draw(t, "ranges before")
 	for range pick(0, 1, 1, 1, 2, 2, 3).Draw(t, "mutations") {
@@ -254,7 +254,7 @@ var genCompare = rapid.Custom(func(t *rapid.T) *pb.Compare {
 	return c
 })
 
-// genComparableLease leaves out what depends on how the ids of two leases compare.
+// genComparableLease avoids comparisons that depend on the order of lease ids.
 func genComparableLease(t *rapid.T, op pb.Compare_CompareResult) int64 {
 	if op == pb.Compare_GREATER || op == pb.Compare_LESS {
 		return 0

@@ -43,7 +43,7 @@ var (
 	})
 )
 
-// TestSameLeases compares leases with their ids, and the keys that go with them. Revisions are left out: a lease has one of its own.
+// TestSameLeases compares leases, their ids and their keys. It ignores revisions, because Netsy's leases consume them.
 func TestSameLeases(t *testing.T) {
 	t.Parallel()
 	p := &pairs{t: t}
@@ -54,7 +54,7 @@ func TestSameLeases(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.etcd.leases, s.subject.leases = nil, nil // ids are what they are
+		s.etcd.leases, s.subject.leases = nil, nil // use lease ids without translation
 		for _, id := range leaseIDs {
 			s.timeless(t.Context(), &pb.LeaseRevokeRequest{ID: id})
 		}
@@ -68,7 +68,7 @@ func TestSameLeases(t *testing.T) {
 	})
 }
 
-// timeless sends a request to both servers and returns the outcomes without what depends on the time.
+// timeless sends a request to both servers, and returns the outcomes without time-dependent fields.
 func (s *session) timeless(ctx context.Context, req request) (etcd, subject string) {
 	show := func(side side) string {
 		resp, err := side.send(ctx, req)

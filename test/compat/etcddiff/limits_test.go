@@ -7,7 +7,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// TestSameLimits has what is too large for random cases.
+// TestSameLimits covers requests that are too large for the random cases.
 func TestSameLimits(t *testing.T) {
 	t.Parallel()
 	s := newPair(t)
@@ -30,7 +30,7 @@ func TestSameLimits(t *testing.T) {
 	}
 }
 
-// TestSameExpiry lets a lease run out: one delete, which watches see.
+// TestSameExpiry checks that a lease's expiry produces the same delete event on both servers.
 func TestSameExpiry(t *testing.T) {
 	s := newPair(t)
 	ctx := t.Context()
@@ -83,6 +83,6 @@ func newPair(t *testing.T) *session {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(p.discard) // after the directories were asked for, so before they are removed
+	t.Cleanup(p.discard) // registered after the directories, so it runs before they are removed
 	return s
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// TestListeners uses the listeners of a cluster as the tools around an etcd do.
+// TestListeners uses a cluster's listeners as etcd's tools do.
 func TestListeners(t *testing.T) {
 	t.Parallel()
 	ca := testutil.ForeignCA(t, "etcd-ca")
@@ -108,7 +108,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// sameProbes compares the answers to HTTP requests, but for the versions and the order of checks.
+// sameProbes compares HTTP responses, ignoring versions and the order of checks.
 func sameProbes(t *testing.T, etcd, node *listening) {
 	version := regexp.MustCompile(`\d\.\d+\.\d+|unknown`) // a new etcd takes a moment to know its storage version
 	ask := func(addr, request string) string {
@@ -147,7 +147,7 @@ func sameProbes(t *testing.T, etcd, node *listening) {
 // useEverything uses keys, watches, leases and locks.
 func useEverything(ctx context.Context, t *testing.T, client *clientv3.Client) {
 	var watches []clientv3.WatchChan
-	for range 2 { // the proxy makes one of them
+	for range 2 { // the proxy coalesces these watches
 		w := client.Watch(ctx, "app/", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 		<-w
 		watches = append(watches, w)

@@ -36,7 +36,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// clientTLS is what a server's listeners with TLS ask of clients.
+// clientTLS is the client authentication that a server's TLS listeners require.
 type clientTLS int
 
 const (
@@ -236,7 +236,7 @@ func (c *listenerClient) grpc(ctx context.Context, r rpc, request string) string
 
 const streamEnded = "the stream ended"
 
-// gateway is grpc by the JSON gateway.
+// gateway is like [listenerClient.grpc], but uses the JSON gateway.
 func (c *listenerClient) gateway(ctx context.Context, r rpc, request string) string {
 	ctx, cancel := proc.WithTimeout(ctx, time.Minute)
 	defer cancel()

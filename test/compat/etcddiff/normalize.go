@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// normalize takes out of a response what may differ between any two servers: who answered, and
-// the ids of leases, which become slots. It changes the response.
+// normalize modifies resp to remove server-specific fields. It clears the responder's identity, and replaces lease ids
+// with slots.
 func (p place) normalize(resp any) {
 	switch r := resp.(type) {
 	case *pb.RangeResponse:
@@ -59,7 +59,7 @@ func (p place) txnResponse(r *pb.TxnResponse) {
 
 func (place) header(h *pb.ResponseHeader) {
 	if h != nil {
-		h.ClusterId, h.MemberId, h.RaftTerm = 0, 0, min(h.RaftTerm, 1) // terms differ, but not where there is one
+		h.ClusterId, h.MemberId, h.RaftTerm = 0, 0, min(h.RaftTerm, 1) // compare only whether a term is set
 	}
 }
 
@@ -84,7 +84,7 @@ func (p place) kv(kv *mvccpb.KeyValue) {
 	}
 }
 
-// text is the outcome of a request in a form to compare and to read.
+// text formats the outcome of a request for comparison and display.
 func (p place) text(resp fmt.Stringer, err error) string {
 	if err != nil {
 		s, _ := status.FromError(err)

@@ -4,8 +4,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// Generated requests are relative: to the revision at which a case starts, and to leases by slot,
-// as their ids differ between servers. resolve makes the request for one server of it.
+// Generated requests are relative. Revisions count from the start of the case, and leases are named by slot, because
+// their ids differ between servers. resolve converts a request for one server.
 
 // revOffset is subtracted from a generated revision, so that small ones are around the base: the
 // store is compacted at the base, and the case's own writes are above it.
@@ -14,11 +14,11 @@ const revOffset = 3
 // unknownLease is the slot of a lease that no server has granted, and also its id.
 const unknownLease = 99
 
-// place is what relative requests are relative to.
+// place is the context for resolving relative requests on one server.
 type place struct {
 	base   int64           // store revision at the start of the case
 	leases map[int64]int64 // lease ids by slot, from 1
-	// noLeases: they aren't compared. etcd 3.7 leaves them out of keys_only answers.
+	// noLeases excludes leases from the comparison. etcd 3.7 omits them from keys_only responses.
 	noLeases bool
 }
 

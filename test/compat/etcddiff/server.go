@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 )
 
-// access is where clients reach a server, and the files of the certificates they need. Without
-// CA the endpoint is plain text.
+// access holds a server's endpoints and the paths of the client's certificates. If CA is empty, the endpoints use plain
+// text.
 type access struct {
 	Endpoints []string `json:"endpoints"`
 	CA        string   `json:"ca"`
@@ -79,8 +79,8 @@ func startEtcdAt(ctx context.Context, address, dir string, opts ...grpc.DialOpti
 	clients := []url.URL{{Scheme: "http", Host: address}}
 	cfg := embed.NewConfig()
 	cfg.Dir = dir
-	cfg.UnsafeNoFsync = true // nothing of it outlives the test
-	cfg.BcryptCost = 4       // the least
+	cfg.UnsafeNoFsync = true // the data is discarded after the test
+	cfg.BcryptCost = 4       // the minimum
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = clients, clients
 	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = free, free
 	cfg.InitialCluster = cfg.InitialClusterFromName(cfg.Name)

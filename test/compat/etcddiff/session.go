@@ -16,13 +16,13 @@ const leaseTTL = 3600
 // slots is how many leases a case may use.
 const slots = 2
 
-// session is a pair of servers that have had the same requests since they were empty, and thus
-// should be in the same state. After a difference they may not be, and the session is spent.
+// session is a pair of servers that started empty and have received the same requests. It must be discarded once their
+// states diverge.
 type session struct {
 	etcd, subject side
 }
 
-// side is one server and what relative requests mean there.
+// side is one server, with its context for relative requests.
 type side struct {
 	*server
 	place
@@ -51,7 +51,7 @@ func (s *session) close() error {
 	return errors.Join(s.etcd.close(), s.subject.close())
 }
 
-// difference says that the servers disagreed, as opposed to a harness that failed.
+// difference is the error for a mismatch between the servers, as opposed to a harness failure.
 type difference struct {
 	step          string
 	etcd, subject string
@@ -90,7 +90,7 @@ func (s *session) run(ctx context.Context, steps []request) error {
 			continue
 		}
 		if _, ok := step.(*pb.CompactionRequest); ok {
-			// Whether an event still gets its prev_kv when it is sent during a compaction is chance.
+			// An event sent during a compaction may or may not have its prev_kv, so let the watches catch up first.
 			for _, w := range watches {
 				if err := s.catchUp(ctx, w); err != nil {
 					return err
@@ -107,7 +107,7 @@ func (s *session) run(ctx context.Context, steps []request) error {
 	return s.step(ctx, everything)
 }
 
-// align brings both servers to the same revision: Netsy records a lease at one of its own.
+// align brings both servers to the same revision. They drift apart because Netsy's leases consume revisions.
 func (s *session) align(ctx context.Context) error {
 	ahead, behind := &s.subject, &s.etcd
 	var revs [2]int64
@@ -140,8 +140,7 @@ func (s *session) align(ctx context.Context) error {
 // everything reads the whole store.
 var everything = &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}
 
-// reset deletes all keys and compacts, so that the next case starts from the same state as on an empty store,
-// but for the revision.
+// reset deletes all keys and compacts, so that the next case starts from an empty store at a later revision.
 func (s *session) reset(ctx context.Context) error {
 	if err := s.align(ctx); err != nil {
 		return err
@@ -156,7 +155,7 @@ func (s *session) reset(ctx context.Context) error {
 	base := all.Header.Revision
 	for _, side := range []*side{&s.etcd, &s.subject} {
 		side.base = base
-		// Of two cases without a write between them, the second finds its base compacted.
+		// The base is already compacted if there was no write since the last case.
 		_, err := side.KV.Compact(ctx, &pb.CompactionRequest{Revision: base})
 		if err != nil && status.Code(err) != codes.OutOfRange {
 			return fmt.Errorf("compact at %d between cases: %w", base, err)

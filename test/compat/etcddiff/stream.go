@@ -51,7 +51,7 @@ func startEtcdProcess(ctx context.Context, binary, dir string) (*server, error) 
 	}
 	stop := func() error {
 		err := cmd.Process.Kill()
-		_ = cmd.Wait() // says that it was killed
+		_ = cmd.Wait() // only reports the kill
 		return err
 	}
 	s, err := connect(access{Endpoints: []string{"unix://" + dir + "/client"}}, stop)

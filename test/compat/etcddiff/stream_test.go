@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// TestSameStreams is TestSame beside an etcd 3.7, with each range asked for as a stream, too.
+// TestSameStreams is TestSame against etcd 3.7, with each range also requested as a stream.
 func TestSameStreams(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds another etcd")
@@ -31,7 +31,8 @@ func TestSameStreams(t *testing.T) {
 	})
 }
 
-// misordered: etcd sorts each part by itself, so that keys come twice or not at all. Netsy refuses this.
+// misordered reports whether etcd would sort each part of the stream separately, which duplicates or drops keys. Netsy
+// rejects such requests.
 func misordered(r *pb.RangeRequest) bool {
 	return r.SortOrder == pb.RangeRequest_NONE && r.SortTarget != pb.RangeRequest_KEY
 }

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// call is a request by a user, whose password is his name; by "" it is nobody's.
+// call is a request from a user whose password equals the user name. An empty name means unauthenticated.
 type call struct {
 	by string
 	request
@@ -25,10 +25,10 @@ func (c call) String() string { return fmt.Sprintf("by %q: %T{%v}", c.by, c.requ
 var (
 	genUser = pick("joe", "eve", "root")
 	genRole = pick("r", "s", "t", "root")
-	// genPermitted has one range for each key: etcd sometimes keeps a permission twice where a key begins several.
+	// genPermitted has one range per start key, because etcd may duplicate permissions that share one.
 	genPermitted = pick([2]string{"a", "b"}, [2]string{"aa", ""}, [2]string{"b", "b0"}, [2]string{"b0", "\x00"}, [2]string{"c", "b"}, [2]string{"\x00", "a"}, [2]string{"b/1", ""})
 
-	// genManagement has what changes users and roles, and asks for them.
+	// genManagement generates requests that change or query users and roles.
 	genManagement = rapid.Custom(func(t *rapid.T) request {
 		user, role, on := genUser.Draw(t, "user"), genRole.Draw(t, "role"), genPermitted.Draw(t, "range")
 		return pick[request](
@@ -49,7 +49,7 @@ var (
 		).Draw(t, "change")
 	})
 
-	// genUse has what users are for.
+	// genUse generates requests that are subject to permissions.
 	genUse = pickOf(
 		as(genUserRange), as(genUserRange), as(genUserPut), as(genUserPut), as(genUserDelete), as(genUserTxn), as(genUserTxn),
 		as(rapid.Map(genUserRange, func(r *pb.RangeRequest) *pb.WatchCreateRequest {
@@ -99,8 +99,8 @@ var (
 	), 10, 60)
 )
 
-// TestSameUsers compares what users may do, and what is said to who may not. Each case begins with the users root, who has that role,
-// joe, who has r, and eve, and with Auth on.
+// TestSameUsers compares authorization decisions and errors. Each case starts with auth enabled and three users: root
+// with the role root, joe with the role r, and eve.
 func TestSameUsers(t *testing.T) {
 	if testing.Short() {
 		t.Skip("each case hashes passwords")
@@ -138,11 +138,11 @@ type userSession struct {
 	tokens [2]map[string]string
 }
 
-// begin brings both servers to where a case begins.
+// begin resets both servers to the initial state of a case.
 func (u *userSession) begin(ctx context.Context) error {
 	for i, side := range []*side{&u.s.etcd, &u.s.subject} {
 		do := func(req request) (fmt.Stringer, error) { return side.sendAs(ctx, "", req) }
-		if _, err := do(&pb.AuthDisableRequest{}); err != nil { // it is on: root can, if he wasn't changed
+		if _, err := do(&pb.AuthDisableRequest{}); err != nil { // auth is enabled; root can disable it unless the case changed that user
 			token, err := side.token(ctx, "root")
 			if err != nil {
 				return err
@@ -156,7 +156,7 @@ func (u *userSession) begin(ctx context.Context) error {
 		}
 		for _, name := range []string{"root", "joe", "eve"} {
 			there, err := pb.NewAuthClient(side.conn).UserGet(ctx, &pb.AuthUserGetRequest{Name: name})
-			if err != nil { // else it stays: to hash a password takes as long as many requests
+			if err != nil { // otherwise keep the user, because hashing a password is slow
 				_, err = do(&pb.AuthUserAddRequest{Name: name, Password: name})
 			}
 			for _, role := range there.GetRoles() {
@@ -183,7 +183,7 @@ func (u *userSession) begin(ctx context.Context) error {
 	return nil
 }
 
-// call sends a request to both servers and compares the answers, but for revisions.
+// call sends a request to both servers and compares the responses, ignoring revisions.
 func (u *userSession) call(ctx context.Context, c call) error {
 	var said [2]string
 	for i, side := range []*side{&u.s.etcd, &u.s.subject} {
@@ -222,7 +222,7 @@ func timelessText(s *side, resp fmt.Stringer, err error) string {
 	return timed.ReplaceAllString(s.text(resp, nil), "")
 }
 
-// timed has the headers, and the revisions of keys.
+// timed matches headers and key revisions.
 var timed = regexp.MustCompile(`header:<[^>]*> ?|(create|mod)_revision:\d+ ?`)
 
 func (s *side) token(ctx context.Context, user string) (string, error) {
@@ -285,7 +285,7 @@ func (s *side) sendAs(ctx context.Context, token string, req request) (fmt.Strin
 	return s.send(ctx, req)
 }
 
-// firstOfWatch makes a watch and returns how that is answered.
+// firstOfWatch creates a watch and returns its first response.
 func (s *side) firstOfWatch(ctx context.Context, r *pb.WatchCreateRequest) (fmt.Stringer, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -29,8 +29,8 @@ func (w *watchPair) close() {
 	w.subject.close()
 }
 
-// openWatch creates a watch on both servers. One that starts in the past has caught up when
-// openWatch returns: whether a compaction overtakes it would be chance otherwise.
+// openWatch creates a watch on both servers. It waits for a watch from a past revision to catch up, so that it can't
+// race with a compaction.
 func (s *session) openWatch(ctx context.Context, req *pb.WatchCreateRequest) (*watchPair, error) {
 	start := s.etcd.rev(req.StartRevision)
 	etcd, err := openWatch(ctx, s.etcd, req)
@@ -49,8 +49,8 @@ func (s *session) openWatch(ctx context.Context, req *pb.WatchCreateRequest) (*w
 	return w, nil
 }
 
-// catchUp waits until both watches have had everything up to the current revision, unless they
-// start later, and compares what they had.
+// catchUp waits until both watches have reached the current revision, unless they start later, and compares their
+// events.
 func (s *session) catchUp(ctx context.Context, w *watchPair) error {
 	all, err := s.etcd.KV.Range(ctx, everything)
 	if err != nil {
@@ -63,8 +63,8 @@ func (s *session) catchUp(ctx context.Context, w *watchPair) error {
 	return same(w.req, w.etcd.String(), w.subject.String())
 }
 
-// finishWatches compares what the watches have seen. Before that it writes until the last of them
-// has started: a watch in the future must not have had anything earlier.
+// finishWatches compares the watches' events. It first writes until all start revisions are reached, to check that a
+// watch from a future revision gets no earlier events.
 func (s *session) finishWatches(ctx context.Context, watches []*watchPair) error {
 	all, err := s.etcd.KV.Range(ctx, everything)
 	if err != nil {
@@ -86,12 +86,12 @@ func (s *session) finishWatches(ctx context.Context, watches []*watchPair) error
 	return nil
 }
 
-// watch is one watch on one server, and what it has said. Only one goroutine may use it.
+// watch is a watch on one server, with its responses. It is not safe for concurrent use.
 type watch struct {
 	place
 	stream pb.Watch_WatchClient
 	cancel context.CancelFunc
-	recv   chan received // closed by the receiving goroutine, which the stream's end ends
+	recv   chan received // closed by the receiving goroutine when the stream ends
 	lines  []string
 	ended  bool // cancelled by the server, or broken
 	synced int64
@@ -121,7 +121,7 @@ func openWatch(ctx context.Context, s side, req *pb.WatchCreateRequest) (*watch,
 	return w, nil
 }
 
-// receive passes on what the stream brings until it ends.
+// receive forwards the stream's responses to recv until the stream ends.
 func (w *watch) receive(ctx context.Context) {
 	defer close(w.recv)
 	for {
@@ -144,8 +144,8 @@ func (w *watch) close() {
 	}
 }
 
-// take notes one response. How events are spread over responses is a server's own affair, and so
-// is the header of those; of all others the revision counts.
+// take records one response. Servers may batch events differently, so header revisions are compared only for responses
+// without events.
 func (w *watch) take(r received) {
 	if r.err != nil {
 		w.lines, w.ended = append(w.lines, w.text(nil, r.err)), true
@@ -174,14 +174,14 @@ func (w *watch) take(r received) {
 	w.ended = w.ended || resp.Canceled
 }
 
-// catchUp receives until the server says that everything up to rev was sent, or the watch ends.
+// catchUp receives until the server reports progress up to rev, or the watch ends.
 func (w *watch) catchUp(ctx context.Context, rev int64) {
 	ctx, cancel := context.WithTimeout(ctx, watchPatience)
 	defer cancel()
 	w.synced = 0
 	for !w.ended && w.synced < rev {
 		ask := &pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}
-		// A stream that has broken says why when it is received from.
+		// If the stream is broken, Recv returns the error.
 		_ = w.stream.Send(ask)
 		w.receiveFor(ctx, rev)
 		if ctx.Err() != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/upstream"
 )
 
-// group is some tests of a package, with what they have in common.
+// group is a set of tests in one package that share a reason.
 type group struct{ pkg, reason, tests string }
 
 const (
@@ -16,7 +16,7 @@ const (
 	goesOn = "a node that is alone goes on, by way of object storage, where etcd needs a majority"
 )
 
-// failing has the tests that fail against Netsy, and are right to.
+// failing lists the tests that are expected to fail against Netsy.
 var failing = []group{
 	{"common", membership, `TestAuthMemberAdd TestAuthMemberRemove`},
 	{"common", goesOn, `TestKVGetNoQuorum`},

@@ -9,8 +9,8 @@ const (
 	crashes    = "would crash, not fail: "
 )
 
-// leftOut has the tests that don't run, since they would say nothing about another server than an
-// etcd of the same process, or would end the process. The name of a file stands for all tests in it.
+// leftOut lists the tests that are skipped because they need an in-process etcd, or would terminate the test process. A
+// file name stands for all tests in that file.
 var leftOut = []group{
 	{"common", membership + ", and takes minutes to fail", `TestMemberAdd TestMemberRemove`},
 

@@ -1,10 +1,9 @@
 // Command etcdsuite runs etcd's own tests against Netsy.
 //
-// They are those of go.etcd.io/etcd/tests/v3 at the version in go.mod that speak to a server as its
-// clients do. What starts an etcd for them is replaced, at compile time, by the functions in seam/.
-// Tests that can't run against any other server are named in leftout.go, tests that are known to fail
-// in exceptions.go; the command fails on any other failure, on an exception that passes, and when
-// fewer tests ran than there are known to be.
+// It runs the client-facing tests of go.etcd.io/etcd/tests/v3, at the version in go.mod. The functions that start etcd
+// are replaced at compile time by those in seam/. leftout.go lists the tests that can't run against another server, and
+// exceptions.go the known failures. The command fails on any other failure, if a known failure passes, or if fewer
+// tests run than expected.
 package main
 
 import (
@@ -25,8 +24,7 @@ const upstreamModule = "go.etcd.io/etcd/tests/v3"
 const suites = `integration integration/clientv3/lease integration/clientv3 common integration/clientv3/connectivity integration/clientv3/experimental/recipes
 	integration/clientv3/concurrency integration/clientv3/examples integration/clientv3/naming`
 
-// leastTests is how many tests, subtests apart, the suites have: fewer means that some were lost on
-// the way, which would pass unnoticed otherwise.
+// leastTests is the number of top-level tests in the suites. A lower count means that some silently failed to run.
 const leastTests = 390
 
 // suiteTimeout bounds one package's tests.

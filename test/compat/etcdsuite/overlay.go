@@ -15,20 +15,19 @@ import (
 	"github.com/netsy-io/netsy/test/internal/upstream"
 )
 
-// seamDir holds files that are added to packages of the upstream module, in directories named as
-// there. A function of theirs takes the place of the upstream one of the same name.
+// seamDir mirrors the upstream module's directories, and holds files to add to its packages. Each function in them
+// replaces the upstream function of the same name.
 const seamDir = "seam"
 
 // replacedPrefix is put before the names of upstream functions that are replaced, and of tests that
 // are left out. They stay, since their files' imports would be unused without them.
 const replacedPrefix = "upstream"
 
-// names are functions of a package that are renamed. Each is noted once it is found.
+// names is the set of a package's functions to rename. An entry becomes true once the function is found.
 type names map[string]bool
 
-// writeOverlay writes a file for `go test -overlay` under which the copy of the upstream module at
-// tree has the files of seamDir, too, and lacks the tests of leftOut. It returns the file's path,
-// which is in dir.
+// writeOverlay writes a `go test -overlay` file into dir, and returns its path. The overlay adds the files of seamDir
+// to tree, and disables the tests in leftOut.
 func writeOverlay(tree, dir string) (string, error) {
 	replace, renamed := map[string]string{}, map[string]names{}
 	for _, g := range leftOut {
@@ -50,8 +49,7 @@ func writeOverlay(tree, dir string) (string, error) {
 	return upstream.WriteOverlay(replace, dir)
 }
 
-// addSeam notes the files of seamDir in replace, and those of their functions that may have an
-// upstream counterpart in renamed.
+// addSeam adds the files of seamDir to replace, and their functions to renamed.
 func addSeam(tree string, replace map[string]string, renamed map[string]names) error {
 	seam, err := filepath.Abs(seamDir)
 	if err != nil {
@@ -72,14 +70,14 @@ func addSeam(tree string, replace map[string]string, renamed map[string]names) e
 		}
 		ours, err := functions(path)
 		for _, f := range ours {
-			renamed[pkg][f.name] = true // or not: most are new
+			renamed[pkg][f.name] = true // mark as found, because most have no upstream counterpart
 		}
 		return err
 	})
 }
 
-// renameIn writes those Go files of the package in from that have functions to be renamed, changed,
-// to the directory to, and notes them in replace. A name that isn't there is an error.
+// renameIn renames the functions in the package at from. It writes the changed files to the directory to, and adds them
+// to replace. It fails if a name isn't found.
 func (n names) renameIn(from, to string, replace map[string]string) error {
 	files, err := upstream.GoFiles(from)
 	if err != nil {
@@ -99,7 +97,7 @@ func (n names) renameIn(from, to string, replace map[string]string) error {
 		}
 		_, whole := n[filepath.Base(file)]
 		changed := false
-		for _, f := range slices.Backward(theirs) { // for the offsets to hold
+		for _, f := range slices.Backward(theirs) { // backwards, so that the offsets stay valid
 			if _, ok := n[f.name]; ok || whole && f.isTest() {
 				text = slices.Insert(text, f.offset, []byte(replacedPrefix)...)
 				changed, n[f.name], n[filepath.Base(file)] = true, true, true
@@ -122,9 +120,9 @@ func (n names) renameIn(from, to string, replace map[string]string) error {
 	return nil
 }
 
-// function is one in a Go file.
+// function is a function declaration in a Go file.
 type function struct {
-	name   string // of a method, after its type and a dot
+	name   string // Type.Method for a method
 	offset int    // of the name's first byte
 }
 
@@ -160,5 +158,5 @@ func typeName(t ast.Expr) string {
 	if id, ok := t.(*ast.Ident); ok {
 		return id.Name
 	}
-	return "" // of a generic type, which upstream has none of
+	return "" // a generic receiver, which upstream doesn't use
 }

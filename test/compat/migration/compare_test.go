@@ -9,10 +9,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// What a client sees is written as text, so that two stores can be compared line by line.
-// Lease ids change on the way: only that there is one is compared, and that keys which share
-// one go on sharing it; and only in the present, since in history those of leases that have
-// ended are not kept.
+// Responses are formatted as text, so that two stores can be compared line by line. Migration changes lease ids, so the
+// comparison covers only whether a key has a lease, and which keys share one. It does so only at the current revision,
+// because the ids of expired leases aren't preserved.
 
 // everything is the range of all keys.
 var everything = []clientv3.OpOption{clientv3.WithFromKey()}
@@ -29,12 +28,12 @@ func (l leaseNames) of(id int64) string {
 	return l[id]
 }
 
-// line leaves leases out if leases is nil.
+// line formats a key. It omits the lease if leases is nil.
 func line(kv *mvccpb.KeyValue, leases leaseNames) string {
 	return fmt.Sprintf("%q=%q create %d mod %d version %d%s", kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, leases.of(kv.Lease))
 }
 
-// stateAt is all keys at a revision, 0 being the present.
+// stateAt returns all keys at rev, or at the current revision if rev is 0.
 func stateAt(t testing.TB, c *clientv3.Client, rev int64) []string {
 	t.Helper()
 	resp, err := c.Get(within(t), "\x00", append(everything, clientv3.WithRev(rev))...)
@@ -49,8 +48,8 @@ func stateAt(t testing.TB, c *clientv3.Client, rev int64) []string {
 	return lines
 }
 
-// eventsFrom are all events from a revision up to another. What was before the very first
-// revision is left out: right behind a compaction, Netsy doesn't tell (docs/migration.md).
+// eventsFrom returns all events between two revisions. It omits previous values at the first revision, which Netsy
+// doesn't return directly after a compaction (see docs/migration.md).
 func eventsFrom(t testing.TB, c *clientv3.Client, from, to int64) (lines []string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(within(t))
@@ -89,7 +88,7 @@ func equal(t testing.TB, what string, got, want []string) {
 	}
 }
 
-// revision is the present one.
+// revision returns the current revision.
 func revision(t testing.TB, c *clientv3.Client) int64 {
 	t.Helper()
 	resp, err := c.Get(within(t), "any")

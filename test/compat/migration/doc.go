@@ -1,3 +1,3 @@
-// Package migration holds tests of the way from etcd to Netsy and back. Real etcds make the
-// files and take them: etcd 3.6 within the test's process, etcd 3.5 as a process and by way of testdata.
+// Package migration tests migration from etcd to Netsy and back. Real etcd servers write and read the files: 3.6 in
+// process, and 3.5 as a subprocess and through testdata.
 package migration

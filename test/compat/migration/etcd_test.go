@@ -31,13 +31,13 @@ type etcd struct {
 	server *embed.Etcd
 }
 
-// startEtcd starts an etcd on what is in dir.
+// startEtcd starts etcd with dir as its data directory.
 func startEtcd(t testing.TB, dir string) *etcd {
 	t.Helper()
 	free := []url.URL{{Scheme: "http", Host: "127.0.0.1:0"}}
 	cfg := embed.NewConfig()
 	cfg.Dir = dir
-	cfg.UnsafeNoFsync = true // nothing of it outlives the test
+	cfg.UnsafeNoFsync = true // the data is discarded after the test
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = free, free
 	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = free, free
 	cfg.InitialCluster = cfg.InitialClusterFromName(cfg.Name)
@@ -58,7 +58,7 @@ func startEtcd(t testing.TB, dir string) *etcd {
 	return e
 }
 
-// stop ends it; a second time does nothing.
+// stop stops etcd. It is idempotent.
 func (e *etcd) stop() {
 	if e.Client != nil {
 		e.Client.Close()
@@ -69,7 +69,7 @@ func (e *etcd) stop() {
 	e.Client, e.server = nil, nil
 }
 
-// save does what `etcdctl snapshot save` does, but for the hash, which the server sends.
+// save is the equivalent of `etcdctl snapshot save`. The server appends the hash.
 func (e *etcd) save(t testing.TB) string {
 	t.Helper()
 	r, err := e.Snapshot(t.Context())

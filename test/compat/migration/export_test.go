@@ -6,8 +6,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// TestExport takes a cluster that was restarted and compacted to etcd, with an internal
-// record as its last: no client may see a revision twice.
+// TestExport exports a restarted and compacted cluster whose last record is internal. etcd must not reuse a revision
+// that clients have seen.
 func TestExport(t *testing.T) {
 	p := newPlace(t)
 	n := p.start(t)
@@ -66,7 +66,7 @@ func TestExport(t *testing.T) {
 	t.Run("and back", func(t *testing.T) { back(t, e, seen+1) })
 }
 
-// back imports what the restored etcd holds, which is as before once more.
+// back imports the restored etcd into Netsy again, and compares the histories.
 func back(t *testing.T, e *etcd, from int64) {
 	newWorkload(t, e.Client, false).run(20)
 	h := remember(t, e, from)
@@ -95,7 +95,7 @@ func leasesOf(t testing.TB, e *etcd) map[clientv3.LeaseID]int64 {
 	return left
 }
 
-// TestRollback: etcd, Netsy, and etcd again, with all history since the compaction.
+// TestRollback migrates from etcd to Netsy and back, preserving all history since the last compaction.
 func TestRollback(t *testing.T) {
 	e := startEtcd(t, t.TempDir())
 	newWorkload(t, e.Client, false).run(80)

@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// history is what an etcd answers about its past, before it is left.
+// history holds etcd's responses from before the migration.
 type history struct {
 	from, to int64 // revisions
 	present  []string
@@ -22,7 +22,7 @@ type history struct {
 	file     string
 }
 
-// remember asks an etcd for all that it still knows above from.
+// remember records etcd's states and events after revision from.
 func remember(t testing.TB, e *etcd, from int64) *history {
 	t.Helper()
 	h := &history{from: from, to: revision(t, e.Client), present: stateAt(t, e.Client, 0), states: map[int64][]string{}}
@@ -37,7 +37,7 @@ func remember(t testing.TB, e *etcd, from int64) *history {
 	return h
 }
 
-// check compares it with what another store answers.
+// check compares h with another store's responses.
 func (h *history) check(t testing.TB, c *clientv3.Client) {
 	t.Helper()
 	for rev, want := range h.states {
@@ -116,7 +116,7 @@ func TestImport(t *testing.T) {
 	}
 	n.stop(t)
 	p.verify(t)
-	n = p.start(t) // from what the node has
+	n = p.start(t) // from the data directory
 	h.check(t, n.Client)
 	n.stop(t)
 	p.mustCtl(t, "snapshot", "create")
@@ -155,8 +155,8 @@ func TestImportOfAnEmptyEtcd(t *testing.T) {
 	}
 }
 
-// TestLeasesGoOn: a lease lasts at least as long from the start of the cluster as it had
-// left, and ends.
+// TestLeasesGoOn checks that an imported lease lasts for at least its remaining TTL after the cluster starts, and then
+// expires.
 func TestLeasesGoOn(t *testing.T) {
 	e := startEtcd(t, t.TempDir())
 	short, err := e.Grant(within(t), 4)
@@ -197,8 +197,8 @@ func TestLeasesGoOn(t *testing.T) {
 	}
 }
 
-// TestLeasesKeepTheirIDs: with etcd_api "etcd" the holders of leases go on as if nothing had happened, however long a
-// lease lasts and whether or not it has keys. That holds after a snapshot of Netsy's own, too.
+// TestLeasesKeepTheirIDs checks that imported leases stay usable under their ids with etcd_api "etcd", for any TTL,
+// with or without keys, and also after Netsy has taken a snapshot.
 func TestLeasesKeepTheirIDs(t *testing.T) {
 	const year = 365 * 24 * 3600
 	e := startEtcd(t, t.TempDir())

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// TestKine takes over what k3s keeps in SQLite, by way of kine. test/kubernetes has the other databases.
+// TestKine imports k3s' SQLite data through kine. test/kubernetes covers the other databases.
 func TestKine(t *testing.T) {
 	c := startKine(t)
 	want := writeLikeKubernetes(t, c)
@@ -37,8 +37,8 @@ func startKine(t *testing.T) *clientv3.Client {
 	return serve(t, socket, tools.Path(t, "kine"), "--listen-address", socket, "--metrics-bind-address", "0", "--endpoint", "sqlite://"+filepath.Join(dir, "state.db"))
 }
 
-// writeLikeKubernetes creates, updates and deletes keys by transactions of one key, all that kine takes. It returns what is
-// there then.
+// writeLikeKubernetes creates, updates and deletes keys with single-key transactions, the only kind that kine supports.
+// It returns the resulting state.
 func writeLikeKubernetes(t *testing.T, c *clientv3.Client) []string {
 	t.Helper()
 	events, err := c.Grant(within(t), 3600)

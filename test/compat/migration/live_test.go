@@ -18,13 +18,13 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// TestLive takes over what a running etcd has now, as its user root.
+// TestLive imports the current state of a running etcd, authenticating as root.
 func TestLive(t *testing.T) {
 	t.Run("3.5", func(t *testing.T) { live(t, "3.5.", startEtcd35(t)) })
 	t.Run("3.6", func(t *testing.T) { live(t, "3.6.", startEtcd(t, t.TempDir()).Client) })
 }
 
-// startEtcd35 runs an etcd 3.5 as a process: it doesn't fit into one program with etcd 3.6.
+// startEtcd35 runs etcd 3.5 as a subprocess, because it can't be linked together with 3.6.
 func startEtcd35(t *testing.T) *clientv3.Client {
 	t.Helper()
 	dir := t.TempDir()
@@ -83,7 +83,8 @@ func live(t *testing.T, version string, e *clientv3.Client) {
 	}
 }
 
-// TestLiveChanges: a stopped Kubernetes' events go on expiring, which must not fail an import as a client's write does.
+// TestLiveChanges checks that a client's write fails an import, but a lease expiry doesn't. Events keep expiring after
+// Kubernetes is stopped.
 func TestLiveChanges(t *testing.T) {
 	for name, c := range map[string]*clientv3.Client{"etcd": startEtcd(t, t.TempDir()).Client, "kine": startKine(t)} {
 		t.Run(name, func(t *testing.T) {

@@ -61,7 +61,7 @@ func TestMaintenance(t *testing.T) {
 	t.Run("move leader", func(t *testing.T) { moveLeader(t, nodes, members, leader) })
 }
 
-// asAdmin is how an admin reaches one node.
+// asAdmin returns an admin's client configuration for one node.
 func asAdmin(t *testing.T, n *netsy, endpoint string) clientv3.Config {
 	t.Helper()
 	src, err := identity.Open(identity.Options{Files: n.cluster.AdminFiles()})
@@ -83,7 +83,7 @@ func sameHashes(t *testing.T, nodes []clientv3.Config, compacted, last int64) (l
 	hashes := map[uint32]bool{}
 	for i, cfg := range nodes {
 		c := connect(t, cfg)
-		_, err := c.Get(within(t), "any") // so that the node has come as far
+		_, err := c.Get(within(t), "any") // wait for the node to catch up
 		check(t, err)
 		h, err := c.HashKV(within(t), cfg.Endpoints[0], last)
 		check(t, err)
@@ -117,7 +117,7 @@ func moveLeader(t *testing.T, nodes []clientv3.Config, members []uint64, leader 
 	}
 	ctx := within(t)
 	_, err := old.MoveLeader(ctx, members[next])
-	for status.Code(err) == codes.FailedPrecondition && ctx.Err() == nil { // the other has just begun to follow
+	for status.Code(err) == codes.FailedPrecondition && ctx.Err() == nil { // the target has only just started following
 		time.Sleep(50 * time.Millisecond)
 		_, err = old.MoveLeader(ctx, members[next])
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/devcluster"
 )
 
-// place is where a Netsy cluster lives.
+// place is a Netsy cluster's directory and cluster file.
 type place struct{ dir, config string }
 
 func newPlace(t testing.TB) *place {
@@ -50,7 +50,7 @@ func (p *place) mustCtl(t testing.TB, args ...string) map[string]any {
 	return result
 }
 
-// verify lets netsyctl read all that is in the bucket.
+// verify runs netsyctl verify on the bucket.
 func (p *place) verify(t testing.TB) { p.mustCtl(t, "verify") }
 
 func (p *place) export(t testing.TB, args ...string) (file string, result map[string]any) {
@@ -65,7 +65,7 @@ type netsy struct {
 	cluster *devcluster.Cluster
 }
 
-// start starts a cluster of one node, or of so many.
+// start starts a cluster with the given number of nodes, one by default.
 func (p *place) start(t testing.TB, nodes ...int) *netsy {
 	t.Helper()
 	c, err := devcluster.Start(within(t), devcluster.Options{Dir: p.dir, Nodes: append(nodes, 1)[0]})
@@ -79,7 +79,7 @@ func (p *place) start(t testing.TB, nodes ...int) *netsy {
 	return n
 }
 
-// stop ends it; a second time does nothing.
+// stop stops the cluster. It is idempotent.
 func (n *netsy) stop(t testing.TB) {
 	if n.Client != nil {
 		n.Client.Close()

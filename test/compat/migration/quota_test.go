@@ -48,7 +48,7 @@ func TestQuotasSurviveEtcd(t *testing.T) {
 	check(t, err)
 
 	e := restore(t, file)
-	_, err = e.Defragment(within(t), e.Endpoints()[0]) // which writes the database anew
+	_, err = e.Defragment(within(t), e.Endpoints()[0]) // rewrites the database
 	check(t, err)
 	p := newPlace(t).withEtcdAPI(t)
 	if done := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", e.save(t)); done["quotas"] != float64(1) {

@@ -7,8 +7,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// TestThreeNodes imports into a cluster of three, each of which has everything, and exports
-// what they acknowledged by a quorum.
+// TestThreeNodes checks that an import reaches all three nodes, and that an export includes writes committed by quorum.
 func TestThreeNodes(t *testing.T) {
 	e := startEtcd(t, t.TempDir())
 	w := newWorkload(t, e.Client, false)

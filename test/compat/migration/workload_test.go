@@ -8,14 +8,13 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// workload writes to an etcd whatever etcd can: puts, deletes of a key and of many,
-// transactions of several keys, leases that are revoked with their keys.
+// workload generates puts, single and range deletions, multi-key transactions, and lease revocations.
 type workload struct {
 	t   testing.TB
 	c   *clientv3.Client
 	rng *rand.Rand
 	n   int
-	// single keeps to what Netsy takes: one key a write, no revoking.
+	// single restricts the workload to one key per write, with no revocations.
 	single bool
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// TestKMS runs a cluster whose master key is behind a plugin, and takes the plugin away.
+// TestKMS runs a cluster whose master key is behind a plugin, and stops the plugin.
 func TestKMS(t *testing.T) {
 	t.Parallel()
 	binary, dir := tools.Path(t, "kms-plugin"), ok(os.MkdirTemp("", "kms")) // a socket's path must be short

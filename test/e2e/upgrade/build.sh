@@ -11,7 +11,7 @@ for commit in b69de550db27ec7cf02a6f0b4e511f59b40d9d74 49a52301ee3efa53ec93f74d6
   source=$(test/e2e/released/source.sh "$commit")
   work=$(mktemp -d "$PWD/bin/.build.XXXXXX")
   trap 'rm -rf "$work"' EXIT
-  # The tag is the Makefile's, so that the versions share what they have in common in Go's build cache.
+  # Use the Makefile's build tag, so that all versions share Go's build cache.
   go -C "$source" build -buildvcs=false -tags disable_grpc_modules -ldflags='-s -w' -o "$work/programs/" ./cmd/...
   rm -rf "$dir"
   mv "$work/programs" "$dir"

@@ -63,8 +63,7 @@ func parse(page string) ([]block, error) {
 	return out, nil
 }
 
-// parseInfo reads what stands behind the opening fence. A reason to skip is the rest
-// of the line.
+// parseInfo parses the info string after an opening fence. A skip reason extends to the end of the line.
 func parseInfo(info string) (b block, err error) {
 	b.language, info, _ = strings.Cut(strings.TrimSpace(info), " ")
 	if b.language == "console" || b.language == "bash" || b.language == "shell" || b.language == "" {

@@ -5,15 +5,14 @@ import (
 	"strings"
 )
 
-// anything stands, in the output that a page shows, for any text within a line, or, on
-// a line of its own, for any number of lines.
+// anything is the wildcard in expected output. It matches any text within a line or, on its own line, any number of
+// lines.
 const anything = "…"
 
-// notice is what bash itself says about a background process that was killed.
+// notice matches bash's message about a killed background process.
 var notice = regexp.MustCompile(`(?m)^bash: line \d+: +\d+ Killed .*\n`)
 
-// compare reports whether what was printed is what a page shows: the same lines, where
-// runs of spaces count as one (columns are as wide as their widest value).
+// compare reports whether the printed output matches the page. Runs of spaces count as one, because column widths vary.
 func compare(shown, printed string) bool {
 	return lines(split(shown), split(notice.ReplaceAllString(printed, "")))
 }

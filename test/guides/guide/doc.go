@@ -1,5 +1,5 @@
 // Package guide runs guides: it takes the commands out of a Markdown page and runs
-// them, in order, in one shell, so that a page can't say what doesn't work.
+// them, in order, in one shell, so that incorrect instructions fail a test.
 //
 // Four kinds of fenced blocks count:
 //

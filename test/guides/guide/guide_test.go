@@ -90,7 +90,7 @@ func TestWhereAndHow(t *testing.T) {
 	Run(t, o)
 }
 
-// Hidden steps run in the place of their marks, and neither is without the other.
+// Hidden steps run at their marks. A step without a mark, or a mark without a step, is an error.
 func TestHidden(t *testing.T) {
 	const one, two = "<!-- test: one -->\n", "<!-- test: two -->\n"
 	sh := func(text string) string { return "```sh\n" + text + "\n```\n" }
@@ -126,7 +126,7 @@ func TestSection(t *testing.T) {
 	}
 }
 
-// TestFailures says that a page that isn't true is noticed, and where.
+// TestFailures checks that an incorrect page fails its test.
 func TestFailures(t *testing.T) {
 	for name, page := range map[string]string{
 		"nothing, for comparison":    "```sh\necho a\n```\n```text\na\n```\n",
@@ -160,7 +160,7 @@ func failed(f func(*testing.T)) bool {
 	t, done := &testing.T{}, make(chan struct{})
 	go func() { // a fatal failure ends its goroutine
 		defer close(done)
-		defer func() { recover() }() // logs of a test that doesn't run
+		defer func() { recover() }() // logging to a T that isn't running may panic
 		f(t)
 	}()
 	<-done

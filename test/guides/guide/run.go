@@ -16,26 +16,25 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// Options say which page to run, and in what world.
+// Options selects a page and configures its environment.
 type Options struct {
 	Page string   // path of the Markdown file
 	Dir  string   // where the commands begin; a temporary directory if empty
 	Path []string // directories that come first in PATH
-	Env  []string // variables beside the test's own
+	Env  []string // added to the test's environment
 	// Section limits the run to the blocks under this "## " heading, for a page with independent procedures.
 	Section string
-	// Hosts get an address on loopback each, and a name for it.
+	// Hosts each get a name and an address on the loopback interface.
 	Hosts []Host
-	// Own are directories, beside /etc, to which changes are not kept. They must exist.
+	// Own lists existing directories whose changes are discarded, in addition to /etc.
 	Own []string
 	// Hidden is the path of a Markdown file with the steps that the page only marks; empty: there are none.
 	Hidden string
-	// Before is run first: what the page takes for granted.
+	// Before is a script that sets up the page's prerequisites.
 	Before string
-	// After is run last: what the page leaves to machines that the test doesn't have, or
-	// more proof of what it says.
+	// After is a script that runs last. It replaces steps that the test can't run as written, or makes further checks.
 	After string
-	// Timeout is for all of it; 0 means 5 minutes.
+	// Timeout bounds the whole run. The default is 5 minutes.
 	Timeout time.Duration
 }
 
@@ -64,17 +63,16 @@ func Commands(t *testing.T, o Options) string {
 	return s.String()
 }
 
-// Host is a machine of a page. All of them are this one.
+// Host is a machine that a page names. All hosts resolve to the local machine.
 type Host struct{ Name, IP string }
 
-// mark tells the script's own lines from what the commands print.
+// mark distinguishes the script's own lines from command output.
 const mark = "#guide:3f1c9a#"
 
-// Run runs a page and compares what is printed with what it shows. It returns all that
-// was printed, for further checks.
+// Run runs a page and compares the output with the page's examples. It returns all output, for further checks.
 func Run(t *testing.T, o Options) string {
 	t.Helper()
-	for _, name := range []string{"ip", "curl", "jq", "openssl", "pgrep"} { // what pages take for granted
+	for _, name := range []string{"ip", "curl", "jq", "openssl", "pgrep"} { // tools that the pages assume
 		tools.Path(t, name)
 	}
 	blocks, err := load(o)
@@ -118,7 +116,7 @@ func run(ctx context.Context, o Options, script string) (output string, err erro
 	return string(out), err
 }
 
-// judge fails the test where the page isn't true.
+// judge fails the test if a block failed, or if its output differs from the page.
 func judge(t *testing.T, page string, blocks []block, output string, failure error) {
 	t.Helper()
 	last, ran := "", 0
@@ -146,7 +144,7 @@ func judge(t *testing.T, page string, blocks []block, output string, failure err
 	t.Logf("%s: %d blocks of commands ran", page, ran)
 }
 
-// orAll returns what a block printed, or everything if it didn't begin.
+// orAll returns a block's output, or all output if the block didn't start.
 func orAll(text, output string) string {
 	if text == "" {
 		return output

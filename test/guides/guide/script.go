@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// script is the page as a shell script. What it prints before and after each block of
-// commands says which one is running: begin and end, on a line of their own.
+// script converts a page to a shell script, which prints a marker line before and after each block of commands.
 func script(o Options, blocks []block, mark string) string {
 	var s strings.Builder
 	fmt.Fprintln(&s, "set -euo pipefail")
@@ -57,7 +56,7 @@ func (b block) shell() string {
 	return s.String()
 }
 
-// world sets up what the shell has of its own; it runs in fresh namespaces.
+// world writes the commands that set up the shell's new namespaces.
 func (o Options) world(s *strings.Builder) {
 	fmt.Fprint(s, `mount --make-rprivate /
 mount -t proc proc /proc
@@ -76,7 +75,7 @@ mount -t tmpfs tmpfs "$__own"
 func begin(mark string, i int) string { return fmt.Sprintf("%s begin %d", mark, i) }
 func end(mark string, i int) string   { return fmt.Sprintf("%s end %d", mark, i) }
 
-// printed returns what the i-th block printed, and whether it got to its end.
+// printed returns the output of block i, and whether the block completed.
 func printed(output, mark string, i int) (text string, done bool) {
 	_, text, began := strings.Cut(output, "\n"+begin(mark, i)+"\n")
 	if !began {

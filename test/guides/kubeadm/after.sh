@@ -1,8 +1,8 @@
-# What `kubeadm init` does, phase by phase, as far as that goes without a kubelet and a
-# container runtime; and a kube-apiserver with the flags that kubeadm gives it.
+# Runs the phases of `kubeadm init` that need no kubelet or container runtime,
+# and starts kube-apiserver with the flags that kubeadm generates.
 config=/etc/kubernetes/kubeadm-config.yaml
 trap 'echo "failed: $BASH_COMMAND"' ERR
-# await COMMAND: tries it for two minutes.
+# await COMMAND retries the command for two minutes.
 await() {
   for _ in $(seq 600); do
     "$@" > /dev/null 2>&1 && return
@@ -11,8 +11,8 @@ await() {
   "$@"
 }
 
-# The check of the external etcd is the only one that counts here: a node that has a
-# control plane's certificate passes, one that has another CA's doesn't.
+# Only the preflight check of the external etcd matters here. It must pass with a
+# control plane's certificate, and fail with one from another CA.
 preflight() { kubeadm init phase preflight --config "$1" --ignore-preflight-errors=all > preflight.log 2>&1 || true; }
 preflight $config
 grep -q 'Running pre-flight checks' preflight.log
@@ -24,7 +24,7 @@ preflight wrong.yaml
 grep ExternalEtcdVersion preflight.log
 
 kubeadm init phase certs all --config $config
-[ ! -e /etc/kubernetes/pki/etcd/server.crt ] # of an etcd of kubeadm's own
+[ ! -e /etc/kubernetes/pki/etcd/server.crt ] # kubeadm must not set up its own etcd
 kubeadm init phase kubeconfig all --config $config
 kubeadm init phase control-plane all --config $config
 kubeadm init phase etcd local --config $config 2>&1 | tee etcd.log || true
@@ -37,7 +37,7 @@ printf '%s\n' "${command[@]}" | grep etcd
 "${command[@]}" > logs/kube-apiserver.log 2>&1 &
 apiserver=$!
 export KUBECONFIG=/etc/kubernetes/super-admin.conf
-ready() { ! kill -0 $apiserver || kubectl get --raw /readyz; } # or ended
+ready() { ! kill -0 $apiserver || kubectl get --raw /readyz; } # also stop waiting if it has exited
 await ready
 kubectl get --raw '/readyz?verbose' | grep -F '[+]etcd ok'
 
@@ -52,16 +52,16 @@ kubectl -n guide delete configmap one
 await grep '^DELETED one$' watched.log
 grep ' one$' watched.log | tr '\n' ',' | grep -x 'ADDED one,MODIFIED one,DELETED one,'
 
-# Nothing so far is an error of the store.
+# There must be no storage errors so far.
 if grep -E '^[EF][0-9]{4}' logs/kube-apiserver.log | grep -iE 'etcd|compact|storage'; then exit 1; fi
 
-# A node is lost with its disk; the Primary, too, if it was that one.
+# Lose a node and its disk. It may be the Primary.
 kill -9 "$(cat logs/node-1.pid)"
 rm -rf data-1
 await kubectl -n guide create configmap two
 kubectl -n guide get configmap two
 
-# What joining control planes get: the configuration, and the certificates for Netsy.
+# Joining control planes get the configuration and the certificates for Netsy.
 kubectl apply -f - <<END
 {apiVersion: v1, kind: Node, metadata: {name: cp-1}}
 END

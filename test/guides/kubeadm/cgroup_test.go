@@ -14,8 +14,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// controlGroup makes a control group that has these children, until the test ends, and returns its path in the hierarchy: in all
-// of them, where each controller still has its own (version 1).
+// controlGroup creates a cgroup with the given children for the duration of the test, and returns its path. Under
+// cgroup v1, it creates the group in every controller's hierarchy.
 func controlGroup(t *testing.T, children ...string) string {
 	t.Helper()
 	const mount = "/sys/fs/cgroup"
@@ -33,7 +33,7 @@ func controlGroup(t *testing.T, children ...string) string {
 			}
 		}
 	}
-	// In the single hierarchy of version 2 a group has the controllers that its parent passes on.
+	// Under cgroup v2, a group has only the controllers that its parent enables.
 	for _, parent := range []string{mount, mount + group} {
 		for c := range strings.FieldsSeq(string(controllers)) {
 			if err := os.WriteFile(parent+"/cgroup.subtree_control", []byte("+"+c), 0); err != nil {

@@ -2,7 +2,7 @@ cd - > /dev/null
 trap 'echo "failed: $BASH_COMMAND"' ERR
 kubectl get secret moved -o yaml | cmp - moved.yaml
 
-# What kubeadm makes of its stored configuration is the manifest that the page made.
+# kubeadm must regenerate the page's manifest from its stored configuration.
 manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
 grep -e --etcd- $manifest > flags
 echo --- >> init.yaml

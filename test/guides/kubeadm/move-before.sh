@@ -1,4 +1,4 @@
-# A control plane with kubeadm's own etcd, and something in it.
+# Starts a control plane with kubeadm's own etcd and some data.
 cat > old.yaml <<END
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration

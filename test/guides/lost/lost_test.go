@@ -32,7 +32,7 @@ var data = map[string]string{
 
 // A story causes a row's trouble, calls run for the row's command, and checks the result.
 type story struct {
-	nodes int // 0 is one
+	nodes int // defaults to 1
 	tell  func(s *scene, run func(more ...string) string)
 }
 
@@ -112,7 +112,7 @@ type scene struct {
 	*cluster.Cluster
 	t    *testing.T
 	next *cluster.Bucket
-	good time.Time // when all was well
+	good time.Time // a time before the damage
 	seen int64     // the last revision that a client has seen
 }
 
@@ -142,7 +142,7 @@ func (s *scene) run(command string, more []string) string {
 	return s.Ctl(append(args, more...)...)
 }
 
-// beginAgain does what the page says after a command that has filled the new bucket.
+// beginAgain restarts the cluster on the newly filled bucket, as the page describes.
 func (s *scene) beginAgain() {
 	s.t.Helper()
 	s.KillAll()

@@ -46,7 +46,7 @@ func TestSmallClusters(t *testing.T) {
 // TestSizing logs its measurements, which the page quotes.
 func TestSizing(t *testing.T) { t.Log(run(t, installed(t, "sizing.md"))) }
 
-// installed is the world of a page that continues with the cluster of production.md.
+// installed returns the options for a page that starts from the cluster of production.md.
 func installed(t *testing.T, page string) guide.Options {
 	t.Helper()
 	o := world(t, page)

@@ -46,7 +46,8 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-// world is what a page about machines finds. Each page has machines of its own, so the test runs in parallel.
+// world returns the options for running a page in the lab. Each page has its own machines, so the test runs in
+// parallel.
 func world(t *testing.T, page string) guide.Options {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -69,7 +70,7 @@ func world(t *testing.T, page string) guide.Options {
 	}
 	hidden := filepath.Join("hidden", page)
 	if _, err := os.Stat(hidden); err != nil {
-		hidden = "" // if the page needs it, guide.Run says so
+		hidden = "" // guide.Run fails if the page needs hidden steps
 	}
 	return guide.Options{
 		Page: pages + page, Hidden: hidden, Timeout: limit,

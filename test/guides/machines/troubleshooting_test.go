@@ -34,7 +34,7 @@ func allPages(t *testing.T) []string {
 	return names
 }
 
-// TestEveryAlertHasASection: a runbook link leads somewhere, and no section is of an alert that is gone.
+// TestEveryAlertHasASection checks that every runbook link resolves, and that no section describes a removed alert.
 func TestEveryAlertHasASection(t *testing.T) {
 	page := read(t, pages+"troubleshooting.md")
 	alerts := map[string]bool{}
@@ -54,10 +54,10 @@ func TestEveryAlertHasASection(t *testing.T) {
 	}
 }
 
-// quoted are the texts in the first column of tables, and elsewhere, that Netsy or etcd's API says.
+// quoted matches a message quoted in the first column of a table.
 var quoted = regexp.MustCompile("(?m)^\\| `([^`]+)`[^|]*\\|")
 
-// TestQuotedErrorsExist: what the pages quote is what the programs say.
+// TestQuotedErrorsExist checks that the messages quoted in the guides exist in the source.
 func TestQuotedErrorsExist(t *testing.T) {
 	var source bytes.Buffer
 	for _, dir := range []string{"pkg", "internal", "cmd"} {
@@ -106,7 +106,7 @@ func TestQuotedErrorsExist(t *testing.T) {
 	}
 }
 
-// TestMetricsExist: the pages name metrics that there are.
+// TestMetricsExist checks that the metrics named in the guides exist.
 func TestMetricsExist(t *testing.T) {
 	metrics := read(t, root+"docs/metrics.md")
 	for _, page := range allPages(t) {
@@ -119,7 +119,7 @@ func TestMetricsExist(t *testing.T) {
 	}
 }
 
-// TestCommandsExist: every netsyctl command of the pages, also within a sentence, is one, with the flags that are given.
+// TestCommandsExist checks that every netsyctl command and flag in the guides exists, including those in prose.
 func TestCommandsExist(t *testing.T) {
 	bin := tools.Path(t, "netsyctl")
 	helps := map[string]string{}

@@ -1,4 +1,4 @@
-# A node with certificates of cert-manager's: the client's works, a node's isn't a client's.
+# Runs a node with cert-manager's certificates. It must accept the client's, and reject a node's as a client certificate.
 trap 'echo "failed: $BASH_COMMAND"' ERR
 kill %1
 wait %1
@@ -14,7 +14,7 @@ export ETCDCTL_CACERT=$client/ca.crt ETCDCTL_CERT=$client/tls.crt ETCDCTL_KEY=$c
 if ETCDCTL_CERT=$NETSY_TLS_CERT ETCDCTL_KEY=$NETSY_TLS_KEY etcdctl get still > denied.log 2>&1; then exit 1; fi
 grep 'PermissionDenied' denied.log
 
-# Renewed by cert-manager: another key and certificate in the same place.
+# Simulate a renewal, which replaces the key and certificate in place.
 cp -r mounted renewed
 cert-manager-issue renewed cert-manager/ca.yaml cert-manager/client.yaml cert-manager/node.yaml
 cat mounted/node-1/ca.crt renewed/node-1/ca.crt > both.crt && cp both.crt mounted/node-1/ca.crt

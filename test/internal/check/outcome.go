@@ -19,9 +19,9 @@ const (
 
 func (o Outcome) String() string { return [...]string{"unknown", "done", "refused"}[o] }
 
-// Judge classifies the error of a write. Netsy says "no leader", "leader changed",
-// "too many requests" and ErrUseOtherNode only of writes that were not begun. Anything else of code
-// Unavailable, a deadline or a broken connection leaves it open.
+// Judge classifies the error of a write. Netsy returns "no leader", "leader changed", "too many requests" and
+// ErrUseOtherNode only for writes that it never started. After any other Unavailable error, a timeout or a broken
+// connection, the outcome is unknown.
 func Judge(err error) Outcome {
 	for _, certain := range []error{rpctypes.ErrGRPCNoLeader, rpctypes.ErrGRPCLeaderChanged, rpctypes.ErrGRPCRequestTooManyRequests, etcdapi.ErrUseOtherNode} {
 		if s := status.Convert(certain); s.Code() == status.Code(err) && s.Message() == status.Convert(err).Message() {

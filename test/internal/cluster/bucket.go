@@ -34,7 +34,7 @@ type Bucket struct {
 	proxies []*bucketProxy    // all that SetFault affects
 
 	// versitygw 1.8.0 checks and deletes in two steps, so that a conditional delete and a conditional write of the
-	// same version can both succeed. The proxies therefore let no other write run beside a conditional delete.
+	// same version can both succeed. The proxies therefore let no other write overlap a conditional delete.
 	writes sync.RWMutex
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 )
 
-// State is the part of cluster.json that tests look at. It is decoded here, and not by the product's own code, so
+// State is the part of cluster.json that tests inspect. It is decoded here, and not by the product's own code, so
 // that tests notice if a stored field changes.
 type State struct {
 	Seq         int64  `json:"seq"`

@@ -30,8 +30,8 @@ func Together(ctx context.Context, r Recorded, n int) {
 	r.WriteTogether(ctx, name+" removed", remove(0, 4), check.Op{Key: "together/" + r.Name, Value: value(r, n), If: check.Always})
 }
 
-// Leased grants a lease, attaches two keys, renews it once, and either revokes it or lets it expire. It then queries or
-// renews other workers' leases, some of which have expired.
+// Leased grants a lease, attaches two keys, renews it once, and either revokes it or lets it expire. It then queries
+// the lease, and renews two earlier ones, which may have expired.
 func Leased(ctx context.Context, r Recorded, n int) {
 	id := r.H.NextLease()
 	if r.AboutLease(ctx, check.Grant, id, int64(2+n%9)).Outcome == check.Refused {

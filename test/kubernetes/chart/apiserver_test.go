@@ -30,14 +30,14 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// resources of the objects that kube-apiserver knows by itself.
+// resources maps built-in kinds to their resource names.
 var resources = map[string]string{
 	"ConfigMap": "configmaps", "Service": "services", "ServiceAccount": "serviceaccounts", "StatefulSet": "statefulsets", "Deployment": "deployments",
 	"CronJob": "cronjobs", "PodDisruptionBudget": "poddisruptionbudgets", "NetworkPolicy": "networkpolicies",
 }
 
-// TestServerSideDryRun: an unmodified kube-apiserver, on a Netsy of one node, validates every object
-// of every example; and each pod, made of its template, passes Pod Security's level "restricted".
+// TestServerSideDryRun has a real kube-apiserver validate every object of every example. Each pod template must also
+// pass Pod Security's "restricted" level.
 func TestServerSideDryRun(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs kube-apiserver")
@@ -58,7 +58,7 @@ func TestServerSideDryRun(t *testing.T) {
 			for _, doc := range strings.Split("\n"+r.manifest, "\n---\n") {
 				u := &unstructured.Unstructured{}
 				check(t, yaml.Unmarshal([]byte(doc), &u.Object))
-				if len(u.Object) == 0 || u.GroupVersionKind().Group == "monitoring.coreos.com" { // the Prometheus operator's, whose types have decoded it
+				if len(u.Object) == 0 || u.GroupVersionKind().Group == "monitoring.coreos.com" { // Prometheus operator objects are validated by strict decoding instead
 					continue
 				}
 				gv, err := schema.ParseGroupVersion(u.GetAPIVersion())
@@ -69,7 +69,7 @@ func TestServerSideDryRun(t *testing.T) {
 			}
 			for component, pod := range decode(t, r.manifest).pods() {
 				p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: component, Labels: pod.Labels}, Spec: pod.Spec}
-				if component == "node" { // a StatefulSet adds what its claims are
+				if component == "node" { // a StatefulSet adds volumes for its claims
 					p.Spec.Volumes = append(p.Spec.Volumes[:len(p.Spec.Volumes):len(p.Spec.Volumes)], missing(p.Spec, "data")...)
 				}
 				if _, err := core.CoreV1().Pods(namespace).Create(t.Context(), p, dryRun); err != nil {
@@ -78,7 +78,7 @@ func TestServerSideDryRun(t *testing.T) {
 			}
 		})
 	}
-	// The check of the check: what isn't restricted is refused.
+	// Confirm that enforcement is on: an unrestricted pod must be rejected.
 	bad := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "bad"}, Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "x", Image: "x"}}}}
 	if _, err := core.CoreV1().Pods(namespace).Create(t.Context(), bad, dryRun); err == nil || !strings.Contains(err.Error(), "PodSecurity") {
 		t.Errorf("a pod without a security context: %v", err)
@@ -86,7 +86,7 @@ func TestServerSideDryRun(t *testing.T) {
 	t.Run("the page's upgrades", func(t *testing.T) { followThePage(t, cfg) })
 }
 
-// missing is a volume of the name, if the pod has none.
+// missing returns a volume with the given name, unless the pod already has one.
 func missing(s corev1.PodSpec, name string) []corev1.Volume {
 	for _, v := range s.Volumes {
 		if v.Name == name {
@@ -139,7 +139,7 @@ func startAPIServer(t *testing.T) *rest.Config {
 	}
 }
 
-// listening waits until something does.
+// listening waits until addr accepts connections.
 func listening(t *testing.T, addr string) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
@@ -155,7 +155,7 @@ func listening(t *testing.T, addr string) {
 }
 
 func ready(ctx context.Context, cfg *rest.Config) error {
-	client, err := kubernetes.NewForConfig(cfg) // its certificate is there once it has made it
+	client, err := kubernetes.NewForConfig(cfg) // fails until kube-apiserver has generated its certificate
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func port(t *testing.T) string {
 	return p
 }
 
-// background runs a program until the test ends, and shows what it said if the test has failed.
+// background runs a program until the test ends, and logs its output if the test fails.
 func background(t *testing.T, dir, path string, args ...string) {
 	t.Helper()
 	out, err := os.CreateTemp(dir, "log-")

@@ -8,8 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// TestOnlyABucket: with a bucket's name alone the pods wait for no Secret and no driver, each has a name of its own in
-// trust/, and nothing is served in plain text.
+// TestOnlyABucket sets only the bucket. Pods must need no Secret or CSI driver, have distinct names in trust/, and
+// serve nothing in plain text.
 func TestOnlyABucket(t *testing.T) {
 	objs := mustRender(t, map[string]any{"bucket": "gs://my-bucket/prod"})
 	if len(objs.pods()) != 3 {
@@ -34,7 +34,7 @@ func TestOnlyABucket(t *testing.T) {
 	}
 }
 
-// TestBucketWithCA: certificates that the values name are never dropped in silence.
+// TestBucketWithCA checks that configured certificates are never silently ignored.
 func TestBucketWithCA(t *testing.T) {
 	tls := map[string]any{"nodesSecret": "nodes", "electorsSecret": "electors"}
 	vals := map[string]any{"bucket": "s3://my-bucket", "tls": tls}

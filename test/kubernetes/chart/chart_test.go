@@ -27,10 +27,10 @@ func mustRender(t *testing.T, vals map[string]any) objects {
 	return decode(t, r.manifest)
 }
 
-// objects of a manifest, by "Kind/name".
+// objects holds a manifest's objects by "Kind/name".
 type objects map[string]any
 
-// kinds that the chart may make, as Kubernetes' own types.
+// kinds maps each kind that the chart may create to its Go type.
 var kinds = map[string]func() any{
 	"v1/ConfigMap":                        func() any { return &corev1.ConfigMap{} },
 	"v1/Service":                          func() any { return &corev1.Service{} },
@@ -108,7 +108,7 @@ func (objs objects) pods() map[string]corev1.PodTemplateSpec {
 	return pods
 }
 
-// forExamples runs a test on what each example renders to.
+// forExamples runs test on each rendered example.
 func forExamples(t *testing.T, test func(t *testing.T, vals map[string]any, objs objects)) {
 	for _, file := range exampleNames(t) {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".yaml"), func(t *testing.T) {
@@ -126,7 +126,7 @@ func TestLint(t *testing.T) {
 	})
 }
 
-// TestDefaultsExplainThemselves: without values there is nothing to install, and Helm says what is missing.
+// TestDefaultsExplainThemselves checks that rendering without values fails, and names the missing ones.
 func TestDefaultsExplainThemselves(t *testing.T) {
 	_, err := render(t, release, map[string]any{})
 	if err == nil || !strings.Contains(err.Error(), "cluster_id") || !strings.Contains(err.Error(), "storage") {

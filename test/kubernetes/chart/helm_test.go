@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// values reads a file of values, and puts more YAML of the same form over it.
+// values reads a values file, and merges the YAML overrides in more.
 func values(t *testing.T, file string, more ...string) map[string]any {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -39,7 +39,7 @@ func merge(base, over map[string]any) {
 	}
 }
 
-// rendered is what Helm would install.
+// rendered is Helm's output for a release.
 type rendered struct {
 	manifest, notes string
 }

@@ -11,8 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// identities says for each service account which workloads have it and, if the chart makes it, its
-// annotations: "node+elector {a: b}", or "node not made".
+// identities describes each service account by its workloads and, if the chart creates it, its annotations:
+// "node+elector {a: b}" or "node not made".
 func identities(t *testing.T, objs objects) map[string]string {
 	t.Helper()
 	of := map[string][]string{}
@@ -44,8 +44,8 @@ func identities(t *testing.T, objs objects) map[string]string {
 	return got
 }
 
-// TestServiceAccounts: one for each workload, so that each can have the permissions of its program;
-// what is said for all is said for each.
+// TestServiceAccounts checks that each workload can have its own service account, and that shared settings apply to
+// all.
 func TestServiceAccounts(t *testing.T) {
 	for _, c := range []struct {
 		name, base, over string
@@ -96,7 +96,7 @@ func TestServiceAccounts(t *testing.T) {
 			}
 			r, err := render(t, release, vals)
 			check(t, err)
-			for name, of := range got { // what the notes have the reader bind policies to
+			for name, of := range got { // the notes must name the accounts to bind policies to
 				for _, component := range strings.Split(strings.Fields(of)[0], "+") {
 					if line := regexp.MustCompile(fmt.Sprintf(`(?m)^  %s: %s`, name, component)); !line.MatchString(r.notes) {
 						t.Errorf("the notes don't say that %s has %s:\n%s", component, name, r.notes)
@@ -107,7 +107,8 @@ func TestServiceAccounts(t *testing.T) {
 	}
 }
 
-// TestAnnotationsThatWouldBeLost: a program would run with another's permissions, or with none.
+// TestAnnotationsThatWouldBeLost checks that the chart rejects values that would give a program the wrong permissions,
+// or none.
 func TestAnnotationsThatWouldBeLost(t *testing.T) {
 	for over, says := range map[string]string{
 		`{serviceAccount: {name: one}, nodes: {serviceAccount: {annotations: {a: b}}}}`:                 `nodes and electors share the service account "one"`,
@@ -124,7 +125,7 @@ func TestAnnotationsThatWouldBeLost(t *testing.T) {
 	}
 }
 
-// TestStatusPage: on, unless the values say otherwise, in the programs that have one.
+// TestStatusPage checks that the status page is enabled by default and can be disabled.
 func TestStatusPage(t *testing.T) {
 	for over, want := range map[string]string{`{}`: "true", `{statusPage: {enabled: true}}`: "true", `{statusPage: {enabled: false}}`: "false"} {
 		for component, pod := range mustRender(t, values(t, chartDir+"/ci/s3-irsa.yaml", over)).pods() {
@@ -150,8 +151,7 @@ func TestStatusPage(t *testing.T) {
 	}
 }
 
-// TestNoImageYet: who installs the chart with the default repository is told what is missing, and
-// nobody else is.
+// TestNoImageYet checks that the warning about the missing image appears only with the default repository.
 func TestNoImageYet(t *testing.T) {
 	for over, told := range map[string]bool{
 		`{}`:                            true,

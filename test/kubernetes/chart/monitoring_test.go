@@ -12,8 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// TestMonitoringFiles: Helm can't reach beyond a chart, so it has copies; test/deploy/monitoring checks
-// the originals.
+// TestMonitoringFiles checks that the chart's copies match deploy/monitoring. Helm can't read files outside a chart.
 func TestMonitoringFiles(t *testing.T) {
 	for _, name := range []string{"dashboard.json", "alerts.yaml"} {
 		original, err := os.ReadFile(root + "/deploy/monitoring/" + name)
@@ -26,8 +25,8 @@ func TestMonitoringFiles(t *testing.T) {
 	}
 }
 
-// TestMonitoringObjects: what is installed is what the files say, templates of alerts and legends of the
-// dashboard included, which look like Helm's own.
+// TestMonitoringObjects checks that the alerts and the dashboard are installed verbatim, although their templates look
+// like Helm's.
 func TestMonitoringObjects(t *testing.T) {
 	objs := mustRender(t, values(t, chartDir+"/ci/s3-irsa.yaml"))
 	dashboard := get[corev1.ConfigMap](t, objs, "ConfigMap/prod-netsy-dashboard")
@@ -49,7 +48,7 @@ func TestMonitoringObjects(t *testing.T) {
 	}
 }
 
-// TestPodMonitorJob: alerts look for a job with netsy in its name, whatever the release is called.
+// TestPodMonitorJob checks that the job name contains "netsy" for any release name, because the alerts select on it.
 func TestPodMonitorJob(t *testing.T) {
 	objs := mustRender(t, values(t, chartDir+"/ci/s3-irsa.yaml", `{fullnameOverride: db}`))
 	relabelings := get[monitoringv1.PodMonitor](t, objs, "PodMonitor/db").Spec.PodMetricsEndpoints[0].RelabelConfigs

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// TestVersionsAsLabels: a chart and an image of any version make labels that Kubernetes takes.
+// TestVersionsAsLabels checks that any chart or image version yields valid labels.
 func TestVersionsAsLabels(t *testing.T) {
 	for _, version := range []string{"0.2.0", "0.2.0-rc.1", "0.2.0-rc.1+build.5", "0.0.0-20260102030405+" + strings.Repeat("0123456789abcdef", 4)} {
 		dir := t.TempDir()
@@ -66,7 +66,7 @@ func TestService(t *testing.T) {
 	}
 }
 
-// TestOpenShift: its namespaces have ids of their own, and refuse pods that ask for others.
+// TestOpenShift checks that user and group ids can be unset. OpenShift assigns them per namespace, and rejects others.
 func TestOpenShift(t *testing.T) {
 	for _, example := range []string{"s3-irsa", "cert-manager"} {
 		objs := mustRender(t, values(t, chartDir+"/ci/"+example+".yaml", `{podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}}`))
@@ -100,7 +100,7 @@ electors: {extraContainers: [{name: more, image: "example.com/more:1"}]}`))
 	}
 }
 
-// TestAzure: by workload identity, which wants a label on pods and an annotation on their accounts, or with the account's key.
+// TestAzure covers account keys and workload identity, which needs a pod label and a service account annotation.
 func TestAzure(t *testing.T) {
 	const key = `{extraEnv: [{name: AZURE_STORAGE_KEY, valueFrom: {secretKeyRef: {name: netsy-azure, key: AZURE_STORAGE_KEY}}}]}`
 	objs := mustRender(t, values(t, chartDir+"/ci/s3-compatible.yaml", `

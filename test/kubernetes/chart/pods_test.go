@@ -27,12 +27,12 @@ import (
 	"github.com/netsy-io/netsy/test/internal/stoptime"
 )
 
-// programsOf says which program each component runs.
+// programsOf maps each component to its program.
 var programsOf = map[string]config.Program{
 	"node": config.NodeProgram, "elector": config.ElectorProgram, "compactor": config.CompactorProgram, "backup": config.CompactorProgram,
 }
 
-// TestClusterFile: what is rendered is what the values say, and pkg/config takes it.
+// TestClusterFile checks that the rendered cluster file matches the values, and that pkg/config accepts it.
 func TestClusterFile(t *testing.T) {
 	forExamples(t, func(t *testing.T, vals map[string]any, objs objects) {
 		cm := get[corev1.ConfigMap](t, objs, "ConfigMap/prod-netsy")
@@ -55,7 +55,7 @@ func TestClusterFile(t *testing.T) {
 	}
 }
 
-// TestSecurity: what no pod of Netsy needs, no container has.
+// TestSecurity checks that no container has unnecessary privileges.
 func TestSecurity(t *testing.T) {
 	forExamples(t, func(t *testing.T, _ map[string]any, objs objects) {
 		for component, pod := range objs.pods() {
@@ -127,7 +127,8 @@ func TestSecretsStaySecret(t *testing.T) {
 	})
 }
 
-// TestAccessKeyIsMounted: the kubelet brings a changed Secret into a running pod only if the whole Secret is mounted.
+// TestAccessKeyIsMounted checks that the whole Secret is mounted. Otherwise the kubelet doesn't update it in a running
+// pod.
 func TestAccessKeyIsMounted(t *testing.T) {
 	forExamples(t, func(t *testing.T, _ map[string]any, objs objects) {
 		for component, pod := range objs.pods() {
@@ -170,7 +171,7 @@ func TestEnvironment(t *testing.T) {
 	})
 }
 
-// knownVariables asks pkg/config, and the program's help for what is its own.
+// knownVariables returns a program's environment variables, from pkg/config and from its help text.
 func knownVariables(t *testing.T, p config.Program) map[string]bool {
 	known := map[string]bool{}
 	for _, f := range config.Flags(p) {
@@ -198,8 +199,8 @@ type sandbox struct {
 	env map[string]string
 }
 
-// inSandbox makes what the kubelet would: the cluster file, an environment, the volumes as
-// directories; tls fills in the certificates.
+// inSandbox sets up a pod's cluster file, environment and volumes as the kubelet would. [sandbox.issue] adds the
+// certificates.
 func inSandbox(t *testing.T, objs objects, pod string, spec corev1.PodSpec) *sandbox {
 	t.Helper()
 	s := &sandbox{dir: t.TempDir(), pod: pod, env: map[string]string{}}
@@ -232,7 +233,7 @@ func (s *sandbox) mount(t *testing.T, objs objects, spec corev1.PodSpec, m corev
 	check(t, os.MkdirAll(path, 0o755))
 }
 
-// volume finds what a mount is of: a volume of the pod, or a claim of the StatefulSet.
+// volume resolves a mount's name to a pod volume or a StatefulSet claim.
 func volume(t *testing.T, objs objects, spec corev1.PodSpec, name string) (v corev1.Volume, claimed bool) {
 	t.Helper()
 	if i := slices.IndexFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == name }); i >= 0 {
@@ -280,8 +281,8 @@ func (s *sandbox) environ() (env []string) {
 	return env
 }
 
-// issue writes the certificate that the volume holds in the pod: named as the notes say of a Secret,
-// or as the CSI driver's attributes say.
+// issue writes the pod's certificate. Its names follow the chart's notes for a Secret, or the volume attributes for the
+// CSI driver.
 func (s *sandbox) issue(t *testing.T, ca *identity.CA, spec corev1.PodSpec) {
 	t.Helper()
 	i := slices.IndexFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == "tls" })
@@ -317,8 +318,8 @@ func (s *sandbox) expand(text string) string {
 	})
 }
 
-// TestProgramsTakeTheirSettings: each pod's command, with its environment, files and a certificate as
-// the volumes would hold, is valid to the program itself.
+// TestProgramsTakeTheirSettings checks that each program accepts its pod's arguments, environment, files and
+// certificate.
 func TestProgramsTakeTheirSettings(t *testing.T) {
 	forExamples(t, func(t *testing.T, vals map[string]any, objs objects) {
 		clusterID := config.DefaultClusterID
@@ -356,7 +357,7 @@ func TestProgramsTakeTheirSettings(t *testing.T) {
 	})
 }
 
-// TestTheWrongCertificateIsNoticed checks TestProgramsTakeTheirSettings.
+// TestTheWrongCertificateIsNoticed shows that TestProgramsTakeTheirSettings can fail.
 func TestTheWrongCertificateIsNoticed(t *testing.T) {
 	objs := mustRender(t, values(t, chartDir+"/ci/cert-manager.yaml"))
 	spec := objs.pods()["node"].Spec
@@ -371,7 +372,7 @@ func TestTheWrongCertificateIsNoticed(t *testing.T) {
 	}
 }
 
-// TestCertificates: what the CSI driver is asked for is what clients check.
+// TestCertificates checks that the names requested from the CSI driver are those that clients verify.
 func TestCertificates(t *testing.T) {
 	objs := mustRender(t, values(t, chartDir+"/ci/cert-manager.yaml"))
 	for component, want := range map[string][]string{
@@ -397,8 +398,7 @@ func TestCertificates(t *testing.T) {
 	}
 }
 
-// TestProbes asks running programs, on a directory as the bucket, for the paths that are probed; the
-// port is the one that the program is told.
+// TestProbes requests each probe's path from a running program, and checks that its port matches the program's setting.
 func TestProbes(t *testing.T) {
 	objs := mustRender(t, values(t, chartDir+"/ci/s3-irsa.yaml"))
 	for _, component := range []string{"node", "elector"} {
@@ -497,7 +497,7 @@ func await(t *testing.T, url string, status int) {
 	}
 }
 
-// TestStop: Kubernetes waits for longer than a node's own stop may take.
+// TestStop checks that the termination grace period exceeds a node's longest shutdown.
 func TestStop(t *testing.T) {
 	bound := int64(stoptime.Node(t).Seconds())
 	forExamples(t, func(t *testing.T, _ map[string]any, objs objects) {
@@ -536,7 +536,7 @@ func TestAutoscalerMayEvict(t *testing.T) {
 	}
 }
 
-// TestTogether: what must agree between objects does.
+// TestTogether checks that the objects are consistent with each other.
 func TestTogether(t *testing.T) {
 	forExamples(t, func(t *testing.T, _ map[string]any, objs objects) {
 		sts := get[appsv1.StatefulSet](t, objs, "StatefulSet/prod-netsy")
@@ -601,7 +601,7 @@ func TestTogether(t *testing.T) {
 	})
 }
 
-// selects: a selector takes the pods of one component, and no others.
+// selects checks that a selector matches exactly the pods of one component.
 func selects(t *testing.T, what string, s *metav1.LabelSelector, component string, objs objects) {
 	t.Helper()
 	selector, err := metav1.LabelSelectorAsSelector(s)
@@ -619,7 +619,7 @@ func (l labelSet) Has(k string) bool              { _, ok := l[k]; return ok }
 func (l labelSet) Get(k string) string            { return l[k] }
 func (l labelSet) Lookup(k string) (string, bool) { v, ok := l[k]; return v, ok }
 
-// TestDisks: emptyDir, or a claim that goes when its node does.
+// TestDisks checks that nodes use an emptyDir, or a claim that is deleted with its node.
 func TestDisks(t *testing.T) {
 	for file, claimed := range map[string]bool{"s3-irsa": false, "s3-compatible": true} {
 		sts := get[appsv1.StatefulSet](t, mustRender(t, values(t, chartDir+"/ci/"+file+".yaml")), "StatefulSet/prod-netsy")

@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-// TestSchemaRefuses: each of these is a mistake that somebody will make.
+// TestSchemaRefuses checks that the schema rejects likely mistakes.
 func TestSchemaRefuses(t *testing.T) {
 	for _, c := range []struct{ name, base, over, says string }{
 		{"a misspelled section", "s3-irsa", `{node: {replicas: 3}}`, "node"},
@@ -73,8 +73,8 @@ func TestNamesThatAreTooLong(t *testing.T) {
 	}
 }
 
-// TestSchemaKnowsTheClusterFile: the schema has exactly the settings that pkg/config has. What a
-// value may be is pkg/config's to say; TestClusterFile and the programs themselves ask it.
+// TestSchemaKnowsTheClusterFile checks that the schema has exactly the settings of pkg/config. Validating their values
+// is left to pkg/config.
 func TestSchemaKnowsTheClusterFile(t *testing.T) {
 	b, err := os.ReadFile(chartDir + "/values.schema.json")
 	check(t, err)

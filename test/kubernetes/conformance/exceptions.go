@@ -2,5 +2,5 @@ package main
 
 import "github.com/netsy-io/netsy/test/internal/upstream"
 
-// netsyExceptions is empty, and every entry would need a reason that holds for a user too.
+// netsyExceptions is empty. Any entry would need a justification that users would accept.
 var netsyExceptions []upstream.Exception

@@ -11,9 +11,8 @@ const (
 	seamSource = "testserver"                   // by the files of this directory
 )
 
-// writeOverlay writes a file for `go test -overlay` under which, in the copy of the upstream
-// module at tree, the package at seamPath consists of the files of seamSource alone. It returns
-// the file's path, which is in dir.
+// writeOverlay writes a `go test -overlay` file into dir, and returns its path. The overlay replaces the package at
+// seamPath in tree with the files in seamSource.
 func writeOverlay(tree, dir string) (string, error) {
 	replace := map[string]string{}
 	theirs, err := upstream.GoFiles(filepath.Join(tree, seamPath))

@@ -8,8 +8,7 @@ var (
 	allSuites   = append(etcd3Suites, upstreamModule+"/pkg/storage/cacher/...")
 )
 
-// How many tests, subtests apart, the suites of this version have: fewer means that a suite was
-// lost on the way, which would pass unnoticed otherwise.
+// The number of top-level tests in this version's suites. A lower count means that a suite silently failed to run.
 const (
 	etcd3Tests = 85
 	allTests   = 233
@@ -19,7 +18,7 @@ const (
 // on two cores.
 const suiteTimeout = "20m"
 
-// How package testserver learns which command to run, and with which arguments.
+// These variables pass the server's command and arguments to package testserver.
 const (
 	serverEnv     = "NETSY_TEST_SERVER"
 	serverArgsEnv = "NETSY_TEST_SERVER_ARGS"

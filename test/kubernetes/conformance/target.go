@@ -7,14 +7,14 @@ type target struct {
 	program    string   // its name in package tools
 	args       []string // of the program
 	suites     []string // packages whose tests run
-	least      int      // how many tests those have
+	least      int      // number of tests in the suites
 	exceptions []upstream.Exception
 }
 
 var targets = map[string]target{
 	"netsy": {program: "devserver", suites: allSuites, least: allTests, exceptions: netsyExceptions},
-	// All that a client says to a node that isn't the Primary is forwarded, and all that it watches
-	// is what that node follows. The other suites would add little: they test the cache above.
+	// A replica forwards requests to the Primary, and serves watches from replicated records. The other suites would
+	// add little, because they test kube-apiserver's cache.
 	"netsy-replica": {
 		program: "devserver", args: []string{"--nodes", "3", "--replica"},
 		suites: etcd3Suites, least: etcd3Tests, exceptions: netsyExceptions,

@@ -2,8 +2,8 @@
 
 package main
 
-// The suites, and what only their tests import, so that `go mod tidy` keeps all of it: tidy
-// doesn't look into the _test files of other modules.
+// These imports keep `go mod tidy` from dropping the suites and their test dependencies. It ignores the _test files of
+// other modules.
 import (
 	_ "github.com/google/go-cmp/cmp"
 	_ "github.com/stretchr/testify/assert"

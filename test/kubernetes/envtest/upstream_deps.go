@@ -2,7 +2,7 @@
 
 package envtest
 
-// The suite, and what only its tests import, so that `go mod tidy` keeps all of it.
+// These imports keep `go mod tidy` from dropping the suite and its test dependencies.
 import (
 	_ "github.com/onsi/ginkgo/v2"
 	_ "github.com/onsi/gomega"

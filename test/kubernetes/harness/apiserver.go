@@ -23,29 +23,29 @@ import (
 
 const (
 	adminToken = "test-admin"
-	// readyTimeout bounds a start: the first of an empty cluster creates all RBAC roles.
+	// readyTimeout bounds startup. The first start is the slowest, because it creates all RBAC roles.
 	readyTimeout = 2 * time.Minute
-	// AdvertiseAddress is the one under which kube-apiserver enters itself, for as long as its
-	// lease is renewed, into the endpoints of the service "kubernetes". Nothing listens there.
+	// AdvertiseAddress is the address that kube-apiserver publishes, under a lease, as an endpoint of the "kubernetes"
+	// Service. Nothing listens there.
 	AdvertiseAddress = "192.0.2.1"
 )
 
-// DefaultInterval as Options.CompactionInterval leaves kube-apiserver its default of five minutes.
+// DefaultInterval, as Options.CompactionInterval, selects kube-apiserver's default of five minutes.
 const DefaultInterval time.Duration = -1
 
-// Options of kube-apiserver that tests need shorter than they are.
+// Options overrides kube-apiserver's defaults.
 type Options struct {
 	EventTTL           time.Duration
 	CompactionInterval time.Duration // 0: the store compacts by itself; DefaultInterval: the flag is left out
-	Prefix             string        // of its keys; "": /registry
-	Release            string        // of Kubernetes; "": [Release]
+	Prefix             string        // key prefix; defaults to /registry
+	Release            string        // Kubernetes version; defaults to [Release]
 }
 
 // APIServer is an unmodified kube-apiserver and its clients' configuration.
 type APIServer struct {
 	*Process
-	Config *rest.Config // of an administrator
-	Prefix string       // of its keys
+	Config *rest.Config // with administrator credentials
+	Prefix string       // key prefix
 }
 
 // Release is the release of Kubernetes that NETSY_TEST_KUBERNETES chooses, such as 1.34. Empty is the latest.
@@ -69,7 +69,7 @@ func NewAPIServer(store *Store, o Options) *APIServer {
 		"--service-cluster-ip-range=10.96.0.0/16",
 		"--service-account-issuer=https://kubernetes.test", "--service-account-key-file=" + keyFile, "--service-account-signing-key-file=" + keyFile,
 		"--disable-admission-plugins=ServiceAccount",     // its objects come from controllers that don't run here
-		"--watch-cache-sizes=controllerrevisions.apps#0", // lists of these are always the store's
+		"--watch-cache-sizes=controllerrevisions.apps#0", // so that these lists always reach the store
 		"--shutdown-watch-termination-grace-period=2s",   // else a stop waits a minute for open watches
 		"--event-ttl=" + o.EventTTL.String(),
 	}
@@ -88,7 +88,7 @@ func NewAPIServer(store *Store, o Options) *APIServer {
 	return &APIServer{Process: p, Prefix: prefix, Config: &rest.Config{
 		Host: "https://" + addr, BearerToken: adminToken,
 		TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(certDir, "apiserver.crt"), ServerName: "kubernetes.default.svc"},
-		QPS:             -1, // no limit of the client's own
+		QPS:             -1, // no client-side rate limit
 	}}
 }
 
@@ -99,7 +99,7 @@ func (a *APIServer) Start() {
 	a.AwaitReady()
 }
 
-// AwaitReady waits until /readyz says so, and the Service "kubernetes" is complete. kube-apiserver creates that Service
+// AwaitReady waits until /readyz succeeds, and the Service "kubernetes" is complete. kube-apiserver creates that Service
 // once it is ready, in several writes. A fault or a restore between them leaves it without the Service for minutes.
 func (a *APIServer) AwaitReady() {
 	a.t.Helper()
@@ -118,7 +118,7 @@ func (a *APIServer) AwaitReady() {
 }
 
 func (a *APIServer) checkReady(ctx context.Context) error {
-	// Its certificate is there once it has made it.
+	// This fails until kube-apiserver has generated its certificate.
 	client, err := kubernetes.NewForConfig(a.Config)
 	if err != nil {
 		return err

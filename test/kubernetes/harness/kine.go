@@ -65,7 +65,7 @@ func startDatabase(t testing.TB, target string) (server *Process, endpoint strin
 		t.Fatalf("%s: exit status %d", install.Name, code)
 	}
 	server.Start()
-	// PostgreSQL listens before it lets anybody in, so only the log tells.
+	// PostgreSQL listens before it accepts logins, so wait for its log message.
 	server.current.Await(t.Context(), "is ready", func(context.Context) error {
 		if !databaseReady.MatchString(server.current.Out.String()) {
 			return errors.New("its log doesn't say so")
@@ -77,7 +77,7 @@ func startDatabase(t testing.TB, target string) (server *Process, endpoint strin
 
 var databaseReady = regexp.MustCompile(`ready (for|to accept) connections`)
 
-// unprivileged gives dir to the user nobody if this is root, as whom both servers refuse to run.
+// unprivileged gives dir to the user nobody if the test runs as root, because both servers refuse to run as root.
 func unprivileged(t testing.TB, dir string) *syscall.Credential {
 	t.Helper()
 	if os.Geteuid() != 0 {

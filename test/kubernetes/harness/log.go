@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Explained is a line of kube-apiserver's log that is no sign of a fault in the store.
+// Explained describes an expected error in kube-apiserver's log, which doesn't indicate a bug in the store.
 type Explained struct {
 	Pattern *regexp.Regexp
 	Reason  string
@@ -19,8 +19,7 @@ var problem = regexp.MustCompile(`^[EF]\d{4} |^panic: |^fatal error: |runtime er
 // maxLogLine bounds a line; kube-apiserver logs whole objects at times.
 const maxLogLine = 4 << 20
 
-// LogProblems returns the error lines of a log that nothing explains, and how many there were in
-// all.
+// LogProblems returns a log's unexpected error lines, and its total number of error lines.
 func LogProblems(path string, explained []Explained) (unexplained []string, all int, err error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -41,7 +40,7 @@ func LogProblems(path string, explained []Explained) (unexplained []string, all 
 	return unexplained, all, lines.Err()
 }
 
-// Count returns how often a text is in a log.
+// Count returns the number of occurrences of text in a log.
 func Count(path, text string) (n int, err error) {
 	log, err := os.ReadFile(path)
 	return strings.Count(string(log), text), err

@@ -1,5 +1,5 @@
-// Package harness runs kube-apiserver on a store. The store is a Netsy from test/internal/cluster, or else etcd or
-// kine, which check the tests themselves and are migrated from.
+// Package harness runs kube-apiserver on a store: a Netsy cluster from test/internal/cluster, etcd or kine. The last
+// two validate the tests themselves, and serve as migration sources.
 package harness
 
 import (
@@ -20,7 +20,7 @@ const stopTimeout = 90 * time.Second
 // Each start appends to the same log file.
 type Process struct {
 	proc.Config
-	DiesOfSignal bool // it ends a graceful stop by the signal itself, as etcd does
+	DiesOfSignal bool // it re-raises the signal after a graceful stop, as etcd does
 
 	t       testing.TB
 	current *proc.Proc // nil while it is off
@@ -39,10 +39,10 @@ func (p *Process) Start() {
 	p.current = proc.Start(p.t, p.Config)
 }
 
-// Running reports whether the process is there.
+// Running reports whether the process has started and not exited.
 func (p *Process) Running() bool { return p.current != nil && p.current.Running() }
 
-// Stop asks the process to end, and waits. It fails the test if the process ends with an error.
+// Stop stops the process gracefully. It fails the test if the process exits with an error.
 func (p *Process) Stop() {
 	p.t.Helper()
 	StopTogether(p)
@@ -76,7 +76,7 @@ func (p *Process) Kill() {
 // Pause freezes the process until [Process.Resume].
 func (p *Process) Pause() { p.current.Pause() }
 
-// Resume lets a paused process go on.
+// Resume resumes a paused process.
 func (p *Process) Resume() { p.current.Signal(syscall.SIGCONT) }
 
 // CleanUpLast returns a t whose cleanups run after all those that the test registers from now on. Every start of a

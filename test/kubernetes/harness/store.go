@@ -25,7 +25,7 @@ const (
 	TargetEtcd  = "etcd"
 )
 
-// Targets that are only moved away from.
+// Targets that serve only as migration sources.
 const (
 	TargetEtcd35         = "etcd-3.5"
 	TargetEtcd36         = "etcd-3.6"
@@ -40,9 +40,9 @@ type Shape struct {
 	Compaction      time.Duration // how often Netsy compacts by itself, and how much history it keeps; 0: its defaults
 }
 
-// Store is what kube-apiserver keeps its objects in.
+// Store is kube-apiserver's storage backend.
 type Store struct {
-	Endpoints       []string       // one a node
+	Endpoints       []string       // one per node
 	Certs           identity.Files // of a client; zero for plain text
 	Nodes, Electors []*Member
 	Netsy           *cluster.Cluster // nil for the other targets
@@ -118,7 +118,7 @@ func (s *Store) Client(endpoints ...string) *clientv3.Client {
 	return client
 }
 
-// Leader waits until one of the members says that it leads, and returns it.
+// Leader waits until one of the members reports that it is the leader, and returns it.
 func (s *Store) Leader(members []*Member) (leader *Member) {
 	s.t.Helper()
 	proc.Until(s.t, s.t.Context(), "a member of the store leads", func(ctx context.Context) error {
@@ -142,7 +142,7 @@ type Member struct {
 	leads  string // text in /metrics while it is the Primary, etcd's leader, or the leading elector
 }
 
-// process is what the tests do to a member, whichever project it is of.
+// process controls a member of any kind of store.
 type process interface {
 	Start()
 	Stop()
@@ -159,7 +159,7 @@ func (p netsyProcess) Start() { p.Member.Start() }
 // Metrics returns the member's /metrics.
 func (m *Member) Metrics(ctx context.Context) (string, error) { return m.page(ctx, "/metrics") }
 
-// AwaitReady waits until the member says that it can serve.
+// AwaitReady waits until the member reports that it is ready.
 func (m *Member) AwaitReady() {
 	m.t.Helper()
 	proc.Until(m.t, m.t.Context(), m.Name+" is ready", func(ctx context.Context) error {

@@ -22,7 +22,7 @@ const (
 //go:embed isolate.sh
 var isolateScript string
 
-// report is what a test binary left behind.
+// report is the result of running a test binary.
 type report struct {
 	ok        bool // its exit status was 0
 	output    string
@@ -64,7 +64,7 @@ func runIsolated(ctx context.Context, store, logPath string, command ...string) 
 	return report{ok, string(output), revisions}, errors.Join(readErr, err, ctx.Err())
 }
 
-// verifyBuckets returns how many revisions clients wrote to the buckets in dir. Each bucket with data must be sound.
+// verifyBuckets returns how many revisions clients wrote to the buckets in dir. Each bucket with data must be intact.
 func verifyBuckets(ctx context.Context, dir string) (int64, error) {
 	netsyctl, err := tools.Find("netsyctl")
 	if err != nil {

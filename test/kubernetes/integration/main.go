@@ -1,5 +1,5 @@
 // Command integration runs packages of Kubernetes' own test/integration, unmodified, with Netsy as their etcd.
-// README.md says how, and has the results.
+// README.md has the instructions and results.
 package main
 
 import (

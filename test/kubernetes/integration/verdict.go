@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/upstream"
 )
 
-// outcome is what became of a test, after all its attempts.
+// outcome is a test's result after all attempts.
 type outcome string
 
 const (
@@ -29,7 +29,8 @@ type attempt struct {
 	ifPasses outcome
 }
 
-// attempts are made in this order, until one passes. The second tells a busy machine's timeout from a difference.
+// attempts run in this order until one passes. The second distinguishes a timeout on a busy machine from a real
+// difference.
 var attempts = []attempt{{"netsy", netsy, passed}, {"netsy-again", netsy, passedAgain}, {"etcd", etcd, differs}}
 
 type result struct {

@@ -33,7 +33,7 @@ func (b *bucket) RoundTrip(r *http.Request) (*http.Response, error) {
 	return b.server.RoundTrip(r)
 }
 
-// measure looks at the server's files, which takes no request.
+// measure reads the server's files directly, so that it doesn't add to the request count.
 func (b *bucket) measure(s sample, name string) {
 	s[name+".requests"] = float64(b.requests.Load())
 	eachFile(b.Dir, func(key string, size float64) {

@@ -64,8 +64,8 @@ func startControlPlane(t *testing.T, netsy *cluster.Cluster) *controlPlane {
 	return c
 }
 
-// revive starts the programs that have ended. A controller ends when it loses its leader lease, which is only counted.
-// kube-apiserver ends when a watch cache differs from the store.
+// revive restarts the programs that have exited. A controller exits when it loses its leader lease, which is only
+// counted. kube-apiserver exits when a watch cache differs from the store, which fails the test.
 func (c *controlPlane) revive() {
 	if !c.api.Running() {
 		c.t.Errorf("kube-apiserver ended by itself: see %s", c.api.LogFile)

@@ -15,7 +15,7 @@ import (
 func (f *fleet) checkCopy() {
 	t := f.t
 	want := readAll(t, f.survivor, 0)
-	revision := want.Header.Revision // leases go on expiring after it
+	revision := want.Header.Revision // leases keep expiring after this revision
 	checkSameKeys(t, f.older, want)
 	checkSameKeys(t, f.newer, want)
 

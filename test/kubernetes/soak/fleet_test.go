@@ -92,7 +92,7 @@ func (f *fleet) allVote() error {
 	return nil
 }
 
-// revive starts the nodes that have ended by themselves, which none may do.
+// revive fails the test if a node has exited on its own, and restarts it.
 func (f *fleet) revive() {
 	for _, m := range f.Nodes() {
 		if !m.Running() {

@@ -17,7 +17,7 @@ const (
 
 var colours = []string{"#0b62a4", "#e08a1e"} // of a panel's lines
 
-// picture is an SVG in the making.
+// picture builds an SVG image.
 type picture struct {
 	bytes.Buffer
 	end float64 // of the time axis, in seconds

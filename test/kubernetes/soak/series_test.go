@@ -62,10 +62,10 @@ func (s series) trend(end float64) trend {
 	return trend{s.mean(end/3, end*2/3), s.mean(end*2/3, end)}
 }
 
-// levelsOff is the rule for what Netsy uses. A series that is missing or zero wasn't measured, and fails.
+// levelsOff reports whether resource usage has stopped growing. A missing or zero series wasn't measured, and fails.
 func (t trend) levelsOff() bool { return t.last > 0 && t.last <= t.middle*(1+tolerance) }
 
-// holdsUp is the rule for the load: a cluster that does less and less work would level off, too.
+// holdsUp reports whether the load was sustained. Usage would also level off in a cluster that did less and less work.
 func (t trend) holdsUp() bool { return t.middle > 0 && t.last >= t.middle*(1-tolerance) }
 
 func TestTrend(t *testing.T) {

@@ -21,8 +21,8 @@ var (
 
 const sampleEvery = 15 * time.Second
 
-// TestSoak runs the soak and writes the samples, which TestSamples judges. It goes on after a failure wherever it can,
-// so that the hours aren't wasted.
+// TestSoak runs the soak and writes the samples, which TestSamples checks. It continues after failures where possible,
+// so that a long run isn't wasted.
 func TestSoak(t *testing.T) {
 	dir := outDir(t)
 	must(t, os.MkdirAll(dir, 0o755))
@@ -75,7 +75,7 @@ func outDir(t *testing.T) string {
 	return dir
 }
 
-// eventually reports whether cond returns nil within five minutes. If not, the test fails but goes on.
+// eventually reports whether cond returns nil within five minutes. If not, the test fails but continues.
 func eventually(t *testing.T, what string, cond func() error) bool {
 	t.Helper()
 	ctx, cancel := proc.WithTimeout(t.Context(), 5*time.Minute)

@@ -46,7 +46,7 @@ const shortestSoak = 80 * 60
 // its predecessor that were not in the bucket yet, and one for its own first record.
 const tombstonesPerEpoch = 2
 
-// TestSamples draws and judges the samples of TestSoak. Run alone, it takes those of an earlier or a running soak.
+// TestSamples plots and checks the samples of TestSoak. Run alone, it takes those of an earlier or a running soak.
 func TestSamples(t *testing.T) {
 	dir := outDir(t)
 	samples := readSamples(t, filepath.Join(dir, samplesFile))

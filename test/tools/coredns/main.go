@@ -1,5 +1,4 @@
-// Command coredns is CoreDNS with the plugins that its test needs, as CoreDNS is built where not
-// all of them are wanted.
+// Command coredns is a build of CoreDNS with only the plugins that its test needs.
 package main
 
 import (

@@ -1,7 +1,7 @@
-# Both control planes at work, also while a node of Netsy is killed and wiped.
+# Checks that both control planes work, even while a Netsy node is killed and wiped.
 cd "$work"
 export KUBECONFIG=/etc/kubernetes/admin.conf
-# await COMMAND: tries it for two minutes.
+# await COMMAND retries the command for two minutes.
 await() {
   for _ in $(seq 600); do
     "$@" > /dev/null 2>&1 && return
@@ -25,7 +25,7 @@ done
 await kubectl -n kube-system rollout status daemonset/kube-proxy --timeout=1s
 kubectl -n kube-system get pods -o wide
 
-# What one API server writes, the other one watches and lists in pages.
+# Write through one API server, and watch and paginate through the other.
 kubectl create namespace guide
 second -n guide get configmaps --watch --output-watch-events -o 'jsonpath={.type} {.object.metadata.name}{"\n"}' > watched.log &
 kubectl -n guide create configmap one --from-literal=a=1
@@ -36,7 +36,7 @@ kubectl -n guide delete configmap one
 await grep '^DELETED one$' watched.log
 grep ' one$' watched.log | tr '\n' ',' | grep -x 'ADDED one,MODIFIED one,DELETED one,'
 
-# Nothing so far is an error of the store.
+# There must be no storage errors so far.
 logs=$(echo /var/log/pods/kube-system_kube-apiserver-cp-1_*/kube-apiserver/*.log)
 grep -q ' I[0-9]' $logs
 if grep -E ' [EF][0-9]{4} ' $logs | grep -iE 'etcd|compact|storage'; then exit 1; fi
@@ -47,7 +47,7 @@ netsyctl cert client --dir other stranger
 sed -e "s,/etc/kubernetes/pki/apiserver-etcd-client,$PWD/other/client-stranger," /etc/kubernetes/kubeadm-config.yaml > wrong.yaml
 command kubeadm init phase preflight --config wrong.yaml --ignore-preflight-errors=all 2>&1 | grep "ExternalEtcdVersion.*remote error: tls"
 
-# Through both, something is written all the time, while the Primary is lost with its disk. An error may come after the write.
+# Keep writing through both while the Primary and its disk are lost. A write that returns an error may have succeeded.
 write() { "$1" -n guide create configmap "$2" || "$1" -n guide get configmap "$2"; }
 writes() { for i in $(seq 10); do await write "$1" "$1-$i"; done; }
 writes kubectl & one=$!

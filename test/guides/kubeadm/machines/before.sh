@@ -1,4 +1,4 @@
-# The machines of the page: this shell is on cp-1, and beside it is cp-N for each N in OTHERS, by default cp-2.
+# Creates the page's machines. This shell runs on cp-1, and there is a cp-N for each N in OTHERS (default: 2).
 trap 'echo "failed: $BASH_COMMAND"' ERR
 trap '[ $? = 0 ] || tail -n 30 "$work"/logs/*cp-?.log /var/log/pods/*/*/*.log' EXIT
 work=$PWD
@@ -17,7 +17,7 @@ for n in ${OTHERS:=2}; do
   until [ -f "cp-$n.up" ]; do sleep 0.2; done
 done
 
-# kubeadm as the page has it, but for two things. join is typed on each of the others, with what init has printed in place of "…". And one
+# Wraps kubeadm with two changes. join runs on each other machine, with init's output in place of "…". And one
 # check is ignored: SystemVerification refuses version 1 of control groups, which this machine may have.
 kubeadm() {
   local ignored=SystemVerification args=() a

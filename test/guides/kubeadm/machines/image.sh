@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# image.sh: makes image.tar, one image under all the names that kubeadm asks for, of the programs in PATH.
-# kube-proxy and CoreDNS need a pod network, which the page leaves to its reader: under their names is the program that
-# does nothing, with which a pod begins. There is no etcd, unless ETCD_IMAGE is the name under which Netsy stands in for it.
+# image.sh builds image.tar from the programs in PATH: one image, tagged with every name that kubeadm needs.
+# kube-proxy and CoreDNS need a pod network, which the page doesn't set up, so they run the pause program instead.
+# There is no etcd image, unless ETCD_IMAGE names one for Netsy to provide.
 set -euo pipefail
 dir=$(mktemp -d)
 trap 'rm -r "$dir"' EXIT

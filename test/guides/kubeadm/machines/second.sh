@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# second.sh N: the first process of the machine cp-N, in namespaces of its own. What it gets of cp-1 is the current directory.
+# second.sh N is the init process of machine cp-N, in its own namespaces. It gets the current directory from cp-1.
 set -euo pipefail
-read -r pid _ < /proc/self/stat # as cp-1 numbers it
+read -r pid _ < /proc/self/stat # in cp-1's pid namespace
 mount -t proc proc /proc
 hostname "cp-$1"
 cp /etc/hosts hosts
@@ -20,4 +20,4 @@ ip addr add "10.0.0.2$1/24" dev eth0
 ip route add default via 10.0.0.21
 "$MACHINES/services.sh" "cp-$1"
 touch "cp-$1.up"
-while :; do sleep 3600 & wait $!; done # it also waits for processes that have lost their parent
+while :; do sleep 3600 & wait $!; done # also reaps orphaned processes

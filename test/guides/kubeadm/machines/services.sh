@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# services.sh NAME: starts what runs on a machine before kubeadm comes: containerd with image.tar, and a kubelet that waits for its
+# services.sh NAME starts kubeadm's prerequisites: containerd with image.tar, and a kubelet that waits for its
 # configuration. CGROUP is a control group that has a child NAME.
 set -euo pipefail
 mount -t tmpfs tmpfs /run
@@ -9,7 +9,7 @@ rm -f /etc/resolv.conf
 touch /etc/resolv.conf # only /etc/hosts knows names
 echo 1 > /proc/sys/net/ipv4/ip_forward
 
-# In a container one may not lower the score by which the kernel chooses whom to kill.
+# A process in a container may not lower its OOM score.
 cat > "$1.toml" << END
 version = 2
 [plugins."io.containerd.grpc.v1.cri"]
@@ -20,7 +20,7 @@ containerd --config "$1.toml" > "logs/containerd-$1.log" 2>&1 &
 until ctr version > /dev/null 2>&1; do sleep 0.2; done
 ctr -n k8s.io images import image.tar > /dev/null
 
-# As kubeadm's unit for systemd has it. A kubelet ends pods that it doesn't know, so each has a control group of its own.
+# Mirrors kubeadm's systemd unit. A kubelet kills pods that it doesn't know, so each kubelet has its own cgroup.
 while sleep 0.5; do
   [ -f /var/lib/kubelet/config.yaml ] || continue
   . /var/lib/kubelet/kubeadm-flags.env

@@ -2,7 +2,7 @@
 etcd_at() { etcdctl --endpoints "https://10.0.0.2$1:2379" --dial-timeout 20s --command-timeout 20s "${@:2}"; }
 id_of() { etcd_at 1 member list | grep ", $1," | cut -d, -f1; }
 members() { etcd_at 1 member list | cut -d, -f3 | paste -sd '' | grep -x " $1"; }
-# An error may come after the write.
+# A write that returns an error may have succeeded.
 write() { kubectl --server "https://10.0.0.2$1:6443" create configmap "$2" || kubectl get configmap "$2"; }
 
 await kubectl -n kube-system wait --for=condition=Ready --timeout=1s pod/etcd-cp-1 pod/etcd-cp-2 pod/etcd-cp-3

@@ -6,7 +6,7 @@ credentials=(install -D -m 0600 "$work/credentials" /etc/kubernetes/pki/etcd/buc
 "${credentials[@]}"
 for n in $OTHERS; do on "cp-$n" "${credentials[@]}"; done
 
-# await COMMAND: tries it for some minutes.
+# await COMMAND retries the command for a few minutes.
 await() {
   for _ in $(seq 200); do
     "$@" > /dev/null 2>&1 && return

@@ -1,7 +1,7 @@
-# What docs/guides/production.md promises beyond the output that it shows.
+# Checks the claims of docs/guides/production.md that its output doesn't show.
 trap 'echo "failed: $BASH_COMMAND"' ERR
 
-# Each node serves the client, and nobody without a certificate.
+# Each node serves the client, and rejects callers without a certificate.
 for n in $NODES; do
   ETCDCTL_ENDPOINTS=https://node-$n.example.com:2379 etcdctl get color | grep -x blue
   fails curl -s --cacert certs/ca.crt "https://node-$n.example.com:2379/version"

@@ -1,4 +1,4 @@
-# What the hidden steps of the guides use, and what a reader does without typing it: waiting, and answering questions.
+# Helpers for the guides' hidden steps, and for a reader's implicit actions: waiting and answering prompts.
 # Sourced by lab.sh. NODES has the numbers of the cluster's machines.
 
 # on MACHINE COMMANDS runs a page's block that has on=.

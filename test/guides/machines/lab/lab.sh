@@ -1,5 +1,5 @@
-# Machines for the guides, on one Linux machine: sourced by a shell of package guide, which has a
-# network, a process tree and mounts of its own, that shell becomes the administrator's machine, from
+# Simulates the guides' machines on one Linux host. Package guide sources this file in a shell with its own
+# network, process tree and mounts. That shell becomes the administrator's machine, from
 # which node-1 to node-4 and an S3 server are reached as in real life.
 #
 # Each machine has a network, a host name, processes and a disk of its own: namespaces, and an
@@ -45,7 +45,7 @@ __machine() {
   unshare --net --uts --mount --pid --fork --kill-child -- bash -c '
     hostname "$1"; cd "$2"
     mount -t proc proc proc; mount --rbind /dev dev
-    for own in run tmp root; do mount -t tmpfs tmpfs $own; done # nobody else is in there
+    for own in run tmp root; do mount -t tmpfs tmpfs $own; done # private to this machine
     mkdir run/lock; touch run/up
     exec chroot . bash -c "cd /; while :; do sleep 3600 & wait \$!; done"' machine "$1" "$d/root" &
   shell=$!
@@ -66,7 +66,7 @@ install "$LAB_TOOLS/versitygw" "$__disks/s3/root/usr/local/bin/"
 ssh s3 'mkdir -p /srv/s3/{my-bucket,my-copy,new-bucket}; setsid versitygw --quiet --port :7070 --access lab --secret lab-secret --region us-east-1 posix /srv/s3 < /dev/null > /root/s3.log 2>&1 &'
 until curl -s -o /dev/null "$AWS_ENDPOINT_URL"; do sleep 0.1; done
 
-# What the nodes say is what one wants to see when a page isn't true.
+# Show the nodes' logs when a page fails.
 __logs() {
   local status=$? m f
   [ "$status" != 0 ] || return 0

@@ -1,5 +1,4 @@
-// Command etcdserver runs one etcd as a server under test, to check the runner itself: what
-// fails against etcd is a fault of the harness.
+// Command etcdserver runs etcd as the server under test. Any failure against it is a bug in the harness.
 package main
 
 import (

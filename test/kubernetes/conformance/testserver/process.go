@@ -15,18 +15,17 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 )
 
-// CommandEnv names the environment variable that holds the path of the server under test, ArgsEnv
-// one that holds arguments for it, with spaces between them.
+// CommandEnv and ArgsEnv name the environment variables that hold the server's path and its space-separated arguments.
 //
-// The command is run with them, --dir DIR and --progress-notify-interval DURATION. Once it serves it
-// prints one line, a JSON object as in readyLine, and it ends when its standard input does.
+// The server also gets --dir DIR and --progress-notify-interval DURATION. It must print a readyLine as one line of JSON
+// once it is serving, and exit when its standard input is closed.
 const (
 	CommandEnv = "NETSY_TEST_SERVER"
 	ArgsEnv    = "NETSY_TEST_SERVER_ARGS"
 )
 
-// readyLine is what the command prints: where clients connect, and the files of the certificates
-// they need. Without CA the endpoints are plain text.
+// readyLine holds the server's endpoints and the paths of the client's certificates. If CA is empty, the endpoints use
+// plain text.
 type readyLine struct {
 	Endpoints []string `json:"endpoints"`
 	CA        string   `json:"ca"`

@@ -20,8 +20,8 @@ import (
 // dialTimeout is how long a client waits for the server that just said it is ready.
 const dialTimeout = 10 * time.Second
 
-// NewTestConfig returns the configuration that tests may change before RunEtcd. Of it,
-// WatchProgressNotifyInterval reaches the server under test; Dir is where it keeps its data.
+// NewTestConfig returns a configuration that tests may change before RunEtcd. Only WatchProgressNotifyInterval and Dir
+// are passed to the server under test.
 func NewTestConfig(t testing.TB) *embed.Config {
 	cfg := embed.NewConfig()
 	cfg.Dir = t.TempDir()

@@ -1,7 +1,6 @@
-// Command issue does what cert-manager does with Certificates: it reads manifests, decodes
-// them strictly, and makes for each the key, the request and the signature by cert-manager's
-// own functions, as its controllers do. The results are laid down as Secrets are mounted:
-// DIR/SECRET/tls.crt, tls.key, ca.crt.
+// Command issue stands in for cert-manager. It strictly decodes Certificate manifests, and creates each key, request
+// and signature with cert-manager's own functions. It writes the results in the layout of mounted Secrets:
+// DIR/SECRET/tls.crt, tls.key and ca.crt.
 package main
 
 import (
@@ -110,7 +109,7 @@ func (s *issuing) certificate(c *cm.Certificate) error {
 	return s.write(c, key, bundle)
 }
 
-// sign is the issuer's part: of the selfSigned one, and of the CA one.
+// sign implements the selfSigned and CA issuers.
 func (s *issuing) sign(r *cm.CertificateRequest, key crypto.Signer) (pki.PEMBundle, error) {
 	issuer, ok := s.issuers[r.Spec.IssuerRef.Name]
 	template, err := pki.CertificateTemplateFromCertificateRequest(r)

@@ -1,8 +1,7 @@
-// Command datastore does what `k3s server` does with its datastore before kube-apiserver
-// starts, by the library that k3s uses for it (github.com/k3s-io/kine), from k3s' own
-// configuration file: it finds out what kind of datastore it is, agrees with the other servers who
-// makes the cluster's CAs and keys, and saves them below /bootstrap/ (k3s: pkg/cluster).
-// It prints the flags that kube-apiserver gets, one a line.
+// Command datastore performs the datastore setup that `k3s server` does before it starts kube-apiserver, with k3s' own
+// library (github.com/k3s-io/kine) and configuration file. It detects the kind of datastore, agrees with the other
+// servers on which one creates the cluster's CAs and keys, and stores those below /bootstrap/ (see pkg/cluster in k3s).
+// It prints kube-apiserver's flags, one per line.
 package main
 
 import (
@@ -56,7 +55,7 @@ func run(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	// An etcd is used as it is, and by several servers: k3s' controllers elect a leader.
+	// kine must pass etcd endpoints through unchanged, and enable leader election for k3s' controllers.
 	if got := strings.Join(etcd.Endpoints, ","); got != c.Endpoint || !etcd.LeaderElect {
 		return fmt.Errorf("%q was not taken for an etcd: endpoints %s, leader election %v", c.Endpoint, got, etcd.LeaderElect)
 	}
@@ -74,9 +73,8 @@ func run(ctx context.Context, path string) error {
 	return nil
 }
 
-// bootstrap is the servers' agreement about one key: the first creates it empty, which is its lock,
-// then puts the data there; the others wait for the data. Its value, in k3s the encrypted CAs
-// and keys, is here as large as those are.
+// bootstrap follows k3s' bootstrap protocol. The first server creates an empty key as a lock and then stores the data,
+// while the others wait. The data is as large as k3s' encrypted CAs and keys.
 func bootstrap(ctx context.Context, store client.Client, key string) error {
 	data := bytes.Repeat([]byte("k3s "), 4<<10)
 	err := store.Create(ctx, key, []byte{})
@@ -118,7 +116,7 @@ func first(ctx context.Context, store client.Client, key string, data []byte) er
 	if err := store.Update(ctx, key, lock.Modified, nil); err == nil {
 		return fmt.Errorf("%s was updated from a revision that is gone", key)
 	}
-	// As when the token is changed: under the new name, then the old one goes.
+	// Simulate a token rotation, which creates a key under a new name and deletes the old one.
 	if err := store.Create(ctx, key+".old", data); err != nil {
 		return err
 	}

@@ -1,6 +1,5 @@
-// Generate makes etcd.db and etcd.json: a snapshot of a real etcd 3.5, and what that etcd
-// answered about it. With a file as its argument it restores that instead, and says what
-// etcd 3.5 finds in it.
+// Generate writes etcd.db, a snapshot of a real etcd 3.5, and etcd.json, that server's responses. Given a file as its
+// argument, it restores the file instead, and reports its contents.
 package main
 
 import (
@@ -21,7 +20,7 @@ import (
 	"go.uber.org/zap"
 )
 
-// Answers are what etcd said: all keys at some revisions, and all events.
+// Answers holds etcd's responses: all keys at some revisions, and all events.
 type Answers struct {
 	Compacted int64              `json:"compacted"`
 	Revision  int64              `json:"revision"`

@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/testutil"
 )
 
-// BeforeTest prepares a test as etcd's does, but for its looking for goroutines that the test's own
-// client has left, at which it would skip the next tests, and for its log of all that gRPC does.
+// BeforeTest is like etcd's, but without gRPC logging or the goroutine leak check, which would skip later tests after a
+// test's own client leaked.
 func BeforeTest(t testutil.TB, opts ...TestOption) {
 	t.Helper()
 	if insideTestContext {

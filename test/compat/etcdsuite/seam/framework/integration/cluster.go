@@ -23,15 +23,14 @@ import (
 	"google.golang.org/grpc/backoff"
 )
 
-// poll is the time between two questions whether something has happened.
+// poll is the polling interval.
 const poll = 10 * time.Millisecond
 
 // reconnect bounds how long a client waits before it tries again to reach a node that was stopped.
 const reconnect = time.Second
 
-// NewCluster starts a cluster of Netsy. Of the configuration it heeds the size, the quota, the interval of
-// progress notifications and the clients' limits. Netsy has none of the other settings, and tests that
-// depend on one are among the exceptions.
+// NewCluster starts a Netsy cluster. It honors the size, quota, progress notification interval and client limits in
+// cfg. Tests that depend on other settings are listed as exceptions.
 func NewCluster(t testutil.TB, cfg *ClusterConfig) *Cluster {
 	t.Helper()
 	assertInTestContext(t)
@@ -39,7 +38,7 @@ func NewCluster(t testutil.TB, cfg *ClusterConfig) *Cluster {
 	own.PeerTLS = nil // Netsy has its own
 	interval := cfg.WatchProgressNotifyInterval
 	if interval == 0 {
-		interval = v3rpc.GetProgressReportInterval() // some tests set it so
+		interval = v3rpc.GetProgressReportInterval() // some tests set this global
 	}
 	quota := cmp.Or(cfg.QuotaBackendBytes, storage.DefaultQuotaBytes) // Netsy's own default is none
 	s := startServer(t, "-like-etcd", "-nodes", strconv.Itoa(cfg.Size), "-progress-notify-interval", interval.String(), "-quota", strconv.FormatInt(quota, 10))
@@ -111,7 +110,7 @@ func (m *Member) Stop(t testutil.TB) {
 	}
 }
 
-// Restart starts it again.
+// Restart starts a stopped member.
 func (m *Member) Restart(testutil.TB) error {
 	m.Closed = false
 	return m.node().server.do("start", m.node().i)
@@ -140,8 +139,7 @@ func (c *Cluster) Terminate(t testutil.TB) {
 	}
 }
 
-// WaitMembersForLeader waits until the members that run agree on a leader among them, and returns
-// its place in membs.
+// WaitMembersForLeader waits until the running members agree on a leader among them, and returns its index in membs.
 func (c *Cluster) WaitMembersForLeader(t testing.TB, membs []*Member) int {
 	t.Helper()
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); time.Sleep(poll) {
@@ -169,7 +167,7 @@ func (c *Cluster) WaitMembersNoLeader(membs []*Member) {
 	}
 }
 
-// leadersOf returns the ids that the members that run name as their leader's, 0 for none.
+// leadersOf returns the leader ids that the running members report, with 0 for no leader.
 func leadersOf(membs []*Member) map[uint64]bool {
 	leaders := map[uint64]bool{}
 	for _, m := range membs {

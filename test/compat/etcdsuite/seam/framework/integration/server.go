@@ -21,8 +21,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 )
 
-// serverEnv names the environment variable that holds the path of the server under test: Netsy's
-// test/devserver, which says what it prints and reads.
+// serverEnv names the environment variable that holds the path of the server under test. test/devserver documents its
+// protocol.
 const serverEnv = "NETSY_TEST_SERVER"
 
 // server is a running cluster under test.
@@ -77,7 +77,7 @@ func startServer(t testutil.TB, args ...string) *server {
 	}()
 	s.stop = sync.OnceValue(func() error {
 		stopping.Store(true)
-		s.in.Close() // at which it ends
+		s.in.Close() // makes the server exit
 		return <-ended
 	})
 	t.Cleanup(func() {
@@ -95,7 +95,7 @@ func startServer(t testutil.TB, args ...string) *server {
 	return s
 }
 
-// connect reads the line with which the server says that it is ready.
+// connect reads the server's ready line.
 func (s *server) connect() error {
 	var ready struct {
 		Endpoints     []string
@@ -153,7 +153,7 @@ type node struct {
 	id     uint64
 }
 
-// Dial returns a connection that has ended if the node doesn't run: the bridge would end at an error.
+// Dial returns a closed connection if the node is down, because an error would shut down the bridge.
 func (n *node) Dial() (net.Conn, error) {
 	conn, err := tls.Dial("tcp", n.server.addresses[n.i], n.server.tls)
 	if err != nil {
@@ -163,7 +163,7 @@ func (n *node) Dial() (net.Conn, error) {
 	return conn, nil
 }
 
-// memberBridge is the bridge before a node.
+// memberBridge is the bridge in front of a node.
 type memberBridge struct {
 	Bridge
 	node *node
