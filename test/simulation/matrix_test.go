@@ -38,7 +38,7 @@ type sequel string
 
 const (
 	thenNothing sequel = "nothing"
-	thenDeath   sequel = "death"   // of the Primary
+	thenDeath   sequel = "death"   // the Primary dies
 	thenSIGTERM sequel = "sigterm" // to the Primary
 	thenRolling sequel = "rolling" // replacement of all machines, in any order
 )

@@ -146,7 +146,7 @@ func (w *world) machines() []*machine {
 	return slices.Concat(w.nodes, w.electors, w.compactors)
 }
 
-// anyNode returns the name of a random node. It returns a non-member only after drawing one three times in a row.
+// anyNode returns the name of a random node. It redraws up to three times to find a current member.
 func (w *world) anyNode(rng *rand.Rand) string {
 	if w.swarm.Group { // its load balancer knows the members
 		if all := w.present(); len(all) > 0 {

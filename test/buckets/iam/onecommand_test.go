@@ -15,7 +15,7 @@ import (
 
 const oneCommand = "one-command"
 
-// TestOneCommandCoversItsRoles: its policy allows whatever the policies of the roles inside netsy-node --bucket allow.
+// TestOneCommandCoversItsRoles checks that the policy for netsy-node --bucket includes those of its embedded roles.
 func TestOneCommandCoversItsRoles(t *testing.T) {
 	s3, gcs := s3Grants(t, oneCommand, keyPrefix), gcsGrants(t, oneCommand, keyPrefix)
 	for _, role := range []string{"node", "elector", "compactor", "backup-source"} {
@@ -40,7 +40,8 @@ func TestOneCommandCoversItsRoles(t *testing.T) {
 	}
 }
 
-// TestOneCommandFitsOneIdentity: a machine has one role on AWS, and one service account on Google Cloud.
+// TestOneCommandFitsOneIdentity checks that a machine's policies fit within the limits of one AWS role, or one Google
+// Cloud service account.
 func TestOneCommandFitsOneIdentity(t *testing.T) {
 	const managedPolicy, inlinePoliciesOfRole = 6144, 10240 // AWS's limits, in characters other than white space
 	longNames := strings.NewReplacer("arn:aws:s3:::"+bucketName, "arn:aws-us-gov:s3:::"+strings.Repeat("b", 63))

@@ -22,7 +22,7 @@ const kmsKey = "arn:aws:kms:us-east-1:111122223333:key/1234abcd-12ab-34cd-56ef-1
 
 // s3Cloud adds policies and KMS to versitygw.
 type s3Cloud struct {
-	dir string // of the bucket
+	dir string // the bucket's directory
 
 	mu        sync.Mutex
 	encrypted map[string]string // key → KMS key that it was written with
@@ -72,7 +72,7 @@ func startS3(t *testing.T) (*gate, *s3Cloud) {
 	return &gate{t: t, cloud: c, target: &url.URL{Scheme: "http", Host: server.Addr}, transport: server.Transport}, c
 }
 
-// growOld backdates the chunks and snapshots by two hours.
+// growOld backdates the chunks, snapshots and node registrations by two hours.
 func (c *s3Cloud) growOld(t *testing.T) {
 	t.Helper()
 	old := time.Now().Add(-2 * time.Hour)

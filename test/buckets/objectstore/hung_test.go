@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// TestHungRequest: an operation succeeds although its first request is never answered, and never times out.
+// TestHungRequest checks that an operation succeeds even if its first request hangs without a timeout.
 func TestHungRequest(t *testing.T) {
 	t.Run("S3", func(t *testing.T) {
 		g := startS3(t)

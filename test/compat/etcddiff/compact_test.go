@@ -19,7 +19,7 @@ func TestSameAroundCompaction(t *testing.T) {
 		&pb.DeleteRangeRequest{Key: []byte("b")},
 		&pb.PutRequest{Key: []byte("c"), Value: []byte("1")},
 	}
-	const first = revOffset + 1 // of the history
+	const first = revOffset + 1 // the history's first revision
 	p := &pairs{t: t}
 	defer p.discard()
 	for at := int64(first); at < first+int64(len(history)); at++ {

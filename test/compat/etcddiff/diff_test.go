@@ -69,8 +69,8 @@ func subjectFor(t *testing.T) *server {
 type pairs struct {
 	t     testing.TB
 	opts  []grpc.DialOption // for a subject that is a broken etcd
-	flags []string          // of Netsy
-	etcd  string            // the binary of the etcd to compare with; empty: the one within this process
+	flags []string          // passed to Netsy
+	etcd  string            // the reference etcd's binary; if empty, etcd runs in process
 	made  *session
 }
 

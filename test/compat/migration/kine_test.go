@@ -15,7 +15,7 @@ import (
 func TestKine(t *testing.T) {
 	c := startKine(t)
 	want := writeLikeKubernetes(t, c)
-	const outside = "outside" // of the prefix that Kubernetes uses
+	const outside = "outside" // a key outside Kubernetes' prefix
 	_, err := c.Txn(within(t)).If(clientv3.Compare(clientv3.ModRevision(outside), "=", 0)).Then(clientv3.OpPut(outside, "1")).Commit()
 	check(t, err)
 	last := revision(t, c)

@@ -243,7 +243,7 @@ func postgresUser(t *testing.T, c *netsy) *syscall.Credential {
 	if who.Uid != 0 {
 		return who
 	}
-	u, err := user.Lookup("postgres") // of Debian's package
+	u, err := user.Lookup("postgres") // created by Debian's package
 	must(t, err)
 	uid, err := strconv.ParseUint(u.Uid, 10, 32)
 	must(t, err)

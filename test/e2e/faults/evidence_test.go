@@ -28,7 +28,7 @@ type use struct {
 	loads   []*load.Load
 	watches map[*cluster.Member]*load.Watcher
 	clients map[*cluster.Member]*load.Client
-	gone    []*load.Watcher // of nodes that have left
+	gone    []*load.Watcher // watchers of removed nodes
 	begun   int
 	pace    time.Duration // applies to loads that start later
 

@@ -92,7 +92,7 @@ func TestFullReplicaReloads(t *testing.T) {
 	})
 	c.Await("a snapshot lets the victim reload", func(context.Context) error {
 		c.put("key", "small")
-		c.TryCtl("bucket", "snapshot", "create") // of what has been uploaded by now
+		c.TryCtl("bucket", "snapshot", "create") // covers the writes uploaded so far
 		time.Sleep(2 * time.Second)
 		if now, err := c.victim.Disk(); err != nil || now == full {
 			return fmt.Errorf("%s keeps its copy", c.victim)

@@ -56,7 +56,7 @@ func TestAnotherCluster(t *testing.T) {
 	}
 }
 
-// TestKindOfTrust: a cluster keeps its kind of trust, also while it is stopped, until an operator changes it.
+// TestKindOfTrust checks that a cluster keeps its kind of trust, even while stopped, until an operator changes it.
 func TestKindOfTrust(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithCA(), cluster.Nodes(1), cluster.NodeArgs("--with-elector"))
@@ -104,7 +104,7 @@ func TestEmptiedBucket(t *testing.T) {
 		return nil
 	})
 	c.AwaitReady()
-	c.Node("node-2").Restart() // which needs cluster.json to name the kind of trust again
+	c.Node("node-2").Restart() // works only if cluster.json names the kind of trust again
 	got, err := c.Node("node-2").Etcd().Get(t.Context(), "before")
 	if must(t, err); got.Count != 1 {
 		t.Error("the key is lost")

@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// TestEmbeddedElector: one process is a whole cluster.
+// TestEmbeddedElector runs a whole cluster in one process.
 func TestEmbeddedElector(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -122,7 +122,7 @@ func (m *misplaced) commands(t *testing.T) {
 				if m.ctl(t, append(path, prefix+m.keys[i%len(m.keys)])...) == nil {
 					t.Errorf("%v %s takes a private key", path, prefix)
 				}
-				if c.Name != "dev" { // which would start a cluster in a directory of that name
+				if c.Name != "dev" { // dev would start a cluster in a directory of that name
 					_ = m.ctl(t, append(path, prefix+signedURL)...)
 				}
 			}

@@ -15,7 +15,7 @@ type block struct {
 	skip     string // why its commands are not run
 	text     string // ends with a newline, unless empty
 	section  string // the title of the last "## " heading above it
-	source   string // the file of hidden steps that it is from; empty: the page
+	source   string // the file of hidden steps that contains the block, or "" for the page
 
 	// How its commands are run: see the package's documentation.
 	on, each, background, status string

@@ -30,7 +30,7 @@ type Member struct {
 
 	ClientAddr, PeerAddr, ElectionAddr, HealthAddr string // where it listens
 
-	PlainAddr string // of a node's plain-text listener for clients; empty [WithCA]
+	PlainAddr string // a node's plain-text client address; empty if the cluster uses [WithCA]
 	DataDir   string
 	Certs     identity.Files
 	Storage   map[string]any // replaces that section of the cluster file, if it isn't nil

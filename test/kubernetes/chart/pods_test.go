@@ -103,7 +103,7 @@ func restricted(t *testing.T, component string, c corev1.Container) {
 	}
 }
 
-// TestSecretsStaySecret: credentials come by reference only.
+// TestSecretsStaySecret checks that credentials are passed only by reference to a Secret.
 func TestSecretsStaySecret(t *testing.T) {
 	secret := regexp.MustCompile(`(?i)secret|token|password|access_key|credential`)
 	forExamples(t, func(t *testing.T, _ map[string]any, objs objects) {

@@ -4,8 +4,8 @@ import "github.com/netsy-io/netsy/test/internal/upstream"
 
 // target is a server that the suites can run against.
 type target struct {
-	program    string   // its name in package tools
-	args       []string // of the program
+	program    string // its name in package tools
+	args       []string
 	suites     []string // packages whose tests run
 	least      int      // number of tests in the suites
 	exceptions []upstream.Exception

@@ -36,7 +36,7 @@ const DefaultInterval time.Duration = -1
 // Options overrides kube-apiserver's defaults.
 type Options struct {
 	EventTTL           time.Duration
-	CompactionInterval time.Duration // 0: the store compacts by itself; DefaultInterval: the flag is left out
+	CompactionInterval time.Duration // 0 leaves compaction to the store, and DefaultInterval omits the flag
 	Prefix             string        // key prefix; defaults to /registry
 	Release            string        // Kubernetes version; defaults to [Release]
 }

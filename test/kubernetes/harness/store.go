@@ -19,7 +19,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
-// Targets of the tests: NETSY_TEST_TARGET, Netsy by default.
+// The stores that NETSY_TEST_TARGET can select. The default is Netsy.
 const (
 	TargetNetsy = "netsy"
 	TargetEtcd  = "etcd"
@@ -37,7 +37,7 @@ const (
 // Shape is how many processes a store has. etcd has no electors.
 type Shape struct {
 	Nodes, Electors int
-	Compaction      time.Duration // how often Netsy compacts by itself, and how much history it keeps; 0: its defaults
+	Compaction      time.Duration // interval and retention of Netsy's automatic compaction, or 0 for the defaults
 }
 
 // Store is kube-apiserver's storage backend.

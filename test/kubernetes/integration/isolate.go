@@ -26,7 +26,7 @@ var isolateScript string
 type report struct {
 	ok        bool // its exit status was 0
 	output    string
-	revisions int64 // that it wrote to Netsy's buckets
+	revisions int64 // number of revisions written to Netsy's buckets
 }
 
 // runIsolated runs a test binary with store as its etcd. In its network namespace it can reach no other host, and no

@@ -36,7 +36,7 @@ var attempts = []attempt{{"netsy", netsy, passed}, {"netsy-again", netsy, passed
 type result struct {
 	pkg, test string
 	outcome   outcome
-	subtests  int   // that passed, if the test passed on Netsy
+	subtests  int   // number of passing subtests, if the test passed on Netsy
 	revisions int64 // likewise
 }
 

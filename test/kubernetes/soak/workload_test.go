@@ -12,7 +12,7 @@ import (
 	appsclient "k8s.io/client-go/kubernetes/typed/apps/v1"
 )
 
-const replicas = 20 // of each Deployment
+const replicas = 20 // per Deployment
 
 // workload is Deployments that are rolled out one after the other, so that pods change while their number stays.
 type workload struct {

@@ -351,7 +351,7 @@ func (m model) run() (states int, violation string, schedule []string) {
 
 var runs = []struct {
 	model
-	what string // empty: all rules hold, and the run must be clean
+	what string // empty if all rules are enabled, and the run must find no violation
 }{
 	{model{"emptied", ""}, ""},
 	{model{"rolledback", ""}, ""},

@@ -41,7 +41,7 @@ type elector struct {
 
 	answer       [3]uint8 // by name: age of the newest response, which it echoes in its requests
 	sinceContact uint8    // time since it last received a response
-	seen         uint8    // how long it has known the present version of the lock; never: it knows an older one
+	seen         uint8    // how long it has known the lock's current version, or never if it knows only an older one
 }
 
 type write struct {

@@ -236,7 +236,7 @@ func (w without) run() (states, moves int, violation string, schedule []string) 
 
 var runs = []struct {
 	without
-	what string // empty: all rules hold, and the run must be clean
+	what string // empty if all rules are enabled, and the run must find no violation
 }{
 	{"", ""},
 	{"uploaded", "a cluster is retired only in mode object-storage"},

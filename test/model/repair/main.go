@@ -199,7 +199,7 @@ func (w without) stuck(s state) bool {
 
 type step struct {
 	from state
-	node int // -1: the bucket
+	node int // -1 for the bucket
 	what string
 }
 

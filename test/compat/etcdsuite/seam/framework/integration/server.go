@@ -34,7 +34,7 @@ type server struct {
 	stop func() error
 	mu   sync.Mutex // held from a command to its answer
 
-	addresses []string // of the nodes
+	addresses []string // one per node
 	tls       *tls.Config
 }
 
