@@ -17,7 +17,7 @@ func (s *Store) Append(ctx context.Context, recs []record.Record) error {
 }
 
 // AppendLogged is like Append, but for records from the object log. It ignores the promised epoch, because those
-// records are the history whatever this node has promised since they were written.
+// records are already committed, and no later promise can change that.
 func (s *Store) AppendLogged(ctx context.Context, recs []record.Record) error {
 	return s.append(ctx, recs, func(*durable, []record.Record) error { return nil })
 }
@@ -93,8 +93,8 @@ func checkOrder(tail record.Pos, recs []record.Record) error {
 	return nil
 }
 
-// follows returns the reason why r can't come after the record at (prev, sub), or "" if it can. first is set if r is
-// the first record of a batch.
+// follows returns the reason why r can't come after the record at (prev, sub), or "" if it can. The argument first is
+// true if r is the first record of a batch.
 func follows(prev record.Pos, sub int32, first bool, r *record.Record) string {
 	switch {
 	case r.Epoch < 1:

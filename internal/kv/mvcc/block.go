@@ -17,7 +17,7 @@ import (
 // A block is one row of the key table (keyblock.go) or the value table (valueblock.go). It holds the keys or the values
 // of as many consecutive records as fill a database page.
 type block struct {
-	id    int64        // at most blockID of its first record, and above blockID of all records in earlier blocks
+	id    int64        // at most the blockID of this block's first record, and greater than the blockID of every record in earlier blocks
 	last  rowPos       // position of the last record
 	epoch record.Epoch // epoch of the last record; key blocks only
 	kinds recordKinds  // key blocks only
@@ -32,8 +32,8 @@ const (
 	overflowSize = 4092
 )
 
-// blockID returns the id of a block that begins with the record at pos. The odd number above it is the id of a block
-// that begins with the rest of that record's value.
+// blockID returns the id of a block that begins with the record at pos. The result is always even. The next odd number
+// is used for a block that begins with the continuation of that record's value.
 func blockID(pos rowPos) int64 { return int64(min(pos, math.MaxInt64>>1)) << 1 }
 
 // floor returns a lower bound for the position of b's first record.
@@ -58,7 +58,7 @@ func (b *block) checksum() int64 {
 
 // damageError reports that part of the file differs from the data that the store wrote.
 type damageError struct {
-	near rowPos // 0 if the damage is not in a block
+	near rowPos // approximate position of the damage, or 0 if the damage is not in a block
 	what string
 }
 
@@ -74,7 +74,7 @@ func (e *damageError) Unwrap() error { return ErrCorrupt }
 // packer collects blocks as they fill.
 type packer struct {
 	full  []block
-	open  block  // has no data until begin is called
+	open  block  // the block being filled; it has no data until begin is called
 	spare []byte // buffer for the next block, recycled by drain
 }
 
@@ -200,7 +200,7 @@ type blockCursor struct {
 	rows     blockRows
 	block    block
 	checksum int64 // the stored checksum of block
-	valid    bool  // the cursor is on a block
+	valid    bool  // true while the cursor is positioned on a block
 }
 
 // blockRows are the rows of a query that begins with table.selectAll.
@@ -222,13 +222,14 @@ func (r sqlBlocks) next(b *block, checksum *int64) (bool, error) {
 // query moves to the first row of a query that begins with table.selectAll and orders by id.
 func (c *blockCursor) query(query string, args ...any) error {
 	c.close()
-	// A cancellable context makes each row several times more expensive in the driver, so next checks the context
-	// instead.
+	// A cancellable context makes each row several times more expensive in the driver, so c.next checks for
+	// cancellation instead.
 	rows, err := c.q.QueryContext(context.Background(), query, args...)
 	return c.first(sqlBlocks{rows}, err)
 }
 
-// first moves to the first of rows. err is the error of the query that returned them.
+// first makes the cursor iterate over rows, and moves it to the first row. err is the error of the query that returned
+// rows.
 func (c *blockCursor) first(rows blockRows, err error) error {
 	if err != nil {
 		return sqlError("read "+c.table.name, err)
@@ -237,7 +238,8 @@ func (c *blockCursor) first(rows blockRows, err error) error {
 	return c.next()
 }
 
-// seek moves to the block in which the record at pos would begin, or to the first block if all begin later.
+// seek moves the cursor to the block in which the record at pos would begin. If every block begins after pos, it moves
+// to the first block.
 func (c *blockCursor) seek(pos rowPos) error {
 	if c.valid && c.block.id <= blockID(pos) && pos <= c.block.last {
 		return nil
@@ -272,13 +274,13 @@ func (c *blockCursor) next() error {
 
 func (c *blockCursor) close() {
 	if c.rows != nil {
-		c.rows.Close() // next has reported any error of the query
+		c.rows.Close() // the error is ignored, because c.next has already reported any query error
 	}
 	c.rows, c.valid, c.block.data = nil, false, nil
 }
 
-// uncopied scans a blob without database/sql's copy. That is safe because the driver allocates a new slice for each
-// blob.
+// uncopied is a scan target that keeps database/sql from copying a blob. Skipping the copy is safe because the driver
+// allocates a new slice for each blob.
 type uncopied []byte
 
 func (u *uncopied) Scan(src any) error {

@@ -17,7 +17,7 @@ type recordReader struct {
 	keys, values blockCursor
 	entry        entry // reused for each yielded entry
 
-	large     map[record.Revision]map[string]rowPos // see find
+	large     map[record.Revision]map[string]rowPos // key positions in large revisions, cached by the find method
 	largePuts int
 }
 
@@ -33,7 +33,8 @@ func (r *recordReader) close() {
 	r.values.close()
 }
 
-// entries yields the entries at the positions from..to in order. Each is valid until the next one.
+// entries yields the entries at the positions from..to in order. Each entry is valid only until the next entry is
+// yielded.
 func (r *recordReader) entries(from, to rowPos) iter.Seq2[*entry, error] {
 	return func(yield func(*entry, error) bool) { r.scan(r.keys.seek(from), from, to, yield) }
 }
@@ -138,8 +139,8 @@ const (
 	maxLargePuts = 1 << 20
 )
 
-// find returns the position of the last put of key in revision rev, or 0 if there is none. It ignores tombstones: no
-// record names one as its predecessor, because the record after a tombstone creates its key.
+// find returns the position of the last put of key in revision rev, or 0 if there is none. It ignores tombstones,
+// because no record refers to a tombstone as its predecessor: the put after a tombstone creates the key again.
 func (r *recordReader) find(rev record.Revision, key []byte) (found rowPos, err error) {
 	if puts, ok := r.large[rev]; ok {
 		return puts[string(key)], nil
@@ -200,7 +201,7 @@ func newestUpTo(ctx context.Context, q querier, rev record.Revision) (newest rec
 	if err := r.keys.seek(lastOf(rev)); err != nil || !r.keys.valid {
 		return record.Pos{}, err
 	}
-	for e, err := range r.entries(r.keys.block.floor(), lastOf(rev)) { // a block of keys begins at its floor
+	for e, err := range r.entries(r.keys.block.floor(), lastOf(rev)) { // a key block's floor() is the position of its first entry
 		if err != nil {
 			return record.Pos{}, err
 		}

@@ -79,7 +79,7 @@ func (w *blockWriter) append(c execer, counts *blockCounts, recs []record.Record
 
 // blockCounts are kept in the table meta, and change in the same transaction as the blocks.
 type blockCounts struct {
-	keyBlocks int64 // rows in the key table, so that checkKeys can detect a missing one
+	keyBlocks int64 // number of rows in the key table, which lets checkKeys detect a missing block
 	slack     int64 // bytes of dead values, which a sweep can reclaim
 
 	epochBlocks, leaseBlocks int64 // expected rows in the two indexes, which have no checksums
@@ -109,8 +109,9 @@ func among(positions []rowPos) func(rowPos) bool {
 	}
 }
 
-// removeKeys deletes the keys at a prefix of the sorted positions in gone, and counts their values as dead. It stops
-// after about purgeBlocks blocks, but never within a revision above purged. It returns the length of the prefix.
+// removeKeys deletes the key entries at the sorted positions in the slice gone, and counts their values as dead. It
+// returns the number of positions that it has processed. It stops early after about purgeBlocks blocks, but never in
+// the middle of a revision that is newer than the purged revision.
 func removeKeys(c execer, counts *blockCounts, gone []rowPos, purged record.Revision) (done int, err error) {
 	runs, done, err := keyBlocksOf(c, gone, purged)
 	if err != nil {
@@ -138,14 +139,14 @@ func removeKeys(c execer, counts *blockCounts, gone []rowPos, purged record.Revi
 	return done, nil
 }
 
-// keyBlocksOf reads the blocks for removeKeys, which hold the first n positions. It returns them in runs of consecutive
-// blocks, because a run can be packed into fewer blocks.
+// keyBlocksOf reads the blocks that one call of removeKeys will rewrite. They contain positions[:n]. The blocks are
+// grouped into runs of consecutive blocks, because a run can be repacked into fewer blocks.
 func keyBlocksOf(q querier, positions []rowPos, purged record.Revision) (runs [][]block, n int, err error) {
 	c := blockCursor{ctx: context.Background(), q: q, table: liveTables.keys}
 	defer c.close()
 	var (
 		blocks  int
-		covered rowPos // the end of the last block in runs; the cursor is on the block after it
+		covered rowPos // last position of the blocks collected so far; the cursor is on the next block
 	)
 	for i, pos := range positions {
 		if rev := pos.revision(); blocks >= purgeBlocks && (rev <= purged || rev != positions[i-1].revision()) {

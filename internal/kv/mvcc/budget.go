@@ -31,7 +31,7 @@ func defaultLimits() limits {
 // *limit.Error once the request exceeds a limit.
 type budget struct {
 	most, used limit.Reading
-	room       int64 // bytes of values or of response allowed before an *OutgrownError; 0 means unlimited
+	room       int64 // the request fails with an *OutgrownError if its values or its response exceed this many bytes; 0 means unlimited
 }
 
 func (b *budget) fit(bytes int64) error {

@@ -102,8 +102,8 @@ func checkIndexes(ctx context.Context, q querier) error {
 // idSpan is an inclusive range of key block ids.
 type idSpan struct{ low, high int64 }
 
-// split halves s until there are about as many spans as asked for. Each half shrinks to the ids that exist, because
-// revisions may have large gaps.
+// split repeatedly halves s until it has about the requested number of parts. It narrows each half to the block ids
+// that exist, because revisions may have large gaps.
 func (s idSpan) split(ctx context.Context, q querier, parts int64) ([]idSpan, error) {
 	if parts < 2 || s.low >= s.high {
 		return []idSpan{s}, nil
@@ -143,7 +143,8 @@ func (s *Store) Scrub(ctx context.Context) {
 		if wait.For(ctx, scrubInterval) != nil {
 			return
 		}
-		// Open ran these checks before the first pass. The error is ignored because read reports any damage.
+		// These checks come last, because Open has run them before the first pass. The error is ignored because s.read
+		// reports any damage.
 		_ = s.read(ctx, "check the local copy", func(tx *sql.Tx) error {
 			_, err := verifyMeta(ctx, tx)
 			return errors.Join(err, checkTree(ctx, tx), checkIndexes(ctx, tx))

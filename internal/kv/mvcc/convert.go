@@ -52,7 +52,7 @@ func (c converter) upgrade(ctx context.Context, version int) error {
 		return err
 	}
 	err := transaction(c.conn, "begin to convert the file", func(tx *sql.Tx) error {
-		if err := dropAll(tx, "index", "tbl_name = 'records'"); err != nil { // they would slow down the deletes
+		if err := dropAll(tx, "index", "tbl_name = 'records'"); err != nil { // the indexes would slow down the deletes
 			return err
 		}
 		return addBlocks(tx)
@@ -221,8 +221,8 @@ func (c converter) finishDowngrade(ctx context.Context) error {
 	return c.run(ctx, "SELECT max(last) FROM key_blocks", downgradeStep)
 }
 
-// downgradeStep moves the oldest revisions into restoredTable, and returns the last of them. If none is left, it gives
-// the file schema 1 and returns 0.
+// downgradeStep moves the oldest revisions into restoredTable, and returns the last revision that it moved. If no
+// revision is left, it switches the file to schema 1 and returns 0.
 func downgradeStep(tx *sql.Tx) (record.Revision, error) {
 	var moved rowPos
 	if err := tx.QueryRow("SELECT coalesce(max(pos), 0) FROM " + restoredTable).Scan(&moved); err != nil {
@@ -236,7 +236,7 @@ func downgradeStep(tx *sql.Tx) (record.Revision, error) {
 		return 0, removeBlocks(tx)
 	}
 	last := p.records[len(p.records)-1].Revision
-	// A block that also has later records stays for the next step.
+	// Keep any block that also contains later records, because the next step needs it.
 	const done = " WHERE id <= ?1 * 2 + 1 AND last <= ?1"
 	for _, statement := range []string{
 		"UPDATE meta SET key_block_count = key_block_count - (SELECT count(*) FROM key_blocks" + done + ")",

@@ -104,7 +104,7 @@ func (c *Copy) read(ctx context.Context) func(*sql.Tx) error {
 		}
 		p, err := readPiece(ctx, tx, c.next, c.Revision, everything)
 		c.piece, c.next = p.records, p.next
-		if err == nil && c.next > c.Revision { // a lost block at or below Base leaves no detectable gap
+		if err == nil && c.next > c.Revision { // the gap check can't detect a lost block at or below c.Base()
 			return checkTree(ctx, tx)
 		}
 		return err

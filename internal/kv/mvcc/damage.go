@@ -73,8 +73,8 @@ func isSidecar(name string) bool {
 	return slices.ContainsFunc(sidecarSuffixes, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
-// checkTrusted returns ErrCorrupt if the database was marked corrupt. It removes a stale marker, which belongs to a
-// database that has since been replaced.
+// checkTrusted returns ErrCorrupt if the database was marked corrupt. If the marker file belongs to a database that has
+// since been replaced, checkTrusted removes the marker.
 func checkTrusted(path, incarnation string) error {
 	note, err := os.ReadFile(path + markedCorrupt)
 	switch {
@@ -269,8 +269,8 @@ func (w *Working) reportMissing(err error) error {
 	return err
 }
 
-// classifyMissing converts a missing-value error into ErrCompacted if revision at has been compacted since the read
-// began. Otherwise it reports the missing value as damage. It returns other errors unchanged.
+// classifyMissing converts a missing-value error into ErrCompacted if the given revision has been compacted since the
+// read began. Otherwise it reports the missing value as damage. It returns other errors unchanged.
 func (s *Store) classifyMissing(ctx context.Context, at record.Revision, err error) error {
 	if err == nil {
 		return nil

@@ -70,7 +70,8 @@ func (r *recordReader) each(from, to record.Revision, fn func(*entry) error) err
 	return nil
 }
 
-// eachWithoutGap is like each, but fails if a record is missing. Damage to SQLite's B-tree can hide intact blocks.
+// eachWithoutGap is like r.each, but fails if a record is missing. The check is needed because damage to SQLite's
+// B-tree can hide intact blocks.
 func (r *recordReader) eachWithoutGap(from, to record.Revision, fn func(*entry) error) error {
 	last := lastOf(from - 1)
 	missing := func() error { return &damageError{last, "records are missing"} }

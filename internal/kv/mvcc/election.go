@@ -53,7 +53,7 @@ func (s *Store) elect(ctx context.Context, op string, change func(*durable) erro
 	return state, nil
 }
 
-// promise is the rule of Store.Promise.
+// promise checks and applies the state change of Store.Promise.
 func promise(d *durable, e record.Epoch) error {
 	if e < d.promised {
 		return &PromisedError{Promised: d.promised, Epoch: e}
@@ -62,7 +62,7 @@ func promise(d *durable, e record.Epoch) error {
 	return nil
 }
 
-// serve is the rule of Store.Serve.
+// serve checks and applies the state change of Store.Serve.
 func serve(d *durable, e record.Epoch) error {
 	if e <= d.served {
 		return &ServedError{Served: d.served, Epoch: e}

@@ -9,7 +9,8 @@ func (w *Working) BeginEmpty(stamp Stamp) *Change {
 	return ch
 }
 
-// EndEmpty writes another such revision, which deletes the key that BeginEmpty created at the given revision.
+// EndEmpty writes a second revision that changes nothing for clients. It deletes the key that BeginEmpty created at the
+// given revision.
 func (w *Working) EndEmpty(begun record.Revision, stamp Stamp) *Change {
 	ch := newChange()
 	w.addInternal(ch, record.Record{Key: record.EmptyKey(begun), Deleted: true, CreateRevision: begun, PrevRevision: begun}, stamp)

@@ -13,7 +13,8 @@ const (
 	expiryTick = 5 * time.Second
 	// expiryTicks keeps a value for 15 to 20 s, which covers the 10 s between two renewals of a kubelet's Lease.
 	expiryTicks = 4
-	// expiryStep bounds the values that are examined under one lock, because Publish needs that lock.
+	// expiryStep limits how many values are examined each time the cache is locked, because Publish needs the same
+	// lock.
 	expiryStep = 1024
 )
 
@@ -26,8 +27,8 @@ func (s *Store) ExpireValues(ctx context.Context) {
 	}
 }
 
-// expire examines values that were queued expiryTicks ago. It queues those that have been read again, and evicts the
-// others. It reports whether more may be due.
+// expire examines the values that were queued expiryTicks ago. It requeues the values that have been read since then,
+// and evicts the others. It reports whether more values may be due to expire.
 func (v *valueCache) expire() (more bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -99,7 +99,7 @@ func (s *Store) readBatch(ctx context.Context, from *valueReaders, values []*cac
 		return err
 	}
 	if first := slices.Index(read[:len(values)], false); first >= 0 {
-		return &missingError{positions[first]} // the caller decides between compaction and damage
+		return &missingError{positions[first]} // the caller determines whether the value was compacted or the file is damaged
 	}
 	return nil
 }
@@ -126,7 +126,8 @@ func worthAPass(misses, size, memory int64) bool {
 	return size <= memory/4*3 && misses >= max(size/256, 1<<20)
 }
 
-// missed notes that a list has read bytes from the disk, and begins a pass if one is due.
+// missed records that a list had to read the given number of bytes from disk, and starts a read-ahead pass if a pass is
+// due.
 func (r *readAhead) missed(bytes int64) {
 	if bytes == 0 {
 		return

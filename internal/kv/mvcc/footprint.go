@@ -86,19 +86,19 @@ type footprint struct {
 
 	answer  int64 // bytes of keys and values, as limit.KeyValueSize counts them
 	keys    int64 // number of keys collected
-	guessed bool  // several keys are read at a revision whose state isn't in memory
+	guessed bool  // true if the request reads several keys at a revision whose state isn't in memory
 }
 
 func (f *footprint) total() int64 {
 	bytes := f.answer + f.keys*keyFootprint
 	if f.guessed {
-		return bytes + bytes/4 // keys may have been deleted since
+		return bytes + bytes/4 // add a margin for keys that were deleted after the requested revision
 	}
 	return bytes
 }
 
-// addTxn counts compares only if requested. Write transactions run one at a time and discard the keys that they
-// compare, so their compares need no reservation.
+// addTxn adds the footprint of a transaction, including its comparisons only if the argument compares is true. Write
+// transactions run one at a time and discard the keys that they compare, so their comparisons need no reserved memory.
 func (f *footprint) addTxn(req *etcdserverpb.TxnRequest, compares bool) {
 	for _, c := range req.Compare {
 		if compares && !single(c.RangeEnd) {
@@ -168,7 +168,7 @@ func (f *footprint) addKeys(t *tree, req *etcdserverpb.RangeRequest) (exact bool
 		if byValue || passes(req, it.modRevision(), it.createRevAndSize.revision()) && !(cut && inOrder) {
 			size := answerSize(req, it)
 			passed, bytes, largest = passed+1, bytes+size, max(largest, size)
-			if cut { // the sort may bring any keys to the front
+			if cut { // after sorting, any of the keys may end up within the limit
 				bytes, exact = min(bytes, req.Limit*largest), false
 			}
 			exact = exact && it.createRevAndSize.size() < maxSize

@@ -8,7 +8,7 @@ import (
 // gathering builds the state of a load while its records are staged, which avoids reading the keys back. It caches no
 // values.
 type gathering struct {
-	keys []*item // includes internal keys, which get the same checks
+	keys []*item // includes internal keys, so that they are validated like client keys
 	gone []*item
 	auth *auth.State
 }
@@ -34,7 +34,8 @@ func (g *gathering) add(recs []record.Record) error {
 	return nil
 }
 
-// finish returns the final state. It returns a *LoadError if a duplicate key or a tombstone is at or below purged.
+// finish returns the final state. It returns a *LoadError if it finds a duplicate key or a tombstone at or below the
+// purged revision.
 func (g *gathering) finish(purged record.Revision) (*tree, error) {
 	t, items := newTree(), g.keys
 	sortItems(items)

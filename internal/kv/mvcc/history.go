@@ -30,7 +30,7 @@ func (s *Store) Records(ctx context.Context, from, to record.Revision, fn func(*
 	})
 }
 
-// eachRecord is Records within the transaction of q.
+// eachRecord is like Store.Records, but reads within the transaction of q.
 func eachRecord(ctx context.Context, q querier, from, to record.Revision, fn func(*record.Record) error) error {
 	return inPieces(from, to, fn, func(from record.Revision) (piece, error) { return readPiece(ctx, q, from, to, everything) })
 }
@@ -63,7 +63,8 @@ func (s *Store) Events(ctx context.Context, from, to record.Revision, key, end [
 	return s.events(ctx, from, to, newKeyRange(key, end), true, fn)
 }
 
-// BareEvents is Events without PrevKv. The values that a revision deleted can be far larger than the revision.
+// BareEvents is like Events, but omits PrevKv, because the previous values of deleted keys can be far larger than the
+// revision's own records.
 func (s *Store) BareEvents(ctx context.Context, from, to record.Revision, key, end []byte,
 	fn func(rev record.Revision, evs []*mvccpb.Event) error,
 ) error {
@@ -134,8 +135,8 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 	return out, next, err
 }
 
-// recordsBefore maps each of p's records to the record that it superseded, if any. Once those add up to pieceBytes, it
-// truncates p at the next revision boundary.
+// recordsBefore maps each of p's records to the record that it superseded, if any. Once the superseded records add up
+// to pieceBytes, it truncates p at the next revision boundary.
 func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece, compacted record.Revision) (map[*record.Record]*record.Record, error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
@@ -158,7 +159,7 @@ func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece, compacted record.R
 		}
 		missing = missing || prev == nil && r.Revision > compacted
 	}
-	if missing { // valid only in a history written by another program, so rule out damage
+	if missing { // only a history written by another program may lack a predecessor, so check for damage
 		return before, checkTree(ctx, tx)
 	}
 	return before, nil
@@ -233,7 +234,7 @@ func (s *Store) read(ctx context.Context, op string, fn func(*sql.Tx) error) err
 	return s.reportDamage(err)
 }
 
-// readConn is read without a sql.Tx, which starts a goroutine for each query.
+// readConn is like s.read, but avoids sql.Tx, because a sql.Tx starts a goroutine for each query.
 func (s *Store) readConn(ctx context.Context, op string, fn func(*sql.Conn) error) error {
 	conn, err := s.readDB.Conn(ctx)
 	if err != nil {
@@ -254,7 +255,7 @@ func endRead(conn *sql.Conn) {
 		return
 	}
 	if _, err := conn.ExecContext(context.Background(), "ROLLBACK"); err != nil {
-		_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // so the pool drops it
+		_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // ErrBadConn makes the pool discard the connection
 	}
 }
 
@@ -272,7 +273,7 @@ func (s *Store) checkCompacted(ctx context.Context, tx *sql.Tx, rev record.Revis
 	return nil
 }
 
-// piece is a run of whole revisions. The following piece begins at next.
+// piece is a run of whole revisions. The field next is the first revision of the following piece.
 type piece struct {
 	records []*record.Record
 	next    record.Revision
@@ -281,14 +282,15 @@ type piece struct {
 // everything selects all keys, including internal ones.
 var everything = keyRange{open: true}
 
-// readPiece reads records of from..to with keys in keys, up to the bounds of a piece.
+// readPiece reads the records of the revisions from..to that are in the given key range. It stops when the piece is
+// full.
 func readPiece(ctx context.Context, q querier, from, to record.Revision, keys keyRange) (piece, error) {
 	reader := newRecordReader(ctx, q, liveTables)
 	defer reader.close()
 	return reader.piece(reader.each, from, to, keys)
 }
 
-// piece is like readPiece, but iterates over the entries with each.
+// piece is like readPiece, but uses the given function to iterate over the entries.
 func (r *recordReader) piece(each func(from, to record.Revision, fn func(*entry) error) error, from, to record.Revision, keys keyRange) (piece, error) {
 	p, size := piece{next: to + 1}, 0
 	err := each(from, to, func(e *entry) error {

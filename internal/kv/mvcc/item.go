@@ -15,7 +15,7 @@ type item struct {
 	createRevAndSize createRevAndSize
 	version, lease   int64
 	value            atomic.Pointer[cached] // nil if the value is only in SQLite
-	name             string                 // the key, 8 bytes smaller than a slice; last, to be next to its bytes (see itemOf)
+	name             string                 // the key; a string is 8 bytes smaller than a slice, and itemOf puts its bytes after this field
 }
 
 // key returns the name as bytes, which must not be modified.
@@ -67,10 +67,10 @@ func (it *item) valueSize() int64 {
 type cached struct {
 	kv   mvccpb.KeyValue
 	item *item
-	used atomic.Bool // read since the eviction hand last passed
+	used atomic.Bool // true if the value was read since the cache last considered evicting it
 
-	where        cacheState // the cache's mutex guards where, newer and older
-	queuedAt     uint8      // valueCache.now, modulo 256
+	where        cacheState // this field and the list links below are guarded by the cache's mutex
+	queuedAt     uint8      // valueCache.now (modulo 256) at the time the value was queued
 	newer, older *cached
 }
 
@@ -88,7 +88,7 @@ func newItem(pos rowPos, kv *mvccpb.KeyValue) (*item, *mvccpb.KeyValue) {
 // two, and comparisons have better locality.
 func itemOf(key []byte) *item { return itemIn(nil, key) }
 
-// itemIn is itemOf, but takes the item from s unless that is nil.
+// itemIn is like itemOf, but allocates the item from s if s is not nil.
 func itemIn(s *slabs, key []byte) *item {
 	it, room := itemWithRoom(s, len(key))
 	it.name = asString(room[:copy(room, key)])

@@ -226,7 +226,7 @@ func (d *decoder) nextEntry(e *entry) bool {
 // keyPacker packs entries into blocks.
 type keyPacker struct {
 	packer
-	prev entry // the last entry in the open block; owns its key
+	prev entry // the last entry in the open block, with its own copy of the key
 }
 
 func (p *keyPacker) add(e *entry) {
@@ -245,7 +245,7 @@ func (p *keyPacker) add(e *entry) {
 	p.prev.key = key
 }
 
-// resume makes a stored block the open one.
+// resume reopens the stored block b, so that further entries are appended to it.
 func (p *keyPacker) resume(b block) error {
 	d := decoder{rest: b.data}
 	for d.nextEntry(&p.prev) {
@@ -254,7 +254,7 @@ func (p *keyPacker) resume(b block) error {
 	return d.err(&b)
 }
 
-// packKeys is blockTable.pack for keys.
+// packKeys implements blockTable.pack for the key table.
 func packKeys(blocks []block, drop func(rowPos) bool) ([]block, error) {
 	return packEntries(blocks, func(e *entry) bool { return drop(e.pos) })
 }

@@ -49,9 +49,9 @@ func (w *Working) GrantLease(id, ttl int64, stamp Stamp) *Change {
 	return ch
 }
 
-// EndLease deletes, in one revision, those of keys that are attached to the lease. If last is set, it also deletes the
-// lease's record. Otherwise it sets the record's TTL to 0, so that a later Primary finishes the revocation instead of
-// renewing the lease. The change is nil if there was nothing to do.
+// EndLease deletes the given keys in one revision, skipping any that are not attached to the lease. If the argument
+// last is true, it also deletes the lease's record. Otherwise it sets the record's TTL to 0, so that a later Primary
+// finishes the revocation instead of renewing the lease. The change is nil if there was nothing to do.
 //
 // It can fail with ErrDisk, or with a *limit.Error for more keys than DeletableAtOnce allows. Nothing has changed after
 // an error.
@@ -83,8 +83,8 @@ func (w *Working) EndLease(l record.Lease, keys []string, last bool, stamp Stamp
 	return ch.orNil(), nil
 }
 
-// endRecord returns the lease's new record for one step of its revocation: a tombstone if last is set, and a TTL of 0
-// otherwise. changed is false if no record needs to be written.
+// endRecord returns the lease's new record for one step of its revocation: a tombstone for the last step, and a record
+// with a TTL of 0 otherwise. It returns false if no record needs to be written.
 func endRecord(l record.Lease, last bool) (r record.Record, changed bool) {
 	r = record.Record{Key: record.LeaseKey(l.ID), CreateRevision: l.Created, PrevRevision: l.At}
 	if last {

@@ -25,7 +25,7 @@ type Load struct {
 
 	mu    sync.Mutex // needed because Store.Close can also end the load
 	stage *staging   // nil once the load has ended
-	state *gathering // nil if a state is published, because a second one might not fit in memory
+	state *gathering // the state being built; nil if a state is already published, because two might not fit in memory
 }
 
 // BeginLoad begins a load, and discards the leftovers of an earlier one. It returns ErrLoading if a load is in
@@ -40,7 +40,7 @@ func (s *Store) BeginLoad(ctx context.Context) (*Load, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s.closed.Load() { // Close may have missed this load
+	if s.closed.Load() { // a concurrent Store.Close may not have seen this load
 		s.load.Store(nil)
 		return nil, ErrClosed
 	}
@@ -79,7 +79,7 @@ func (l *Load) Add(ctx context.Context, recs []record.Record) error {
 	return errors.Join(l.stage.add(ctx, recs), gathered.Wait())
 }
 
-// withEpochEnd returns ends, the last position of each epoch, after a record at pos has been added.
+// withEpochEnd updates a list of each epoch's last position for a new record at pos, and returns the list.
 func withEpochEnd(ends []record.Pos, pos record.Pos) []record.Pos {
 	if n := len(ends); n > 0 && ends[n-1].Epoch == pos.Epoch {
 		ends = ends[:n-1]
@@ -116,7 +116,7 @@ func (l *Load) Commit(ctx context.Context, last record.Pos, purged record.Revisi
 	if err := l.replace(last, purged); err != nil {
 		return err
 	}
-	l.s.cache.lossy.Store(true) // the values stay on the disk
+	l.s.cache.lossy.Store(true) // the loaded values are only on disk, so the cache is incomplete
 	l.s.loaded.Store(state)
 	l.s.metrics.observeLoad(time.Since(l.start))
 	return l.release()
@@ -245,8 +245,8 @@ func (s *Store) endLoad() error {
 }
 
 // loadOrder checks the order of a load's records: they ascend by revision and sub, epochs never decrease, and each
-// revision has one epoch. Gaps are allowed only up to the purged revision, so whole tracks the start of the last run
-// without a gap. Epoch 0 is allowed, because records from other programs have no epoch.
+// revision has one epoch. Gaps are allowed only up to the purged revision, so loadOrder.whole tracks the revision from
+// which there has been no gap. Epoch 0 is allowed, because records from other programs have no epoch.
 type loadOrder struct {
 	begun bool
 	pos   record.Pos // position of the last record
@@ -290,7 +290,8 @@ func (o *loadOrder) refuses(r *record.Record) string {
 	return ""
 }
 
-// end checks that the load ends with the record at last, and holds every revision above purged.
+// end checks that the load's last record is at the given position, and that no revision after the purged revision is
+// missing.
 func (o *loadOrder) end(last record.Pos, purged record.Revision) error {
 	switch {
 	case !o.begun:

@@ -74,6 +74,6 @@ func (m *Mark) Clear(rev record.Revision) {
 	if m.IsSet() && m.Through() <= rev {
 		m.through.Store(0)
 		m.stored = false
-		_ = os.Remove(m.path) // if this fails, a restart costs one extra comparison
+		_ = os.Remove(m.path) // if the file remains, the node only repeats its comparison after a restart
 	}
 }

@@ -46,9 +46,9 @@ func (d *durable) checked() []*int64 {
 	}
 }
 
-// counts returns the fields whose columns the checksum can't cover, because an earlier version's downgrade changes or
-// drops them without counting a start. Instead, the block count is compared with the table, and slack has a checksummed
-// copy.
+// counts returns the fields that the checksum can't cover, because an earlier version's downgrade changes or drops
+// their columns without incrementing start_count. They are verified in other ways: d.keyBlocks is compared with the key
+// table, and d.slack has a checksummed copy.
 func (d *durable) counts() []*int64 { return []*int64{&d.keyBlocks, &d.slack} }
 
 func (d *durable) checksum() int64 {
@@ -72,7 +72,7 @@ func parseDurable(row []int64) (d durable, checksum int64) {
 	return d, checksum
 }
 
-// durableOf is parseDurable for a row that must match its checksum.
+// durableOf is like parseDurable, but fails if the row doesn't match its checksum.
 func durableOf(row []int64) (durable, error) {
 	d, checksum := parseDurable(row)
 	if checksum != d.checksum() {
@@ -81,7 +81,7 @@ func durableOf(row []int64) (durable, error) {
 	return d, nil
 }
 
-// readDurable returns the verified state, as q sees it.
+// readDurable reads the durable state through q, and verifies its checksum.
 func readDurable(ctx context.Context, q querier) (durable, error) {
 	row, err := readInts(ctx, q, selectDurable, durableColumns)
 	if err != nil {

@@ -45,7 +45,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: "netsy_mvcc_" + name, Help: help, Buckets: buckets})
 	}
 	seconds := prometheus.ExponentialBuckets(0.0001, 2.5, 12)  // 0.1 ms to 2.4 s
-	etcdDisk := func(name, help string) prometheus.Histogram { // with etcd's buckets
+	etcdDisk := func(name, help string) prometheus.Histogram { // uses the same histogram buckets as etcd
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(0.001, 2, 14)})
 	}
 	m := &Metrics{

@@ -9,10 +9,12 @@ import (
 // prefetchBlock is large enough for a disk to reach its full speed.
 const prefetchBlock = 4 << 20
 
-// prefetch reads a file into the kernel's cache, from its end to its beginning, until stop is called, and counts the bytes in read.
+// prefetch reads a file backwards into the page cache until stop is called. It adds the number of bytes read to the
+// given counter.
 //
-// SQLite's quick_check visits pages in that order, and the kernel reads ahead only forwards. So after a reboot the
-// check would wait for the disk once for each page. Errors are left to the check, which reads the same bytes.
+// SQLite's quick_check also visits pages backwards, but the kernel reads ahead only forwards. Without prefetch, a check
+// after a reboot would wait for the disk once for each page. prefetch ignores errors, because quick_check reads the
+// same bytes and will report them.
 func prefetch(f io.ReaderAt, size int64, read *atomic.Int64) (stop func()) {
 	var stopped atomic.Bool
 	var reading sync.WaitGroup

@@ -25,7 +25,7 @@ func (s *Store) Preload() {
 	go func() {
 		defer close(p.done)
 		defer cancel()
-		// Errors are dropped here. NewWorking will hit the same ones, and can return them.
+		// Errors are ignored here, because NewWorking will hit the same errors and return them to its caller.
 		end, err := s.PosAt(ctx, rev)
 		if err != nil {
 			return

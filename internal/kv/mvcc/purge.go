@@ -124,7 +124,7 @@ type purger struct {
 	s       *Store
 	sweeper sweeper
 	woken   chan struct{}
-	failed  atomic.Bool // the last run failed, so the next wake retries
+	failed  atomic.Bool // true if the last run failed and must be retried at the next wake-up
 	done    sync.WaitGroup
 }
 
@@ -191,13 +191,13 @@ func (p *purger) work(ctx context.Context) error {
 			return p.s.checkpoint(ctx)
 		}
 		took := time.Since(start)
-		if tail = p.s.Tail(); tail == before && !p.s.size.Load().tight() { // a tight disk may lack the room for a longer WAL
+		if tail = p.s.Tail(); tail == before && !p.s.size.Load().tight() { // a nearly full disk may have no space for the WAL to grow
 			continue
 		}
 		if err := p.s.checkpoint(ctx); err != nil {
 			return err
 		}
-		_ = wait.For(ctx, min(took, maxPause)) // the loop checks ctx
+		_ = wait.For(ctx, min(took, maxPause)) // the error is ignored because the loop condition checks ctx
 	}
 	return nil
 }
@@ -224,8 +224,8 @@ func (p *purger) step(ctx context.Context) (more bool, err error) {
 // order, so that it rewrites each block once. A record can therefore be gone before the purged revision reaches its
 // successor. That only affects states before the plan's last revision, which clients can't read.
 type purge struct {
-	from, to record.Revision // the purged revision: now, and when the plan is done
-	gone     []rowPos        // ascending
+	from, to record.Revision // the current purged revision, and its value once the plan is done
+	gone     []rowPos        // positions of the records to delete, in ascending order
 	tables   int64           // tablesVersion when the plan was made
 }
 
@@ -237,8 +237,9 @@ func tablesVersion(q querier) (version int64, err error) {
 	return version, nil
 }
 
-// after returns what is left of the plan once its first n records are deleted. The purged revision rises to just below
-// the next record, so no record above it is missing, and no superseded record at or below it is left.
+// after returns the remainder of the plan once its first n records are deleted. It raises the purged revision to just
+// below the next record to delete. That keeps two invariants: no record above the purged revision is missing, and no
+// superseded record remains at or below the purged revision.
 func (p purge) after(n int) *purge {
 	if p.gone = p.gone[n:]; len(p.gone) == 0 {
 		p.from = p.to
@@ -312,8 +313,8 @@ func (s *Store) planPurge(ctx context.Context, purged, target record.Revision) (
 	return p, err
 }
 
-// planEnd returns the last revision of the plan that begins after purged. A plan has at least one revision, and a large
-// deletion is a plan of its own.
+// planEnd returns the last revision of the plan that begins after the purged revision. A plan covers at least one
+// revision, and a large deletion gets a separate plan.
 func planEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision) (record.Revision, error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
@@ -384,7 +385,7 @@ func readSpan(reader *recordReader, after, to record.Revision) (span []successio
 	return span, nil
 }
 
-// compare compares the record that r names as its predecessor with the record of key in revision rev.
+// compare orders r's predecessor relative to the given revision and key. It compares revisions first, and then keys.
 func (r *succession) compare(rev record.Revision, key []byte) int {
 	if r.prevRevision != rev {
 		return cmp.Compare(r.prevRevision, rev)
@@ -392,8 +393,8 @@ func (r *succession) compare(rev record.Revision, key []byte) int {
 	return bytes.Compare(r.key, key)
 }
 
-// findBefore finds the predecessors of the first successors, which are sorted by compare, in one pass over a block. It
-// returns the successors whose predecessors lie in later blocks.
+// findBefore scans one block to find the predecessors of the records at the start of the given slice, which must be
+// sorted by succession.compare. It returns the remaining records, whose predecessors are in later blocks.
 func findBefore(reader *recordReader, successors []*succession) ([]*succession, error) {
 	for e, err := range reader.revisions(successors[0].prevRevision, maxRevision) {
 		if err != nil {

@@ -27,8 +27,8 @@ func (s *Store) Range(ctx context.Context, sn *Snapshot, req *etcdserverpb.Range
 	return s.RangeWithin(ctx, sn, req, 0)
 }
 
-// RangeWithin is Range for a caller that has set memory aside for the answer. It returns an *OutgrownError instead of
-// reading more than room bytes. A room of 0 is unlimited.
+// RangeWithin is like Range, for a caller that has reserved memory for the response. The argument room is the number of
+// bytes reserved, or 0 for no limit. A read that needs more returns an *OutgrownError.
 func (s *Store) RangeWithin(ctx context.Context, sn *Snapshot, req *etcdserverpb.RangeRequest, room int64) (*etcdserverpb.RangeResponse, error) {
 	if err := checkSort(req); err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (s *Store) rangeOn(ctx context.Context, sn *Snapshot, req *etcdserverpb.Ran
 
 // pin keeps sn for the later pages of a list.
 func (s *Store) pin(sn *Snapshot) {
-	if sn.rev >= s.CompactRevision() { // otherwise a load has overtaken sn, and later pages would be refused
+	if sn.rev >= s.CompactRevision() { // a load may have made sn's revision unreadable, and then later pages fail anyway
 		s.pins.add(sn)
 	}
 }
@@ -199,7 +199,8 @@ func withoutValues(kvs []*mvccpb.KeyValue) []*mvccpb.KeyValue {
 	bare := make([]mvccpb.KeyValue, len(kvs))
 	out := make([]*mvccpb.KeyValue, len(kvs))
 	for i, kv := range kvs {
-		// With etcd 3.7, copying the whole struct would race with other answers, whose encoding writes to kv.
+		// Copy field by field. With etcd 3.7, encoding another response writes to kv, so copying the whole struct would
+		// be a data race.
 		bare[i] = mvccpb.KeyValue{Key: kv.Key, CreateRevision: kv.CreateRevision, ModRevision: kv.ModRevision, Version: kv.Version, Lease: kv.Lease}
 		out[i] = &bare[i]
 	}
@@ -310,8 +311,8 @@ func (o *oldState) answer(ctx context.Context, req *etcdserverpb.RangeRequest) (
 	return f, total, err
 }
 
-// maxHops limits how many of a key's records get follows before it scans the history instead. Each hop costs about as
-// much as scanning a few dozen records.
+// maxHops limits how many of a key's records oldState.get follows backwards before it scans the history instead. Each
+// hop costs about as much as scanning a few dozen records.
 const maxHops = 256
 
 // get adds key's state at o.at to f, following the key's records backwards from the current one. It falls back to
@@ -364,7 +365,8 @@ func (o *oldState) value(ctx context.Context, key []byte, rev record.Revision, f
 	return o.budget.readValues(int64(r.Size()))
 }
 
-// record reads key's record at rev. Another record or the tree refers to it, so its absence is ErrCorrupt.
+// record reads the record of key at rev. It returns ErrCorrupt if the record is missing, because callers only ask for
+// records that the tree or another record refers to.
 func (o *oldState) record(ctx context.Context, key []byte, rev record.Revision) (*record.Record, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -380,7 +382,8 @@ func (o *oldState) record(ctx context.Context, key []byte, rev record.Revision) 
 func (o *oldState) collect(ctx context.Context, keys keyRange, changed *changes, limit int, f *found) (err error) {
 	before := changed.existedFrom(keys.key)
 	full := func() bool { return f.full(limit) }
-	// until adds the keys that existed at o.at and have changed since, as long as more accepts them.
+	// This helper adds the keys that existed at o.at and have changed since. It stops at the first key for which
+	// more(key) is false.
 	until := func(more func(key string) bool) {
 		for len(before) > 0 && err == nil && !full() && more(before[0]) {
 			err = o.value(ctx, []byte(before[0]), changed.first[before[0]], f)
@@ -401,8 +404,8 @@ func (o *oldState) collect(ctx context.Context, keys keyRange, changed *changes,
 	return err
 }
 
-// changes holds the keys that changed in a span of the history. first maps each key to the revision of its last record
-// before the span, or to 0 if the key did not exist.
+// changes holds the keys that changed in a span of the history. The field first maps each key to the revision of its
+// last record before the span, or to 0 if the key did not exist.
 type changes struct {
 	first   map[string]record.Revision
 	existed []string // sorted keys that existed before the span; built lazily

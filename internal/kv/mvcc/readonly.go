@@ -72,7 +72,7 @@ func (r readOnlyState) find(key []byte) *item     { return find(r.sn.tree, key) 
 
 func (r readOnlyState) rangeAt(ctx context.Context, req *etcdserverpb.RangeRequest, b *budget) (*etcdserverpb.RangeResponse, error) {
 	resp, err := r.rangeOn(ctx, r.sn, req, b)
-	if req.Revision < 0 { // the current state: Txn retries if it has been compacted
+	if req.Revision < 0 { // a negative revision means the current state; Txn retries if that state gets compacted
 		return resp, err
 	}
 	return resp, r.classifyMissing(ctx, record.Revision(req.Revision), err)

@@ -25,7 +25,7 @@ func (s *Store) RecordsAfter(ctx context.Context, after record.Pos, fn func(*rec
 	if err := s.Records(ctx, after.Revision+1, published, fn); err != nil {
 		return err
 	}
-	// The purge only moves forward, so checking it afterwards covers the whole read.
+	// The purged revision never decreases, so one check after the read shows that no record was purged during the read.
 	return s.read(ctx, "read the purged revision", func(tx *sql.Tx) error {
 		purged, err := purgedAt(ctx, tx)
 		if err == nil && purged > after.Revision {

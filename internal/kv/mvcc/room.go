@@ -6,7 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxReserve is enough for the largest deletion, which goes to the WAL and then to the file.
+// maxReserve is the most disk space that is reserved for deletes and compaction. It fits the largest deletion, which is
+// written to the WAL and then to the database file.
 const maxReserve = 64 << 20
 
 // disk describes the file system of the data directory, in bytes. The zero value means unknown.
@@ -20,8 +21,8 @@ func diskOf(dir string) disk {
 	return disk{size: int64(st.Blocks) * int64(st.Bsize), free: int64(st.Bavail) * int64(st.Bsize)}
 }
 
-// tight reports whether the disk is filling up, so that the file should keep neither dead values nor free pages. That
-// begins well before the reserve is reached, because a sweep takes time.
+// tight reports whether the disk is nearly full, in which case the store reclaims dead values and free pages eagerly.
+// It returns true well before free space falls to the reserve, because a sweep takes time.
 func (f fileSize) tight() bool {
 	return f.disk.size > 0 && f.disk.free < max(2*maxReserve, f.total/4)
 }
@@ -32,7 +33,7 @@ func (f fileSize) shortOf(bytes int64) bool {
 	if f.disk.size == 0 || f.inUse < minFree {
 		return false
 	}
-	return f.room() < 2*bytes // in the WAL and in the file
+	return f.room() < 2*bytes // the data is written twice, to the WAL and to the database file
 }
 
 func (f fileSize) room() int64 {

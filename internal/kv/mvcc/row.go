@@ -83,8 +83,8 @@ func query(stmt driver.Stmt, args []driver.NamedValue) (driver.Rows, error) {
 	return stmt.(driver.StmtQueryContext).QueryContext(context.Background(), args)
 }
 
-// run executes a statement that returns no rows. It uses Query because the driver binds a query's arguments in one
-// call, but those of Exec one by one. Both execute the statement immediately.
+// run executes a statement that returns no rows. It uses Query because the driver binds all arguments of Query in one
+// call, whereas Exec binds them one by one. Both methods execute the statement immediately.
 func run(stmt driver.Stmt, args []driver.NamedValue) error {
 	rows, err := query(stmt, args)
 	if err != nil {

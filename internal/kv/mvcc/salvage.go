@@ -20,9 +20,9 @@ type Salvaged struct {
 	Damage            string // why the database is known to be damaged, or empty
 }
 
-// Salvage copies the SQLite files of the data directory from into a new directory below temp, and opens the copy. It
-// neither modifies nor locks the original, because opening it would replay its WAL and count a start. The node may even
-// be running, as long as it doesn't write. Close removes the copy.
+// Salvage copies the SQLite files of a data directory into a new subdirectory of temp, and opens the copy. It neither
+// modifies nor locks the original, because opening the original would replay its WAL and increment its start count. The
+// node may even be running, as long as it doesn't write. Close removes the copy.
 func Salvage(ctx context.Context, from, temp string) (_ *Salvaged, err error) {
 	dir, err := os.MkdirTemp(temp, "netsy-salvage-")
 	if err != nil {
@@ -80,7 +80,8 @@ func copyDatabase(ctx context.Context, from, to string) error {
 	return errors.New("its node keeps writing to it: stop the node first")
 }
 
-// readDatabase returns the checksums of the database's files in from. It also copies them into to, unless that is "".
+// readDatabase returns the checksums of the database files in the source directory. If a destination directory is
+// given, it also copies the files there.
 func readDatabase(ctx context.Context, from, to string) (map[string]uint64, error) {
 	sums := map[string]uint64{}
 	for _, name := range []string{dbName, dbName + "-wal", dbName + "-journal"} {

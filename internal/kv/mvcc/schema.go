@@ -105,7 +105,8 @@ func closeDB(db *sql.DB) error {
 	return err
 }
 
-// readSchemaVersion returns the file's schema, or 0 for a new file. It refuses a foreign file and a later schema.
+// readSchemaVersion returns the file's schema version, or 0 for a new file. It fails if the file is not a Netsy
+// database, or if its schema is newer than this version supports.
 func readSchemaVersion(ctx context.Context, c *sql.Conn) (version int, err error) {
 	var appID, tables int
 	for query, to := range map[string]*int{
@@ -119,7 +120,7 @@ func readSchemaVersion(ctx context.Context, c *sql.Conn) (version int, err error
 	case version > schemaVersion:
 		return 0, fmt.Errorf("%w: schema %d, this one knows up to %d; run that version or start with an empty data directory",
 			ErrNewerSchema, version, schemaVersion)
-	case tables == 0 && version == 0: // new
+	case tables == 0 && version == 0: // the file is new
 	case version < 1 || tables == 0 || appID != applicationID:
 		return 0, fmt.Errorf("%w: schema %d with %d tables and application id %#x is not Netsy's", ErrCorrupt, version, tables, appID)
 	}

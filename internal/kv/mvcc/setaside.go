@@ -21,13 +21,13 @@ import (
 // never reads or deletes its files.
 const SetAsideDir = "set-aside"
 
-// setAside copies the stored records beyond revision after into a data file, and makes that file durable. It must
-// be called before records are removed that may be missing from the cluster's history. A node can't tell whether
+// setAside copies the stored records that are newer than the given revision into a data file, and makes that file
+// durable. Call it before removing records that may be missing from the cluster's history. A node can't tell whether
 // such records were ever acknowledged: after an accepted loss, its disk may hold the only copy of them.
 //
 // q must provide a consistent view of the database, because the records are read twice.
 func (s *Store) setAside(ctx context.Context, q querier, after record.Revision) error {
-	// The kind Snapshot allows the gaps that compaction leaves.
+	// Write the file as a snapshot, because snapshots may contain the gaps that compaction leaves.
 	header := datafile.Header{Kind: datafile.Snapshot, CreatedAt: time.Now()}
 	err := eachRecord(ctx, q, after+1, maxRevision, func(r *record.Record) error {
 		header.RecordsCount++
@@ -49,8 +49,8 @@ func (s *Store) setAside(ctx context.Context, q querier, after record.Revision) 
 	return nil
 }
 
-// writeSetAside writes the file. Its name includes the records' checksum, so that another attempt with the same
-// records replaces the file, and other records with the same revisions don't.
+// writeSetAside writes the data file for setAside. The file name includes the records' checksum. So a retry with the
+// same records overwrites the file, but different records with the same revisions get a separate file.
 func (s *Store) writeSetAside(ctx context.Context, q querier, after record.Revision, h datafile.Header) (string, datafile.Footer, error) {
 	dir := filepath.Join(s.dir, SetAsideDir)
 	if err := fsutil.MkdirAll(dir, 0o700); err != nil {

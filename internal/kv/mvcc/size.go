@@ -64,7 +64,7 @@ func (w *Working) begin(size revisionSize, stamp Stamp) (*Change, error) {
 // the ranges.
 func (w *Working) eachDeleted(ranges []keyRange, fn func(*item) bool) {
 	slices.SortFunc(ranges, func(a, b keyRange) int { return bytes.Compare(a.key, b.key) })
-	var done []byte // the keys below it have been visited
+	var done []byte // all keys that sort before this key have been visited
 	more := true
 	for _, r := range ranges {
 		if bytes.Compare(r.key, done) < 0 {
@@ -94,8 +94,8 @@ func (w *Working) sizeDeletes(size *revisionSize, ranges []keyRange) {
 	})
 }
 
-// maxParts is the number of ranges that a refused delete suggests, enough for a million short keys. It is limited
-// because other writes wait while the keys are counted.
+// maxParts is the number of smaller ranges that the error for an oversized delete suggests. They can cover a million
+// short keys. The number is limited because other writes wait while the keys are counted.
 const maxParts = 8
 
 // parts splits the beginning of r into ranges that each fit in one revision. It omits the last range, which the client
@@ -111,7 +111,7 @@ func (w *Working) parts(r keyRange) (parts []limit.Range) {
 		switch {
 		case last == nil && bytes.HasPrefix(it.key(), r.key):
 			from = string(r.key)
-		case last == nil: // r.key may be "\x00", which no command line can hold
+		case last == nil: // r.key may be "\x00", which can't be passed as a command-line argument
 			from = separator(string(r.key), it.name)
 		case !size.within(w.store.limits.revision.part()):
 			end := separator(last.name, it.name)

@@ -2,14 +2,15 @@ package mvcc
 
 import "unsafe"
 
-// slabItems is the number of items in a slab. With 64, a collection takes more than twice as long.
+// slabItems is the number of items in a slab. With only 64 items per slab, garbage collection takes more than twice as
+// long.
 const slabItems = 1024
 
-// slabs allocates items in large arrays. The garbage collector has a cache miss for every item that is an object of its
-// own, but reads an array in sequence, seven times as fast (BenchmarkMicroCollect).
+// slabs allocates items in large arrays. The garbage collector has a cache miss for every separately allocated item,
+// but scans an array sequentially, which is seven times as fast (BenchmarkMicroCollect).
 //
-// An array stays in memory as long as one of its items is alive. So slabs are only for a set of items whose number is
-// bounded, and not for new writes: one lasting key among short-lived ones would keep them all.
+// An array stays in memory as long as any of its items is reachable. So slabs are used only for a bounded set of items.
+// New writes don't use them, because one long-lived key would keep a whole array of short-lived keys in memory.
 type slabs struct {
 	unused [8]any // the rest of the current slab for each size class, as a *[]roomy
 }

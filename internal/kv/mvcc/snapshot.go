@@ -99,7 +99,7 @@ func (s *Store) AwaitPublished(ctx context.Context, rev record.Revision, cancel 
 	return s.await(ctx, cancel, func() bool { return s.Snapshot().rev >= rev })
 }
 
-// AwaitCompacted is AwaitPublished for the compaction revision.
+// AwaitCompacted is like AwaitPublished, but waits for the compaction revision to reach rev.
 func (s *Store) AwaitCompacted(ctx context.Context, rev record.Revision, cancel <-chan struct{}) error {
 	return s.await(ctx, cancel, func() bool { return s.CompactRevision() >= rev })
 }
@@ -112,7 +112,8 @@ func (s *Store) AwaitPurged(ctx context.Context) error {
 	})
 }
 
-// await blocks until reached returns true, ctx is done, or cancel is closed. It rechecks after each announceLocked.
+// await blocks until reached() returns true, ctx is done, or the cancel channel is closed. It checks again after each
+// call of announceLocked.
 func (s *Store) await(ctx context.Context, cancel <-chan struct{}, reached func() bool) error {
 	for !reached() {
 		s.publishMu.Lock()
@@ -149,7 +150,8 @@ func find(t *tree, key []byte) *item {
 	return it
 }
 
-// collect returns the first limit keys of r, or all if limit is 0. It visits no further keys.
+// collect returns the keys of r in order, and stops at the given limit without visiting further keys. A limit of 0
+// means no limit.
 func collect(t *tree, r keyRange, limit int, bare bool) found {
 	f := found{bare: bare}
 	f.collect(t, r, limit)

@@ -12,14 +12,16 @@ import (
 )
 
 const (
-	// stageBytes limits a staging transaction. A promise waits for at most one of them, which takes a few milliseconds.
+	// stageBytes limits the size of a staging transaction. Store.Promise waits for at most one such transaction, which
+	// takes a few milliseconds.
 	stageBytes = 1 << 20
 
 	// stageCheckpoint is the number of bytes staged between checkpoints. It limits the size of the WAL, and so the data
 	// that a concurrent promise has to sync.
 	stageCheckpoint = 16 << 20
 
-	// directBytes is stageBytes without a WAL, where a commit takes five syncs.
+	// directBytes replaces stageBytes when the load runs without a WAL. It is larger because each commit then takes
+	// five syncs.
 	directBytes = stageCheckpoint
 )
 
@@ -59,7 +61,7 @@ func (s *Store) beginStaging() (_ *staging, err error) {
 	if err != nil {
 		return nil, err
 	}
-	defer s.purger.wake()           // to drop the discarded tables
+	defer s.purger.wake()           // the purger drops the discarded tables
 	if s.Tail() == (record.Pos{}) { // an empty store has no readers to block
 		if err := s.leaveWAL(); err != nil {
 			return nil, err
@@ -155,7 +157,7 @@ func (st *staging) insert(recs []record.Record) error {
 func (st *staging) flush() error {
 	counts := st.counts
 	if err := st.write(func() error { return st.store(st.packer.keys.opened(), st.packer.values.opened()) }); err != nil {
-		st.counts = counts // Commit may be tried again
+		st.counts = counts // restore the counts, because the caller may retry Commit
 		return err
 	}
 	st.packer = recordPacker{}
@@ -201,8 +203,8 @@ func parts(recs []record.Record, limit int) iter.Seq[[]record.Record] {
 // rowSize estimates the space that r takes in the file.
 func rowSize(r *record.Record) int { return r.Size() + 100 }
 
-// checkState returns a *LoadError if a duplicate key or a tombstone is at or below purged. It takes about a second for
-// a million records, and doesn't block writes.
+// checkState returns a *LoadError if it finds a duplicate key or a tombstone at or below the purged revision. It takes
+// about a second for a million records, and doesn't block writes.
 func (st *staging) checkState(ctx context.Context, purged record.Revision) error {
 	reader := newRecordReader(ctx, st.s.readDB, stagedTables) // the staged tables don't change now, so no transaction is needed
 	defer reader.close()

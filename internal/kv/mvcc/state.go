@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// load advances w to revision to by replaying stored records. It reads in one transaction, because a tombstone that was
-// purged between two transactions would leave its key alive.
+// load advances w to the given revision by replaying stored records. It reads in a single transaction. Otherwise a
+// tombstone could be purged between two transactions, and its key would never be deleted from the state.
 func (w *Working) load(ctx context.Context, to record.Revision) error {
 	return w.store.readConn(ctx, "load state", func(conn *sql.Conn) error {
 		stored, err := readDurable(ctx, conn)
@@ -40,8 +40,8 @@ func (w *Working) load(ctx context.Context, to record.Revision) error {
 	})
 }
 
-// rebuild builds the state at revision to from scratch. The current state can't be reused, because keys deleted between
-// it and the purged revision have left no tombstones.
+// rebuild builds the state at the given revision from scratch. The current state can't be reused, because it is older
+// than the purged revision, and the tombstones in between have been purged.
 func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) error {
 	w.store.cache.clear()
 	w.auth, w.ownAuth, w.rev = nil, false, purged
@@ -89,7 +89,7 @@ func (w *Working) scan(reader *recordReader, from, to record.Revision, fn func(*
 		switch {
 		case !record.IsReserved(e.key):
 			if !w.store.cache.lossy.Load() {
-				w.store.cache.lossy.Store(true) // the value stays on the disk
+				w.store.cache.lossy.Store(true) // this value is only on disk, so the cache is incomplete
 			}
 			return fn(e)
 		case !auth.Concerns(e.key):
@@ -131,11 +131,11 @@ func (e *entry) item(s *slabs) *item {
 // each key is several times faster than applying them to a tree.
 type stateBuilder struct {
 	purged record.Revision
-	refuse func(record.Revision) error // returns the error for a duplicate key or a tombstone at or below purged
+	refuse func(record.Revision) error // builds the error for a duplicate key or a tombstone up to the purged revision
 
-	items      []*item // the state as of the last fold, by key, and then the records since
-	supersedes int     // how many of the records since the last fold supersede another
-	slabs      slabs   // for the state at purged
+	items      []*item // the sorted state from the last call of fold, followed by the records added since
+	supersedes int     // number of records added since the last fold that supersede an earlier record
+	slabs      slabs   // allocates the items up to the purged revision
 }
 
 const (
@@ -168,7 +168,7 @@ func (b *stateBuilder) add(e *entry) error {
 	return nil
 }
 
-// fold reduces items to the state, and so frees the superseded records.
+// fold reduces b.items to the newest record of each live key, which frees the superseded records.
 func (b *stateBuilder) fold() error {
 	all := b.items
 	sortItems(all)

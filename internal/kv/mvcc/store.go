@@ -112,8 +112,8 @@ type Store struct {
 	cache   *valueCache
 
 	values    *valueReaders
-	sequenced *valueReaders // for a Working, which mustn't wait for lists
-	cold      atomic.Bool   // the last list got its values from the disk, not from the kernel's cache
+	sequenced *valueReaders // readers reserved for Working, so that writes never wait behind lists
+	cold      atomic.Bool   // true if the last list read its values from disk rather than the page cache
 	readAhead readAhead
 
 	beforeWrite func()
@@ -127,11 +127,11 @@ type Store struct {
 	watermark         watermarkFile
 	committedSetAside atomic.Int64
 
-	state      atomic.Pointer[durable]   // as last committed
+	state      atomic.Pointer[durable]   // the durable state as of the last commit
 	logged     atomic.Pointer[loggedPos] // may be ahead of state.logged
 	compacted  atomic.Int64              // see CompactRevision
 	published  atomic.Pointer[Snapshot]
-	loaded     atomic.Pointer[loadedState] // nil once a state has been published
+	loaded     atomic.Pointer[loadedState] // the state built by a load or preload; nil once a state has been published
 	preloading atomic.Pointer[preloading]
 	pins       pins
 	streams    streams
@@ -227,7 +227,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	s.readDB.SetMaxOpenConns(readers) // set only now, because the check uses more connections
+	s.readDB.SetMaxOpenConns(readers) // the limit is set late because the integrity check uses more connections
 	verified, err := verifyMeta(ctx, conn)
 	if verified && version == schemaVersion {
 		err = s.watermark.check(ctx, conn, hadWAL)
@@ -280,7 +280,7 @@ func (s *Store) beginUse(ctx context.Context, conn *sql.Conn, path string) error
 	if err := s.measure(s.writer); err != nil {
 		return sqlError("read the file's size", err)
 	}
-	if err := discardStaged(conn); err != nil { // left by a crash during a load
+	if err := discardStaged(conn); err != nil { // a crash during a load leaves staged tables behind
 		return sqlError("discard an unfinished load", err)
 	}
 	s.watermark.mark.incarnation, s.watermark.mark.start = sumOf([]byte(s.Incarnation())), s.startCount
@@ -334,8 +334,9 @@ func dropStale(path string) error {
 	return nil
 }
 
-// makePrivate lets only the owner read the database, and creates it if need be. SQLite gives a new WAL the database's
-// mode. Errors don't matter: some volumes have no modes, and SQLite reports a file that it can't create.
+// makePrivate makes the database readable only by its owner, and creates the file if necessary. SQLite gives a new WAL
+// the same mode. makePrivate ignores errors, because some volumes don't support file modes, and because SQLite will
+// report later if the file can't be created.
 func makePrivate(path string) {
 	if f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err == nil {
 		f.Close()
@@ -474,9 +475,9 @@ func (s *Store) Dir() string { return s.dir }
 // Tail returns the position of the last stored record, or zero if there is none.
 func (s *Store) Tail() record.Pos { return s.state.Load().tail }
 
-// SetLogged records that the object log has everything up to pos, and that pos is in the chunk that begins at first.
-// The position is saved with the next write, because an outdated one is harmless. Positions older than the known one
-// are ignored.
+// SetLogged records that the object log has everything up to pos. The argument first is the first revision of the chunk
+// that contains pos. The position is only saved with the next write, because an outdated position is harmless.
+// SetLogged ignores a position that is older than the current one.
 func (s *Store) SetLogged(first record.Revision, pos record.Pos) {
 	for {
 		old := s.logged.Load()

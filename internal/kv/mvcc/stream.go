@@ -51,7 +51,7 @@ func (s *Store) rangeStream(ctx context.Context, sn *Snapshot, req *etcdserverpb
 		return send(resp)
 	}
 	for {
-		rev := sn.rev // using sn below would keep it in memory while send blocks
+		rev := sn.rev // copy the revision, because a later use of sn would keep the snapshot in memory while send blocks
 		st := &stream{store: s, req: req, bounds: bounds, send: send}
 		err := st.run(ctx, sn)
 		if st.sent || req.Revision > 0 || !errors.Is(err, ErrCompacted) {
@@ -162,7 +162,7 @@ func (st *stream) read(ctx context.Context, key []byte, n int) ([]*mvccpb.KeyVal
 }
 
 func (st *stream) emit(part *etcdserverpb.RangeResponse) error {
-	whole := part.Header != nil && !st.sent // a single-part response is sent even if compacted, as Range would
+	whole := part.Header != nil && !st.sent // like Range, send a single-part response even if its revision is now compacted
 	if !whole && st.at < st.store.CompactRevision() {
 		return ErrCompacted
 	}
@@ -178,8 +178,8 @@ type source struct {
 	total   int64    // keys in the range
 }
 
-// streams tracks the sources in use. Compaction drops the unreadable ones, so that a stalled client doesn't keep them
-// in memory.
+// streams tracks the sources that open streams are reading. Compaction drops the sources of compacted revisions, so
+// that a stalled client doesn't keep them in memory.
 type streams struct {
 	mu      sync.Mutex
 	sources map[*atomic.Pointer[source]]record.Revision

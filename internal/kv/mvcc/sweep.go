@@ -24,8 +24,9 @@ const (
 	stretchPages = 128
 )
 
-// worthSweeping reports whether a sweep should begin, with slack bytes of dead values in inUse bytes of pages. left is
-// the part of slack that the last thorough sweep found too scattered to remove.
+// worthSweeping reports whether a sweep should begin. All sizes are in bytes: slack is the size of the dead values, and
+// inUse is the size of the used pages. The argument left counts the dead bytes that the last thorough sweep skipped
+// because they were too scattered.
 func worthSweeping(slack, left, inUse int64, thorough bool) bool {
 	if thorough {
 		return slack-left > minSlack
@@ -37,7 +38,7 @@ func worthSweeping(slack, left, inUse int64, thorough bool) bool {
 type sweeper struct {
 	s     *Store
 	sweep *sweep       // nil unless a sweep is under way
-	left  atomic.Int64 // see worthSweeping
+	left  atomic.Int64 // dead bytes that the last thorough sweep skipped
 }
 
 // sweep is the progress of one pass over both tables.
@@ -45,15 +46,17 @@ type sweep struct {
 	thorough bool
 	table    *blockTable
 	next     int64  // the id of the block that begins the next stretch
-	judged   rowPos // the values up to here belong to earlier stretches
+	judged   rowPos // earlier stretches have already examined the values up to this position
 	left     int64  // dead bytes in the stretches that were not worth rewriting
 
-	// The expected values in the table meta. They differ if a purge or a load has run during the sweep.
+	// The sweep expects to find these values in the meta table. The stored values differ if a purge or a load has run
+	// during the sweep.
 	purged record.Revision
 	slack  int64
 }
 
-// thorough reports whether space matters more than writes: an operator has asked for it, or the disk is filling up.
+// thorough reports whether to reclaim as much space as possible, at the cost of extra writes. That is the case if an
+// operator has requested a shrink, or if the disk is nearly full.
 func (w *sweeper) thorough() bool { return w.s.shrink.Load() || w.s.size.Load().tight() }
 
 // due reports whether a sweep should begin. Any goroutine may call it.
@@ -81,7 +84,8 @@ func (w *sweeper) step(ctx context.Context) (more bool, err error) {
 	return err == nil, err
 }
 
-// advance sweeps the next stretch of about the given pages. more is false if it has reached the position end.
+// advance sweeps the next stretch, which has about the given number of pages. It returns false once the sweep has
+// reached the given end position.
 func (w *sweeper) advance(ctx context.Context, sw *sweep, end rowPos, pages int) (more bool, err error) {
 	var st *stretch
 	err = w.s.read(ctx, "plan a sweep", func(tx *sql.Tx) (err error) {
@@ -136,7 +140,7 @@ type stretch struct {
 
 	rewrite bool
 	packed  []block
-	planned string // the fingerprint when old was read
+	planned string // the result of fingerprint() at the time the blocks were read
 }
 
 // plan reads the next stretch, and repacks it if it has enough waste. It holds no lock, so writes continue.
@@ -150,7 +154,7 @@ func (sw *sweep) plan(ctx context.Context, tx *sql.Tx, end rowPos, pages int) (s
 		waste, size int64
 	)
 	if st.table == liveTables.keys {
-		waste, size = slackOf(st.old)-blockSize, int64(pagesOf(st.old))*blockSize // the last block has a gap in any case
+		waste, size = slackOf(st.old)-blockSize, int64(pagesOf(st.old))*blockSize // the last block is partly empty even after repacking
 	} else {
 		if dead, size, err = st.findDead(ctx, tx); err != nil {
 			return nil, err

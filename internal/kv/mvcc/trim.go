@@ -14,12 +14,13 @@ import (
 // defeat an operator who deletes many keys and compacts right away to free space. Trimming removes those records early.
 // The file then looks as if a crash had interrupted the purge of that revision.
 
-// worthTrimming is the minimum total size of the records to trim. Trimming less doesn't pay, because the next purge has
-// to scan the whole table to confirm that they are gone.
+// worthTrimming is the minimum total size of the records to trim. A smaller trim isn't worth its cost, because the next
+// purge has to scan the whole table to confirm that the trimmed records are gone.
 const worthTrimming = 256 << 10
 
-// trimmable returns the sorted positions of the records that revision rev superseded, if they are worth trimming or
-// some are already gone. trimmed has the same value before, during and after the trim.
+// trimmable returns the sorted positions of the records that revision rev superseded, provided that they are worth
+// trimming or that some have already been removed. The boolean result reports whether that condition holds, so it is
+// the same before, during and after the trim.
 func trimmable(ctx context.Context, tx *sql.Tx, rev record.Revision) (gone []rowPos, trimmed bool, err error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
@@ -50,8 +51,8 @@ func trimmable(ctx context.Context, tx *sql.Tx, rev record.Revision) (gone []row
 	return nil, false, nil
 }
 
-// trimDue reports whether the purge has reached the revision before the compaction revision, and that one has not been
-// trimmed yet.
+// trimDue reports whether the purge has reached the revision just before the compaction revision, and the compaction
+// revision has not been trimmed yet.
 func (s *Store) trimDue(st *durable) bool {
 	return st.purged > 0 && st.purged == st.compact-1 && s.trimmed.Load() != int64(st.compact)
 }

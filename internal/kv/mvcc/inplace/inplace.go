@@ -106,7 +106,7 @@ func (c *Conn) Exec(statements string) error {
 // Close closes the connection and its statements.
 func (c *Conn) Close() error {
 	for _, s := range c.stmts {
-		C.sqlite3_finalize(s.stmt) // it only repeats the error of the last step
+		C.sqlite3_finalize(s.stmt) // the result is ignored, because it only repeats the error of the last step
 		s.stmt = nil
 	}
 	err := c.check(C.sqlite3_close(c.db))
@@ -172,7 +172,7 @@ func (s *Stmt) Step() (row Row, found bool, err error) {
 
 // Reset ends the statement's run, so that the next Step returns the first row.
 func (s *Stmt) Reset() {
-	C.sqlite3_reset(s.stmt) // it only repeats the error of the last step
+	C.sqlite3_reset(s.stmt) // the result is ignored, because it only repeats the error of the last step
 }
 
 // Run executes the statement and discards its rows.
