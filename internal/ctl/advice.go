@@ -25,14 +25,16 @@ func complete(c *cli.Context, message string) string {
 	return text.CompleteCommands(message, func(command []string) []string { return targetFlags(c, command) })
 }
 
-// completeAll applies complete to each warning, in place.
+// completeAll adds the chosen cluster's flags to the commands suggested in each warning. It modifies the slice in
+// place.
 func completeAll(c *cli.Context, warnings []string) {
 	for i := range warnings {
 		warnings[i] = complete(c, warnings[i])
 	}
 }
 
-// targetFlags returns the flags that point the command in words at the chosen cluster.
+// targetFlags returns the flags that make a command operate on the chosen cluster. The argument words is the command
+// line.
 func targetFlags(c *cli.Context, words []string) []string {
 	command := parseLine(c.App, words).command
 	return chosen(c).Flags(func(name string) bool { return findFlag(command.Flags, name) != nil })

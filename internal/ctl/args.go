@@ -33,7 +33,7 @@ func typedFlags(c *cli.Context) map[string]string {
 // parsedLine is a command line split into command, flags and arguments.
 type parsedLine struct {
 	command   *cli.Command
-	path      []string // the names that lead to command
+	path      []string // the names of the parent commands and of the command itself
 	flags     []typedFlag
 	arguments []string
 }
@@ -41,8 +41,8 @@ type parsedLine struct {
 type typedFlag struct {
 	name, value string
 	words       []string
-	leading     bool // it came before the command's name
-	unfinished  bool // the line ended before its value
+	leading     bool // the flag appeared before the command's name
+	unfinished  bool // the command line ended before the flag's value
 }
 
 func parseLine(app *cli.App, words []string) parsedLine {
@@ -81,7 +81,7 @@ func (l parsedLine) typed() map[string]string {
 func (l parsedLine) ordered(app *cli.App) []string {
 	var global, own []string
 	arguments := l.arguments
-	if len(l.command.Subcommands) > 0 && len(arguments) > 0 { // a mistyped command matters more than its flags
+	if len(l.command.Subcommands) > 0 && len(arguments) > 0 { // report an unknown subcommand rather than its flags
 		return slices.Concat(l.path, arguments)
 	}
 	for _, f := range l.flags {

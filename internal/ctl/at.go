@@ -12,7 +12,7 @@ func toRevisionFlag() cli.Flag {
 	return &cli.Int64Flag{Name: "to-revision", Category: olderSpellings, Usage: "= --at"}
 }
 
-// givenMoment parses --at, or the older spelling that was used in its place.
+// givenMoment parses --at or one of its older equivalents: --to-revision, --to-time and --to-pin.
 func givenMoment(c *cli.Context) (m replay.Moment, given bool, err error) {
 	flags := slices.DeleteFunc([]string{"at", "to-revision", "to-time", "to-pin"}, func(name string) bool { return !c.IsSet(name) })
 	if len(flags) == 0 {

@@ -97,7 +97,7 @@ func runBackup(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	cluster, err := sourceCluster(c.Context, o.Source, o.ClusterID) // before the log is read
+	cluster, err := sourceCluster(c.Context, o.Source, o.ClusterID) // read cluster.json before reading the log
 	if err != nil {
 		return err
 	}

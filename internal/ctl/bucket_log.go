@@ -24,7 +24,7 @@ import (
 const (
 	defaultSlots = 50
 	maxSlots     = 999 // one less than a listing page, to leave room for the following slot
-	headerReads  = 16  // concurrent requests
+	headerReads  = 16  // maximum number of concurrent header reads
 )
 
 func logCommand() *cli.Command {
@@ -109,10 +109,11 @@ type logOutput struct {
 	Store     string            `json:"store"`
 	Snapshots []record.Revision `json:"snapshots"`
 	Slots     []slotRow         `json:"slots"`
-	Next      record.Revision   `json:"next,omitempty"` // where the next page begins
+	Next      record.Revision   `json:"next,omitempty"` // the first revision of the next page
 }
 
-// readLog reads limit objects of the log, or all of them if limit is 0.
+// readLog reads the objects of the log, starting at the given revision. It stops at the given limit, unless the limit
+// is 0.
 func readLog(ctx context.Context, st objectstore.Store, clusterID string, from record.Revision, limit int) (*logOutput, error) {
 	l, err := readLogPage(ctx, st, clusterID, from, cmp.Or(limit, maxSlots))
 	for err == nil && limit == 0 && l.Next > 0 {
@@ -147,7 +148,8 @@ func readLogPage(ctx context.Context, st objectstore.Store, clusterID string, fr
 		newest = l.Snapshots[n-1]
 	}
 	if len(page.Objects) > limit { // the extra slot only determines where the page's last slot ends
-		l.Next, _ = objectlog.ParseChunkKey(page.Objects[limit].Key) // a foreign key sorts last and leaves Next at 0, so it is shown
+		// A non-chunk key sorts last and leaves l.Next at 0, so the key is shown on this page.
+		l.Next, _ = objectlog.ParseChunkKey(page.Objects[limit].Key)
 	}
 	l.Slots = []slotRow{}
 	for _, s := range chainOf(slots, from, freed, newest) {
@@ -245,7 +247,7 @@ func (s *slotRow) readEnd(ctx context.Context, st objectstore.Store) error {
 	b, _, err := objectstore.ReadAll(ctx, st, s.Key, datafile.MaxChunkSize*2)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
-		return nil // freed in the meantime; its end stays unknown
+		return nil // the chunk was deleted in the meantime, so its last revision stays unknown
 	case err != nil:
 		return err
 	}

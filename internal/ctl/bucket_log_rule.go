@@ -12,8 +12,8 @@ import (
 // Values of slotRow.Kind.
 const (
 	slotChunk     = "chunk"
-	slotTombstone = "tombstone" // its records are in a snapshot
-	slotFreed     = "freed"     // no slot: its records are in a snapshot
+	slotTombstone = "tombstone" // a tombstone replaced the chunk, whose records are in a snapshot
+	slotFreed     = "freed"     // the slot was deleted, and its records are in a snapshot
 	slotGap       = "gap"       // a required slot is missing
 	slotDamaged   = "damaged"
 	slotForeign   = "foreign" // the key is not a valid chunk key
@@ -47,7 +47,7 @@ func endImplied(s *slotRow, next record.Revision) bool {
 // highest revision whose slot may have been freed, and newest is the revision of the newest snapshot.
 func chainOf(slots []slotRow, begin, freed, newest record.Revision) (out []slotRow) {
 	next, header := begin, record.Epoch(0)
-	sure := begin <= freed+1 // whether a slot must begin at next
+	sure := begin <= freed+1 // whether a slot is required to start exactly at the next revision
 	for i := range slots {
 		s := slots[i]
 		if s.Kind == slotForeign {
@@ -85,7 +85,7 @@ func chainOf(slots []slotRow, begin, freed, newest record.Revision) (out []slotR
 	return out
 }
 
-// missing returns the rows for the revisions first to last, which no slot covers.
+// missing returns the rows that describe the revision range [first, last], which no slot covers.
 func missing(first, last, freed record.Revision) (out []slotRow) {
 	if first <= freed {
 		out = append(out, slotRow{Kind: slotFreed, First: first, Last: min(last, freed)})

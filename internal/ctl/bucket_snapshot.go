@@ -31,7 +31,7 @@ func snapshotCommand() *cli.Command {
 	}
 }
 
-// snapshotRow is one snapshot.
+// snapshotRow describes one snapshot in the output of bucket snapshot list.
 type snapshotRow struct {
 	Key      string          `json:"key"`
 	Revision record.Revision `json:"revision"`
@@ -90,12 +90,12 @@ func listSnapshots(ctx context.Context, st objectstore.Store) (*snapshotsOutput,
 		l.Modified = notes.Stored(objectlog.SnapshotKey(l.Revision), l.Modified)
 		s := snapshotRow{Key: objectlog.SnapshotKey(l.Revision), Revision: l.Revision, Size: l.Size, Written: l.Modified}
 		h, err := snapshots.Header(ctx, l.Revision)
-		if errors.Is(err, datafile.ErrKey) { // a header can be read without its key, though not authenticated
+		if errors.Is(err, datafile.ErrKey) { // without the key, the header can still be read, but it can't be authenticated
 			h, err = objectlog.ReadHeader(ctx, st, s.Key)
 		}
 		switch {
 		case errors.Is(err, objectstore.ErrNotFound):
-			continue // deleted since the listing
+			continue // the snapshot was deleted after it was listed
 		case errors.Is(err, objectstore.ErrUnavailable), errors.Is(err, objectstore.ErrPermanent), ctx.Err() != nil:
 			return nil, err
 		case err != nil:

@@ -66,10 +66,11 @@ type certOutput struct {
 	Cert     string    `json:"cert"`
 	Key      string    `json:"key"`
 	NotAfter time.Time `json:"not_after"`
-	CA       string    `json:"ca,omitempty"` // only for the certificate of an etcd client
+	CA       string    `json:"ca,omitempty"` // set only when the certificate is for an etcd client
 }
 
-// writePair writes a key pair to {dir}/{base}.crt and .key, and reports it with the other fields of out.
+// writePair writes a key pair to {dir}/{base}.crt and {dir}/{base}.key. It then adds the paths and the expiry to the
+// given certOutput, and prints it.
 func writePair(c *cli.Context, p *identity.KeyPair, dir, base string, out certOutput) error {
 	out.Cert, out.Key, out.NotAfter = filepath.Join(dir, base+".crt"), filepath.Join(dir, base+".key"), p.Certificate.NotAfter
 	if err := p.WriteFiles(out.Cert, out.Key, c.Bool("force")); err != nil {

@@ -104,7 +104,7 @@ func readCA(c *cli.Context, role identity.Role) (*identity.CA, error) {
 		return nil, fmt.Errorf("%w (make one with netsyctl cert ca, or name its directory with --ca-dir, or its files with --ca-cert and --ca-key)", err)
 	}
 	if role == identity.RoleUser {
-		return ca, nil // a user's certificate names no cluster
+		return ca, nil // a user's certificate doesn't contain a cluster id
 	}
 	if ca.ClusterID = cmp.Or(c.String("cluster-id"), ca.ClusterID); ca.ClusterID == "" {
 		return nil, wrongUse("the CA %q names no cluster: give the cluster_id of the cluster file with --cluster-id", ca.Certificate.Subject)
@@ -112,7 +112,7 @@ func readCA(c *cli.Context, role identity.Role) (*identity.CA, error) {
 	return ca, nil
 }
 
-// chosenCAFiles returns the files of the CA that the flags name.
+// chosenCAFiles returns the paths of the certificate and key of the CA selected by the flags.
 func chosenCAFiles(c *cli.Context) (cert, key string) {
 	cert, key = caFiles(cmp.Or(c.String("ca-dir"), c.String("dir")))
 	return cmp.Or(c.String("ca-cert"), cert), cmp.Or(c.String("ca-key"), key)

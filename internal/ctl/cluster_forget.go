@@ -50,8 +50,8 @@ type forgotten struct {
 	Incarnation string `json:"incarnation"`
 }
 
-// forget deregisters a node that doesn't respond. A second call deletes the remaining document, which nodes of earlier
-// versions treat as a live registration.
+// forget deregisters a node that doesn't respond. The node's document stays in the bucket, where nodes of earlier
+// versions still treat it as a live registration. Calling forget a second time deletes the document.
 func (b *clusterBucket) forget(ctx context.Context, id string, ask clusterview.Ask) (registry.Node, error) {
 	n, err := b.reg.Node(ctx, id)
 	if errors.Is(err, registry.ErrNotFound) {

@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// loss is the output of cluster recover for lost voters.
+// loss is the output of netsyctl cluster recover when voters have been lost.
 type loss struct {
 	ClusterID  string              `json:"cluster_id"`
 	Needed     bool                `json:"needed"` // if false, recovery is refused
@@ -48,7 +48,7 @@ type askedRow struct {
 	Epoch       record.Epoch    `json:"epoch,omitempty"`
 }
 
-// showLoss prints the survey. done is the new cluster document, or nil if no recovery was performed.
+// showLoss prints the survey. The argument done is the new cluster document, or nil if no recovery was performed.
 func showLoss(c *cli.Context, f recovery.Survey, done *registry.Cluster) error {
 	l := lossOf(f)
 	if done != nil {

@@ -70,7 +70,7 @@ func (b *clusterBucket) members(ctx context.Context) ([]memberRow, error) {
 		}
 		list = append(list, x)
 	}
-	for _, n := range nodes { // registered, and not given an id yet
+	for _, n := range nodes { // add the nodes that are registered but have no member id yet
 		if _, ok := m.IDs[n.NodeID]; !ok {
 			list = append(list, memberRow{NodeID: n.NodeID, Registered: true, PeerURLs: n.PeerURLs, ClientURLs: n.ClientURLs, ListenerURLs: n.ListenerURLs})
 		}

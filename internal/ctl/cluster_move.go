@@ -85,7 +85,8 @@ func runMove(c *cli.Context) error {
 	return show(c, r, r.table)
 }
 
-// checkMeansDirectory refuses to move several nodes into a directory whose name looks like a bucket without its scheme.
+// checkMeansDirectory returns an error if a multi-node cluster would be moved into a local directory whose name looks
+// like a bucket URL with the scheme left out.
 func checkMeansDirectory(c *cli.Context) error {
 	to := cmp.Or(c.String("into"), c.String("to"))
 	if to == "" || c.Bool("abort") || strings.Contains(to, "://") || strings.HasPrefix(to, ".") || filepath.IsAbs(to) {

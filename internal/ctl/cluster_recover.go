@@ -91,7 +91,8 @@ func runRecover(c *cli.Context) error {
 // certificates. Until then they can't be discovered.
 const noticedWithin = 35 * time.Second
 
-// awaitMembers observes the cluster. For --from-nodes it waits until all members have noticed what happened to the bucket.
+// awaitMembers observes the cluster. With --from-nodes, it waits until all members have noticed the bucket's data loss
+// and registered again.
 func (b *clusterBucket) awaitMembers(c *cli.Context) (observation, error) {
 	tell := sync.OnceFunc(func() {
 		fmt.Fprintf(c.App.ErrWriter, "waiting up to %v for all nodes to register in the bucket\n", noticedWithin)
@@ -135,7 +136,7 @@ func (b *clusterBucket) giveUpVoters(c *cli.Context, found []findings.Finding) e
 	if err != nil {
 		return err
 	}
-	// Unlike status, this fails if it can't authenticate the end of the log.
+	// Unlike netsyctl status, Inspect fails if it can't authenticate the end of the log.
 	f, err := recovery.Inspect(c.Context, b.store, b.reg, ask)
 	if isTableOutput(c) && (err != nil || f.Decision.Verdict != findings.Needed) {
 		defer findingsTable(c.App.Writer, found)

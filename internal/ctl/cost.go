@@ -74,8 +74,9 @@ type costOutput struct {
 	cost.Estimate
 
 	Reach       *clusterview.RestoreWindow `json:"reach"`
-	ForRestores cost.Stored                `json:"for_restores"`      // the share of storage kept only for restores
-	Checks      float64                    `json:"checks_cost_month"` // included in the requests and reads only if a full day was measured
+	ForRestores cost.Stored                `json:"for_restores"` // the share of storage kept only for restores
+	// The request and read totals include this cost only if a full day was measured.
+	Checks float64 `json:"checks_cost_month"`
 }
 
 type processRow struct {
@@ -215,7 +216,8 @@ func metricsURL(s string) (string, error) {
 	return u.String(), nil
 }
 
-// measure scrapes every target, and scrapes it again after window unless window is 0.
+// measure scrapes every target twice, waiting for the given window in between. If the window is 0, it scrapes only
+// once.
 func (x *costOutput) measure(ctx context.Context, targets []string, window time.Duration, p *progress) ([]cost.Measured, error) {
 	before, failed := scrapeAll(ctx, targets)
 	after := before

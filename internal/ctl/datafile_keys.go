@@ -94,7 +94,7 @@ func bucketAround(file string) string {
 	if err != nil {
 		return ""
 	}
-	const deepest = 3 // pins/NAME/FILE
+	const deepest = 3 // the most deeply nested data files are at pins/NAME/FILE
 	for range deepest {
 		dir = filepath.Dir(dir)
 		for _, mark := range []string{keyring.Key, keyring.CopyPrefix} {

@@ -106,7 +106,7 @@ func environment(c *devcluster.Cluster) string {
 	set := func(name, value string) {
 		fmt.Fprintf(&b, "export %s=%s\n", name, text.Command(value))
 	}
-	b.WriteString("unset NETSY_CONTEXT NETSY_BUCKET\n") // they take precedence over NETSY_CONFIG
+	b.WriteString("unset NETSY_CONTEXT NETSY_BUCKET\n") // these variables would take precedence over NETSY_CONFIG
 	admin := c.AdminFiles()
 	set("ETCDCTL_ENDPOINTS", strings.Join(c.Endpoints(), ","))
 	set("ETCDCTL_CACERT", admin.CA)

@@ -21,7 +21,7 @@ var errNotEmpty = errors.New("there is something in the bucket already")
 
 // fill publishes a finished draft as the only snapshot of an empty bucket.
 func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *progress) error {
-	claims, err := b.checkEmpty(ctx) // again, because building the draft took time
+	claims, err := b.checkEmpty(ctx) // check again, because the bucket may have changed while the draft was built
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,8 @@ func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKey
 	return nil
 }
 
-// checkEmpty returns errNotEmpty if the bucket holds anything but leftovers. See staleClaims for claims.
+// checkEmpty returns errNotEmpty if the bucket holds anything other than leftovers of stopped processes. It returns the
+// keys of their stale registrations and locks (see staleClaims).
 func (b *clusterBucket) checkEmpty(ctx context.Context) (claims []string, err error) {
 	rev, claims, err := b.soleSnapshot(ctx)
 	if err == nil && rev != 0 {
@@ -53,10 +54,11 @@ func (b *clusterBucket) checkEmpty(ctx context.Context) (claims []string, err er
 	return claims, err
 }
 
-// soleSnapshot returns the revision of the bucket's only snapshot, or 0 if there is none. It returns errNotEmpty if the
-// bucket holds anything else but leftovers. claims is as in staleClaims.
+// soleSnapshot returns the revision of the bucket's only snapshot, or 0 if there is none, and the keys of stale
+// registrations and locks (see staleClaims). It returns errNotEmpty if the bucket holds anything other than that
+// snapshot and leftovers of stopped processes.
 func (b *clusterBucket) soleSnapshot(ctx context.Context) (rev record.Revision, claims []string, err error) {
-	const maxNamed = 5 // keys in the error message
+	const maxNamed = 5 // maximum number of keys listed in the error message
 	state := bucket.Inspect(ctx, b.store)
 	keys, leftovers := state.Keys(maxNamed + 1)
 	if err := state.Err(); err != nil {

@@ -97,7 +97,7 @@ func runKeysAdd(c *cli.Context) error {
 		return err
 	}
 	master, err := keyring.ParseMaster(setting)
-	if recovery && errors.Is(err, os.ErrNotExist) { // the file is written first, so the keyring never has a key that nobody holds
+	if recovery && errors.Is(err, os.ErrNotExist) { // write the key file first, so that the keyring never refers to a key that wasn't saved
 		master, err = keyring.GenerateKeyFile(setting)
 	}
 	if err != nil {
@@ -238,7 +238,7 @@ func retireDataKey(c *cli.Context, b *clusterBucket, ring *keyring.Ring, id data
 	}
 	return ring.RetireData(c.Context, id, func() (keyring.Use, error) {
 		use, err := scan(b.store)
-		if err == nil { // check the copy second: once the source has no such file, none can be copied
+		if err == nil { // check the second bucket last: once the source has no file that uses the key, no such file can be copied
 			use.Copy, err = copyNeeds(c, b, ring.Document(), id, scan)
 		}
 		return use, err

@@ -57,6 +57,6 @@ func ExitStatus(err error) int {
 	}
 }
 
-// isMissingFlag reports whether err is the CLI library's error for a missing required flag. Its type is unexported, so
-// this matches the text, which a test pins.
+// isMissingFlag reports whether err is the CLI library's error for a missing required flag. The error's type is
+// unexported, so this function matches the message. A test verifies that the message hasn't changed.
 func isMissingFlag(err error) bool { return strings.HasPrefix(err.Error(), "Required flag") }

@@ -112,8 +112,8 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	return result, nil
 }
 
-// revisionAt returns the last revision at a moment, or 0 for now. Resolving a time takes an extra pass over the
-// history, because merge needs the final revision in advance.
+// revisionAt returns the last revision at a moment, or 0 if the moment is "now". Resolving a time takes an extra pass
+// over the history, because ex.merge needs the final revision in advance.
 func (ex *etcdExport) revisionAt(ctx context.Context, at replay.Moment) (_ record.Revision, warnings []string, err error) {
 	if at == (replay.Moment{}) {
 		return 0, nil, nil
@@ -129,7 +129,7 @@ func (ex *etcdExport) revisionAt(ctx context.Context, at replay.Moment) (_ recor
 	return read.At.Revision, readWarnings(read), err
 }
 
-// merge reads the history up to revision to, dropping the versions that the cluster has compacted.
+// merge reads the history up to the given revision, dropping the versions that the cluster has compacted.
 func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision) (*snapshot.Reduction, replay.Result, error) {
 	o := snapshot.MergeOptions{
 		To: to, Compaction: compaction, LeaderID: "export",
@@ -153,7 +153,7 @@ func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision)
 	return r, read, nil
 }
 
-// write streams the draft's records into the etcd snapshot file out.
+// write streams the draft's records into an etcd snapshot file at the given path.
 func (ex *etcdExport) write(ctx context.Context, out string, d *snapshot.Draft) (s etcdsnap.ExportSummary, err error) {
 	r, w := io.Pipe()
 	var g errgroup.Group

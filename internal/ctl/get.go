@@ -40,7 +40,7 @@ ready for kubectl apply.
 type getOutput struct {
 	query.Name
 	versionRow
-	Object   json.RawMessage `json:"object,omitempty"` // a Kubernetes object that can be decoded
+	Object   json.RawMessage `json:"object,omitempty"` // set if the value can be decoded as a Kubernetes object
 	At       replay.Point    `json:"at"`
 	Warnings []string        `json:"warnings,omitempty"`
 }
@@ -125,7 +125,7 @@ func (o *getOutput) table(w io.Writer) {
 		row(w, "value:", "(protobuf of a kind that netsyctl doesn't know; --raw prints it)")
 	case o.Object != nil:
 		var indented bytes.Buffer
-		_ = json.Indent(&indented, o.Object, "", "  ") // it is valid JSON
+		_ = json.Indent(&indented, o.Object, "", "  ") // can't fail, because o.Object is valid JSON
 		valueRows(w, "value:", indented.String())
 	default:
 		valueRows(w, "value:", string(o.Value))

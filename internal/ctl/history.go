@@ -61,12 +61,12 @@ up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 type historyOutput struct {
 	query.Name
 	Changes  []versionRow     `json:"changes"` // oldest first
-	Omitted  int              `json:"omitted"` // older changes, beyond --limit
+	Omitted  int              `json:"omitted"` // number of older changes left out because of --limit
 	Covered  []replay.Segment `json:"covered"` // ranges for which the bucket has every change
 	Warnings []string         `json:"warnings,omitempty"`
 }
 
-// versionRow is one version of a key, with its value unless that is hidden.
+// versionRow describes one version of a key. It includes the value unless the value is hidden.
 type versionRow struct {
 	query.Version
 	Text   *string           `json:"value,omitempty"`

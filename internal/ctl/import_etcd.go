@@ -95,7 +95,7 @@ type etcdImport struct {
 	keys   newKeys
 
 	memberFile string // source path, if it may be a member's database file
-	kubernetes bool   // whether convert has seen a Kubernetes key
+	kubernetes bool   // whether the convert method has seen a Kubernetes key
 }
 
 // Values of importResult.Result.
@@ -110,7 +110,7 @@ type importResult struct {
 	Store    string          `json:"store"`
 	Key      string          `json:"key,omitempty"`       // the snapshot's object key
 	Size     int64           `json:"size,omitempty"`      // snapshot size in bytes
-	JumpedTo record.Revision `json:"jumped_to,omitempty"` // zero if revisions continue from etcd's
+	JumpedTo record.Revision `json:"jumped_to,omitempty"` // zero if revisions continue from etcd's last revision
 	Warnings []string        `json:"warnings,omitempty"`
 	etcdsnap.Summary
 
@@ -264,7 +264,7 @@ func warnings(s *etcdsnap.Summary) (w []string) {
 	if s.LeasesLeftOut > 0 {
 		w = append(w, fmt.Sprintf("%d leases have no keys and are left out, which does Kubernetes no harm: with etcd_api etcd all leases are kept, with their ids", s.LeasesLeftOut))
 	}
-	if s.Gaps > 0 && s.Start == s.Revision+1 { // after a jump no history is left anyway
+	if s.Gaps > 0 && s.Start == s.Revision+1 { // gaps don't matter after a revision jump, which discards the history
 		w = append(w, fmt.Sprintf("the history has gaps (etcdutl snapshot restore --bump-revision makes them): it begins after the last gap, at revision %d", s.Purged+1))
 	}
 	return w

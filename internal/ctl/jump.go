@@ -54,7 +54,7 @@ func chosenJump(c *cli.Context) (jumpChoice, error) {
 	return j, nil
 }
 
-// warn explains the risk if revisions did not jump and the user did not ask for that.
+// warn prints a warning if revisions did not jump, unless the user explicitly disabled the jump.
 func (j jumpChoice) warn(c *cli.Context, jumpedTo record.Revision) {
 	if jumpedTo == 0 && j.when != restore.JumpNever {
 		fmt.Fprintln(c.App.ErrWriter, "warning: revisions don't jump. A client that has seen later ones may miss changes: restart all clients that watch, "+

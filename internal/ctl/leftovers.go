@@ -20,9 +20,9 @@ import (
 // maxLeftover bounds the size of a registration or a lock.
 const maxLeftover = 1 << 20
 
-// staleClaims returns the registrations and locks among the leftovers of a bucket without a history. It returns
-// errNotEmpty if Netsy didn't write one of them, or if its process still runs: that node may hold newer data, and be
-// waiting for a rebuild.
+// staleClaims returns the keys of the registrations and locks left over in a bucket that has no history. It returns
+// errNotEmpty if any of these objects wasn't written by Netsy, or if the process that wrote it is still running. A
+// running node may hold newer data and be waiting for the bucket to be rebuilt.
 func (b *clusterBucket) staleClaims(ctx context.Context, leftovers []string) (claims []string, err error) {
 	clusterIDs := map[string]bool{}
 	for _, key := range leftovers {
@@ -56,7 +56,8 @@ func (b *clusterBucket) staleClaims(ctx context.Context, leftovers []string) (cl
 	return claims, nil
 }
 
-// deleteClaims deletes the result of staleClaims. A remaining registration would admit its node's old disk to the new cluster.
+// deleteClaims deletes the objects returned by staleClaims. If a registration remained, its node could join the new
+// cluster with the old cluster's data on its disk.
 func (b *clusterBucket) deleteClaims(ctx context.Context, claims []string, p *progress) error {
 	for _, key := range claims {
 		err := b.store.Delete(ctx, key, objectstore.Always())
@@ -64,7 +65,8 @@ func (b *clusterBucket) deleteClaims(ctx context.Context, claims []string, p *pr
 		case err == nil:
 			p.step("deleted %q, which a stopped process left in %s", key, b.store)
 		case bucket.IsLock(key) && errors.Is(err, objectstore.ErrPermanent):
-			// The operator's policy doesn't cover locks. The new cluster takes the lock over once it expires.
+			// The operator's access policy doesn't allow deleting locks. The new cluster takes over the lock once it
+			// expires.
 		default:
 			return fmt.Errorf("deleting %q, which a stopped process left in %s: %w", key, b.store, err)
 		}

@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
-// Encryption of the output of restore, rescue, import and export.
+// These helpers decide how the output of restore, rescue, import and export is encrypted.
 
 func newKeysFlags() []cli.Flag {
 	return []cli.Flag{
@@ -33,12 +33,12 @@ func newKeysFlags() []cli.Flag {
 
 // newKeys selects the master keys of a new history. The zero value means no encryption.
 type newKeys struct {
-	inherited *keyring.Ring  // the source's keyring; all its master keys open the result
-	master    keyring.Master // the only master key of the result
+	inherited *keyring.Ring  // the source's keyring, each of whose master keys can decrypt the output
+	master    keyring.Master // if set, the only master key that can decrypt the output
 }
 
-// chooseKeys decides how a result is encrypted. source is the source's keyring, or nil, and sourceKey is the master key
-// given for it. configured is the master key in the new cluster file.
+// chooseKeys decides how a command's output is encrypted. Its arguments are the source's keyring, which may be nil, the
+// master key given for that keyring, and the master key configured in the new cluster file.
 func chooseKeys(c *cli.Context, source *keyring.Ring, sourceKey, configured string) (k newKeys, err error) {
 	own := cmp.Or(c.String("into-encryption-key"), configured)
 	switch plain := c.Bool("into-plain"); {
@@ -65,7 +65,7 @@ func chooseKeys(c *cli.Context, source *keyring.Ring, sourceKey, configured stri
 	}
 }
 
-// keysLike is chooseKeys for a result that is made from a bucket.
+// keysLike calls chooseKeys with the keyring of a source bucket.
 func keysLike(c *cli.Context, source objectstore.Store, configured string) (newKeys, error) {
 	ring, err := keyring.Of(c.Context, source)
 	switch {
@@ -73,13 +73,13 @@ func keysLike(c *cli.Context, source objectstore.Store, configured string) (newK
 		ring = nil
 	case err != nil:
 		return newKeys{}, err
-	case ring.MasterID() == "": // the source is unreadable without a master key, even for an unencrypted result
+	case ring.MasterID() == "": // reading the source requires a master key, even if the output is unencrypted
 		return newKeys{}, &keyring.WrongKeyError{Needed: ring.Document().Masters}
 	}
 	return chooseKeys(c, ring, chosen(c).MasterKey(), configured)
 }
 
-// keysLikeDisk is chooseKeys for a result that is made from a node's disk.
+// keysLikeDisk calls chooseKeys with the keyring stored on a node's disk.
 func keysLikeDisk(c *cli.Context, disk recovery.Disk, configured string) (newKeys, error) {
 	var ring *keyring.Ring
 	if len(disk.Keyring) > 0 {
@@ -126,7 +126,8 @@ func (k newKeys) install(ctx context.Context, st objectstore.Store) (objectstore
 // keyringSuffix is appended to the path of a standalone encrypted data file to name its keyring.
 const keyringSuffix = target.KeyringSuffix
 
-// writeFile writes a draft to a new file, and its keyring beside it. It returns the size of the file.
+// writeFile writes a draft to a new file. If the file is encrypted, its keyring is written to the same directory. It
+// returns the size of the file.
 func (k newKeys) writeFile(ctx context.Context, path string, d *snapshot.Draft) (size int64, err error) {
 	if k == (newKeys{}) {
 		return d.Info().Size, writeNew(path, d)

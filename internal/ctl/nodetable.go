@@ -44,8 +44,8 @@ func nodeCells(n *clusterview.Node) map[string]string {
 	return cells
 }
 
-// clientURLs returns the URLs for etcd clients. It prefers client listeners, because the client port accepts only Netsy
-// certificates, which no client has in a cluster without a CA.
+// clientURLs returns the URLs for etcd clients. It prefers client listeners to the client port. The client port accepts
+// only Netsy certificates, and clients can't obtain those in a cluster without a CA.
 func clientURLs(n *clusterview.Node) string {
 	if !n.Registered {
 		return "not registered"

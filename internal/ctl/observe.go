@@ -37,7 +37,7 @@ func (b *clusterBucket) observe(c *cli.Context) (o observation, err error) {
 	var ask clusterview.Ask
 	d, unasked := dialer(c, b.clusterID)
 	if unasked == nil {
-		if err := d.Source.CheckExpiry(); err != nil { // all nodes would look dead
+		if err := d.Source.CheckExpiry(); err != nil { // with an expired certificate, all nodes would appear to be down
 			return o, fmt.Errorf("netsyctl's own certificate: %w", err)
 		}
 		ask = clusterview.AskBy(d)
@@ -80,13 +80,14 @@ func (b *clusterBucket) compareClocks(ctx context.Context, o *findings.Observati
 	}
 }
 
-// onlySnapshots reports whether the bucket is known to have a snapshot and no log, as an import or a restore leaves it.
+// onlySnapshots reports whether the bucket is known to have a snapshot but no log, which is its state after an import
+// or a restore.
 func (b *clusterBucket) onlySnapshots(ctx context.Context) bool {
 	state := bucket.Inspect(ctx, b.store)
 	return state.FirstChunk() == "" && state.Has(objectlog.SnapshotPrefix) && state.Err() == nil
 }
 
-// asCopy returns nil unless the bucket is known to be a copy of another one.
+// asCopy describes the bucket as a copy of another bucket. It returns nil if the bucket is not known to be a copy.
 func (b *clusterBucket) asCopy(ctx context.Context) *findings.Copy {
 	marker, _ := backup.ReadMarker(ctx, b.store)
 	if marker == nil {

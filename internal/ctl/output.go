@@ -53,7 +53,8 @@ func show(c *cli.Context, v any, table func(w io.Writer)) error {
 	return w.Flush()
 }
 
-// showChange is show for a command that changes the chosen cluster: its table begins with the bucket.
+// showChange prints the result of a command that changes the chosen cluster. It works like the function show, but table
+// output begins with the bucket's name.
 func showChange(c *cli.Context, v any, table func(w io.Writer)) error {
 	return show(c, v, func(w io.Writer) {
 		fmt.Fprintf(w, "In %s:\n", text.Printable(chosen(c).String()))

@@ -60,7 +60,7 @@ func showSecretsFlag() cli.Flag {
 	return &cli.BoolFlag{Name: "show-secrets", Usage: "also show the values of Kubernetes Secrets"}
 }
 
-// notNegative refuses a negative number in any of the flags.
+// notNegative returns an error if any of the named flags has a negative value.
 func notNegative(c *cli.Context, flags ...string) error {
 	for _, flag := range flags {
 		if n := c.Int(flag); n < 0 {
@@ -77,7 +77,7 @@ type past struct {
 	src replay.Source
 }
 
-// openPast opens the bucket that sourceFlags name.
+// openPast opens the bucket selected by the flags in sourceFlags.
 func openPast(c *cli.Context) (*past, error) {
 	st, clusterID, err := openSource(c)
 	if err != nil {
@@ -224,7 +224,7 @@ func printWarnings(c *cli.Context, warnings []string) {
 	}
 }
 
-// timeText returns a record's time for a table. Imported records have none.
+// timeText formats a record's timestamp for a table. It returns "-" for imported records, which have no timestamp.
 func timeText(t time.Time) string {
 	if t.IsZero() {
 		return "-"
@@ -250,7 +250,8 @@ func objectText(n query.Name) string {
 	return text.Printable(n.Kind + " " + n.Namespace + "/" + n.Name)
 }
 
-// limited returns the first limit items and the number omitted. A limit of 0 means no limit.
+// limited truncates items to the given limit, and also returns the number of items omitted. A limit of 0 means no
+// limit.
 func limited[T any](items []T, limit int) ([]T, int) {
 	if limit == 0 || len(items) <= limit {
 		return items, 0

@@ -13,13 +13,13 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
-// Object arguments and field output for history, get, diff and undo.
+// These helpers parse object arguments and print changed fields for the history, get, diff and undo commands.
 
 func objectNamespaceFlag() cli.Flag {
 	return &cli.StringFlag{Name: "namespace", Aliases: []string{"n"}, Usage: `the namespace of TYPE/NAME (default: "default")`}
 }
 
-// objectArg returns the selection of the command's only argument, a key or an object.
+// objectArg parses the command's only argument, which names a key or a Kubernetes object, into a selection.
 func objectArg(c *cli.Context) (query.Selection, error) {
 	sel, err := selectionOf(c)
 	if err != nil {
@@ -31,7 +31,8 @@ func objectArg(c *cli.Context) (query.Selection, error) {
 	return sel, errors.Join(err, refuseReserved(sel.Object))
 }
 
-// selectionWithObject is selectionOf with an optional argument. "namespace/shop" means all of that namespace.
+// selectionWithObject is like selectionOf, but accepts an optional object argument. The argument "namespace/shop"
+// selects everything in that namespace.
 func selectionWithObject(c *cli.Context) (query.Selection, error) {
 	if !c.Args().Present() {
 		return selectionOf(c)
@@ -79,6 +80,6 @@ func fieldValue(v any) string {
 	var text strings.Builder
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false)
-	_ = e.Encode(v) // v was decoded from JSON
+	_ = e.Encode(v) // can't fail, because v was decoded from JSON
 	return strings.TrimSpace(text.String())
 }

@@ -53,13 +53,13 @@ from a node; if none is reachable, the command prints a warning.
 	}
 }
 
-// pinRow is one pin.
+// pinRow describes one pin in a command's output.
 type pinRow struct {
 	Name     string          `json:"name"`
 	Revision record.Revision `json:"revision"`
 	Time     time.Time       `json:"time"`       // timestamp of Revision
 	Expires  time.Time       `json:"expires_at"` // by the store's clock
-	Expired  bool            `json:"expired"`    // the compactor will delete it
+	Expired  bool            `json:"expired"`    // if true, the compactor will delete the pin
 	Size     int64           `json:"size"`
 	Key      string          `json:"key"`
 }

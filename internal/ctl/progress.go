@@ -25,7 +25,7 @@ func (p *progress) step(format string, args ...any) {
 	fmt.Fprintf(p.w, format+"\n", args...)
 }
 
-// at reports that n items are done. of is the total, or 0 if unknown.
+// at reports that n items are done. The last argument is the total number of items, or 0 if it is unknown.
 func (p *progress) at(what string, n, of int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

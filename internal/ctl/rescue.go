@@ -130,7 +130,7 @@ func runRescue(c *cli.Context) (err error) {
 	return show(c, result, result.table)
 }
 
-// readDisk copies the disk that the flags name.
+// readDisk copies the disk selected by --from-data-dir or --from-node.
 func readDisk(c *cli.Context, p *progress) (disk recovery.Disk, err error) {
 	from := c.String("from-data-dir") + c.String("from-node")
 	p.step("reading %s", from)
@@ -145,8 +145,8 @@ func readDisk(c *cli.Context, p *progress) (disk recovery.Disk, err error) {
 	return disk, nil
 }
 
-// rescueDialer connects with an admin's certificate, which needs no bucket. Without a CA the node must find the
-// command's key in its bucket, even if that is empty otherwise.
+// rescueDialer returns a dialer for the node to be rescued. An admin certificate works without access to a bucket. In a
+// cluster without a CA, the command must publish its key in the node's bucket, even if that bucket is otherwise empty.
 func rescueDialer(c *cli.Context) (d peer.Dialer, err error) {
 	if chosen(c).NamesCertificate() {
 		if d.Source, err = chosen(c).Certificate(); err == nil {

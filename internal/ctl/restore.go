@@ -105,7 +105,7 @@ type restoreResult struct {
 	Size     int64           `json:"size"`
 	Base     record.Revision `json:"base"` // revision of the base snapshot, or 0 if none
 	Chunks   int             `json:"chunks_read"`
-	JumpedTo record.Revision `json:"jumped_to,omitempty"` // where the new cluster continues; if zero, at Revision
+	JumpedTo record.Revision `json:"jumped_to,omitempty"` // the revision at which the new cluster continues; zero if revisions don't jump
 	Warnings []string        `json:"warnings,omitempty"`
 
 	Encrypted string `json:"encrypted,omitempty"` // describes the master keys; empty if unencrypted
@@ -155,7 +155,8 @@ func restoreTarget(c *cli.Context) (replay.Moment, error) {
 	if given || err != nil {
 		return m, err
 	}
-	if isCopy, err := sourceIsCopy(c); isCopy || err != nil { // a copy defaults to its end, the usual choice after losing a region
+	// By default a copy is restored in full, which is the usual choice after losing a region.
+	if isCopy, err := sourceIsCopy(c); isCopy || err != nil {
 		return m, err
 	}
 	return m, wrongUse("no restore point: give --at with a moment: %s", replay.MomentForms)
@@ -198,7 +199,7 @@ func openDestination(c *cli.Context, flag string) (p destination, err error) {
 	switch flag {
 	case "into-config":
 		names = target.Names{Config: c.String(flag)}
-	case "into-dir": // even if it looks like a URL
+	case "into-dir": // the value is a directory even if it looks like a URL
 		if names.Bucket, err = filepath.Abs(names.Bucket); err != nil {
 			return p, err
 		}
@@ -207,7 +208,8 @@ func openDestination(c *cli.Context, flag string) (p destination, err error) {
 	if err != nil {
 		return p, err
 	}
-	// A rescue reads no bucket, and may go into one whose cluster is lost.
+	// The rescue command is exempt from this check: it has no source bucket, and may write into the bucket of a lost
+	// cluster.
 	if source, err := chosen(c).Settings(); err == nil && c.Command.Name != "rescue" && inside(settings.Storage, source.Storage) {
 		return p, wrongUse("%s is inside the cluster's own bucket and prefix, %s: choose a destination outside it", settings.Storage.URL(), source.Storage.URL())
 	}
@@ -257,7 +259,7 @@ func (r *restoreJob) run(ctx context.Context) (result restoreResult, err error) 
 	if made.Jumped {
 		result.JumpedTo = made.Last.Revision
 	}
-	switch atEnd := r.target.Revision == 0 && made.Next == nil && !made.FromNode; { // the log ends before that time
+	switch atEnd := r.target.Revision == 0 && made.Next == nil && !made.FromNode; { // the log ends before the requested time
 	case atEnd && marker != nil:
 		result.Warnings = []string{missingFromCopy(marker, &result)}
 	case atEnd && unknown != nil:

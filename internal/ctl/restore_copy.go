@@ -21,8 +21,8 @@ func sourceIsCopy(c *cli.Context) (bool, error) {
 	return marker != nil || target.IsSnapshotFile(b.settings.Storage.Open()), err
 }
 
-// fromCopy returns the source's copy marker, or nil if it is not a copy. Clients may have seen revisions that a copy
-// lacks, so a copy jumps by default even without Kubernetes keys.
+// fromCopy returns the source's copy marker, or nil if the source is not a copy. Clients may have seen revisions that
+// the copy lacks, so restoring from a copy makes revisions jump by default, even if it has no Kubernetes keys.
 func (r *restoreJob) fromCopy(ctx context.Context) (*backup.Marker, error) {
 	marker, err := backup.ReadMarker(ctx, r.source)
 	if marker != nil && r.jump.when == restore.JumpIfKubernetes {

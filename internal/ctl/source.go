@@ -25,7 +25,8 @@ func sourceCluster(ctx context.Context, st objectstore.Store, clusterID string) 
 }
 
 // onNodesOnly warns that acknowledged writes may not have reached the bucket, and so may be missing from a result built
-// from the log. c must have been read before the log. again is the verb for the operation to repeat.
+// from the log. The cluster document c must have been read before the log. The last argument is the verb with which the
+// warning tells the user to repeat the operation.
 func onNodesOnly(c registry.Cluster, again string) (warnings []string) {
 	if c.Durability.Mode != registry.ModeQuorum {
 		return nil

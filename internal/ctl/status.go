@@ -61,7 +61,8 @@ func runStatus(c *cli.Context) error {
 		_, _, err = mayAsk(c, b.clusterID) // report a wrong certificate instead of silently skipping the nodes
 	}
 	switch {
-	case c.Bool("watch") && (err == nil || errors.Is(err, target.ErrNoDirectory)): // the first node may make the directory
+	case c.Bool("watch") && (err == nil || errors.Is(err, target.ErrNoDirectory)):
+		// Keep watching, because the first node may yet create the directory.
 		return watchStatus(c, func(context.Context) error { return showStatus(c) })
 	case err != nil:
 		return unobserved(c, err)
@@ -203,12 +204,12 @@ func detailsTable(w io.Writer, v *clusterview.View) {
 	row(w, "restorable", restorable(v))
 	row(w, "read whole", readWhole(v.Checks.Bucket))
 	row(w, "compacted", fmt.Sprintf("to revision %d", v.CompactionRevision))
-	if v.Compactor == nil { // normal between two passes
+	if v.Compactor == nil { // it is normal for no compactor to be active between passes
 		row(w, "compactor", "none at work")
 	} else {
 		row(w, "compactor", v.Compactor.String())
 	}
-	if v.Encryption != nil || len(v.Problems) == 0 { // otherwise the keyring may have been unreadable
+	if v.Encryption != nil || len(v.Problems) == 0 { // if there are problems, a nil v.Encryption may mean an unreadable keyring
 		row(w, "encryption", v.Encryption.String())
 	}
 	if v.Backup != nil {

@@ -102,7 +102,7 @@ func runTop(c *cli.Context) error {
 		if err := showTop(c, report, live, i == 0); err != nil {
 			return err
 		}
-		_ = wait.For(c.Context, time.Until(next)) // nodes that are down fail at once
+		_ = wait.For(c.Context, time.Until(next)) // wait out the interval, because requests to stopped nodes fail immediately
 	}
 	return nil
 }
@@ -280,7 +280,8 @@ func (s topSums) add(rows []*peerpb.TopRow, d time.Duration) {
 	}
 }
 
-// sorted returns at most limit rows, the heaviest first, and then one row without a name for the rest, if there is any.
+// sorted returns the rows in descending order of load, truncated to the given limit. Any remaining load is summed in a
+// final unnamed row.
 func (s topSums) sorted(byBytes bool, limit int) (rows []topRow) {
 	for id, rates := range s {
 		if id.name != "" {

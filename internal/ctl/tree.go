@@ -43,7 +43,7 @@ func older(name, present string, c *cli.Command) *cli.Command {
 	return c
 }
 
-// olderFlag returns a flag that is a former name of the flag named present.
+// olderFlag returns a flag that keeps a former flag name working. The second argument is the flag's current name.
 func olderFlag(name, present string) cli.Flag {
 	return &cli.StringFlag{Name: name, Category: olderSpellings, Usage: "= --" + present}
 }

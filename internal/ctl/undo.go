@@ -177,7 +177,8 @@ func (p *past) beforeWrites() (_ *undo.State, out planOutput, _ error) {
 	return state, out, err
 }
 
-// undoLine returns a command that undoes a selection, with this command's options for the plan.
+// undoLine returns an undo command line for a selection. It carries over the current command's planning flags, such as
+// --overwrite.
 func undoLine(c *cli.Context, sel query.Selection, flags ...string) string {
 	words := []string{"undo"}
 	for _, flag := range []string{"overwrite", "delete-new", "cancel-deletion"} {
@@ -208,7 +209,8 @@ func takeBackLine(c *cli.Context, writes undo.Revisions) string {
 		return ""
 	}
 	if len(text) > longest {
-		if path, err := saveTemporary(c.String("temp-dir"), text); err == nil { // on failure, fall back to the long line
+		// If the file can't be written, put the full list on the command line.
+		if path, err := saveTemporary(c.String("temp-dir"), text); err == nil {
 			text = "@" + path
 		}
 	}

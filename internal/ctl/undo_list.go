@@ -60,8 +60,8 @@ func (p *past) listDeletions() error {
 	})
 }
 
-// newestAndLargest trims a list to limit entries: half are the newest, and half the largest of the rest. This keeps
-// many small deletions from hiding a large one.
+// newestAndLargest trims a list of deletions to the given limit. It fills half of the result with the newest deletions,
+// and the other half with the largest remaining ones, so that many small deletions can't hide a large one.
 func newestAndLargest(all []undo.Deletion, limit int) []undo.Deletion {
 	if limit == 0 || len(all) <= limit {
 		return all

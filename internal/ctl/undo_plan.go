@@ -80,7 +80,7 @@ func connectWriter(c *cli.Context, b *clusterBucket) (*keyWriter, error) {
 
 func (w *keyWriter) close() {
 	for _, conn := range w.conns {
-		_ = conn.Close() // it fails only if it is closed already
+		_ = conn.Close() // fails only if the connection is already closed
 	}
 }
 
@@ -105,7 +105,8 @@ type planOutput struct {
 	watched time.Duration
 }
 
-// planAndApply updates the cluster's keys to match state. resume tells the user how to continue after an error.
+// planAndApply updates the cluster's keys to match the given state. The argument resume is a message that tells the
+// user how to continue after an error.
 func (w *keyWriter) planAndApply(state *undo.State, out planOutput, resume string) (err error) {
 	c, p := w.c, &progress{w: w.c.App.ErrWriter}
 	p.step("comparing %s with the cluster", text.Plural(state.Len(), "key"))

@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/history/undo"
 )
 
-// The tables of a plan and of its outcome.
+// These functions print an undo plan and its outcome as tables.
 
 func (o *planOutput) title() string {
 	switch {
@@ -97,7 +97,7 @@ func (o *planOutput) actions() map[undo.Action]int {
 	return counts
 }
 
-// leftOutTable writes one row per reason.
+// leftOutTable summarizes the skipped keys, with one row for each reason for skipping.
 func leftOutTable(w io.Writer, all []undo.LeftOut) {
 	counts, examples := map[string]int{}, map[string]string{}
 	for _, l := range all {
@@ -129,7 +129,7 @@ func laterTable(w io.Writer, all []undo.Later, limit int) {
 	}
 }
 
-// reasonsTable writes one row per key.
+// reasonsTable lists keys with the reason recorded for each, one row per key.
 func reasonsTable(w io.Writer, heading string, all []undo.LeftOut, limit int) {
 	keys, more := limited(all, limit)
 	if len(keys) > 0 {

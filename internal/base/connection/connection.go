@@ -10,14 +10,15 @@ import (
 	"google.golang.org/grpc/peer"
 )
 
-// A Conn is a server's connection that Of can find.
+// A Conn is a server-side connection that a gRPC handler can retrieve with [Of].
 type Conn struct {
 	net.Conn
 	open   context.Context
 	closed context.CancelFunc
 }
 
-// Wrap wraps c so that Of can find it. A server's transport credentials return the result from their handshake.
+// Wrap wraps c so that handlers can retrieve it with [Of]. A server's transport credentials must return the wrapped
+// connection from their handshake.
 func Wrap(c net.Conn) *Conn {
 	open, closed := context.WithCancel(context.Background())
 	return &Conn{Conn: c, open: open, closed: closed}
@@ -38,7 +39,7 @@ type addr struct {
 	conn *Conn
 }
 
-// LocalAddr returns the local address, from which Of gets c.
+// LocalAddr returns the local address. The address also carries a reference to c, which [Of] extracts.
 func (c *Conn) LocalAddr() net.Addr { return addr{c.Conn.LocalAddr(), c} }
 
 // Close closes the connection, which ends all its calls.

@@ -10,10 +10,10 @@ import (
 	"google.golang.org/protobuf/protoadapt"
 )
 
-// Message is a message of either version.
+// Message is an etcd API message from version 3.6 or 3.7 of etcd's modules.
 type Message = protoadapt.MessageV1
 
-// gogo is a message of version 3.6.
+// gogo is implemented by etcd 3.6 messages, which are generated with gogo/protobuf.
 type gogo interface {
 	Size() int
 	Marshal() ([]byte, error)

@@ -38,7 +38,7 @@ func AnyCase(f *cli.StringFlag) cli.Flag {
 	return parsedBy(f, f.Value, func(v string) (string, error) { return Word(v), nil })
 }
 
-// DurationOr returns a flag that accepts a Go duration, and otherwise falls back to the parser other.
+// DurationOr returns a flag that accepts a Go duration. Any other value is passed to the given fallback parser.
 func DurationOr(f *cli.DurationFlag, other func(string) (time.Duration, error)) cli.Flag {
 	return parsedBy(f, f.Value, func(v string) (time.Duration, error) {
 		if d, err := Duration(v); err == nil {

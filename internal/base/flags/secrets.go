@@ -10,9 +10,9 @@ import (
 	"github.com/netsy-io/netsy/internal/base/redact"
 )
 
-// RefuseKeys returns an error if an argument of the command, or one of its flags or their variables,
-// holds a private key. Used as a name, the key would reach places that redact.Text doesn't guard: a
-// directory, a certificate, a command's output.
+// RefuseKeys returns an error if a command argument, a flag or a flag's environment variable contains a private key. If
+// the key were used as a name, it could leak into places that redact.Text doesn't filter, such as a directory name, a
+// certificate or a command's output.
 func RefuseKeys(c *cli.Context) error {
 	for _, f := range c.Command.Flags {
 		name := f.Names()[0]
@@ -46,7 +46,8 @@ func RedactPasswords(s string, args []string) string {
 		if name, password, _ := strings.Cut(login, ":"); password != "" {
 			s = strings.NewReplacer(login, name+":"+redact.Mark, strconv.Quote(login), strconv.Quote(name+":"+redact.Mark)).Replace(s)
 		}
-		// A space instead of the colon, or inside the password, turns the remainder into a separate argument.
+		// If the user typed a space instead of the colon, or the password contains a space, the next argument is part
+		// of the password.
 		if len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
 			s = strings.ReplaceAll(s, strconv.Quote(rest[0]), redact.Mark)
 		}

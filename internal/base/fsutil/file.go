@@ -38,7 +38,7 @@ func write(path string, content io.Reader, perm fs.FileMode, publish func(*Draft
 
 const (
 	draftPrefix = "netsy-draft-"
-	draftPerm   = 0o600 // as os.CreateTemp sets it
+	draftPerm   = 0o600 // the mode that os.CreateTemp uses
 )
 
 // Draft is a file under a temporary name, which only its owner can read. Create or Replace gives it its real name.

@@ -20,7 +20,8 @@ import (
 //   - Secrets are redacted from messages and fields.
 func NewLogger(o *hclog.LoggerOptions) hclog.Logger { return NewLoggerFor(o, nil) }
 
-// NewLoggerFor is like NewLogger, but adds the cluster's flags to any netsyctl commands suggested in log entries.
+// NewLoggerFor is like NewLogger, but adds the flags that select the cluster to any netsyctl command that a log entry
+// suggests.
 func NewLoggerFor(o *hclog.LoggerOptions, cluster text.CommandTarget) hclog.Logger {
 	return logger{hclog.New(o), cluster}
 }
@@ -91,7 +92,8 @@ func (l logger) plainValue(v any) any {
 	return l.oneLine(fmt.Sprint(v))
 }
 
-// oneLine completes the commands in s, redacts its secrets, and joins multiple lines such as those from errors.Join.
+// oneLine prepares s for logging. It adds the cluster's flags to suggested netsyctl commands, redacts secrets, and
+// joins multiple lines, such as those from errors.Join.
 func (l logger) oneLine(s string) string {
 	s = redact.Text(text.CompleteCommands(s, l.cluster))
 	if !strings.ContainsAny(s, "\r\n") {

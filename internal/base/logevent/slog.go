@@ -23,7 +23,7 @@ type slogOutput struct {
 	name string
 }
 
-// slogLevel relies on slog's levels being four apart, with Info at 0.
+// slogLevel converts an hclog level to a slog level. It relies on slog's levels being four apart, with Info at 0.
 func slogLevel(l hclog.Level) slog.Level { return 4 * slog.Level(l-hclog.Info) }
 
 func (s slogOutput) Log(level hclog.Level, msg string, args ...any) {

@@ -17,7 +17,7 @@ type Limit struct {
 
 // Available returns the lower of Physical and GOMEMLIMIT.
 func Available() Limit {
-	return limitWith(uint64(debug.SetMemoryLimit(-1))) // a negative argument changes nothing
+	return limitWith(uint64(debug.SetMemoryLimit(-1))) // a negative argument reads the limit without changing it
 }
 
 // Physical returns the minimum of the machine's memory and the limits of the process's cgroup (v1 or v2) and its
@@ -30,7 +30,8 @@ func limitWith(goLimit uint64) Limit {
 	return lowest(machine, cgroup, goLimit)
 }
 
-// lowest ignores the values that stand for no limit: 0, and math.MaxInt64 or more.
+// lowest returns the smallest of the three limits. It ignores values that mean "unlimited": 0, and math.MaxInt64 or
+// more.
 func lowest(machine, cgroup, goLimit uint64) Limit {
 	low := Limit{Source: "unknown"}
 	consider := func(bytes uint64, source string) {
@@ -40,7 +41,7 @@ func lowest(machine, cgroup, goLimit uint64) Limit {
 	}
 	consider(machine, "machine")
 	consider(cgroup, "cgroup")
-	if goLimit != uint64(low.ForGo()) { // a limit that was derived from the cgroup's must not shrink the defaults
+	if goLimit != uint64(low.ForGo()) { // ignore a Go limit that was derived from the cgroup limit, or it would shrink the defaults
 		consider(goLimit, "GOMEMLIMIT")
 	}
 	return low
@@ -64,9 +65,9 @@ const (
 	MinAnswerBudget = 32 << 20
 )
 
-// ValueCache returns the default size of the value cache, in whole MiB. Go's heap grows to twice its live data, so a
-// sixteenth costs an eighth of the memory. The rest is for the keys, and for the kernel's page cache, which holds the
-// other values at half the price.
+// ValueCache returns the default size of the value cache: a sixteenth of the limit, in whole MiB. Go's heap grows to
+// twice its live data, so the cache takes up an eighth of the memory. The remaining memory is left for the keys and for
+// the kernel's page cache, which needs only half as much memory to hold a value.
 func (l Limit) ValueCache() int64 { return max(wholeMiB(l.Bytes/16), MinValueCache) }
 
 // AnswerBudget returns the default budget for in-flight responses, in whole MiB. Lists get a quarter of it. The memory

@@ -11,7 +11,7 @@ const (
 	// lineBreak matches a line break within a key, as it appears in a file, in a quoted string or after shell
 	// expansion.
 	lineBreak = `(?:\s|\\+[rn])+`
-	// base64Text is at least one long line of base64, and the short last line after it.
+	// base64Text matches one or more long lines of base64, optionally followed by a short final line.
 	base64Text = `[\w+/-]{40,}(?:` + lineBreak + `[\w+/-]{40,})*(?:(?:[\r\n]|\\+[rn])+[\w+/-]+| [\w+/-]+=)?=*`
 
 	// minKeyLen is less than the length of any key.

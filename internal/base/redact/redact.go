@@ -24,9 +24,9 @@ var rules = []struct {
 }{
 	// The user and password in a URL, even if the password contains unescaped characters.
 	{"@", regexp.MustCompile(`(://)(?:[^\s"/@:]*:(?:\\"|[^\s"])*|[^\s"/]+)(@)`)},
-	// The same in a URL mistaken for a file path, where cleaning has turned :// into :/.
+	// The user and password in a URL that was mistaken for a file path, so that path cleaning turned :// into :/.
 	{"@", regexp.MustCompile(`(\w:/)[^\s"/@:]+:(?:\\"|[^\s"])*(@)`)},
-	// The same without a scheme: a proxy, or a MySQL data source.
+	// The user and password in an address without a scheme, such as a proxy or a MySQL data source.
 	{"@", regexp.MustCompile(`(^|[\s"'=(])[\w.-]+:[^\s"/](?:\\"|[^\s"])*(@(?:tcp\(|[\w.-]+:\d|\[|[\w.-]+/?"))`)},
 	// Signed URLs, connection strings and environment files.
 	{"=", regexp.MustCompile(`(?i)((?:\bsig|signature|x-(?:amz|goog)-credential|token|password|secret|accountkey|(?:access|storage)_key)=)[^\s"'&;<]+`)},

@@ -75,7 +75,7 @@ func (ca *Cert) ClientTLS(t testing.TB, cert *Cert) *tls.Config {
 	t.Helper()
 	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
 	config.RootCAs.AddCert(ca.Certificate)
-	if cert != nil { // present it even if the server asks for a different CA
+	if cert != nil { // present the certificate even if the server asks for a different CA
 		pair := &tls.Certificate{Certificate: [][]byte{cert.Raw}, PrivateKey: privateKey(t)}
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return pair, nil }
 	}

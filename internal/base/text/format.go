@@ -12,12 +12,12 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
-// Size returns a number of bytes in the largest binary unit that leaves at least 1, such as "1.5 MiB".
+// Size formats a number of bytes, such as "1.5 MiB". It uses the largest binary unit in which the value is at least 1.
 func Size[T int | int64 | float64](n T) string {
 	return humanize.IBytes(uint64(math.Round(float64(max(n, 0)))))
 }
 
-// Plural returns a count with a noun whose plural ends in s.
+// Plural formats a count followed by a noun, and appends "s" to the noun unless the count is 1.
 func Plural[T int | int64](n T, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -45,7 +45,7 @@ func Printable(s string) string {
 // Grouped formats n with non-breaking spaces as thousands separators.
 func Grouped(n int64) string { return strings.ReplaceAll(humanize.Comma(n), ",", "\u202f") }
 
-// IsAre returns the verb for n things.
+// IsAre returns "is" if n is 1, and "are" otherwise.
 func IsAre(n int) string {
 	if n == 1 {
 		return "is"

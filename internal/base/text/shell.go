@@ -26,8 +26,9 @@ func quote(word string) string {
 	case Printable(word) == word:
 		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
-	// The word has characters that a terminal would interpret. Octal escapes mean the same in every locale, and in a
-	// shell that lacks $'…' they at least can't end the quotes.
+	// The word contains characters that a terminal would interpret, so they must be escaped. Octal escapes are used
+	// because they mean the same in every locale, and can't terminate the quoted string even in a shell that doesn't
+	// support $'…'.
 	var b strings.Builder
 	for _, c := range []byte(word) {
 		if c < ' ' || c > '~' || c == '\'' || c == '\\' {

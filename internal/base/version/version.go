@@ -19,7 +19,7 @@ var version, commit string
 type Info struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit"`   // "unknown" if not recorded
-	Modified bool   `json:"modified"` // the sources differed from that commit
+	Modified bool   `json:"modified"` // the working tree had uncommitted changes
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
 }
@@ -42,7 +42,8 @@ var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})(\+|$)`)
 const modulePath = "github.com/netsy-io/netsy"
 
 func infoOf(b *debug.BuildInfo, version, commit string) Info {
-	// In a program that imports Netsy, the main module and the commit are that program's.
+	// If Netsy is imported as a library, the main module and the commit describe the importing program. Use the version
+	// of the Netsy dependency instead.
 	if i := slices.IndexFunc(b.Deps, func(m *debug.Module) bool { return m.Path == modulePath }); i >= 0 {
 		b = &debug.BuildInfo{GoVersion: b.GoVersion, Main: *cmp.Or(b.Deps[i].Replace, b.Deps[i])}
 	}

@@ -13,8 +13,8 @@ import (
 // write volume stay constant. A measurement shorter than a day misses most of this cost.
 func Checks(c bucket.Contents, p Prices) float64 {
 	const (
-		page      = 1000    // keys in a listing
-		rangeSize = 8 << 20 // bytes in one read of a snapshot
+		page      = 1000    // number of keys per page of a listing
+		rangeSize = 8 << 20 // number of bytes per snapshot read request
 	)
 	read := func(objects int, size int64) float64 {
 		return (float64(objects)+float64(size)/rangeSize)/1000*p.GetPer1000 + float64(size)/gb*p.ReadGB

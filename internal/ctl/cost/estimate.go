@@ -16,8 +16,8 @@ func (p Prices) stored(bytes int64) float64 { return float64(bytes) / gb * p.Sto
 // Estimate holds the measured usage and its monthly projection.
 type Estimate struct {
 	Operations   []Operation `json:"operations"`    // empty if no process responded
-	ReadBytes    float64     `json:"read_bytes"`    // measured
-	WrittenBytes float64     `json:"written_bytes"` // measured
+	ReadBytes    float64     `json:"read_bytes"`    // as measured, not projected to a month
+	WrittenBytes float64     `json:"written_bytes"` // as measured, not projected to a month
 	ReadMonth    float64     `json:"read_bytes_month"`
 	ReadCost     float64     `json:"read_cost_month"`
 	Stored       []Stored    `json:"stored"`

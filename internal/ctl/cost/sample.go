@@ -26,13 +26,13 @@ type Sample struct {
 	Started time.Time // process start time, by its machine's clock
 }
 
-// maxPage limits the size of a metrics response. A busy node's is about 200 KiB.
+// maxPage limits the size of a metrics response. A busy node's response is about 200 KiB.
 const maxPage = 16 << 20
 
 // scrapeTimeout bounds one scrape, as Prometheus' own default does.
 const scrapeTimeout = 10 * time.Second
 
-// direct ignores proxy environment variables, which are meant for object storage.
+// direct is an HTTP client that ignores the proxy environment variables, which are meant for object storage.
 var direct = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
 // Scrape reads a process's counters at url.
@@ -86,7 +86,7 @@ func Parse(r io.Reader) (*Sample, error) {
 	}, nil
 }
 
-// byOperation sums a family over its other labels.
+// byOperation sums the metrics of a family, grouped by their operation label.
 func byOperation(f *dto.MetricFamily) map[string]float64 {
 	sums := map[string]float64{}
 	for _, m := range f.GetMetric() {

@@ -31,8 +31,8 @@ func Retained(ctx context.Context, st objectstore.Store) ([]Stored, error) {
 	return found, err
 }
 
-// ForRestores returns the size and cost of the objects kept only for restores: pins, all snapshots but the newest two,
-// and the chunks that both of those cover.
+// ForRestores returns the size and cost of the objects that are kept only for restores. These are the pins, all
+// snapshots except the newest two, and the chunks that are covered by both of the newest two snapshots.
 func ForRestores(c bucket.Contents, p Prices) Stored {
 	s := Stored{Kind: "for restores"}
 	add := func(size int64) { s.Objects, s.Bytes = s.Objects+1, s.Bytes+size }

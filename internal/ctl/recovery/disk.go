@@ -20,9 +20,9 @@ import (
 
 // Disk is everything that one node's disk holds: keys, leases, users and quotas.
 type Disk struct {
-	*snapshot.Draft // finished; the caller closes it
+	*snapshot.Draft // a finished draft, which the caller must close
 	NodeID          string
-	Promised        record.Epoch // the highest epoch that the node has heard of
+	Promised        record.Epoch // the highest epoch that the node has seen
 	Damage          string       // why the node marked its database as damaged, if it did
 	Keyring         []byte       // the node's copy of the keyring; empty if it has no master key
 }
@@ -51,7 +51,7 @@ func ReadDir(ctx context.Context, dir, temp string) (Disk, error) {
 	if err != nil {
 		return Disk{}, err
 	}
-	defer s.Close() // it only removes the private copy
+	defer s.Close() // closing only removes the private copy, so the error is ignored
 	if s.Tail().Revision == 0 {
 		return Disk{}, errNoRecords
 	}
@@ -83,7 +83,8 @@ func ReadDir(ctx context.Context, dir, temp string) (Disk, error) {
 
 var errNoRecords = errors.New("it holds no record: try another node's disk")
 
-// fill creates a draft, calls write to add the records, and finishes it. write returns the purged revision.
+// fill creates a draft, adds records to it with the given callback, and finishes the draft. The callback returns the
+// purged revision.
 func fill(temp string, write func(*snapshot.Draft) (record.Revision, error)) (*snapshot.Draft, error) {
 	d, err := snapshot.NewDraft(temp)
 	if err != nil {

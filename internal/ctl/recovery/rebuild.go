@@ -70,7 +70,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 		}
 	}
 	switch {
-	case log.snapshot == tail.Revision: // possibly written by an earlier attempt
+	case log.snapshot == tail.Revision: // an earlier attempt may have written this snapshot
 		c.Origin = log.snapshot
 	case c.Seq == 0:
 		c.Origin = max(log.firstSlot-1, 0) // the slot of the first term is never freed
@@ -96,7 +96,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 // logState describes the log as a node with an empty disk would see it.
 type logState struct {
 	whole            bool       // the chain can be followed from the newest snapshot to its end
-	end              record.Pos // valid only if whole
+	end              record.Pos // the end of the log; valid only if the chain can be followed
 	firstSlot        record.Revision
 	snapshot, purged record.Revision // the newest snapshot's revision and purged revision
 }
@@ -173,7 +173,8 @@ func receive(ctx context.Context, client peerpb.PeerClient, draft *snapshot.Draf
 	return eachRecord(ctx, client, func(r *record.Record, _ record.Revision) error { return draft.Write(r) })
 }
 
-// eachRecord is like receive, but passes each record and the purged revision to fn, as snapshot.DiskRecords requires.
+// eachRecord streams a node's records, and passes each record and the purged revision to fn, as snapshot.DiskRecords
+// requires. It returns the purged revision and the node's keyring, if any.
 func eachRecord(ctx context.Context, client peerpb.PeerClient, fn func(*record.Record, record.Revision) error) (purged record.Revision, keys []byte, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

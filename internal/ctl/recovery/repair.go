@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// DiskOf returns a responding node's disk as a source for scrub.Checker.Repair. Its checksum is compared with those of
-// the nodes in all.
+// DiskOf returns a responding node's disk as a source for scrub.Checker.Repair. The disk's checksum is compared with
+// the checksums of the nodes in the last argument.
 func DiskOf(dialer clusterview.Dialer, node clusterview.Asked, all []clusterview.Asked) scrub.Disk {
 	logged := node.Answer.Copy.GetLogged()
 	return scrub.Disk{

@@ -61,7 +61,7 @@ func contextsPath() (string, error) {
 func ReadContexts() (*Contexts, error) {
 	path, err := contextsPath()
 	if err != nil {
-		return &Contexts{}, nil // a process without a home has no contexts
+		return &Contexts{}, nil // without a home directory there is no contexts file
 	}
 	f := &Contexts{path: path}
 	b, err := os.ReadFile(path)

@@ -9,7 +9,8 @@ import (
 )
 
 // Flags returns the flags that point another command at this cluster, regardless of working directory, NETSY_ variables
-// and contexts. takes reports whether that command accepts a flag. Flags returns nil until the bucket has been opened.
+// and contexts. The callback reports whether that command accepts a given flag. Flags returns nil until the bucket has
+// been opened.
 func (t *Target) Flags(takes func(flag string) bool) (words []string) {
 	if t.store == nil {
 		return nil

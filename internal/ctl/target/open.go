@@ -20,8 +20,8 @@ import (
 type IfMissing int
 
 const (
-	Refuse  IfMissing = iota // for readers: creating the directory would suppress a node's warning about starting a new cluster
-	Create                   // for a bucket that will be filled
+	Refuse  IfMissing = iota // return an error, because creating the directory would suppress a node's new-cluster warning
+	Create                   // create the directory, for a bucket that is about to be filled
 	Pretend                  // for a dry run: return an empty store, and create nothing
 )
 
@@ -67,7 +67,7 @@ func (t *Target) readClusterID(ctx context.Context, st objectstore.Store) error 
 	return nil
 }
 
-// OpenStore opens a bucket without its keys.
+// OpenStore opens a bucket without loading its encryption keys.
 func OpenStore(ctx context.Context, cfg open.Config, missing IfMissing) (objectstore.Store, error) {
 	switch {
 	case missing == Refuse && IsSnapshotFile(cfg):

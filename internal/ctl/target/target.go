@@ -15,16 +15,16 @@ import (
 
 // Input holds a command's settings, keyed by flag name.
 type Input struct {
-	Typed     map[string]string // on the command line
-	Variables map[string]string // in the environment
-	Warn      func(error)       // reports a failure in the background
+	Typed     map[string]string // values given on the command line
+	Variables map[string]string // values given in environment variables
+	Warn      func(error)       // called when a background operation fails
 }
 
-// Target is the cluster of one command. Close it when the command ends.
+// Target is the cluster that a command operates on. Close it when the command finishes.
 type Target struct {
 	names Names
 	dir   bool  // names.Bucket is a directory that is read without asking nodes
-	err   error // why the names can't be used
+	err   error // the error from selecting the cluster, returned when the Target is used
 
 	origin           string // the variable or context that selected the cluster; empty for a flag
 	strayCertificate bool   // a flag selected the cluster, but the certificate is from the environment and may not match
@@ -94,8 +94,8 @@ func clusterIn(values map[string]string) Names {
 	return Names{Bucket: values["bucket"], Config: values["config"]}
 }
 
-// withPartner handles an environment that sets both a bucket and a cluster file of overrides. If the command line
-// repeats just one of them, the other still applies.
+// withPartner handles an environment that sets both NETSY_BUCKET and, for overrides, NETSY_CONFIG. If the command line
+// repeats the value of just one of these variables, the other variable still applies.
 func withPartner(typed, pair Names) Names {
 	if typed == (Names{Bucket: pair.Bucket}) || typed == (Names{Config: pair.Config}) {
 		if _, err := config.ForBucket(pair.Bucket, pair.Config); err == nil {
@@ -105,7 +105,8 @@ func withPartner(typed, pair Names) Names {
 	return typed
 }
 
-// useContext takes the names from a context, or from the current one if name is empty. It returns the context's name.
+// useContext sets t.names from the named context, or from the current context if name is empty. It returns the
+// context's name.
 func (t *Target) useContext(name string) (string, error) {
 	f, err := ReadContexts()
 	if err != nil {
@@ -157,7 +158,7 @@ func (t *Target) Settings() (_ *config.Cluster, err error) {
 	return nil, ErrUnnamed
 }
 
-// GivenKey returns the master key that a flag, a context or a variable names, or "".
+// GivenKey returns the master key set by a flag, a context or an environment variable, or "" if there is none.
 func (t *Target) GivenKey() string { return t.names.EncryptionKey }
 
 // MasterKey returns GivenKey, or else the master key in the cluster file.

@@ -39,7 +39,7 @@ type adminKey struct {
 	mu      sync.Mutex
 	member  *trust.Member // nil until published
 	refusal error         // permanent reason why the key can't be published
-	stop    func()        // stops member's renewals
+	stop    func()        // stops renewing the published certificate
 }
 
 // adminSource returns the command's key. It returns ErrNeedsCertificate if the cluster has a CA or hasn't begun, and
@@ -59,7 +59,8 @@ func (t *Target) adminSource(ctx context.Context) (*identity.Source, error) {
 	return k.member.Source, nil
 }
 
-// publish sets member or refusal, or returns an error that may be transient.
+// publish tries to publish the key in the bucket. It sets k.member on success and k.refusal on a permanent failure. It
+// returns an error if the failure may be transient.
 func (k *adminKey) publish(ctx context.Context, t *Target) error {
 	if t.dir {
 		k.refusal = ErrNeedsCertificate
@@ -98,7 +99,7 @@ func (k *adminKey) publish(ctx context.Context, t *Target) error {
 	if err != nil {
 		return &UnwritableError{err}
 	}
-	_ = member.Tidy(ctx) // the next command tries again
+	_ = member.Tidy(ctx) // errors are ignored, because the next command repeats the cleanup
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {

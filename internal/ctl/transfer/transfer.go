@@ -130,7 +130,7 @@ func explainRefusal(r *peer.StepDownRefused, before Term) error {
 	return fmt.Errorf("%s is not the active Primary of epoch %d; %s; nothing was done: %w", before.Primary.NodeID, before.Epoch, who, r)
 }
 
-// await waits for the next term and completes r. asked is the error of the StepDown call, if any.
+// await waits for the next term and fills in r. The argument asked is the error returned by the StepDown call, if any.
 func (r *Result) await(ctx context.Context, peers map[string]*nodeConn, began time.Time, asked error, progress func(string, ...any)) (*Result, error) {
 	after, err := nextTerm(ctx, peers, r.Before.Epoch)
 	if err != nil {

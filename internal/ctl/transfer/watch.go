@@ -16,7 +16,7 @@ const pollInterval = 20 * time.Millisecond
 // askTimeout bounds one poll, so that a hung request is retried.
 const askTimeout = time.Second
 
-// nextTerm polls all nodes until one reports that it is the active Primary of an epoch above old.
+// nextTerm polls all nodes until one reports that it is the active Primary of an epoch later than the given epoch.
 func nextTerm(ctx context.Context, peers map[string]*nodeConn, old record.Epoch) (*Term, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	found := make(chan *Term, len(peers))
@@ -38,7 +38,8 @@ func nextTerm(ctx context.Context, peers map[string]*nodeConn, old record.Epoch)
 	}
 }
 
-// term polls the node until it is the active Primary of an epoch above old. It returns nil if ctx is done first.
+// term polls the node until it is the active Primary of an epoch later than the given epoch. It returns nil if ctx is
+// done first.
 func (p *nodeConn) term(ctx context.Context, old record.Epoch) *Term {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()

@@ -116,7 +116,8 @@ func (d *differ) take(r *record.Record) error {
 	return nil
 }
 
-// readBothStates compares two moments between which the bucket no longer has all changes.
+// readBothStates reads the state at each of two moments separately. It is used when the bucket no longer has all the
+// changes between them.
 func (d *differ) readBothStates(ctx context.Context, src replay.Source, since, until replay.Target) (replay.Result, error) {
 	first, err := replay.Read(ctx, src, since, replay.Visitor{Reset: d.reset, Record: d.take})
 	if err != nil {

@@ -20,10 +20,10 @@ const MaxListedValue = 1 << 10
 type KeyHistory struct {
 	Name
 	Versions []Version // oldest first
-	Omitted  int       // older versions, beyond the limit
+	Omitted  int       // number of older versions left out because of the limit
 }
 
-// History returns the newest versions of the key that a selection names: at most limit, or all if limit is 0.
+// History returns the newest versions of the selected key, up to the given limit. A limit of 0 returns all versions.
 func History(ctx context.Context, src replay.Source, sel Selection, limit int) (KeyHistory, replay.Coverage, error) {
 	m := &matches{sel: sel, blank: keyTracker{limit: limit, withFields: true}}
 	covered, err := replay.Walk(ctx, src, m.visitor())
@@ -104,7 +104,7 @@ type keyTracker struct {
 	value   []byte          // value of the last version
 	created record.Revision // the key's create revision, or 0 if it doesn't exist
 	gapEnd  record.Revision // last revision of the most recent gap
-	unseen  *Version        // the deletion to report unless the state after a gap has the key
+	unseen  *Version        // a presumed deletion, reported if the key is missing after a gap in the history
 }
 
 func (h *keyTracker) take(r *record.Record) {

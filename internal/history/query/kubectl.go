@@ -8,7 +8,7 @@ func ForKubectl(o Object) {
 	remove(at(o, "metadata", "annotations"), lastApplied, "pv.kubernetes.io/bind-completed")
 	switch spec := at(o, "spec"); {
 	case o["apiVersion"] == "batch/v1" && o["kind"] == "Job" && spec["manualSelector"] != true:
-		remove(spec, "selector") // it names the Job's UID
+		remove(spec, "selector") // the selector contains the Job's old UID
 		for _, labels := range []Object{at(o, "metadata", "labels"), at(spec, "template", "metadata", "labels")} {
 			remove(labels, "controller-uid", "batch.kubernetes.io/controller-uid")
 		}

@@ -93,8 +93,8 @@ func parts(v any) (all map[string]any, ok bool) {
 	return nil, v == nil
 }
 
-// excerpt trims a long string to the area where it first differs from other. A single ConfigMap field can hold a
-// megabyte.
+// excerpt trims v, if it is a long string, to the area where the two arguments first differ. A single ConfigMap field
+// can hold a megabyte.
 func excerpt(v, other any) any {
 	const length, context = 200, 30 // in bytes
 	text, _ := v.(string)

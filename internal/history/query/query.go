@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// ReadSpan is replay.ReadSpan, but since may also be a time before the cluster began.
+// ReadSpan is like replay.ReadSpan, but the span may also start at a time before the cluster was created.
 func ReadSpan(ctx context.Context, src replay.Source, since, until replay.Target, v replay.Visitor) (replay.Result, error) {
 	read, err := replay.ReadSpan(ctx, src, since, until, v)
 	var e *replay.UnreachableError
@@ -27,7 +27,7 @@ func ReadSpan(ctx context.Context, src replay.Source, since, until replay.Target
 // Name is a key, plus the kind, namespace and name if it is a Kubernetes key.
 type Name struct {
 	Key       string `json:"key"`
-	KeyBase64 []byte `json:"key_base64,omitempty"` // if the key isn't UTF-8, which JSON's strings can't hold
+	KeyBase64 []byte `json:"key_base64,omitempty"` // set if the key isn't valid UTF-8, and so can't be a JSON string
 	Kind      string `json:"kind,omitempty"`
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name,omitempty"`

@@ -42,7 +42,8 @@ func (s Selection) Contains(key string, k kube.Key) bool {
 	return s.Namespace == "" || k.Namespace == s.Namespace
 }
 
-// Names reports whether a key is the selection's Object or, if it has none, its Namespace.
+// Names reports whether key is the object named by s.Object. If s.Object is empty, it reports whether key is the
+// Namespace object for s.Namespace.
 func (s Selection) Names(key string, k kube.Key) bool {
 	if s.Object == "" {
 		return k.Name == s.Namespace && k.Kind() == "namespaces"
