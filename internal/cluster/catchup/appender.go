@@ -15,15 +15,18 @@ const (
 	// appendBytes is the size of one transaction. Each record counts as its key, its value and recordOverhead.
 	appendBytes    = 4 << 20
 	recordOverhead = 256
-	// queuedBytes bounds the transactions that wait for the disk. objectlog.Log.Read passes on that much at a time.
+	// queuedBytes limits the total size of the transactions that wait for the disk. It matches the amount of data that
+	// objectlog.Log.Read delivers at a time.
 	queuedBytes = 32 << 20
 )
 
-// appender stores the chunks that lie beyond the local copy's tail, many in one transaction. A lone node writes a chunk
-// for every few records, and an fsync for each would take longer than the download: in BenchmarkMicroCatchUp, 3,000
-// chunks of one record take a fifth of the processor time that a transaction for each takes.
+// appender stores the chunks that follow the local copy's tail, and combines many chunks into one transaction. A lone
+// node writes a chunk for every few records, and an fsync per chunk would take longer than the download. In
+// BenchmarkMicroCatchUp, combining 3,000 single-record chunks takes a fifth of the processor time of separate
+// transactions.
 //
-// A goroutine stores the chunks while the caller decodes later ones. With large chunks, each is about half of the work.
+// A goroutine stores the chunks while the caller decodes later chunks. With large chunks, storing and decoding each
+// account for about half of the work.
 type appender struct {
 	ctx     context.Context // ends when the goroutine fails
 	storing *errgroup.Group
@@ -41,7 +44,7 @@ type transaction struct {
 
 func (t *transaction) weight() int64 { return min(t.bytes, queuedBytes) }
 
-// startAppender starts the goroutine. The caller must call finish.
+// startAppender returns an appender and starts its goroutine. The caller must call the finish method.
 func (l *loader) startAppender(ctx context.Context) *appender {
 	a := &appender{queue: make(chan transaction, queuedBytes/appendBytes+1), room: semaphore.NewWeighted(queuedBytes)}
 	a.storing, a.ctx = errgroup.WithContext(ctx)
@@ -59,7 +62,7 @@ func (l *loader) startAppender(ctx context.Context) *appender {
 	return a
 }
 
-// add takes the next chunk. After an error, finish returns the cause.
+// add appends a chunk to the open transaction. If add fails, the finish method returns the underlying error.
 func (a *appender) add(c objectlog.Chunk) error {
 	a.open.records, a.open.last = append(a.open.records, c.Records...), c.Info
 	for i := range c.Records {
@@ -81,7 +84,7 @@ func (a *appender) submit() error {
 	if err := a.room.Acquire(a.ctx, t.weight()); err != nil {
 		return err
 	}
-	a.queue <- t // never blocks, because room admits no more than the queue holds
+	a.queue <- t // never blocks, because the semaphore a.room admits no more transactions than the queue can hold
 	return nil
 }
 

@@ -10,7 +10,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// readLog stores the chunks with revisions above after. Chunks read before an error are kept.
+// readLog reads and stores the chunks that follow the given revision. If it fails, the chunks that it has already read
+// remain stored.
 func (l *loader) readLog(ctx context.Context, after record.Revision) (end objectlog.End, chunks int, err error) {
 	beyond := l.startAppender(ctx)
 	end, err = l.Log.Read(ctx, after, func(c objectlog.Chunk) error {
@@ -59,7 +60,8 @@ func (l *loader) apply(ctx context.Context, c objectlog.Chunk) error {
 	return nil
 }
 
-// markUnconfirmed must precede storing records from the bucket. Seals don't count, because they hold no client's data.
+// markUnconfirmed marks the local copy as unconfirmed. It must be called before records from the bucket are stored. It
+// does nothing if recs contains only seals, because seals hold no client data.
 func (l *loader) markUnconfirmed(recs []record.Record) error {
 	if !slices.ContainsFunc(recs, func(r record.Record) bool { return string(r.Key) != record.EpochStartKey }) {
 		return nil

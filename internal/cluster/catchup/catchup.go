@@ -47,8 +47,8 @@ func (e *HigherEpochError) Error() string {
 	return fmt.Sprintf("catchup: epoch %d is over: %q is of epoch %d", e.Limit, e.Key, e.Seen)
 }
 
-// maxAttempts limits the attempts of one CatchUp. Each retry needs a lost race with a compactor or a damaged snapshot,
-// so more failures in a row have another cause.
+// maxAttempts limits the attempts of one CatchUp. A retry helps only after a race with a compactor or after finding a
+// damaged snapshot. More consecutive failures than this must have another cause.
 const maxAttempts = 5
 
 // CatchUp brings the local copy to the end of the object log, and returns that end. The new records are not published
@@ -113,7 +113,7 @@ func (l *loader) once(ctx context.Context) (objectlog.End, error) {
 	if err != nil {
 		return end, err
 	}
-	if end.Last.Revision > 0 { // if no chunk was read, this is the position that place chose
+	if end.Last.Revision > 0 { // if no chunk was read, this is the position returned by l.place
 		l.Store.SetLogged(end.Chunk.First, end.Last)
 	}
 	// Check the last chunk's epoch even if it had no new records.

@@ -16,13 +16,13 @@ import (
 // removed. The copy is unchanged.
 var ErrUnplaced = errors.New("the local copy can't be found in the object log")
 
-// facts are the inputs of place.
+// facts holds the inputs of the function place.
 type facts struct {
 	tail   record.Pos      // the position of the last local record; zero if there is none
 	purged record.Revision // local records at or below this revision may have been purged
 
 	logged record.Pos // the newest local position that the node has seen in the log; zero if there is none
-	held   bool       // the bucket still has a chunk or a snapshot that ends at logged
+	held   bool       // the bucket still has a chunk or a snapshot that ends at the logged position
 
 	// snapshots are the readable ones among the two newest snapshots, newest first. Older snapshots are of no use,
 	// because the chunks after them may be gone.
@@ -38,8 +38,8 @@ type mark struct {
 
 // placement says where to start reading the object log.
 type placement struct {
-	after record.Revision // the copy agrees with the log up to this revision, after the load if there is one
-	load  bool            // the snapshot that ends at after must first replace the local copy
+	after record.Revision // the copy agrees with the log up to this revision, once any required snapshot is loaded
+	load  bool            // the local copy must first be replaced by the snapshot at the revision in the field after
 }
 
 // place returns where to start reading the object log. It is a pure function. Two histories that share a position are

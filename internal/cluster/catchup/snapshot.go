@@ -53,7 +53,7 @@ func (l *loader) copySnapshot(ctx context.Context, rev record.Revision) (n int64
 	if err != nil {
 		return 0, err
 	}
-	defer func() { err = errors.Join(err, into.Abort()) }() // no effect after Commit
+	defer func() { err = errors.Join(err, into.Abort()) }() // Abort has no effect after Commit
 	last, n, err := l.stage(ctx, r, into)
 	if err != nil {
 		return n, err
@@ -65,7 +65,7 @@ func (l *loader) copySnapshot(ctx context.Context, rev record.Revision) (n int64
 	return n, into.Commit(ctx, last, h.ReducedTo(last.Revision))
 }
 
-// stage copies all records into the load, where they stay invisible until its commit.
+// stage copies all records of the snapshot into an mvcc.Load. The records stay invisible until that Load is committed.
 func (l *loader) stage(ctx context.Context, r *snapshot.BatchReader, into *mvcc.Load) (last record.Pos, n int64, err error) {
 	reported := time.Now()
 	for {

@@ -24,13 +24,13 @@ type pending[T any] struct {
 	err    error
 }
 
-// New returns a Group that makes its requests by calling question. The caller must start Run.
+// New returns a Group that makes each request by calling the given function. The caller must start Run.
 func New[T any](question func(context.Context) (T, error)) *Group[T] {
 	return &Group[T]{question: question, wake: make(chan struct{}, 1)}
 }
 
-// Answer returns the result of a request that began after the call. It returns ended if over is closed first, and
-// ctx.Err() if ctx ends first.
+// Answer returns the result of a request that began after the call. If the given channel is closed first, Answer
+// returns the given error. If ctx ends first, it returns ctx.Err().
 func (s *Group[T]) Answer(ctx context.Context, over <-chan struct{}, ended error) (T, error) {
 	p := s.join()
 	var none T

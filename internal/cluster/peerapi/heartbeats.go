@@ -12,8 +12,8 @@ import (
 // maxUnanswered limits the heartbeats whose send time is kept. A lease for an older one would have expired anyway.
 const maxUnanswered = 64
 
-// heartbeats is the state of one stream: when each heartbeat was sent, which is
-// when the lease that answers it begins.
+// heartbeats is the state of one heartbeat stream. It records when each heartbeat was sent, because a lease granted in
+// the reply begins at that time.
 type heartbeats struct {
 	node Node
 
@@ -53,7 +53,7 @@ func (h *heartbeats) next(now time.Time) *pb.Heartbeat {
 	h.seq++
 	seq := h.seq
 	h.mu.Unlock()
-	state := h.node.State() // read after now, so that the state is no older than the start of the lease
+	state := h.node.State() // read the state after the clock, so that the state is no older than the start of the lease
 	h.mu.Lock()
 	h.sent[seq] = sentBeat{at: now, leaving: state.GetLeaving()}
 	delete(h.sent, seq-maxUnanswered)

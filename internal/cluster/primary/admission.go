@@ -15,8 +15,9 @@ import (
 // storing is a request that may store values. Only these requests are rejected for lack of space.
 type storing etcdmsg.Message
 
-// admit returns an error if bytes of values can't be stored now, because the backlog is full, the disk is nearly full,
-// or the quota is reached. Deletes need no such check: the number of existing keys bounds them.
+// admit returns an error if values of the given size can't be stored now, because the backlog is full, the disk is
+// nearly full, or the quota is reached. Deletes need no such check, because the number of existing keys limits the
+// space that they take.
 func (t *Term) admit(bytes int64) error {
 	switch {
 	case t.full.Load():
@@ -43,9 +44,10 @@ func (t *Term) tenantHasRoom(p *proposal, w *mvcc.Working, s mvcc.Stamp) bool {
 	return t.tenants.Room(w.Auth().Access(auth.CallerOf(p.ctx), s.Now), int64(etcdmsg.Size(p.values)))
 }
 
-// diskShortOf reports whether the remaining disk space must be reserved for deletes and compaction. Nothing is reserved
-// if other files have filled the disk and another node can be elected: this node then fails and steps down, and puts
-// continue elsewhere. Small puts are counted as large ones, so that all puts are rejected once DiskFull is true.
+// diskShortOf reports whether a put of the given size must be rejected, to reserve the remaining disk space for deletes
+// and compaction. No space is reserved if other files have filled the disk and another node can be elected: this node
+// then fails and steps down, and the next Primary accepts the puts. Every put counts as at least limit.Request bytes,
+// so that even small puts are rejected once DiskFull is true.
 func (t *Term) diskShortOf(bytes int64) bool {
 	short, byHistory := t.cfg.Store.ShortOfRoom(t.unstored.Load() + max(bytes, limit.Request))
 	return short && (byHistory || t.overdueBacklog() != nil || t.cfg.Alone != nil && t.cfg.Alone())

@@ -20,8 +20,9 @@ import (
 const (
 	// flushRevisions is the backlog length that triggers an upload, however small the records are.
 	flushRevisions = registry.MostAheadByQuorum / 4
-	// Beyond the thresholds for an upload, this much of the backlog stays in memory. That covers a slow upload, so that
-	// only an outage makes uploads depend on the disk.
+	// heldBytes and heldRevisions limit how much of the backlog stays in memory beyond the thresholds that trigger an
+	// upload. The limits are enough for a slow upload, so records have to be read back from the disk only after an
+	// outage.
 	heldBytes     = 16 << 20
 	heldRevisions = 25_000
 	// spareRevisions are kept for deletes, and for the proposals that are already queued when puts are refused.
@@ -70,7 +71,8 @@ func (c *committer) evict(b *batch) {
 // evicted reports whether only the disk has the records of a batch in the backlog.
 func (b *batch) evicted() bool { return b.records == nil }
 
-// loadBatches returns the records of consecutive batches that follow revision after, as a chunk holds them.
+// loadBatches returns the records of the consecutive batches bs, in the form in which a chunk stores them. The argument
+// after is the revision that precedes the first batch.
 func loadBatches(ctx context.Context, st *mvcc.Store, after record.Revision, bs []*batch) ([]record.Record, error) {
 	if !slices.ContainsFunc(bs, (*batch).evicted) {
 		return rangedel.Unpack(recordsOf(bs))
@@ -97,7 +99,8 @@ func loadBatches(ctx context.Context, st *mvcc.Store, after record.Revision, bs 
 	return rangedel.Unpack(recs)
 }
 
-// readChunk reads from the disk the records that form the chunk at slot from. The chunk ends at revision to at the latest.
+// readChunk reads the records of one chunk from the disk. The chunk begins at the first revision of the range [from,
+// to], and ends within that range.
 func readChunk(ctx context.Context, st *mvcc.Store, from, to record.Revision) (chunk []record.Record, err error) {
 	errFull := errors.New("the chunk is full")
 	cutter := objectlog.NewCutter(objectlog.ChunkThreshold, func(recs []record.Record) error {
@@ -171,7 +174,8 @@ func (t *Term) TimeLeft() (left time.Duration, ok bool) {
 	return b.timeLeft(time.Now(), room), true
 }
 
-// timeLeft returns when a backlog that keeps growing at its average rate will have used up its revisions, or room bytes.
+// timeLeft estimates how long the backlog can keep growing at its average rate before it runs out of revisions or disk
+// space. The argument room is the available space in bytes.
 func (b *backlogState) timeLeft(now time.Time, room int64) time.Duration {
 	const longest = 365 * 24 * time.Hour
 	growth := min(float64(b.revisionsLeft)/float64(b.revisions), float64(room)/float64(b.bytes+recordOverhead*b.revisions))

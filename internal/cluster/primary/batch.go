@@ -15,7 +15,7 @@ import (
 // thousand writes are enough to amortize the fixed costs.
 const (
 	maxBatchBytes     = 4 << 20
-	maxBatchProposals = 4096 // also limits records, excluding those of the last revision
+	maxBatchProposals = 4096 // also limits the number of records, not counting the records of the last revision
 )
 
 // A batch of this size has amortized its fixed costs, and is submitted as soon as the committer is ready, even if more
@@ -53,9 +53,9 @@ type batch struct {
 	proposals []*proposal
 	outcomes  []outcome // the result of each proposal if the batch commits
 	large     bool      // the last revision is large and has no events; see mvcc.Change
-	inherited bool      // stands for the backlog of earlier terms, which is on disk only and may fill many chunks
+	inherited bool      // the batch represents the backlog of earlier terms, which is only on disk and may fill many chunks
 	snapshot  *mvcc.Snapshot
-	last      record.Revision // the store's revision after this batch; set by take
+	last      record.Revision // the store's revision after this batch; set by committer.take
 	opened    time.Time       // when the sequencer opened the batch
 	taken     time.Time       // when the committer took the batch
 }

@@ -11,7 +11,7 @@ import "time"
 type batchDelay struct {
 	roundTrip time.Duration
 	answered  int       // number of proposals in the previous batch
-	missing   int       // answered, less the proposals that have arrived since that batch was committed
+	missing   int       // number of proposals that are still expected from the previous batch's clients
 	until     time.Time // when the wait ends; zero while the previous batch is in flight
 }
 
@@ -37,9 +37,9 @@ func (g *batchDelay) committed(now time.Time) {
 	}
 }
 
-// arrived notes a proposal that arrived after the previous batch was committed. Each one extends the wait by its share
-// of half a round trip. So the wait lasts only while proposals arrive quickly enough to pay for it, and clients that
-// write at their own pace lose at most about a quarter of a round trip.
+// arrived records a proposal that arrived after the previous batch was committed. Each proposal extends the wait by
+// half a round trip divided by g.answered. So the wait continues only while proposals arrive quickly enough to make it
+// worthwhile, and clients that write at their own pace are delayed by at most about a quarter of a round trip.
 func (g *batchDelay) arrived(now time.Time) {
 	g.committed(now)
 	g.missing--

@@ -19,7 +19,7 @@ const (
 	// maxInFlight limits the batches that wait for acks. Each holds at most one fsync's worth of writes, so allowing
 	// more would only add latency.
 	maxInFlight = 32
-	// maxInFlightBytes limits their total size.
+	// maxInFlightBytes limits the total size of the batches that wait for acks.
 	maxInFlightBytes = 16 << 20
 	// maxUnproven limits the read-only batches that wait for the next proof of term.
 	maxUnproven = 8
@@ -34,17 +34,17 @@ type committer struct {
 	log  *objectlog.Writer
 
 	ledger    ledger
-	inFlight  []*batch // taken and not released, in order
+	inFlight  []*batch // batches that were taken from the sequencer and are not released yet, in order
 	bytes     int      // total size of inFlight
 	unstored  []*batch // the part of inFlight that is not on the local disk yet
-	unlogged  []*batch // not in the object log yet; may be released already
-	unloggedB int64    // bytes of unlogged
+	unlogged  []*batch // batches that are not in the object log yet; some may be released already
+	unloggedB int64    // total size of the unlogged batches, in bytes
 	chunk     objectlog.ChunkInfo
 	loggedAt  time.Time // when the last upload succeeded
 	toLog     []request // pending logUpTo requests
 	unproven  []*batch  // read-only batches that wait for a proof of term
 
-	uploadingTo record.Revision // last revision of the newest upload, whose job reads the batches up to it
+	uploadingTo record.Revision // the last revision of the newest upload; the upload job reads the batches up to this revision
 	reservation reservation
 
 	durability
@@ -92,8 +92,8 @@ func batchError(b *batch, err error) error {
 	return fmt.Errorf("%w: %w", ErrUnknownOutcome, err)
 }
 
-// job runs work in a new goroutine. The committer's goroutine then runs the returned function, unless the term has
-// ended.
+// job runs the function work in a new goroutine. The function that work returns is then run on the committer's
+// goroutine, unless the term has ended.
 func (c *committer) job(work func(context.Context) (apply func() error)) {
 	c.r.goFunc(func(ctx context.Context) {
 		apply := work(ctx)

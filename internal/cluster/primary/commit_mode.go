@@ -18,18 +18,18 @@ import (
 // with that choice. A swap is a compare-and-swap of that rule.
 type durability struct {
 	recorded  registry.Durability // the rule that cluster.json was last known to hold
-	known     bool                // cluster.json still holds recorded; false after a failed swap
+	known     bool                // the field recorded is known to be current; false after a failed swap
 	mode      mode
 	pause     time.Time // no swap is tried before this time, except to finish a fallback
 	followers []Follower
 	caught    map[registry.NodeRef]bool // followers that have caught up with the object log; see collectAcks
-	overdue   record.Revision           // the last revision whose acks were late; a follower has caught up only once it has it
+	overdue   record.Revision           // the last revision whose acks were late; followers need it to count as caught up
 
 	liveness   followerLiveness
 	swapWindow swapWindow
 
-	candidate registry.Durability // the rule that decide last wanted
-	since     time.Time           // when the wanted rule became candidate
+	candidate registry.Durability // the rule that was wanted at the last call of decide
+	since     time.Time           // when the field candidate last changed
 
 	removed []registry.NodeRef // voters that are to be removed
 	asked   []request          // removeVoter requests that are not answered yet
@@ -46,9 +46,9 @@ func newDurability(d registry.Durability) durability {
 // request is a message to the committer from another goroutine.
 type request struct {
 	kind      requestKind
-	remove    registry.NodeRef // for removeVoter
+	remove    registry.NodeRef // the voter to remove, in a removeVoter request
 	successor string           // for askSuccessor, handOver and withdraw: a node id, or empty for any node
-	rev       record.Revision  // for logUpTo
+	rev       record.Revision  // the revision to wait for, in a logUpTo request
 	done      chan error       // receives the answer; the sender must give it capacity 1
 }
 
@@ -115,7 +115,7 @@ func (c *committer) finishFallback(w registry.Durability, now time.Time) {
 		}
 	case acksWork:
 		c.cancelFallback()
-	case len(c.unlogged) == 0: // otherwise the upload shows whether the bucket answers
+	case len(c.unlogged) == 0: // if there is a backlog, its upload shows whether the bucket responds
 		c.probeBucket(now)
 	}
 }
@@ -201,15 +201,16 @@ func (c *committer) enoughVoters(w registry.Durability) bool {
 	return w.Mode == registry.ModeQuorum && s.canCommit(*c.ledger.rule)
 }
 
-// debounced reports whether w may be recorded now. A rule that adds voters must have been stable for voterDebounce. So
-// must a return to mode quorum without some voters, which may be about to connect.
+// debounced reports whether the wanted rule w may be recorded now. A rule that adds voters must have been stable for
+// voterDebounce. The same delay applies to a rule that returns to mode quorum with fewer voters, because the missing
+// voters may be about to connect.
 func (c *committer) debounced(w registry.Durability, now time.Time) bool {
 	adds := slices.ContainsFunc(w.Voters, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
 	return !adds && (c.mode.counts() || len(w.Voters) == len(c.recorded.Voters)) || now.Sub(c.since) >= voterDebounce
 }
 
-// acksDue is oldestAcksDue, but returns false unless the batches depend on acks alone. While they wait for the
-// local disk, the object log could not commit them either.
+// acksDue is like oldestAcksDue, but returns false unless acks are all that the batches wait for. If the batches wait
+// for the local disk, falling back to the object log would not commit them any sooner.
 func (c *committer) acksDue() (time.Time, bool) {
 	if c.mode != byVoters || c.lossWindow() > 0 || c.ledger.stored == c.ledger.acknowledged {
 		return time.Time{}, false
@@ -241,8 +242,9 @@ func (c *committer) fallBack(w fallbackReason) {
 		"unlogged_bytes", c.unloggedB, "in_flight", len(c.inFlight))
 }
 
-// cancelFallback cancels a fallback that has not sent its swap yet. That is safe because the rule in cluster.json is
-// unchanged and acks have counted all along (see swap). If there is another reason to fall back, decide does so again.
+// cancelFallback cancels a fallback that has not sent its swap yet. Cancelling is safe because the rule in cluster.json
+// is unchanged and acks have never stopped counting (see the swap method). If there is another reason to fall back, the
+// next call of decide starts a new fallback.
 func (c *committer) cancelFallback() {
 	if c.mode == falling {
 		c.mode = c.mode.after(stayed)
@@ -284,7 +286,7 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	case errors.Is(err, ErrDeposed):
 		return err
 	case err != nil:
-		c.known = false // even a plain error may follow an attempt that took effect
+		c.known = false // whatever the error is, an earlier attempt of the same write may have taken effect
 		c.pause = now.Add(swapRetry)
 		c.r.cfg.Logger.Warn("the durability rule could not be recorded, trying again", "event", logevent.DurabilityRetry, "mode", d.Mode, "error", err)
 		return nil

@@ -82,9 +82,9 @@ func (t *Term) tryCompact(ctx context.Context, rev record.Revision, force bool) 
 	return answers, true, nil
 }
 
-// awaitLogged waits until the object log has reached rev, which must be committed. After losing a quorum, a cluster
-// continues from the log, and a returning disk must discard its later records. It can't if it has compacted some of
-// them.
+// awaitLogged waits until the object log has reached rev, which must be committed. A cluster that has lost its quorum
+// continues from the object log, and a node that returns must then discard its records beyond the log. The node could
+// not discard them if it had already compacted some of them.
 func (t *Term) awaitLogged(ctx context.Context, rev record.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, t.cfg.SlotTimeout)
 	defer cancel()
@@ -150,7 +150,7 @@ func (t *Term) autoCompact(ctx context.Context) {
 	}
 }
 
-// reportBlocked reports that the nodes in by block compaction, or clears the report if by is empty.
+// reportBlocked reports that the given nodes block compaction. An empty list clears the report.
 func (t *Term) reportBlocked(now time.Time, h horizon, by []replication.CompactionAnswer) {
 	if len(by) == 0 {
 		t.cfg.Metrics.compactionBlocked.Set(0)
@@ -178,7 +178,8 @@ func describe(by []replication.CompactionAnswer) string {
 	return strings.Join(all, ", ")
 }
 
-// compactUpTo compacts as close to h as watches allow, and returns the nodes that block the rest.
+// compactUpTo compacts as close to the horizon h as watches allow, and returns the nodes that prevent further
+// compaction.
 func (t *Term) compactUpTo(ctx context.Context, h horizon) (by []replication.CompactionAnswer, err error) {
 	needed, by := refusals(t.knownRefusals())
 	for range maxAttempts {

@@ -19,8 +19,8 @@ type mark struct {
 
 // horizon holds the target revisions of a compaction.
 type horizon struct {
-	wanted record.Revision // the revision one window ago; 0 if none is that old
-	forced record.Revision // the revision heldWindows ago, at most wanted; 0 if none is that old
+	wanted record.Revision // the revision that was current one window ago; 0 if no mark is that old
+	forced record.Revision // the revision that was current heldWindows windows ago; 0 if no mark is that old
 }
 
 // horizonOf computes the horizon from marks, which are in ascending order. It also returns the marks that later calls
@@ -38,14 +38,16 @@ func horizonOf(marks []mark, now time.Time, window time.Duration) (horizon, []ma
 	return h, marks[max(forced, 0):]
 }
 
-// horizonByCount is horizonOf for a history of keep revisions. There are at least two marks, one for each interval, and
-// the last is the present. A watch that is behind holds compaction back for one interval.
+// horizonByCount is like horizonOf, but retains a fixed number of revisions, given by the argument keep. The caller
+// passes at least two marks, one per compaction interval, and the last mark holds the current revision. A lagging watch
+// can delay compaction by one interval.
 func horizonByCount(marks []mark, keep record.Revision) (horizon, []mark) {
 	last := len(marks) - 1
 	return horizon{wanted: max(marks[last].rev-keep, 0), forced: max(marks[last-1].rev-keep, 0)}, marks[last:]
 }
 
-// current returns the index of the newest mark that is not after at, or -1.
+// current returns the index of the newest mark that was made at or before the given time, or -1 if there is no such
+// mark.
 func current(marks []mark, at time.Time) int {
 	i := -1
 	for i+1 < len(marks) && !marks[i+1].at.After(at) {
@@ -54,8 +56,9 @@ func current(marks []mark, at time.Time) int {
 	return i
 }
 
-// target returns the revision to compact at. needed is the oldest revision that a watch needs, or 0 if there is none.
-// force reports that this revision is too old to keep, so watches must be cancelled.
+// target returns the revision to compact at. The argument needed is the oldest revision that a watch still needs, or 0
+// if no watch needs any. The result force is true if the needed revision is too old to keep, so that watches must be
+// cancelled.
 func (h horizon) target(needed record.Revision) (rev record.Revision, force bool) {
 	if needed == 0 || h.wanted <= needed {
 		return h.wanted, false

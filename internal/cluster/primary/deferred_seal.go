@@ -16,7 +16,8 @@ import (
 // A Primary that inherits a long backlog lets the voters commit its seal, and uploads the backlog while it serves. See
 // "A deferred seal" in DESIGN.md.
 
-// mayDeferSeal reports whether voters may commit a seal at the given revision while the object log ends at logged.
+// mayDeferSeal reports whether voters may commit a seal at the given revision. The argument logged is the end of the
+// object log.
 func mayDeferSeal(s StartState, logged record.Pos, seal record.Revision) bool {
 	d := s.Durability
 	byQuorum := d.Mode == registry.ModeQuorum && len(d.Voters) > 1 && d.Local == nil
@@ -25,8 +26,8 @@ func mayDeferSeal(s StartState, logged record.Pos, seal record.Revision) bool {
 	return byQuorum && jumpDone && logIntact && seal <= d.JumpEnd(logged.Revision, s.Reserved)-jumpMargin
 }
 
-// deferSeal stores the seal on the local disk only, if the backlog is long and that is safe. It then sets p.inherited.
-// won is a chunk that this Primary has just appended, which fences all older writers.
+// deferSeal stores the seal only on the local disk and sets p.inherited, if the backlog is long and deferring the seal
+// is safe. The argument won holds the chunk that this Primary has just appended. That chunk fences all older writers.
 func (p *preflight) deferSeal(ctx context.Context, won []record.Record) error {
 	last := &won[len(won)-1]
 	rest := &batch{inherited: true, last: p.cfg.Store.Tail().Revision + 1, taken: time.Now()}
@@ -54,8 +55,8 @@ func (p *preflight) deferSeal(ctx context.Context, won []record.Record) error {
 	return p.cfg.Store.Append(ctx, []record.Record{seal})
 }
 
-// commitSeal returns once a deferred seal is committed. It keeps uploading meanwhile, so the object log commits the
-// seal if too few voters do.
+// commitSeal waits until a deferred seal is committed. It keeps uploading the backlog while it waits, so the seal is
+// committed through the object log if too few voters acknowledge it.
 func (p *preflight) commitSeal(ctx context.Context, w *objectlog.Writer, feed replicas, d registry.Durability) error {
 	for seal := p.inherited.last; w.Next() <= seal; {
 		acks := map[registry.NodeRef]record.Revision{}

@@ -26,7 +26,7 @@ type ruleInputs struct {
 	silent, onProbation []registry.NodeRef       // see followerLiveness
 	unfit               func(nodeID string) bool // see Config.Unfit
 	mostVoters          int                      // see followerLiveness
-	counting            bool                     // acks commit writes now
+	counting            bool                     // writes are currently committed by acks
 }
 
 // wanted returns the rule that cluster.json should have: who votes, and whether acks commit writes. The voters are the

@@ -49,7 +49,7 @@ func (c *committer) logNext(now time.Time) {
 	})
 }
 
-// noteRoundTrip tells the sequencer how long a batch waits for a distant bucket.
+// noteRoundTrip publishes the bucket's latency to the sequencer, which uses it for batchDelay.
 func (c *committer) noteRoundTrip() {
 	switch {
 	case c.mode.counts():
@@ -83,7 +83,8 @@ func (c *committer) flushDue(now time.Time) bool {
 			now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0)
 }
 
-// answerLogged answers the logUpTo requests that the object log now satisfies. During an outage it fails the rest.
+// answerLogged answers the logUpTo requests whose revision the object log has reached. During an outage of the bucket,
+// it fails the remaining requests.
 func (c *committer) answerLogged() {
 	c.toLog = slices.DeleteFunc(c.toLog, func(q request) bool {
 		switch {

@@ -67,7 +67,8 @@ func (t *Term) handedOver() error {
 // withdrawTimeout bounds a withdraw request. The committer never blocks, so it should not expire.
 const withdrawTimeout = 10 * time.Second
 
-// cancelHandOver withdraws a hand-over that failed with cause, unless it has succeeded meanwhile.
+// cancelHandOver withdraws a hand-over after an error, which is passed as cause. The hand-over may turn out to have
+// succeeded in the meantime.
 func (t *Term) cancelHandOver(successor string, cause error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), withdrawTimeout)
 	defer cancel()
@@ -83,8 +84,8 @@ func (t *Term) cancelHandOver(successor string, cause error) error {
 	return fmt.Errorf("%w (%w)", why, cause)
 }
 
-// successors returns the followers that could take over now, restricted to named unless that is empty. In mode quorum
-// only voters qualify, because other nodes may lack acknowledged writes.
+// successors returns the followers that could take over now. If the argument named is not empty, only the node with
+// that id is considered. In mode quorum only voters qualify, because other nodes may lack acknowledged writes.
 func (c *committer) successors(named string) []Follower {
 	s := c.ruleInputs()
 	var out []Follower

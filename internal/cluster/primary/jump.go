@@ -17,9 +17,9 @@ import (
 // jumpChunk is the number of skipped revisions per chunk.
 const jumpChunk = 25_000
 
-// planJump decides how far the jump goes, and returns the last revision that the seal's own chunk skips. end is the end
-// of the object log. The decision is recorded in cluster.json first, so that the next Primary can finish an interrupted
-// jump.
+// planJump decides how many revisions the jump skips, and returns the last skipped revision that fits into the seal's
+// chunk. The argument end is the last position in the object log. The decision is recorded in cluster.json first, so
+// that the next Primary can finish an interrupted jump.
 func (p *preflight) planJump(ctx context.Context, end record.Pos) (until record.Revision, err error) {
 	t, err := p.startState()
 	if err != nil {

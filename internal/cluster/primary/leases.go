@@ -94,13 +94,14 @@ func (t *Term) expire(ctx context.Context, id int64) error {
 	_, keys, err := t.endLease(auth.WithCaller(ctx, auth.Trusted), id, true)
 	t.leases.Expired(keys)
 	if errors.Is(err, lease.ErrLeaseNotFound) {
-		return nil // gone, or renewed
+		return nil // the lease no longer exists, or has been renewed
 	}
 	return err
 }
 
-// endLease deletes a lease and its keys, in one write unless there are very many. The first write is decisive: if the
-// caller or the term ends before the rest are done, an Expirer completes them.
+// endLease deletes a lease and its keys. It uses a single write unless there are very many keys. Once the first write
+// is committed, the lease has ended: if the call is cancelled or the term ends before the remaining keys are deleted,
+// an Expirer deletes them.
 func (t *Term) endLease(ctx context.Context, id int64, expired bool) (header *pb.ResponseHeader, keys int, err error) {
 	part, err := t.endPart(ctx, id, expired)
 	if err != nil {
@@ -128,7 +129,7 @@ func (t *Term) endPart(ctx context.Context, id int64, expired bool) (*endedPart,
 	allowed := func(a auth.Access) error { return a.Lease(id, t.leases) }
 	end := func(w *mvcc.Working, s mvcc.Stamp) (result any, ch *mvcc.Change, err error) {
 		err = t.leases.End(id, expired, func(p *lease.Part) (_ record.Revision, err error) {
-			if n := w.DeletableAtOnce(p.Keys); n < len(p.Keys) { // their values are too large for one revision
+			if n := w.DeletableAtOnce(p.Keys); n < len(p.Keys) { // the keys' values are too large for one revision
 				p.Keys, p.Last = p.Keys[:n], false
 			}
 			ch, err = w.EndLease(p.Lease, p.Keys, p.Last, s)
@@ -172,7 +173,7 @@ func (t *Term) renew(ctx context.Context, id int64) (ttl int64, err error) {
 	if err := prove(ctx); err != nil {
 		return 0, err
 	}
-	_, _, err = t.leases.Renew(id) // the proof may have taken longer than the TTL
+	_, _, err = t.leases.Renew(id) // renew again, because proving the term may have taken longer than the TTL
 	return ttl, err
 }
 
@@ -219,7 +220,7 @@ func (t *Term) Leases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseL
 	return resp, nil
 }
 
-// mayList returns an error unless a may read the keys of all the leases.
+// mayList returns an error unless the given permissions allow reading the keys of all the listed leases.
 func (t *Term) mayList(a auth.Access, ids []int64) error {
 	if a.All() {
 		return nil

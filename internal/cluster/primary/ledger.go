@@ -21,7 +21,7 @@ type ledger struct {
 	// acks neither commit writes nor prove the term. See countAcks and ignoreAcks.
 	rule *registry.Durability
 
-	// proven and late matter only for a lone node with a loss window. See quorum.Own.
+	// The fields proven and late are used only by a lone node with a loss window. See quorum.Own.
 	proven record.Revision
 	late   bool
 

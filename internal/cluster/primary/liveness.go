@@ -48,8 +48,8 @@ type nodeLiveness struct {
 	droppedAt  time.Time
 }
 
-// observe updates the liveness of the followers, and of the voters that have not connected in this term. sent is the
-// last revision sent to followers.
+// observe updates the liveness of the followers, and of the voters that have not connected in this term. The argument
+// sent is the last revision that was sent to the followers.
 func (a *followerLiveness) observe(followers []Follower, voters []registry.NodeRef, sent record.Revision, now time.Time) {
 	for _, f := range followers {
 		a.expect(f.Ref)
@@ -113,8 +113,8 @@ func (a *followerLiveness) dropped(ref registry.NodeRef, now time.Time) {
 	}
 }
 
-// probation returns how long a node must be responsive before it votes again. The first drop is free, because an
-// ordinary restart causes one.
+// probation returns how long a node must be responsive before it votes again. There is no probation after the first
+// drop, because an ordinary restart also causes a drop.
 func probation(drops int) time.Duration {
 	if drops < 2 {
 		return 0

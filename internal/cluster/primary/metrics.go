@@ -201,7 +201,7 @@ var refusedWith = []struct {
 // refuse counts a write refused with err, and returns err.
 func (m *Metrics) refuse(err error) error {
 	for _, r := range refusedWith {
-		if r.err == err || r.err == ErrQuota && err == ErrDiskFull { // both have the same remedy
+		if r.err == err || r.err == ErrQuota && err == ErrDiskFull { // a full disk has the same remedy as a full quota
 			m.refused.WithLabelValues(r.reason).Inc()
 		}
 	}

@@ -24,7 +24,7 @@ func leaseHolds(l ReadLease, epoch record.Epoch, monotonic, wall time.Duration) 
 	return l.Epoch == epoch && l.Duration > 0 && monotonic >= 0 && max(monotonic, wall) < l.Duration
 }
 
-// ages returns the time since sent, by both clocks.
+// ages returns the time that has elapsed between its two arguments, by the monotonic clock and by the wall clock.
 func ages(sent, now time.Time) (monotonic, wall time.Duration) {
 	return now.Sub(sent), now.Round(0).Sub(sent.Round(0)) // Round(0) strips the monotonic reading
 }

@@ -33,7 +33,8 @@ type rekeyer struct {
 	surveyed time.Time
 }
 
-// serveRekeying writes empty revisions whenever the move to a new data key waits for one, until ctx ends.
+// serveRekeying writes empty revisions whenever the change to a new data key needs a new revision to make progress. It
+// runs until ctx ends.
 func (t *Term) serveRekeying(ctx context.Context) {
 	r := &rekeyer{Term: t, surveyor: keyring.NewRekeySurveyor(t.cfg.Log.Store()), wrote: time.Now()}
 	for wait.For(ctx, keyPollInterval) == nil {
@@ -74,8 +75,9 @@ func (r *rekeyer) poll(ctx context.Context) error {
 	return r.awaitLogged(ctx, rev)
 }
 
-// needsRevision reports whether the log's last chunk is not under key, or the compactor may want a snapshot while the
-// newest one already ends at the last revision.
+// needsRevision reports whether rekeying needs a new revision. That is the case if the log's last chunk is not
+// encrypted with the given key, or if the compactor may need another snapshot although the newest snapshot already
+// includes the last revision.
 func (r *rekeyer) needsRevision(ctx context.Context, key datafile.KeyID, last record.Revision) (bool, error) {
 	if *r.loggedKey.Load() != key {
 		return true, nil
@@ -92,8 +94,8 @@ func (r *rekeyer) needsRevision(ctx context.Context, key datafile.KeyID, last re
 	return p.Pending && len(snapshots) > 0 && snapshots[len(snapshots)-1].Revision >= last, err
 }
 
-// writeEmpty commits two revisions that clients don't see, and returns the second. It deletes the key that the first
-// one created.
+// writeEmpty commits two revisions that clients don't see: the first creates a key, and the second deletes that key. It
+// returns the second revision.
 func (t *Term) writeEmpty(ctx context.Context) (record.Revision, error) {
 	write := func(change func(*mvcc.Working, mvcc.Stamp) *mvcc.Change) (record.Revision, error) {
 		rev, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {

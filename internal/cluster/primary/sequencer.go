@@ -14,8 +14,9 @@ import (
 // so many others it would time out anyway.
 const queueSize = 10000
 
-// propose queues a proposal for the sequencer and returns its outcome. eval applies the proposal, and keys are the keys
-// that it writes. values is the request if it may store values, and nil otherwise.
+// propose queues a proposal for the sequencer and returns its outcome. The function eval applies the proposal, and the
+// argument keys lists the keys that it writes. The argument values is the client's request if that request may store
+// values, and nil otherwise.
 func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte], eval evaluator) (any, error) {
 	if err := t.admitTenant(ctx, values); err != nil { // may wait for the tenant's write rate
 		return nil, t.cfg.Metrics.refuse(err)
@@ -28,7 +29,7 @@ func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte
 			return nil, t.cfg.Metrics.refuse(err)
 		}
 	}
-	t.cfg.Store.Warm(ctx, keys) // read here, in parallel, so that the sequencer needn't wait for the disk
+	t.cfg.Store.Warm(ctx, keys) // read the keys in the caller's goroutine, so that the sequencer doesn't wait for the disk
 	p := &proposal{ctx: ctx, eval: eval, values: values, done: make(chan outcome, 1)}
 	select {
 	case t.queue <- p:
@@ -52,13 +53,13 @@ func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte
 	}
 }
 
-// shouldSubmit reports whether a batch of gathered proposals should go to the committer while underWay other proposals
-// are being committed.
+// shouldSubmit reports whether the open batch should be submitted to the committer. The argument gathered is the number
+// of proposals in that batch, and underWay is the number of proposals that are being committed.
 //
 // Every batch costs each node an fsync and some messages, however small it is. So a batch must be as large as all
-// batches in flight together. Then n writers have about log n batches in flight, and a batch goes at once when none is
-// in flight. Up to amortized proposals, the threshold is the square of underWay: two writers still don't wait for each
-// other, but many writers share their batches.
+// batches in flight together. Then n writers have about log n batches in flight, and a batch is submitted immediately
+// when no other batch is in flight. For small batches the threshold is the square of underWay, capped at the constant
+// amortized: two writers still don't wait for each other, but many writers share their batches.
 func shouldSubmit(gathered, underWay int) bool {
 	return gathered >= max(underWay, min(underWay*underWay, amortized))
 }
@@ -115,7 +116,7 @@ func (t *Term) sequence(ctx context.Context, w *mvcc.Working) {
 			b.snapshot = w.Snapshot()
 			t.underWay.Add(int64(len(b.proposals)))
 			t.batchDelay = newBatchDelay(b, time.Duration(t.roundTrip.Load()))
-			next := b.next() // before the committer owns b
+			next := b.next() // read b now, because the committer owns it once it is submitted
 			t.batches <- b
 			b = next
 		}
@@ -147,7 +148,7 @@ func (t *Term) drain(b *batch, w *mvcc.Working) {
 // evaluate applies p to the tentative state, and adds its records and its outcome to b.
 func (t *Term) evaluate(b *batch, p *proposal, w *mvcc.Working) {
 	if err := p.ctx.Err(); err != nil {
-		p.done <- outcome{err: err} // the client has gone, and nothing has been applied yet
+		p.done <- outcome{err: err} // the client has cancelled the request, and nothing has been applied yet
 		return
 	}
 	now := time.Now()

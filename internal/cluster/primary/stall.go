@@ -25,7 +25,7 @@ func (c *committer) slotDue() (at time.Time, ok bool) {
 			continue
 		}
 		if !c.mode.flushesImmediately() || b.last <= c.ledger.logged {
-			return time.Time{}, false // waiting for acks or the local disk
+			return time.Time{}, false // the batch waits for acks or for the local disk, not for the object log
 		}
 		at = b.taken
 		if c.loggedAt.After(at) {
@@ -54,7 +54,7 @@ func (t *Term) UploadWait() time.Duration {
 	return 0
 }
 
-// appendWithin is Append for a starting Primary, which gives up after d.
+// appendWithin calls w.Append with the timeout d. A starting Primary uses it.
 func appendWithin(ctx context.Context, d time.Duration, w *objectlog.Writer, recs []record.Record) (objectlog.ChunkInfo, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, d, ErrStorageUnavailable)
 	defer cancel()

@@ -45,7 +45,7 @@ func (c *committer) probeBucket(now time.Time) {
 	c.job(func(ctx context.Context) func() error {
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		err := cmp.Or(objectstore.Writable(ctx, c.r.cfg.Log.Store()), ctx.Err()) // its clean-up may have hung
+		err := cmp.Or(objectstore.Writable(ctx, c.r.cfg.Log.Store()), ctx.Err()) // check ctx too: the probe's clean-up may have hung
 		return func() error {
 			w.probing, w.retry = false, time.Now().Add(probeRetry)
 			if err == nil {

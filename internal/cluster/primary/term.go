@@ -33,7 +33,7 @@ import (
 // ClusterRecord is a term's access to cluster.json. Every method fails with an error wrapping ErrDeposed unless
 // cluster.json still names this node, incarnation and epoch.
 type ClusterRecord interface {
-	// StillPrimary performs only that check, on a fresh read.
+	// StillPrimary reads cluster.json again, and checks that it still names this node, incarnation and epoch.
 	StillPrimary(ctx context.Context) error
 	// SetCompaction records rev as the compaction revision.
 	SetCompaction(ctx context.Context, rev record.Revision) error
@@ -47,8 +47,8 @@ type ClusterRecord interface {
 	// Reserve raises the reserved revision according to registry.NextReservation, and returns it. It returns an
 	// *OldNodesError if a registered node would ignore the reservation.
 	Reserve(ctx context.Context, logged record.Revision) (record.Revision, error)
-	// DeferSeal records that this epoch's seal is deferred, on the same condition. It returns an *OldNodesError if a
-	// registered node would ignore that record.
+	// DeferSeal records that this epoch's seal is deferred. It returns an *OldNodesError if a registered node would
+	// ignore that record.
 	DeferSeal(ctx context.Context) error
 }
 
@@ -75,7 +75,8 @@ type Config struct {
 	// Loaded, if set, is closed once nothing else writes to Store. Until then Start only marks the epoch as served,
 	// which makes electors wait for this node.
 	Loaded <-chan struct{}
-	// OfferFeed is called before Start returns, if the start needs acks. Replicas must be able to follow from then on.
+	// OfferFeed is called before Start returns if starting the term requires acks from replicas. After the call,
+	// replicas must be able to connect to the feed.
 	OfferFeed func(*replication.Feed)
 
 	// Quorum is the number of acks that a commit needs in addition to the Primary's own copy. -1 means a majority of
@@ -96,7 +97,8 @@ type Config struct {
 	// KnowLeases returns an *OldNodesError if some nodes don't support lease records. If it is nil, leases are not
 	// renewable and need no records.
 	KnowLeases func(context.Context) error
-	// KnowUsers is the same check for users and roles. If it is nil, all nodes are assumed to support them.
+	// KnowUsers returns an *OldNodesError if some nodes don't support users and roles. If it is nil, all nodes are
+	// assumed to support them.
 	KnowUsers func(context.Context) error
 
 	// SlotTimeout is how long the object log may accept nothing before the start fails with ErrStorageUnavailable, or an
@@ -106,7 +108,8 @@ type Config struct {
 	Alone func() bool
 	// Unfit, if set, reports whether a node should not vote, even if it sends acks. See internal/fitness.
 	Unfit func(nodeID string) bool
-	// LogOnly, if set, reports whether every write must be committed through the object log, as before a move.
+	// LogOnly, if set, reports whether every write must be committed through the object log. That is required before
+	// the cluster moves to another bucket.
 	LogOnly func() bool
 
 	// Followers send a message every HeartbeatInterval, and count as unhealthy after missing DegradationCount of them.
@@ -128,7 +131,7 @@ type Config struct {
 // Defaults for Config. They match those of the cluster file.
 const (
 	defaultQuorumTimeout     = time.Second
-	defaultSlotTimeout       = 10 * time.Second // as long as clients wait
+	defaultSlotTimeout       = 10 * time.Second // matches the timeout of clients
 	defaultFlushBytes        = 4 << 20
 	defaultFlushAge          = 5 * time.Second
 	defaultHeartbeatInterval = time.Second
@@ -439,7 +442,8 @@ func (t *Term) RemoveVoter(ctx context.Context, ref registry.NodeRef) error {
 	return err
 }
 
-// request sends q to the committer and waits for the answer. over is true if the term ended first.
+// request sends q to the committer and waits for the answer. The result over is true if the term ended before the
+// committer answered.
 func (t *Term) request(ctx context.Context, q request) (over bool, err error) {
 	q.done = make(chan error, 1)
 	select {
@@ -503,8 +507,9 @@ func (t *Term) Confirm(ctx context.Context) error {
 	return err
 }
 
-// confirmTerm proves the term by a round of the voters while acks count, and otherwise by a fresh read of cluster.json.
-// ErrDeposed ends the term. An unreachable bucket doesn't, because it proves nothing either way.
+// confirmTerm proves that the term is still current. It asks the voters if acks commit writes, and otherwise reads
+// cluster.json. ErrDeposed ends the term. An unreachable bucket doesn't end the term, because it is no evidence of a
+// later Primary.
 func (t *Term) confirmTerm(ctx context.Context) error {
 	if t.provenByVoters(ctx) {
 		return nil

@@ -14,8 +14,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// authorize wraps eval, so that it runs only if allowed accepts the caller of ctx, given the permissions in the
-// tentative state.
+// authorize returns an evaluator that checks permissions before it runs eval. It looks up the caller identified by ctx
+// in the tentative state, and passes the caller's permissions to the function allowed.
 func authorize(ctx context.Context, allowed func(auth.Access) error, eval evaluator) evaluator {
 	caller := auth.CallerOf(ctx)
 	if caller == auth.Trusted {
@@ -53,7 +53,7 @@ func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (rec
 		}
 	}
 	secret := make([]byte, auth.SecretBytes)
-	rand.Read(secret) // it never fails
+	rand.Read(secret) // rand.Read never fails
 	rev, err := t.propose(ctx, nil, written(nil), authorize(ctx, auth.Access.Root, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		recs, err := w.Auth().Change(req, secret)
 		if err != nil {

@@ -18,7 +18,7 @@ type Window struct {
 	AcceptLossAfter time.Duration // how long electors wait for the disk; 0 means until an operator accepts its loss
 }
 
-// uploadAfter leaves a fifth of the window for the upload itself.
+// uploadAfter returns the age at which writes are uploaded. It leaves a fifth of the loss window for the upload itself.
 func uploadAfter(window time.Duration) time.Duration { return window / 5 * 4 }
 
 // proofRetry is the pause after a proof that failed.

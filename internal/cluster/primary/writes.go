@@ -39,7 +39,8 @@ func puts(req *pb.TxnRequest) bool {
 	return slices.ContainsFunc(req.Success, put) || slices.ContainsFunc(req.Failure, put)
 }
 
-// replaced returns the keys whose previous values a transaction is likely to need. A create needs none.
+// replaced returns the keys whose previous values a transaction is likely to need. It returns no keys for a transaction
+// that only creates a key.
 func replaced(req *pb.TxnRequest) iter.Seq[[]byte] {
 	if len(req.Compare) == 1 && len(req.Success) == 1 && expectsAbsent(req.Compare[0], req.Success[0].GetRequestPut().GetKey()) {
 		return written(nil)

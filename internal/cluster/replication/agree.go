@@ -7,29 +7,30 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// history is an outline of the Primary's copy. starts holds the first position of each term, ascending, and ends with
-// the Primary's own term. end is the last assigned position.
+// history is an outline of the Primary's copy. The field starts holds the first position of each term in ascending
+// order, up to and including the Primary's own term. The field end is the last assigned position.
 //
-// The oldest starts may be missing, because compaction keeps only the newest start that it covers. The remaining starts
-// have no gaps.
+// The oldest terms may be missing, because compaction keeps the start of only the newest compacted term. There are no
+// gaps between the remaining terms.
 type history struct {
 	starts []record.Pos
 	end    record.Pos
 }
 
-// commonWith returns the newest position that this history can share with a copy that has the position held. It returns
-// the zero position if the two share nothing.
+// commonWith returns the newest position that this history can share with a replica's copy. The argument held is a
+// position in that copy. commonWith returns the zero position if the two share nothing.
 //
 // One Primary assigns each revision of an epoch, and only once. So two copies that hold the same (epoch, revision) are
-// equal up to there. There are two cases:
+// equal up to that revision. There are two cases:
 //
-//   - This history has held's epoch. The answer is certain: held or the end of that epoch, whichever is earlier.
-//   - It doesn't. The copies then diverged below held, in a lower epoch, and the newest such position is the best
-//     guess. A replica that has another record there asks again with that record's position, whose revision is lower
-//     than held's. It asks at most once for each epoch.
+//   - This history contains held.Epoch. The result is certain: it is the replica's position or the end of that epoch,
+//     whichever is earlier.
+//   - This history lacks held.Epoch. The copies then diverged at a lower revision and in a lower epoch, and the newest
+//     such position is the best guess. A replica that has a different record there asks again with that record's
+//     position, which is below held.Revision. It asks at most once for each epoch.
 //
-// known is false if the answer lies below the oldest remaining start. An error means that no copy of this history can
-// have the position held.
+// The result known is false if the shared position precedes all of h.starts. An error means that no copy of this
+// history can contain the replica's position.
 func (h history) commonWith(held record.Pos) (pos record.Pos, known bool, err error) {
 	i := h.termBelow(func(start record.Pos) bool { return start.Epoch <= held.Epoch })
 	if i < 0 {
@@ -45,7 +46,7 @@ func (h history) commonWith(held record.Pos) (pos record.Pos, known bool, err er
 	return h.at(min(last, held.Revision-1))
 }
 
-// at returns the position that this history has at rev. known is as for commonWith.
+// at returns the position that this history has at rev. The result known has the same meaning as in commonWith.
 func (h history) at(rev record.Revision) (pos record.Pos, known bool, err error) {
 	i := h.termBelow(func(start record.Pos) bool { return start.Revision <= rev })
 	if i < 0 {
@@ -68,11 +69,11 @@ func (h history) last(i int) record.Revision {
 	return h.end.Revision
 }
 
-// whole reports whether the starts go back to revision 1, so that no record lies below them.
+// whole reports whether h.starts begins at revision 1, so that it covers every record.
 func (h history) whole() bool { return len(h.starts) > 0 && h.starts[0].Revision == 1 }
 
-// descends reports whether next may follow last as the proposed point of agreement. Each point must be lower than the
-// one before it, so the handshake always ends.
+// descends reports whether the second position may be proposed as the point of agreement after the first. Each point
+// must be lower than the previous point, so the handshake always terminates.
 func descends(last, next record.Pos) bool {
 	return next.Revision < last.Revision && next.Epoch <= last.Epoch
 }

@@ -28,7 +28,7 @@ const pendingBytes = 64 << 20
 type Applier struct {
 	store *mvcc.Store
 	hub   *watch.Hub
-	part  int // publishBytes, except in tests
+	part  int // the size limit of one publication; equals publishBytes except in tests
 
 	committed atomic.Int64 // the revision last passed to Committed
 
@@ -65,8 +65,8 @@ func (a *Applier) Stored(_ context.Context, recs []record.Record) {
 	a.stored = recs[len(recs)-1].Revision
 }
 
-// Committed records that the Primary has committed up to rev and compacted up to compaction. It publishes and compacts
-// as much of that as is stored locally.
+// Committed records the Primary's committed revision and compaction revision. It publishes and compacts up to those
+// revisions, as far as the records are stored locally.
 func (a *Applier) Committed(ctx context.Context, rev, compaction record.Revision) error {
 	a.committed.Store(int64(rev))
 	a.publishing.Lock()
@@ -183,7 +183,8 @@ func replaced(recs []record.Record) iter.Seq[[]byte] {
 	}
 }
 
-// rebuild publishes from the store. Watches read what they missed from there, too.
+// rebuild reads the state at rev from the store and publishes it. Watches also read the events that they missed from
+// the store.
 func (a *Applier) rebuild(ctx context.Context, rev record.Revision) error {
 	w, err := a.store.NewWorkingAt(ctx, rev)
 	if err != nil {

@@ -27,7 +27,8 @@ type batch struct {
 	encoded []encoded
 }
 
-// encoded is one record as a netsy.Record with its crc, or a large deletion. It is shared and never changes.
+// encoded is the wire form of one record (a netsy.Record with its CRC) or of a large deletion. It is shared between
+// followers and never modified.
 type encoded struct {
 	rev  record.Revision
 	msg  []byte
@@ -35,7 +36,7 @@ type encoded struct {
 }
 
 func encodedAs(rev record.Revision, msg []byte) encoded {
-	return encoded{rev: rev, msg: msg, size: 1 + protowire.SizeBytes(len(msg))} // 1: the field's tag
+	return encoded{rev: rev, msg: msg, size: 1 + protowire.SizeBytes(len(msg))} // the field's tag takes 1 byte
 }
 
 func newBatch(recs []record.Record) *batch {
@@ -92,8 +93,8 @@ func plain(msgs [][]byte) ([][]byte, error) {
 	return out, nil
 }
 
-// gather collects the records after a revision from consecutive batches, as many whole
-// revisions as fit into most bytes, and at least one. It returns the last revision.
+// gather collects the records that follow the given revision from consecutive batches. It takes as many whole revisions
+// as fit into the given number of bytes, but at least one revision. It returns the records and their last revision.
 func gather(batches []*batch, after record.Revision, most int) (msgs [][]byte, last record.Revision) {
 	var o outgoing
 	for _, b := range batches {
@@ -109,14 +110,14 @@ func gather(batches []*batch, after record.Revision, most int) (msgs [][]byte, l
 	return o.msgs, o.last
 }
 
-// outgoing gathers the records of the next message. The size of a revision is known only at its end, so the message is
-// cut before the revision with which it became too large.
+// outgoing gathers the records of the next message. The size of a revision is known only after its last record was
+// added. If the message is then too large, that revision is moved to the following message.
 type outgoing struct {
 	msgs [][]byte
 	size int
 	last record.Revision
 
-	earlier, earlierSize int // number and size of the msgs before revision last
+	earlier, earlierSize int // number and total size of the records that precede the last revision
 }
 
 func (o *outgoing) add(e encoded) {
@@ -126,10 +127,10 @@ func (o *outgoing) add(e encoded) {
 	o.msgs, o.size = append(o.msgs, e.msg), o.size+e.size
 }
 
-// overfull reports whether there are more than most bytes, and more than one revision.
+// overfull reports whether the message exceeds the given number of bytes and holds more than one revision.
 func (o *outgoing) overfull(most int) bool { return o.size > most && o.earlier > 0 }
 
-// cut removes the revisions before the last one, and returns their records and the newest of them.
+// cut removes all revisions except the last from o. It returns the removed records and the newest removed revision.
 func (o *outgoing) cut() (msgs [][]byte, last record.Revision) {
 	msgs = o.msgs[:o.earlier:o.earlier]
 	*o = outgoing{msgs: o.msgs[o.earlier:], size: o.size - o.earlierSize, last: o.last}

@@ -21,8 +21,8 @@ type compactionQuery struct {
 type CompactionAnswer struct {
 	Ref      registry.NodeRef
 	Answered bool
-	Agreed   bool            // its watches need nothing below the revision, and won't
-	Needed   record.Revision // if not Agreed, the highest revision that it would accept
+	Agreed   bool            // the follower's watches need nothing below the revision, now or later
+	Needed   record.Revision // if Agreed is false, the highest revision that the follower would accept
 }
 
 // AskCompaction asks every follower whether history may be compacted at rev, which must be published. It waits until
@@ -69,7 +69,7 @@ func (f *Feed) endQuery(news chan struct{}) {
 	delete(f.waiters, news)
 }
 
-// compactionAnswers lists what the connected copies have answered to question n.
+// compactionAnswers returns the connected followers' answers to query number n, and whether all of them have answered.
 func (f *Feed) compactionAnswers(n uint64) (answers []CompactionAnswer, all bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

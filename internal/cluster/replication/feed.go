@@ -78,7 +78,7 @@ type Feed struct {
 	cfg    FeedConfig
 	starts []record.Pos
 
-	ctx     context.Context // ends with Close
+	ctx     context.Context // cancelled by Close
 	cancel  context.CancelCauseFunc
 	wg      sync.WaitGroup
 	changed chan struct{}
@@ -182,8 +182,7 @@ func (f *Feed) Stored(rev record.Revision) {
 	f.trimLocked()
 }
 
-// Committed records that everything up to rev is committed, and that history is compacted up to compaction. Followers
-// are notified immediately.
+// Committed records the Primary's committed revision and compaction revision, and notifies the followers immediately.
 func (f *Feed) Committed(rev, compaction record.Revision) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -194,8 +193,8 @@ func (f *Feed) Committed(rev, compaction record.Revision) {
 	f.wakeLocked()
 }
 
-// Logged records that the object log ends at pos, in the chunk that begins at first. Followers learn this with the next
-// message.
+// Logged records that the object log ends at pos. The argument first is the first revision of the log's last chunk.
+// Followers receive both with the next message.
 func (f *Feed) Logged(first record.Revision, pos record.Pos) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -23,16 +23,17 @@ import (
 )
 
 const (
-	// maxMessage bounds one message from the Primary. This version sends at most limit.ReplicationMessage, but earlier
-	// ones send any revision that fits into a chunk, after up to maxAppend of others.
+	// maxMessage limits the size of a message from the Primary. This version sends at most limit.ReplicationMessage
+	// bytes. Earlier versions send up to maxAppend bytes of records, followed by a revision that may be as large as a
+	// chunk.
 	maxMessage = datafile.MaxChunkSize + 4<<20
 
-	// queuedAppends bounds the messages that wait to be stored, each of about maxAppend
-	// at most; beyond it, gRPC's flow control holds back the Primary's sender.
+	// queuedAppends limits the number of messages that wait to be stored. A message holds up to about maxAppend bytes.
+	// When the queue is full, gRPC's flow control blocks the Primary's sender.
 	queuedAppends = 32
 
-	// maxMerged bounds the records of one transaction: beyond a few MiB its fixed cost
-	// no longer shows, and a larger one would delay the next ack.
+	// maxMerged limits the size of the records in one transaction. Beyond a few MiB the fixed cost of a transaction is
+	// negligible, and a larger transaction would delay the next ack.
 	maxMerged = 4 << 20
 )
 
@@ -111,17 +112,17 @@ type replica struct {
 	rpc    peerpb.Peer_FollowClient
 	id     uint64 // the stream id from the Agreement
 	cancel context.CancelCauseFunc
-	queue  chan entry // from receive to store
+	queue  chan entry // passes records from the receive goroutine to the store goroutine
 
-	wakeAck, wakeApply chan struct{} // capacity 1
+	wakeAck, wakeApply chan struct{} // wake the sendAcks and apply goroutines; capacity 1
 
 	mu                    sync.Mutex
 	stored                record.Revision // the last durable revision of this stream's history
-	round                 uint64          // the newest seen
-	committed, compaction record.Revision // the newest seen
-	logged                *peerpb.Logged  // the newest seen
-	query                 compactionQuery // the newest seen
-	lastAnswer            answer          // the newest compaction answer; written only by apply
+	round                 uint64          // the newest round received from the Primary
+	committed, compaction record.Revision // the newest committed and compaction revisions received
+	logged                *peerpb.Logged  // the end of the object log, as last reported by the Primary
+	query                 compactionQuery // the newest compaction query received
+	lastAnswer            answer          // the newest compaction answer; written only by the apply goroutine
 }
 
 // entry is the records of one message.
@@ -270,7 +271,8 @@ func (e *entry) add(msg []byte) error {
 // message's records.
 func (r *replica) note(a *peerpb.Append) {
 	r.mu.Lock()
-	// Records alone give apply no work, and the notice of their commit will wake it.
+	// A message that only carries records doesn't wake the apply goroutine, which has nothing to do until they are
+	// committed.
 	apply := len(a.Records) == 0 || a.CompactionQuestion != nil ||
 		record.Revision(a.CommittedRevision) > r.committed || record.Revision(a.CompactionRevision) > r.compaction
 	r.committed = max(r.committed, record.Revision(a.CommittedRevision))
@@ -326,7 +328,7 @@ func (r *replica) append(ctx context.Context, recs []record.Record) error {
 	r.cfg.Metrics.stored.Add(float64(len(recs)))
 	r.cfg.Applier.Stored(ctx, recs)
 	r.mu.Lock()
-	committed := r.committed > r.stored // the notice has overtaken the disk
+	committed := r.committed > r.stored // the commit notice arrived before the records were stored
 	r.stored = recs[len(recs)-1].Revision
 	r.mu.Unlock()
 	notify(r.wakeAck)
@@ -360,7 +362,7 @@ func (r *replica) apply(ctx context.Context) error {
 			caughtUp = true
 			r.cfg.Following()
 		}
-		r.answer(q) // after publishing, because q may refer to the revision just committed
+		r.answer(q) // answer only after publishing, because q may refer to the revision just committed
 		r.cfg.Metrics.lag.Set(float64(committed - published))
 	}
 }
@@ -382,7 +384,7 @@ func (r *replica) sendAcks(ctx context.Context) error {
 		}
 		err = r.rpc.Send(ack)
 		if errors.Is(err, io.EOF) {
-			<-ctx.Done() // the stream has ended, and receive gets the real error
+			<-ctx.Done() // the stream has ended, and the receive goroutine gets the real error
 			return context.Cause(ctx)
 		}
 		if err != nil {

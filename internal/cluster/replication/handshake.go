@@ -77,9 +77,9 @@ func message(p record.Pos) *peerpb.Pos {
 	return &peerpb.Pos{Epoch: int64(p.Epoch), Revision: int64(p.Revision)}
 }
 
-// isBehind reports whether a replica that agrees up to agreed lacks records that the Primary may have purged. Purging
-// stays below the compaction revision and within the object log. If the end of the log is unknown, only the first limit
-// applies.
+// isBehind reports whether a replica lacks records that the Primary may have purged. The argument agreed is the last
+// revision that the two share. The Primary purges only records that are below the compaction revision and in the object
+// log. If the end of the log is unknown, only the compaction revision is considered.
 func isBehind(agreed, compaction, logged record.Revision, logKnown bool) bool {
 	purgeable := compaction - 1
 	if logKnown {

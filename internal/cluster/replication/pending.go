@@ -6,8 +6,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// pending is a contiguous run of records that are stored and not published yet, in
-// memory up to a limit.
+// pending is an in-memory cache, of limited size, for a contiguous run of records that are stored but not yet
+// published.
 type pending struct {
 	recs  []record.Record
 	bytes int
@@ -23,7 +23,7 @@ func (p *pending) add(recs []record.Record) {
 		p.bytes += recs[i].Size() + recordOverhead
 	}
 	if p.bytes > p.limit {
-		p.forget() // they are in the store
+		p.forget() // the records can be read from the store again
 		return
 	}
 	if len(p.recs) == 0 {

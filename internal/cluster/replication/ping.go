@@ -24,7 +24,8 @@ func (f *Feed) Ping(ctx context.Context) map[string]time.Duration {
 	return trips
 }
 
-// collectTrips adds the followers that have newly answered round to trips, and reports whether others still may.
+// collectTrips records the elapsed time in the map trips for each follower that has newly answered the given round. It
+// reports whether other followers may still answer.
 func (f *Feed) collectTrips(round uint64, elapsed time.Duration, trips map[string]time.Duration) (pending bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

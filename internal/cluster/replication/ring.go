@@ -24,14 +24,14 @@ func (r *ring) trim(stored, received record.Revision) {
 	n := 0
 	for n < len(r.batches) && r.batches[n].last <= stored && (r.batches[n].last <= received || r.bytes > r.limit) {
 		r.bytes -= r.batches[n].size
-		r.batches[n] = nil // let the batch be collected before the array is
+		r.batches[n] = nil // drop the reference, so that the backing array doesn't keep the batch alive
 		n++
 	}
 	r.batches = r.batches[n:]
 }
 
-// after returns about limit bytes of consecutive batches, starting with the one that contains rev+1. It returns nil if
-// the ring doesn't have that revision.
+// after returns consecutive batches up to roughly the given size in bytes, starting with the batch that contains
+// revision rev+1. It returns nil if the ring doesn't have that revision.
 func (r *ring) after(rev record.Revision, limit int) []*batch {
 	i := sort.Search(len(r.batches), func(i int) bool { return r.batches[i].last > rev })
 	if i == len(r.batches) || r.batches[i].first > rev+1 {

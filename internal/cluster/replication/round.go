@@ -10,8 +10,8 @@ import (
 // Round asks every follower whether it still follows this term. An answer proves that the replica had promised no later
 // epoch at some time after the round began.
 //
-// Round calls enough, without holding locks, with the followers that have answered this or a later round; the list may
-// be empty. It returns nil once enough returns true, and an error if ctx or the feed ends first.
+// Round passes the followers that have answered this or a later round to the callback, without holding locks. The list
+// may be empty. Round returns nil once the callback returns true, and an error if ctx or the feed ends first.
 func (f *Feed) Round(ctx context.Context, enough func(answered []registry.NodeRef) bool) error {
 	news := make(chan struct{}, 1)
 	n := f.beginRound(news)

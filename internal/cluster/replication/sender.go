@@ -45,7 +45,8 @@ func (s *stream) send() error {
 	}
 }
 
-// work describes a sender's next step. The first of batches, upTo and news that is set applies.
+// work describes a sender's next step. The sender checks the fields batches, upTo and news in that order, and acts on
+// the first field that is set.
 type work struct {
 	after   record.Revision // the last revision already sent
 	batches []*batch        // send these batches from the ring
@@ -141,8 +142,8 @@ func (s *stream) sent() record.Revision {
 	return s.state.sent
 }
 
-// append sends recs, which end at revision last, with the current metadata. It updates the stream state first, so that
-// a prompt ack passes validation.
+// append sends recs with the current metadata. The argument last is the final revision in recs. It updates the stream
+// state before it sends, so that an ack that arrives immediately passes validation.
 func (s *stream) append(recs [][]byte, last record.Revision) error {
 	f := s.feed
 	f.mu.Lock()

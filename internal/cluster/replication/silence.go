@@ -25,7 +25,8 @@ func (r *replica) silenceTimeout() time.Duration {
 // overdueAfter returns how long the Primary may be silent before the replica probes it.
 func (r *replica) overdueAfter() time.Duration { return r.cfg.HeartbeatInterval * 5 / 4 }
 
-// expect ends the stream if the Primary falls silent before arrived is called.
+// expect starts waiting for the Primary's next message, and ends the stream if the Primary stays silent for too long.
+// Call the returned function when the message has arrived.
 func (r *replica) expect() (arrived func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})

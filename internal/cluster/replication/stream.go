@@ -34,12 +34,12 @@ type stream struct {
 	// Guarded by feed.mu.
 	lastContact time.Time
 	agreed      bool
-	unhealthy   bool // as of the last checkSilence
+	unhealthy   bool // the result of the last call of checkSilence
 	state       streamState
 	noted       note
 }
 
-// note is the part of an Append that isn't records.
+// note holds the metadata of an Append message, that is, everything except the records.
 type note struct {
 	committed, compaction record.Revision
 	round                 uint64
@@ -57,7 +57,7 @@ func (f *Feed) Serve(peer string, rpc peerpb.Peer_FollowServer) error {
 		return status.Errorf(codes.FailedPrecondition, "replication: epoch %d is over: %v", f.cfg.Epoch, context.Cause(f.ctx))
 	}
 	err := s.watch()
-	s.cancel(err) // cancel first, so that enter can't succeed after leave
+	s.cancel(err) // cancel first, so that f.enter can't register the stream after f.leave has run
 	f.leave(s)
 	return s.status(err)
 }
@@ -280,7 +280,7 @@ func (s *stream) begin(pos record.Pos, first *peerpb.Receipt) error {
 	return nil
 }
 
-// handleAck processes an ack on s. It counts only while s is the node's newest stream.
+// handleAck processes an ack that arrived on stream s. The ack counts only if s is still the node's newest stream.
 func (f *Feed) handleAck(s *stream, r *peerpb.Receipt) error {
 	if r == nil {
 		return fmt.Errorf("%w: expected a receipt after the agreement", ErrProtocol)

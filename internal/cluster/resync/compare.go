@@ -17,11 +17,12 @@ const (
 	firstAfter = time.Minute
 	// askEvery is how often a node asks its peers for their sums.
 	askEvery = 10 * time.Second
-	// sumEvery is the shortest time between two of the Primary's sums.
+	// sumEvery is the minimum interval at which the Primary computes a new checksum.
 	sumEvery = 5 * time.Minute
 	// restFactor is the ratio of the pause after a checksum to the time that it took. See BenchmarkSum.
 	restFactor = 100
-	// bucketRetry is the longest pause after a failed attempt to sum the bucket, which may have read a whole snapshot.
+	// bucketRetry is the longest pause after a failed attempt to compute the bucket's checksum. Each attempt may read a
+	// whole snapshot.
 	bucketRetry = 10 * time.Minute
 )
 
@@ -70,7 +71,8 @@ func (h *Healer) keepComparing(ctx context.Context) {
 	}
 }
 
-// due returns the revision at which to sum the copy now, or 0. The Primary chooses it, and the replicas follow.
+// due returns the revision at which the copy's checksum should be computed now, or 0 if no checksum is due. The Primary
+// chooses the revision, and the replicas adopt its choice.
 func (c *comparer) due(peers []*pb.NodeState) record.Revision {
 	published, old := c.Store.Snapshot().Revision(), time.Since(c.summed) >= sumEvery
 	chosen := record.Revision(primaryAmong(peers).GetCopy().GetRevision())
@@ -101,7 +103,7 @@ func (c *comparer) sumAt(ctx context.Context, rev record.Revision) {
 		c.Logger.Debug("the local copy can't be summed", "revision", rev, "error", err)
 		return
 	}
-	c.bucketSum = nil // also at the same revision: the bucket may have been repaired
+	c.bucketSum = nil // read the bucket again even if the revision is the same, because it may have been repaired
 	c.revision, c.sum, c.summed = rev, sum, began
 	c.publish(c.result)
 }
@@ -139,12 +141,12 @@ func (c *comparer) compare(ctx context.Context, peers []*pb.NodeState) verdict {
 	return v
 }
 
-// readBucket tries to set bucketSum, and reports whether it has.
+// readBucket computes the bucket's checksum and stores it in c.bucketSum. It reports whether it succeeded.
 func (c *comparer) readBucket(ctx context.Context) bool {
 	if !c.uploaded() || time.Now().Before(c.bucketDue) {
 		return false
 	}
-	if _, err := c.Cluster(ctx); err != nil { // a bucket with another history decides nothing
+	if _, err := c.Cluster(ctx); err != nil { // don't compare with a bucket that may hold a different history
 		return false
 	}
 	sum, err := sumOfBucket(ctx, c.Bucket, c.revision)

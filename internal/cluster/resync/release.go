@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// The reasons to keep a disk, apart from ErrDisputed.
+// These errors, and ErrDisputed, are the reasons why a disk must be kept.
 var (
 	ErrGivenUp        = errors.New("it may hold the only copy of writes whose loss was accepted")
 	errClusterUnknown = errors.New("neither this node nor a peer can read " + registry.ClusterKey)
@@ -29,10 +29,10 @@ type disk struct {
 	disputed     bool
 
 	resigned bool              // the node has given up its vote, and sends no more acks
-	cluster  *registry.Cluster // read just now, or nil
+	cluster  *registry.Cluster // cluster.json as it was just read; nil if it could not be read
 	holders  []copySum         // the peers that have all records up to logged; their sums are not used
 	loadable bool              // a new node could load the bucket, at least up to logged
-	compared *comparison       // made just now at logged, or nil
+	compared *comparison       // the comparison just made at the logged position; nil if none was made
 }
 
 // whyKeep returns the reason to keep the disk, or nil if it may be deleted: no write and no election depends on it, and
@@ -79,9 +79,9 @@ func (d *disk) copyRemains() bool {
 
 // Release describes the circumstances in which a disk would be deleted.
 type Release struct {
-	// Stopped means that the node has ended its vote and tells its peers that it is leaving. Of several nodes that stop
-	// together, the last to ask therefore finds no peer that stays. A running node relies only on the Primary, which never
-	// gives up its own copy, and doesn't read its disk, which may hang.
+	// Stopped means that the node has given up its vote and tells its peers that it is leaving. So if several nodes
+	// stop together, the last node to check finds no peer that keeps running. If Stopped is false, the check relies
+	// only on the Primary, which never gives up its own copy, and doesn't read the local disk, which may hang.
 	Stopped bool
 	// CheckBucket returns nil if a new node could load the bucket. If the field is nil, the bucket doesn't count as a copy.
 	CheckBucket func(context.Context) error
@@ -123,7 +123,7 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 	return d.whyKeep()
 }
 
-// inspectBucket adds the evidence of the bucket to d.
+// inspectBucket checks the bucket, and records the results in d.
 func (h *Healer) inspectBucket(ctx context.Context, d *disk, r Release) error {
 	if err := r.CheckBucket(ctx); err != nil {
 		return err

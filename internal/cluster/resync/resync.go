@@ -22,15 +22,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// The states of a copy, as in peerpb.Copy. A copy that has not been compared yet has none.
+// These are the states of a copy, as reported in peerpb.Copy. The state is empty until the copy has been compared.
 const (
-	Agrees    = "agrees"    // it matches the other nodes or the bucket
+	Agrees    = "agrees"    // the copy matches the other nodes or the bucket
 	Disputed  = "disputed"  // another node's checksum differs, and the bucket has not resolved that yet
-	Different = "different" // it differs from the bucket
+	Different = "different" // the copy differs from the bucket
 	Full      = "full"      // the disk has no room
 )
 
-// The reasons for which a node gives up a copy that it can still read. CheckRelease must agree once the node has stopped.
+// These errors are the reasons why a node discards a copy that it can still read. The copy is deleted only if
+// CheckRelease allows that after the node has stopped.
 var (
 	ErrFull      = errors.New("the local copy fills its disk, and a new copy will be smaller")
 	ErrDifferent = fmt.Errorf("%w: this copy differs from the bucket and from another node", mvcc.ErrCorrupt)

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// roomEvery is the pause between two attempts to make room. Each makes two requests to the bucket.
+	// roomEvery is the pause between two attempts to free disk space. Each attempt sends two requests to the bucket.
 	roomEvery = 5 * time.Second
 	// roomTimeout bounds one attempt.
 	roomTimeout = 30 * time.Second
@@ -38,7 +38,7 @@ func (h *Healer) keepRoom(ctx context.Context) {
 			}
 			h.advise(advice)
 			calm = time.After(fullFor)
-			_ = wait.For(ctx, roomEvery) // the select sees the end of ctx
+			_ = wait.For(ctx, roomEvery) // ignore the error, because the select statement also detects that ctx has ended
 		}
 	}
 }

@@ -11,8 +11,8 @@ import (
 // copySum is one node's input to a comparison.
 type copySum struct {
 	sum       uint64
-	stays     bool // it is another node, healthy and not stopping
-	confirmed bool // it is independent of the bucket: see mvcc.Store.Unconfirmed
+	stays     bool // the copy belongs to another node, which is healthy and not stopping
+	confirmed bool // the copy is evidence that is independent of the bucket; see mvcc.Store.Unconfirmed
 	disputed  bool
 }
 
@@ -34,13 +34,15 @@ func (c comparison) matchesBucket() bool { return c.bucket != nil && *c.bucket =
 
 func isConfirmed(p copySum) bool { return p.confirmed }
 
-// corroborated reports whether two copies have the sum, and not just because they have loaded the same object.
+// corroborated reports whether at least two copies have the given checksum, and at least one of them is confirmed.
+// Unconfirmed copies could match merely because they were loaded from the same object.
 func (c comparison) corroborated(sum uint64) bool {
 	side := c.with(sum)
 	return len(side) > 1 && slices.ContainsFunc(side, isConfirmed)
 }
 
-// confirms reports whether the copy equals a confirmed one, or no member has, or has seen, a different one.
+// confirms reports whether this node's copy may be marked as confirmed. That is the case if it equals a confirmed copy,
+// or if no member has a different copy or has seen a different copy.
 func (c comparison) confirms() bool {
 	side := c.with(c.own.sum)
 	return slices.ContainsFunc(side, isConfirmed) ||
@@ -61,7 +63,7 @@ const (
 	agrees
 	askBucket
 	unproven // the copy matches the bucket, but may have been loaded from it
-	stay     // the copy differs from the bucket, which may be the wrong one
+	stay     // the copy differs from the bucket, but is kept because the bucket may be wrong
 	reload
 )
 
@@ -97,7 +99,7 @@ func mayEmptyAside(self, primary registry.NodeRef, c *registry.Cluster) bool {
 
 // prospect holds the inputs for deciding whether a reload would help a node with a full disk.
 type prospect struct {
-	free, own, needed int64 // bytes: free on the disk, in this node's database, and in the Primary's (0 if unknown)
+	free, own, needed int64 // free disk space, size of this node's database, and size of the Primary's database (0 if unknown)
 	tail, snapshot    record.Revision
 	running           time.Duration
 }
@@ -109,7 +111,7 @@ const (
 	sameSnapshotAfter = 10 * time.Minute
 )
 
-// whyNoUse returns why a reload would not make room, or "" if it would.
+// whyNoUse returns the reason why a reload would not free enough disk space, or "" if a reload would help.
 func whyNoUse(p prospect) string {
 	switch {
 	case p.needed == 0 || p.own < p.needed+margin || p.free+p.own < p.needed+p.needed/4+margin:

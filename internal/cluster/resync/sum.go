@@ -16,8 +16,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// digest maps the hash of each live key to the hash of its last record. Its sum depends only on the state, not on how
-// much history led there. Nodes of different versions compare sums, so the way of summing must never change.
+// digest maps the hash of each live key to the hash of the key's last record. The resulting checksum depends only on
+// the current state, not on how much history a copy retains. Nodes of different versions compare checksums, so the
+// algorithm must never change.
 type digest map[uint64]uint64
 
 func (d digest) add(r *record.Record) {
@@ -43,7 +44,7 @@ func (d digest) sum() (sum uint64) {
 	return sum
 }
 
-// sumOfCopy sums the keys, leases and users that a node's file has at rev.
+// sumOfCopy returns the checksum of the keys, leases and users in a node's database at revision rev.
 func sumOfCopy(ctx context.Context, store *mvcc.Store, rev record.Revision) (uint64, error) {
 	c, err := store.Copy(ctx, rev)
 	if err != nil {

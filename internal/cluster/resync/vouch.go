@@ -12,7 +12,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A peer gets peerSumTimeout for a sum, plus peerSumFactor times as long as this node took for its own.
+// A peer must compute its checksum within peerSumTimeout, plus peerSumFactor times the duration of this node's
+// checksum.
 const (
 	peerSumTimeout = 2 * time.Second
 	peerSumFactor  = 4
@@ -22,7 +23,8 @@ const (
 var ErrDisputed = errors.New("this copy differs from another node's or from the bucket, and it is not known which is right: " +
 	"see docs/guides/troubleshooting.md#netsycopiesdiffer")
 
-// Vouch compares the copy with the peers' copies at end, and returns nil if the bucket may be repaired from it.
+// Vouch compares this node's copy with the peers' copies at the given position. It returns nil if the bucket may be
+// repaired from this node's copy.
 func (h *Healer) Vouch(ctx context.Context, end record.Pos) error {
 	c, err := h.compareAt(ctx, end)
 	switch {
@@ -41,7 +43,8 @@ func MayRepair(source *pb.NodeState, others []*pb.NodeState) bool {
 	return comparison{own: sumIn(source), peers: sumsAt(record.Revision(source.Copy.GetRevision()), others)}.mayRepair()
 }
 
-// compareAt has this node and its peers sum their copies now. Peers that lack the position don't take part.
+// compareAt makes this node and its peers compute checksums of their copies at the given position. Peers whose copies
+// lack that position don't take part.
 func (h *Healer) compareAt(ctx context.Context, at record.Pos) (comparison, error) {
 	began := time.Now()
 	sum, err := sumOfStored(ctx, h.cfg.Store, at)
@@ -56,7 +59,8 @@ func (h *Healer) compareAt(ctx context.Context, at record.Pos) (comparison, erro
 	return comparison{own: h.cfg.own(sum), peers: peers}, ctx.Err()
 }
 
-// ReportAt is Report with the sum that a peer's compareAt asks for, or with none if the copy lacks that position.
+// ReportAt is like Report, but includes the checksum that a peer's compareAt has requested. It omits the checksum if
+// the copy lacks the requested position.
 func (h *Healer) ReportAt(ctx context.Context, request *pb.GetNodeStateRequest) *pb.Copy {
 	at := posOf(request.SumAt)
 	sum, err := sumOfStored(ctx, h.cfg.Store, at)
