@@ -16,7 +16,7 @@ import (
 type Process struct {
 	Role      keyring.Role
 	ClusterID string
-	HasKey    bool // it has a master key
+	HasKey    bool // the process has a master key
 
 	// Nodes and electors only.
 	Trust  registry.Trust
@@ -24,8 +24,8 @@ type Process struct {
 
 	// Nodes only.
 	DataDir    string
-	Node       registry.Node // the id, addresses and membership that it will register
-	OpensPorts bool          // it opens its ports after admission, so it can probe its own address
+	Node       registry.Node // the id, addresses and membership that the node will register
+	OpensPorts bool          // the node opens its ports only after admission, so it can probe its own address
 	Initial    *Initial      // nil unless the node was started with etcd's flags
 }
 

@@ -15,7 +15,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// checkDiskAndKey gathers the facts and applies decide to them.
+// checkDiskAndKey gathers the facts about the data directory, the master key and the bucket, and passes them to the
+// function decide.
 func checkDiskAndKey(ctx context.Context, s *bucket.State, p Process) (withoutKey bool, err error) {
 	peeked, err := peek(ctx, p.DataDir)
 	if err != nil {
@@ -71,7 +72,7 @@ func gather(ctx context.Context, s *bucket.State, p Process, peeked mvcc.Peeked)
 		diskEncrypted: keyring.EncryptsIn(p.DataDir), otherOwner: checkOwner(peeked, p) != nil, etcdFiles: hasEtcdFiles(p.DataDir),
 	}
 	if peeked.Used {
-		c, _ := s.Cluster() // zero if it is missing; checkBucket has handled the other errors
+		c, _ := s.Cluster() // c is zero if cluster.json is missing; checkBucket has handled all other errors
 		f.disk, f.rolledBack = compareDisk(peeked, c)
 	}
 	keyed := f.hasKey || f.diskEncrypted

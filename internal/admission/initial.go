@@ -42,7 +42,7 @@ func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 		return cmp.Or(s.Err(), fmt.Errorf("--initial-cluster-state is existing, but %s holds no cluster: set NETSY_BUCKET to the other members' bucket, "+
 			"or begin a cluster with --initial-cluster-state=new", st))
 	}
-	live := livePeers(ctx, in.Peers) // before the listing, so that a peer that answers has had time to register
+	live := livePeers(ctx, in.Peers) // probe before listing the registrations, so that a live peer has had time to register
 	list := registry.New(st, p.ClusterID).NewNodeList()
 	nodes, _, err := list.Refresh(ctx)
 	if err != nil {
@@ -60,7 +60,7 @@ func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 	return nil
 }
 
-// otherToken reports whether some nodes have a token, and none has this one.
+// otherToken reports whether at least one node has registered a token hash, and no node has registered the given hash.
 func otherToken(nodes []registry.Node, hash string) bool {
 	var known []string
 	for _, n := range nodes {

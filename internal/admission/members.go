@@ -13,7 +13,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Prober distinguishes a process with a different CA from one that is down.
+// Prober probes a process, and distinguishes between a process that has a different CA and a process that is down.
 type Prober interface {
 	Probe(ctx context.Context, address string, want identity.Expect) identity.Presence
 }

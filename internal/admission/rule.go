@@ -4,7 +4,7 @@ package admission
 type disk int
 
 const (
-	diskEmpty   disk = iota // none, or the process has no data directory
+	diskEmpty   disk = iota // the directory holds no history, or the process has no data directory
 	diskOwn                 // the history that cluster.json names
 	diskOther               // another history
 	diskUnnamed             // the directory or the bucket has no history id, so they can't be compared
@@ -27,14 +27,14 @@ type facts struct {
 
 	disk          disk
 	diskEncrypted bool // the data directory has a keyring that encrypts
-	otherOwner    bool // it belongs to another node id or cluster id
-	etcdFiles     bool // it has etcd's data
+	otherOwner    bool // the data directory belongs to another node id or cluster id
+	etcdFiles     bool // the data directory contains etcd's data
 
 	cluster    bool // the bucket has a cluster.json, or a node's registration
-	records    bool // it has data files
-	seeded     bool // they come from a restore or an import, and no cluster has started from them yet
-	rolledBack bool // its cluster.json contradicts the version that the data directory remembers
-	registered bool // it has a registration of this node's id, even of a node that has left
+	records    bool // the bucket has data files
+	seeded     bool // the data files come from a restore or an import, and no cluster has started from them yet
+	rolledBack bool // the bucket's cluster.json contradicts the version recorded in the data directory
+	registered bool // the bucket has a registration with this node's id, even if that node has left
 	encryption encryption
 }
 

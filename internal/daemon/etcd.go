@@ -26,7 +26,7 @@ import (
 // CalledAsEtcd reports whether the program was started under the name etcd, through a link or as a copy.
 func CalledAsEtcd() bool { return filepath.Base(os.Args[0]) == "etcd" }
 
-// MainEtcd is Main for a node that was called as etcd.
+// MainEtcd replaces Main when the program was started under the name etcd.
 func MainEtcd() int {
 	ctx, stop := initProcess()
 	defer stop()
@@ -89,7 +89,7 @@ func openLogOutputs(targets []string) (w io.Writer, closeAll func(), err error) 
 	var files []*os.File
 	closeAll = func() {
 		for _, f := range files {
-			f.Close() // nothing is buffered
+			f.Close() // the error is ignored because the files are unbuffered
 		}
 	}
 	for _, target := range targets {

@@ -42,7 +42,7 @@ func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
 		return nil
 	}
 	if filled, err := holdsHistory(ctx, p.Cluster.Storage, p.CredentialsDir); err != nil || filled {
-		return err // the node compares the two histories
+		return err // if the bucket has a history, the node later compares it with its own
 	}
 	return refusal("the data is in %s, which has served as the bucket, and %s holds no cluster. Keep the data directory. If the member "+
 		"has never run, start it once without NETSY_BUCKET. Move the data with: %s. Then start the member again", own, p.Cluster.Storage.URL(),
@@ -65,7 +65,7 @@ func bucketURL(p *config.Process) string {
 	return p.Cluster.Storage.FullURL(p.Bucket)
 }
 
-// adviseImport returns instructions for importing etcd's files from the directory member into a bucket.
+// adviseImport returns instructions for importing the files in etcd's member directory into a bucket.
 func adviseImport(ctx context.Context, c *etcdflags.Config, member string) string {
 	p := c.Process
 	command := func(target ...string) string {
@@ -82,7 +82,7 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 	if filled, _ := holdsHistory(ctx, p.Cluster.Storage, p.CredentialsDir); filled { // the import will report any bucket error
 		path, query, _ := strings.Cut(bucketURL(p), "?")
 		if path = strings.TrimSuffix(path, "/"); p.Cluster.Storage.KeyPrefix == "" && p.Cluster.Storage.Provider != config.ProviderFile {
-			path += "-restored/netsy" // a cluster at a bucket's root leaves no prefix free
+			path += "-restored/netsy" // a cluster at the bucket's root uses every prefix, so suggest another bucket
 		}
 		fresh := strings.TrimSuffix(path+time.Now().UTC().Format("-20060102-150405")+"?"+query, "?")
 		return fmt.Sprintf("%s has data already. If you have imported it from this etcd, only move %s away. If these files are a restored "+

@@ -83,7 +83,8 @@ func checkSleepSettings(after time.Duration, handed, withElector bool) error {
 }
 
 // clientPort returns the client listener inherited from the service manager, or nil if there is none. If sleep is
-// enabled, rest is called after each idle period, and reports whether the node is stopping.
+// enabled, the listener calls the given function after each idle period. That function reports whether the node is
+// stopping.
 func clientPort(p *config.Process, withElector bool, rest func() bool) (net.Listener, error) {
 	f, err := inheritedSocket()
 	if err == nil {
@@ -98,7 +99,7 @@ func clientPort(p *config.Process, withElector bool, rest func() bool) (net.List
 	l, err := listenerOf(f, p.BindClient)
 	switch {
 	case errors.As(err, new(*net.DNSError)):
-		return nil, err // the name may resolve at the next start
+		return nil, err // not a permanent error, because the host name may resolve at the next start
 	case err != nil:
 		return nil, &server.Misconfigured{Err: err}
 	}
@@ -121,7 +122,7 @@ type idleListener struct {
 	close  func()
 
 	mu   sync.Mutex
-	open int // connections
+	open int // number of open connections
 }
 
 func newIdleListener(l *net.TCPListener, after time.Duration, rest func() bool) *idleListener {
@@ -157,7 +158,7 @@ func (l *idleListener) count(n int) {
 	if l.open += n; l.open == 0 {
 		deadline = time.Now().Add(l.after)
 	}
-	_ = l.SetDeadline(deadline) // it fails once the listener is closed
+	_ = l.SetDeadline(deadline) // fails only after the listener has been closed
 }
 
 func (l *idleListener) Close() error {

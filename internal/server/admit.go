@@ -21,12 +21,12 @@ import (
 // movePoll is how often a process checks whether a move into its bucket has finished. The cluster is paused until then.
 const movePoll = 500 * time.Millisecond
 
-// admit waits until the process is admitted to its bucket or refused, and then opens the keyring. The process must write
-// nothing before. It must call leave when it stops, even if admit failed.
+// admit waits until the process is admitted to its bucket or refused, and then opens the keyring. The process must not
+// write to the bucket before it is admitted. It must call d.leave when it stops, even if admit failed.
 func (d *process) admit(ctx context.Context, role keyring.Role) error {
 	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
 	announceMove := sync.OnceFunc(func() {
-		d.neverJoined.Store(false) // the machine reaches its bucket, and is waiting on purpose
+		d.neverJoined.Store(false) // the machine counts as healthy, because it can reach its bucket and is only waiting for the move
 		d.setStatus("waiting for netsyctl cluster move")
 		d.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
 	})
@@ -51,7 +51,8 @@ func (d *process) admit(ctx context.Context, role keyring.Role) error {
 	}
 }
 
-// decide surveys the bucket and asks for admission once. The start, --check and the compactor's --once all call it.
+// decide surveys the bucket and makes one admission decision. Normal startup, --check and the compactor's --once all
+// use it.
 func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
 	state := bucket.Inspect(ctx, d.store)
 	if state.Kind() == bucket.Cluster {
@@ -69,8 +70,8 @@ func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
 	return err
 }
 
-// prepareNetwork chooses the advertised addresses, now that the bucket's answer shows that the network is up. It gives a
-// process without a CA a certificate for probing others, which is never published.
+// prepareNetwork chooses the advertised addresses. It runs after the bucket has responded, which shows that the network
+// is up. For a process without a CA, it also creates an unpublished certificate with which to probe other processes.
 func (d *process) prepareNetwork() error {
 	if err := d.RefreshAddresses(); err != nil {
 		return fmt.Errorf("finding this machine's address: %w; name it with --advertise-peer", err)

@@ -47,7 +47,8 @@ func StartNode(ctx context.Context, o Options) (*Background, error) {
 	}
 }
 
-// diagnosisTimeout bounds WhyWaiting, whose caller may have run out of time already.
+// diagnosisTimeout limits how long WhyWaiting takes. It is short because the caller's own deadline may already have
+// passed.
 const diagnosisTimeout = time.Second
 
 // WhyWaiting explains why a node that is starting doesn't answer requests yet.

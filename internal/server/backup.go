@@ -44,8 +44,8 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 // reopenEvery is the pause after the second bucket could not be opened.
 const reopenEvery = 15 * time.Second
 
-// keepCopy runs a copier alongside a compactor until ctx is done, if there is a second bucket. Its failures never stop
-// the process. checks becomes backup.Options.Checks.
+// keepCopy runs a copier alongside a compactor until ctx is done, if there is a second bucket. The copier's failures
+// never stop the process. The last argument is passed on as backup.Options.Checks.
 func (d *process) keepCopy(ctx context.Context, dir string, checks func() bool) error {
 	if d.Cluster.Backup.Bucket == "" {
 		return nil
@@ -158,11 +158,11 @@ func (d *process) copierHealth(c *backup.Copier) http.Handler {
 	return mux
 }
 
-// secondBucket checks that the second bucket can be listed. Testing writes is left to the copier, because it leaves
-// objects behind.
+// secondBucket checks that the second bucket can be listed. It leaves the write test to the copier, because that test
+// leaves objects behind.
 func (c *checks) secondBucket(ctx context.Context) {
 	storage, err := config.ParseBucket(c.Cluster.Backup.Bucket)
-	if err != nil || storage.Open().MissingDir() { // none is configured, or the copier will create it
+	if err != nil || storage.Open().MissingDir() { // no second bucket is configured, or the copier will create its directory
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)

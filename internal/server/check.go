@@ -41,8 +41,9 @@ var programRoles = map[config.Program]keyring.Role{
 	config.NodeProgram: keyring.RoleNode, config.ElectorProgram: keyring.RoleElector, config.CompactorProgram: keyring.RoleCompactor,
 }
 
-// Check implements --check for valid settings; once is the compactor's --once. It asks for admission as a start does.
-// Its only writes are the probes of conditional writes, which it deletes again.
+// Check implements --check, after the settings have been validated. The argument once is the compactor's --once flag.
+// Check makes the same admission decision as a normal start. It writes only the objects that test conditional writes,
+// and deletes them again.
 func Check(ctx context.Context, o Options, program config.Program, once bool, out io.Writer) (err error) {
 	p, role := o.Settings, programRoles[program]
 	c := &checks{process: &process{Process: p, options: o, log: o.Logger}, out: out}
@@ -122,7 +123,8 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 	return store
 }
 
-// missingDir is an empty bucket that stands in for a directory which a start would create.
+// missingDir is an empty bucket that stands in for a bucket directory that doesn't exist yet, but that startup would
+// create.
 type missingDir struct {
 	objectstore.Store
 	path string

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// reloadEvery is the minimum time between checks of the credential files. Requests trigger the checks, so an idle
-	// store makes none.
+	// reloadEvery is the minimum time between checks of the credential files. Only requests trigger a check, so an idle
+	// store never reads the files.
 	reloadEvery = time.Second
 	// retryAfter is the pause after a failed reload, which may have delayed a request by seconds.
 	retryAfter = 15 * time.Second
@@ -28,11 +28,11 @@ const (
 	openTimeout = 30 * time.Second
 )
 
-// openReloadingStore is open.Open for a server. Until credentials are available, requests fail with
-// objectstore.ErrUnavailable. When the credential files change, later requests use the new contents.
+// openReloadingStore is like open.Open, but for long-running servers. Until credentials are available, requests fail
+// with objectstore.ErrUnavailable. When the credential files change, later requests use the new contents.
 //
-// The providers' libraries read credentials only once. But a server may start before they exist, and must not need a
-// restart after a rotation: its disk may hold writes that only the new credentials can upload.
+// The providers' libraries read credentials only once. But a server may start before its credentials exist, and must
+// not need a restart after a rotation: its disk may hold writes that only the new credentials can upload.
 func openReloadingStore(ctx context.Context, cfg open.Config, log hclog.Logger) (objectstore.Store, error) {
 	if cfg.Provider == open.ProviderFile {
 		return open.Open(ctx, cfg)

@@ -63,7 +63,7 @@ func runElector(ctx context.Context, o Options) error {
 	return g.Wait()
 }
 
-// newElector creates an elector. own is the node in the same process, or nil for a standalone elector.
+// newElector creates an elector. The argument own is the node in the same process, or nil for a standalone elector.
 func (d *process) newElector(leaderID string, own pb.PeerServer) (*elector.Elector, error) {
 	c, measures := d.Cluster, instrumented.NewMetrics(nil)
 	d.electorReach = &measures.Reach
@@ -85,7 +85,7 @@ func (d *process) newElector(leaderID string, own pb.PeerServer) (*elector.Elect
 
 // serveElector runs the elector and its election port.
 func (d *process) serveElector(ctx context.Context, e *elector.Elector) error {
-	if d.BindElection == "" { // the node's peer port serves it
+	if d.BindElection == "" { // without an election port, the node's peer port serves the election API
 		return e.Run(ctx)
 	}
 	opts, err := d.serverOptions(identity.PeerPort, electionPolicy)
@@ -96,7 +96,8 @@ func (d *process) serveElector(ctx context.Context, e *elector.Elector) error {
 	if err != nil {
 		return err
 	}
-	// With a dynamic window, gRPC would follow each of the standbys' probes with a ping.
+	// Use a fixed flow-control window. With a dynamic window, gRPC would send a ping after each probe from a standby
+	// elector.
 	srv := grpc.NewServer(append(opts, grpc.InitialWindowSize(identity.StreamWindow))...)
 	e.Register(srv)
 	g, ctx := errgroup.WithContext(ctx)

@@ -41,8 +41,8 @@ func (r electorReadiness) Line() string {
 	return fmt.Sprintf("not ready (%s): %s", r.Code, r.Reason)
 }
 
-// classifyElector derives an elector's readiness. unavailable must cover only the elector's own requests, because the
-// bucket may refuse its lock while accepting other writes.
+// classifyElector derives an elector's readiness. The given outage must be based only on the elector's own requests,
+// because the bucket may refuse writes to the elector's lock while accepting other writes.
 func classifyElector(isLeader bool, held error, unavailable instrumented.Outage) electorReadiness {
 	r := electorReadiness{IsLeader: isLeader}
 	switch {

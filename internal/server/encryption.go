@@ -17,8 +17,8 @@ import (
 // localKeyringPoll is how often the keyring is read from a directory, where requests cost nothing.
 const localKeyringPoll = 2 * time.Second
 
-// openKeys attaches the keyring to the process's store, or checks that the bucket needs none. It waits for the bucket
-// and the KMS. The process must call leave when it stops, even if openKeys failed.
+// openKeys attaches the keyring to the process's store, or checks that the bucket needs no keyring. It waits for the
+// bucket and the KMS. The process must call d.leave when it stops, even if openKeys failed.
 func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 	master, err := d.masterKey()
 	if err != nil || d.decision.WithoutKey {
@@ -50,7 +50,8 @@ func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 	return err
 }
 
-// readKeys is openKeys for a command that runs once. It doesn't wait, and creates no keyring.
+// readKeys is like openKeys, for a command that runs once. It doesn't wait for the bucket or the KMS, and never creates
+// a keyring.
 func (d *process) readKeys(ctx context.Context) error {
 	master, err := d.masterKey()
 	if err != nil {

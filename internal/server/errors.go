@@ -18,8 +18,9 @@ type Misconfigured struct{ Err error }
 func (m *Misconfigured) Error() string { return m.Err.Error() }
 func (m *Misconfigured) Unwrap() error { return m.Err }
 
-// unlessStopped returns a startup error, or nil if it only results from a request to stop. That includes an outage of
-// the bucket: startup would have waited it out, and an interrupted request may be reported as one.
+// unlessStopped returns the startup error err, or nil if err was only caused by a request to stop. After such a request
+// it also ignores a bucket outage, because startup would otherwise have kept retrying, and because an interrupted
+// request may look like an outage.
 func unlessStopped(ctx context.Context, log hclog.Logger, err error) error {
 	stopped := ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(ctx)) || bucket.IsOutage(err))
 	if !stopped {

@@ -16,8 +16,8 @@ import (
 // ErrSuperseded is returned by a node with Options.ExitIfSuperseded after another node has replaced it.
 var ErrSuperseded = errors.New("another member has taken over")
 
-// successorInterval is the time between checks for a successor. While the node is healthy, they make no requests to the
-// bucket.
+// successorInterval is the time between checks for a successor. While the node is healthy, the checks make no requests
+// to the bucket.
 const successorInterval = 2 * time.Second
 
 // awaitSuccessor returns ErrSuperseded if n has served without ever reaching a peer, and a Primary that it can't reach

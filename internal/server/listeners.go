@@ -104,7 +104,8 @@ type metricsListeners struct {
 	close   func() error
 }
 
-// openMetricsListeners opens the metrics listeners. Until use is called, they report that the node is starting.
+// openMetricsListeners opens the metrics listeners. They report that the node is starting until metricsListeners.use is
+// called.
 func (d *process) openMetricsListeners() (*metricsListeners, error) {
 	endpoints := d.endpoints(config.ListenMetricsFlag)
 	sockets, err := listenAt(endpoints)

@@ -28,7 +28,8 @@ func listen(ports ...port) (ls []net.Listener, err error) {
 	return ls, nil
 }
 
-// openUnless opens the port, unless its socket is given or it has no address.
+// openUnless returns the given listener if it is not nil, and otherwise opens the port. It opens nothing if the port
+// has no address.
 func (p port) openUnless(given net.Listener) (net.Listener, error) {
 	if given != nil || p.addr == "" {
 		return given, nil
@@ -60,8 +61,9 @@ func closeAll(ls []net.Listener) error {
 	return errors.Join(errs...)
 }
 
-// checkDataDir returns an error if a node can't use dir: dir or its nearest existing parent isn't writable, or dir
-// holds another user's files, such as root's after a manual start. access is unix.Access outside tests.
+// checkDataDir returns an error if a node can't use dir. That is the case if dir or its nearest existing parent isn't
+// writable, or if dir holds another user's files, for example after a manual start as root. The argument access is
+// unix.Access, except in tests.
 func checkDataDir(dir string, access func(path string, mode uint32) error) error {
 	at := dir
 	st, err := os.Stat(at)
@@ -81,7 +83,7 @@ func checkDataDir(dir string, access func(path string, mode uint32) error) error
 		return fmt.Errorf("NETSY_DATA_DIR: %s is not writable by user %s (%w): change its owner (chown), or name another directory", at, userName(), err)
 	}
 	if at != dir {
-		return nil // it doesn't exist yet
+		return nil // the data directory doesn't exist yet
 	}
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {

@@ -17,11 +17,13 @@ type Network interface {
 
 	// Trust returns how the servers authenticate each other.
 	Trust() registry.Trust
-	// Handshake returns nil if the server that want describes answers at address. That server need not accept the caller.
+	// Handshake returns nil if a server with the wanted identity answers at the address. The server need not accept the
+	// caller's certificate.
 	Handshake(ctx context.Context, address string, want identity.Expect) error
 }
 
-// network returns the process's Network. Without a CA, prepareNetwork or join must have created a certificate first.
+// network returns the process's Network. Without a CA, d.prepareNetwork or d.join must have created a certificate
+// first.
 func (d *process) network() Network {
 	if !d.usesTCP() {
 		return d.options.Network(d.source)

@@ -119,7 +119,7 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 		// The data directory is locked, so no other running process has this leader id. After a crash the elector can
 		// therefore take its lock back without waiting.
 		if d.elector, err = d.newElector("node-"+d.NodeID+"/"+n.Incarnation(), n.PeerServer()); err != nil {
-			stop(nil) // only Run closes the node
+			stop(nil) // make n.Run return at once; calling it is the only way to close the node
 			return errors.Join(err, n.Run(ctx), health.close())
 		}
 	}
@@ -138,7 +138,7 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 	g.Go(func() error {
 		err := d.watchCertificates(untilStopped, n.ClusterState)
 		if err != nil {
-			endElecting() // no node accepts this elector any more, so another one must get the lock at once
+			endElecting() // no node accepts this elector any more, so release the lock for another elector immediately
 		}
 		return err
 	})

@@ -15,9 +15,9 @@ const pollInterval = time.Second
 // errReloading stops the other components when a node is about to restart in the same process.
 var errReloading = fmt.Errorf("the node reloads its copy: %w", context.Canceled)
 
-// notifyManager reports the results of poll to the service manager, if there is one, until ctx is done. It then reports
-// that the process is stopping. Only the readiness notification is retried until it succeeds, because the manager waits
-// for it.
+// notifyManager periodically calls poll and reports the result to the service manager, if any. When ctx is done, it
+// reports that the process is stopping. Only the readiness notification is retried until it succeeds, because the
+// manager waits for that notification.
 func (d *process) notifyManager(ctx context.Context, poll func() (ready bool, line string)) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()

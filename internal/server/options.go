@@ -47,7 +47,8 @@ type Options struct {
 	created func(*process) // set by StartNode
 }
 
-// Sockets are a node's ports that are already open. RunNode closes them, and opens the missing ones.
+// Sockets holds the listeners that the caller has already opened for a node. RunNode opens any that are nil, and closes
+// all of them when it returns.
 type Sockets struct{ Client, Peer, Health net.Listener }
 
 // Close closes the sockets that are still open.

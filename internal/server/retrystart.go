@@ -15,7 +15,7 @@ import (
 // nodeStart holds the state that is shared by all attempts to start a node.
 type nodeStart struct {
 	hadData bool
-	health  *healthPort // nil until an attempt has opened it
+	health  *healthPort // nil until a start attempt has opened the health port
 	started bool
 }
 

@@ -75,7 +75,7 @@ func newProcess(ctx context.Context, o Options) (*process, error) {
 		return nil, fmt.Errorf("reading certificates: %w", err)
 	}
 	if d.TrustsBucket() {
-		return d, nil // join creates the certificate later, once the health port is up
+		return d, nil // d.join creates the certificate later, once the health port is open
 	}
 	if !d.usesTCP() {
 		return d, nil
@@ -86,7 +86,7 @@ func newProcess(ctx context.Context, o Options) (*process, error) {
 	return d, nil
 }
 
-// newStoreProcess is newProcess for a server that talks only to object storage, and so has no certificate.
+// newStoreProcess is like newProcess, for a server that only uses object storage and so needs no certificate.
 func newStoreProcess(ctx context.Context, o Options) (*process, error) {
 	p, log := o.Settings, o.Logger
 	d := &process{Process: p, options: o, log: log, metrics: prometheus.NewRegistry(), manager: cmp.Or(o.Manager, &sdnotify.Notifier{})}
@@ -164,8 +164,8 @@ func (d *process) measureCalls() []grpc.ServerOption {
 // metrics current and reports problems early.
 const certificatesEvery = 30 * time.Second
 
-// watchCertificates tracks the certificate files, or the certificates in the bucket, until ctx is done. known returns
-// the latest cluster state from the elector.
+// watchCertificates tracks the certificate files, or the certificates in the bucket, until ctx is done. The given
+// function returns the latest cluster state from the elector.
 func (d *process) watchCertificates(ctx context.Context, known func() *pb.ClusterState) error {
 	var listeners sync.WaitGroup
 	defer listeners.Wait()

@@ -11,8 +11,8 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// withStatusPage adds the status page to rest, if the page is enabled. known returns the latest cluster state from the
-// elector, and status returns the process's own status. close releases the page's resources.
+// withStatusPage adds the status page to the given handler, if the page is enabled. The two callbacks supply the latest
+// cluster state from the elector, and the process's own status. The returned function releases the page's resources.
 func (d *process) withStatusPage(rest http.Handler, p config.Program, known func() *pb.ClusterState, status func() string) (h http.Handler, close func()) {
 	if d.StatusPage != "true" {
 		return rest, func() {}

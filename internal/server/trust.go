@@ -75,7 +75,7 @@ func (d *process) leave(ctx context.Context) {
 // A machine's IP address can change without any action by the operator.
 func (d *process) replacePrevious(ctx context.Context) (err error) {
 	old := d.decision.Previous
-	if d.keys != nil { // the wait for a KMS may have been long
+	if d.keys != nil { // check the id again, because the process may have waited a long time for the KMS
 		old, err = admission.CheckID(ctx, d.store, d.describe(keyring.RoleNode))
 	}
 	if old == nil {

@@ -70,7 +70,8 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 	}
 }
 
-// renewedLock waits for the leading elector to write its lock, and returns nil if none does.
+// renewedLock waits for the leading elector to renew its lock, and returns the lock's status. It returns nil if no
+// elector renews the lock in time.
 func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
 	ctx, cancel := context.WithTimeout(ctx, leaderlock.DefaultTimeout)
 	defer cancel()
@@ -83,8 +84,8 @@ func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
 	return nil
 }
 
-// showsRunning reports whether a renewed lock shows that the node is running. Only then is the network to blame if it
-// doesn't answer.
+// showsRunning reports whether a renewed lock shows that the node is running. An unreachable node indicates a network
+// problem only if the node is known to be running.
 func showsRunning(lock *leaderlock.Status, nodeID string) bool {
 	return lock != nil && (strings.HasPrefix(lock.LeaderID, "node-"+nodeID+"/") || lock.Connectivity != nil && slices.Contains(lock.Connectivity.Nodes, nodeID))
 }

@@ -15,7 +15,7 @@ import (
 // Names in the data directory.
 const (
 	OwnBucket    = "bucket" // serves as the bucket if none is configured
-	MemberDir    = "member" // etcd keeps its files there
+	MemberDir    = "member" // the subdirectory in which etcd keeps its files
 	proxyFile    = "proxy"
 	peerURLsFile = "peer-urls"
 )

@@ -76,7 +76,7 @@ func readFlags(args []string) (values, error) {
 			define = set.BoolFunc
 		}
 		define(s.name, "", func(text string) error {
-			if s.isSwitch && flags.Clean(text) == "" { // most likely a variable that was not set
+			if s.isSwitch && flags.Clean(text) == "" { // an empty value most likely comes from expanding an unset variable
 				return errors.New("must be true or false")
 			}
 			if given[s.name] = (value{flags.Clean(text), "--" + s.name}); given[s.name].text == "" {

@@ -19,8 +19,8 @@ type row struct {
 	security  bool   // the setting affects access control or transport security, so it is never ignored
 	note      string // shown in the docs, in --help, and in the log or error message
 
-	announce bool   // if mapped: log the note, because Netsy achieves the purpose differently
-	harmless string // if refused: the no-op value that is still accepted, such as "false"
+	announce bool   // for a mapped setting, log the note because Netsy achieves the purpose differently
+	harmless string // for a refused setting, the no-op value that is still accepted, such as "false"
 	// apply applies the value of a mapped setting. It is nil if Translate reads the value directly, or the value is
 	// irrelevant.
 	apply func(t *translator, name, value string) error

@@ -60,7 +60,7 @@ type translator struct {
 	problems config.Problems
 	warnings config.Problems
 
-	unresolved string // an advertised peer address that doesn't resolve, to be replaced by the machine's
+	unresolved string // an advertised peer address that doesn't resolve; the machine's own address replaces it
 }
 
 // Translate reads etcd's command line, without the program's name, and the environment. An error is ErrHelp, ErrVersion
@@ -151,7 +151,8 @@ func (t *translator) ignore(source, why string) {
 	t.Notes = append(t.Notes, Note{Setting: source, Text: why, Ignored: true})
 }
 
-// get returns the value of one of Netsy's settings: the translated one, or else that of its variable.
+// get returns the value of one of Netsy's settings. A value translated from etcd's settings takes precedence over the
+// NETSY_ environment variable.
 func (t *translator) get(flag string) string {
 	return cmp.Or(t.netsy[flag], t.env[variable("NETSY", flag)])
 }
@@ -221,7 +222,7 @@ func (t *translator) checkAlone() {
 
 // resolve validates the translated settings with package config, and disables the ports that etcd doesn't have.
 func (t *translator) resolve() error {
-	const unused = "127.0.0.1:0" // clashes with no other address
+	const unused = "127.0.0.1:0" // a placeholder that can't conflict with any other address
 	noClient, noElection, noHealth := t.byDefault("bind-client", unused), t.byDefault("bind-election", unused), t.byDefault("bind-health", unused)
 	peer := cmp.Or(t.get("advertise-peer"), t.unresolved)
 	if noClient {

@@ -212,7 +212,7 @@ func (t *translator) compaction() time.Duration {
 	switch {
 	case notNumber == nil && byRevision:
 		t.CompactionRevisions = n
-	case notNumber == nil: // hours
+	case notNumber == nil: // a plain number means hours
 		return time.Duration(min(n, int64(maxRetention/time.Hour))) * time.Hour
 	case notPeriod != nil:
 		t.refuse(retention.source, "must be a number of hours or revisions, or a duration such as 30m (got %q)", retention.text)

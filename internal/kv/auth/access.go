@@ -20,7 +20,7 @@ const (
 	Nothing      Right = 0
 	Keys         Right = 1 // all keys, and every call that doesn't require Root
 	Everything   Right = 2
-	UntilEnabled Right = 3 // Everything while Auth is off, then Nothing, as in etcd
+	UntilEnabled Right = 3 // acts as Everything while Auth is off, and as Nothing once it is on, as in etcd
 	firstUnknown Right = 4
 )
 
@@ -55,7 +55,7 @@ func CallerOf(ctx context.Context) *Caller {
 	return cmp.Or(c, anonymous)
 }
 
-// ErrOff refuses a certificate that could only name a user, while Auth is off.
+// ErrOff is returned while Auth is off for a certificate that grants no rights by itself and only names a user.
 var ErrOff = status.Error(codes.PermissionDenied, "netsy: the certificate carries no Netsy identity, and etcd's Auth is off, so its common name can't identify a user")
 
 // ErrForRoot refuses an administrative call by a certificate that only allows the use of keys.
@@ -64,11 +64,11 @@ var ErrForRoot = status.Error(codes.PermissionDenied, "netsy: this requires a ce
 // Access is a caller's permissions in one State. Its methods return etcd's errors.
 type Access struct {
 	state *State
-	user  *authpb.User // if nil, right applies
+	user  *authpb.User // if nil, the certificate's Right determines the permissions
 	right Right
 	err   error // if set, every check fails with it
 
-	unknown bool // user is only the common name of a certificate: there is no such user
+	unknown bool // the certificate's common name matches no existing user
 }
 
 // Access returns c's permissions at the given time.
@@ -176,8 +176,8 @@ func (a Access) covers(how authpb.Permission_Type, key, end []byte) bool {
 	}
 }
 
-// reach returns the furthest end of the permissions that contain at. open is set if one has no upper bound, and ok is
-// false if none contains at.
+// reach returns the highest range end among the permissions that contain the given key. The result open is true if one
+// of those permissions has no upper bound, and ok is false if no permission contains the key.
 func (a Access) reach(how authpb.Permission_Type, at []byte) (next []byte, open, ok bool) {
 	for _, role := range a.user.Roles {
 		r := a.state.roles[role]
@@ -195,7 +195,7 @@ func (a Access) reach(how authpb.Permission_Type, at []byte) (next []byte, open,
 			case len(end) == 0 && !bytes.Equal(p.Key, at):
 				continue
 			case len(end) == 0:
-				end = append(slices.Clone(at), 0) // the immediate successor of at
+				end = append(slices.Clone(at), 0) // the smallest key greater than the given key
 			}
 			if bytes.Compare(end, at) > 0 && bytes.Compare(end, next) > 0 {
 				next, ok = end, true

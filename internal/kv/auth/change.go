@@ -102,8 +102,8 @@ func (c *change) putRole(r *authpb.Role) error {
 	return err
 }
 
-// enable turns Auth on. As in etcd, that doesn't increment the auth revision. It also sets the secret after an import
-// from etcd, which has none.
+// enable turns Auth on. As in etcd, that doesn't increment the auth revision. It also adds the signing secret to a
+// state imported from etcd, which lacks a secret.
 func (c *change) enable(secret []byte) ([]record.Record, error) {
 	switch root := c.users[Root]; {
 	case c.head.Enabled && len(c.head.Secret) > 0:

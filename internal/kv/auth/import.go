@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Import converts etcd's users and roles, given as encoded authpb messages by name, to records at revision at. They
-// include no signing secret; the first login creates one.
+// Import converts etcd's users and roles to records at the given revision. The maps hold encoded authpb messages, keyed
+// by name. The records include no signing secret; the first login creates the secret.
 func Import(at record.Revision, enabled bool, revision uint64, users, roles map[string][]byte) ([]record.Record, error) {
 	c := &change{State: New()}
 	for name, b := range users {

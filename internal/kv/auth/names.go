@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// maxNameBytes bounds the names of users and roles. They are keys in etcd's snapshot files, which can't be longer.
+	// maxNameBytes limits the length of user and role names. etcd's snapshot files store the names as keys, and don't
+	// allow longer keys.
 	maxNameBytes = 32 << 10
 	// maxTokenBytes leaves room for the longest name in base64.
 	maxTokenBytes = 2 * maxNameBytes

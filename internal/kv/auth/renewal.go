@@ -25,7 +25,8 @@ const (
 	// logs in for each short job causes no writes.
 	RenewAfter = 10 * time.Minute
 
-	// maxRenewed bounds the renewed tokens of one user, since each change of users copies them all.
+	// maxRenewed limits the number of renewed tokens per user, because every change to the auth state copies all
+	// renewed tokens.
 	maxRenewed = 10_000
 	// maxPruned limits the records of expired tokens that one renewal deletes.
 	maxPruned = 1000

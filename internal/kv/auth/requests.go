@@ -48,7 +48,8 @@ func (a Access) Txn(r *pb.TxnRequest, leases Leases) error {
 	return a.txn(r, leases, map[int64]bool{})
 }
 
-// txn records checked leases in allowed and skips them later, because each check may visit all keys of the lease.
+// txn implements Txn. It records each checked lease in the given map and doesn't check that lease again, because a
+// check may visit all keys of the lease.
 func (a Access) txn(r *pb.TxnRequest, leases Leases, allowed map[int64]bool) error {
 	for _, c := range r.Compare {
 		if err := a.Read(c.Key, c.RangeEnd); err != nil {
@@ -74,7 +75,7 @@ func (a Access) operation(op *pb.RequestOp, leases Leases, allowed map[int64]boo
 		if allowed[put.Lease] {
 			put.Lease = 0
 		}
-		allowed[put.Lease] = true // if this check fails, the whole transaction is refused
+		allowed[put.Lease] = true // safe to set before the check, because a failed check refuses the whole transaction
 		return a.Put(&put, leases)
 	case *pb.RequestOp_RequestDeleteRange:
 		return a.Delete(o.RequestDeleteRange)

@@ -51,8 +51,9 @@ func (s *State) CheckPassword(user, password string) error {
 // The signature covers the password hash, so changing the password or deleting the user invalidates the token.
 func (s *State) Token(user string, now time.Time) string { return s.TokenFor(user, now, TokenTTL) }
 
-// TokenFor makes a token with a lifetime of ttl, which is whole seconds. A lifetime other than TokenTTL is a fourth,
-// signed part of the token, so that every node renews the token alike, whatever its own settings are.
+// TokenFor is like Token, with a lifetime of ttl, which must be a whole number of seconds. A lifetime other than
+// TokenTTL is stored as a fourth, signed part of the token, so that every node renews the token by the same amount,
+// regardless of its own settings.
 func (s *State) TokenFor(user string, now time.Time, ttl time.Duration) string {
 	until := now.Add(ttl).Unix()
 	text := encode([]byte(user)) + "." + strconv.FormatInt(until, 10) + "." + encode(s.sign(s.users[user], until, ttl))
@@ -86,7 +87,7 @@ func parseToken(text string) (t token, ok bool) {
 	name, err1 := decode(parts[0])
 	until, err2 := strconv.ParseInt(parts[1], 10, 64)
 	signature, err3 := decode(parts[2])
-	id := encode(name) + "." + strconv.FormatInt(until, 10) // canonical, however the client encoded it
+	id := encode(name) + "." + strconv.FormatInt(until, 10) // re-encode, so that the id doesn't depend on the client's encoding
 	return token{string(name), until, ttl, signature, id}, err1 == nil && err2 == nil && err3 == nil
 }
 

@@ -17,7 +17,8 @@ var (
 const maxInflated = 1<<21 - 1
 
 // Decompress returns the object in a compression frame. It returns any other value, and a malformed frame, unchanged.
-// The other functions of this package call it themselves. Their edits are uncompressed, which kube-apiserver always reads.
+// The other functions of this package decompress their input themselves. Those that edit an object return it
+// uncompressed, because kube-apiserver can always read uncompressed objects.
 func Decompress(value []byte) []byte {
 	var object []byte
 	if rest, ok := bytes.CutPrefix(value, storedMagic); ok {

@@ -19,7 +19,8 @@ func WithoutOwners(value []byte) []byte {
 	return withField(value, fieldMetadata, body(value).field(fieldMetadata).without(metaOwners))
 }
 
-// reclaimPolicyField matches no text inside a JSON string, where quotes are escaped.
+// reclaimPolicyField matches the reclaim policy in a JSON object. It can't match text inside a JSON string, because
+// quotes are escaped there.
 var reclaimPolicyField = regexp.MustCompile(`("persistentVolumeReclaimPolicy"\s*:\s*)"\w*"`)
 
 // Retained sets the reclaim policy of a PersistentVolume to Retain. Reclaimed must be true for the volume.

@@ -123,7 +123,7 @@ type Parser struct {
 // maxPrefixes bounds the memory and time of a Parser.
 const maxPrefixes = 256
 
-// Parse is ParseKey with the prefixes that the Parser has learned from this key and earlier ones.
+// Parse is like ParseKey, but also uses the prefixes that the Parser has learned from this key and earlier keys.
 func (p *Parser) Parse(key string) (Key, bool) {
 	k, ok := ParseKey(key)
 	if ok && k.Prefix == DefaultPrefix {
@@ -140,7 +140,8 @@ func (p *Parser) Parse(key string) (Key, bool) {
 	return k, ok
 }
 
-// provesPrefix reports whether no program but kube-apiserver is likely to write this key.
+// provesPrefix reports whether the key is specific enough to kube-apiserver to show that k.Prefix is a Kubernetes
+// prefix.
 func (k Key) provesPrefix() bool {
 	switch k.Resource {
 	case "masterleases", "apiservices", "customresourcedefinitions":

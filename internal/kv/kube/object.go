@@ -15,7 +15,7 @@ const (
 	Protobuf  Encoding = "protobuf"
 	JSON      Encoding = "json"
 	CBOR      Encoding = "cbor"
-	Encrypted Encoding = "encrypted" // at rest; nothing else is known about the object
+	Encrypted Encoding = "encrypted" // encrypted at rest, so the object's contents can't be read
 )
 
 var (
@@ -53,7 +53,8 @@ func Recognize(key string, value []byte) (Key, bool) {
 	if ok && encoding == Protobuf { // custom resources are never stored as protobuf
 		return builtIn, true
 	}
-	// A group has a dot, which no resource and no namespace has. It is the third or fourth segment from the end.
+	// Look for the API group, which is the third or fourth segment from the end. Group names contain a dot, but
+	// resource and namespace names don't.
 	end := len(key)
 	for n := 1; n <= 4; n++ {
 		if end = strings.LastIndexByte(key[:end], '/'); end < 0 {
@@ -82,7 +83,7 @@ type Object struct {
 	APIVersion string
 	Kind       string
 	UID        string
-	Deleting   bool // it has a deletionTimestamp
+	Deleting   bool // the object has a deletionTimestamp
 	Owners     []Owner
 	Finalizers []string
 	Generation int64  // counts the changes of the spec; 0 for kinds that don't count them
@@ -183,7 +184,7 @@ func AsJSON(value []byte) []byte {
 		}
 	case CBOR:
 		if v, ok := decodeCBOR(value); ok {
-			b, _ := json.Marshal(v) // nil for a number that JSON lacks, such as NaN
+			b, _ := json.Marshal(v) // b is nil if v has a number that JSON can't represent, such as NaN
 			return b
 		}
 	}

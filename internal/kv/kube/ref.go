@@ -24,8 +24,8 @@ func ParseRef(text string) (Ref, bool) {
 	return Ref{resource, group, name}, true
 }
 
-// Is reports whether the Ref's type is a Key's Kind. As in kubectl, a type without a group is the built-in resource of
-// that name, if there is one.
+// Is reports whether r's type refers to the given kind, as returned by Key.Kind. As in kubectl, a type without a group
+// refers to the built-in resource of that name, if such a resource exists.
 func (r Ref) Is(kind string) bool {
 	resource, group, _ := strings.Cut(kind, ".")
 	switch {

@@ -10,19 +10,20 @@ const (
 	// maxUnproven is how long the lease clock keeps running after the last proof that the Primary can serve renewals.
 	// So an outage costs a lease at most this much time, which is half of the shortest TTL.
 	maxUnproven = time.Second
-	// proofInterval leaves a proof time to arrive before the clock stops.
+	// proofInterval is the time between proofs. It is short enough for the next proof to complete before the clock
+	// stops.
 	proofInterval = maxUnproven / 2
 	// forever is longer than any term, but can be added to a reading without overflow.
 	forever = time.Duration(math.MaxInt64 / 2)
 )
 
-// clock measures lease time since the start of the term. It follows the monotonic clock, but stops once lead has passed
-// since the last proof. So it stands still while the process is paused or partitioned, when no client could renew a
-// lease, and it never runs faster than real time.
+// clock measures lease time since the start of the term. It follows the monotonic clock, but stops once the duration
+// clock.lead has passed since the last proof. So it doesn't advance while the process is paused or partitioned, when no
+// client could renew a lease, and it never runs faster than real time.
 type clock struct {
 	lead    time.Duration
 	proven  time.Time     // time of the last proof
-	reading time.Duration // the clock's reading at proven
+	reading time.Duration // the clock's reading at the time of the last proof
 }
 
 // at returns the reading at t.
@@ -34,8 +35,8 @@ func (c clock) limit() time.Duration { return c.reading + c.lead }
 // prove records a proof at t, which restarts the clock if it had stopped.
 func (c *clock) prove(t time.Time) { c.proven, c.reading = t, c.at(t) }
 
-// WithProof makes leases expire only while prove succeeds. prove must succeed whenever the Primary could serve a
-// renewal.
+// WithProof makes leases expire only while calls of the given function succeed. The function must succeed whenever the
+// Primary could serve a renewal.
 func WithProof(prove func(context.Context) error) Option {
 	return func(e *Expirer) { e.prove, e.clock.lead = prove, maxUnproven }
 }

@@ -34,8 +34,8 @@ const (
 	// counts. This many take about 20 MB, and are far more than Kubernetes needs.
 	maxIdle = 100_000
 
-	// maxInFlight bounds the leases that are ended at once: enough to fill
-	// one group commit, few enough to leave the queue to clients.
+	// maxInFlight limits how many leases are ended concurrently. It is high enough to fill one group commit, and low
+	// enough to leave space in the write queue for clients.
 	maxInFlight = 64
 
 	// sweepSize limits the leases that one pass handles, and so how long it holds the lock.
@@ -146,7 +146,7 @@ func (e *Expirer) Prepare(id, ttl int64, owner string) (newID, granted int64, er
 	return id, max(ttl, MinTTL), nil
 }
 
-// Granted adds a lease whose record was written at revision at. owner is as for Prepare.
+// Granted adds a lease whose record was written at the given revision. See Prepare for the meaning of owner.
 func (e *Expirer) Granted(id, ttl int64, at record.Revision, owner string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -229,7 +229,7 @@ type Status struct {
 	Keys           []string // sorted
 }
 
-// Status describes a lease, including its keys if keys is set.
+// Status describes a lease, including its keys if requested.
 func (e *Expirer) Status(id int64, keys bool) (Status, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -262,7 +262,7 @@ func (e *Expirer) All() []int64 {
 	for i, l := range e.table.due {
 		rows[i] = row{l.id, l.end}
 	}
-	e.mu.Unlock() // writes and renewals don't wait for the sort
+	e.mu.Unlock() // unlock before sorting, so that writes and renewals don't wait
 	slices.SortFunc(rows, func(a, b row) int { return cmp.Or(cmp.Compare(a.end, b.end), cmp.Compare(a.id, b.id)) })
 	ids := make([]int64, len(rows))
 	for i, r := range rows {
@@ -300,7 +300,7 @@ func (e *Expirer) End(id int64, expired bool, write func(*Part) (record.Revision
 	case part.Last:
 		e.table.drop(l)
 	case !l.ending():
-		e.table.beginEnding(l, rev, e.now()+retryDelay) // Run takes over if the caller doesn't continue
+		e.table.beginEnding(l, rev, e.now()+retryDelay) // if the caller doesn't delete the remaining parts, Run will
 	}
 	e.changed()
 	return nil
@@ -333,8 +333,8 @@ func (e *Expirer) Valid(id int64) error {
 	if err != nil {
 		return err
 	}
-	// The lease is from an earlier term, or from this term but expired and forgotten. This check also rejects the
-	// latter.
+	// The lease is either from an earlier term, or from this term but already expired and forgotten. This expiry check
+	// handles both cases.
 	if end := endsAt(false, 0, old.TTL()); over(end, e.now()) {
 		return fmt.Errorf("%w: %s ran out", ErrLeaseNotFound, old)
 	}
@@ -435,7 +435,7 @@ func (e *Expirer) untilNext(failed bool) (time.Duration, <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	at, ok := e.table.next()
-	if !ok || at > e.clock.limit() { // then the next proof wakes Run
+	if !ok || at > e.clock.limit() { // nothing is due before the clock stops, and the next proof will wake Run
 		return forever, e.wake
 	}
 	return at - e.now(), e.wake

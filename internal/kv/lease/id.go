@@ -47,7 +47,7 @@ var idEpoch = time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)
 // ID identifies a lease and encodes its TTL.
 type ID int64
 
-// makeID makes the id of a lease granted at second (since idEpoch, above 0).
+// makeID builds a lease id. The argument second is the grant time in seconds since idEpoch, and must be positive.
 func makeID(second, ttl int64, sequence uint8) ID {
 	return ID(second<<(ttlBits+sequenceBits) | ttl<<sequenceBits | int64(sequence))
 }

@@ -15,5 +15,5 @@ func endsAt(grantedHere bool, grantedAt, ttl time.Duration) time.Duration {
 	return ttl
 }
 
-// over reports whether a lease that expires at end has expired at now.
+// over reports whether a lease with the given end time has expired.
 func over(end, now time.Duration) bool { return now >= end }

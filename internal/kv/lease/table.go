@@ -24,15 +24,15 @@ type table struct {
 type entry struct {
 	id   int64
 	ttl  time.Duration       // 0 once the lease is ending
-	at   record.Revision     // revision of the record; 0 if there is none, and the id encodes the TTL
+	at   record.Revision     // revision of the lease's record; 0 if it has no record, in which case the id encodes the TTL
 	here bool                // granted by this process in this term
 	end  time.Duration       // when the lease ends
-	due  time.Duration       // next check: at end, or later while deleting its keys is retried
+	due  time.Duration       // when to check the lease next: when it ends, or later if its deletion is being retried
 	keys map[string]struct{} // nil if there are none
 	pos  int                 // index in the schedule
 
 	created     record.Revision // create revision of the record
-	owner       string          // the user to whom this term granted it; may be empty
+	owner       string          // the user who was granted the lease in this term; may be empty
 	first, last string          // bounds of all keys attached since the lease was last empty
 }
 
@@ -60,7 +60,8 @@ func (t *table) setOwner(e *entry, owner string) {
 	e.owner = owner
 }
 
-// add inserts a lease that was granted at now if here is set, and otherwise before this term.
+// add inserts a lease. The argument here is true if the lease is being granted now, and false if it was granted before
+// this term.
 func (t *table) add(id int64, ttl time.Duration, at record.Revision, here bool, now time.Duration) *entry {
 	end := endsAt(here, now, ttl)
 	e := &entry{id: id, ttl: ttl, created: at, at: at, here: here, end: end, due: end}
@@ -76,8 +77,8 @@ func (t *table) renew(e *entry, now time.Duration) {
 	heap.Fix(&t.due, e.pos)
 }
 
-// beginEnding records that revision at deleted the first part of e, and set its record's TTL to 0. The rest is due at
-// the given time.
+// beginEnding records that the given revision deleted the first part of e's keys, and set the TTL in its record to 0.
+// It schedules the deletion of the remaining keys for the given time.
 func (t *table) beginEnding(e *entry, at record.Revision, due time.Duration) {
 	e.created, e.at = cmp.Or(e.created, at), at
 	e.ttl, e.end, e.due = 0, 0, due
@@ -114,7 +115,7 @@ func (t *table) detach(key string, now time.Duration) {
 	if len(e.keys) > 0 {
 		return
 	}
-	e.keys = nil // a map doesn't shrink
+	e.keys = nil // free the map, because an empty map keeps its memory
 	t.countIdle(e, 1)
 	if e.at == 0 && (!e.here || over(e.end, now)) {
 		t.drop(e)
@@ -141,8 +142,8 @@ func (t *table) next() (at time.Duration, ok bool) {
 	return t.due[0].due, true
 }
 
-// expired returns up to limit expired leases, and reschedules them after retry in case they still exist then. It drops
-// expired leases that have neither keys nor a record.
+// expired returns the ids of expired leases, up to the given limit. It schedules each for another check after the retry
+// delay, in case its deletion fails. It drops expired leases that have neither keys nor a record.
 func (t *table) expired(now, retry time.Duration, limit int) (ids []int64) {
 	for len(t.due) > 0 && over(t.due[0].due, now) && len(ids) < limit {
 		e := t.due[0]
@@ -157,8 +158,8 @@ func (t *table) expired(now, retry time.Duration, limit int) (ids []int64) {
 	return ids
 }
 
-// held returns up to limit keys of e, of about the given total size, in sorted order. all reports whether e has no
-// others.
+// held returns keys of e in sorted order, up to the given count and approximately the given total size. It also reports
+// whether those are all of e's keys.
 func (e *entry) held(limit, bytes int) (keys []string, all bool) {
 	for key := range e.keys {
 		if len(keys) == limit || bytes <= 0 {
@@ -170,7 +171,7 @@ func (e *entry) held(limit, bytes int) (keys []string, all bool) {
 	return keys, len(keys) == len(e.keys)
 }
 
-// schedule is a heap of entries by due, for container/heap.
+// schedule is a heap of entries, ordered by entry.due. It implements heap.Interface.
 type schedule []*entry
 
 func (s schedule) Len() int           { return len(s) }

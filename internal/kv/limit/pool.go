@@ -11,10 +11,10 @@ type Pool struct {
 // NewPool returns a pool with the given limit for a single holder.
 func NewPool(most int) *Pool { return &Pool{most: most, held: map[string]int{}} }
 
-// Fits reports whether holder may take n more.
+// Fits reports whether the holder may take n more units of the resource.
 func (p *Pool) Fits(holder string, n int) bool { return fair(p.held[holder]+n, p.total+n, p.most) }
 
-// Add counts n more for holder, whether they fit or not. A negative n gives them back.
+// Add charges n units to the holder, even if they exceed its share. A negative n releases units.
 func (p *Pool) Add(holder string, n int) {
 	p.total += n
 	if p.held[holder] += n; p.held[holder] == 0 {
@@ -22,7 +22,7 @@ func (p *Pool) Add(holder string, n int) {
 	}
 }
 
-// fair reports whether one holder may have held units while total are in use. The pool's capacity is 2*most, and a
-// holder must leave as much free as it holds. So the first greedy holder gets most, the second most/2, and so on. Every
-// holder is guaranteed most/100.
+// fair reports whether a holder may have the given number of units, given the total in use. The pool's capacity is
+// twice the per-holder limit, and a holder must leave as many units free as it holds. So the first greedy holder gets
+// the full limit, the second gets half of the limit, and so on. Every holder is guaranteed 1% of the limit.
 func fair(held, total, most int) bool { return held <= most/100 || held <= 2*most-total }

@@ -41,7 +41,7 @@ var registry = sync.OnceValue(func() *protoregistry.Files {
 			err = files.RegisterFile(d)
 		}
 		if err != nil {
-			panic(err) // a mistake in this package
+			panic(err) // only a bug in this package can make a descriptor invalid
 		}
 	}
 	return files
@@ -88,7 +88,7 @@ func (f file) addMessage(m protoadapt.MessageV1) *string {
 	return new("." + f.GetPackage() + "." + name)
 }
 
-// RegisterReflection is reflection.Register for a server that has these services.
+// RegisterReflection is like reflection.Register, but also serves the descriptors of the Lock and Election services.
 func RegisterReflection(s *grpc.Server) {
 	o := reflection.ServerOptions{Services: s, DescriptorResolver: resolver{}}
 	grpc_reflection_v1.RegisterServerReflectionServer(s, reflection.NewServerV1(o))

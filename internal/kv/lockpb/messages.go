@@ -1,8 +1,9 @@
 // Package lockpb has the messages and descriptors of etcd's Lock and Election services.
 //
-// etcd keeps its own in its server module, which compiles only with the API module of the same minor version. A program
-// that upgrades etcd's client upgrades only the API module, so Netsy must not import the server module. Generated code
-// is no alternative: it registers its names globally, and would panic in a program that also links etcd's.
+// etcd defines these messages in its server module, which compiles only with the API module of the same minor version.
+// A program that upgrades etcd's client upgrades only the API module, so Netsy must not import the server module. The
+// messages can't be generated either: generated code registers its names globally, and would panic in a program that
+// also links etcd's definitions.
 package lockpb
 
 import (

@@ -72,7 +72,7 @@ type evaluation struct {
 	size     revisionSize
 	puts     int64 // number of puts prepared so far
 	deletes  []*etcdserverpb.DeleteRangeRequest
-	deadline time.Time // for the ranges at old revisions; set by the first one
+	deadline time.Time // shared by all ranges at old revisions; set when the first such range runs
 	change   *Change
 }
 
@@ -175,7 +175,8 @@ func (e *evaluation) prepareRange(req *etcdserverpb.RangeRequest) error {
 	return nil
 }
 
-// visited returns an upper bound for the keys that a range visits. Each earlier put may have added one.
+// visited returns an upper bound for the number of keys that a range visits. It allows for one new key from each
+// earlier put in the transaction.
 func (e *evaluation) visited(req *etcdserverpb.RangeRequest) int64 {
 	if single(req.RangeEnd) || req.CountOnly {
 		return 1
@@ -401,8 +402,8 @@ func checkDelete(req *etcdserverpb.DeleteRangeRequest) error {
 	return nil
 }
 
-// WritesTwice reports whether any path through the transaction could write a key twice. etcd refuses that too, except
-// for a put in one nested transaction and a delete in a later one.
+// WritesTwice reports whether any path through the transaction could write a key twice. etcd rejects such transactions
+// too, except that it allows a put in one nested transaction followed by a delete in a later nested transaction.
 func WritesTwice(req *etcdserverpb.TxnRequest) bool {
 	return conflict(req.Success) || conflict(req.Failure)
 }
@@ -455,7 +456,8 @@ func collide(ops []*etcdserverpb.RequestOp) (all []written, twice bool) {
 		}
 		return -1
 	})
-	// far is the earlier range with the highest end, and other is the highest one from a different operation.
+	// Among the ranges seen so far, the variable far has the highest end. The variable other has the highest end among
+	// the ranges that don't belong to operation far.op.
 	var far, other *written
 	for i := range all {
 		w := &all[i]

@@ -42,11 +42,11 @@ func (s *Store) AwaitShrunk(ctx context.Context) error {
 // vacuumStep returns some free pages to the file system, if there are many or Shrink was called. more reports whether
 // another step is needed.
 func (s *Store) vacuumStep() (more bool, err error) {
-	if s.load.Load() != nil { // staged rows are at the end of the file, and would be moved
+	if s.load.Load() != nil { // during a load, a vacuum would have to move the staged rows at the end of the file
 		return false, nil
 	}
 	before, slack, all := *s.size.Load(), s.state.Load().slack, s.shrink.Load()
-	if all && s.purger.sweeper.due() { // Shrink was called after the sweeper had its turn
+	if all && s.purger.sweeper.due() { // Shrink was called after the purger last checked for a sweep, so sweep first
 		return true, nil
 	}
 	if !all && !worthVacuum(before, slack) {

@@ -40,8 +40,8 @@ func (d *decoder) nextFragment(f *fragment) bool {
 	return !d.failed
 }
 
-// largeValue is the minimum size of a value that starts a new block, so that reading the small values before it doesn't
-// read it too. This wastes less than an eighth of the value's size.
+// largeValue is the minimum size of a value that starts a new block. Otherwise reading a small value in the same block
+// would also read the large value. The unused space is less than an eighth of the large value's size.
 const largeValue = 32 << 10
 
 // valuePacker packs values into blocks. A value that doesn't fit into the open block is cut where it fills the block's
@@ -62,7 +62,7 @@ func (p *valuePacker) add(pos rowPos, value []byte) {
 	case rest == 0:
 		p.put(whole)
 		p.flush()
-	case rest >= len(value): // there is no room even for its first byte
+	case rest >= len(value): // the block has no space for even the first byte of the value
 		p.flush()
 		p.add(pos, value)
 	default:
@@ -80,12 +80,12 @@ func (p *valuePacker) put(f fragment) {
 	p.open.last = f.pos
 }
 
-// packValues is blockTable.pack for values. A fragment whose other part is outside the blocks stays as it is. The
-// first block keeps its id, so that SQLite changes the row in place.
+// packValues implements blockTable.pack for the value table. If only one part of a split value is in the given blocks,
+// that part is left unchanged. The first block keeps its id, so that SQLite updates the row in place.
 func packValues(blocks []block, drop func(rowPos) bool) ([]block, error) {
 	var (
 		p    valuePacker
-		head fragment // waits for its rest, if its part is headOfValue
+		head fragment // the first part of a split value, held until its second part is read
 	)
 	p.begin(blocks[0].id)
 	for _, b := range blocks {
@@ -143,7 +143,7 @@ func eachValue(blocks []block, fn func(pos rowPos, length int)) error {
 	return nil
 }
 
-// join returns the value that begins with head. next is the fragment after it.
+// join reassembles a split value from its two consecutive fragments.
 func join(head, next fragment) ([]byte, error) {
 	if next.pos != head.pos || next.part != restOfValue {
 		return nil, &damageError{head.pos, "the rest of a value is missing"}
@@ -151,8 +151,8 @@ func join(head, next fragment) ([]byte, error) {
 	return bytes.Join([][]byte{head.bytes, next.bytes}, nil), nil
 }
 
-// value returns a copy of the value of the record at pos, nil if it is empty. c is a cursor on a table of values. Values
-// that follow one another cost no search, because reading a block's last value leaves c on the next block.
+// value returns a copy of the value of the record at pos, or nil if the value is empty. c must be a cursor on a value
+// table. Reading consecutive values needs no seek, because reading a block's last value leaves c on the next block.
 func (c *blockCursor) value(pos rowPos) (value []byte, found bool, err error) {
 	if err := c.seek(pos); err != nil || !c.valid {
 		return nil, false, err
@@ -169,7 +169,7 @@ func (c *blockCursor) value(pos rowPos) (value []byte, found bool, err error) {
 		return bytes.Clone(f.bytes), true, nil
 	}
 	var head [blockSize]byte
-	f.bytes = append(head[:0], f.bytes...) // the block may be gone once the cursor has moved
+	f.bytes = append(head[:0], f.bytes...) // copy the bytes, because moving the cursor may invalidate the block's data
 	var rest fragment
 	if err = c.next(); err == nil && c.valid {
 		rest, err = c.fragment(pos)

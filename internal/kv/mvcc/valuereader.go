@@ -18,7 +18,8 @@ type valueReader struct {
 
 func newValueReader(path string) (r *valueReader, err error) {
 	r = new(valueReader)
-	// Every commit empties the connection's page cache, so it needs room for little more than one path through the tree.
+	// Every commit empties the connection's page cache, so the cache only has to hold about one root-to-leaf path of
+	// the B-tree.
 	r.conn, err = inplace.Open(dsn(path, false), "PRAGMA busy_timeout = "+busyMillis, "PRAGMA query_only = true", "PRAGMA cache_size = 16")
 	if err != nil {
 		return nil, err
@@ -33,9 +34,10 @@ func newValueReader(path string) (r *valueReader, err error) {
 
 func (r *valueReader) close() error { return r.conn.Close() }
 
-// read calls fn with the value of each of positions that is stored. Ascending positions share the reading of blocks.
+// read calls fn with the value at each of the given positions, and skips values that are not stored. If the positions
+// are sorted, values in the same block need only one read of that block.
 func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) (err error) {
-	if len(positions) > 1 { // SQLite empties its cache at the start of a transaction if anything was written since the last
+	if len(positions) > 1 { // use one transaction, because after any write, each new transaction empties SQLite's page cache
 		if err := r.begin.Run(); err != nil {
 			return sqlError("read values", err)
 		}
@@ -59,7 +61,7 @@ func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) (err err
 	return nil
 }
 
-// blocksFrom is blockCursor.from.
+// blocksFrom runs the block query for a cursor. It is used as blockCursor.from.
 func (r *valueReader) blocksFrom(id int64) (blockRows, error) {
 	return borrowedBlocks{r.from}, r.from.Bind(1, id)
 }
@@ -83,7 +85,7 @@ func (r borrowedBlocks) Close() error {
 // first, so the pool only grows to the peak number of concurrent reads.
 type valueReaders struct {
 	path  string
-	turns chan struct{} // a token for each available reader; closed by close
+	turns chan struct{} // holds a token for each available reader; closed when the pool is closed
 	lists chan struct{} // a token for each reader that a list uses or waits for
 
 	mu   sync.Mutex
@@ -98,8 +100,8 @@ func newValueReaders(path string, n int) *valueReaders {
 	return v
 }
 
-// read waits for a free reader, and reads the values with it. Reads of several values leave a quarter of the readers
-// to gets.
+// read waits for a free reader, and reads the values with it. A quarter of the readers is reserved for reads of a
+// single value.
 func (v *valueReaders) read(ctx context.Context, positions []rowPos, fn func(rowPos, []byte)) error {
 	if len(positions) > 1 {
 		select {

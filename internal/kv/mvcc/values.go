@@ -15,8 +15,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/limit"
 )
 
-// found holds the keys collected for a response. absent lists those whose value is only in SQLite. Their KeyValues are
-// private to the response, and have no value until fill reads it.
+// found holds the keys collected for a response. The field absent lists the keys whose value is only in SQLite. Their
+// KeyValues are private to the response, and have no value until Store.fill has read it.
 type found struct {
 	kvs    []*mvccpb.KeyValue
 	absent map[*mvccpb.KeyValue]*cached
@@ -24,10 +24,11 @@ type found struct {
 	keep   bool // cache the values that are read
 
 	bytes int64 // response size of kvs
-	most  int64 // f is full above this many bytes; 0 means unlimited
+	most  int64 // stop collecting keys once the response exceeds this many bytes; 0 means unlimited
 }
 
-// full reports whether f has enough keys: limit of them, unless that is 0, or more bytes than f.most.
+// full reports whether f has reached the given limit on its number of keys, or has more than f.most bytes. For both
+// limits, 0 means unlimited.
 func (f *found) full(limit int) bool {
 	return limit != 0 && len(f.kvs) >= limit || f.most != 0 && f.bytes > f.most
 }
@@ -114,8 +115,8 @@ func (s *Store) keep(values []*cached) {
 	}
 }
 
-// shortRange is the most keys of a range whose values are cached. Programs poll short ranges, such as a service's
-// addresses. A longer one is a list, whose reader has a cache of its own.
+// shortRange is the maximum number of keys in a range whose values are cached. Programs poll short ranges, such as a
+// service's addresses. A longer range is usually a list by a client that has its own cache.
 const shortRange = 64
 
 // keepIfRoom caches the values of a range, unless that would evict others.
@@ -127,8 +128,8 @@ func (s *Store) keepIfRoom(values []*cached) {
 		if !c.item.value.CompareAndSwap(nil, c) {
 			continue
 		}
-		// Check after the swap: a write that replaces the item is then either visible here, or finds c and drops it
-		// from the cache.
+		// Check that the item is still current only after the swap. Then either this check sees a concurrent write that
+		// replaces the item, or that write sees c and drops it from the cache.
 		if find(s.Snapshot().tree, c.item.key()) == c.item {
 			s.cache.add(c)
 		} else {
@@ -200,7 +201,7 @@ type cacheState uint8
 const (
 	notYet cacheState = iota
 	queued
-	dropped // never admitted again
+	dropped // removed from the cache, and can't be added again
 )
 
 // cachedOverhead is the memory that a cached value uses in addition to its bytes.
@@ -244,8 +245,9 @@ func (v *valueCache) apply(entries []replacement) {
 	v.observe()
 }
 
-// try puts the value of a new key on trial: the cache evicts it unless it is read before maxTrialBytes of newer keys
-// have come. An update needs no trial, because it has read the key's previous value, as the next update will.
+// try caches the value of a new key on trial: the value is evicted unless it is read before another maxTrialBytes of
+// keys have been created. Updated keys skip the trial, because every update reads the previous value, so the key's next
+// update will need the new value.
 func (v *valueCache) try(it *item) {
 	v.onTrial = append(v.onTrial, it)
 	v.trialBytes += it.size() + cachedOverhead

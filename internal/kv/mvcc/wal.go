@@ -51,7 +51,8 @@ func (s *Store) leaveWAL() error {
 	return nil
 }
 
-// resumeWAL undoes leaveWAL. If it can't, the store is poisoned: Open will try again.
+// resumeWAL switches the file back to WAL mode after leaveWAL. If the switch fails, it poisons the store, and the next
+// Open retries the switch.
 func (s *Store) resumeWAL() error {
 	if !s.withoutWAL.Load() || s.writable() != nil {
 		return nil
@@ -105,7 +106,7 @@ func (h heldReaders) disconnect() error {
 // discard is like release, but makes the pool replace the connections.
 func (h heldReaders) discard() {
 	for _, c := range h {
-		c.Raw(func(any) error { return driver.ErrBadConn }) // Raw only returns this error
+		c.Raw(func(any) error { return driver.ErrBadConn }) // the result is ignored, because Raw just passes ErrBadConn through
 	}
 }
 
@@ -129,7 +130,7 @@ func (s *Store) checkpoint(ctx context.Context) error {
 	case commitRefused(err):
 		return sqlError("checkpoint", err)
 	}
-	return s.poison(sqlError("checkpoint", err)) // a later sync that succeeds proves nothing about this one
+	return s.poison(sqlError("checkpoint", err)) // after a failed fsync, even a successful retry doesn't prove durability
 }
 
 // walRoom is the preallocated size of the WAL: the 1,000 pages after which SQLite checkpoints and reuses it, plus room
@@ -166,7 +167,8 @@ func makeWALRoom(path string) (err error) {
 // CPU time.
 const zerosAtOnce = 32 << 10
 
-// lengthen grows f from size from to size to by appending zeros. If the disk is full, it restores the original size.
+// lengthen grows f from its current size to the target size by appending zeros. If the disk is full, it restores the
+// original size.
 func lengthen(f lengthened, from, to int64) error {
 	zeros := make([]byte, zerosAtOnce)
 	for at := from; at < to; {

@@ -31,7 +31,7 @@ func checkWAL(ctx context.Context, path string) (found bool, err error) {
 	if err == nil {
 		defer f.Close()
 		damaged, err = hidesCommits(bufio.NewReaderSize(f, 256<<10), pageSizeOf(path))
-		err = errors.Join(err, f.Sync()) // a killed process may have left a commit unsynced, and hidesCommits relies on syncs
+		err = errors.Join(err, f.Sync()) // a killed process may have left a commit unsynced, but hidesCommits assumes that commits are synced
 	}
 	if err != nil {
 		return true, fmt.Errorf("%w: read SQLite's log: %w", ErrDisk, err)
@@ -49,7 +49,7 @@ func checkWAL(ctx context.Context, path string) (found bool, err error) {
 	return true, fmt.Errorf("%w: %s is damaged, and the commits after the damage can't be read", ErrCorrupt, f.Name())
 }
 
-// pageSizeOf reads the page size from a database's header. If that fails, SQLite will report it.
+// pageSizeOf reads the page size from a database's header. It ignores read errors, which SQLite will report later.
 func pageSizeOf(path string) int {
 	var field [2]byte
 	if f, err := os.Open(path); err == nil {

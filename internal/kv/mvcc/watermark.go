@@ -18,9 +18,9 @@ import (
 // distinguish damage in the WAL's last commit from a torn write.
 type watermark struct {
 	incarnation, start int64 // checksum of the incarnation, and its start count
-	changes            int64 // as in durable
+	changes            int64 // a copy of durable.changes
 	tail               record.Revision
-	committed          record.Revision // the stored records up to it were published
+	committed          record.Revision // the stored records up to this revision have been published
 }
 
 const watermarkSize = 6 * 8
@@ -43,8 +43,9 @@ func readWatermark(f *os.File) watermark {
 	return watermark{field(0), field(1), field(2), record.Revision(field(3)), record.Revision(field(4))}
 }
 
-// provesLoss reports whether m shows that a database at db has lost commits. A database from an earlier start without a
-// WAL is not damaged: it was restored from a copy, which the node's registration handles.
+// provesLoss reports whether m shows that the database has lost commits. db is the watermark computed from the database
+// itself. A database with a lower start count and no WAL is not damaged: it was restored from a copy, and the node's
+// registration handles that case.
 func (m watermark) provesLoss(db watermark, hadWAL bool) bool {
 	switch {
 	case m.incarnation != db.incarnation:
@@ -63,7 +64,8 @@ type watermarkFile struct {
 	mark watermark
 }
 
-// check compares the file's watermark with a database whose start has not been counted yet.
+// check compares the watermark in the lock file with the database. It must run before the database's start count is
+// incremented.
 func (w *watermarkFile) check(ctx context.Context, q querier, hadWAL bool) error {
 	if converting, err := hasTable(ctx, q, restoredTable); converting || err != nil {
 		return err
@@ -95,7 +97,7 @@ func (w *watermarkFile) update(change func(*watermark)) {
 	_, _ = w.file.WriteAt(w.mark.encode(), 0) // on failure, the older watermark remains valid
 }
 
-// stored notes a commit, and returns how many committed revisions it has removed.
+// stored updates the watermark after a transaction, and returns how many committed revisions the transaction removed.
 func (w *watermarkFile) stored(d *durable) (removed record.Revision) {
 	w.update(func(m *watermark) {
 		removed = max(0, m.committed-d.tail.Revision)
@@ -107,8 +109,9 @@ func (w *watermarkFile) stored(d *durable) (removed record.Revision) {
 // noteCommittedEvery bounds how often NoteCommitted writes.
 const noteCommittedEvery = 20 * time.Millisecond
 
-// NoteCommitted keeps the published revision in the watermark until ctx ends. After a restart the store can then tell
-// that records which it has to set aside were committed. Publish doesn't do this, because it must not wait for the disk.
+// NoteCommitted keeps writing the published revision to the watermark until ctx is done. If the store has to set
+// records aside after a restart, it can then tell whether they were committed. Publish doesn't write the watermark
+// itself, because it must not wait for the disk.
 func (s *Store) NoteCommitted(ctx context.Context) {
 	for noted := record.Revision(0); s.AwaitPublished(ctx, noted+1, nil) == nil; _ = wait.For(ctx, noteCommittedEvery) {
 		noted = s.Snapshot().rev

@@ -76,9 +76,9 @@ const (
 	maxPreviousBytes = 16 << 20
 )
 
-// NeedsPrevious reports whether r's event gets its previous value even if that requires a disk read. Beyond a
-// revision's first maxPrevious records, deletes have it only if it is cached, and a watch that needs it reads it from
-// the history.
+// NeedsPrevious reports whether r's event gets its previous value even if that requires a disk read. After a revision's
+// first maxPrevious records, a delete event includes the previous value only if the value is cached. A watch that needs
+// a missing value reads it from the history.
 func NeedsPrevious(r *record.Record) bool { return !r.Deleted || r.Sub < maxPrevious }
 
 // Working is the tentative state: the published state plus all writes that have been assigned a revision since. It is
@@ -122,7 +122,7 @@ func (s *Store) newWorking(ctx context.Context, to record.Revision) (*Working, e
 	return s.workingFrom(ctx, base, to)
 }
 
-// workingFrom makes the state at revision to from an earlier one.
+// workingFrom builds the state at the given revision, starting from the earlier snapshot base.
 func (s *Store) workingFrom(ctx context.Context, base *Snapshot, to record.Revision) (*Working, error) {
 	s.publishMu.Lock() // Copy modifies the source tree too
 	w := &Working{store: s, tree: base.tree.Copy(), rev: base.rev, auth: base.auth, undo: undoLog{floor: base.rev}, written: new(unpublishedWrites)}
@@ -135,8 +135,8 @@ func (s *Store) workingFrom(ctx context.Context, base *Snapshot, to record.Revis
 	return w, nil
 }
 
-// base returns the newest known state from which to build revision to. That is the state left by a load or a preload,
-// if none of its records has been removed, and otherwise the published state.
+// base returns the newest known state from which the given revision can be built. It prefers the state left by a load
+// or a preload, unless some of that state's records have been removed. Otherwise it returns the published state.
 func (s *Store) base(ctx context.Context, to record.Revision) (*Snapshot, error) {
 	if err := s.awaitPreload(ctx); err != nil {
 		return nil, err
@@ -273,8 +273,8 @@ func (w *Working) deleteRange(req *etcdserverpb.DeleteRangeRequest, stamp Stamp,
 	return resp, nil
 }
 
-// deleteItems deletes keys as part of ch, and returns their previous values. Unless all is set, it may return only some
-// of them.
+// deleteItems deletes keys as part of ch, and returns their previous values. If the argument all is false, it may omit
+// some of those values.
 func (w *Working) deleteItems(gone []*item, all bool, stamp Stamp, ch *Change) ([]*mvccpb.KeyValue, error) {
 	if !all && len(gone) >= w.store.largeDeletion {
 		w.deleteMany(gone, stamp, ch)
@@ -303,7 +303,8 @@ func (w *Working) deleteItems(gone []*item, all bool, stamp Stamp, ch *Change) (
 	return f.kvs, nil
 }
 
-// withPrevious returns the prefix of gone whose previous values are read for their events.
+// withPrevious returns the leading deleted items whose previous values can be read within maxPrevious and
+// maxPreviousBytes.
 func (ch *Change) withPrevious(gone []*item) []*item {
 	n := 0
 	for n < len(gone) && len(ch.Records)+n < maxPrevious && ch.previous < maxPreviousBytes {
@@ -313,7 +314,7 @@ func (ch *Change) withPrevious(gone []*item) []*item {
 	return gone[:n]
 }
 
-// deleteMany is deleteItems for a large deletion. It reads no previous values.
+// deleteMany is the variant of deleteItems for a large deletion. It reads no previous values.
 func (w *Working) deleteMany(gone []*item, stamp Stamp, ch *Change) {
 	var first record.Record
 	ch.place(&first, w.rev, stamp)
@@ -485,7 +486,8 @@ func (w *Working) apply(r *record.Record, needsPrevious bool) (*mvccpb.Event, er
 	return w.write(&own, pos, prev, was), nil
 }
 
-// write applies r to the tree and returns its event. prev and was are the key's previous item and value.
+// write applies r to the tree and returns its event. The last two arguments are the key's previous item and its
+// previous value.
 func (w *Working) write(r *record.Record, pos rowPos, prev *item, was *mvccpb.KeyValue) *mvccpb.Event {
 	w.advance(r.Revision)
 	t, ev, key := replacement{rev: r.Revision, old: prev}, (*mvccpb.Event)(nil), r.Key
@@ -633,7 +635,7 @@ func (u *undoLog) pop() undoEntry {
 	return last
 }
 
-// forget drops the entries that only states before rev need.
+// forget drops the entries that are only needed to reconstruct revisions before rev.
 func (u *undoLog) forget(rev record.Revision) {
 	if rev <= u.floor {
 		return
@@ -651,7 +653,7 @@ func (u *undoLog) forget(rev record.Revision) {
 	}
 }
 
-// at turns t, a copy of the newest state, into the one at rev >= floor.
+// at rolls t, a copy of the newest state, back to revision rev, which must be at least u.floor.
 func (u *undoLog) at(t *tree, rev record.Revision) *tree {
 	for i := len(u.entries) - 1; i >= 0 && u.entries[i].rev > rev; i-- {
 		u.entries[i].undo(t)
@@ -667,7 +669,7 @@ type unpublishedWrites struct {
 	entries []replacement // by revision
 }
 
-// replacement is one write, in which new replaced old. Either may be nil.
+// replacement records that a write replaced an old item with a new item. Either item may be nil.
 type replacement struct {
 	rev      record.Revision
 	new, old *item
@@ -707,7 +709,7 @@ func (t *unpublishedWrites) drop(rev record.Revision) {
 func (t *unpublishedWrites) at(rev record.Revision) []replacement {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Clone(t.entries[t.before(rev):]) // Publish clears the entries that it takes
+	return slices.Clone(t.entries[t.before(rev):]) // return a copy, because Publish clears the entries that it removes
 }
 
 // take removes and returns the entries up to a revision.

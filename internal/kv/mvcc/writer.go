@@ -21,8 +21,8 @@ import (
 type durable struct {
 	promised, served record.Epoch
 	tail             record.Pos
-	compact          record.Revision // logical: reads below it are refused
-	purged           record.Revision // physical: superseded records at or below it are gone
+	compact          record.Revision // reads below this revision are refused
+	purged           record.Revision // superseded records at or below this revision have been deleted from the file
 	logged           loggedPos
 	blockCounts
 
@@ -55,9 +55,9 @@ type writer struct {
 // opAppend names the hot-path operation, which may run thousands of times a second.
 const opAppend = "append"
 
-// write runs fn in one transaction and, once that is durable, installs the state that fn left in next. fn must not
-// modify the store in any other way. After an error, either nothing has changed on disk or in memory, or the store is
-// poisoned.
+// write runs fn in one transaction. fn receives a copy of the durable state to modify, and write installs that copy
+// once the transaction is durable. fn must not modify the store in any other way. After an error, either nothing has
+// changed on disk or in memory, or the store is poisoned.
 func (s *Store) write(op string, fn func(w *writer, next *durable) error) (err error) {
 	if err := s.writeError(); err != nil {
 		return fmt.Errorf("%w: %s: %w", ErrDisk, op, err)
@@ -81,7 +81,7 @@ func (s *Store) write(op string, fn func(w *writer, next *durable) error) (err e
 	}
 	committing := time.Now()
 	if err := execute(w.commit); err != nil {
-		s.measured = time.Time{} // the recorded size includes the failed transaction
+		s.measured = time.Time{} // force a new measurement, because the recorded size includes the failed transaction
 		return s.commitFailed(op, err)
 	}
 	if op == opAppend {
@@ -167,8 +167,8 @@ func (s *Store) install(d *durable) {
 	}
 }
 
-// rollback undoes the open transaction (SQLite may have done so itself) and returns
-// the cause, classified.
+// rollback undoes the open transaction, unless SQLite has already done so. It returns the cause, wrapped by sqlError if
+// it is a database error.
 func (s *Store) rollback(op string, cause error) error {
 	if isSQL(cause) {
 		cause = sqlError(op, cause)
@@ -181,8 +181,8 @@ func (s *Store) rollback(op string, cause error) error {
 	return cause
 }
 
-// commitFailed resolves a failed COMMIT: the store is poisoned unless the failure is
-// of a kind that stores nothing and reading the state back confirms it.
+// commitFailed handles a failed COMMIT. It poisons the store, unless the error shows that nothing was stored and
+// rereading the state confirms that.
 func (s *Store) commitFailed(op string, cause error) error {
 	err := s.rollback(op+": commit", cause)
 	if errors.Is(err, ErrPoisoned) {
@@ -277,8 +277,8 @@ func (w *writer) exec(query string) error {
 	return err
 }
 
-// execute runs BEGIN or COMMIT, which need the error of the step itself. run is unsuitable, because it reads no row and
-// takes its error from resetting the statement.
+// execute runs BEGIN or COMMIT, and returns the error from executing the statement. The function run is unsuitable for
+// these statements, because it reads no row and only returns the error from resetting the statement.
 func execute(stmt driver.Stmt) error {
 	_, err := stmt.(driver.StmtExecContext).ExecContext(context.Background(), nil)
 	return err

@@ -12,8 +12,8 @@ type Use struct {
 }
 
 // Admit decides whether to accept a request that may store size bytes, and returns the new value of Wanted. As in etcd,
-// the first put that doesn't fit raises the alarm. All puts, however small, are then refused until that one would fit.
-// So puts are refused exactly while Reached is true.
+// the first put that doesn't fit raises the alarm. All puts, however small, are then refused until there is space for
+// that first put. So puts are refused exactly while Reached is true.
 func (u Use) Admit(size int64) (wanted int64, ok bool) {
 	switch {
 	case u.Reached():

@@ -27,7 +27,7 @@ type Tenants struct {
 // tenants is immutable, except for its meters.
 type tenants struct {
 	roles map[string]*tenant
-	spans []span // by Key
+	spans []span // sorted by start key
 }
 
 type tenant struct {
@@ -38,7 +38,7 @@ type tenant struct {
 
 // meter holds a role's usage. It survives changes to the role's quota.
 type meter struct {
-	bytes   atomic.Int64 // incomplete until counted is set
+	bytes   atomic.Int64 // a partial count until meter.counted is true
 	counted atomic.Bool
 	writes  *rate.Limiter
 	waiting int // guarded by Tenants.mu
@@ -52,8 +52,9 @@ type span struct {
 	furthest string
 }
 
-// Update adopts the roles and quotas of s. size returns the bytes stored in a range at the revision of s. For each role
-// with new ranges, Update passes later a function that counts their size.
+// Update adopts the roles and quotas of s. The callback size returns the bytes stored in a range at the revision of s.
+// A role whose ranges have changed must be recounted. Update doesn't count it directly, but schedules that work by
+// calling later(count).
 func (t *Tenants) Update(s *auth.State, size func(auth.Range) int64, later func(count func())) {
 	was := t.now.Load()
 	if len(s.Quotas()) == 0 {
@@ -154,8 +155,8 @@ const (
 	maxWaiting = 2048
 )
 
-// Wait blocks until the caller's rate limits allow another write, ctx is done, or over is closed. It returns false
-// without waiting if the delay would be too long, or too many writes are already waiting.
+// Wait blocks until the caller's rate limits allow another write, ctx is done, or the given channel is closed. It
+// returns false without waiting if the delay would be too long, or too many writes are already waiting.
 func (t *Tenants) Wait(ctx context.Context, a auth.Access, over <-chan struct{}) bool {
 	now := t.now.Load()
 	for _, role := range a.Bounded() {
@@ -174,10 +175,11 @@ func (t *Tenants) Wait(ctx context.Context, a auth.Access, over <-chan struct{})
 	return true
 }
 
-// enter reserves the tenant's next write and, if that is delayed, one of the maxWaiting places. A tenant gets no more
-// places than it leaves free, so that it can't starve others.
+// enter reserves the tenant's next write with its rate limiter. A write that has to wait also takes one of the
+// maxWaiting places in the queue. A tenant gets no more places than it leaves free, so that it can't starve other
+// tenants.
 func (t *Tenants) enter(x *tenant) (delay time.Duration, ok bool) {
-	t.mu.Lock() // the limiter refunds a cancelled reservation only if no later one was made
+	t.mu.Lock() // serialize reservations, because the limiter refunds a cancelled reservation only if it is the latest
 	defer t.mu.Unlock()
 	turn := x.writes.Reserve()
 	if delay = turn.Delay(); delay == 0 {

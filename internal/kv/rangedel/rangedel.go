@@ -47,12 +47,12 @@ type Packer struct {
 	body      []byte
 	low, high []byte
 
-	before []byte // the previous key; create is its create revision
+	before []byte // the previous key, whose create revision is in Packer.create
 	create record.Revision
 }
 
-// NewPacker returns a Packer for about n consecutive tombstones. first supplies the starting position and the shared
-// fields.
+// NewPacker returns a Packer for about n consecutive tombstones. The given record supplies the starting position and
+// the fields that all tombstones share.
 func NewPacker(first *record.Record, n int) *Packer {
 	return &Packer{first: *first, body: make([]byte, 0, 12*n)}
 }
@@ -119,7 +119,8 @@ func appendTime(b []byte, t time.Time) []byte {
 	return binary.AppendVarint(binary.AppendUvarint(b, uint64(t.Nanosecond())+1), t.Unix())
 }
 
-// Pack returns recs with each deletion of at least large tombstones packed. large must be positive.
+// Pack returns recs with each large deletion packed. The argument large is the minimum number of tombstones to pack,
+// and must be positive.
 func Pack(recs []record.Record, large int) []record.Record {
 	var out []record.Record // nil until a deletion is packed
 	from := 0

@@ -3,7 +3,8 @@ package watch
 // A stalled client keeps its queue and the last responses in memory. The hub counts these bytes for all streams, and
 // shortens all queues while the sum exceeds Options.BudgetBytes. No watch waits for another, and none is cancelled.
 
-// overBudgetDivisor is the factor by which queues shrink. It leaves 64 KiB, about what gRPC buffers for any stream.
+// overBudgetDivisor is the factor by which queue limits shrink while the hub is over budget. The default limit shrinks
+// to 64 KiB, which is about as much as gRPC buffers for every stream anyway.
 const overBudgetDivisor = 16
 
 // queueLimit returns how much may now be queued for one watch.
@@ -15,14 +16,15 @@ func (h *Hub) queueLimit() load {
 	return limit
 }
 
-// sendingLocked notes that a response with so many bytes of events has left the queue. It stays in the budget until two
-// more have followed: gRPC buffers one response of any size, and blocks the sender with the next.
+// sendingLocked records that a response with the given bytes of events has left the queue. The response counts against
+// the budget until two more responses have left, because gRPC buffers one response of any size, and the blocked sender
+// holds a second response.
 func (s *Stream) sendingLocked(bytes int) {
 	s.hub.held.Add(-int64(s.sending[0]))
 	s.sending = [2]int{s.sending[1], bytes}
 }
 
-// releaseLocked returns the share of a stream that has ended.
+// releaseLocked subtracts the bytes of an ended stream from the hub's budget usage.
 func (s *Stream) releaseLocked() {
 	s.hub.held.Add(-int64(s.pending + s.sending[0] + s.sending[1]))
 }

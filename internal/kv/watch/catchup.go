@@ -184,8 +184,8 @@ func (h *Hub) finishLocked(w *watcher, st *step) {
 	h.work.add(w)
 }
 
-// workQueue is the FIFO queue of lagging watches that wait for a worker. A lagging watch is either queued, with a
-// worker, parked or crowded, so it is never in the queue twice.
+// workQueue is the FIFO queue of lagging watches that wait for a worker. A watch is never queued twice, because a
+// lagging watch is in exactly one place: in this queue, with a worker, parked (watcher.parked), or in Stream.crowded.
 type workQueue struct {
 	mu     sync.Mutex // last in the lock order
 	more   sync.Cond

@@ -8,8 +8,8 @@ import (
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 )
 
-// fragments splits r into parts below limit bytes, unless a single event is larger. All parts but the last have
-// Fragment set. A small response is returned unchanged.
+// fragments splits r into parts that are smaller than the given byte limit, unless a single event is larger. All parts
+// but the last have Fragment set. A small response is returned unchanged.
 func fragments(r *pb.WatchResponse, limit int) []*pb.WatchResponse {
 	if etcdmsg.Size(r) < limit || len(r.Events) < 2 {
 		return []*pb.WatchResponse{r}

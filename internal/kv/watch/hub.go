@@ -33,7 +33,7 @@ type Hub struct {
 	mu        sync.Mutex
 	rev       record.Revision // the last published revision
 	compacted record.Revision // the history below this revision is gone
-	floor     record.Revision // no watch may start below this revision; at least compacted
+	floor     record.Revision // no watch may start below this revision; never less than Hub.compacted
 	ring      ring
 	index     index // the synced watches
 	lagging   map[*watcher]struct{}
@@ -111,8 +111,8 @@ func (h *Hub) SkipBetween(rev record.Revision, low, high []byte) {
 	h.skip(rev, func(s span) bool { return s.lo <= last && s.below(first) })
 }
 
-// skip advances the hub to rev. Each watch for whose span changed returns true reads the skipped events from the
-// history.
+// skip advances the hub to rev. A watch reads the skipped events from the history if changed(span) is true for its
+// span.
 func (h *Hub) skip(rev record.Revision, changed func(span) bool) {
 	known := h.history.CompactRevision()
 	h.mu.Lock()
@@ -131,7 +131,7 @@ func (h *Hub) skip(rev record.Revision, changed func(span) bool) {
 	}
 }
 
-// missed returns the synced watches that want a revision in [from, to], and for whose span changed returns true.
+// missed returns the synced watches that want a revision in [from, to], and for which changed(span) is true.
 func (s *Stream) missed(from, to record.Revision, changed func(span) bool) (ws []*watcher) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +143,8 @@ func (s *Stream) missed(from, to record.Revision, changed func(span) bool) (ws [
 	return ws
 }
 
-// skipLocked makes the synced watch w catch up from revision next. It cancels w if next is compacted.
+// skipLocked makes the synced watch w catch up, starting at the given revision. It cancels w if that revision is
+// compacted.
 func (h *Hub) skipLocked(w *watcher, next record.Revision) {
 	if isCompacted(next, h.floor) {
 		h.cancelCompactedLocked(w)
@@ -238,8 +239,8 @@ func (h *Hub) deliverLocked(w *watcher) {
 	}
 }
 
-// fallBackLocked makes w a lagging watch and parks it. When its client has drained the queue, w catches up from
-// revision next. The caller holds Hub.mu and Stream.mu.
+// fallBackLocked makes w a lagging watch and parks it. When its client has drained the queue, w catches up, starting at
+// the given revision. The caller holds Hub.mu and Stream.mu.
 func (h *Hub) fallBackLocked(w *watcher, next record.Revision) {
 	h.index.remove(w)
 	h.lagLocked(w, next)

@@ -68,7 +68,7 @@ func (n *node) stab(key string, fn func(*group)) {
 	for n != nil && n.reach.below(key) {
 		n.left.stab(key, fn)
 		if key < n.group.span.lo {
-			return // everything to the right starts later still
+			return // all spans in the right subtree also start after key
 		}
 		if n.group.span.below(key) {
 			fn(n.group)

@@ -22,7 +22,8 @@ type Options struct {
 	// exceeds them has a slow client. It stops getting events from Publish, and catches up once the client reads again.
 	QueueEvents, QueueBytes int
 
-	// BudgetBytes is how much may wait for all clients together before QueueBytes shrinks (default 32 MiB).
+	// BudgetBytes is the total size of unsent events, across all clients, above which QueueBytes is reduced (default 32
+	// MiB).
 	BudgetBytes int
 
 	// ControlQueue limits the unsent responses to one stream's requests (default 128, as in etcd). Create and Cancel

@@ -60,8 +60,8 @@ func (s *Stream) tick() {
 	}
 }
 
-// notify queues a notification for each watch that asked for them and was sent
-// nothing since the last tick.
+// notify queues a progress notification for each watch that requested notifications and has been sent nothing since the
+// last tick.
 func (s *Stream) notify() {
 	s.timer.Reset(s.interval())
 	h := s.hub

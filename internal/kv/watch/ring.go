@@ -38,7 +38,7 @@ type revision struct {
 	lacking bool // at least one event lacks its previous value
 }
 
-// ring holds the most recent revisions. It covers the range between from and the hub's revision without gaps. Revisions
+// ring holds the most recent revisions. It covers every revision between ring.from and the hub's revision. Revisions
 // without visible events take no space.
 type ring struct {
 	limit load
@@ -71,7 +71,7 @@ func (r *ring) evict() {
 // covers reports whether the ring holds rev and all later revisions.
 func (r *ring) covers(rev record.Revision) bool { return rev >= r.from }
 
-// since returns a copy of at most limit revisions, starting at rev.
+// since returns a copy of the revisions starting at rev, up to the given limit.
 func (r *ring) since(rev record.Revision, limit int) []revision {
 	live := r.revs[r.head:]
 	i := sort.Search(len(live), func(i int) bool { return live[i].rev >= rev })

@@ -13,13 +13,13 @@ type admission int
 
 const (
 	admitLive      admission = iota // no past events are needed, so the watch starts synced
-	admitCatchUp                    // replay the history from start, then become synced
-	admitCompacted                  // start is compacted
-	admitRefused                    // start is negative, which etcd also reports as compacted
+	admitCatchUp                    // the watch replays the history from its start revision, and then becomes synced
+	admitCompacted                  // the start revision is compacted
+	admitRefused                    // the start revision is negative, which etcd also reports as compacted
 )
 
-// admit decides how to begin a watch at start (0 means the next revision), given the hub's revision and floor. A watch
-// may start at floor itself, because compaction keeps the events of that revision.
+// admit decides how a watch begins, given its start revision (0 means the next revision) and the hub's revision and
+// floor. A watch may start exactly at the floor, because compaction keeps the events of that revision.
 func admit(start, rev, floor record.Revision) admission {
 	switch {
 	case start < 0:
@@ -32,14 +32,14 @@ func admit(start, rev, floor record.Revision) admission {
 	return admitCatchUp
 }
 
-// caughtUp reports whether a watch that needs revision next has all events up to rev, and so can become synced.
+// caughtUp reports whether a watch with the given next revision has all events up to rev, and so can become synced.
 func caughtUp(next, rev record.Revision) bool { return next > rev }
 
-// isCompacted reports whether a watch that needs revision next is below floor.
+// isCompacted reports whether the next revision that a watch needs is below the hub's floor.
 func isCompacted(next, floor record.Revision) bool { return next < floor }
 
-// needs returns the highest compaction revision that is safe for a watch that has yet to read revision next. A watch
-// that wants previous values also needs the state before next. There is no state before revision 1.
+// needs returns the highest compaction revision that is safe for a watch with the given next revision. A watch that
+// wants previous values also needs the state one revision earlier, unless its next revision is 1.
 func needs(next record.Revision, prevKV bool) record.Revision {
 	if prevKV {
 		next--
@@ -83,8 +83,8 @@ type load struct{ events, bytes int }
 func (l load) plus(m load) load  { return load{l.events + m.events, l.bytes + m.bytes} }
 func (l load) minus(m load) load { return load{l.events - m.events, l.bytes - m.bytes} }
 
-// fits reports whether pending plus add is within limit. Any batch fits into an empty queue, because a revision is
-// never split.
+// fits reports whether a batch can be added to the pending events without exceeding the limit. Any batch fits into an
+// empty queue, because a revision is never split.
 func fits(pending, add, limit load) bool {
 	sum := pending.plus(add)
 	return pending.events == 0 || sum.events <= limit.events && sum.bytes <= limit.bytes

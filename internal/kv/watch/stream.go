@@ -15,8 +15,8 @@ import (
 // noID is the watch id of responses that apply to no watch, or to all watches of a stream.
 const noID = -1
 
-// maxBroadcasts bounds the unsent progress notifications of a stream. A client
-// that doesn't get one asks again.
+// maxBroadcasts limits the unsent progress notifications of a stream. Further progress requests are ignored, and the
+// client repeats them.
 const maxBroadcasts = 16
 
 // maxKeyBytes limits a watch's key and range end. It allows for the successor of the longest writable key.
@@ -51,9 +51,9 @@ type Stream struct {
 	broadcasts int        // number of broadcasts in queue
 	pending    int        // bytes of the events in queue
 	sending    [2]int     // bytes of the events in the last two responses
-	crowded    []*watcher // lagging watches that wait for pending to fall
+	crowded    []*watcher // lagging watches that wait for the stream's queue to shrink
 	nextID     int64
-	err        error // why done was closed
+	err        error // the reason why the stream ended
 }
 
 // NewStream opens a stream. The caller must Close it. If the hub is closed, Recv returns the hub's error.
@@ -133,7 +133,7 @@ func (s *Stream) Create(ctx context.Context, r *pb.WatchCreateRequest) error {
 	return s.CreateFor(ctx, "", r)
 }
 
-// CreateFor is Create for a watch that counts against the share of holder.
+// CreateFor is like Create, but counts the watch against the given holder's share.
 func (s *Stream) CreateFor(ctx context.Context, holder string, r *pb.WatchCreateRequest) error {
 	if max(len(r.Key), len(r.RangeEnd)) > maxKeyBytes {
 		return s.Refuse(ctx, reasonLongKey)
@@ -262,7 +262,7 @@ func (s *Stream) Progress() {
 		return
 	}
 	if t := s.queue.tail(); t != nil && t.kind == broadcast {
-		t.rev = h.rev // nothing was queued since
+		t.rev = h.rev // the last queued item is already a broadcast, so update it instead of adding another
 		return
 	}
 	if s.broadcasts < maxBroadcasts {

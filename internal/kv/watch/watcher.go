@@ -10,9 +10,9 @@ import (
 type state int
 
 const (
-	synced  state = iota // in the index: Publish queues events for it
-	lagging              // a worker reads its events, starting at next
-	gone                 // cancelled or its stream closed
+	synced  state = iota // the watch is in the index, and Publish queues events for it
+	lagging              // a worker reads the watch's events, starting at watcher.next
+	gone                 // the watch was cancelled, or its stream was closed
 )
 
 // watcher is one watch.
@@ -26,9 +26,10 @@ type watcher struct {
 	prevKV, fragment, notify bool
 	noPut, noDelete          bool
 
-	// Guarded by Hub.mu. Changes to state also hold Stream.mu, so either lock is enough to read it.
+	// These fields are guarded by Hub.mu. The field state is only changed with Stream.mu held too, so either lock is
+	// enough to read it.
 	state state
-	next  record.Revision // lagging: the first revision not queued yet
+	next  record.Revision // for a lagging watch, the first revision that is not queued yet
 	pos   int             // index in its group, while synced
 	batch batch           // events matched by the current Publish
 

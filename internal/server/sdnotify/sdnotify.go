@@ -43,7 +43,7 @@ func (n *Notifier) Stopping() error { return n.send("STOPPING=1") }
 
 // Status sets the line that systemctl status shows. It skips a line that equals the last one sent successfully.
 func (n *Notifier) Status(line string) error {
-	line = strings.ReplaceAll(line, "\n", " ") // a line break ends an assignment
+	line = strings.ReplaceAll(line, "\n", " ") // the protocol uses newlines to separate its variables
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if line == n.last {
@@ -56,7 +56,7 @@ func (n *Notifier) Status(line string) error {
 	return nil
 }
 
-// send gives up after writeTimeout.
+// send sends one notification, and fails if that takes longer than writeTimeout.
 func (n *Notifier) send(state string) error {
 	if n.socket == "" {
 		return nil

@@ -97,9 +97,9 @@ type Answer struct {
 	HealthReason string
 	PrimaryState peerpb.PrimaryState
 	ServedEpoch  record.Epoch
-	Tail         record.Pos // its last durable record
+	Tail         record.Pos // position of the node's last durable record
 	Committed    record.Revision
-	Started      time.Time  // by the node's clock
+	Started      time.Time  // when the node started, according to its own clock
 	Leaving      bool       // the node is shutting down gracefully
 	Unflushed    *Unflushed // nil unless the node is the active Primary and its version reports this
 	Readiness    Readiness
@@ -107,7 +107,7 @@ type Answer struct {
 	Users        *Users    // nil if users were never configured
 	History      registry.HistoryReport
 	Clients      *Clients
-	Raw          *peerpb.NodeState // for fitness.Judge
+	Raw          *peerpb.NodeState // the original response, which fitness.Judge needs
 	Elections    []*peerpb.SeenElection
 	Copy         *peerpb.Copy // nil if the node's version doesn't report it
 }

@@ -46,7 +46,7 @@ func (r *Reader) Backup(ctx context.Context) (*Backup, error) {
 	return BackupOf(ctx, r.store, report, r.end.Last.Revision)
 }
 
-// BackupOf measures how far a copy is behind the log in st, which ends at end.
+// BackupOf measures how far a copy is behind the object log in st. The argument end is the log's last revision.
 func BackupOf(ctx context.Context, st objectstore.Store, report *backup.Report, end record.Revision) (*Backup, error) {
 	b := &Backup{Store: report.Store, Revision: report.Revision, LagRevisions: max(int64(end-report.Revision), 0), Error: report.Error}
 	if b.LagRevisions == 0 {

@@ -86,7 +86,7 @@ func (o Object) JSON() string {
 // Compress returns a value in a frame of kube-apiserver's storage compression.
 func Compress(value string) string {
 	frame := bytes.NewBuffer(binary.AppendUvarint([]byte("\x00k8s\x01"), uint64(len(value))))
-	w, _ := flate.NewWriter(frame, flate.BestSpeed) // the level is valid, and a buffer takes every write
+	w, _ := flate.NewWriter(frame, flate.BestSpeed) // errors are impossible: the level is valid, and writes to a buffer never fail
 	_, _ = w.Write([]byte(value))
 	_ = w.Close()
 	return frame.String()
