@@ -17,7 +17,7 @@ var ports = []struct {
 }
 
 func (r *resolver) checkAddresses() {
-	bound := map[string]string{} // host:port to flag
+	bound := map[string]string{} // maps each bound host:port to its flag
 	for _, p := range ports {
 		bind := settingOf(p.bind)
 		if !r.uses(bind) {
@@ -45,7 +45,7 @@ func clash(bound map[string]string, host, port string) string {
 		return "" // the kernel assigns a free port
 	}
 	for addr, flag := range bound {
-		h, p, _ := net.SplitHostPort(addr) // made by JoinHostPort
+		h, p, _ := net.SplitHostPort(addr) // can't fail, because addr came from net.JoinHostPort
 		if p == port && (h == host || wildcard(h) || wildcard(host)) {
 			return flag
 		}
@@ -67,7 +67,7 @@ func (r *resolver) advertise(bind, flag, boundPort string) {
 // defaultAdvertise advertises the bound host, or the machine's name if the bound host is a wildcard.
 func (r *resolver) defaultAdvertise(bind, flag, port string, value *string) {
 	if r.bad[bind] {
-		return // its port is not known
+		return // the bind address is invalid, so the port is unknown
 	}
 	if port == "0" {
 		r.add(flag, "must be given, because %s has port 0", settingOf(bind).label())

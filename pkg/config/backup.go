@@ -13,8 +13,8 @@ var backupSettings = []setting{
 		doc: "A second bucket, in which this process's compactor keeps a copy. It has the same format as NETSY_BUCKET."},
 }
 
-// ParseSecondBucket is like ParseBucket, for a bucket that will hold a copy of first. It returns an error if the two
-// overlap.
+// ParseSecondBucket is like ParseBucket, but for a bucket that will hold a copy of the given first bucket. It returns
+// an error if the two overlap.
 func ParseSecondBucket(bucketURL string, first Storage) (Storage, error) {
 	s, err := ParseBucket(bucketURL)
 	a, b := s.URL()+"/", first.URL()+"/"

@@ -96,14 +96,14 @@ func (s Storage) URL() string {
 	return strings.TrimSuffix(scheme+"://"+s.BucketName+"/"+s.KeyPrefix, "/")
 }
 
-// FullURL makes given, the URL that s was parsed from, independent of the environment by adding the working directory
-// or the S3 endpoint.
+// FullURL takes the URL that s was parsed from, and makes it independent of the environment by adding the working
+// directory or the S3 endpoint.
 func (s Storage) FullURL(given string) string {
 	if s.Provider == ProviderFile {
 		return filepath.Join(s.BucketName, s.KeyPrefix)
 	}
 	path, query, _ := strings.Cut(flags.Clean(given), "?")
-	options, _ := url.ParseQuery(query) // ParseBucket has accepted it
+	options, _ := url.ParseQuery(query) // ParseBucket has already validated the query
 	if s.Endpoint == "" || options.Has("endpoint") {
 		return given
 	}

@@ -18,8 +18,8 @@ type codec[T any] struct {
 	kind   string // display name: string, integer, duration or boolean
 	limits string // describes the allowed values
 	parse  func(hujson.Literal) (T, error)
-	show   func(T) string // as JSON
-	schema map[string]any // JSON Schema; accepts everything that parse does (but see oneOf), and is otherwise as strict as possible
+	show   func(T) string // formats a value as JSON
+	schema map[string]any // the strictest JSON Schema that accepts all valid values (see oneOf for an exception)
 }
 
 func textOf(l hujson.Literal) (string, bool) { return l.String(), l.Kind() == '"' }
@@ -89,7 +89,8 @@ func integer(low, high int) codec[int] {
 // durationPattern matches the syntax of time.ParseDuration. A pattern can't express the allowed range.
 const durationPattern = `^[-+]?(0|((\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h))+)$`
 
-// duration returns a codec for Go durations between low and high. If zero is true, it also accepts "0".
+// duration returns a codec for Go durations in the range [low, high]. If the last argument is true, it also accepts
+// "0".
 func duration(low, high time.Duration, zero bool) codec[time.Duration] {
 	limits := fmt.Sprintf("%s to %s", showDuration(low), showDuration(high))
 	if zero {
@@ -115,7 +116,7 @@ func duration(low, high time.Duration, zero bool) codec[time.Duration] {
 	}
 }
 
-// showDuration writes 1h rather than 1h0m0s.
+// showDuration formats a duration without trailing zero units, such as 1h rather than 1h0m0s.
 func showDuration(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// contradiction is a conflict between fields. path is the field to change, and others are the fields that it conflicts
-// with.
+// A contradiction is a conflict between fields of the cluster file. It holds the path of the field to change, and the
+// paths of the other fields involved.
 type contradiction struct {
 	path    string
 	others  []string

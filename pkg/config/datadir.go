@@ -13,8 +13,8 @@ import (
 type dirState struct {
 	path     string
 	exists   bool
-	writable bool // this user may write or create it
-	mounted  bool // it is on another device than its parent
+	writable bool // the current user can write to the directory or create it
+	mounted  bool // the directory is on a different device than its parent
 	hasData  bool
 }
 
@@ -43,8 +43,9 @@ func userDataDir() string {
 	return ""
 }
 
-// chooseDataDir prefers the system's directory to the user's, but not an empty one to one with data. It refuses to bypass a
-// volume, because a container's home directory is deleted with the container.
+// chooseDataDir chooses between the system-wide and the per-user data directory. It prefers the system directory,
+// unless only the user's directory has data. It never falls back from a mounted volume to the user's directory, because
+// a container's home directory is deleted with the container.
 func (r *resolver) chooseDataDir(system, user dirState) {
 	r.process.DataDir = system.path
 	switch {
@@ -52,7 +53,7 @@ func (r *resolver) chooseDataDir(system, user dirState) {
 	case system.mounted && !user.hasData:
 		r.add("data-dir", "user %[1]d can't write to the volume at %[2]s: run chown %[1]d on the volume (in Kubernetes, set fsGroup), or name another directory",
 			os.Getuid(), system.path)
-	case user.path != "": // otherwise, opening the store reports the error
+	case user.path != "": // without a home directory, opening the store reports the error later
 		r.process.DataDir = user.path
 		if system.exists {
 			r.warn(settingOf("data-dir").label(), "the data is in %s, not in %s: to change that, stop the node, move the data, and let user %d write there",

@@ -61,7 +61,8 @@ func (r *resolver) takeBucketDefaults() {
 	}
 }
 
-// onlyUnitDefaults reports whether each of the files is one that a systemd unit names, and none of them exists.
+// onlyUnitDefaults reports whether all the given paths are defaults of the systemd units (see unitFiles), and none of
+// the files exists.
 func onlyUnitDefaults(files ...string) bool {
 	return !slices.ContainsFunc(files, func(file string) bool {
 		_, err := os.Lstat(file)
@@ -72,7 +73,7 @@ func onlyUnitDefaults(files ...string) bool {
 // isSample reports whether a cluster file is the one that the packages install, with no setting changed.
 func isSample(file string) bool {
 	c, err := Load(file)
-	sample, _ := Parse("sample", []byte(Sample())) // TestSample ensures that it is valid
+	sample, _ := Parse("sample", []byte(Sample())) // TestSample ensures that the sample is valid
 	return err == nil && *c == *sample
 }
 
@@ -132,7 +133,7 @@ func (p *Process) RefreshAddresses() error {
 func (p *Process) replaceGuesses(host string) {
 	urls, guessed := List(p.Listeners.AdvertiseURLs), []string(nil)
 	for _, old := range p.guessed {
-		_, port, _ := net.SplitHostPort(old) // made by JoinHostPort
+		_, port, _ := net.SplitHostPort(old) // can't fail, because the address came from net.JoinHostPort
 		address := net.JoinHostPort(host, port)
 		guessed = append(guessed, address)
 		for _, field := range []*string{&p.AdvertiseClient, &p.AdvertisePeer, &p.AdvertiseElection} {

@@ -12,9 +12,9 @@ import (
 	"github.com/netsy-io/netsy/internal/base/flags"
 )
 
-// endpointFromEnvironment returns the endpoint that the AWS SDK would take from its variables or from a profile. An
-// empty profile selects the environment's. The store needs to know the endpoint, because an S3-compatible server
-// requires no region and takes different requests than Amazon S3.
+// endpointFromEnvironment returns the endpoint that the AWS SDK would take from its environment variables or from a
+// profile. If the profile name is empty, the environment selects the profile. The store needs to know the endpoint,
+// because an S3-compatible server requires no region and takes different requests than Amazon S3.
 func endpointFromEnvironment(profile string) (string, error) {
 	ignore, err := strconv.ParseBool(os.Getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"))
 	if ignore {
@@ -43,7 +43,8 @@ func checkedEndpoint(url, source string) (string, error) {
 	return url, nil
 }
 
-// readProfile reads a profile from AWS's shared files. It returns an empty profile if that fails: the store reports why.
+// readProfile reads a profile from AWS's shared files. On failure it returns an empty profile, and opening the store
+// reports the error later.
 func readProfile(name string) awsconfig.SharedConfig {
 	env, _ := awsconfig.NewEnvConfig()
 	name = cmp.Or(name, env.SharedConfigProfile, awsconfig.DefaultSharedConfigProfile)

@@ -8,8 +8,8 @@ import (
 	"github.com/xrash/smetrics"
 )
 
-// otherVariables maps the variables that aren't in settings to the programs that read them, with 0 for netsyctl. All
-// programs may share one environment file.
+// otherVariables maps each environment variable that isn't in the settings table to the programs that read it, where 0
+// means netsyctl. All programs need to recognize these variables, because they may share one environment file.
 var otherVariables = map[string]Program{
 	"NETSY_WITH_ELECTOR":       NodeProgram,
 	"NETSY_WITH_COMPACTOR":     NodeProgram,

@@ -7,14 +7,14 @@ type field struct {
 	path     string
 	kind     string
 	limits   string
-	def      string // as JSON
+	def      string // the default value, as JSON
 	doc      string
 	required bool
 	schema   map[string]any // JSON Schema of the value
 
 	reset func(*Cluster)
 	set   func(*Cluster, hujson.Literal) error
-	show  func(*Cluster) string // as JSON
+	show  func(*Cluster) string // formats the field's value as JSON
 }
 
 // optional returns a field with a default.

@@ -7,7 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// helpDefaults describes the defaults that apply with --bucket, where they differ from a setting's own.
+// helpDefaults describes the defaults that apply with --bucket, for settings whose regular default is different.
 var helpDefaults = map[string]string{
 	"node-id":                  "the host name with --bucket",
 	"data-dir":                 "/var/lib/netsy; --bucket may fall back on ~/.local/state/netsy",

@@ -244,7 +244,8 @@ func parseCipherSuites(value string) ([]uint16, error) {
 	return ids, nil
 }
 
-// checkListeners validates Listeners. bound maps each host:port already in use to its flag.
+// checkListeners validates the Listeners settings. Its argument maps each host:port already in use to the flag that
+// configured it.
 func (r *resolver) checkListeners(bound map[string]string) {
 	if r.program&NodeProgram == 0 {
 		return
@@ -287,7 +288,7 @@ func (r *resolver) checkEndpoints(flag string, bound map[string]string) {
 	for _, e := range list {
 		key := e.Address
 		if e.Network == "unix" {
-			key = "[unix]" + key // no host:port has this form
+			key = "[unix]" + key // the prefix keeps a socket path from colliding with a host:port
 		}
 		other := bound[key]
 		if host, port, _ := net.SplitHostPort(e.Address); e.Network == "tcp" {
@@ -318,8 +319,8 @@ func (r *resolver) checkCiphers() {
 	}
 }
 
-// advertiseListeners checks the advertised URLs. By default they are those of the client listeners that other
-// machines can reach, or all of them if there is no such listener.
+// advertiseListeners validates the advertised URLs, or sets their default. The default is the URLs of the client
+// listeners that other machines can reach. If all client listeners are local, all of them are advertised.
 func (r *resolver) advertiseListeners() {
 	const flag = "advertise-client-urls"
 	l := &r.process.Listeners

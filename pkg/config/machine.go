@@ -25,7 +25,7 @@ func machineAddresses() ([]machineAddress, error) {
 	if err != nil {
 		return nil, err
 	}
-	routes, _ := os.ReadFile("/proc/net/route") // without it, the other criteria decide
+	routes, _ := os.ReadFile("/proc/net/route") // if the routes can't be read, the other criteria choose the address
 	routed := defaultRouteDevice(string(routes))
 	inet6, _ := os.ReadFile("/proc/net/if_inet6")
 	var all []machineAddress

@@ -99,7 +99,7 @@ type parser struct {
 	src      []byte
 	cluster  *Cluster
 	at       map[string]int  // offset of each member's name, by path
-	bad      map[string]bool // paths with a problem already
+	bad      map[string]bool // paths for which a problem has already been reported
 	problems Problems
 }
 
@@ -143,7 +143,7 @@ func (p *parser) literal(path string, f *field, l hujson.Literal, offset int) {
 	switch {
 	case redact.HoldsKey(l.String()):
 		p.add(path, offset, "%s", redact.KeyGiven)
-	case path == "encryption": // the value may be the key itself
+	case path == "encryption": // don't quote the value, which may be the key itself
 		p.add(path, offset, `must be an object in braces: write {"key": "/path/of/the/key/file"}`)
 	case f == nil:
 		p.add(path, offset, "must be an object in braces (got %s)", string(l))
@@ -263,8 +263,8 @@ func (p *parser) checkTogether() {
 	}
 }
 
-// where returns the offset at which to report a conflict: that of its own field if the file sets it, or else that of
-// another field involved.
+// where returns the file offset at which to report a conflict. It uses the offset of c.path if the file sets that
+// field, and otherwise the offset of another field in the conflict.
 func (p *parser) where(c contradiction) int {
 	for _, path := range append([]string{c.path}, c.others...) {
 		if offset, ok := p.at[path]; ok {
@@ -283,7 +283,7 @@ func findField(path string) *field {
 	return nil
 }
 
-// namesIn lists the names that a section ("" is the top) may hold.
+// namesIn lists the member names that are valid in a section. An empty section name means the top level.
 func namesIn(section string) []string {
 	var names []string
 	for _, f := range fields {

@@ -95,9 +95,9 @@ var (
 	switches   = []string{"true", "false"}
 )
 
-// Resolve builds and validates a Process. get returns the value of the named flag, or "" to use its default. Resolve
-// also reads the cluster file and checks the certificate. Any error has type Problems, and covers both the settings and
-// the file.
+// Resolve builds and validates a Process. The callback returns the value of the named flag, or "" to use its default.
+// Resolve also reads the cluster file and checks the certificate. Any error has type Problems, and covers both the
+// settings and the file.
 func Resolve(program Program, get func(flag string) string) (*Process, error) {
 	return resolve(program, get, nil)
 }
@@ -125,7 +125,7 @@ type resolver struct {
 	program  Program
 	process  *Process
 	problems Problems
-	bad      map[string]bool // flags with a problem already
+	bad      map[string]bool // flags for which a problem has already been reported
 	given    map[string]bool // flags that were set explicitly
 	hostname func() (string, error)
 }
@@ -158,7 +158,8 @@ func (r *resolver) take(get func(string) string) {
 		if v == "" {
 			v = s.def
 		}
-		if v == "" && s.required&r.program != 0 && r.process.Bucket == "" { // the bucket is the first setting
+		// The bucket is the first setting in the table, so it has already been read.
+		if v == "" && s.required&r.program != 0 && r.process.Bucket == "" {
 			r.add(s.flag, "is required: %s", s.advice)
 		}
 		*s.at(r.process) = v

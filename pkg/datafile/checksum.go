@@ -7,11 +7,12 @@ var crcTable = crc64.MakeTable(crc64.ECMA)
 
 func checksum(b []byte) uint64 { return crc64.Checksum(b, crcTable) }
 
-// extendChecksum returns the checksum of some bytes followed by b, given the checksums of both. So the footer's
-// checksum needs no second pass over a record (BenchmarkExtendChecksum).
+// extendChecksum returns the checksum of some earlier bytes followed by b, given the checksum of the earlier bytes and
+// the checksum of b. This avoids a second pass over each record to compute the footer's checksum (see
+// BenchmarkExtendChecksum).
 //
-// A CRC is the remainder of a polynomial over GF(2). Appending n bytes multiplies the remainder by x^(8n), and adds
-// the remainder of the new bytes.
+// A CRC is the remainder of a polynomial over GF(2). Appending n bytes multiplies the remainder by x^(8n), and adds the
+// remainder of the new bytes.
 func extendChecksum(before uint64, b []byte, ofB uint64) uint64 {
 	for digit, n := 0, len(b); n > 0; digit, n = digit+1, n>>8 {
 		before = multiply(before, shifts[digit][n&0xff])

@@ -133,7 +133,8 @@ func (d *ChunkDecoder) Decode(b []byte) (Header, []record.Record, error) {
 	return h, recs, nil
 }
 
-// decodeChunk appends the records to recs. If a is nil, each record is allocated separately.
+// decodeChunk decodes a chunk and appends its records to recs. If the arena is nil, each record is allocated
+// separately.
 func decodeChunk(b []byte, keys Keys, a *arena, recs []record.Record) (Header, []record.Record, error) {
 	r, err := newReader(bytes.NewReader(b), keys, min(len(b), bufferSize))
 	if err != nil {

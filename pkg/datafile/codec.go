@@ -10,9 +10,9 @@ import (
 // chunkEncoder holds the compressor and the buffers that are reused for each chunk.
 type chunkEncoder struct {
 	zstd        *zstd.Encoder
-	body, frame []byte // see Writer
+	body, frame []byte // scratch buffers, like the Writer fields of the same names
 	file        pieces
-	first       []byte // the reusable first piece of file
+	first       []byte // the first piece of the file buffer, kept for reuse
 }
 
 // idleChunkEncoder holds the shared encoder while it is idle. One is enough, because a process writes one chunk at a
@@ -76,8 +76,9 @@ func newDecoder() *zstd.Decoder {
 	return must(zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow)))
 }
 
-// takeDecoder returns an idle decoder, to be put back, or a new one for this use alone. A snapshot always gets a new
-// one, because an idle decoder would keep the snapshot's window of 8 MiB for as long as the process lives.
+// takeDecoder returns an idle decoder from the pool, or creates a new one. putBack reports whether the caller must
+// return it to the pool. A snapshot always gets a new decoder, because a pooled decoder would retain the snapshot's 8
+// MiB window for the life of the process.
 func takeDecoder(kind Kind) (d *zstd.Decoder, putBack bool) {
 	if kind == Snapshot {
 		return newDecoder(), false

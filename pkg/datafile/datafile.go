@@ -125,8 +125,9 @@ type Header struct {
 // Encrypted reports whether the file is encrypted, and therefore uses version 2 of the format.
 func (h *Header) Encrypted() bool { return !h.KeyID.IsZero() }
 
-// ReducedTo returns the revision up to which history is reduced in a snapshot that ends at last. Other writers don't
-// set Purged. If such a snapshot has fewer records than revisions, it is assumed to hold only the final state.
+// ReducedTo returns the revision up to which a snapshot's history is reduced, given the snapshot's last revision. Other
+// writers don't set Purged. If such a snapshot has fewer records than revisions, it is assumed to hold only the final
+// state.
 func (h *Header) ReducedTo(last record.Revision) record.Revision {
 	if h.Purged == 0 && h.RecordsCount < int64(last) {
 		return last - 1
@@ -140,6 +141,6 @@ func (h *Header) Tombstone() bool { return h.Kind == Chunk && h.RecordsCount == 
 
 // Footer ends every file but a tombstone.
 type Footer struct {
-	RecordsCRC  uint64 // over the concatenated record encodings without their crc fields
+	RecordsCRC  uint64 // checksum of the concatenated record encodings, without their crc fields
 	First, Last record.Revision
 }

@@ -8,7 +8,7 @@ import (
 // envelope holds the fields of an encrypted file's header that Header doesn't expose.
 type envelope struct {
 	salt, tag []byte
-	covered   []byte // the bytes of the header that tag authenticates
+	covered   []byte // the header bytes that the tag authenticates
 }
 
 // open authenticates the header of an encrypted file, and returns the cipher for its body.
@@ -32,12 +32,12 @@ const lookahead = tagSize + 1
 // decrypter reads the body of an encrypted file. It passes on only segments that are authentic, and returns io.EOF
 // only after the segment that the writer marked as the last.
 type decrypter struct {
-	src    *bufio.Reader // its buffer holds a segment and lookahead, or more than the whole file
+	src    *bufio.Reader // buffers a segment plus the lookahead bytes, or else more than the whole file
 	cipher *fileCipher
 	index  int64  // index of the next segment
 	buf    []byte // the current segment's plaintext
 	rest   []byte // the unread part of buf
-	err    error  // sticky; returned once rest is empty
+	err    error  // sticky; returned once the current segment has been consumed
 }
 
 func (d *decrypter) Read(p []byte) (int, error) {
@@ -52,7 +52,7 @@ func (d *decrypter) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next decrypts the next segment into rest. With the last one it returns io.EOF.
+// next decrypts the next segment into d.rest. It returns io.EOF if that segment is the last one.
 func (d *decrypter) next() error {
 	sealed, err := d.src.Peek(min(segmentSize+lookahead, d.src.Size()))
 	if err != nil && err != io.EOF {

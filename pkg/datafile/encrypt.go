@@ -109,7 +109,7 @@ func encryptChunk(key *Key, salt []byte, h Header, recs []record.Record) ([]byte
 			plain := file[len(file):][:min(left, segmentSize)]
 			body.take(plain)
 			left -= len(plain)
-			file = c.seal(file, plain, index, left == 0) // in place
+			file = c.seal(file, plain, index, left == 0) // encrypts in place
 		}
 		return file, nil
 	})
@@ -135,8 +135,8 @@ type Encrypted struct {
 	index   int64  // that segment's index
 }
 
-// Encrypt returns the encrypted form of the plain file of the given size, whose records go from revision first to
-// last. The file must be intact, and must not change while the result is in use.
+// Encrypt returns the encrypted form of a plain file, given its size and the revisions of its first and last record.
+// The file must be intact, and must not change while the result is in use.
 func Encrypt(key *Key, plain io.ReaderAt, size int64, first, last record.Revision) (*Encrypted, error) {
 	return encrypt(key, randomSalt(), plain, size, first, last)
 }

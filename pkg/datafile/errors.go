@@ -99,7 +99,7 @@ func at(place string, err error) error {
 	return fmt.Errorf("datafile: %s: %w", place, err)
 }
 
-// refuse is like at, but for writers: it reclassifies a fault as ErrUsage.
+// refuse adds a location to a writer's error. If the error is a fault, it is reclassified as ErrUsage.
 func refuse(place string, err error) error {
 	var f *fault
 	if errors.As(err, &f) {

@@ -26,7 +26,7 @@ type frameState uint8
 const (
 	frameStart frameState = iota
 	frameBlock            // a block header comes next
-	frameTail             // the last block has been passed on
+	frameTail             // the last block has been passed to the decoder
 	frameEnd
 )
 
@@ -56,7 +56,7 @@ func (f *frameReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// advance peeks at the next part of the frame and sets left to its size.
+// advance peeks at the next part of the frame and sets f.left to its size.
 func (f *frameReader) advance() error {
 	switch f.state {
 	case frameStart:

@@ -45,7 +45,7 @@ func (id *KeyID) UnmarshalText(text []byte) (err error) {
 // shows only its id.
 type Key struct {
 	id     KeyID
-	secret func() []byte // a function, so that no verb of package fmt prints the bytes
+	secret func() []byte // wrapped in a function, so that package fmt can never print the bytes
 }
 
 // NewKey returns the data key with the given secret, which must be random.
@@ -86,7 +86,7 @@ var ErrKey = errors.New("the key of an encrypted data file is not available")
 // KeyError reports that the data key that a file needs is unavailable.
 type KeyError struct {
 	ID  KeyID
-	Err error // why Keys did not return it; nil if the reader was given no Keys
+	Err error // the error from Keys.Key; nil if the reader was given no Keys
 }
 
 func (e *KeyError) Error() string {
@@ -114,9 +114,10 @@ func findKey(keys Keys, id KeyID) (*Key, error) {
 	return k, nil
 }
 
-// CheckPlain returns an error of kind ErrPlain if h is the header of a plain file, and keys allow no plain file to hold
-// rev. A Reader checks each record. This function is for callers that know a file's revision from its name, and want to
-// refuse it by its header. A tombstone holds no revision, and is always plain.
+// CheckPlain returns an error of kind ErrPlain if h is the header of an unencrypted file, but keys.EncryptedFrom
+// requires revision rev to be encrypted. A Reader makes this check for each record. CheckPlain is for callers that know
+// a file's revision from its name, and want to reject the file after reading only its header. Tombstones always pass,
+// because they hold no revision and are never encrypted.
 func CheckPlain(h *Header, rev record.Revision, keys Keys) error {
 	if keys == nil || h.Encrypted() || h.Tombstone() {
 		return nil

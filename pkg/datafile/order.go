@@ -14,7 +14,7 @@ type order struct {
 	header record.Epoch
 	purged record.Revision // Header.Purged, or 0 while that is unknown
 
-	any   bool // a record was seen
+	any   bool // at least one record has been seen
 	first record.Revision
 	last  record.Pos
 	sub   int32
@@ -79,8 +79,8 @@ func (o *order) skipped(at record.Place) record.Revision {
 	}
 }
 
-// reduced checks the records so far against purged, the revision up to which history is declared to be reduced. If
-// purged is 0, there is nothing to check.
+// reduced checks the records seen so far against the declared purged revision, up to which the history is reduced. If
+// that revision is 0, there is nothing to check.
 func (o *order) reduced(purged record.Revision) error {
 	switch {
 	case purged == 0:

@@ -24,7 +24,7 @@ type Reader struct {
 	src    *bufio.Reader // the file; if it is encrypted, its decrypted body
 	body   *bufio.Reader // the decompressed body; the same as src if the file is uncompressed
 	zstd   *zstd.Decoder // nil if the file is uncompressed, or after release
-	pooled bool          // zstd came from the decoders pool
+	pooled bool          // the zstd decoder came from the pool
 	frame  *frameReader
 	arena  *arena // set by a ChunkDecoder or Batch; if nil, each message is allocated separately
 	leader string // the previous record's LeaderID, reused to avoid an allocation
@@ -46,7 +46,8 @@ func NewReaderWithKeys(r io.Reader, keys Keys) (*Reader, error) {
 	return newReader(r, keys, bufferSize)
 }
 
-// newReader requires buffer to be either bufferSize or at least the size of the file.
+// newReader returns a Reader with the given buffer size, which must be either bufferSize or at least the size of the
+// file.
 func newReader(src io.Reader, keys Keys, buffer int) (*Reader, error) {
 	r := &Reader{src: bufio.NewReaderSize(src, buffer+lookahead), budget: math.MaxInt64}
 	r.body = r.src
@@ -265,8 +266,8 @@ func (r *Reader) message(limit uint64) ([]byte, error) {
 	return msg, nil
 }
 
-// readExactly reads size bytes. Because size is untrusted, it allocates at most 64 KiB up front and grows the buffer as
-// data arrives.
+// readExactly reads the given number of bytes. Because that number is untrusted, it allocates at most 64 KiB up front
+// and grows the buffer as data arrives.
 func readExactly(src io.Reader, size int) ([]byte, error) {
 	buf := make([]byte, min(size, bufferSize))
 	for n := 0; ; {

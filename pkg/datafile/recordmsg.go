@@ -31,8 +31,8 @@ func appendRecord(b []byte, r *record.Record) []byte {
 	return appendInt(b, 17, int64(r.Sub))
 }
 
-// parseRecord decodes a record that has no crc field. The key and value alias body, which must not be modified
-// afterwards. If the leader id equals leader, that string is reused.
+// parseRecord decodes a record that has no crc field. The key and value alias the input, which must not be modified
+// afterwards. If the record's leader id equals the given string, that string is reused to avoid an allocation.
 func parseRecord(body []byte, leader string) (record.Record, error) {
 	var r record.Record
 	f := fields{rest: body, num: 1}

@@ -126,7 +126,7 @@ func (f *fields) uint() uint64 {
 
 func (f *fields) int() int64 { return int64(f.uint()) }
 
-// natural reads a number that can't be negative and is at most limit.
+// natural reads an integer that must be in the range [0, limit].
 func (f *fields) natural(limit int64) int64 {
 	v := f.int()
 	if v < 0 || v > limit {
@@ -139,7 +139,7 @@ func (f *fields) count() int64 { return f.natural(math.MaxInt64) }
 
 func (f *fields) bool() bool { return f.natural(1) == 1 }
 
-// bytes returns a slice of the message, not a copy.
+// bytes reads a length-delimited field. The result aliases the message.
 func (f *fields) bytes() []byte {
 	if f.typ != protowire.BytesType {
 		f.fail(errors.New("not length-delimited"))
@@ -154,7 +154,7 @@ func (f *fields) bytes() []byte {
 	return v[:len(v):len(v)]
 }
 
-// fixed reads exactly size bytes.
+// fixed reads a bytes field that must have exactly the given size.
 func (f *fields) fixed(size int) []byte {
 	v := f.bytes()
 	if len(v) != size {
@@ -163,7 +163,7 @@ func (f *fields) fixed(size int) []byte {
 	return v
 }
 
-// text reads a string; known is returned without an allocation if it is equal.
+// text reads a string field. If the field equals the argument, it returns the argument to avoid an allocation.
 func (f *fields) text(known string) string {
 	v := f.bytes()
 	if string(v) == known {

@@ -19,8 +19,8 @@ type Writer struct {
 	zstd   *zstd.Encoder // nil if the file is uncompressed
 	count  int64
 	crc    uint64
-	body   []byte // one record's encoding, reused
-	frame  []byte // body plus its length and crc, reused
+	body   []byte // reusable buffer for one record's encoding
+	frame  []byte // reusable buffer for that encoding plus its length and crc
 	err    error  // sticky
 }
 
@@ -84,7 +84,8 @@ func (w *Writer) write(r *record.Record) error {
 	return nil
 }
 
-// encode validates r, updates the count and checksum, and appends r to frame. body is scratch space.
+// encode validates r, updates the count and checksum, and appends r to the frame buffer. The body buffer is scratch
+// space.
 func (w *Writer) encode(body, frame []byte, r *record.Record) (bodyOut, frameOut []byte, err error) {
 	err = validateRecord(r)
 	if err == nil && w.count == w.header.RecordsCount {

@@ -105,7 +105,7 @@ type Cluster struct {
 
 	mu       sync.Mutex
 	nodes    []*member
-	reserved []string // the addresses that reserve has been called for
+	reserved []string // the addresses held by Cluster.reserve
 	err      error
 }
 
@@ -251,8 +251,8 @@ func (c *Cluster) members() []*member {
 	return slices.Clone(c.nodes)
 }
 
-// goRun runs f in a goroutine with the cluster's context. If f returns before that context is done and before stopping
-// is set, goRun records the error and stops the cluster.
+// goRun runs f in a goroutine with the cluster's context. If f returns unexpectedly, goRun records the error and stops
+// the cluster. A return is expected once the context is done or the stopping flag is set.
 func (c *Cluster) goRun(what string, f func(context.Context) error, stopping *atomic.Bool) {
 	c.wg.Go(func() {
 		err := f(c.ctx)

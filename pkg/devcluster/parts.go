@@ -39,7 +39,7 @@ func (m *member) end() {
 	m.Stop()
 }
 
-// keyringPoll is short, because requests to a directory cost nothing.
+// keyringPoll is the interval between reads of the keyring. It is short, because requests to a directory cost nothing.
 const keyringPoll = 250 * time.Millisecond
 
 // serverOptions returns the options that all parts of the cluster have in common.
@@ -89,7 +89,7 @@ func (c *Cluster) adjustNode(o *node.Options) {
 	o.Quota, o.LikeEtcd, o.ProgressInterval = c.o.Quota, c.o.LikeEtcd, c.o.ProgressNotifyInterval
 	o.CompactionInterval, o.CompactionWindow = c.o.CompactionInterval, c.o.CompactionWindow
 	o.Members = nil    // the elector has no port to query
-	o.StopTimeout = -1 // the data directories persist alongside the bucket
+	o.StopTimeout = -1 // don't wait on shutdown, because the data directories persist alongside the bucket
 }
 
 func (c *Cluster) runElector(ctx context.Context) error {
@@ -119,8 +119,8 @@ func (c *Cluster) listenHealth(i int) (net.Listener, error) {
 	return net.Listen("tcp", "127.0.0.1:0")
 }
 
-// listen opens node i's client and peer ports. It uses the configured ports, or else the previous start's, or else any
-// free ones. The ports are saved, because a node can't rejoin at a different address.
+// listen opens node i's client and peer ports. It prefers the configured ports, then the ports used at the previous
+// start, then any free ports. The ports are saved, because a node can't rejoin at a different address.
 func (c *Cluster) listen(i int) (client, peer net.Listener, err error) {
 	file := filepath.Join(c.o.Dir, nodeID(i)+".addresses.json")
 	ports := [2]int{}
@@ -163,8 +163,9 @@ func (c *Cluster) listen(i int) (client, peer net.Listener, err error) {
 	return client, peer, nil
 }
 
-// reserve keeps the kernel from assigning a listener's port to another socket while its node is stopped. It holds an
-// idle connection to the port until the cluster stops. Unlike an open listener, that lets clients be refused meanwhile.
+// reserve keeps the kernel from assigning a listener's port to another socket while its node is stopped. It does so by
+// holding an idle connection to the port until the cluster stops. Keeping the listener open instead would make clients
+// hang rather than be refused.
 func (c *Cluster) reserve(l net.Listener) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -182,7 +183,7 @@ func (c *Cluster) reserve(l net.Listener) error {
 			return errors.Join(err, out.Close())
 		}
 		if in.RemoteAddr().String() != out.LocalAddr().String() {
-			in.Close() // a client that connected before the node started
+			in.Close() // drop a client that connected before the node started
 			continue
 		}
 		c.reserved = append(c.reserved, addr)

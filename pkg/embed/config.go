@@ -74,14 +74,14 @@ const (
 	DurabilityBucket Durability = "bucket"
 )
 
-// anyLocalPort never conflicts with another address.
+// anyLocalPort is a loopback address with a kernel-assigned port, so it never conflicts with another address.
 const anyLocalPort = "127.0.0.1:0"
 
 func (c Config) serverOptions() (o server.Options, err error) {
 	if err := c.check(); err != nil {
 		return o, err
 	}
-	if storage, _ := config.ParseBucket(c.Bucket); storage.Provider == config.ProviderFile { // resolve reports an invalid URL
+	if storage, _ := config.ParseBucket(c.Bucket); storage.Provider == config.ProviderFile { // c.resolve reports an invalid URL later
 		c.PeerAddress = cmp.Or(c.PeerAddress, anyLocalPort)
 	}
 	if strings.HasSuffix(c.PeerAddress, ":0") { // the member must know its port before it registers
@@ -90,7 +90,7 @@ func (c Config) serverOptions() (o server.Options, err error) {
 		}
 		c.PeerAddress = o.Sockets.Peer.Addr().String()
 	}
-	// The first pass finds the address that the member advertises.
+	// Resolve the settings twice. The first pass only determines the address that the member advertises.
 	if o.Settings, err = c.resolve("localhost:1"); err == nil {
 		o.Settings, err = c.resolve(o.Settings.AdvertisePeer)
 	}
@@ -119,7 +119,7 @@ func (c Config) override(cluster *config.Cluster) {
 	case DurabilityBucket:
 		cluster.Replication.Quorum = 0
 	}
-	if c.Durability != "" { // a loss window would break the promise of either value
+	if c.Durability != "" { // a loss window would violate the guarantee of either Durability value
 		cluster.Durability.Window, cluster.Durability.AcceptLossAfter = 0, 0
 	}
 	if c.HistoryRetention > 0 {
@@ -162,8 +162,8 @@ func (c Config) check() error {
 	return nil
 }
 
-// resolve returns the netsy-node settings, disabling the ports that Flags doesn't configure. Electors and netsyctl use
-// the peer port instead, at the address advertised.
+// resolve returns the netsy-node settings, disabling the ports that c.Flags doesn't configure. Electors and netsyctl
+// use the peer port instead, at the given advertised address.
 func (c Config) resolve(advertised string) (*config.Process, error) {
 	values := c.fields()
 	for _, port := range []string{"client", "election", "health"} {

@@ -22,7 +22,7 @@ type exporter struct {
 	closed sync.Once // a second call must not remove a later member's reservation
 }
 
-// newExporter accepts a nil Registerer.
+// newExporter returns an exporter for the given Registerer, which may be nil.
 func newExporter(to prometheus.Registerer) (*exporter, error) {
 	if to == nil {
 		to = prometheus.NewRegistry()

@@ -113,7 +113,7 @@ func (c *conversion) take(e *entry) error {
 	return c.pass(&r)
 }
 
-// pass numbers a record within its revision and emits it.
+// pass assigns a record its epoch, leader id and sub-revision, and emits it.
 func (c *conversion) pass(r *record.Record) error {
 	r.Epoch, r.LeaderID = Epoch, LeaderID
 	if r.Revision == c.last.Revision {

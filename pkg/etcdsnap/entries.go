@@ -27,7 +27,7 @@ func (f *File) places(ctx context.Context, fn func(p place, filler bool)) error 
 	return f.scan(ctx, func(p place, v []byte) error { fn(p, len(v) == 0); return nil })
 }
 
-// entries calls fn for each entry up to revision to, in order. An entry is valid only until fn returns.
+// entries calls fn for each entry up to the given revision, in order. An entry is valid only until fn returns.
 func (f *File) entries(ctx context.Context, to record.Revision, fn func(*entry) error) error {
 	var e entry
 	err := f.scan(ctx, func(p place, v []byte) error {
@@ -64,7 +64,7 @@ func (f *File) scan(ctx context.Context, fn func(p place, v []byte) error) error
 			if err != nil {
 				return err
 			}
-			if !last.less(p) { // also catches revision 0, and a place stored both with and without 't'
+			if !last.less(p) { // this also catches revision 0, and a revision stored both with and without the tombstone marker
 				return corrupt(p.String(), "it follows %v", last)
 			}
 			last = p

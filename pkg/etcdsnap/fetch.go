@@ -164,8 +164,8 @@ func (f *fetch) leaveOut(format string, args ...any) {
 	f.leftOut = append(f.leftOut, fmt.Sprintf(format, args...))
 }
 
-// ended reports whether key's lease, which the server doesn't know, has just expired and deleted the key. Otherwise the
-// lease was lost earlier, and its keys are orphans.
+// ended is called when the server doesn't know a key's lease. It reports whether the lease has just expired and deleted
+// the key. Otherwise the lease was lost earlier, and its keys are orphans.
 func (f *fetch) ended(ctx context.Context, key []byte) (bool, error) {
 	resp, err := f.kv.Range(ctx, &pb.RangeRequest{Key: key, KeysOnly: true})
 	if err != nil {
@@ -174,12 +174,12 @@ func (f *fetch) ended(ctx context.Context, key []byte) (bool, error) {
 	return len(resp.Kvs) == 0 || record.Revision(resp.Kvs[0].ModRevision) > f.revision, nil
 }
 
-// eventsTimeout bounds the wait for a revision's events: some servers have revisions without any.
+// eventsTimeout bounds the wait for a revision's watch events, because some servers have revisions without events.
 const eventsTimeout = 10 * time.Second
 
-// onlyExpired reports whether every revision since the copy, up to now, is known to result from lease expiry. It gives
-// those leases a TTL of one second in left. A stopped Kubernetes cluster keeps producing such revisions for an hour, as
-// its events expire.
+// onlyExpired reports whether every revision after the copy, up to the given current revision, is known to result from
+// lease expiry. It sets the TTL of those leases to one second in the given map. A stopped Kubernetes cluster keeps
+// producing such revisions for an hour, as its events expire.
 func (f *fetch) onlyExpired(ctx context.Context, now record.Revision, left map[int64]etcdLease) bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -19,7 +19,8 @@ var ErrIncomplete = errors.New("etcdsnap: keys are missing")
 
 // allKeys reads every key at the revision.
 func (f *fetch) allKeys(ctx context.Context) error {
-	// This range comes first, because every version of kine lists it, and its keys tell whether the server is kine.
+	// Read the keys under "/" first. Every version of kine can list that range, and the response reveals whether the
+	// server is kine.
 	if err := f.keys(ctx, "/", "0"); err != nil {
 		return err
 	}
@@ -57,7 +58,7 @@ func (f *fetch) keys(ctx context.Context, from, to string) error {
 		if err != nil {
 			return err
 		}
-		counted = max(counted, resp.Count) // later pages count only the rest
+		counted = max(counted, resp.Count) // the Count of a later page covers only the remaining keys
 		before, size := len(f.taken), 0
 		for _, kv := range resp.Kvs {
 			size += etcdmsg.Size(kv)

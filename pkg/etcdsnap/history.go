@@ -36,7 +36,8 @@ func newHistory(floor record.Revision) *history {
 	return &history{floor: floor, living: map[string]keyState{}}
 }
 
-// applyToFloor applies an entry at or below the floor. After all such entries, living holds the state at the floor.
+// applyToFloor applies an entry at or below the revision h.floor. After all such entries, h.living holds the state at
+// that revision.
 func (h *history) applyToFloor(e *entry) {
 	switch {
 	case e.filler:

@@ -40,7 +40,7 @@ func (m *leaseMap) count() (taken, leftOut int64) {
 // expect a lease's record to precede its keys.
 const leasesRevision record.Revision = 1
 
-// records passes the records of the leases that keep their ids to emit.
+// records emits a record for each lease that keeps its etcd id.
 func (m *leaseMap) records(emit func(*record.Record) error) error {
 	if m.minter != nil || len(m.known) == 0 {
 		return nil

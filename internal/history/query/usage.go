@@ -43,8 +43,8 @@ type Report struct {
 	Prefixes    []Group    `json:"prefixes"`
 	Kinds       []Group    `json:"kinds"`
 	Namespaces  []Group    `json:"namespaces"`
-	Largest     []KeyUsage `json:"largest_keys"` // by LiveBytes
-	MostHistory []KeyUsage `json:"most_history"` // by HistoryBytes, among the keys that exist
+	Largest     []KeyUsage `json:"largest_keys"` // ordered by LiveBytes
+	MostHistory []KeyUsage `json:"most_history"` // live keys, ordered by HistoryBytes
 }
 
 // UsageOptions configures Measure.
@@ -64,7 +64,7 @@ func Measure(ctx context.Context, src replay.Source, o UsageOptions) (Report, re
 	if err != nil {
 		return Report{}, read, err
 	}
-	if read.Since.Revision == read.At.Revision { // nothing has changed since
+	if read.Since.Revision == read.At.Revision { // nothing has changed since o.Since
 		m.forgetHistory()
 	}
 	return m.report(), read, nil
@@ -144,8 +144,8 @@ func (m *meter) newKey(r *record.Record) *meteredKey {
 	return k
 }
 
-// prefixOf returns key[:from] plus up to depth further segments. The last segment is the key's own name, and is never
-// included.
+// prefixOf returns key[:from], extended by at most the given number of path segments. The last segment is the key's own
+// name, and is never included.
 func prefixOf(key string, from, depth int) string {
 	end := from
 	if strings.HasPrefix(key[end:], "/") {
@@ -177,7 +177,7 @@ func (m *meter) report() Report {
 	return r
 }
 
-// groups adds up the cells by the name that groupOf gives them.
+// groups sums the usage in m.cells, grouped by the name that groupOf returns for each cell.
 func (m *meter) groups(groupOf func(cellName) (string, bool)) []Group {
 	all, index := []Group{}, map[string]int{}
 	for name, cell := range m.cells {

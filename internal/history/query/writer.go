@@ -26,7 +26,8 @@ type writers struct {
 	seen     map[uint64]bool // the hashes of earlier versions
 }
 
-// next takes a record with its object, and returns its writer, or "" if that is unknown.
+// next processes the key's next record and its decoded object. It returns the name of the client that wrote the record,
+// or "" if the writer is unknown.
 func (w *writers) next(r *record.Record, o kube.Object) string {
 	if o.Kind == "" {
 		return ""

@@ -14,7 +14,7 @@ type KeyState struct {
 	Revision, Create record.Revision
 	Sub              int32
 	Version          int64
-	Hash             uint64 // Sum of the record
+	Hash             uint64 // the record's hash, as computed by Sum
 }
 
 // seed can differ between processes, because hashes are never stored.
@@ -40,7 +40,8 @@ type Checker struct {
 	buf    []byte
 }
 
-// NewChecker returns a Checker for a history that, at or below purged, holds only the newest record of each live key.
+// NewChecker returns a Checker for a history with the given purged revision. At or below that revision, the history
+// holds only the newest record of each live key.
 func NewChecker(purged record.Revision) *Checker {
 	return &Checker{purged: purged, keys: map[string]KeyState{}}
 }
@@ -48,8 +49,8 @@ func NewChecker(purged record.Revision) *Checker {
 // newLooseChecker returns a Checker for snapshots from other programs, which don't record their purged revision.
 func newLooseChecker() *Checker { return &Checker{loose: true, keys: map[string]KeyState{}} }
 
-// NewSourceChecker returns a Checker for a snapshot's records and those that follow. purged comes from the snapshot's
-// header, and first is its first record.
+// NewSourceChecker returns a Checker for a snapshot's records and the records that follow them. Its arguments are the
+// purged revision from the snapshot's header, and the snapshot's first record.
 func NewSourceChecker(purged record.Revision, first *record.Record) *Checker {
 	if purgedUnknown(purged, first) {
 		return newLooseChecker()

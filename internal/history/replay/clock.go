@@ -22,11 +22,11 @@ const (
 // storeTimes gives an upper bound on when each revision reached the bucket, by the object store's clock. A record can't
 // have been written later than that, whatever its timestamp claims.
 type storeTimes struct {
-	bounds []bound         // ascending by revision, and so by time
-	chunks record.Revision // all chunks from this revision on exist, so their bounds are tight
+	bounds []bound         // sorted by revision, and therefore also by time
+	chunks record.Revision // all chunks from this revision on exist, so their upload times are known precisely
 }
 
-// bound records that all revisions through upTo were stored no later than at.
+// A bound is a time by which all revisions up to and including upTo had been stored.
 type bound struct {
 	upTo record.Revision
 	at   time.Time
@@ -40,7 +40,7 @@ func newStoreTimes(c bucket.Contents, freed record.Revision) *storeTimes {
 	for i, f := range c.Chunks {
 		upTo := record.Revision(math.MaxInt64)
 		switch {
-		case f.Revision <= freed: // the chunks that followed it may be gone
+		case f.Revision <= freed: // the chunks after this file may have been deleted
 			upTo = f.Revision
 		case i+1 < len(c.Chunks):
 			upTo = c.Chunks[i+1].Revision - 1
@@ -87,13 +87,14 @@ func (t *storeTimes) late(r *record.Record) bool {
 	return r.Revision >= t.chunks && t.storedBy(r.Revision).Sub(r.CreatedAt) > maxUploadLag
 }
 
-// reachBackTo reports whether anything was stored by a moment. If not, the bucket may be a copy, whose times say nothing
-// about when its records were written.
+// reachBackTo reports whether any object had been stored by the given time. If not, the bucket may be a copy, whose
+// modification times don't reveal when its records were written.
 func (t *storeTimes) reachBackTo(moment time.Time) bool {
 	return len(t.bounds) > 0 && !t.bounds[0].at.After(moment)
 }
 
-// writtenAt returns a record's timestamp, or the time it was stored if the timestamp is ahead of that.
+// writtenAt returns a record's timestamp. If the timestamp is implausibly later than the time at which the record was
+// stored, it returns the storage time instead.
 func (t *storeTimes) writtenAt(r *record.Record) time.Time {
 	if t.ahead(r) {
 		return t.storedBy(r.Revision)
@@ -107,12 +108,12 @@ type clockCheck struct {
 	target time.Time // zero if the target is not a time, which disables the check
 	times  *storeTimes
 
-	latest time.Time // the latest timestamp so far that isn't ahead of the store
+	latest time.Time // the latest timestamp so far that isn't ahead of the store's clock
 	cut    *Point    // the first record that is left out
 
-	keptAhead  *Point // stamped after the target, and kept because it was stored before
-	keptBehind *Point // stamped before the target, but maybe written after it
-	cutAhead   bool   // the cut is at a record that may have been written before the target
+	keptAhead  *Point // a record timestamped after the target, but kept because it was stored before the target
+	keptBehind *Point // a record timestamped before the target that may have been written after it
+	cutAhead   bool   // the first excluded record may have been written before the target
 }
 
 func (c *clockCheck) kept(r *record.Record) {

@@ -31,7 +31,7 @@ type Comparer struct {
 	eof    bool
 	end    record.Revision // the target's last revision
 	q      record.Revision
-	states bool // the states at q have been compared
+	states bool // the two states have been compared at revision q
 	over   bool // the streams are out of step above q, so records are no longer compared
 
 	faults []error
@@ -41,12 +41,12 @@ type Comparer struct {
 // CompareTarget is a snapshot to be compared.
 type CompareTarget struct {
 	Records Stream
-	Purged  record.Revision // from the header
+	Purged  record.Revision // the purged revision from the snapshot's header
 	Last    record.Revision
 }
 
-// NewComparer starts a comparison. source must be empty. base is the last revision of the snapshot that the history
-// starts with, or 0 if there is none.
+// NewComparer starts a comparison. The source Checker must be empty. The argument base is the last revision of the
+// snapshot that the history starts with, or 0 if there is none.
 func NewComparer(source *Checker, base record.Revision, t CompareTarget) (*Comparer, error) {
 	c := &Comparer{source: source, target: t.Records, end: t.Last}
 	if err := c.readAhead(); err != nil {
@@ -123,7 +123,7 @@ func (c *Comparer) Feed(r *record.Record) error {
 	}
 }
 
-// compareStates reads the target up to q, and compares the two states at that revision.
+// compareStates reads the target up to revision c.q, and compares its state there with the history's state.
 func (c *Comparer) compareStates() error {
 	c.states = true
 	for c.ahead != nil && c.ahead.Revision <= c.q {
@@ -151,8 +151,8 @@ func (c *Comparer) compareStates() error {
 	return nil
 }
 
-// Finish reads the rest of the target after the history has ended, and returns the differences. complete reports
-// whether the history reached the target's last revision.
+// Finish reads the rest of the target after the history has ended, and returns the differences. The boolean result
+// reports whether the history reached the target's last revision.
 func (c *Comparer) Finish() (faults []error, complete bool, err error) {
 	at := c.source.last.Revision
 	complete = at >= c.end
@@ -175,7 +175,8 @@ func (c *Comparer) Finish() (faults []error, complete bool, err error) {
 	return c.faults, complete, err
 }
 
-// withoutChunks checks the target up to q when the history ends earlier, at revision at.
+// withoutChunks checks the target's records up to revision c.q. It is used when the history ends before c.q, at the
+// given revision.
 func (c *Comparer) withoutChunks(at record.Revision) error {
 	c.states = true
 	for c.ahead != nil && c.ahead.Revision <= c.q {
@@ -186,7 +187,7 @@ func (c *Comparer) withoutChunks(at record.Revision) error {
 	return nil
 }
 
-// descends checks that the target's record t is consistent with its key's state at revision at.
+// descends checks that the target's record t is consistent with the state that its key had at the given revision.
 func (c *Comparer) descends(t *record.Record, at record.Revision) {
 	s, existed := c.source.Of(t.Key)
 	fault := func(kind error, format string, args ...any) {

@@ -14,7 +14,7 @@ type cut struct {
 	clocks clockCheck
 
 	last Point  // the last revision at or before the target
-	next *Point // the first revision after it
+	next *Point // the first revision after the target
 }
 
 func newCut(w *replay, t Target) *cut {
@@ -51,13 +51,14 @@ func (c *cut) take(r *record.Record) error {
 	return err
 }
 
-// done reports whether reading can stop, given that the replay is proven up to that revision.
+// done reports whether reading can stop. Its argument is the revision up to which the replay is proven to be part of
+// the history.
 func (c *cut) done(proven record.Revision) bool {
 	return c.ended() && proven >= c.needed()
 }
 
-// needed returns the revision that must be proven. For a time, that includes the first record after it, which
-// determines the cut.
+// needed returns the revision up to which the replay must be proven. If the target is a time, the first record after
+// that time must be proven too, because this record determines where the history is cut.
 func (c *cut) needed() record.Revision {
 	switch {
 	case c.target.Revision > 0:

@@ -50,7 +50,7 @@ func (e *UnreachableError) Error() string {
 	return s
 }
 
-// brief returns the point as netsyctl's tables show it. Imported records have no time.
+// brief formats the point as netsyctl's tables do. It omits the time for imported records, which have no timestamp.
 func (p *Point) brief() string {
 	if p.Time.IsZero() {
 		return fmt.Sprintf("revision %d", p.Revision)
@@ -64,7 +64,7 @@ func (e *UnreachableError) Unwrap() error { return ErrUnreachable }
 type replayError struct {
 	err        error
 	tooNew     bool // the base begins after the target, and so does every later base
-	deadEnd    bool // the chunks after the base end too early, as they would after every earlier base
+	deadEnd    bool // the chunks after the base end before the target, so earlier bases would fail too
 	expected   bool // nothing is damaged; this base just doesn't cover the target
 	afterSince bool // the replay has reached the beginning of its span, but not the end
 }

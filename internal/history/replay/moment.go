@@ -111,7 +111,7 @@ func ParseDuration(text string) (time.Duration, error) {
 		if m == nil || units[m[2]] == 0 {
 			return 0, fmt.Errorf("%q is not a duration: write it like 90s, 10m, 1h30m, 3d or 2w", text)
 		}
-		n, _ := strconv.ParseFloat(m[1], 64) // infinite if it is out of range
+		n, _ := strconv.ParseFloat(m[1], 64) // an out-of-range number parses as infinity
 		if total += n * float64(units[m[2]]); total >= math.MaxInt64 {
 			return 0, fmt.Errorf("%q is too long: at most 292 years are possible", text)
 		}
@@ -155,8 +155,9 @@ func (m Moment) Warning(ctx context.Context, st objectstore.Store) string {
 	return fmt.Sprintf("%s is %v in the future, so it means now: check its time zone", m.Time.Format(time.RFC3339), ahead.Round(time.Minute))
 }
 
-// keptAt returns the revision of the daily snapshot or pin that netsyctl status lists with time t, or 0. The chunks
-// after it have been freed, so the records alone can't show that it is the last revision before t.
+// keptAt returns the revision of the daily snapshot or pin that netsyctl status lists with time t, or 0 if there is
+// none. The chunks after such a snapshot have been freed, so the records alone can't show that its revision is the last
+// one before t.
 func keptAt(ctx context.Context, st objectstore.Store, t time.Time) (record.Revision, error) {
 	snapshots, err := bucket.DatedSnapshots(ctx, st)
 	if err != nil {

@@ -42,17 +42,18 @@ type Visitor struct {
 	Reset func(Base) error
 	// Record receives the next record. The record, its key and its value are valid only during the call.
 	Record func(*record.Record) error
-	// Since is called by ReadSpan after the last record of the span's first moment. It may be nil.
+	// Since is called by ReadSpan once the visitor has received the complete state at the start of the span. It may be
+	// nil.
 	Since func()
-	// Gap is called by Walk where the bucket no longer has the changes after one revision, up to and including another.
-	// The whole state at that second revision follows. It may be nil.
+	// Gap is called by Walk when the bucket no longer has the changes in the revision range (after, until]. The visitor
+	// then receives the complete state at the end of that range. Gap may be nil.
 	Gap func(after, until record.Revision)
 }
 
 // Base is the snapshot with which a read begins. It is zero if the read begins with the first chunk.
 type Base struct {
 	Revision record.Revision // the snapshot's last revision
-	Purged   record.Revision // up to this revision, the snapshot has only the state
+	Purged   record.Revision // up to this revision, the snapshot has only the newest record of each live key
 }
 
 // Result describes a read that has reached its target.
@@ -60,7 +61,7 @@ type Result struct {
 	Base   Base
 	Chunks int    // chunks read after the base, including those needed only for the proof
 	First  Point  // the first revision whose changes were read
-	Since  Point  // ReadSpan only: the last revision at or before since
+	Since  Point  // the last revision at or before the start of the span; set only by ReadSpan
 	At     Point  // the last revision passed to the visitor
 	Next   *Point // the first revision after the target; nil if the history ends before it
 
@@ -78,8 +79,9 @@ func Read(ctx context.Context, src Source, to Target, v Visitor) (Result, error)
 	return ReadSpan(ctx, src, Target{}, to, v)
 }
 
-// ReadSpan is like Read, but starts from a base old enough to provide the state at since and every later change. If
-// since is zero, any base will do. It can also fail with ErrGap.
+// ReadSpan is like Read, but starts from a base old enough to provide the state at the start of the span, and every
+// later change. The argument since is the start of the span; if it is zero, any base may be used. ReadSpan can also
+// fail with ErrGap.
 func ReadSpan(ctx context.Context, src Source, since, to Target, v Visitor) (Result, error) {
 	if err := errors.Join(since.validate(), to.validate()); err != nil {
 		return Result{}, err
@@ -106,7 +108,7 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 		case since.IsZero():
 			bases = append(pins, bases...)
 		case len(pins) > 0:
-			gap = errors.New("only its pin has that revision") // unless one of the bases has it, too
+			gap = errors.New("only its pin has that revision") // reported only if none of the bases has the revision either
 		}
 	}
 	for _, p := range bases {

@@ -30,7 +30,7 @@ type replay struct {
 	chunks     int
 	read       int64
 	fromNode   bool
-	broken     error // error from an unreadable chunk; chain errors are in run
+	broken     error // error from an unreadable chunk; the run field records errors in the chain
 }
 
 // stopped returns the error that stopped the replay before the end of the log, or nil.
@@ -44,8 +44,8 @@ func (w *replay) stopped() error {
 var errEnough = errors.New("enough was read")
 
 // follow passes the records of the base, the chunks and the tail to fn. Records from chunks are valid only up to the
-// final value of w.proven. follow returns nil when done returns true, at the end of the history, or at a break in the
-// chain. It returns a *replayError for a damaged base.
+// final value of w.proven. It returns nil when the callback done returns true, when the history ends, or when the chain
+// of chunks is broken. It returns a *replayError if the base is damaged.
 func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done func(proven record.Revision) bool) error {
 	if w.s.src.Check {
 		w.state = NewChecker(0)
@@ -81,7 +81,7 @@ func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done
 	case err != nil:
 		return err
 	case w.run.End() != nil || w.proven != w.last || w.s.src.Tail == nil:
-		return nil // stopped reports the run's error, if any
+		return nil // the caller gets the run's error, if any, from w.stopped
 	}
 	return w.readTail(ctx, fn)
 }
@@ -96,7 +96,7 @@ func (w *replay) readBase(ctx context.Context, fn func(*record.Record) error) er
 		return baseError(err)
 	}
 	defer r.Close()
-	var rec record.Record // outside the loop, because it escapes to fn
+	var rec record.Record // declared outside the loop, because passing it to fn moves it to the heap
 	for n := 0; ; n++ {
 		if rec, err = r.Next(); err == io.EOF {
 			return nil
@@ -146,7 +146,8 @@ func baseError(err error) error {
 	return err
 }
 
-// files returns the chunks after the base, and the last one before them if it may reach beyond the base.
+// files returns the chunks that start after the base. It also includes the preceding chunk if that chunk may extend
+// beyond the base.
 func (w *replay) files() []bucket.File {
 	all := w.s.contents.Chunks
 	i := slices.IndexFunc(all, func(f bucket.File) bool { return f.Revision > w.base.pos.Revision })
@@ -169,7 +170,7 @@ func (w *replay) chunk(c *bucket.Chunk, fn func(*record.Record) error) error {
 		return nil // the base already covers this chunk
 	}
 	if w.run.Add(c.Revision, c.Records) != nil {
-		return nil // stopped reports the run's error
+		return nil // the caller gets the run's error from w.stopped
 	}
 	w.chunks, w.lastSlot = w.chunks+1, c.Revision
 	for i := range c.Records {
@@ -194,7 +195,7 @@ var errTailBroke = errors.New("the node stopped answering")
 func (w *replay) readTail(ctx context.Context, fn func(*record.Record) error) error {
 	end := w.run.Last()
 	w.s.times.endAt(end.Revision)
-	last := record.Place{Revision: end.Revision, Sub: -2} // no record of the log's last revision may follow
+	last := record.Place{Revision: end.Revision, Sub: -2} // the tail must not add records to the log's last revision
 	var visitErr error
 	err := w.s.src.Tail(ctx, end, func(r *record.Record) error {
 		if !r.Place().Follows(last) || r.Epoch < end.Epoch {
@@ -215,6 +216,6 @@ func (w *replay) readTail(ctx context.Context, fn func(*record.Record) error) er
 	if w.s.tailErr = err; last.Revision > end.Revision {
 		return errTailBroke
 	}
-	w.s.src.Tail = nil // the next base need not wait for the nodes again
+	w.s.src.Tail = nil // don't wait for the nodes again when trying the next base
 	return nil
 }

@@ -43,9 +43,9 @@ func (e *RunError) Unwrap() []error { return []error{e.Kind, e.Err} }
 // run, without a break, reaches the last record of an intact snapshot or a slot that can't have been freed. DESIGN.md
 // has the proof.
 type Run struct {
-	freed     record.Revision // slots at or below it may have been freed
+	freed     record.Revision // slots at or below this revision may have been freed
 	witnesses []record.Pos    // ends of the intact snapshots not yet reached, ascending
-	joined    bool            // a chunk was added
+	joined    bool            // at least one chunk has been added
 	next      record.Revision
 	last      record.Pos
 	start     record.Revision // revision of the newest epoch start, or 0
@@ -54,9 +54,12 @@ type Run struct {
 	err       error
 }
 
-// NewRun starts a run after base, which is the position of a snapshot's last record, or zero for the beginning of the
-// history. start is the revision of that snapshot's newest epoch start, or 0. Slots at or below freed may have been
-// freed. witnesses holds the last positions of the intact snapshots, in ascending order.
+// NewRun starts a run. Its arguments are:
+//   - base: the position of the last record of the snapshot that the run follows, or zero for the beginning of the
+//     history.
+//   - start: the revision of that snapshot's newest epoch start, or 0.
+//   - freed: the revision at or below which slots may have been freed.
+//   - witnesses: the last positions of the intact snapshots, in ascending order.
 func NewRun(base record.Pos, start, freed record.Revision, witnesses []record.Pos) *Run {
 	for len(witnesses) > 0 && witnesses[0].Revision <= base.Revision {
 		witnesses = witnesses[1:]
@@ -80,8 +83,9 @@ func (r *Run) Witnessed() record.Revision { return min(r.passed, r.proven) }
 // Err returns the *RunError that broke the run, or nil.
 func (r *Run) Err() error { return r.err }
 
-// Add appends the chunk in slot first. Empty recs means a tombstone. The run's first chunk may begin at or below the
-// base if it extends past it. After an error, none of the chunk's records may be used, and the run stays broken.
+// Add appends a chunk to the run, given its slot and its records. A chunk without records is a tombstone. The run's
+// first chunk may begin at or below the base, provided that it extends past the base. After an error, none of the
+// chunk's records may be used, and the run stays broken.
 func (r *Run) Add(first record.Revision, recs []record.Record) error {
 	if r.err == nil {
 		r.err = r.add(first, recs)
@@ -114,9 +118,9 @@ func (r *Run) add(first record.Revision, recs []record.Record) error {
 func (r *Run) record(slot record.Revision, rec *record.Record) error {
 	isStart := string(rec.Key) == record.EpochStartKey
 	switch {
-	case rec.Revision < r.last.Revision: // below the base
+	case rec.Revision < r.last.Revision: // the record precedes the base
 		return nil
-	case rec.Revision == r.last.Revision: // the base, or more of the same revision
+	case rec.Revision == r.last.Revision: // the record has the same revision as the base or the previous record
 		if rec.Pos() != r.last {
 			return broken(ErrOther, slot, "it has %v, the snapshot ends with %v", rec.Pos(), r.last)
 		}

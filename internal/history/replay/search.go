@@ -29,9 +29,9 @@ type search struct {
 	src       Source
 	snapshots *snapshot.Store
 	contents  bucket.Contents
-	listed    record.Revision // contents has the chunks after this revision
+	listed    record.Revision // the chunks after this revision have been listed into s.contents
 	points    []point         // the snapshots whose headers are intact, ascending
-	freed     record.Revision // slots at or below it may have been freed
+	freed     record.Revision // slots at or below this revision may have been freed
 	times     *storeTimes
 	faults    []string
 	tailErr   error
@@ -42,7 +42,8 @@ type search struct {
 	unfreed record.Revision
 }
 
-// point is a base for a replay: a snapshot, or the beginning of the history if zero.
+// A point is a base from which a replay can start. It is a snapshot, except that the zero point is the beginning of the
+// history.
 type point struct {
 	pos    record.Pos
 	purged record.Revision
@@ -62,7 +63,8 @@ func (p point) String() string {
 	return fmt.Sprintf("the snapshot at revision %d on", p.pos.Revision)
 }
 
-// readStable calls read with a new search, and retries if the compactor interfered or the tail failed.
+// readStable calls the given function with a new search. It retries if the compactor freed data during the read, or if
+// reading the tail failed.
 func readStable[T any](ctx context.Context, src Source, read func(*search) (T, error)) (none T, _ error) {
 	if src.Progress == nil {
 		src.Progress = func(Progress) {}
@@ -134,7 +136,8 @@ func newSearch(ctx context.Context, src Source) (*search, error) {
 	return s, nil
 }
 
-// mayBeFreed returns the revision up to which the compactor may have freed slots: that of the second-newest snapshot.
+// mayBeFreed returns the revision of the second-newest snapshot. The compactor may have freed slots up to that
+// revision.
 func mayBeFreed(snapshots []bucket.File) record.Revision {
 	if n := len(snapshots); n >= 2 {
 		return snapshots[n-2].Revision
@@ -190,7 +193,7 @@ func (s *search) listAfter(ctx context.Context, rev record.Revision) (err error)
 		return fmt.Errorf("listing chunks: %w", err)
 	}
 	freed := s.freed
-	if rev < freed { // chunks retained for restores have upload times as accurate as the newest ones
+	if rev < freed { // the upload times of chunks retained for restores are as accurate as those of the newest chunks
 		unbroken, _, err := bucket.UnbrokenSince(ctx, s.src.Store, s.contents.Snapshots, 0)
 		if err != nil {
 			return err
@@ -201,7 +204,7 @@ func (s *search) listAfter(ctx context.Context, rev record.Revision) (err error)
 	return nil
 }
 
-// pinned returns the pins of a revision as points.
+// pinned returns a replay base for each pin at the given revision.
 func (s *search) pinned(ctx context.Context, rev record.Revision) (points []point, _ error) {
 	pins, err := bucket.ListPins(ctx, s.src.Store)
 	if err != nil {
@@ -223,7 +226,7 @@ func (s *search) pinned(ctx context.Context, rev record.Revision) (points []poin
 	return points, nil
 }
 
-// bases returns the points from which a replay may reach t, the cheapest first. DESIGN.md has the table.
+// bases returns the points from which a replay may reach t, cheapest first. A table in DESIGN.md explains the order.
 func (s *search) bases(t Target) []point {
 	var before, after []point // snapshots that end before t, and those that may contain it
 	for _, p := range s.points {

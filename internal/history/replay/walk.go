@@ -32,8 +32,8 @@ func Walk(ctx context.Context, src Source, v Visitor) (Coverage, error) {
 	})
 }
 
-// walk reads from the oldest base until enough returns true. If v has received records that then can't be proven, walk
-// starts over, and stops following that base before those records.
+// walk reads the history from the oldest base until the callback returns true. If v has received records that turn out
+// to be unprovable, walk starts over, and this time leaves their base before reaching those records.
 func (s *search) walk(ctx context.Context, v Visitor, enough func(*replay) bool) (Coverage, error) {
 	k := &walker{s: s, v: v, enough: enough, limits: map[record.Revision]record.Revision{}}
 	for {

@@ -18,7 +18,7 @@ type Jump int
 // Jump policies.
 const (
 	JumpNever        Jump = iota
-	JumpIfKubernetes      // if the history holds keys that kube-apiserver wrote
+	JumpIfKubernetes      // jump only if the history holds keys that kube-apiserver wrote
 	JumpAlways
 )
 
@@ -33,13 +33,14 @@ type Past struct {
 	Epoch    record.Epoch
 }
 
-// With returns p, raised to include pos.
+// With returns a copy of p whose revision and epoch are at least those of pos.
 func (p Past) With(pos record.Pos) Past {
 	return Past{Revision: max(p.Revision, pos.Revision), Epoch: max(p.Epoch, pos.Epoch)}
 }
 
-// The source doesn't show its cluster's writes after the restore, or those of other clusters restored from it. So a
-// jump also has a lower bound derived from the clock, which grows faster than clusters consume revisions and epochs.
+// The source bucket can't reveal the writes that its cluster makes after the restore, or the writes of other clusters
+// restored from the same bucket. A jump therefore also has a lower bound derived from the clock. The bound grows at the
+// following rates, which are faster than clusters consume revisions and epochs.
 const (
 	revisionsPerSecond = 2000 // at this rate maxJump is reached in the year 2078
 	epochsPerSecond    = 10
@@ -55,17 +56,17 @@ func ticks(now time.Time, perSecond int64) int64 {
 	return max(int64(now.Sub(clockStart)/(time.Second/time.Duration(perSecond))), 0)
 }
 
-// EpochAbove returns an epoch above all that clients may have seen by now.
+// EpochAbove returns an epoch higher than any epoch that clients may have seen by the given time.
 func (p Past) EpochAbove(now time.Time) record.Epoch {
 	return max(p.Epoch+1, record.Epoch(ticks(now, epochsPerSecond)))
 }
 
-// Above returns the target position of a jump made at time now.
+// Above returns the target position of a jump made at the given time.
 func (p Past) Above(now time.Time) (record.Pos, error) {
 	if p.Revision >= maxJump {
 		return record.Pos{}, fmt.Errorf("revisions can't jump above %d: a jump must end below %d", p.Revision, maxJump)
 	}
-	seen := p.Revision + registry.MostReserved // no Primary acknowledges revisions further past the end of the log
+	seen := p.Revision + registry.MostReserved // a Primary never acknowledges revisions further than this past the end of the log
 	to := record.Pos{Epoch: p.EpochAbove(now), Revision: max(seen, record.Revision(ticks(now, revisionsPerSecond)))}
 	if to.Revision >= maxJump {
 		return record.Pos{}, fmt.Errorf("revisions would jump to %d, and must stay below %d: is it really %s? Check this machine's clock",
@@ -74,9 +75,9 @@ func (p Past) Above(now time.Time) (record.Pos, error) {
 	return to, nil
 }
 
-// JumpTo returns a new draft in dir that holds d's state and ends at position to. As after an accepted loss, the
-// history ends with an epoch start and the records of record.Skipped, all compacted. The skipped revisions take no
-// space, because a snapshot stores only the state below its compaction revision.
+// JumpTo returns a new draft in dir that holds d's state and ends at the given position. The history ends just as it
+// does after an accepted data loss: with an epoch start and the records of record.Skipped, all compacted. The skipped
+// revisions take no space, because a snapshot stores only the state below its compaction revision.
 func JumpTo(d *snapshot.Draft, to record.Pos, dir string) (*snapshot.Draft, error) {
 	first := to.Revision - 2
 	if last := d.Info().Last; first <= last.Revision || to.Epoch <= last.Epoch {
@@ -96,13 +97,14 @@ func JumpTo(d *snapshot.Draft, to record.Pos, dir string) (*snapshot.Draft, erro
 	return d.Reduced(dir, append([]record.Record{start}, record.Skipped(start, to.Revision)...))
 }
 
-// Jumped returns a draft with d's state that has jumped above past. It always closes d.
+// Jumped returns a new draft with d's state, whose revision and epoch have jumped above those in the given Past. It
+// always closes d.
 func Jumped(d *snapshot.Draft, past Past, now time.Time, dir string) (*snapshot.Draft, error) {
 	to, err := past.With(d.Info().Last).Above(now)
 	if err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	jumped, err := JumpTo(d, to, dir)
-	_ = d.Close() // an unlinked temporary file that is no longer needed
+	_ = d.Close() // the error is harmless, because d is a temporary file that is no longer needed
 	return jumped, err
 }

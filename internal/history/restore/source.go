@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// extent brackets the end of a bucket's history.
+// extent holds an upper and a lower bound on the end of a bucket's history.
 type extent struct {
 	record.Pos                 // upper bound on all records
 	reached    record.Revision // a revision that certainly exists
@@ -48,7 +48,7 @@ func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.T
 	}
 	switch h, err := objectlog.ReadHeader(ctx, st, last.Key); {
 	case objectlog.Damaged(err) || bucket.Gone(err):
-		end.Revision += registry.MostAheadByQuorum // more than a chunk holds
+		end.Revision += registry.MostAheadByQuorum // no chunk holds this many revisions
 	case err != nil:
 		return end, now, err
 	case len(chunks) > 0:
@@ -68,8 +68,8 @@ func findKubernetes(r *record.Record) error {
 	return nil
 }
 
-// holdsKubernetes reports whether a restored history contains Kubernetes keys. If later is set, it also checks the
-// writes after the target, because a kube-apiserver may have started since.
+// holdsKubernetes reports whether a restored history contains Kubernetes keys. If the argument later is true, it also
+// checks the writes after the restore target, because a kube-apiserver may have started after that point.
 func holdsKubernetes(ctx context.Context, d *snapshot.Draft, source objectstore.Store, later bool) (bool, error) {
 	err := d.Each(findKubernetes)
 	if err == nil && later {
@@ -77,7 +77,7 @@ func holdsKubernetes(ctx context.Context, d *snapshot.Draft, source objectstore.
 		if _, readErr := replay.Read(ctx, replay.Source{Store: source}, Target{}, v); errors.Is(readErr, errFound) {
 			return true, nil
 		}
-		return false, ctx.Err() // a damaged end of the log must not prevent a restore to a moment before it
+		return false, ctx.Err() // ignore damage at the end of the log, which must not prevent a restore to an earlier moment
 	}
 	if errors.Is(err, errFound) {
 		return true, nil

@@ -22,7 +22,8 @@ const contendedAttempts = 10
 // Outcome reports the result of Apply. It is valid even if Apply was interrupted.
 type Outcome struct {
 	Written int `json:"written"`
-	// Regenerated counts the objects that a controller recreated first, as soon as their owner was restored.
+	// Regenerated counts the objects that a controller recreated before Apply could write them, in reaction to their
+	// owner being restored.
 	Regenerated int `json:"regenerated"`
 	// Failed lists the steps that were not applied, usually because the key changed after the plan was made.
 	Failed []LeftOut `json:"failed"`
@@ -54,7 +55,7 @@ type applier struct {
 }
 
 func (a *applier) run(ctx context.Context) error {
-	// Check again, because the user may have taken a long time to confirm the plan.
+	// Check for terminating containers again, because the user may have taken a long time to confirm the plan.
 	containers, err := a.refuseTerminating(ctx, a.containers())
 	if err != nil {
 		return err
@@ -86,7 +87,8 @@ func (a *applier) run(ctx context.Context) error {
 	return nil
 }
 
-// pause waits for Kubernetes. It returns early if ctx ends, which the next forEach reports.
+// pause gives Kubernetes time to observe the writes so far. It returns early if ctx is done; the next call to forEach
+// then reports the error.
 func (a *applier) pause(ctx context.Context, d time.Duration) {
 	if d == kindLag {
 		a.o.Waiting(d)
@@ -94,7 +96,8 @@ func (a *applier) pause(ctx context.Context, d time.Duration) {
 	_ = wait.For(ctx, d)
 }
 
-// adoptees returns the steps that need writeAhead, grouped by their owner's level.
+// adoptees returns the steps whose objects must be written before their owners (see writeAhead), grouped by the owner's
+// level.
 func (a *applier) adoptees() map[int][]*Step {
 	all, owners := map[int][]*Step{}, indexOwners(a.puts())
 	for _, s := range a.Steps {
@@ -143,7 +146,7 @@ func (a *applier) apply(ctx context.Context, s *Step) (err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case status.Code(err) == codes.InvalidArgument: // specific to this key, such as an oversized value
+	case status.Code(err) == codes.InvalidArgument: // the error concerns only this key, for example an oversized value
 		a.out.Failed = append(a.out.Failed, LeftOut{s.Name, status.Convert(err).Message()})
 	case err != nil:
 		return fmt.Errorf("writing %q: %w", s.Key, err)

@@ -31,20 +31,20 @@ type removal struct {
 	key     string
 	kube    kube.Key // zero for a non-Kubernetes key
 	created record.Revision
-	began   replay.Point    // the first version with a deletionTimestamp, or else the tombstone
-	gone    record.Revision // the tombstone or the cancellation, or notYet
+	began   replay.Point    // the first version with a deletionTimestamp, or the tombstone if there is no such version
+	gone    record.Revision // the revision of the tombstone or of the cancellation, or notYet
 	back    record.Revision // when the object was restored with the same UID, or notYet
 	kept    bool            // the removal ended without a tombstone
 	bulk    bool            // the tombstone's revision deletes other keys, too
 
-	versions []version // versions written before began, oldest first
+	versions []version // versions written before the removal began, oldest first
 	size     int       // size of the last value
 
 	uid, account string
 	owners       []kube.Owner
 	encrypted    bool
 	transient    bool
-	automatic    bool // a Job whose TTL has passed, or a Helm hook
+	automatic    bool // the object is a Helm hook, or a Job whose TTL has passed
 
 	release    string // the Helm release that the object or release record belongs to
 	lastRecord bool   // the release has no other record left
@@ -90,7 +90,7 @@ func (r *removal) routine() bool {
 // automatic reports whether an object was removed because its work was done. A restored Helm hook would run again.
 func automatic(f facts, value []byte, removed time.Time) bool {
 	switch f.key.Kind() {
-	case "secrets", "persistentvolumeclaims": // charts create these in hooks to keep them
+	case "secrets", "persistentvolumeclaims": // Helm charts create these in hooks so that they persist
 		return false
 	case "jobs":
 		const clockSkew = 2 * time.Second
@@ -116,8 +116,8 @@ func (r *removal) intact() (last spooled) {
 	return last
 }
 
-// seemsMarked reports whether the last version of an encrypted object probably has a deletionTimestamp, as after a
-// foreground deletion. A removal with a cause needs no such guess.
+// seemsMarked reports whether the last version of an encrypted object probably has a deletionTimestamp, as it would
+// after a foreground deletion. It returns false if the removal has a known cause, because guessing is then unnecessary.
 func (r *removal) seemsMarked() bool {
 	n := len(r.versions)
 	if !r.encrypted || r.cause != nil || r.uninstall || r.bulk || n < 2 {
@@ -192,7 +192,8 @@ func (b burst) last() *removal { return b[len(b)-1] }
 
 func (b burst) span() Span { return Span{b[0].began.Revision, b.last().began.Revision} }
 
-// takes reports whether r continues b, given that r follows without a pause.
+// takes reports whether the removal r belongs to the burst b. The caller has checked that there is no pause between
+// them.
 func (b burst) takes(r *removal) bool {
 	first := b[0]
 	switch {

@@ -152,7 +152,7 @@ func (p *Plan) checkOwners(ctx context.Context) error {
 		switch {
 		case slices.ContainsFunc(s.owners, func(o kube.Owner) bool { return living.find(s, o) != nil }):
 			if s.Kind == "endpointslices" && p.state.origin == fromDeletion {
-				replaced[s] = true // its replacement has a different name, so every run would rewrite the stale slice
+				replaced[s] = true // the replacement EndpointSlice has a different name, so every run would write the stale one again
 			}
 		case derived(s.kube) && !p.verbatim():
 			needless[s] = true

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// attemptTimeout is longer than a node waits for a Primary.
+	// attemptTimeout bounds one request. It is longer than the time that a node waits for a Primary.
 	attemptTimeout = 15 * time.Second
-	// retryTimeout outlasts the election of a new Primary.
+	// retryTimeout bounds all attempts of a request. It is long enough for a new Primary to be elected.
 	retryTimeout = time.Minute
 	retryPause   = 200 * time.Millisecond
 

@@ -10,8 +10,8 @@ import (
 // restore them. Only timing links them to the command, and a ClusterRoleBinding that another user revoked must not be
 // restored by accident.
 
-// sameCommand returns the roots of the chosen removals, and the user-initiated removals that came between them, or
-// before or after them without a pause.
+// sameCommand returns the removals that appear to come from the same command as the chosen removals. These are the root
+// causes of the chosen removals, plus any user-initiated removals between them or immediately before or after them.
 func sameCommand(all []*removal, chosen burst) burst {
 	first, last := chosen[0].root(), chosen.last().root()
 	if first.began.Revision > last.began.Revision {

@@ -34,14 +34,15 @@ func (p *Plan) checkDeletes(ctx context.Context) error {
 		}
 	}
 	volumes, err := p.volumesLostWith(ctx, steps...)
-	if len(volumes) > 0 && p.state.origin == fromWrites { // undo itself suggests the take-back command, so a warning is not enough
+	// A warning is not enough here, because undo itself suggested this --take-back command.
+	if len(volumes) > 0 && p.state.origin == fromWrites {
 		return fmt.Errorf("taking this back would remove PersistentVolumeClaims, so nothing was written.\n%s", retainAdvice(volumes...))
 	}
 	p.endangered = append(p.endangered, volumes...)
 	return err
 }
 
-// keepOccupied skips the deletion of each container that would still hold an object.
+// keepOccupied skips the deletion of each Namespace or CustomResourceDefinition that would still contain an object.
 func (p *Plan) keepOccupied(ctx context.Context, prefix string, deletes map[string]*Step) error {
 	staying := map[*Step][]string{}
 	err := p.cluster.list(ctx, prefix+"/", func(kv *mvccpb.KeyValue) {

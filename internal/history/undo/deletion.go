@@ -21,8 +21,9 @@ const (
 	collectorLag = time.Minute
 )
 
-// ReadDeletion returns the keys that a deletion removed, as they were just before it began. It picks the deletion that
-// began within span or, if span is zero, the selection's latest. dir is the same as for ReadState.
+// ReadDeletion returns the keys that a deletion removed, as they were just before the deletion began. It picks the
+// deletion that began within the given span, or the latest deletion in the selection if the span is zero. The temporary
+// file is created in dir, as with ReadState.
 func ReadDeletion(ctx context.Context, src replay.Source, sel query.Selection, span Span, dir string) (*State, error) {
 	s, err := newState(fromDeletion, sel, dir)
 	if err != nil {
@@ -30,7 +31,7 @@ func ReadDeletion(ctx context.Context, src replay.Source, sel query.Selection, s
 	}
 	keep := func(rec *record.Record, r *removal) (spooled, error) {
 		if sel.Namespace != "" && r.kube.Namespace != sel.Namespace && !sel.Names(r.key, r.kube) && (r.transient || r.kube.Name == "") {
-			return spooled{}, nil // no plan writes it
+			return spooled{}, nil // no plan writes this value, so it needn't be saved
 		}
 		return s.spool(rec)
 	}
@@ -65,7 +66,7 @@ type finder struct {
 	sel  query.Selection
 	span Span
 
-	heads  []*removal // removals in the selection that have no cause within it
+	heads  []*removal // the removals in the selection that weren't caused by another removal in the selection
 	chosen burst
 }
 
@@ -109,7 +110,8 @@ func (f *finder) choose() {
 		if !span.contains(r.began.Revision) {
 			continue
 		}
-		// A namespace and a definition that terminate together share the objects that are in both.
+		// If a Namespace and a CustomResourceDefinition are terminating at the same time, some objects belong to both
+		// deletions.
 		if f.chosen = append(f.chosen, r); f.names(r) && r.empties() {
 			span.Last = max(span.Last, r.gone)
 		}
@@ -136,7 +138,8 @@ func (f *finder) latest() Span {
 	return all[0].span()
 }
 
-// sawBeginning reports whether a wider window would lead to the same choice.
+// sawBeginning reports whether the scan has seen the start of the chosen deletion, so that scanning more history would
+// not change the choice.
 func (f *finder) sawBeginning() bool {
 	first := f.first()
 	if len(f.chosen) == 0 || first.Revision == 0 || f.span != (Span{}) && f.span.First < first.Revision {
@@ -150,7 +153,8 @@ func (f *finder) sawBeginning() bool {
 	return f.chosen[0].root().began.Time.Sub(first.Time) > lead
 }
 
-// check refuses a choice that is empty, ambiguous, or can't be undone.
+// check returns an error if no deletion was found, if the choice is ambiguous, or if the chosen deletion can't be
+// undone.
 func (f *finder) check() error {
 	if len(f.chosen) == 0 {
 		first := f.first()

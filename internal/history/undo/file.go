@@ -43,8 +43,8 @@ func (s *State) export(ctx context.Context, d *snapshot.Draft) error {
 	return err
 }
 
-// LoadState reads the keys of a selection from a data file, such as one that Export has made. It verifies the whole file.
-// keys may be nil if the file is plain.
+// LoadState reads the selected keys from a data file, such as one written by Export. It verifies the whole file. The
+// encryption keys may be nil if the file is unencrypted.
 func LoadState(ctx context.Context, file io.Reader, keys datafile.Keys, sel query.Selection, dir string) (*State, error) {
 	s, err := newState(fromFile, sel, dir)
 	if err != nil {

@@ -24,8 +24,8 @@ func ending(rec *record.Record) bool {
 	return kube.Deleting(rec.Value)
 }
 
-// A scope is the objects that an uninstall may remove: those of a release, or the encrypted ones of its namespace, whose
-// annotations can't be read.
+// A scope identifies the objects that helm uninstall may remove. It is either a release's objects, or all encrypted
+// objects in the release's namespace, because the annotations that name their release can't be read.
 type scope struct{ prefix, release, namespace string }
 
 func (r *removal) scope() scope {
@@ -57,8 +57,9 @@ func (all releaseRecords) track(rec *record.Record) bool {
 	return false
 }
 
-// inferUninstalls finds the uninstalls whose records are encrypted, and reports whether there are any. Such an uninstall
-// began with the record's latest write that was soon followed by an unexplained removal of one of the release's objects.
+// inferUninstalls detects Helm uninstalls whose release records are encrypted, and reports whether it found any. It
+// looks for writes to a release record that were soon followed by an unexplained removal of one of the release's
+// objects. The latest such write is taken as the start of the uninstall.
 func inferUninstalls(all []*removal) (found bool) {
 	unexplained := map[scope][]*removal{}
 	for _, r := range all {

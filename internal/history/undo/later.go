@@ -18,7 +18,7 @@ import (
 // Later is the last version of a deleted key, which a plan leaves out because it was written after the plan's moment.
 type Later struct {
 	query.Name
-	Change   query.Change    `json:"change"` // Created if the key is not restored, Changed if an older version is
+	Change   query.Change    `json:"change"` // Created if the key is not restored, Changed if an older version is restored
 	Revision record.Revision `json:"revision"`
 	Time     time.Time       `json:"time,omitzero"`
 }

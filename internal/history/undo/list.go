@@ -20,7 +20,7 @@ type Deletion struct {
 	Direct       int          `json:"direct"` // number of directly deleted keys
 	Keys         int          `json:"keys"`   // number of keys that an undo would restore
 	Size         int64        `json:"size"`
-	Terminating  bool         `json:"terminating,omitempty"` // Kubernetes has not finished it
+	Terminating  bool         `json:"terminating,omitempty"` // Kubernetes has not finished the deletion
 	Undone       bool         `json:"undone,omitempty"`      // its keys have since been restored
 	PartlyUndone bool         `json:"partly_undone,omitempty"`
 	Release      string       `json:"helm_release,omitempty"` // the uninstalled Helm release, as NAMESPACE/NAME
@@ -34,13 +34,13 @@ type Deletion struct {
 type Listing struct {
 	Since     replay.Target
 	Deletions []Deletion // newest first
-	Routine   int        // removals that are not listed
+	Routine   int        // number of routine removals, which are not listed
 	Warnings  []string
 	TailErr   error // see replay.Result
 }
 
-// List finds the deletions since a moment. If since is zero, it searches the last hour, and then the whole history if
-// that hour has none.
+// List finds the deletions after the given moment. If the moment is zero, List searches the last hour, and falls back
+// to the whole history if that hour has no deletions.
 func List(ctx context.Context, src replay.Source, since replay.Target) (Listing, error) {
 	if since.IsZero() {
 		l, err := List(ctx, src, replay.Target{Time: replay.BucketTime(ctx, src.Store).Add(-time.Hour).Truncate(time.Second)})
@@ -74,7 +74,8 @@ func List(ctx context.Context, src replay.Source, since replay.Target) (Listing,
 	return l, nil
 }
 
-// burstsByArea groups removals without a cause. The burst that begins last comes first.
+// burstsByArea groups the removals that have no cause into bursts, separately for each area (see areaOf). The bursts
+// are sorted by their start, newest first.
 func burstsByArea(roots []*removal, e effects) (all []burst) {
 	areas := map[string][]*removal{}
 	for _, r := range roots {
@@ -99,7 +100,7 @@ func areaOf(r *removal, hasEffects bool) string {
 	case k.Namespace != "":
 		return k.Prefix + "/" + k.Namespace
 	case hasEffects:
-		return r.key // a prefix would not select the effects
+		return r.key // a key prefix would not select the removals that r caused
 	}
 	return r.kube.Prefix + "//" + r.kube.Kind()
 }
@@ -169,7 +170,7 @@ func describe(b burst, members []*removal, sel query.Selection) Deletion {
 	}
 	var back, missing bool
 	for _, r := range members {
-		if !r.routine() { // controllers may have replaced the others
+		if !r.routine() { // skip routine removals, whose objects controllers may have replaced
 			back, missing = back || r.back != notYet, missing || r.back == notYet
 		}
 		if !r.transient {

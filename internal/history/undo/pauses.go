@@ -20,8 +20,8 @@ const (
 	sweepLag = 5 * time.Second
 )
 
-// pauses returns how long to wait before each level. The steps are those of Plan.puts, in their order, and present has
-// the definitions that exist in the cluster.
+// pauses returns how long to wait before each level. Its arguments are the result of Plan.puts, in the same order, and
+// the CustomResourceDefinitions that currently exist in the cluster.
 func pauses(steps []*Step, present map[string]*mvccpb.KeyValue) map[int]time.Duration {
 	before, defined := map[int]time.Duration{}, map[string]bool{}
 	first := slices.IndexFunc(steps, func(s *Step) bool { return s.level >= levelNamespaceDefault })
@@ -45,7 +45,7 @@ func pauses(steps []*Step, present map[string]*mvccpb.KeyValue) map[int]time.Dur
 		for _, o := range s.owners {
 			awaitOwner(owners.find(s, o), s.level)
 		}
-		if opaque { // anything may own an encrypted object
+		if opaque { // an encrypted object's owners are unknown, so any object may own it
 			awaitOwner(s, levelOpaque)
 		}
 	}

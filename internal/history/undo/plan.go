@@ -50,10 +50,10 @@ type Plan struct {
 	state       *State
 	cluster     *Cluster
 	o           Options
-	replaced    []*Step                // left out, because other objects have their names
-	terminating []*Step                // left out, because their deletion is under way
+	replaced    []*Step                // steps skipped because a different object now has the same name
+	terminating []*Step                // steps skipped because the object is still being deleted
 	volumes     map[string]volumeIndex // by prefix; see volumesLostWith
-	endangered  []string               // volumes that need the policy Retain
+	endangered  []string               // volumes whose reclaim policy should be set to Retain
 	earlier     []record.Revision      // see Earlier
 	mu          sync.Mutex             // guards the exported fields while keys are handled concurrently
 }
@@ -143,16 +143,18 @@ func (p *Plan) Selection() query.Selection {
 	return sel
 }
 
-// verbatim reports whether the plan is an import or takes writes back; see transient.
+// verbatim reports whether the plan is an import or reverses earlier writes. Such a plan also writes the objects that
+// Kubernetes maintains itself (see the function transient).
 func (p *Plan) verbatim() bool { return p.state.origin == fromFile || p.state.origin == fromWrites }
 
 // candidate is a key that may differ between the state and the cluster.
 type candidate struct {
 	key    string
-	exists bool // false if a listing of the cluster lacked it
+	exists bool // false if the key was missing from a listing of the cluster
 }
 
-// candidates returns the keys to compare. Unless the state names a few keys exactly, it lists the cluster's keys.
+// candidates returns the keys to compare. It lists the cluster's keys, unless the state already determines a small,
+// exact set of keys.
 func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 	var all []candidate
 	if s := p.state; s.origin == fromWrites || s.origin == fromDeletion && s.Len() < keysPerPage {
@@ -198,7 +200,8 @@ func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 	return all, err
 }
 
-// compare adds a candidate to the steps, to the keys that are left out, or to the unchanged ones.
+// compare compares a candidate key's old and current versions, and records the key as a step, as left out, or as
+// unchanged.
 func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	var (
 		before   record.Record
@@ -244,7 +247,8 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	case !old.exists && !now.exists, old.exists && now.exists && k.dependency:
 	case p.state.origin == fromDeletion && (equal || reason == reasonChanged && s.uid != ""):
 		p.Unchanged++
-		if created := record.Revision(present.CreateRevision); created > s.From { // else its deletion was cancelled
+		// Otherwise the key was never removed, because its deletion was cancelled.
+		if created := record.Revision(present.CreateRevision); created > s.From {
 			p.earlier = append(p.earlier, created)
 		}
 	case equal:
@@ -261,7 +265,8 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	return nil
 }
 
-// newStep returns a step for a key's old version or, if it has none, for its present one.
+// newStep returns a step that describes the key's old version f. If the key didn't exist then, the step describes its
+// current version.
 func newStep(key string, f, now facts) *Step {
 	if !f.exists {
 		f = now
@@ -332,7 +337,7 @@ func (p *Plan) warn(format string, args ...any) {
 	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
-// progress returns a function to call after each key. of is the total number of keys.
+// progress returns a function to call after each key. The second argument is the total number of keys.
 func (p *Plan) progress(what string, of int) func() {
 	var mu sync.Mutex
 	n := int64(0)
@@ -344,11 +349,12 @@ func (p *Plan) progress(what string, of int) func() {
 	}
 }
 
-// readsAtOnce is high enough to hide network latency, and limits the number of values in memory.
+// readsAtOnce is the maximum number of concurrent reads. It is high enough to hide network latency, but limits the
+// number of values in memory.
 const readsAtOnce = 32
 
-// forEach calls fn for each item, with at most atOnce calls in flight, and calls done after each. It stops at the first
-// error.
+// forEach calls fn for each item, with at most atOnce calls in flight, and calls done() after each item. It stops at
+// the first error.
 func forEach[T any](ctx context.Context, items []T, atOnce int, done func(), fn func(context.Context, T) error) error {
 	g, running := errgroup.WithContext(ctx)
 	g.SetLimit(atOnce)

@@ -30,7 +30,7 @@ type scan struct {
 	keep   func(*record.Record, *removal) (spooled, error)
 
 	window   window
-	covered  []replay.Segment // not empty
+	covered  []replay.Segment // the ranges of history that were read; never empty
 	warnings []string
 	tailErr  error
 	removals []*removal            // sorted by start revision
@@ -55,7 +55,8 @@ func (s *scan) run(ctx context.Context, w window) error {
 	for _, lives := range s.byKey {
 		s.removals = append(s.removals, lives...)
 	}
-	s.removals = slices.DeleteFunc(s.removals, func(r *removal) bool { return r.created == 0 }) // only the tombstone is left
+	// Drop the removals for which the history has only the tombstone.
+	s.removals = slices.DeleteFunc(s.removals, func(r *removal) bool { return r.created == 0 })
 	if linkCauses(s.removals); inferUninstalls(s.removals) {
 		linkCauses(s.removals)
 	}
@@ -65,7 +66,7 @@ func (s *scan) run(ctx context.Context, w window) error {
 // first returns the point since which the scan has seen every change.
 func (s *scan) first() replay.Point { return s.covered[len(s.covered)-1].First }
 
-// sawAll reports whether no wider window would show more.
+// sawAll reports whether the scan has covered all of the retained history.
 func (s *scan) sawAll() bool { return s.window.whole || s.first().Revision == 1 }
 
 func (s *scan) read(ctx context.Context, v replay.Visitor) (replay.Coverage, error) {
@@ -105,7 +106,8 @@ func (s *scan) findEnds(ctx context.Context) error {
 			} else if begun {
 				delete(terminating, string(rec.Key))
 				if !rec.Deleted && kube.EncodingOf(rec.Value) != kube.Encrypted {
-					add(string(rec.Key), began, rec.Revision).kept = true // an interrupted undo must find it again
+					// Keep a cancelled removal, so that an interrupted undo can find it again.
+					add(string(rec.Key), began, rec.Revision).kept = true
 				}
 			}
 			if lastRecord := records.track(rec); rec.Deleted {
@@ -156,7 +158,8 @@ func (s *scan) findVersions(ctx context.Context) error {
 	return err
 }
 
-// takeVersion adds a record to the removal that it precedes. lives holds all removals of its key, oldest first.
+// takeVersion adds a record to the next removal of the record's key. The second argument holds all removals of that
+// key, oldest first.
 func (s *scan) takeVersion(rec *record.Record, lives []*removal) (err error) {
 	i := sort.Search(len(lives), func(i int) bool { return lives[i].gone > rec.Revision })
 	returns := rec.Version == 1 || i > 0 && lives[i-1].kept && lives[i-1].back == notYet

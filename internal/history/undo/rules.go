@@ -179,8 +179,8 @@ func isResourceOf(resource, kind string) bool {
 	return strings.HasPrefix(resource, strings.TrimSuffix(strings.ToLower(kind), "y"))
 }
 
-// order raises each step above the steps of its owners, and sorts the steps by level and key. Deletions come last,
-// in the opposite order.
+// order gives each step a higher level than the steps that write its owners, and sorts the steps by level and key.
+// Deletions come last, in reverse order.
 func order(steps []*Step) {
 	owners := indexOwners(steps)
 	seen := map[*Step]bool{} // also breaks ownership cycles

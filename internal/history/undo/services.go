@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
-// checkServices leaves out each Service whose address or node port another Service has now, and notes the node ports that
-// the others need.
+// checkServices skips each Service whose address or node port is now used by another Service. It records the node ports
+// that the remaining Services need.
 func (p *Plan) checkServices(ctx context.Context) error {
 	taken := map[*Step]bool{}
 	err := p.findConflicts(ctx, func(s *Step, address, rival string) {
@@ -45,7 +45,7 @@ func (p *Plan) services() (all []*Step) {
 // findConflicts calls fn for each address of a planned Service that another Service holds. rival is the other Service's
 // key.
 func (p *Plan) findConflicts(ctx context.Context, fn func(s *Step, address, rival string)) error {
-	holders := map[string]map[string][]string{} // for each prefix and address, the keys of the Services that have it
+	holders := map[string]map[string][]string{} // maps a prefix and an address to the keys of the Services using it
 	for _, s := range p.services() {
 		r, err := p.state.record(s.value)
 		if err == nil && holders[s.kube.Prefix] == nil {

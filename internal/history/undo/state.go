@@ -59,7 +59,7 @@ type oldKey struct {
 	kube       kube.Key // zero for a non-Kubernetes key
 	last       spooled
 	intact     spooled         // the last version before the object's deletion began; zero if it was not seen
-	began      record.Revision // revision of the version after intact
+	began      record.Revision // the revision at which the object's deletion began
 	created    record.Revision
 	skipped    record.Revision // a later version of an encrypted object; see removal.seemsMarked
 	dependency bool            // outside the selection, but needed by a selected object
@@ -236,7 +236,8 @@ func (s *State) kubePrefix() string {
 	return strings.TrimSuffix(prefixes[0], "/")
 }
 
-// backBeforeNamespaceDeletion moves the state back if some of the namespace's objects may have been deleted already.
+// backBeforeNamespaceDeletion rewinds the state to just before the namespace's deletion began, if some of the
+// namespace's objects may have been deleted already.
 func (s *State) backBeforeNamespaceDeletion(ctx context.Context) error {
 	key := namespaceKey(s.kubePrefix(), s.sel.Namespace)
 	k := s.keys[key]

@@ -67,8 +67,9 @@ func (s *State) readWrites(ctx context.Context, src replay.Source, writes Revisi
 	return s.finish()
 }
 
-// stands reports whether a key is unchanged since the write. Controllers update an object's status as soon as it is
-// restored, so only changes to its spec count, or to its data if it has no status.
+// stands reports whether a key is unchanged since the write. Status changes are ignored, because controllers update an
+// object's status as soon as it is restored. Only changes to the spec count, or changes to the data for an object
+// without a status.
 func (w ownWrite) stands(now facts, modified record.Revision) bool {
 	switch {
 	case w.deleted || !now.exists:
@@ -79,7 +80,7 @@ func (w ownWrite) stands(now facts, modified record.Revision) bool {
 	return w.uid != "" && w.uid == now.object.UID && w.generation == now.object.Generation && !holdsData(now.key)
 }
 
-// decideTakeBack is decide for a key whose write is taken back.
+// decideTakeBack returns the action that reverses an earlier write to a key, or the reason why the key is skipped.
 func decideTakeBack(old, now facts, stands, overwrite bool) (Action, string) {
 	if old.object.Deleting && now.exists {
 		return "", reasonCancelled

@@ -14,7 +14,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/kube"
 )
 
-// Objects whose deletion has begun and not finished. A plan cancels such a deletion only with Options.CancelDeletion.
+// These functions handle objects whose deletion has begun but not finished. A plan cancels such a deletion only if
+// Options.CancelDeletion is set.
 
 // cancellable reports whether writing an object's old version stops its deletion. A kubelet never restarts a Pod that it
 // has begun to stop.
@@ -48,8 +49,9 @@ func (p *Plan) checkTerminating(ctx context.Context) error {
 	return err
 }
 
-// refuseTerminating fails while Kubernetes is deleting one of the containers, because it would delete their objects again.
-// It returns their present versions.
+// refuseTerminating returns an error if Kubernetes is deleting any of the given Namespaces or
+// CustomResourceDefinitions, because it would delete the restored objects again. Otherwise it returns their current
+// versions.
 func (p *Plan) refuseTerminating(ctx context.Context, containers map[string]string) (map[string]*mvccpb.KeyValue, error) {
 	present, cancels := map[string]*mvccpb.KeyValue{}, p.cancels()
 	for _, key := range slices.Sorted(maps.Keys(containers)) {

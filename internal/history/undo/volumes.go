@@ -68,7 +68,8 @@ func (p *Plan) volumesLostWith(ctx context.Context, steps ...*Step) (volumes []s
 // omitted.
 type volumeIndex map[string][]string
 
-// indexVolumes follows each claim up through its owners, and to their Namespaces and definitions.
+// indexVolumes builds a volumeIndex. It lists each claim's volume under the claim, its direct and indirect owners, and
+// their Namespaces and CustomResourceDefinitions.
 func (p *Plan) indexVolumes(ctx context.Context, prefix string) (volumeIndex, error) {
 	claims, err := p.unprotectedClaims(ctx, prefix)
 	if err != nil {
@@ -184,7 +185,7 @@ func (p *Plan) checkClaim(ctx context.Context, s *Step) (waiting string, _ error
 	switch {
 	case err != nil:
 		return "", err
-	case kv == nil && p.state.keys[key] != nil: // the plan brings the volume back, with a warning of its own
+	case kv == nil && p.state.keys[key] != nil: // the plan restores the volume, and warns about that separately
 		return "", nil
 	case kv != nil && !slices.Contains([]string{"", s.uid}, kube.VolumeClaimant(kv.Value)):
 		p.warn("the data of %s can't come back: its volume %q belongs to another claim now", claim, volume)

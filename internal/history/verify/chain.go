@@ -8,10 +8,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// chain checks the slots that can't have been freed: those above the second-newest snapshot or, failing that, the
-// origin. None may be missing. It does no I/O, and continues after each fault so that all are reported.
+// chain checks that no slot is missing among those that can't have been freed. These are the slots above the
+// second-newest snapshot, or above the origin if there are fewer than two snapshots. It does no I/O, and continues
+// after each fault so that all faults are reported.
 type chain struct {
-	from   record.Revision // slots above it can't have been freed
+	from   record.Revision // slots above this revision can't have been freed
 	next   record.Revision
 	last   record.Pos // zero if unknown
 	header record.Epoch

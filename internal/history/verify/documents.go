@@ -132,7 +132,7 @@ func (d *documents) note(key string, err error) error {
 	return nil
 }
 
-// keyOf returns the document key in err, or the fallback otherwise.
+// keyOf returns the key of the document that err is about. If err names no document, it returns the second argument.
 func keyOf(err error, otherwise string) string {
 	var damaged *registry.DamagedError
 	var mismatch *registry.ClusterMismatchError
@@ -154,7 +154,7 @@ func (d *documents) origin(c *bucket.Contents) record.Revision {
 	case c.IsCopy():
 		return c.CopyOrigin()
 	case len(c.Chunks) == 0 && len(c.Snapshots) == 1:
-		return c.Snapshots[0].Revision // seeded, but never started
+		return c.Snapshots[0].Revision // the bucket was seeded with a snapshot, but the cluster never started
 	case len(c.Snapshots) == 0:
 		return 0
 	default:
@@ -162,8 +162,8 @@ func (d *documents) origin(c *bucket.Contents) record.Revision {
 	}
 }
 
-// checkDocuments checks the documents against each other and against the history. was and now were read before and
-// after the history, respectively.
+// checkDocuments checks the documents against each other and against the history. It takes two readings of the
+// documents: "was" from before the history was read, and "now" from afterwards.
 func checkDocuments(r *Report, was, now *documents, c *bucket.Contents, h *pass) {
 	for _, f := range now.findings {
 		r.add(f)

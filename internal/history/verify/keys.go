@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// headersAtOnce bounds the requests in flight.
+// headersAtOnce is the maximum number of concurrent header reads.
 const headersAtOnce = 16
 
 // checkKeyring returns the bucket's keyring, or nil, and any findings about it.
@@ -50,8 +50,9 @@ type header struct {
 	err error
 }
 
-// checkHeaders is the fallback when an encryption key is unavailable, as reported by cause. It checks the documents,
-// that each header matches its object key and uses a known data key, and that the log has no gaps. ring may be nil.
+// checkHeaders is the fallback when an encryption key is unavailable; the argument cause is the error that reported
+// this. It checks the documents, that each header matches its object key and uses a known data key, and that the log
+// has no gaps. The keyring may be nil.
 func (v *verifier) checkHeaders(ctx context.Context, c *bucket.Contents, docs *documents, ring *keyring.Document, cause error) (Report, error) {
 	r := Report{Findings: slices.Clone(docs.findings), ClusterID: docs.clusterID, Unread: cause.Error()}
 	r.Totals = Totals{Objects: c.Objects, Bytes: c.Bytes, Chunks: len(c.Chunks), Snapshots: len(c.Snapshots)}
@@ -99,9 +100,10 @@ func (h *header) check(isChunk bool, keys datafile.Keys) error {
 	return datafile.CheckPlain(&h.Header, h.Revision, keys)
 }
 
-// checkSlots finds gaps among the chunks above freed. Only an encrypted chunk's header includes its last revision.
+// checkSlots reports gaps among the chunks above the given revision, where no slot can have been freed. Only an
+// encrypted chunk's header includes its last revision.
 func checkSlots(r *Report, chunks []header, freed record.Revision) {
-	next := freed + 1 // 0 if unknown
+	next := freed + 1 // the next expected slot, or 0 if it is unknown
 	for _, h := range chunks {
 		if h.Revision <= freed {
 			continue

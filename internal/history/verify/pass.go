@@ -30,7 +30,7 @@ type pass struct {
 	report   Report
 
 	origin record.Revision // -1 if unknown
-	freed  record.Revision // slots at or below it may have been freed
+	freed  record.Revision // slots at or below this revision may have been freed
 	points []point         // intact snapshots, ascending
 	chain  *chain
 	at     int // the current segment ends at points[at]

@@ -83,7 +83,7 @@ type Totals struct {
 	Snapshots  int             `json:"snapshots"`
 	Records    int64           `json:"records"`        // distinct records across all files
 	Keys       int             `json:"keys"`           // live keys at the end of the log, including internal ones
-	First      record.Revision `json:"first_revision"` // the lowest that any chunk or snapshot holds
+	First      record.Revision `json:"first_revision"` // the lowest revision in any chunk or snapshot
 	Last       record.Revision `json:"last_revision"`  // the end of the log
 	FirstEpoch record.Epoch    `json:"first_epoch"`
 	LastEpoch  record.Epoch    `json:"last_epoch"`

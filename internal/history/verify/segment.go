@@ -21,7 +21,7 @@ import (
 type segment struct {
 	p       *pass
 	base    point  // zero at the beginning of the history
-	known   bool   // the state at base is known
+	known   bool   // the state at the base is known
 	target  *point // nil for the last segment
 	trusted bool   // none of its slots can have been freed
 
@@ -53,7 +53,8 @@ func (p *pass) advance(ctx context.Context) error {
 	return p.enter(ctx, *p.now.target, true, p.now.carry)
 }
 
-// enter starts the segment after base. carry is a chunk that straddles base, or nil.
+// enter starts the segment that follows the given base. The argument carry is a chunk that has records on both sides of
+// the base, or nil.
 func (p *pass) enter(ctx context.Context, base point, known bool, carry *bucket.Chunk) error {
 	p.now.close()
 	s := &segment{p: p, base: base, known: known, trusted: base.rev() >= p.freed, carry: carry}
@@ -67,7 +68,7 @@ func (p *pass) enter(ctx context.Context, base point, known bool, carry *bucket.
 	return s.open(ctx)
 }
 
-// open opens the target, and loads the state at base.
+// open opens the target snapshot, and loads the state at s.base.
 func (s *segment) open(ctx context.Context) (err error) {
 	s.close()
 	s.cmp = nil
@@ -199,7 +200,7 @@ func (s *segment) add(c *bucket.Chunk) error {
 	return nil
 }
 
-// breaks records why the run broke, and reports the errors that chain doesn't detect.
+// breaks records why the run broke, and reports the errors that the chain checker doesn't detect.
 func (s *segment) breaks(c *bucket.Chunk, err error) {
 	s.broken = err
 	switch {
@@ -219,7 +220,7 @@ func (s *segment) feed(r *record.Record, fromBase bool) error {
 		}
 	}
 	err := s.src.Add(r)
-	if err == nil || fromBase && s.base.rev() > 0 { // the base's records were reported when it was the target
+	if err == nil || fromBase && s.base.rev() > 0 { // the previous segment has already reported errors in the base's records
 		return nil
 	}
 	if len(s.found) == maxRecordFindings {

@@ -82,7 +82,8 @@ type verifier struct {
 	snapshots *snapshot.Store
 }
 
-// try makes one attempt. moved reports that the snapshots changed meanwhile, so the findings may be spurious.
+// try makes one attempt to verify the bucket. The boolean result is true if the snapshots changed meanwhile, in which
+// case the findings may be spurious.
 func (v *verifier) try(ctx context.Context) (r Report, moved bool, err error) {
 	r = Report{Findings: []Finding{}}
 	docs, err := v.readDocuments(ctx)
@@ -106,7 +107,7 @@ func (v *verifier) try(ctx context.Context) (r Report, moved bool, err error) {
 	return r, moved, err
 }
 
-// checkContents reads every listed file in full. See try for moved.
+// checkContents reads every listed file in full. The boolean result is true if the snapshots changed meanwhile.
 func (v *verifier) checkContents(ctx context.Context, contents bucket.Contents, docs *documents) (r Report, moved bool, err error) {
 	h, err := v.history(ctx, contents, docs)
 	if err != nil {
