@@ -18,7 +18,7 @@ type Grade int
 
 const (
 	Fit     Grade = iota
-	Suspect       // a resource is bad, but only briefly so far, or no better on any peer
+	Suspect       // a resource is bad, but the fault is still brief or all peers share it
 	Slow          // unfit, but the resource still works
 	Failing       // unfit, and the resource fails or hangs
 )
@@ -30,8 +30,8 @@ func (g Grade) Unfit() bool { return g >= Slow }
 type Condition struct {
 	Grade    Grade
 	Resource Resource
-	Reason   string // human-readable
-	Lasting  bool   // true of every unfit node, and of a suspect whose lasting fault the peers share
+	Reason   string // a human-readable description of the fault
+	Lasting  bool   // the fault has persisted; true for unfit nodes, and for suspect nodes whose peers share such a fault
 }
 
 const (
@@ -44,8 +44,8 @@ const (
 	SilenceLimit = 3 * time.Second
 )
 
-// Judge returns the conditions of the nodes that are not fit, by node id. states holds the nodes that respond, and
-// silent how long each of the others has been silent.
+// Judge returns the conditions of the nodes that are not fit, by node id. The argument states holds the states of the
+// nodes that respond. The argument silent maps each other node to the duration of its silence.
 func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]Condition {
 	conditions := map[string]Condition{}
 	note := func(id string, c Condition) {
@@ -99,8 +99,8 @@ func (r Resource) judge(own *pb.Reading, all []*pb.Reading, wasUnfit bool) Condi
 	return c
 }
 
-// onlyNoise reports whether a node's fault is over, and it now loses about as much time as all others. Two nodes prove
-// nothing, because they read the same link.
+// onlyNoise reports whether a node's fault is over, and the node now loses about as much time to bad probes as all
+// other nodes. It needs more than two nodes, because two nodes measure the same link.
 func (r Resource) onlyNoise(own *pb.Reading, all []*pb.Reading) bool {
 	losesLess := func(peer *pb.Reading) bool { return 2*peer.GetLostNanos() < own.GetLostNanos() }
 	return len(all) > 2 && !r.Lasting(own) && !slices.ContainsFunc(all, losesLess)
@@ -109,7 +109,7 @@ func (r Resource) onlyNoise(own *pb.Reading, all []*pb.Reading) bool {
 // degraded returns the condition of a node that reports itself as degraded.
 func degraded(s *pb.NodeState, all []*pb.NodeState) Condition {
 	code := s.GetReadiness().GetCode()
-	if s.Health != pb.Health_HEALTH_DEGRADED || code == "history" { // then the fault is in the bucket's contents
+	if s.Health != pb.Health_HEALTH_DEGRADED || code == "history" { // with this code, the bucket's contents are at fault
 		return Condition{}
 	}
 	c := Condition{Grade: Suspect, Resource: Bucket, Reason: s.HealthReason, Lasting: true}
@@ -177,7 +177,8 @@ func Link(from, to *pb.NodeState) *pb.Reading {
 	return l
 }
 
-// median returns the middle reading, the better one of two, or nil.
+// median returns the middle reading, or nil if there are no readings. If there are two middle readings, it returns the
+// better.
 func median(readings []*pb.Reading) *pb.Reading {
 	if len(readings) == 0 {
 		return nil

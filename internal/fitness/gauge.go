@@ -22,20 +22,20 @@ const (
 
 // scale holds the thresholds of one resource.
 type scale struct {
-	every  time.Duration // from the start of one probe to the next, while the resource is watched closely
+	every  time.Duration // interval between the starts of two probes, while the resource is monitored closely
 	slow   time.Duration // a probe that takes this long is bad
-	limit  time.Duration // a fault is lasting once the resource was bad for this much of the window
+	limit  time.Duration // a fault counts as lasting once the resource was bad for this long within the window
 	window time.Duration
 	memory time.Duration // how long a bad probe keeps a node from serving as a healthy reference
 }
 
 var scales = map[Resource]scale{
-	// Every write waits for the Primary's disk, so its limit is the shortest.
+	// Every write waits for the Primary's disk, so the disk has the shortest limit.
 	Disk: {every: 500 * time.Millisecond, slow: 100 * time.Millisecond, limit: 2 * time.Second, window: 10 * time.Second, memory: 10 * time.Second},
-	// Buckets fail requests at random, and retries hide that. So only a nearly unbroken failure counts, and only against
-	// a peer with a long clean record.
+	// Buckets fail requests at random, and retries hide those failures. So a node is unfit only if its requests fail
+	// almost continuously while a peer has had no failure for a long time.
 	Bucket: {every: time.Second, slow: 2 * time.Second, limit: 5 * time.Second, window: 6 * time.Second, memory: 30 * time.Second},
-	// A round trip between continents is not slow.
+	// The threshold is high enough that a round trip between continents doesn't count as slow.
 	Network: {every: time.Second, slow: 300 * time.Millisecond, limit: 5 * time.Second, window: 15 * time.Second, memory: 15 * time.Second},
 }
 
@@ -89,7 +89,8 @@ func (g *Gauge) ProbeUntimed(f func() error) (bad bool) {
 	return bad
 }
 
-// Read summarizes the probes. It includes the running one, because a resource that hangs completes none.
+// Read summarizes the probes. It includes a probe that is still running, because no probe ever completes on a resource
+// that hangs.
 func (g *Gauge) Read() *pb.Reading {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -105,7 +106,7 @@ func (g *Gauge) Read() *pb.Reading {
 		if p.err != nil {
 			r.Error = strings.ToValidUTF8(redact.Text(p.err.Error()), "\uFFFD")
 		}
-		// The time from a bad probe to the start of the next good one is lost.
+		// Count the time from the start of a bad probe to the start of the next good probe as lost.
 		if r.Bad = p.err != nil || took >= g.scale.slow || running && r.Bad; r.Bad {
 			r.LostNanos += int64(age(p.began))
 			if i+1 < len(g.probes) {

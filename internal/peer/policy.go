@@ -5,7 +5,8 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// electors lists the roles that an elector may have: its own, or that of the node in its process.
+// electors lists the roles that an elector's certificate may have. An elector that runs inside a node uses the node's
+// role.
 var electors = []identity.Role{identity.RoleElector, identity.RolePeer}
 
 // Policy lists the roles that may call each method.

@@ -21,9 +21,9 @@ const (
 	// Streams that need faster detection have their own heartbeats.
 	keepaliveEvery = 10 * time.Second
 
-	// MaxMessageBytes is the largest message of the peer port. The largest ones are answers to forwarded
-	// transactions, which may read a list. 64 MiB is more than Kubernetes asks for, and little enough to hold twice
-	// in memory.
+	// MaxMessageBytes limits the size of a message on the peer port. The largest messages are answers to forwarded
+	// transactions, which may read a range of keys. 64 MiB is more than Kubernetes requests, and small enough to hold
+	// twice in memory.
 	MaxMessageBytes = 64 << 20
 
 	// Flow-control windows. With gRPC's initial 64 KiB, one batch would take many round trips. The connection's window

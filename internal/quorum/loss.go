@@ -14,9 +14,9 @@ type Copy struct {
 	Tail record.Pos
 }
 
-// Survivors returns the nodes that the election after an accepted loss must all ask, so that none of their records is
-// lost: the healthy voters, and other healthy nodes with records beyond the log's end. held is the last surviving
-// revision.
+// Survivors returns the nodes that must all take part in the election after an accepted loss, so that none of their
+// records is lost. These are the healthy voters, and other healthy nodes with records beyond the end of the log. It
+// also returns the last surviving revision.
 func Survivors(d registry.Durability, healthy []Copy, end record.Pos) (nodes []registry.NodeRef, held record.Revision) {
 	best := end
 	for _, c := range healthy {
@@ -31,8 +31,8 @@ func Survivors(d registry.Durability, healthy []Copy, end record.Pos) (nodes []r
 }
 
 // GiveUp accepts the loss of the missing voters: it begins c's next epoch without them and without a Primary. It
-// returns the voter under which the loss is recorded, which is the Primary if that is missing, and the last surviving
-// revision.
+// returns the voter that the loss is attributed to, and the last surviving revision. If the Primary is among the
+// missing voters, the loss is attributed to the Primary.
 func GiveUp(c *registry.Cluster, missing []registry.NodeRef, healthy []Copy, end record.Pos, now time.Time) (registry.NodeRef, record.Revision) {
 	lost := c.Primary
 	if len(missing) > 0 && !slices.Contains(missing, lost) {

@@ -25,9 +25,10 @@ func acksNeeded(d registry.Durability) (r int, ok bool) {
 	}
 }
 
-// Committed returns the newest revision that is durable on the Primary and on R other voters. own is the Primary's
-// durable revision, and acks holds the revision that each node has acknowledged. If the Primary's incarnation is not a
-// voter, it needs one more ack. Acks from nodes or incarnations that are not voters don't count.
+// Committed returns the newest revision that is durable on the Primary and on R other voters (see acksNeeded). The
+// argument own is the Primary's durable revision, and acks holds the revision that each node has acknowledged. If the
+// Primary's incarnation is not a voter, one more ack is needed. Acks from nodes or incarnations that are not voters
+// don't count.
 func Committed(d registry.Durability, self registry.NodeRef, own record.Revision, acks map[registry.NodeRef]record.Revision) record.Revision {
 	need, ok := acksNeeded(d)
 	if !ok {
@@ -53,7 +54,7 @@ func Committed(d registry.Durability, self registry.NodeRef, own record.Revision
 type Own struct {
 	Proven record.Revision // the last revision that was durable before the latest proof of the term
 	Logged record.Revision // the last revision in the object log
-	Late   bool            // a write that is a whole loss window old is not in the object log yet
+	Late   bool            // a write older than the loss window is not in the object log yet
 }
 
 // CommittedAlone returns the newest revision that a lone node has committed on its own disk. It returns 0 if the rule
@@ -104,7 +105,7 @@ func EnoughPromises(d registry.Durability, promised []registry.NodeRef) bool {
 	return len(d.Voters)-len(Missing(d, promised)) >= NeededPromises(d)
 }
 
-// Missing returns the voters that are not in answered.
+// Missing returns the voters that are not among the given nodes.
 func Missing(d registry.Durability, answered []registry.NodeRef) []registry.NodeRef {
 	have := make(map[registry.NodeRef]bool, len(answered))
 	for _, a := range answered {
@@ -133,7 +134,7 @@ func Without(d registry.Durability, voter registry.NodeRef) registry.Durability 
 	}
 	next.Voters = slices.DeleteFunc(next.Voters, func(v registry.NodeRef) bool { return v == voter })
 	if d.Alone() != nil {
-		next.Local = nil // nothing was lost, so the next Primary must not jump
+		next.Local = nil // nothing was lost, so the next Primary must not skip revisions
 	}
 	if promises := NeededPromises(d) - 1; promises > 0 {
 		next.Quorum = len(next.Voters) - promises

@@ -135,8 +135,9 @@ func (b retryingStore) factsOnce(ctx context.Context, s slot) (facts, error) {
 	}
 }
 
-// anyPlain wraps keys to accept all plain files. A deposed Primary, or a forger, may have written one to a freed slot,
-// and the compactor must be able to remove it. Records read with these keys never reach a snapshot.
+// anyPlain returns a wrapper of the given keys that accepts all unencrypted files. A deposed Primary or an attacker may
+// have written such a file to a freed slot, and the compactor must be able to remove it. Records read with these keys
+// never reach a snapshot.
 func anyPlain(keys datafile.Keys) datafile.Keys {
 	if keys == nil {
 		return nil

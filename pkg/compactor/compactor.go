@@ -28,7 +28,8 @@ import (
 // DefaultInterval is the default time between passes. A pass with nothing to do makes about ten requests.
 const DefaultInterval = time.Minute
 
-// readAhead is less than a starting node uses: no client waits for a merge, and its memory adds to that of a serving node.
+// readAhead limits the bytes that a merge downloads in advance. It is lower than the limit of a starting node, because
+// no client waits for a merge, and the compactor may share a process with a serving node.
 const readAhead = 16 << 20
 
 // Options configures a Compactor. Store, ClusterID, ID, Retention and Keep are required.
@@ -50,7 +51,7 @@ type Options struct {
 	Dir    string       // for temporary snapshots; the default is os.TempDir()
 	Logger hclog.Logger // optional
 
-	Metrics         *Metrics // optional, like the two below
+	Metrics         *Metrics // this field and the next two are optional
 	SnapshotMetrics *snapshot.Metrics
 	LogMetrics      *objectlog.Metrics
 }
@@ -73,8 +74,8 @@ type Compactor struct {
 	// tombs caches the tombstones found so far, so that each pass doesn't read them again. There is at most one entry
 	// of 40 bytes for each term.
 	tombs map[record.Revision]objectstore.Version
-	// ages holds the original times of the snapshots that a move has copied here. It is loaded once, because an active
-	// cluster's bucket receives no more.
+	// ages holds the original times of the snapshots that a move has copied into this bucket. It is loaded only once,
+	// because no more snapshots are copied into the bucket of an active cluster.
 	ages bucket.Ages
 	// surveyor tracks which snapshots use the current data key.
 	surveyor *keyring.RekeySurveyor
@@ -89,14 +90,14 @@ type Compactor struct {
 type verification struct {
 	version objectstore.Version
 	state   state
-	err     error // why it is corrupt
+	err     error // why the snapshot is corrupt
 }
 
 // Result is the result of a pass.
 type Result struct {
 	Report Report
 	Err    error
-	At     time.Time // by the local clock
+	At     time.Time // the time of the pass, by the local clock
 }
 
 // New returns a Compactor. Invalid options are reported by the first pass.
@@ -183,8 +184,8 @@ func (c *Compactor) Once(ctx context.Context) (Report, error) {
 	return p.report, err
 }
 
-// begin checks cluster.json before it runs the pass, so that not even a lock is written to an empty bucket or another
-// cluster's.
+// begin checks cluster.json before it runs the pass, so that nothing, not even the lock, is written to an empty bucket
+// or to another cluster's bucket.
 func (c *Compactor) begin(ctx context.Context, p *pass) error {
 	cluster, err := c.registry.Cluster(ctx)
 	if errors.Is(err, registry.ErrNotFound) {

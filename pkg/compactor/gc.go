@@ -27,7 +27,7 @@ type freeing struct {
 	*pass
 	list   []classified
 	limits limits
-	proven bool // limits is based on verified snapshots
+	proven bool // the field limits was computed from verified snapshots
 	seen   int
 	bad    int
 }
@@ -51,7 +51,8 @@ func (p *pass) free(ctx context.Context) error {
 	return f.expirePins(ctx)
 }
 
-// pinInterval is the time between checks for expired pins. They are harmless, and not worth a listing in every pass.
+// pinInterval is the time between checks for expired pins. Expired pins are harmless, and not worth a listing in every
+// pass.
 const pinInterval = 10 * time.Minute
 
 func (f *freeing) expirePins(ctx context.Context) error {
@@ -102,15 +103,15 @@ func (f *freeing) unreported(ctx context.Context, bad []error) []error {
 	if len(bad) == 0 {
 		return nil
 	}
-	reported, _ := scrub.Read(ctx, f.o.Store, scrub.Key) // without the record, the pass reports them all
+	reported, _ := scrub.Read(ctx, f.o.Store, scrub.Key) // if this read fails, the pass reports all damaged chunks
 	return slices.DeleteFunc(bad, func(err error) bool {
 		var damaged *damagedError
 		return errors.As(err, &damaged) && reported.Lists(damaged.key)
 	})
 }
 
-// steps executes the steps that plan returns. If the snapshots are not verified yet, it verifies them and plans again
-// first.
+// steps calls the function plan, and executes the resulting steps. If the snapshots are not verified yet, it first
+// verifies them and calls the function again.
 func (f *freeing) steps(ctx context.Context, plan func() []Step) error {
 	steps := plan()
 	if len(steps) == 0 {
@@ -148,8 +149,8 @@ func (f *freeing) prove(ctx context.Context) error {
 	return nil
 }
 
-// read returns the facts of the candidates in page, by first revision. bad has an error for each damaged chunk, which
-// is left in place.
+// read returns the facts of the page's candidate chunks, keyed by their first revision. It also returns an error for
+// each damaged chunk. Damaged chunks are left in place.
 func (c *Compactor) read(ctx context.Context, page []slot, l *limits) (known map[record.Revision]facts, bad []error, err error) {
 	var mu sync.Mutex
 	known = map[record.Revision]facts{}

@@ -52,8 +52,8 @@ type slot struct {
 	info  objectstore.Info
 }
 
-// facts holds the information read from a chunk. It applies to the version in info, which may be newer than the listed
-// one.
+// facts holds the information read from a chunk. It applies to the object version in the field info, which may be newer
+// than the version in the listing.
 type facts struct {
 	first      record.Revision
 	info       objectstore.Info
@@ -66,7 +66,7 @@ type facts struct {
 // kept.
 func (l *limits) superseded(s slot) bool { return s.next > 0 && s.next-1 <= l.freeUpTo() }
 
-// old reports whether the retention period has passed since modified.
+// old reports whether the retention period has passed since the given modification time.
 func (l *limits) old(modified time.Time) bool {
 	return !l.now.IsZero() && !modified.After(l.now.Add(-l.retention))
 }
@@ -91,7 +91,7 @@ type Step struct {
 	Key     string              `json:"key"`
 	Size    int64               `json:"size"`
 	Version objectstore.Version `json:"-"`
-	header  datafile.Header     // for the tombstone
+	header  datafile.Header     // the header to write if the action is Tombstone
 }
 
 func (s Step) String() string { return fmt.Sprintf("%s %s", s.Action, s.Key) }
@@ -121,8 +121,9 @@ func (l *limits) freeChunks(page []slot, known map[record.Revision]facts) (steps
 	return steps
 }
 
-// freeSnapshots returns the steps that delete old snapshots below the second-newest intact one. It spares the l.keep
-// newest that are not known to be corrupt, and those retained for restores. list is in ascending order.
+// freeSnapshots returns the steps that delete old snapshots below the second-newest intact snapshot. It keeps the
+// newest l.keep snapshots that are not known to be corrupt, and the snapshots retained for restores. The list must be
+// in ascending order.
 func (l *limits) freeSnapshots(list []classified) (steps []Step) {
 	usable := 0
 	for _, s := range slices.Backward(list) {

@@ -12,14 +12,15 @@ import (
 const (
 	// maxIdle is the longest time for which passes are skipped.
 	maxIdle = 30 * time.Minute
-	// rekeyTime is how long no pass is skipped after a change of the data key, which takes several snapshots.
+	// rekeyTime is the period after a change of the data key in which no pass is skipped, because replacing the old
+	// objects takes several snapshots.
 	rekeyTime = 10 * time.Minute
 	// largeRevision is the assumed size of a revision that the compactor has not seen.
 	largeRevision = 1 << 20
 )
 
-// idleSkip lets a compactor inside a node skip passes that would find nothing to do. Every node has a compactor, and a
-// pass a minute from each would be a quarter of a small cluster's bill.
+// idleSkip lets a compactor inside a node skip passes that would find nothing to do. Every node has a compactor. If
+// each compactor made a pass every minute, the passes would account for a quarter of a small cluster's bill.
 type idleSkip struct {
 	revision   record.Revision // the cluster's revision when the last pass began
 	key        datafile.KeyID

@@ -51,7 +51,7 @@ func (c *Compactor) locked(ctx context.Context, p *pass) error {
 		}
 		err := p.run(ctx)
 		if errors.Is(context.Cause(ctx), leaderlock.ErrLost) {
-			cancel(errLost) // otherwise Run would compete for another pass
+			cancel(errLost) // otherwise lock.Run would acquire the lock again and start another pass
 		}
 		return err
 	})

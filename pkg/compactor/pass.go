@@ -19,7 +19,7 @@ import (
 // or a read may have revealed damage.
 type pass struct {
 	*Compactor
-	compaction   record.Revision // the compaction revision, or an older one
+	compaction   record.Revision // the cluster's compaction revision, which may be out of date
 	report       Report
 	problems     []error // errors that don't stop the pass, and are returned at its end
 	lastProgress time.Time
@@ -110,7 +110,8 @@ func (p *pass) reportSnapshots(list []classified) {
 	p.metrics.newest.Set(float64(p.report.Newest))
 }
 
-// beyond measures the log after base. It also returns the facts of the last chunk, or zero if there is none.
+// beyond measures the part of the log that follows the given snapshot. It also returns the facts of the last chunk, or
+// zero if there is no chunk.
 func (c *Compactor) beyond(ctx context.Context, base classified, now time.Time) (b Beyond, last facts, err error) {
 	t, err := c.bucket.tail(ctx, base.Revision)
 	if err != nil || t.chunks == 0 {
@@ -156,7 +157,7 @@ func (p *pass) write(ctx context.Context, compaction record.Revision) error {
 		return nil
 	}
 	if n := len(list); n > 0 && list[n-1].state == corrupt && last.first <= list[n-1].Revision {
-		p.reportSnapshots(list) // the new snapshot would have the corrupt one's key
+		p.reportSnapshots(list) // the new snapshot would have the same key as the corrupt snapshot
 		p.problems = append(p.problems, fmt.Errorf("no snapshot can be written in the place of %q: one is due, and can be written after the next write to the cluster", objectlog.SnapshotKey(list[n-1].Revision)))
 		return nil
 	}
@@ -214,7 +215,7 @@ func (p *pass) publish(ctx context.Context, draft *snapshot.Draft, info snapshot
 	}
 	for _, s := range list {
 		if s.Revision == info.Last.Revision {
-			p.learn(s, nil) // Publish has read it back
+			p.learn(s, nil) // the snapshot is intact, because Publish has read it back
 		}
 	}
 	p.report.Written, p.report.Because = info.Last.Revision, reason

@@ -11,14 +11,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// snapshotDue returns the reason to write a snapshot, or "" if there is none. b describes the log after the newest
-// usable snapshot in list, and last is its last chunk.
+// snapshotDue returns the reason to write a snapshot, or "" if there is none. The argument b describes the log after
+// the newest usable snapshot, and the argument last describes the log's last chunk.
 func (c *Compactor) snapshotDue(ctx context.Context, list []classified, b Beyond, last facts, now time.Time) (string, error) {
 	if reason := c.o.Thresholds.due(b); reason != "" || !last.header.Encrypted() {
 		return reason, nil
 	}
 	key, err := encryption.WriteKey(ctx, c.o.Store, retry.Attempts)
-	if err != nil || key.ID() != last.header.KeyID { // a snapshot helps only once the Primary writes with the key
+	if err != nil || key.ID() != last.header.KeyID { // a snapshot helps only once the Primary writes with the current data key
 		return "", err
 	}
 	var usable []snapshot.Listed

@@ -26,10 +26,10 @@ type Report struct {
 	Newest  record.Revision `json:"newest"`            // the newest snapshot not known to be corrupt, or 0
 	Beyond  int64           `json:"beyond"`            // revisions after the newest snapshot when the pass began
 	Written record.Revision `json:"written,omitempty"` // the snapshot that was written, or 0
-	Because string          `json:"because,omitempty"` // the reason for writing it
+	Because string          `json:"because,omitempty"` // the reason for writing the snapshot
 
-	Deleted          int   `json:"deleted"`    // chunks
-	Tombstones       int   `json:"tombstones"` // chunks overwritten
+	Deleted          int   `json:"deleted"`    // number of chunks deleted
+	Tombstones       int   `json:"tombstones"` // number of chunks replaced by tombstones
 	DeletedSnapshots int   `json:"deleted_snapshots"`
 	DeletedPins      int   `json:"deleted_pins,omitempty"`
 	FreedBytes       int64 `json:"freed_bytes"`

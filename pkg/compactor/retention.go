@@ -13,13 +13,13 @@ const day = 24 * time.Hour
 // the objects that the compactor's other rules keep, and the zero value adds nothing. See DESIGN.md.
 type retentionPolicy struct {
 	Window time.Duration // every moment of this period before the present can be restored
-	Days   int           // the first snapshot of today and of each of this many days before is kept
+	Days   int           // the first snapshot of each day is kept for today and this many previous days
 }
 
 // datedSnapshot is a snapshot that is not known to be corrupt.
 type datedSnapshot struct {
 	Revision record.Revision
-	Stored   time.Time // by the store's clock
+	Stored   time.Time // when the snapshot was stored, by the store's clock
 }
 
 // retained is the set of objects that a retentionPolicy keeps.

@@ -7,8 +7,8 @@ import (
 
 // Thresholds determine when a snapshot is due, based on the log after the newest snapshot. Zero disables a threshold.
 type Thresholds struct {
-	Records int64         // revisions
-	Size    int64         // bytes of chunks
+	Records int64         // number of revisions
+	Size    int64         // total size of the chunks, in bytes
 	Age     time.Duration // age of the newest snapshot, or of the log if there is none
 }
 
@@ -22,15 +22,15 @@ func (t Thresholds) daily() Thresholds {
 
 // Beyond describes the log after the newest snapshot that isn't known to be corrupt.
 type Beyond struct {
-	Records int64         `json:"records"` // revisions
+	Records int64         `json:"records"` // number of revisions
 	Size    int64         `json:"bytes"`
-	Age     time.Duration `json:"age_nanos"`  // by the store's clock
-	Base    int64         `json:"base_bytes"` // size of that snapshot, or 0 if there is none
+	Age     time.Duration `json:"age_nanos"`  // measured by the store's clock
+	Base    int64         `json:"base_bytes"` // size of the newest usable snapshot, or 0 if there is none
 }
 
-// The log must reach 1/share of the newest snapshot's size before the record or size threshold triggers another. The
-// cost of a snapshot is proportional to the whole state. Also, a reader that is overtaken by two snapshots must start
-// over, so two snapshots must take longer than one load.
+// The log must reach 1/share of the newest snapshot's size before the record or size threshold triggers another
+// snapshot, because the cost of a snapshot is proportional to the whole state. Also, a node must restart its load if
+// two snapshots are written meanwhile, so two snapshots must take longer than one load.
 const share = 4
 
 func (b *Beyond) worthIt() bool { return b.Size >= b.Base/share }

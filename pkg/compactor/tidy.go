@@ -20,7 +20,7 @@ func (c *Compactor) Tidy(ctx context.Context) error {
 	if err := c.o.check(); err != nil {
 		return fmt.Errorf("%w: %w", errOptions, err)
 	}
-	c.ages = nil // a copy keeps getting snapshots
+	c.ages = nil // reload the ages, because a copy of a bucket keeps receiving snapshots
 	p := &pass{Compactor: c}
 	list, err := p.list(ctx)
 	if err != nil {
@@ -34,8 +34,8 @@ func (c *Compactor) Tidy(ctx context.Context) error {
 	snapshots := func(ctx context.Context) error {
 		return f.steps(ctx, func() []Step { return f.limits.freeSnapshots(f.list) })
 	}
-	// f.run skips the snapshots if a chunk's deletion is refused, so try them separately. Repeating a deletion is
-	// harmless.
+	// f.run skips the snapshots if the store refuses to delete a chunk, so free the snapshots in a separate step.
+	// Repeating a deletion is harmless.
 	for _, free := range []func(context.Context) error{f.run, snapshots, f.expirePins} {
 		if err := free(ctx); errors.Is(err, objectstore.ErrPermanent) {
 			c.logger.Debug("the copy keeps objects that its retention no longer needs", "error", err)

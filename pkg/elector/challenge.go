@@ -84,8 +84,9 @@ func (e *Elector) watchLeader(ctx context.Context) {
 	}
 }
 
-// challenge asks the leader to hand over. The write may collide with a renewal, so it is repeated across one renewal
-// interval. The next comparison is no substitute: it can fall on the same moment of every interval.
+// challenge asks the leader to hand over the lock. The write may collide with the leader's renewal of the lock, so it
+// is retried for one renewal interval. Waiting for the next comparison would not help, because every comparison could
+// coincide with a renewal.
 func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own leaderlock.Connectivity) {
 	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
 	defer cancel()
@@ -108,8 +109,8 @@ func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own lea
 	}
 }
 
-// doubtsLeader reports whether another elector leads, and either doesn't answer this one or can't reach a node that
-// this one can. It makes no request to the bucket.
+// doubtsLeader reports whether another elector leads, and that leader either doesn't answer this elector or can't reach
+// a node that this elector can reach. It makes no request to the bucket.
 func (e *Elector) doubtsLeader(ctx context.Context) bool {
 	if e.lock.Leads() || e.lock.Holder().LeaderID == "" || e.Blocked() != nil || shouldStandAside(e.ownState(ctx).GetVitals()) {
 		return false
@@ -146,12 +147,12 @@ func (e *Elector) compare(ctx context.Context, list *nodeCache) (lock leaderlock
 }
 
 // nodeCache caches the list of registered nodes for increasing periods. A listing costs as much as twelve reads, and a
-// closed port can keep a standby comparing forever.
+// blocked port can make a standby compare its connectivity with the leader's indefinitely.
 type nodeCache struct {
 	list        *registry.NodeList
 	nodes       []registry.Node
 	listed      time.Time
-	ttl, maxTTL time.Duration // the current and the maximum lifetime of nodes
+	ttl, maxTTL time.Duration // the current and the maximum lifetime of the cached list
 }
 
 func (r *nodeCache) get(ctx context.Context) (_ []registry.Node, err error) {

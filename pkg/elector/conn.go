@@ -38,9 +38,9 @@ type conn struct {
 	reg         registry.Node
 	client      peerpb.PeerClient    // nil while disconnected
 	state       *peerpb.NodeState    // from the last heartbeat; nil while the stream is down
-	lastState   *peerpb.NodeState    // like state, but kept after the stream ends
+	lastState   *peerpb.NodeState    // the state from the last heartbeat, kept even after the stream ends
 	missing     bool                 // a session has failed, and no heartbeat has come since
-	lastContact time.Time            // when the last heartbeat came, or reg was first seen
+	lastContact time.Time            // when the last heartbeat arrived, or when the registration was first seen
 	leaves      bool                 // the last heartbeat under this registration announced a graceful shutdown
 	pushed      *peerpb.ClusterState // the last state delivered on this connection
 }
@@ -104,7 +104,7 @@ func (c *conn) listen(ctx context.Context) {
 // failureKind returns the text of err without the connection's local port, which is new at each attempt.
 func failureKind(err error) string { return localPort.ReplaceAllString(err.Error(), "->") }
 
-var localPort = regexp.MustCompile(`:\d+->`) // as net.OpError prints it
+var localPort = regexp.MustCompile(`:\d+->`) // matches the format of net.OpError
 
 // lost marks the node as unreachable after a session has ended.
 func (c *conn) lost() {
@@ -133,7 +133,7 @@ func (c *conn) session(ctx context.Context) error {
 	c.leader.mu.Lock()
 	c.client = client
 	if c.id == c.leader.cluster.Primary.NodeID {
-		c.leader.nudge() // an election that is waiting for its lease to expire can now query it
+		c.leader.nudge() // an election that is waiting for this node's lease to expire can now query the node
 	}
 	c.leader.mu.Unlock()
 	c.try.Do(func() { close(c.tried) })
@@ -206,7 +206,7 @@ func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatRepl
 		l.nudge()
 	}
 	if seq := s.GetHistory().GetSeq(); c.id == l.cluster.Primary.NodeID && seq > l.cluster.Seq && seq != old.GetHistory().GetSeq() {
-		l.pollNow = true // pass the Primary's write on, so that the replicas remember it too
+		l.pollNow = true // read the Primary's change to cluster.json and push it, so that the replicas remember it too
 		l.nudge()
 	}
 	conds := l.assess()
@@ -218,7 +218,8 @@ func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatRepl
 	case primary.Grade.Unfit():
 		l.nudge()
 	case primary.Resource == fitness.Disk:
-		// All writes wait for a suspect disk. Let the lease expire meanwhile, so that an election need not wait for it.
+		// Grant no lease while the Primary's disk is suspect. All writes are waiting for that disk anyway, and an
+		// election then need not wait for the lease to expire.
 	case l.e.opt.LeaseDuration > 0 && l.leases.mayGrant(l.e.lock.MayAct(), &l.cluster, s):
 		l.leases.granted(now)
 		l.e.opt.Metrics.leases.Inc()
@@ -251,7 +252,7 @@ func (c *conn) push(ctx context.Context) {
 	}
 }
 
-// tell pushes s once, unless the node has it on this connection already.
+// tell makes one attempt to push the cluster state s, unless the node has already received s on this connection.
 func (c *conn) tell(ctx context.Context, s *peerpb.ClusterState) error {
 	c.leader.mu.Lock()
 	client, done := c.client, c.pushed != nil && proto.Equal(c.pushed, s)

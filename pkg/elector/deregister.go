@@ -20,8 +20,8 @@ type NodeStatus struct {
 	// LastContact is the time of the last heartbeat, or when this leader first saw the registration if that is later.
 	// It is backdated if an earlier leader has recorded the node as silent.
 	LastContact time.Time
-	Answers     registry.NodeRef // the incarnation that is sending heartbeats from its address, or zero
-	Leaving     bool             // its last heartbeat under this registration announced a graceful shutdown
+	Answers     registry.NodeRef // the incarnation that is sending heartbeats from the node's address, or zero
+	Leaving     bool             // the node's last heartbeat under this registration announced a graceful shutdown
 }
 
 // gone reports whether the node has shut down gracefully, or has been silent for timeout.
@@ -31,15 +31,15 @@ func (s *NodeStatus) gone(now time.Time, timeout time.Duration) bool {
 
 // Deregistration returns the voters that an active Primary should remove, and the nodes to deregister.
 //
-// A voter is removed if its node is gone, or if it is silent and no longer registered in that incarnation, as after the
-// loss of a disk. A second process under a node's id takes its registration, not its vote.
+// A voter is removed if its node is gone, or if the voter is silent and no longer registered in that incarnation, as
+// after the loss of a disk. A second process under a node's id takes over the node's registration, but not its vote.
 //
-// A node is deregistered once it is gone and none of its incarnations votes, longest silence first. Of the silent nodes
-// that don't vote, only the most recent maxSilent get the whole timeout.
+// A node is deregistered once it is gone and none of its incarnations is a voter. The nodes that have been silent
+// longest come first. Of the silent nodes that don't vote, only the most recent maxSilent get the whole timeout.
 //
-// before and c are cluster.json as read before and after the registrations. An unregistered voter is removed only if
-// both list it, because otherwise it may have just registered. The Primary and the last remaining registration are
-// never removed.
+// The first two arguments are cluster.json as it was read before and after the registrations. An unregistered voter is
+// removed only if both versions list it, because otherwise it may have just registered. The Primary and the last
+// remaining registration are never removed.
 func Deregistration(before, c *registry.Cluster, nodeStatuses []NodeStatus, now time.Time, timeout time.Duration) (voters []registry.NodeRef, nodes []registry.Node) {
 	if c.Primary.IsZero() {
 		return nil, nil
@@ -72,7 +72,8 @@ func Deregistration(before, c *registry.Cluster, nodeStatuses []NodeStatus, now 
 	return voters, nodes[:min(len(nodes), max(len(nodeStatuses)-1, 0))]
 }
 
-// withoutVoters returns the nodes in gone of which no incarnation is a voter, longest silence first.
+// withoutVoters returns the given nodes, except those that are voters in any incarnation. The nodes that have been
+// silent longest come first.
 func withoutVoters(gone map[string]NodeStatus, voters []registry.NodeRef) []registry.Node {
 	var out []NodeStatus
 	for id, s := range gone {
@@ -106,7 +107,7 @@ func Forgettable(gone []registry.Node, c *registry.Cluster, now time.Time) (out 
 // swaps cluster.json up to three times.
 const removalTimeout = 30 * time.Second
 
-// deregister applies Deregistration after a poll. before is cluster.json as of the previous poll. Requests to the
+// deregister applies Deregistration after a poll. Its argument is cluster.json as of the previous poll. Requests to the
 // Primary run in the background, one at a time, and the next poll sees their results.
 func (l *leader) deregister(ctx context.Context, before *registry.Cluster) error {
 	l.mu.Lock()
@@ -168,7 +169,7 @@ func (l *leader) deregisterNode(ctx context.Context, n registry.Node) error {
 	l.e.opt.Metrics.deregistrations.Inc()
 	l.e.opt.Logger.Info("node deregistered", "event", logevent.NodeDeregistered, "node", n.Ref())
 	l.mu.Lock()
-	l.pollNow = true // drop its connection promptly
+	l.pollNow = true // poll now, to close the node's connection promptly
 	l.mu.Unlock()
 	l.nudge()
 	return nil
@@ -193,7 +194,7 @@ func (l *leader) askRemoval(ctx context.Context, p *conn, voter registry.NodeRef
 		}
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.asking, l.pollNow = false, l.pollNow || err == nil // cluster.json has changed
+		l.asking, l.pollNow = false, l.pollNow || err == nil // poll after a success, because cluster.json has changed
 		l.nudge()
 	})
 }

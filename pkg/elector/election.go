@@ -44,7 +44,7 @@ const (
 
 // attempt runs the four steps of an election, which DESIGN.md describes.
 func (l *leader) attempt(ctx context.Context) (outcome, error) {
-	defer l.openLeases() // also if an earlier attempt had to leave them closed
+	defer l.openLeases() // also resumes leases that an earlier attempt had to leave suspended
 	if err := l.resolveUnknownWrite(ctx); err != nil {
 		return failed, err
 	}
@@ -99,7 +99,7 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 
 // ballot holds the criteria by which one attempt evaluates the nodes' answers.
 type ballot struct {
-	rule     registry.Durability // in the version of cluster.json that step 4 replaces
+	rule     registry.Durability // the rule in the version of cluster.json that step 4 replaces
 	hint     TransferHint
 	conds    conditions
 	anyFit   bool              // a node that isn't unfit could be elected, according to the heartbeats
@@ -116,7 +116,7 @@ func (l *leader) newBallot() *ballot {
 	}
 	b := &ballot{rule: l.cluster.Durability, hint: HintFor(reports, l.cluster.Epoch+1), conds: l.assess()}
 	b.replaces, b.anyFit = l.outranked(b.conds), b.fitNodeWins(l.heard())
-	if b.hint.Epoch > 0 { // an operator's choice outweighs a suspicion
+	if b.hint.Epoch > 0 { // an operator's choice of successor takes precedence over a suspected fault
 		maps.DeleteFunc(b.conds, func(_ string, c fitness.Condition) bool { return !c.Grade.Unfit() })
 	}
 	return b
@@ -156,8 +156,8 @@ func (l *leader) closeLeases() {
 	l.leases.closed = true
 }
 
-// openLeases resumes the granting of read leases after an attempt. It doesn't while a write to cluster.json may still
-// take effect, or while a node has promised the next epoch.
+// openLeases resumes the granting of read leases after an attempt. Leases stay suspended while a write to cluster.json
+// may still take effect, or while a node has promised the next epoch.
 func (l *leader) openLeases() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -304,7 +304,7 @@ func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, 
 	}
 	answers = electable(answers)
 	count, voters := len(answers), ""
-	if d.Mode == registry.ModeQuorum { // other nodes don't count
+	if d.Mode == registry.ModeQuorum { // in mode quorum, only the answers of voters count
 		missing := quorum.Missing(d, refsOf(answers))
 		count, voters = len(d.Voters)-len(missing), fmt.Sprintf(" of the %d voters (missing: %v)", len(d.Voters), missing)
 	}
@@ -428,8 +428,9 @@ func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerp
 	return answers, silent
 }
 
-// mayPromise reports whether a node's promise counts. That of a degraded node does, because its history is known even if
-// it can't lead. A stopping voter gives up its vote by itself, and a node that the bucket contradicts refuses to promise.
+// mayPromise reports whether a node's promise counts. The promise of a degraded node counts, because the node's history
+// is known even if the node can't lead. There are two exceptions: a stopping voter gives up its vote by itself, and a
+// node whose history the bucket contradicts refuses to promise.
 func mayPromise(s *peerpb.NodeState) bool {
 	return ineligible(s) == nil || s.Health == peerpb.Health_HEALTH_DEGRADED && !s.Leaving && s.GetHistory().GetMismatch() == ""
 }

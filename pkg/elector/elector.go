@@ -32,7 +32,7 @@ var errSuperseded = errors.New("elector: another elector became leader")
 type Elector struct {
 	opt      Options
 	reg      *registry.Registry
-	lastSeen lastSeen // reg's witness
+	lastSeen lastSeen // the registry.Witness that the field reg reports to
 	lock     *leaderlock.Lock
 	origin   *bootstrap.Bootstrapper // used only while holding the lock
 	asker    *asker                  // nil if other electors can't be contacted
@@ -154,7 +154,8 @@ func (e *Elector) lead(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Vacant is valid only while this elector still holds the lock. Otherwise another may have granted leases since.
+	// The result of e.lock.Vacant is valid only while this elector still holds the lock. Otherwise another elector may
+	// have granted leases in the meantime.
 	for !e.lock.MayAct() {
 		if err := wait.For(ctx, changePause); err != nil {
 			return err
@@ -181,7 +182,7 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 	defer e.setBlocked(nil)
 	for conflicts, lastLoggedErr := 0, ""; ; {
 		c, err := e.origin.EnsureCluster(ctx)
-		if err == nil { // an elector of the other kind may have begun the cluster since this one started
+		if err == nil { // an elector with the other kind of trust may have created the cluster since this elector started
 			err = registry.CheckTrust(c.Trust, registry.TrustOf(e.opt.Dialer))
 		}
 		if err == nil {
@@ -315,7 +316,7 @@ func (e *Elector) AwaitDeregistration(ctx context.Context, nodeID string) {
 	t := time.NewTimer(deregistrationWait)
 	defer t.Stop()
 	select {
-	case <-n.ended: // its registration is gone
+	case <-n.ended: // the node has been deregistered
 	case <-t.C:
 	case <-ctx.Done():
 	}

@@ -49,7 +49,8 @@ func contenders(d registry.Durability, answers []*peerpb.NodeState, conds condit
 }
 
 // hasSuccessor reports whether a node that is fitter than the Primary could win an election. An active Primary's
-// history grows until it promises, so the fitter nodes must be enough without it.
+// history keeps growing until the Primary promises the next epoch, so the fitter nodes must be able to win without its
+// promise.
 func hasSuccessor(c *registry.Cluster, heard []*peerpb.NodeState, conds conditions) bool {
 	if slices.ContainsFunc(heard, func(s *peerpb.NodeState) bool { return activePrimary(s, c) }) {
 		heard = slices.DeleteFunc(electable(heard), func(s *peerpb.NodeState) bool {
@@ -76,8 +77,8 @@ const (
 	longestReplacementPause = 10 * time.Minute
 )
 
-// replacements spaces the replacements of unfit Primaries. A fault that comes with the role, such as an overload, would
-// otherwise move the role from node to node all the time.
+// replacements limits the rate at which unfit Primaries are replaced. Otherwise a fault that is caused by being
+// Primary, such as overload, would move the role from node to node continually.
 type replacements struct {
 	last  time.Time
 	pause time.Duration
@@ -89,7 +90,7 @@ func (r *replacements) made(now time.Time) {
 	r.last, r.pause = now, min(max(2*r.pause, firstReplacementPause), longestReplacementPause)
 }
 
-// sawFitPrimary resets the pause if the Primary has outlasted it.
+// sawFitPrimary resets the pause between replacements if the Primary is fit after that pause has elapsed.
 func (r *replacements) sawFitPrimary(now time.Time) {
 	if r.allowed(now) {
 		r.pause = 0
@@ -114,14 +115,16 @@ func (l *leader) replacing(c fitness.Condition) {
 const (
 	// vacancyLimit is how long an elector on an unfit machine leaves a vacant lock to the others.
 	vacancyLimit = 5 * time.Second
-	// lastResortFor is how long that elector then competes before it stands aside again.
+	// lastResortFor is how long an elector on an unfit machine competes for the lock after vacancyLimit has passed,
+	// before it withdraws again.
 	lastResortFor = time.Minute
 )
 
 var errUnfitMachine = errors.New("the network or the bucket works better on other machines")
 
-// shouldStandAside reports whether the elector in a node's process should leave the lock to the others. Such an elector
-// may be able to renew the lock, and yet unable to hold an election. It doesn't need the node's disk.
+// shouldStandAside reports whether the elector in a node's process should leave the lock to other electors, because the
+// node is unfit. Such an elector may be able to renew the lock, and yet unable to hold an election. A faulty disk
+// doesn't count, because the elector doesn't use the disk.
 func shouldStandAside(own *peerpb.Vitals) bool {
 	return own.GetUnfit() != nil && own.Unfit.Resource != string(fitness.Disk) && time.Duration(own.UnheardNanos) < vacancyLimit
 }
@@ -135,7 +138,8 @@ func (e *Elector) ownState(ctx context.Context) *peerpb.NodeState {
 	return s
 }
 
-// whileFit waits until shouldStandAside is false, runs compete, and cancels it when shouldStandAside becomes true.
+// whileFit waits until shouldStandAside is false, and then runs the given function. It cancels the function's context
+// when shouldStandAside becomes true.
 func (e *Elector) whileFit(ctx context.Context, compete func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	await := func(aside bool) *peerpb.Vitals {

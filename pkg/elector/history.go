@@ -36,8 +36,9 @@ func (w *lastSeen) Saw(now registry.ClusterVersion) {
 	w.version, w.known = w.version.Advance(now), true
 }
 
-// Contradicted forgets a history that another one has replaced. An elector has no data to protect, and the bucket
-// may have been rebuilt from the nodes. If it wasn't, the nodes refuse the new history themselves.
+// Contradicted forgets the remembered history if the bucket now holds a different history. An elector has no data to
+// protect, and the bucket may have been rebuilt from the nodes. If the bucket was not rebuilt from them, the nodes
+// reject the new history themselves.
 func (w *lastSeen) Contradicted(mismatch *registry.MismatchError) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -82,8 +83,9 @@ func (e *Elector) mayCreate(ctx context.Context) error {
 	return nil
 }
 
-// historyID returns the history id to record in c. A cluster.json without one predates history ids, but may be a
-// restored old copy, so an id known to this process or to a node is preferred to a new one.
+// historyID returns the history id to record in c. A cluster.json without an id was written by an earlier version, but
+// it may be an old copy that was restored. So historyID generates a new id only if neither this process nor any node
+// knows an existing id.
 func (e *Elector) historyID(ctx context.Context, c *registry.Cluster) (string, error) {
 	seen, _ := e.lastSeen.Seen()
 	if id := cmp.Or(c.HistoryID, seen.ID); id != "" {
@@ -173,9 +175,10 @@ func (t *nodeReports) promised() (highest record.Epoch) {
 	return highest
 }
 
-// awaited returns the nodes whose answers an election needs in addition to those that the durability rule requires.
-// That rule relies on the object log. If a node reports that the newest chunks are missing, their writes may be on any
-// one disk, so all members must answer. counted holds the answers on which the election would rest.
+// awaited returns the nodes whose answers an election needs in addition to the answers that the durability rule
+// requires. That rule assumes that the object log is intact. If a node reports that the newest chunks are missing, the
+// writes in those chunks may be on any single disk, so all members must answer. The argument counted holds the answers
+// on which the election would be based.
 func awaited(answers, counted []*peerpb.NodeState) (ids []string) {
 	for _, a := range answers {
 		if r := registry.HistoryReportOf(a); r.Mismatch != nil && r.Mismatch.Kind == registry.MismatchShort {
@@ -191,8 +194,9 @@ func awaited(answers, counted []*peerpb.NodeState) (ids []string) {
 // errEpochSkipped ends an attempt that has only moved cluster.json past a promised epoch.
 var errEpochSkipped = errors.New("a node had promised an epoch that this elector did not ask for")
 
-// skipTo begins epoch without a Primary, so that the next one is above it. A node has promised that epoch, and this
-// elector didn't ask for it: its predecessor died in an election, or the epoch had a Primary that the bucket forgot.
+// skipTo records the given epoch without a Primary, so that the next election uses a higher epoch. It is needed when a
+// node has promised an epoch that this elector didn't ask for. Either an earlier elector died during an election, or
+// the bucket has lost the record of that epoch's Primary.
 func (l *leader) skipTo(ctx context.Context, epoch record.Epoch) error {
 	c, err := l.swap(ctx, func(c *registry.Cluster) { c.Epoch, c.Primary = epoch, registry.NodeRef{} })
 	if err != nil {
@@ -225,8 +229,9 @@ func (l *leader) publishBlockers(err error) {
 	}
 }
 
-// clusterStale reports whether cluster.json must be read again in a stable cluster. Only the Primary changes it then,
-// and its heartbeats report each change. Earlier versions don't, so the document is then read every clusterEvery.
+// clusterStale reports whether cluster.json must be read again in a stable cluster. In such a cluster only the Primary
+// changes the document, and it reports each change in its heartbeats. A Primary of an earlier version doesn't report
+// changes, so the document is then read at the interval clusterEvery.
 func (l *leader) clusterStale() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

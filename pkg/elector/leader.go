@@ -29,15 +29,15 @@ type leader struct {
 
 	// Owned by the main loop.
 	list          *registry.NodeList
-	lastPoll      time.Time     // last listing of nodes/
-	read          time.Time     // last successful read of cluster.json
+	lastPoll      time.Time     // when nodes/ was last listed
+	read          time.Time     // when cluster.json was last read successfully
 	pollInterval  time.Duration // time between polls while a Primary is active
 	conflicts     int           // number of consecutive conflicts
 	writeUnknown  bool          // a write to cluster.json has an unknown outcome
 	announced     announcement
 	absent        absence
 	asked         record.Epoch // the last epoch that nodes were asked to promise in this term
-	lastLoggedErr string       // last failure logged, so that a lasting one is logged once
+	lastLoggedErr string       // the last error logged, so that a persistent error is logged only once
 
 	mu            sync.Mutex
 	cluster       registry.Cluster
@@ -60,7 +60,8 @@ type announcement struct {
 	at  time.Time
 }
 
-// newLeader begins a term. No other elector has granted a read lease after the time vacant.
+// newLeader begins a term as the leading elector. The argument vacant is a time after which no other elector has
+// granted a read lease.
 func newLeader(e *Elector, c registry.Cluster, vacant time.Time) *leader {
 	l := &leader{
 		e: e, number: c.ElectorTerm, wake: make(chan struct{}, 1),
@@ -77,7 +78,7 @@ func (l *leader) run(ctx context.Context) error {
 	defer l.wg.Wait()
 	defer cancel()
 	for {
-		epoch := l.cluster.Epoch // only this goroutine changes it
+		epoch := l.cluster.Epoch // no lock is needed, because only this goroutine changes l.cluster
 		err := l.tick(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -157,7 +158,7 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 			return err
 		}
 	}
-	if l.hasPrimary() { // an election must not wait for this, nor fail with it
+	if l.hasPrimary() { // skip this step without a Primary, so that it can't delay an election or make it fail
 		if err := l.tidyMembers(ctx); err != nil {
 			l.e.opt.Logger.Debug("members.json not tidied, trying again at the next poll", "error", err)
 		}
@@ -230,8 +231,8 @@ type discovery struct {
 }
 
 // ensureMembers assigns member ids to new nodes. An elector that has unknowingly lost the lock does no harm here,
-// because the ids live only in members.json, and those of registered nodes never change. With reread it reads
-// members.json even if every node has an id.
+// because the ids are stored only in members.json, and the id of a registered node never changes. If the argument
+// reread is true, it reads members.json even if every node already has an id.
 func (l *leader) ensureMembers(ctx context.Context, ids []string, reread bool) (registry.Members, error) {
 	l.mu.Lock()
 	have := l.members
@@ -366,8 +367,8 @@ func (l *leader) hasPrimary() bool {
 	return n != nil && isPrimary(n.state, &l.cluster) && !l.promisedNext() && !l.outranked(l.assess()).Grade.Unfit()
 }
 
-// readCluster reads cluster.json again. It returns errSuperseded if another elector has become leader, which also
-// fences this one's writes in flight.
+// readCluster reads cluster.json again. It returns errSuperseded if another elector has become leader. In that case,
+// this elector's writes in flight can no longer take effect.
 func (l *leader) readCluster(ctx context.Context) error {
 	c, err := l.e.reg.Cluster(ctx)
 	if err != nil {

@@ -40,7 +40,7 @@ func lossTimeout(d registry.Durability, heard []*peerpb.NodeState, ofQuorum time
 		return d.Local.AcceptLossAfter
 	case slices.ContainsFunc(heard, inTerm): // a Primary may still upload its backlog
 		return 0
-	case len(electable(heard)) == 0: // otherwise the timeout would have expired when the first voter returns from a power cut
+	case len(electable(heard)) == 0: // don't count time while no node is electable, or the loss would be accepted as soon as the first voter returns from a power cut
 		return 0
 	}
 	return ofQuorum
@@ -83,9 +83,9 @@ func advise(d registry.Durability, missing []registry.NodeRef, wait time.Duratio
 	return text
 }
 
-// acceptLoss handles an election that failed with cause because too few nodes answer. All read leases must have
-// expired. If the disks have been missing for the configured time, it accepts their loss and returns nil. Otherwise it
-// returns the error that blocks the election.
+// acceptLoss handles an election that failed because too few nodes answer. The argument cause is that election's error.
+// All read leases must have expired. If the disks have been missing for the configured time, acceptLoss accepts their
+// loss and returns nil. Otherwise it returns the error that blocks the election.
 func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 	l.mu.Lock()
 	c, heard := l.cluster, l.heard()
@@ -126,7 +126,8 @@ func (l *leader) giveUp(ctx context.Context, heard []*peerpb.NodeState, missing 
 	c, healthy := l.clusterNow(), healthyCopies(heard)
 	setting, more := "durability.accept_quorum_loss_after", []any{"missing", fmt.Sprint(missing)}
 	if lone := c.Durability.Alone(); lone != nil {
-		// No survivor becomes a voter, because accept_loss_after would not limit the wait for it.
+		// Don't make any surviving node a voter, because accept_loss_after would not limit how long elections wait for
+		// that node.
 		healthy = nil
 		setting, more = "durability.accept_loss_after", []any{"window", lone.Window}
 	}

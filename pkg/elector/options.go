@@ -29,8 +29,8 @@ const (
 	defaultPrimaryPriorTimeout   = 2 * time.Second // config.MinPrimaryPriorTimeout is 1.67 s
 	defaultDeregistrationTimeout = 3 * time.Minute
 	defaultRetryEvery            = 500 * time.Millisecond
-	defaultDiscoverEvery         = 20 * time.Second // idle: 3 requests a minute
-	defaultRequestTimeout        = 2 * time.Second  // one fsync on a busy disk, one round trip
+	defaultDiscoverEvery         = 20 * time.Second // costs an idle cluster 3 requests a minute
+	defaultRequestTimeout        = 2 * time.Second  // allows for one fsync on a busy disk and one round trip
 )
 
 // Dialer connects to nodes. It must authenticate the peer's node id and cluster id. The incarnation is self-reported.
@@ -60,8 +60,8 @@ type Options struct {
 	PrimaryPriorTimeout   time.Duration
 	DeregistrationTimeout time.Duration // silence after which a node is deregistered
 	LeaseDuration         time.Duration // must be shorter than PrimaryPriorTimeout; 0 disables leases
-	LockRenewEvery        time.Duration // leaderlock has the default
-	LockTimeout           time.Duration // leaderlock has the default
+	LockRenewEvery        time.Duration // 0 selects the default of package leaderlock
+	LockTimeout           time.Duration // 0 selects the default of package leaderlock
 	RetryEvery            time.Duration // interval between attempts while there is no Primary, and before the first poll after a change
 	DiscoverEvery         time.Duration // interval between polls in a stable cluster
 	RequestTimeout        time.Duration // timeout of one request to a node

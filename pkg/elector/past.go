@@ -17,7 +17,7 @@ const (
 	// The most recent maxSilent silent nodes stay registered until their timeout. Older ones stay only for
 	// minSilentTime.
 	maxSilent     = 4
-	minSilentTime = 20 * time.Second // a leader that is itself cut off has handed over by then
+	minSilentTime = 20 * time.Second // leaves time for a leader that is itself isolated to hand over the lock
 	// The newest maxGone documents of deregistered nodes are kept for registry.RememberGone. Older ones are kept only
 	// for minGoneTime.
 	maxGone     = 8
@@ -26,9 +26,9 @@ const (
 	maxFormer = 16
 )
 
-// silentSince returns when the node fell silent, according to this leader and to the times that earlier leaders
-// recorded. Those come from wall clocks. At worst a wrong clock deregisters a silent node early, which then registers
-// again. The caller holds mu.
+// silentSince returns when the node fell silent, based on this leader's observations and on the times that earlier
+// leaders recorded. The recorded times come from wall clocks. At worst a wrong clock causes a silent node to be
+// deregistered early, and the node then registers again. The caller holds mu.
 func (c *conn) silentSince() time.Time {
 	s, ok := c.leader.members.Silent[c.id]
 	if ok && c.lastState == nil && s.StartID == c.reg.StartID && time.Since(c.lastContact) >= silentAfter && s.Since.Before(c.lastContact) {
@@ -45,16 +45,16 @@ func (l *leader) silences() map[string]registry.Silence {
 		case n.state != nil:
 		case time.Since(n.lastContact) >= silentAfter:
 			silent[id] = registry.Silence{StartID: n.reg.StartID, Since: n.silentSince().UTC().Round(0)}
-		case ok: // keep an earlier leader's entry until this one can judge
+		case ok: // keep an earlier leader's entry until this leader has observed the node for long enough
 			silent[id] = was
 		}
 	}
 	return silent
 }
 
-// formerMembers returns the node ids to drop from m: none until there are more than maxFormer, and then all, because m
-// doesn't record their ages. present lists the nodes that have a document. Ids that etcd's member calls refer to are
-// kept.
+// formerMembers returns the node ids to remove from m. It returns nothing until there are more than maxFormer former
+// members, and then returns all of them, because m doesn't record their ages. The argument present lists the nodes that
+// have a document. Ids that etcd's member calls refer to are kept.
 func formerMembers(m *registry.Members, c *registry.Cluster, present []string) (former []string) {
 	for node, id := range m.IDs {
 		expected := slices.ContainsFunc(m.Expected, func(e registry.Expected) bool { return e.ID == id })

@@ -17,12 +17,12 @@ type Prior struct {
 	// the node didn't answer. An answer from another incarnation is ignored.
 	Answer *peerpb.NodeState
 
-	Announced bool // this elector has told it of its election
+	Announced bool // this elector has told the Primary that it was elected
 	Patience  bool // the announcement is so recent that the term may still start
 
 	LeasesOver   bool // all read leases have expired
 	PromisedNext bool // a node has promised the next epoch, and no longer follows this Primary
-	Unfit        bool // it is unfit, and a fitter node can take over
+	Unfit        bool // the Primary is unfit, and a fitter node can take over
 }
 
 // Step is the decision of an election's first step.
@@ -39,8 +39,8 @@ func (s Step) String() string {
 	return [...]string{"wait", "defer", "tell", "go"}[s]
 }
 
-// Judge is the first step of an election: it decides whether a new term may begin. Linearizable reads depend on it,
-// through read leases. Writes don't.
+// Judge is the first step of an election: it decides whether a new term may begin. Reads that are served under a read
+// lease are linearizable only if this decision is correct. The safety of writes does not depend on it.
 func Judge(p Prior) Step {
 	if p.Epoch == 0 {
 		return Go // there has never been a Primary
@@ -59,13 +59,13 @@ func Judge(p Prior) Step {
 	case served == p.Epoch:
 		return Defer
 	case served > p.Epoch, record.Epoch(a.PromisedEpoch) > p.Epoch:
-		return byLeases(p) // it can't begin this epoch any more
+		return byLeases(p) // the named Primary can no longer begin this epoch
 	case !p.Announced:
 		return Tell
 	case p.Patience:
 		return Defer
 	default:
-		return byLeases(p) // it was told and could start, but hasn't
+		return byLeases(p) // the named Primary was told of its election and could start, but has not started
 	}
 }
 
@@ -95,8 +95,8 @@ func broken(a *peerpb.NodeState) bool {
 	return a.Health == peerpb.Health_HEALTH_DEGRADED && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_DRAINING
 }
 
-// isPrimary reports whether a is the state of the Primary that c names, which is starting, active or draining in this
-// epoch, and is not broken.
+// isPrimary reports whether the given state belongs to the Primary that c names, and shows that this Primary is
+// starting, active or draining in c's epoch. It is false for a Primary that is broken.
 func isPrimary(a *peerpb.NodeState, c *registry.Cluster) bool {
 	return a != nil && !c.Primary.IsZero() &&
 		Judge(Prior{Epoch: c.Epoch, Primary: c.Primary, Answer: a, Announced: true}) == Defer
@@ -106,9 +106,10 @@ func refOf(a *peerpb.NodeState) registry.NodeRef {
 	return registry.NodeRef{NodeID: a.NodeId, Incarnation: a.Incarnation}
 }
 
-// leaseTimeout returns the LeaseTimeout that an elector with the timeout own must write to cluster.json. It may lower
-// the recorded value only if all leases have expired (over). The recorded value therefore always exceeds every valid
-// lease, because each elector makes a conditional write before it grants any.
+// leaseTimeout returns the LeaseTimeout that an elector must write to cluster.json, given the recorded timeout and the
+// elector's own. The elector may lower the recorded value only if all leases have expired, which the argument over
+// reports. The recorded value therefore always exceeds every valid lease, because each elector makes a conditional
+// write before it grants a lease.
 func leaseTimeout(recorded, own time.Duration, over bool) time.Duration {
 	if over {
 		return own
@@ -121,7 +122,7 @@ type leaseBook struct {
 	own       time.Duration // primary_prior_timeout, which exceeds every lease of this leader
 	earlier   time.Duration // cluster.json's LeaseTimeout, which exceeds earlier leaders' leases; 0 once those have expired
 	vacant    time.Time     // no earlier leader granted a lease after this time
-	lastGrant time.Time     // zero if none was granted since clear
+	lastGrant time.Time     // when the last lease was granted; reset to zero by the clear method
 	closed    bool          // an election is in progress, so no lease may be granted
 }
 
@@ -199,7 +200,8 @@ type TransferHint struct {
 // never starts its term must not be chosen forever. A hint also expires once a later Primary has started.
 const hintEpochs = 3
 
-// HintFor returns the hint for the election of epoch next: the newest one in states, unless a later term has started.
+// HintFor returns the hint for the election of the given epoch. That is the newest hint in the nodes' states, unless a
+// later term has started.
 func HintFor(states []*peerpb.NodeState, next record.Epoch) TransferHint {
 	var w TransferHint
 	var wasPrimary record.Epoch // the last epoch whose term is known to have started
@@ -221,7 +223,7 @@ func HintFor(states []*peerpb.NodeState, next record.Epoch) TransferHint {
 func (w TransferHint) rank(c Candidate) int {
 	switch {
 	case w.Epoch == 0 || c.Tail.Epoch != w.Epoch:
-		return 0 // no hint, or it was about an earlier term
+		return 0 // there is no hint, or the hint refers to an earlier term
 	case c.Node.NodeID == w.SteppedDown:
 		return -1
 	case c.Node.NodeID == w.Successor:
@@ -243,7 +245,7 @@ func (w TransferHint) met(answers []*peerpb.NodeState) bool {
 	return false
 }
 
-// granted reports whether electing node id satisfies the hint.
+// granted reports whether electing the node with the given id satisfies the hint.
 func (w TransferHint) granted(id string) bool {
 	return id == w.Successor || w.Successor == "" && id != w.SteppedDown
 }

@@ -53,7 +53,8 @@ func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembers
 	return &peerpb.ListMembersResponse{Members: l.state.Members, Unheard: unheard, Seq: l.state.Seq, LockWriteId: a.Renewal, AnswerId: a.ID}, nil
 }
 
-// asker asks the lock's holder whether it leads, over a persistent connection. Only last is safe for concurrent use.
+// asker asks the lock's holder whether it still leads, over a persistent connection. Only the field last is safe for
+// concurrent use.
 type asker struct {
 	creds credentials.TransportCredentials
 	dial  []grpc.DialOption // additional options, for tests
@@ -76,7 +77,7 @@ func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe
 	if err == nil {
 		return leaderlock.Answer{Renewal: r.LockWriteId, ID: r.AnswerId}, nil
 	}
-	if status.Code(err) == codes.DeadlineExceeded { // the host may be gone, and come back elsewhere under its name
+	if status.Code(err) == codes.DeadlineExceeded { // the host may be gone, and its name may later resolve to another address
 		err = errors.Join(err, a.close())
 	}
 	return leaderlock.Answer{}, fmt.Errorf("elector: asking %s at %s: %w", h.LeaderID, h.Address, err)

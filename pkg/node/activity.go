@@ -20,7 +20,7 @@ type activity struct {
 	elections []*pb.SeenElection
 }
 
-// recordElection records the new term in cs, which follows last.
+// recordElection records the new term that the cluster state cs names. The argument last is the previous cluster state.
 func (a *activity) recordElection(cs, last *pb.ClusterState) {
 	if last.Seq == 0 {
 		return // the first state after a start may name a Primary that was elected long ago

@@ -18,10 +18,11 @@ const (
 	watchEvery = time.Second
 	// probeTimeout bounds each request of a probe of the bucket.
 	probeTimeout = 2 * time.Second
-	// uploadLateAfter is longer than any normal upload.
+	// uploadLateAfter is the duration after which an upload counts as late. No normal upload takes that long.
 	uploadLateAfter = 2 * time.Second
-	// giveWayAfter is how long a Primary without the bucket waits before it asks an elector of an earlier version for a
-	// successor. An elector that shares the fault has lost its lock by then.
+	// giveWayAfter is how long a Primary that can't reach the bucket waits before it asks to be replaced. It applies
+	// only if the elector runs an earlier version. An elector that can't reach the bucket either has lost its lock by
+	// then.
 	giveWayAfter = 10 * time.Second
 )
 
@@ -43,8 +44,8 @@ func (d probeReasons) probeDue(since time.Duration) bool {
 	case d.noElector, d.noPrimary:
 		return since >= 10*time.Second
 	}
-	// Probes are a replica's only writes to the bucket. Without them it might find out that it can't upload only after
-	// the Primary has died, leaving it with the only copy of a write.
+	// Probes are a replica's only writes to the bucket. Without probes, a replica might not discover that it can't
+	// upload until the Primary has died and the replica holds the only copy of a write.
 	return d.written && since >= 20*time.Second
 }
 
@@ -85,7 +86,7 @@ func (n *Node) probeBucket(ctx context.Context) error {
 	read, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if object, err := n.o.Store.Get(read, registry.ClusterKey); err == nil {
-		_, _ = io.Copy(io.Discard, object.Body) // so that the connection can be used again
+		_, _ = io.Copy(io.Discard, object.Body) // drain the body, so that the connection can be reused
 		_ = object.Body.Close()
 	} else if !errors.Is(err, objectstore.ErrNotFound) {
 		return err

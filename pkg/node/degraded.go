@@ -18,7 +18,7 @@ import (
 // that the dependency works again.
 type degradation struct {
 	with   dependency
-	reason string // human-readable
+	reason string // a human-readable description of the fault
 }
 
 // dependency is a resource that a Primary needs.

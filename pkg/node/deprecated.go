@@ -1,6 +1,6 @@
 package node
 
-// Needed is the released name of KeepAwakeReason.
+// Needed is the name that KeepAwakeReason had in earlier releases.
 //
 // Deprecated: use KeepAwakeReason.
 func (n *Node) Needed() string { return n.KeepAwakeReason() }

@@ -15,12 +15,13 @@ import (
 const (
 	// idleDiskProbeEvery is the interval between probes of an idle disk that shows no problems.
 	idleDiskProbeEvery = 2 * time.Second
-	// diskHungAfter is how long a write may take before the node is no longer ready, whatever its peers' disks do.
+	// diskHungAfter is how long a write may take before the node is no longer ready, even if its peers' disks are just
+	// as slow.
 	diskHungAfter = 10 * time.Second
 )
 
-// watchDisk times small writes to the disk until ctx ends. The database's own writes would not do: it may be idle, and
-// their sizes differ between nodes.
+// watchDisk measures the latency of small writes to the disk until ctx ends. The database's own writes are unsuitable
+// for this, because the database may be idle and the sizes of its writes differ between nodes.
 func (n *Node) watchDisk(ctx context.Context) {
 	scratch := scratchFile{dir: n.o.DataDir}
 	defer scratch.close()
@@ -38,7 +39,8 @@ func (n *Node) watchDisk(ctx context.Context) {
 		}
 		due := time.Since(probed) >= idleDiskProbeEvery
 		if term, _ := n.state.current(); term != nil && n.alone() {
-			// A lone node often runs on flash that wears out, and no other node could take over.
+			// Probe a lone node's disk only while writes are waiting for it. Such a node often runs on flash storage
+			// that wears out, and no other node could take over anyway.
 			due = due && term.Busy()
 		} else {
 			due = due || time.Since(written) < idleDiskProbeEvery || n.askedToProbe(fitness.Disk)
@@ -61,11 +63,12 @@ func (n *Node) watchTransactions(ctx context.Context) {
 	}
 }
 
-// degradeIfHung calls write, and degrades the node if that takes diskHungAfter. A disk that hangs returns no error.
+// degradeIfHung calls the given function, and degrades the node if the call takes longer than diskHungAfter. A timer is
+// needed because a disk that hangs returns no error.
 func (n *Node) degradeIfHung(write func()) {
 	alarm := time.AfterFunc(diskHungAfter, func() {
 		reason := fmt.Sprintf("the disk of %s hangs: a write has not finished in %v", n.o.DataDir, diskHungAfter)
-		n.state.degrade(degradation{disk, reason}) // first, because the log may be on the same disk
+		n.state.degrade(degradation{disk, reason}) // degrade before logging, because the log may be on the same disk
 		n.log.Error("the local disk hangs; staying out of elections until it works", "event", logevent.StoreDegraded, "error", reason)
 	})
 	defer alarm.Stop()
@@ -75,10 +78,10 @@ func (n *Node) degradeIfHung(write func()) {
 // scratchFile is an unlinked file for test writes to the disk.
 type scratchFile struct {
 	dir  string
-	file *os.File // nil until it could be created
+	file *os.File // nil until the file has been created successfully
 }
 
-// write makes one byte durable. It ignores errors: the database reports a disk that fails.
+// write writes one byte to the file and syncs it. It ignores errors, because the database will report a failing disk.
 func (s *scratchFile) write() {
 	if s.file == nil {
 		f, err := fsutil.Scratch(s.dir)

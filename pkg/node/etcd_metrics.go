@@ -79,7 +79,8 @@ func (m optionalMetrics) Collect(to chan<- prometheus.Metric) {
 
 func memberLabel(id uint64) string { return strconv.FormatUint(id, 16) }
 
-// isNewTerm reports whether the cluster state cs names a Primary for a term for which last named none.
+// isNewTerm reports whether the cluster state cs names a Primary, while the previous state had no Primary or a
+// different epoch.
 func isNewTerm(cs, last *pb.ClusterState) bool {
 	return cs.Primary != nil && (last.Primary == nil || cs.Epoch != last.Epoch)
 }
@@ -103,7 +104,7 @@ func newPeerMetrics(reg prometheus.Registerer) peerMetrics {
 	}
 }
 
-// pingTimeout is above the histogram's last bucket.
+// pingTimeout limits the wait for a ping's answers. It exceeds the largest bucket of the round-trip histogram.
 const pingTimeout = 4 * time.Second
 
 // pingMembers measures the connection to every other member at every second heartbeat, until ctx ends.
@@ -120,7 +121,7 @@ func (n *Node) pingMembers(ctx context.Context, term *primary.Term) {
 			}
 		}
 		for label := range before {
-			if others[label] == "" { // it was removed from the cluster
+			if others[label] == "" { // the member was removed from the cluster
 				m.roundTrip.DeleteLabelValues(label)
 				m.failures.DeleteLabelValues(label)
 			}

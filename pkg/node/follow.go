@@ -72,7 +72,7 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	watched := make(chan struct{})
-	go func() { // ends with follow
+	go func() { // this goroutine exits when follow returns
 		defer close(watched)
 		n.whileLeads(ctx, l)
 		cancel()
@@ -88,7 +88,7 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	defer closer.Close()
 	log := n.log.With("epoch", l.epoch, "primary", l.primary)
 	unloaded := wait.Backoff{First: followRetry, Longest: maxLoadRetry}
-	if n.mvcc.Tail().Revision == 0 { // load from the bucket first, to spare the Primary
+	if n.mvcc.Tail().Revision == 0 { // load an empty copy from the bucket first, to reduce the load on the Primary
 		if fatal := n.followFailed(n.catchUp(ctx)); fatal != nil {
 			return fatal
 		}
@@ -105,7 +105,7 @@ func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 			last = err.Error()
 			level := hclog.Warn
 			if saysNotPrimary(err) {
-				level = hclog.Debug // it is still starting, or the elector will announce its successor
+				level = hclog.Debug // the Primary is still starting, or the elector will announce its successor
 			}
 			log.Log(level, "not following the Primary, trying again", "event", logevent.FollowFailed, "error", err)
 		}
@@ -130,10 +130,10 @@ const maxLoadRetry = 15 * time.Second
 
 var errNotLoaded = errors.New("node: the object log could not be loaded")
 
-// followOrLoad follows over one stream, and loads the object log if the copy is too far
+// followOrLoad replicates from the Primary until one stream ends, and loads the object log if the local copy is too far
 // behind.
 func (n *Node) followOrLoad(ctx context.Context, l leadership, client pb.PeerClient) error {
-	if n.healer.LoadFailed() { // wait for the repair, because data copied from the Primary would later pass for independent confirmation
+	if n.healer.LoadFailed() { // wait until the bucket is repaired, because data copied from the Primary would later be mistaken for independent confirmation
 		if err := n.catchUp(ctx); resync.MetDamage(err) {
 			return err
 		}
@@ -145,7 +145,7 @@ func (n *Node) followOrLoad(ctx context.Context, l leadership, client pb.PeerCli
 	return err
 }
 
-// followOnce follows over one stream.
+// followOnce opens one stream to the Primary, and replicates until that stream ends.
 func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClient) error {
 	following, over := context.WithCancel(ctx)
 	fwd := forward.NewClient(client, n.log.Named("forward"), n.meters.forward)

@@ -78,7 +78,7 @@ func (s copyServer) GetNodeState(ctx context.Context, request *pb.GetNodeStateRe
 	return state, nil
 }
 
-// askOthers returns the states of the members that answer, except for self.
+// askOthers requests the states of all members except this node, and returns the answers that it gets.
 func askOthers(ctx context.Context, members []*pb.Member, self string, ask func(context.Context, registry.Node) *pb.NodeState) []*pb.NodeState {
 	states := make([]*pb.NodeState, len(members))
 	var wg sync.WaitGroup
@@ -95,27 +95,27 @@ func askOthers(ctx context.Context, members []*pb.Member, self string, ask func(
 func givesUpCopy(err error) bool { return damaged(err) || errors.Is(err, resync.ErrFull) }
 
 // closeStore closes the data directory of a node that stops with err. It deletes a database that fills its disk. It
-// marks a damaged one, because the next start must set that aside and might not find the damage by itself. If the disk
-// is still needed, a readable copy is kept, and the next start decides again.
+// marks a damaged database as such, because the next start must set that database aside and might not detect the damage
+// by itself. If the cluster still needs the disk, a readable copy is kept, and the next start decides again.
 func (n *Node) closeStore(err, diskNeeded error) error {
 	switch {
 	case diskNeeded != nil && (errors.Is(err, resync.ErrFull) || errors.Is(err, resync.ErrDifferent)):
-		_ = n.mvcc.Close() // its last write may fail on a full disk
+		_ = n.mvcc.Close() // ignore the error, because the final write may fail on a full disk
 		err = fmt.Errorf("%w, but it stays for now: %v", err, diskNeeded)
 	case damaged(err):
 		if refused := n.mvcc.MarkCorrupt(err); refused != nil {
 			return errors.Join(err, refused, n.mvcc.Close())
 		}
-		_ = n.mvcc.Close() // its last write may well fail
+		_ = n.mvcc.Close() // ignore the error, because the final write is likely to fail
 	case errors.Is(err, resync.ErrFull):
-		_ = n.mvcc.Close() // likewise
+		_ = n.mvcc.Close() // ignore the error, because the final write is likely to fail
 		if failed := mvcc.Remove(n.o.DataDir); failed != nil {
 			return errors.Join(err, failed)
 		}
 	default:
 		closed := n.mvcc.Close()
 		if err == nil && errors.Is(closed, mvcc.ErrDisk) {
-			return nil // the disk may be deleted, so its last write doesn't matter
+			return nil // the disk may be deleted, so it doesn't matter whether the final write succeeded
 		}
 		return errors.Join(err, closed)
 	}

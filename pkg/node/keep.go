@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// keepEvery is the interval between updates of /keepz. They make requests only while the node has a problem.
+	// keepEvery is the interval between updates of /keepz. An update sends requests only while the node has a problem.
 	keepEvery = 2 * time.Second
-	// replaceAfter is how long a fault must last. It is longer than an elector takes to find a new node, and than the
-	// larger side of a partition takes to elect a Primary.
+	// replaceAfter is how long a fault must last before the node asks for its machine to be replaced. That leaves time
+	// for an elector to find a new node, and for the larger side of a partition to elect a Primary.
 	replaceAfter = 30 * time.Second
 )
 
@@ -33,7 +33,7 @@ var unfitCodes = map[fitness.Resource]Code{fitness.Disk: CodeDisk, fitness.Bucke
 // machineFault is a reason to replace the machine. The zero value means no fault.
 type machineFault struct {
 	Readied
-	after time.Duration // how long it must last
+	after time.Duration // how long the fault must last before the machine is replaced
 }
 
 // replacementProbe computes the result of /keepz in the background, so that the handler waits for neither the disk nor
@@ -43,9 +43,9 @@ type replacementProbe struct {
 	atFault atomic.Bool             // see Node.route
 
 	// The remaining fields are owned by run's goroutine.
-	joined  bool                // the disk has served in the cluster
+	joined  bool                // the node has taken part in the cluster with this disk
 	lock    objectstore.Version // the last seen version of the electors' lock
-	renewed time.Time           // when that version was found to have replaced another
+	renewed time.Time           // when the lock's version was last seen to change
 }
 
 // run asks for a replacement while the machine has a lasting fault and its disk may be deleted, until ctx ends.
@@ -63,7 +63,7 @@ func (k *replacementProbe) run(ctx context.Context, fault func(context.Context) 
 	}
 }
 
-// startReplacementProbe maintains the result of /keepz until stop is called.
+// startReplacementProbe keeps the result of /keepz up to date until the returned function is called.
 func (n *Node) startReplacementProbe() (stop func()) {
 	n.replacement.joined = n.mvcc.ElectionState().Promised > 0
 	checker := n.monitor.newChecker()
@@ -89,7 +89,7 @@ func (n *Node) machineFault(ctx context.Context) machineFault {
 		k.lock, k.renewed = "", time.Time{}
 	}
 	switch unfit := n.vitals.unfit(n.o.NodeID); {
-	case n.state.isStopping(): // the exit status decides, unless the process can't exit
+	case n.state.isStopping(): // a stopping node reports through its exit status, unless the process can't exit
 		if n.vitals.disk.Running() >= diskHungAfter {
 			return machineFault{Readied{Code: CodeDisk, Reason: "the node can't finish its stop, because its disk hangs"}, 0}
 		}

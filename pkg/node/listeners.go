@@ -29,7 +29,7 @@ type Listeners struct {
 	HTTP      etcdapi.ListenerOptions
 }
 
-// Listener is one client listener. identity.Listener makes its Server and its ServeHTTP.
+// Listener is one client listener. The values of its fields Server and ServeHTTP come from identity.Listener.
 type Listener struct {
 	net.Listener
 	Server    []grpc.ServerOption
@@ -41,7 +41,7 @@ type Listener struct {
 
 // clientServer serves one socket of etcd's clients: the client port, or a client listener.
 type clientServer struct {
-	Listener // without a socket if the node is embedded, and without ServeHTTP if it speaks gRPC only
+	Listener // has no socket if the node is embedded, and no ServeHTTP if it serves only gRPC
 	grpc     *grpc.Server
 	handler  http.Handler
 }
@@ -65,8 +65,8 @@ func (n *Node) clientServers(hs *health.Server) []clientServer {
 	return all
 }
 
-// serveClients starts all client servers in g, and calls failed when one of them exits. It returns a function that
-// stops them.
+// serveClients starts all client servers in the group g, and runs the given callback when one of the servers exits. It
+// returns a function that stops the servers.
 func (n *Node) serveClients(ctx context.Context, g *errgroup.Group, hs *health.Server, failed func()) (stopClients func()) {
 	web, endWeb := context.WithCancel(context.Background())
 	servers := n.clientServers(hs)

@@ -26,7 +26,8 @@ type Membership struct {
 	// Name and PeerURLs appear in the member list exactly as the operator gave them.
 	Name     string
 	PeerURLs []string
-	// TokenHash is the hash of etcd's --initial-cluster-token. New members compare theirs with it.
+	// TokenHash is the hash of etcd's --initial-cluster-token. A new member compares the hash of its own token with
+	// this value.
 	TokenHash string
 	// NoOthers, if not empty, is the reason why no member can be added.
 	NoOthers string
@@ -59,7 +60,7 @@ func newMembers(n *Node) *members {
 	return m
 }
 
-// memberChanges returns n.members as an interface value, which is nil if n.members is.
+// memberChanges returns n.members as an interface value. It returns a nil interface if n.members is nil.
 func (n *Node) memberChanges() etcdapi.Membership {
 	if n.members == nil {
 		return nil
@@ -67,8 +68,8 @@ func (n *Node) memberChanges() etcdapi.Membership {
 	return n.members
 }
 
-// read reads the membership from the bucket. Clients list the members often, so unless whole is set, it reuses the last
-// result if neither members.json nor the elector's cluster state has changed.
+// read reads the membership from the bucket. Clients list the members often, so it reuses the last result if neither
+// members.json nor the elector's cluster state has changed. Setting the argument whole disables that reuse.
 func (m *members) read(ctx context.Context, whole bool) (registry.Membership, error) {
 	select {
 	case m.turn <- struct{}{}:
@@ -108,7 +109,7 @@ func (m *members) list(ctx context.Context) []*etcdpb.Member {
 	})
 }
 
-// change loads the newest members.json into v, calls rule to modify it, and stores the result.
+// change loads the newest members.json into v, calls the given function to modify v, and stores the result.
 func (m *members) change(ctx context.Context, v *registry.Membership, rule func() error) error {
 	var err error
 	v.Members, err = m.n.registry.UpdateMembers(ctx, func(now *registry.Members) error {
@@ -185,7 +186,7 @@ func (m *members) Remove(ctx context.Context, id uint64) error {
 	if nodeID == "" {
 		return nil
 	}
-	told := make(chan error, 1) // notify it concurrently, so that a dead machine doesn't delay the release
+	told := make(chan error, 1) // notify the removed node concurrently, so that a dead machine doesn't delay the release
 	go func() {
 		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 		defer cancel()
@@ -199,14 +200,14 @@ func (m *members) Remove(ctx context.Context, id uint64) error {
 	if <-told == nil || err != nil {
 		return err
 	}
-	if err := m.n.registry.Deregister(ctx, *target); err != nil { // the elector deregisters it later
+	if err := m.n.registry.Deregister(ctx, *target); err != nil { // after a failure, the elector deregisters the node later
 		m.n.log.Debug("the removed node stays registered for now", "node", nodeID, "error", err)
 	}
 	return nil
 }
 
-// ready returns ids of nodes, other than except, that serve requests. It queries other nodes only if this one doesn't
-// qualify, because querying a dead node is slow.
+// ready returns the ids of nodes that serve requests, excluding the node with the given id. It queries other nodes only
+// if the local node doesn't qualify, because querying a dead node is slow.
 func (m *members) ready(ctx context.Context, v *registry.Membership, except string) []string {
 	if self := m.n.o.NodeID; self != except && !v.Removed(self) && m.n.Readiness().OK() {
 		return []string{self}
@@ -239,7 +240,7 @@ func (m *members) release(ctx context.Context, nodeID string) error {
 					return err
 				}
 			}
-			if v.Released(nodeID) || !v.Removed(nodeID) { // it may have been added again already
+			if v.Released(nodeID) || !v.Removed(nodeID) { // the node may already have been added again
 				return nil
 			}
 		}

@@ -9,7 +9,8 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// register registers a starting node. If a member was added with its peer URLs, the node takes that member's id.
+// register registers a starting node. If MemberAdd has created a member with this node's peer URLs, the node takes that
+// member's id.
 func (m *members) register(ctx context.Context, self registry.Node) error {
 	reg := m.n.registry
 	v, err := m.read(ctx, true)
@@ -34,8 +35,8 @@ func (m *members) register(ctx context.Context, self registry.Node) error {
 	return m.change(ctx, &v, func() error { v.Arrive(self.NodeID); return nil })
 }
 
-// checkRemoved reads the bucket, and makes the node leave if it is marked as removed. It returns ErrRemoved if the node
-// is also released.
+// checkRemoved reads the bucket, and makes the node leave the cluster if the node is marked as removed. It returns
+// ErrRemoved if, in addition, the cluster no longer needs the node's disk.
 func (m *members) checkRemoved(ctx context.Context) error {
 	v, err := m.read(ctx, true)
 	if err != nil || !v.Removed(m.n.o.NodeID) {

@@ -58,7 +58,7 @@ type bucketMonitor struct {
 	unregistered  chan struct{} // signalled when the node's registration may be gone
 
 	moving    atomic.Bool   // cluster.json announces a move to another bucket
-	unsaved   chan struct{} // signals that memory has changed; capacity 1
+	unsaved   chan struct{} // signals that the field memory has changed; capacity 1
 	checkNow  chan struct{} // requests an immediate check of the bucket; capacity 1
 	suspected chan struct{} // signals that a node has failed to read the bucket's objects; capacity 1
 	number    atomic.Uint64 // the cluster id for response headers, readable without mu
@@ -76,10 +76,10 @@ func signal(c chan struct{}) {
 	}
 }
 
-// hasHistory reports whether a node has any state to protect. A node without any accepts every bucket.
+// hasHistory reports whether a node has any state to protect. A node without such state accepts every bucket.
 func hasHistory(es mvcc.ElectionState) bool { return es.Promised > 0 || es.Tail.Revision > 0 }
 
-// load reads the memory from the disk.
+// load reads the remembered state of the bucket from the disk.
 func (b *bucketMonitor) load(ctx context.Context) error {
 	defer b.renumber()
 	data, err := b.mvcc.Lineage(ctx)
@@ -100,8 +100,9 @@ func (b *bucketMonitor) renumber() {
 // no extra cost.
 const saveLogEndAfter = 2 * time.Second
 
-// keepSaved writes the memory to the disk after each change, until ctx ends. Every write also stores where the log ends,
-// so an idle node makes one for that purpose: the repair of a damaged last chunk needs that position after a crash.
+// keepSaved writes the remembered state to the disk after each change, until ctx ends. Every database write also stores
+// where the object log ends, so an idle node makes an extra write to save that position. After a crash, the position is
+// needed to repair a damaged last chunk.
 func (b *bucketMonitor) keepSaved(ctx context.Context) {
 	tick := time.NewTicker(saveLogEndAfter)
 	defer tick.Stop()
@@ -120,8 +121,8 @@ func (b *bucketMonitor) keepSaved(ctx context.Context) {
 	}
 }
 
-// save writes the memory to the disk. Errors are only logged: the older memory still gives protection, and other writes
-// will detect a failing disk.
+// save writes the remembered state to the disk. It only logs errors, because the previously saved state still gives
+// protection, and other writes will detect a failing disk.
 func (b *bucketMonitor) save() {
 	m, _ := b.view()
 	data, err := json.Marshal(m)
@@ -155,8 +156,8 @@ func (b *bucketMonitor) kind() registry.Mismatch {
 	return ""
 }
 
-// remember applies change to the memory. It does nothing during a mismatch, so that the node learns nothing from a
-// foreign history.
+// remember calls the given function to update the remembered state. It does nothing during a mismatch, so that the node
+// learns nothing from a foreign history.
 func (b *bucketMonitor) remember(change func(*memory)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -173,7 +174,8 @@ func (b *bucketMonitor) remember(change func(*memory)) {
 	}
 }
 
-// Seen implements registry.Witness. It includes the epochs in the store, because earlier versions saved no memory.
+// Seen implements registry.Witness. It also takes the epochs in the store into account, because earlier versions did
+// not save the state of the bucket.
 func (b *bucketMonitor) Seen() (registry.ClusterVersion, bool) {
 	m, _ := b.view()
 	es := b.mvcc.ElectionState()
@@ -208,7 +210,7 @@ func (b *bucketMonitor) setMismatch(now *registry.MismatchError) {
 	default:
 		b.log.Error("the bucket contradicts this node's history; no requests are served", "event", logevent.HistoryMismatch,
 			"kind", now.Kind, "error", now)
-		signal(b.unregistered) // the registration may be gone too, and a rescue needs it to find the node
+		signal(b.unregistered) // the node's registration may be lost too, and a rescue needs the registration to find the node
 	}
 	b.state.update(func(*state) {})
 }
@@ -217,7 +219,7 @@ func (b *bucketMonitor) setMismatch(now *registry.MismatchError) {
 // older version is no mismatch here, because the elector may not have read the Primary's last write yet.
 func (b *bucketMonitor) observeElector(cs *pb.ClusterState) bool {
 	if cs.ClusterId != b.clusterID {
-		return true // Node.learn rejects and logs it
+		return true // Node.learn rejects the state of another cluster, and logs an error
 	}
 	now := registry.ClusterVersion{ID: cs.HistoryId, Epoch: record.Epoch(cs.Epoch), Primary: cs.Primary.GetNodeId(), ElectorTerm: cs.Office, Seq: cs.Seq}
 	seen, known := b.Seen()

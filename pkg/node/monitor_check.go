@@ -17,14 +17,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// How often the bucket is checked. An idle Primary makes three requests a minute for it, and its replicas none.
+// These intervals control how often the bucket is checked. The checks cost an idle Primary three requests a minute. Its
+// replicas make no requests.
 const (
-	checkLeadingEvery    = 25 * time.Second // so that all nodes know within 30 s
+	checkLeadingEvery    = 25 * time.Second // short enough that all nodes learn of a mismatch within 30 s
 	checkIdleLogEvery    = 100 * time.Second
 	checkLeaderlessEvery = 5 * time.Second
 
-	// No elector can tell an isolated Primary about its successor. If the old Primary is busy, it could win every slot
-	// of the log before the successor's seal does.
+	// checkCutOffEvery applies to an isolated Primary, which no elector can tell about its successor. If that Primary
+	// is busy and doesn't notice, it could win every slot of the log before the successor can write its seal.
 	checkCutOffEvery = 2 * time.Second
 )
 
@@ -69,7 +70,8 @@ func (b *bucketMonitor) watch(ctx context.Context) {
 	}
 }
 
-// recheck runs check on a running node. It only logs errors, because an unreachable bucket proves nothing either way.
+// recheck calls b.check on a running node. It only logs errors, because an unreachable bucket is no evidence for or
+// against a mismatch.
 func (b *bucketMonitor) recheck(ctx context.Context, withLog bool) {
 	if _, known := b.Seen(); !known {
 		return
@@ -81,8 +83,8 @@ func (b *bucketMonitor) recheck(ctx context.Context, withLog bool) {
 	}
 }
 
-// check compares cluster.json and, if withLog is set, the object log with the memory, and records any mismatch. It
-// returns cluster.json if that exists and there is no mismatch.
+// check compares cluster.json with the state that the node remembers, and records any mismatch. If withLog is set, it
+// compares the object log too. It returns cluster.json if that document exists and there is no mismatch.
 func (b *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Cluster, error) {
 	seen, known := b.Seen()
 	_, was := b.view()
@@ -94,7 +96,7 @@ func (b *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Clus
 	case errors.Is(err, registry.ErrNotFound) && known:
 		mismatch = registry.ClusterGone(seen)
 	case errors.Is(err, registry.ErrNotFound):
-		return nil, nil // the first elector will create it
+		return nil, nil // the first elector will create cluster.json
 	case errors.As(err, new(*registry.ClusterMismatchError)) && b.state.started():
 		mismatch = registry.Mismatchf(registry.MismatchOther, "cluster.json belongs to another cluster_id")
 	case errors.Is(err, encryption.ErrKeyNeeded) && b.state.started():
@@ -146,8 +148,9 @@ func (b *bucketMonitor) appended(c objectlog.ChunkInfo) {
 	b.won = append(b.won, logPos{c.First, c.Last})
 }
 
-// checkLog verifies that the object log still contains its end at the last check, the chunks that this node has
-// appended since, and end. It saves a missing position in the memory, so that a restart doesn't hide the gap.
+// checkLog verifies that the object log still contains the position where it ended at the last check, the chunks that
+// this node has appended since then, and the given position. If a position is missing, checkLog saves it in b.memory,
+// so that a restart doesn't hide the gap.
 func (b *bucketMonitor) checkLog(ctx context.Context, end logPos) (*registry.MismatchError, error) {
 	m, was := b.view()
 	find, starting := b.firstMissing, !b.state.started()
@@ -203,7 +206,8 @@ func (b *bucketMonitor) firstMissing(ctx context.Context) (logPos, error) {
 // statsPerListing is how many requests for an object's metadata cost as much as one listing, on S3 and GCS.
 const statsPerListing = 12
 
-// existingChunks returns the keys of the chunks that exist, at least among the given ones, which are in order.
+// existingChunks checks which of the given chunks exist, and returns their keys. The result may also contain other
+// keys. The chunks must be in ascending order.
 func existingChunks(ctx context.Context, store objectstore.Store, chunks []logPos) (map[string]bool, error) {
 	exist := map[string]bool{}
 	if len(chunks) > statsPerListing {
@@ -227,8 +231,9 @@ func existingChunks(ctx context.Context, store objectstore.Store, chunks []logPo
 	return exist, nil
 }
 
-// firstUnchained is firstMissing for a node that was Primary before it restarted, and no longer knows its chunks. It
-// follows the chain from the last check on, and returns where that breaks, or zero.
+// firstUnchained replaces firstMissing on a node that was Primary before it restarted, and no longer knows which chunks
+// it wrote. It follows the chain of chunks from the position of the last check, and returns the position where the
+// chain breaks, or zero if the chain is intact.
 func (b *bucketMonitor) firstUnchained(ctx context.Context) (logPos, error) {
 	m, _ := b.view()
 	if m.Seq == 0 || b.mvcc.ElectionState().Served != m.Epoch {

@@ -14,9 +14,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// scrubBucket checks the bucket's objects until ctx ends, and repairs the bucket from the node's copy. That is the
-// Primary's work. Nodes without a Primary do it too, because the damage may be why no term can begin. So do disputed
-// nodes, because the Primary's copy may be the wrong one.
+// scrubBucket checks the bucket's objects until ctx ends, and repairs the bucket from the node's copy. Normally only
+// the Primary does this. Nodes without a Primary also do it, because the damage may be the reason why no term can
+// begin. Nodes whose copy is disputed do it too, because the Primary's copy may be wrong.
 func (b *bucketMonitor) scrubBucket(ctx context.Context) {
 	c := b.newChecker()
 	tick := time.NewTicker(scrub.TickEvery)

@@ -63,7 +63,7 @@ type Node struct {
 	primaryQuota atomic.Pointer[quota.Use]        // as last reported by the Primary, or nil
 	startingFeed atomic.Pointer[replication.Feed] // see primary.Config.OfferFeed
 	termsSeen    atomic.Int64                     // number of terms observed, on any node
-	lastContact  atomic.Int64                     // when an elector last answered a heartbeat: nanoseconds after started
+	lastContact  atomic.Int64                     // when an elector last answered a heartbeat, in nanoseconds since Node.started
 
 	unregistered chan struct{} // signals that the registration may be gone; capacity 1
 	diskFull     chan struct{} // wakes the healer; capacity 1
@@ -301,7 +301,7 @@ func (n *Node) AwaitLeader(ctx context.Context) error {
 	return err
 }
 
-// awaitState waits until get returns a non-zero value, ctx ends, or the node stops.
+// awaitState waits until the given function returns a non-zero value, ctx ends, or the node stops.
 func awaitState[T comparable](ctx context.Context, n *Node, get func() (T, <-chan struct{})) (found T, err error) {
 	var none T
 	for {

@@ -46,7 +46,7 @@ type Options struct {
 	// ClientHTTP serves h to HTTP clients of the client port until ctx ends. If it is nil, the port serves only gRPC.
 	ClientHTTP func(ctx context.Context, h http.Handler) error
 
-	Listeners Listeners // in addition to Client
+	Listeners Listeners // further client listeners, in addition to the field Client
 
 	// PeerServices, if not nil, adds services to the peer port. Run calls it.
 	PeerServices func(*grpc.Server, *etcdapi.Server)
@@ -67,7 +67,7 @@ type Options struct {
 	Quota              int64         // size limit of the Primary's data, in bytes; 0 means no limit
 	CompactionInterval time.Duration // 0 disables automatic compaction
 	CompactionWindow   time.Duration
-	ProgressInterval   time.Duration // between watch progress notifications; 0 means etcd's 10 min
+	ProgressInterval   time.Duration // interval between watch progress notifications; 0 selects etcd's default of 10 min
 
 	CompactionRevisions int64 // revisions to keep; overrides CompactionWindow unless 0
 	Limits              etcdapi.Limits

@@ -33,7 +33,7 @@ func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.Nod
 	if _, mismatch := p.n.monitor.view(); mismatch != nil && mismatch.Kind.StopsNode() {
 		return nil, mismatch
 	}
-	p.n.endTermBelow(epoch) // also before the promise, which may block on the very disk that caused the election
+	p.n.endTermBelow(epoch) // end the term first, because the promise may block on the same faulty disk that caused the election
 	es, err := p.n.mvcc.Promise(ctx, epoch)
 	var higher *mvcc.PromisedError
 	if errors.As(err, &higher) {
@@ -77,7 +77,7 @@ func (p peerNode) Answered(leaving bool, verdict *pb.Verdict) {
 func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 	health, reason, role, _ := n.state.view()
 	if _, mismatch := n.monitor.view(); mismatch != nil && mismatch.Kind.StopsNode() {
-		health, reason = pb.Health_HEALTH_DEGRADED, mismatch.Error() // so that electors of every version skip this node
+		health, reason = pb.Health_HEALTH_DEGRADED, mismatch.Error() // electors of every version skip a degraded node
 	}
 	ready, users := n.Readiness(), (*pb.Users)(nil)
 	if a := n.mvcc.Snapshot().Auth(); a.Recorded() {
@@ -108,7 +108,8 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 // string field isn't UTF-8.
 func validText(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
-// Follow serves a replica while this node is the Primary, and is active or needs acks to become so.
+// Follow serves a replica's stream if this node is the active Primary, or a starting Primary that needs acks to become
+// active.
 func (p peerNode) Follow(peer string, stream pb.Peer_FollowServer) error {
 	feed := p.n.startingFeed.Load()
 	if term, _ := p.n.state.current(); term != nil {
@@ -172,7 +173,7 @@ func (p peerNode) RemoveVoter(ctx context.Context, ref registry.NodeRef) error {
 type streamCounter struct {
 	mu   sync.Mutex
 	n    int
-	idle chan struct{} // closed while n is 0; created by the first call of none
+	idle chan struct{} // closed while the count is 0; created by the first call of streamCounter.none
 }
 
 func (g *streamCounter) add(d int) {

@@ -57,8 +57,8 @@ func (p peerNode) SetQuota(ctx context.Context, role string, q auth.Quota) error
 	return nil
 }
 
-// logQuota logs when the Primary reaches its quota or nearly fills its disk, and when it has space again. was is the
-// previous result. It also updates the tenants' quota metrics.
+// logQuota logs when the Primary reaches its quota or nearly fills its disk, and when it has space again. Its argument
+// is the result of the previous call. It also updates the tenants' quota metrics.
 func (n *Node) logQuota(was bool) (reached bool) {
 	r, _ := n.state.current()
 	if r == nil {

@@ -7,10 +7,10 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// A route says where the requests go that need the Primary. The zero value makes them wait.
+// A route is the destination of the requests that need the Primary. With the zero value, those requests wait.
 type route struct {
 	primary  etcdapi.Primary
-	redirect bool // to another node, by way of the client's retry
+	redirect bool // fail the request, so that the client retries it on another node
 }
 
 // route returns the current route, or the zero value and a channel that is closed at the next change.

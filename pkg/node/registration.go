@@ -94,7 +94,7 @@ func (n *Node) register(ctx context.Context, st *mvcc.Store) error {
 // Deregister marks the node as gone, so that a successor neither lists it nor waits for it. Call it only after Run has
 // returned nil. If it fails, the next elector deregisters the node after its timeout.
 func (n *Node) Deregister(ctx context.Context) {
-	if n.o.Sleeps || n.o.StopTimeout <= 0 { // the next client starts it again, or it has not given up its vote
+	if n.o.Sleeps || n.o.StopTimeout <= 0 { // stay registered if the node only sleeps, or has not given up its vote
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
@@ -173,7 +173,8 @@ func (n *Node) checkRegistration(ctx context.Context) error {
 	return err
 }
 
-// resolveDuplicateID decides between this process and another one that is registered under its id.
+// resolveDuplicateID decides whether this process keeps running when another process is registered under the same node
+// id.
 func (n *Node) resolveDuplicateID(ctx context.Context, self registry.Node, d *registry.DisplacedError) error {
 	n.meters.displaced.Inc()
 	at := nobody
@@ -251,7 +252,7 @@ func (n *Node) peerState(ctx context.Context, r registry.Node) *pb.NodeState {
 // ClaimedError means that a live node has this process's id or address.
 type ClaimedError struct {
 	By      registry.NodeRef
-	Address string // its peer address
+	Address string // the peer address of the live node
 	SameID  bool
 }
 

@@ -32,8 +32,8 @@ func (n *Node) learn(cs *pb.ClusterState) {
 	})
 }
 
-// supersedes reports whether the cluster state cs replaces last. Seq decides only within one epoch of one history,
-// because it may start again in a bucket that was rebuilt.
+// supersedes reports whether the cluster state cs replaces the previously known state. Seq is compared only within one
+// epoch of one history, because the numbering may restart in a bucket that was rebuilt.
 func supersedes(cs, last *pb.ClusterState) bool {
 	otherHistory := cs.HistoryId != "" && last.HistoryId != "" && cs.HistoryId != last.HistoryId
 	return otherHistory || cs.Epoch > last.Epoch || cs.Epoch == last.Epoch && cs.Seq >= last.Seq
@@ -133,7 +133,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watched := make(chan struct{})
-	go func() { // ends with startTerm
+	go func() { // this goroutine exits when startTerm returns
 		defer close(watched)
 		n.untilOver(ctx, epoch)
 		cancel(fmt.Errorf("%w before it was active", primary.ErrDeposed))
@@ -183,7 +183,7 @@ func (n *Node) await(ctx context.Context, r *primary.Term) {
 	watch, stop := context.WithCancel(ctx)
 	defer stop()
 	deposed, watched := make(chan struct{}), make(chan struct{})
-	go func() { // ends with await
+	go func() { // this goroutine exits when await returns
 		defer close(watched)
 		n.untilOver(watch, r.Epoch())
 		if watch.Err() == nil {
@@ -195,7 +195,7 @@ func (n *Node) await(ctx context.Context, r *primary.Term) {
 	case <-deposed:
 		r.Stop(primary.ErrDeposed)
 	case <-ctx.Done():
-		n.api.EndContenders() // after the term, a lone node could no longer delete their keys
+		n.api.EndContenders() // do this first, because a lone node can't delete the contenders' keys after its term has ended
 		n.state.setRole(pb.PrimaryState_PRIMARY_STATE_DRAINING, r)
 		n.shutdown.drain(r)
 	}
@@ -203,8 +203,8 @@ func (n *Node) await(ctx context.Context, r *primary.Term) {
 	<-watched
 }
 
-// endTermBelow ends the active term if its epoch is below epoch, which the node is asked to promise. It doesn't wait for
-// the term to finish: runRoles does.
+// endTermBelow ends the active term if that term is older than the given epoch, which the node is asked to promise. It
+// leaves it to runRoles to wait for the term to finish.
 func (n *Node) endTermBelow(epoch record.Epoch) {
 	n.state.update(func(*state) {}) // wakes untilOver, which checks the promise
 	if r, _ := n.state.current(); r != nil && r.Epoch() < epoch {

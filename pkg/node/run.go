@@ -29,8 +29,8 @@ func (n *Node) Run(ctx context.Context) error {
 	n.log.Info("serving", "event", logevent.NodeServing, "client", addrOf(n.o.Client), "peer", addrOf(n.o.Peer),
 		"store", n.o.Store.String(), "incarnation", n.mvcc.Incarnation(), "tail", n.mvcc.Tail().String())
 
-	// The phases end in this order: when the shutdown begins, when the clients are gone, and when the shutdown
-	// finishes or times out.
+	// The contexts of the three phases are cancelled in this order: the first when the shutdown begins, the second when
+	// the clients are disconnected, and the third when the shutdown finishes or times out.
 	serving, stop := context.WithCancel(ctx)
 	defer stop()
 	following, stopFollowing := context.WithCancel(context.Background())
@@ -40,7 +40,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.shutdown = shutdown{n: n, ctx: releasing}
 
 	var g errgroup.Group
-	essential := func(run func() error) { // the node stops when run returns
+	essential := func(run func() error) { // the node stops when any essential task returns
 		g.Go(func() error {
 			defer stop()
 			return run()
@@ -50,7 +50,7 @@ func (n *Node) Run(ctx context.Context) error {
 		essential(func() error { return ignoreStopped(peer.Serve(n.o.Peer)) })
 	}
 	stopClients := n.serveClients(serving, &g, clientHealth, stop)
-	stopProbe := n.startReplacementProbe() // outlives g, so that it can report a shutdown that hangs
+	stopProbe := n.startReplacementProbe() // the probe outlives the group g, so that it can report a shutdown that hangs
 	for _, l := range n.loops(serving, following, clientHealth) {
 		g.Go(func() error {
 			pprof.Do(l.phase, pprof.Labels("loop", l.name), l.run)
@@ -82,10 +82,10 @@ func (n *Node) Run(ctx context.Context) error {
 	err := g.Wait()
 	stopProbe()
 
-	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) { // callers treat both as a clean stop
+	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) { // callers treat nil and ErrRemoved as a clean stop
 		err = diskNeeded
 	}
-	if f := n.fatal(); f != nil && !errors.Is(err, f) { // runRoles returns it as well
+	if f := n.fatal(); f != nil && !errors.Is(err, f) { // runRoles may already have returned the fatal error
 		err = errors.Join(err, f)
 	}
 	n.state.close()
@@ -94,8 +94,8 @@ func (n *Node) Run(ctx context.Context) error {
 
 // loop is a background task of a node. It handles its own errors, or passes them to Node.fail.
 type loop struct {
-	name  string          // labels its goroutines in profiles
-	phase context.Context // run returns when this ends, or earlier
+	name  string          // labels the task's goroutines in profiles
+	phase context.Context // the task must return when this context ends, and may return earlier
 	run   func(context.Context)
 }
 
@@ -120,8 +120,9 @@ func (n *Node) loops(serving, following context.Context, clientHealth *health.Se
 	}
 }
 
-// awaitUse blocks until the node should accept clients. While it catches up it could only make them wait, so they are
-// better served by other nodes. If it finds no Primary, it accepts clients in order to return that error.
+// awaitUse blocks until the node should accept clients. A node that is catching up could only make clients wait, so
+// they are better served by other nodes. A node that finds no Primary does accept clients, in order to tell them that
+// there is no Primary.
 func (n *Node) awaitUse(ctx context.Context) {
 	for busy := time.Now(); time.Since(busy) < primaryDiscoveryTimeout; {
 		leader, changed := n.state.leader()

@@ -37,8 +37,8 @@ const (
 	releaseReports = 5 * time.Second
 )
 
-// shutdown stops a node, and makes the cluster independent of its disk. The goroutine of runRoles uses it first,
-// through drain and flushed. Then run takes over.
+// shutdown stops a node, and makes the cluster independent of the node's disk. At first it belongs to the goroutine of
+// runRoles, which calls the drain method and sets the field flushed. The run method then takes over.
 type shutdown struct {
 	n   *Node
 	ctx context.Context // cancelled when the shutdown times out
@@ -50,7 +50,8 @@ type shutdown struct {
 	dropDeadline time.Time
 	// resigned is set once no write and no election depends on the disk.
 	resigned bool
-	// checker is created for the shutdown, so it reads every object that a successor needs, and each only once.
+	// checker is a new Checker without earlier results, so it reads every object that a successor needs. It reads each
+	// object only once during the shutdown.
 	checker *scrub.Checker
 }
 
@@ -150,7 +151,7 @@ func (d *shutdown) release() error {
 		return d.diskNeeded(err)
 	}
 	d.checker = n.monitor.newChecker()
-	if n.mvcc.ElectionState().Promised != d.flushed { // they are also equal on a node that has never had a role
+	if n.mvcc.ElectionState().Promised != d.flushed { // the two epochs are also equal on a node that has never had a role
 		voter := &stoppingVoter{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
 		if err := d.retry(releaseRetry, func() error { return d.resignVote(voter) }); err != nil {
 			return err
@@ -165,7 +166,8 @@ func (d *shutdown) release() error {
 	})
 }
 
-// retry repeats one step of release, with pauses that grow up to longest, until it succeeds or can no longer succeed.
+// retry repeats one step of d.release until the step succeeds or can no longer succeed. The pauses between attempts
+// grow up to the given maximum.
 func (d *shutdown) retry(longest time.Duration, step func() error) error {
 	cause, backoff := errors.New("the stop ran out of time"), wait.Backoff{First: releaseRetry, Longest: longest}
 	for reported := time.Now(); ; {
@@ -242,8 +244,8 @@ func (d *shutdown) resignVote(voter *stoppingVoter) error {
 	return nil
 }
 
-// leaveVoters reads cluster.json itself, because its conditional write needs an object version from the bucket, not
-// from a peer.
+// leaveVoters removes this node from the voters in cluster.json. It reads that document from the bucket and not through
+// a peer, because the conditional write needs the bucket's object version.
 func (d *shutdown) leaveVoters(voter *stoppingVoter) error {
 	ctx, cancel := context.WithTimeout(d.ctx, storageTimeout)
 	defer cancel()
@@ -303,13 +305,13 @@ func removeVoter(ctx context.Context, peers Dialer, at registry.NodeRef, address
 	return err
 }
 
-// leaveTimeout bounds the wait for peers to learn that this node is stopping. Those that miss the announcement detect
-// it later.
+// leaveTimeout limits the wait for peers to learn that this node is stopping. Peers that miss the announcement detect
+// the shutdown later.
 const leaveTimeout = 3 * time.Second
 
-// announce waits until an elector knows that this node is stopping, which saves it a timeout. It also waits until
-// replicas have closed their forward streams: a rejected write can be retried, whereas a broken stream leaves its
-// outcome unknown.
+// announce waits until an elector knows that this node is stopping, so that the elector need not wait for a timeout. It
+// also waits until replicas have closed their forward streams: a rejected write can be retried, whereas a broken stream
+// leaves the write's outcome unknown.
 func (d *shutdown) announce() {
 	t := time.NewTimer(leaveTimeout)
 	defer t.Stop()
@@ -344,7 +346,7 @@ func (v *stoppingVoter) Leave(ctx context.Context, c registry.Cluster) (err erro
 	if !quorum.Needs(c.Durability, v.Self) {
 		return nil
 	}
-	if v.Store.Tail().Epoch < c.DeferredSeal { // its last records may contradict writes that only the other voters have
+	if v.Store.Tail().Epoch < c.DeferredSeal { // this node's last records may contradict writes that only the other voters have
 		return fmt.Errorf("only a Primary can drop this voter, because it has no record of epoch %d", c.DeferredSeal)
 	}
 	if !v.uploaded {
@@ -365,8 +367,8 @@ func (v *stoppingVoter) Leave(ctx context.Context, c registry.Cluster) (err erro
 	return err
 }
 
-// swap records epoch, without a Primary, and the rule d. The voter promises that epoch first: if it is started again, it
-// must not help an earlier Primary, which would still count its acks.
+// swap writes the given epoch and the rule d to cluster.json, and names no Primary. The voter promises that epoch
+// first. Otherwise it could, after a restart, send acks to an earlier Primary that still counts it as a voter.
 func (v *stoppingVoter) swap(ctx context.Context, from registry.Cluster, epoch record.Epoch, d registry.Durability) (registry.Cluster, error) {
 	if _, err := v.Store.Promise(ctx, epoch); err != nil && !errors.As(err, new(*mvcc.PromisedError)) {
 		return registry.Cluster{}, fmt.Errorf("promising epoch %d: %w", epoch, err)

@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 )
 
-// snapshotGauges describe the newest snapshot that the Primary has seen. They reveal a compactor that is not running,
-// and cover one that runs too briefly to be scraped.
+// snapshotGauges describe the newest snapshot that the Primary has seen. They reveal when no compactor is running. They
+// also show the progress of a compactor that runs too briefly for its own metrics to be scraped.
 type snapshotGauges struct {
 	known               *metric.Role // active once this term has found a snapshot
 	revision, at, bytes prometheus.Gauge
@@ -33,7 +33,7 @@ func newSnapshotGauges(reg prometheus.Registerer) snapshotGauges {
 }
 
 const (
-	// snapshotsEvery is the interval between listings, which makes 144 a day.
+	// snapshotsEvery is the interval at which the Primary lists the snapshots. It amounts to 144 listings a day.
 	snapshotsEvery = 10 * time.Minute
 	// snapshotsTimeout bounds one listing, which is not retried.
 	snapshotsTimeout = 15 * time.Second

@@ -9,19 +9,20 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// state is the node's shared view of itself and of the cluster. changed is closed and replaced on every update.
+// state is the node's shared view of itself and of the cluster. The channel state.changed is closed and replaced on
+// every update.
 type state struct {
 	mu      sync.Mutex
 	changed chan struct{}
 
 	health      pb.Health
-	reason      string       // why it is not healthy
+	reason      string       // why the node is not healthy
 	degradation *degradation // the failed dependency; nil if the node is healthy or stopping
 	diskAdvice  string       // how to fix a full disk, if known
 	role        pb.PrimaryState
-	term        *primary.Term // not nil only while role is active or draining
-	remote      *remote       // not nil only while this node follows another's term
-	waits       string        // why the followed Primary's writes are blocked, if they are
+	term        *primary.Term // set only while the node is an active or draining Primary
+	remote      *remote       // set only while this node follows a Primary
+	waits       string        // why the Primary's writes are blocked, as reported to this replica; empty if they are not
 	cluster     *pb.ClusterState
 
 	steppedDown *pb.Resignation // the last resignation that was not withdrawn, or nil
@@ -73,8 +74,8 @@ func (s *state) setRole(role pb.PrimaryState, term *primary.Term) {
 	})
 }
 
-// setCutOff records whether term has lost contact with the voters, the bucket and the electors. The term continues,
-// because there may be no successor. But there may also be one, so clients that require a leader are sent to other
+// setCutOff records whether the given term has lost contact with the voters, the bucket and the electors. The Primary
+// can't tell whether it has a successor. So the term continues, but clients that require a leader are sent to other
 // nodes.
 func (s *state) setCutOff(term *primary.Term, cutOff bool) {
 	s.mu.Lock()
@@ -148,7 +149,8 @@ func (s *state) currentDegradation() *degradation {
 	return s.degradation
 }
 
-// serves reports whether the node can answer requests. One that can't reach object storage still can, as a replica.
+// serves reports whether the node can answer requests. A node that can't reach object storage can still answer requests
+// as a replica.
 func (s *state) serves() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -245,8 +247,8 @@ func (s *state) current() (*primary.Term, <-chan struct{}) {
 	return nil, s.changed
 }
 
-// leader returns the Primary that requests go to: the term of this node, or the
-// Primary that it follows; or nil and a channel that is closed at the next change.
+// leader returns the Primary that requests go to, which is this node's own term or the Primary that this node follows.
+// If there is neither, it returns nil and a channel that is closed at the next change.
 func (s *state) leader() (etcdapi.Primary, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -52,7 +52,7 @@ func (p peerNode) StepDown(ctx context.Context, successor string, epoch record.E
 	return &pb.StepDownResponse{Epoch: int64(epoch), Tail: &pb.Pos{Epoch: int64(tail.Epoch), Revision: int64(tail.Revision)}}, nil
 }
 
-// MoveLeader steps down in favour of a member, and waits until that one is elected.
+// MoveLeader steps down in favour of the given member, and waits until that member is elected.
 func (b backend) MoveLeader(ctx context.Context, member uint64) error {
 	n := b.n
 	r, _ := n.state.current()
@@ -119,7 +119,7 @@ func (n *Node) handOverFailed(epoch record.Epoch, err error, now afterHandOver) 
 	case errors.Is(err, primary.ErrMayEnd):
 		return err
 	case now == isOver:
-		return n.notPrimary(epoch) // it ended for another reason
+		return n.notPrimary(epoch) // the term ended for another reason
 	case now == stops:
 		return refused(pb.StepDownRefusal_REASON_BUSY, fmt.Errorf("node: the node is stopping, which hands over anyway: %w", err))
 	}
@@ -147,7 +147,7 @@ func refused(reason pb.StepDownRefusal_Reason, err error) *peer.StepDownRefused 
 	return &peer.StepDownRefused{Reason: reason, Err: err}
 }
 
-// untilStopping calls f if the node begins to stop before end is called.
+// untilStopping calls f if the node begins to stop. Calling the returned function cancels that.
 func (n *Node) untilStopping(f func()) (end func()) {
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -203,7 +203,8 @@ func (s *state) ending() (stopping, handsOver bool) {
 	return s.stops(), s.handing && !s.stops()
 }
 
-// stops reports whether a shutdown has begun. runRoles may start draining before stop is called. The caller holds mu.
+// stops reports whether a shutdown has begun. It also checks the role, because runRoles may start draining before
+// s.stop is called. The caller holds mu.
 func (s *state) stops() bool {
 	return s.isStopping() || s.role == pb.PrimaryState_PRIMARY_STATE_DRAINING && !s.handing
 }

@@ -8,7 +8,8 @@ type usageSource struct{ n *Node }
 func (u usageSource) Keys() usage.Keys { return u.n.mvcc.Snapshot() }
 
 func (u usageSource) Sample() (s usage.Sample) {
-	// The epoch is read after the revision, so that a jump is never counted for the term before it.
+	// Read the epoch after the revision, so that revisions skipped by a new Primary are never attributed to the
+	// previous term.
 	hasLeader := u.n.state.HasLeader()
 	s.Revision = u.n.mvcc.Snapshot().Revision()
 	if hasLeader {

@@ -19,10 +19,10 @@ import (
 // internal/fitness.
 type vitals struct {
 	disk, bucket *fitness.Gauge
-	links        sync.Map // node id to *link
+	links        sync.Map // maps node ids to *link values
 
 	servingSince atomic.Pointer[time.Time]  // nil before Run
-	verdict      atomic.Pointer[pb.Verdict] // nil at first, and under an elector of an earlier version
+	verdict      atomic.Pointer[pb.Verdict] // nil before the first verdict, or if the elector runs an earlier version
 }
 
 // link holds the results of probing another member.
@@ -119,11 +119,11 @@ func (n *Node) watchLinks(ctx context.Context) {
 	}
 }
 
-// probesPerConnection limits the use of one connection, because an election needs new connections, which a firewall may
-// refuse while it lets open ones continue.
+// probesPerConnection is the number of probes after which the node opens a new connection. An election needs new
+// connections, and a firewall may block those while established connections keep working.
 const probesPerConnection = 10
 
-// probeLink probes a member over one connection. It reports whether to continue with another.
+// probeLink probes a member over one connection. It reports whether probing should continue on a new connection.
 func (n *Node) probeLink(ctx context.Context, nodeID string, l *link) bool {
 	address, ok := peerAddress(n.ClusterState(), nodeID)
 	if !ok {

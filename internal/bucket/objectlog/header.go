@@ -17,8 +17,8 @@ func ReadHeader(ctx context.Context, s objectstore.Store, key string) (datafile.
 	return readHeader(ctx, s, key, datafile.DecodeHeader)
 }
 
-// ReadSnapshotHeader is ReadHeader for the snapshot that ends at last. It authenticates the header with the keys of s,
-// and applies CheckSnapshotHeader.
+// ReadSnapshotHeader is like ReadHeader, for the snapshot that ends at the given revision. It authenticates the header
+// with the keys of s, and applies CheckSnapshotHeader.
 func ReadSnapshotHeader(ctx context.Context, s objectstore.Store, key string, last record.Revision) (datafile.Header, error) {
 	keys := encryption.Keys(ctx, s)
 	h, err := readHeader(ctx, s, key, func(b []byte) (datafile.Header, error) { return datafile.DecodeHeaderWithKeys(b, keys) })
@@ -28,7 +28,7 @@ func ReadSnapshotHeader(ctx context.Context, s objectstore.Store, key string, la
 	return h, CheckSnapshotHeader(key, &h, last, keys)
 }
 
-// CheckSnapshotHeader checks that h is a valid header for the snapshot at key, which ends at revision last.
+// CheckSnapshotHeader checks that h is a valid header for the snapshot with the given object key and last revision.
 func CheckSnapshotHeader(key string, h *datafile.Header, last record.Revision, keys datafile.Keys) error {
 	switch {
 	case h.Kind != datafile.Snapshot:

@@ -17,10 +17,10 @@ const (
 
 const suffix = ".netsy"
 
-// ChunkKey returns the key of the chunk that begins at revision first.
+// ChunkKey returns the key of the chunk that begins at the given revision.
 func ChunkKey(first record.Revision) string { return ChunkPrefix + first.Key() + suffix }
 
-// SnapshotKey returns the key of the snapshot that ends at revision last.
+// SnapshotKey returns the key of the snapshot that ends at the given revision.
 func SnapshotKey(last record.Revision) string { return SnapshotPrefix + last.Key() + suffix }
 
 // ParseChunkKey is the inverse of ChunkKey. It returns ErrForeignKey for any other key.
@@ -47,7 +47,7 @@ type slot struct {
 	size  int64
 }
 
-// listPage lists one page of the keys under prefix whose revision is greater than after.
+// listPage lists one page of the keys that have the given prefix, starting after the given revision.
 func (l *Log) listPage(ctx context.Context, prefix string, after record.Revision, limit, attempts int) (slots []slot, more bool, err error) {
 	var page objectstore.Page
 	err = l.retry(ctx, "list", attempts, func() (err error) {
@@ -90,7 +90,8 @@ func (l *Log) snapshots(ctx context.Context) (revs []record.Revision, err error)
 	return revs, err
 }
 
-// locateSpan is the number of revisions that locate searches first. Their slots always fit on one page of a listing.
+// locateSpan is the size of the first range of revisions that Log.locate searches. The slots of that many revisions
+// always fit on one page of a listing.
 const locateSpan = 1000
 
 // locate finds the last occupied slot in (floor, target]. Object stores list only forwards, so it searches growing
@@ -101,7 +102,7 @@ func (l *Log) locate(ctx context.Context, floor, target record.Revision) (found 
 	}
 	for span := record.Revision(locateSpan); ; span *= 64 {
 		from := floor
-		if span < (target-floor)/64 { // span is still far from floor, and can't overflow
+		if span < (target-floor)/64 { // the range is still far from the lower bound, so growing it can't overflow
 			from = target - span
 		}
 		found, ok, err = l.lastIn(ctx, from, target)

@@ -10,13 +10,13 @@ import (
 
 // File is a listed chunk or snapshot. Its contents have not been verified.
 type File struct {
-	Revision record.Revision // a chunk's first, a snapshot's last
+	Revision record.Revision // the first revision of a chunk, or the last revision of a snapshot
 	objectstore.Info
 }
 
 // Snapshots is a listing of SnapshotPrefix.
 type Snapshots struct {
-	Files   []File             // ascending
+	Files   []File             // in ascending order of revision
 	Foreign []objectstore.Info // objects with names that Netsy never creates
 }
 
@@ -55,8 +55,8 @@ func FreedUpTo(snapshots []File, origin record.Revision) record.Revision {
 	return max(origin, 0)
 }
 
-// EachPage calls fn with each page of occupied slots above revision after, in ascending order, until fn returns false
-// or an error. It skips foreign keys.
+// EachPage lists the occupied slots above the given revision in ascending order, and calls fn with each page until fn
+// returns false or an error. It skips foreign keys.
 func EachPage(ctx context.Context, st objectstore.Store, after record.Revision, fn func([]File) (more bool, err error)) error {
 	for key := ChunkKey(after); ; {
 		var page objectstore.Page

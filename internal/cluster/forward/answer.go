@@ -85,7 +85,8 @@ func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) 
 	}
 }
 
-// execute decodes a request, calls do, and encodes the response. write is true if the request isn't safe to repeat.
+// execute decodes a request, passes it to the given handler, and encodes the response. The argument write is true if
+// the request isn't safe to repeat.
 func execute[Req, Resp etcdmsg.Message](ctx context.Context, req *pb.ForwardRequest, write bool, body []byte, in Req, do func(context.Context, Req) (Resp, error)) *pb.ForwardResponse {
 	if err := etcdmsg.Unmarshal(body, in); err != nil {
 		return refusal(req, fmt.Errorf("%w: %w", errBadRequest, err))

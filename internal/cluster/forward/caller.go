@@ -10,11 +10,12 @@ import (
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
-// ofCaller adds the caller to a request, so that the Primary can check its rights at the request's turn. A request of
-// auth.Trusted stays bare, which every version understands.
+// ofCaller wraps a request with the caller's identity, so that the Primary can check the caller's permissions when it
+// executes the request. A request from auth.Trusted is not wrapped, so every version understands it.
 //
-// gRPC ends a stream on which a message can't be encoded or is too large, and all clients share this stream. The caller is
-// the only part of a request that has strings, or a size that encode hasn't checked, so it is encoded once beforehand.
+// gRPC ends a stream if a message can't be encoded or is too large, and all clients share this stream. The identity is
+// the only part of a request that contains strings, and the only part whose size the function encode hasn't checked. So
+// ofCaller first tests that the identity can be encoded.
 func ofCaller(ctx context.Context, req *pb.ForwardRequest) (*pb.ForwardRequest, error) {
 	c := auth.CallerOf(ctx)
 	if c == auth.Trusted {
@@ -28,7 +29,7 @@ func ofCaller(ctx context.Context, req *pb.ForwardRequest) (*pb.ForwardRequest, 
 	return &pb.ForwardRequest{Request: &pb.ForwardRequest_OfCaller{OfCaller: of}}, nil
 }
 
-// callerOf undoes ofCaller.
+// callerOf is the inverse of ofCaller. It returns a context that identifies the caller, and the unwrapped request.
 func callerOf(ctx context.Context, req *pb.ForwardRequest) (context.Context, *pb.ForwardRequest) {
 	of := req.GetOfCaller()
 	if of == nil {

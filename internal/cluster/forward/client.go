@@ -47,11 +47,11 @@ func NewClient(peer pb.PeerClient, log hclog.Logger, metrics *Metrics) *Client {
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	c.reads = coalesce.New(c.askReadIndex)
 	asked := make(chan struct{})
-	go func() { // Close ends it
+	go func() { // this goroutine exits when Close is called
 		defer close(asked)
 		c.reads.Run(c.ctx)
 	}()
-	go func() { // Close ends it
+	go func() { // this goroutine exits when Close is called
 		c.run()
 		<-asked
 		close(c.over)
@@ -70,7 +70,7 @@ func (c *Client) Close() {
 // more, and Close waits up to a second for the missing answers.
 func (c *Client) TermOver() { c.cancel(errTermOver) }
 
-// run opens a stream when there is something to send, and again after it broke.
+// run opens a stream whenever there is a request to send and no stream is open.
 func (c *Client) run() {
 	for {
 		select {
@@ -83,7 +83,7 @@ func (c *Client) run() {
 	}
 }
 
-// session opens a stream and runs it. It returns the error that ended it.
+// session opens a stream, and forwards requests over it. It returns the error that ended the stream.
 func (c *Client) session(first *call) error {
 	s, err := open(c.ctx, c.peer)
 	if err != nil {
@@ -151,5 +151,5 @@ func (c *Client) do(ctx context.Context, write bool, req *pb.ForwardRequest) (*p
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	return nil, unanswered(write, false, errClosed) // queued after the client had drained its queue
+	return nil, unanswered(write, false, errClosed) // the call was queued after the client had drained its queue
 }

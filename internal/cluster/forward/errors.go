@@ -37,24 +37,24 @@ var kinds = []struct {
 }
 
 // equivalents maps errors from the Primary's dependencies to the errors that a replica's client should see. It is
-// consulted after kinds.
+// consulted only if the table kinds has no match.
 var equivalents = []struct {
 	err error
 	as  error
 }{
 	{primary.ErrDeposed, primary.ErrNotPrimary},
-	{registry.ErrUnknownOutcome, primary.ErrUnknownOutcome}, // a compaction
+	{registry.ErrUnknownOutcome, primary.ErrUnknownOutcome}, // a compaction's write to cluster.json can fail this way
 	{objectstore.ErrUnknownOutcome, primary.ErrUnknownOutcome},
 	{objectstore.ErrUnavailable, rpctypes.ErrGRPCTimeout},
 	{registry.ErrBusy, rpctypes.ErrGRPCTimeout},
 	{lease.ErrLeaseExists, rpctypes.ErrGRPCLeaseExist},
-	{mvcc.ErrDisk, rpctypes.ErrGRPCUnhealthy}, // nothing was done
+	{mvcc.ErrDisk, rpctypes.ErrGRPCUnhealthy}, // the request was not executed
 	{mvcc.ErrCorrupt, rpctypes.ErrGRPCUnhealthy},
 	{mvcc.ErrClosed, rpctypes.ErrGRPCUnhealthy},
 }
 
-// encodeError converts err to a message. proposed is true for a write that may still commit after its deadline or the
-// end of the stream.
+// encodeError converts err to a message. The argument proposed is true for a write that may still commit after its
+// deadline or the end of the stream.
 func encodeError(err error, proposed bool) *pb.ForwardError {
 	kind, known := kindOf(err)
 	if known {
@@ -95,7 +95,8 @@ func timeKind(proposed bool) pb.ForwardError_Kind {
 	return pb.ForwardError_KIND_NOT_PRIMARY
 }
 
-// timedOut reports whether c leaves it open whether the request was executed.
+// timedOut reports whether c is a timeout or a cancellation, after which it is unknown whether the request was
+// executed.
 func timedOut(c codes.Code) bool { return c == codes.Canceled || c == codes.DeadlineExceeded }
 
 func encodeStatus(s *status.Status) *pb.ForwardError {
@@ -127,8 +128,9 @@ func (e *EarlierError) Error() string {
 // GRPCStatus returns the status that clients receive.
 func (e *EarlierError) GRPCStatus() *status.Status { return status.New(codes.Unimplemented, e.Error()) }
 
-// isEarlier reports whether answer contains a text with which released versions reject unsupported requests. A replica
-// forwards only requests that its own version supports, so these texts have no other cause.
+// isEarlier reports whether the Primary's answer contains one of the error texts that earlier releases use for
+// unsupported requests. A replica forwards only requests that its own version supports, so these texts can only come
+// from an older Primary.
 func isEarlier(answer string) bool {
 	return strings.Contains(answer, errBadRequest.Error()) || strings.Contains(answer, mvcc.ErrUnsupported.Error())
 }

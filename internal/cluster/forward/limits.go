@@ -6,7 +6,7 @@ const (
 	// MaxRequestBytes limits one request: the largest configurable request size, plus etcd's allowance for framing.
 	MaxRequestBytes = limit.MaxRequestBytes + 512<<10
 
-	// framing is the most that a message adds to the etcd message inside it.
+	// framing is the maximum overhead, in bytes, that a forwarded message adds to the etcd message inside it.
 	framing = 64
 
 	// maxWaiting limits the calls that wait to be sent. It matches the Primary's queue size; a call behind so many

@@ -14,8 +14,8 @@ import (
 
 // Metrics holds the replica's forwarding metrics.
 type Metrics struct {
-	seconds  *prometheus.HistogramVec // by request
-	failures *prometheus.CounterVec   // by reason
+	seconds  *prometheus.HistogramVec // labelled by the type of request
+	failures *prometheus.CounterVec   // labelled by the reason for the failure
 	streams  prometheus.Counter
 }
 
@@ -57,7 +57,7 @@ var failures = []struct {
 	{context.DeadlineExceeded, "too_late"},
 }
 
-// observe records the result of a request that started at begun.
+// observe records the result of a request that started at the given time.
 func (m *Metrics) observe(req *pb.ForwardRequest, begun time.Time, err error) {
 	if err == nil {
 		m.seconds.WithLabelValues(requestName(req)).Observe(time.Since(begun).Seconds())

@@ -102,7 +102,8 @@ func (c *Client) LeaseGrant(ctx context.Context, ttl int64) (id, granted int64, 
 	return decodeLease(resp)
 }
 
-// forward sends req, and decodes the response into resp. write is true if the request isn't safe to repeat.
+// forward sends req, and decodes the response into resp. The argument write is true if the request isn't safe to
+// repeat.
 func forward[Req etcdmsg.Message, Resp etcdmsg.Message](ctx context.Context, c *Client, write bool, req Req, resp Resp, in func([]byte) *pb.ForwardRequest) (none Resp, _ error) {
 	b, err := encode(req)
 	if err != nil {

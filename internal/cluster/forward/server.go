@@ -50,7 +50,7 @@ func Serve(stream pb.Peer_ForwardServer, primaryOf PrimaryFunc) error {
 	asker, _ := metadata.FromIncomingContext(stream.Context())
 	several := len(asker.Get(severalKey)) > 0
 	var working atomic.Int32
-	go func() { sent <- sendAnswers(stream, answers, several, &working) }() // ends when answers is closed
+	go func() { sent <- sendAnswers(stream, answers, several, &working) }() // exits when the answers channel is closed
 	var requests sync.WaitGroup
 	err := serveRequests(ctx, stream, &requests, func(req *pb.ForwardRequest) {
 		working.Add(1)
@@ -69,7 +69,8 @@ func Serve(stream pb.Peer_ForwardServer, primaryOf PrimaryFunc) error {
 // idleServers is the number of idle workers kept for reuse, which saves growing new stacks.
 const idleServers = 64
 
-// serveRequests runs serve concurrently for each request. It returns nil when the client closes its side of the stream.
+// serveRequests calls the given handler concurrently for each request. It returns nil when the client closes its side
+// of the stream.
 func serveRequests(ctx context.Context, stream pb.Peer_ForwardServer, requests *sync.WaitGroup, serve func(*pb.ForwardRequest)) error {
 	free, idle, next := make(chan struct{}, maxServed), make(chan struct{}, idleServers), make(chan *pb.ForwardRequest)
 	defer close(next)
@@ -119,8 +120,9 @@ func serveRequests(ctx context.Context, stream pb.Peer_ForwardServer, requests *
 	}
 }
 
-// sendAnswers sends answers until the channel is closed. If several is set, queued answers share a message. After a
-// send error it only drains the channel. working counts the requests that have no answer yet.
+// sendAnswers sends answers until the channel is closed. If the argument several is true, queued answers share a
+// message. After a send error it only drains the channel. The counter working holds the number of requests that have no
+// answer yet.
 func sendAnswers(stream pb.Peer_ForwardServer, answers <-chan *pb.ForwardResponse, several bool, working *atomic.Int32) (err error) {
 	for a := range answers {
 		if several && working.Load() > 0 {

@@ -22,18 +22,18 @@ const openTimeout = 3 * time.Second
 // A closed client keeps receiving for a short time, so that fewer writes end with an unknown outcome. This delays
 // following the next Primary.
 const (
-	lingerFor       = 100 * time.Millisecond // the Primary may be gone
+	lingerFor       = 100 * time.Millisecond // the default, kept short because the Primary may be dead
 	lingerAfterTerm = time.Second            // the Primary has announced the end of its term, so its answers are on their way
 )
 
 // severalKey is the metadata key with which each side announces that it accepts several requests or answers per
-// message. Earlier versions get one at a time.
+// message. Peers of earlier versions are sent one request or answer per message.
 const severalKey = "netsy-forward-several"
 
 type stream = grpc.BidiStreamingClient[pb.ForwardRequest, pb.ForwardResponse]
 
-// session is one stream, from its opening until it breaks. One goroutine sends and one
-// receives; they share only waiting and heard.
+// session holds the state of one stream, from its opening until it breaks. One goroutine sends and another receives.
+// They share only the fields waiting and heard.
 type session struct {
 	stream  stream
 	cancel  context.CancelFunc // ends the stream
@@ -41,12 +41,12 @@ type session struct {
 	several bool               // the Primary accepts several requests per message
 	heard   chan struct{}      // signalled after each message of answers; capacity 1
 
-	// concurrent is set if the last request overlapped with another. Only then does the sender yield to gather more,
-	// because yielding wakes a thread.
+	// concurrent is set if the last request overlapped with another request. Only then does the sender call
+	// runtime.Gosched to collect more requests, because that call has the cost of waking a thread.
 	concurrent bool
 
 	mu      sync.Mutex
-	waiting map[uint64]*call // handed to the stream and not answered
+	waiting map[uint64]*call // calls that were passed to the stream and have no answer yet, by id
 }
 
 var (
@@ -99,16 +99,17 @@ func awaitHeader(s stream) (metadata.MD, error) {
 	return nil, errNotOpened
 }
 
-// run sends first and then the queued calls, until the stream breaks or ctx ends, and returns the reason. After ctx
-// ends it keeps receiving briefly. When it returns, every call handed to the stream has been answered or failed.
+// run sends the given call and then the queued calls, until the stream breaks or ctx ends, and returns the reason why
+// it stopped. After ctx ends it keeps receiving briefly. When it returns, every call passed to the stream has been
+// answered or failed.
 func (s *session) run(ctx context.Context, first *call, queue <-chan *call) error {
 	broken := make(chan struct{})
 	var received error
-	go func() { // ends with the stream, and is waited for below
+	go func() { // this goroutine exits with the stream, and run waits for it below
 		defer close(broken)
 		received = s.receive()
 	}()
-	defer context.AfterFunc(ctx, func() { // bounds both lingering and a blocked Send
+	defer context.AfterFunc(ctx, func() { // limits the time spent in s.linger or in a blocked Send
 		d := lingerFor
 		if errors.Is(context.Cause(ctx), errTermOver) {
 			d = lingerAfterTerm
@@ -130,8 +131,9 @@ func (s *session) run(ctx context.Context, first *call, queue <-chan *call) erro
 	return err
 }
 
-// linger waits for the missing answers, or until broken is closed. It leaves the stream open in both directions: a stopping
-// Primary exits when its streams have ended, and gRPC then discards the answers that it has not sent yet.
+// linger waits until all outstanding answers have arrived, or the given channel is closed. It leaves the stream open in
+// both directions: a stopping Primary exits when its streams have ended, and gRPC then discards the answers that it has
+// not sent yet.
 func (s *session) linger(broken <-chan struct{}) {
 	for s.awaits() {
 		select {
@@ -142,8 +144,8 @@ func (s *session) linger(broken <-chan struct{}) {
 	}
 }
 
-// send returns nil when broken is closed, errClosed when ctx ends, and otherwise why
-// sending failed.
+// send sends the call k and then the queued calls. It returns nil when the channel broken is closed, errClosed when ctx
+// ends, and otherwise the error from sending.
 func (s *session) send(ctx context.Context, k *call, queue <-chan *call, broken <-chan struct{}) error {
 	for {
 		if err := s.hand(k, queue); err != nil {
@@ -156,7 +158,7 @@ func (s *session) send(ctx context.Context, k *call, queue <-chan *call, broken 
 			return errClosed
 		case k = <-queue:
 		}
-		select { // don't send after the end, so that this call's outcome is known
+		select { // don't send once the session has ended, because that would make this call's outcome unknown
 		case <-broken:
 			k.fail(false, errNoResponse)
 			return nil
@@ -181,7 +183,7 @@ func (s *session) hand(k *call, queue <-chan *call) error {
 		s.seq++
 		k.req.Id, k.req.TimeoutNanos = s.seq, int64(k.timeout(time.Now()))
 		s.mu.Lock()
-		s.waiting[s.seq] = k // before it can be answered, and before handing it over can fail
+		s.waiting[s.seq] = k // register the call first, because it may be answered or fail as soon as it is sent
 		s.concurrent = len(s.waiting) > 1
 		s.mu.Unlock()
 		size += proto.Size(k.req)
@@ -197,7 +199,8 @@ func (s *session) hand(k *call, queue <-chan *call) error {
 	return s.stream.Send(msg)
 }
 
-// another returns a queued call that may join a message of size bytes, or nil.
+// another returns the next queued call, if a message of the given size has room for more calls. Otherwise it returns
+// nil.
 func (s *session) another(queue <-chan *call, size int) *call {
 	if !s.several || size >= maxMerged {
 		return nil

@@ -31,10 +31,11 @@ type Node interface {
 	PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.NodeState, error)
 	// ClusterState receives the state that an elector has pushed. It must not block.
 	ClusterState(*pb.ClusterState)
-	// ReadLease receives a read lease that is valid for d, starting at sent.
+	// ReadLease receives a read lease. The lease is valid for the duration d, measured from the time at which the
+	// heartbeat was sent.
 	ReadLease(epoch record.Epoch, sent time.Time, d time.Duration)
-	// Answered is called for each reply to a heartbeat. leaving is true if that heartbeat announced a shutdown. verdict
-	// is nil for electors of earlier versions.
+	// Answered is called for each reply to a heartbeat. The argument leaving is true if that heartbeat announced a
+	// shutdown. The verdict is nil if the elector runs an earlier version.
 	Answered(leaving bool, verdict *pb.Verdict)
 	// CopyRecords sends everything that the node's disk holds.
 	CopyRecords(stream pb.Peer_CopyRecordsServer) error
@@ -50,8 +51,9 @@ type Node interface {
 	Forward(stream pb.Peer_ForwardServer) error
 	// RemoveVoter returns once cluster.json no longer lists node as a voter.
 	RemoveVoter(ctx context.Context, node registry.NodeRef) error
-	// StepDown ends the term of epoch, in favour of successor if that is set, and waits until the term is over. After a
-	// *peer.StepDownRefused nothing has changed. After any other error the outcome is unknown.
+	// StepDown ends the term of the given epoch, and waits until the term is over. If a successor is given, electors
+	// are asked to prefer that node. If the error is a *peer.StepDownRefused, nothing has changed. After any other
+	// error the outcome is unknown.
 	StepDown(ctx context.Context, successor string, epoch record.Epoch) (*pb.StepDownResponse, error)
 	// SetQuota sets a role's quota. The zero value removes it.
 	SetQuota(ctx context.Context, role string, q auth.Quota) error
@@ -121,8 +123,8 @@ func (s *Server) PrepareEpoch(ctx context.Context, req *pb.PrepareEpochRequest) 
 
 var errReplaced = errors.New("peerapi: a newer heartbeat stream took over")
 
-// unansweredLimit is how much longer than one interval a node waits for an answer to its heartbeats. Then it ends the
-// stream: an elector whose messages don't arrive must not count this node among those that it reaches.
+// A node ends its heartbeat stream if it gets no reply for one heartbeat interval plus unansweredLimit. Otherwise an
+// elector whose messages don't arrive would still count this node as reachable.
 const unansweredLimit = 2 * time.Second
 
 // Heartbeats serves one elector's stream until it ends, the elector falls silent, or a newer stream begins.
@@ -139,7 +141,7 @@ func (s *Server) Heartbeats(stream grpc.BidiStreamingServer[pb.HeartbeatReply, p
 	h := &heartbeats{node: s.node, sent: map[uint64]sentBeat{}}
 	silence := time.AfterFunc(s.interval+unansweredLimit, func() { cancel(nil) })
 	defer silence.Stop()
-	go func() { // ends with the stream: Recv fails once the handler has returned
+	go func() { // this goroutine exits with the stream, because Recv fails once the handler has returned
 		for {
 			reply, err := stream.Recv()
 			if err != nil {
