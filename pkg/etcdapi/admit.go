@@ -28,7 +28,7 @@ func (s *Server) admit(ctx context.Context, who rule) (context.Context, error) {
 		return nil, err
 	}
 	if c.Token == "" && c.Right == auth.Keys {
-		c = auth.Trusted // no checks remain, so even a Primary whose version has no users can serve the call
+		c = auth.Trusted // the call is fully authorized, so even an older Primary without Auth support can serve it
 	}
 	ctx = auth.WithCaller(ctx, c)
 	s.useToken(ctx)
@@ -74,8 +74,8 @@ func tokenIn(ctx context.Context) string {
 	return ""
 }
 
-// allowed checks c's access with may. It repeats a failed check on the latest state, so that a stale copy never causes
-// a refusal.
+// allowed checks c's access with the given rule. If the check fails on the local copy, it is repeated on the latest
+// state, so that a stale copy never causes a refusal.
 func (s *Server) allowed(ctx context.Context, c *auth.Caller, may func(auth.Access) error) error {
 	local := s.o.Backend.Store().Snapshot()
 	err := may(accessTo(local, c))
@@ -143,7 +143,8 @@ func (s *Server) reader(ctx context.Context, key, end []byte) func(*mvcc.Snapsho
 	}
 }
 
-// users returns the auth state. If current is set it asks the Primary, and falls back to the local copy if that fails.
+// users returns the auth state. If the argument current is true, it asks the Primary, and falls back to the local copy
+// if that request fails.
 func (s *Server) users(ctx context.Context, current bool) *auth.State {
 	if current {
 		if sn, err := s.snapshot(ctx, false); err == nil {

@@ -23,7 +23,8 @@ const (
 	// smallAnswer is the largest footprint that is not counted, and so never waits. gRPC buffers this much for every
 	// stream anyway.
 	smallAnswer = 64 << 10
-	// pageAnswer is the footprint up to which a read counts as a page. kube-apiserver's pages of 500 objects fit.
+	// pageAnswer is the largest footprint for which a read uses the pages lane. It is large enough for kube-apiserver's
+	// pages of 500 objects.
 	pageAnswer = 8 << 20
 	// gatewayCopies is the number of copies of a response in memory while the gateway translates it: the values, their
 	// encoding, the decoded message, and the JSON text in a buffer of twice its size.
@@ -98,8 +99,9 @@ func (l *lane) reserve(ctx context.Context, footprint int64) (*share, error) {
 		return nil, nil
 	}
 	if footprint > pageAnswer {
-		// gRPC would queue a compressed copy, and the budget could not tell when that is written.
-		_ = grpc.SetSendCompressor(ctx, encoding.Identity) // it fails only after the first message
+		// Disable compression. Otherwise gRPC would queue a compressed copy, and the budget could not tell when that
+		// copy has been written.
+		_ = grpc.SetSendCompressor(ctx, encoding.Identity) // fails only if a message has already been sent
 	}
 	if ctx.Value(gatewayKey{}) != nil {
 		footprint *= gatewayCopies
@@ -166,8 +168,8 @@ func readInBudget[Resp any](ctx context.Context, b *budget, footprint int64, rea
 	}
 }
 
-// moreRoom returns the room for the next attempt of a read. It grows quickly, because needed is only a lower bound. But
-// a read that may still fit in a page stays in the pages lane.
+// moreRoom returns the memory to reserve for the next attempt of a read. The reservation grows quickly, because the
+// reported need is only a lower bound. But a read that may still fit in a page stays in the pages lane.
 func moreRoom(had, needed int64) int64 {
 	room := max(4*had, needed)
 	if needed <= pageAnswer {

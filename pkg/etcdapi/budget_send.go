@@ -48,7 +48,7 @@ func (b *budget) track(msg any, data mem.BufferSlice) mem.BufferSlice {
 		pace := s.watch(s.release)
 		return marked(data, func(n int64) { pace.written.Add(n) }, func() { pace.stop(); s.release() })
 	}
-	pace := s.watch(func() { _ = conn.Close() }) // gRPC has no way to drop one queued message
+	pace := s.watch(func() { _ = conn.Close() }) // close the whole connection, because gRPC can't drop a single queued message
 	end := func() { s.release(); pace.stop() }
 	stop := conn.AfterClose(end) // gRPC doesn't free the buffers of a closed connection
 	return marked(data, func(n int64) { pace.written.Add(n) }, func() { stop(); end() })
@@ -57,8 +57,8 @@ func (b *budget) track(msg any, data mem.BufferSlice) mem.BufferSlice {
 // progressBytes is the number of bytes between a message's progress marks.
 const progressBytes = 128 << 10
 
-// marked returns data with marks among its buffers. progress is called with the bytes that gRPC has freed since the last
-// call, and done when it has freed them all.
+// marked returns data with some of its buffers wrapped in marks. As gRPC frees those buffers, the progress callback
+// receives the number of bytes freed since its last call. The done callback runs when all buffers have been freed.
 func marked(data mem.BufferSlice, progress func(bytes int64), done func()) mem.BufferSlice {
 	out := make(mem.BufferSlice, 0, len(data)+data.Len()/progressBytes)
 	var unmarked int64
@@ -77,9 +77,9 @@ func marked(data mem.BufferSlice, progress func(bytes int64), done func()) mem.B
 		for at := 0; at < b.Len(); at += progressBytes {
 			add(b.Slice(at, min(at+progressBytes, b.Len())))
 		}
-		b.Free() // the slices have references of their own
+		b.Free() // the slices of b hold their own references
 	}
-	last := len(out) - 1 // every answer has a header, so there is a buffer
+	last := len(out) - 1 // there is at least one buffer, because every response has a header
 	out[last] = newMark(out[last], done)
 	return out
 }
@@ -108,9 +108,9 @@ func (m *mark) Free() {
 
 // The pace that a client must keep while other requests wait for the memory of its response.
 const (
-	stallTimeout = 5 * time.Second  // longest pause
+	stallTimeout = 5 * time.Second  // longest time that a client may read nothing
 	minRate      = 1 << 20          // lowest average rate, in bytes per second
-	rateGrace    = 10 * time.Second // initial time that minRate ignores
+	rateGrace    = 10 * time.Second // grace period before minRate applies
 	paceInterval = time.Second      // time between checks
 )
 
@@ -127,8 +127,8 @@ type pace struct {
 	timer *time.Timer // nil once stopped
 }
 
-// watch calls drop if the client is too slow while requests wait in the share's lane. As long as none waits, the client
-// may take its time.
+// watch calls drop() if the client reads too slowly while other requests are waiting in the share's lane. While no
+// request is waiting, the client may read at any speed.
 func (s *share) watch(drop func()) *pace {
 	var (
 		p             = new(pace)
@@ -156,7 +156,7 @@ func (s *share) watch(drop func()) *pace {
 	return p
 }
 
-// stop ends the checks. Once it has returned, drop is neither running nor called any more.
+// stop ends the pace checks. After it returns, the drop callback is not running and won't be called again.
 func (p *pace) stop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

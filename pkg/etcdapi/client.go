@@ -26,7 +26,7 @@ func (s *Server) clientOf(ctx context.Context) usage.Client {
 			commonName = info.State.VerifiedChains[0][0].Subject.CommonName
 		}
 		if p.Addr != nil {
-			address, _, _ = net.SplitHostPort(p.Addr.String()) // a Unix socket's client has none
+			address, _, _ = net.SplitHostPort(p.Addr.String()) // a client on a Unix socket has no address
 		}
 	}
 	return usage.Client{Name: cmp.Or(user, id.Name, commonName, "(anonymous)"), Address: address}

@@ -24,9 +24,9 @@ const (
 // referenced in place, and the transport copies them only as it sends them. So a large response needs no large buffer.
 type pieces struct {
 	out     mem.BufferSlice
-	smalls  []mem.SliceBuffer // backing array for the scratch pieces in out, to avoid an allocation per piece
+	smalls  []mem.SliceBuffer // backing array for the scratch pieces in p.out, to avoid an allocation per piece
 	scratch []byte
-	done    int // scratch[:done] is already in out
+	done    int // p.scratch[:p.done] has already been appended to p.out
 }
 
 // newPieces preallocates for about n values.
@@ -34,7 +34,7 @@ func newPieces(n int) *pieces {
 	return &pieces{out: make(mem.BufferSlice, 0, 2*n+2), smalls: make([]mem.SliceBuffer, 0, n+2)}
 }
 
-// reserve makes room for n bytes in scratch.
+// reserve makes room for n bytes in p.scratch.
 func (p *pieces) reserve(n int) {
 	if cap(p.scratch)-len(p.scratch) >= n {
 		return
@@ -43,7 +43,7 @@ func (p *pieces) reserve(n int) {
 	p.scratch, p.done = make([]byte, 0, max(n, scratchBytes)), 0
 }
 
-// cut appends the pending part of scratch to out.
+// cut appends the pending part of p.scratch to p.out.
 func (p *pieces) cut() {
 	if n := len(p.scratch); p.done < n {
 		p.smalls = append(p.smalls, p.scratch[p.done:n:n])
@@ -52,8 +52,8 @@ func (p *pieces) cut() {
 	}
 }
 
-// finish returns the encoding of m. The pieces are too short if m has a field that this file doesn't know, and m is then
-// encoded whole.
+// finish returns the encoding of m. If the pieces add up to the wrong size, m has a field that this file doesn't know,
+// and finish falls back to the standard encoder.
 func (p *pieces) finish(m etcdmsg.Message) (mem.BufferSlice, error) {
 	if p.cut(); p.out.Len() != etcdmsg.Size(m) {
 		return marshal(m)
@@ -61,7 +61,7 @@ func (p *pieces) finish(m etcdmsg.Message) (mem.BufferSlice, error) {
 	return p.out, nil
 }
 
-// message appends the encoding of m to scratch.
+// message appends the encoding of m to p.scratch.
 func (p *pieces) message(m etcdmsg.Message) error {
 	size := etcdmsg.Size(m)
 	p.reserve(size)
@@ -127,8 +127,8 @@ func (p *pieces) event(field protowire.Number, e *mvccpb.Event) error {
 	return nil
 }
 
-// inReference counts the values that are large enough to reference. Its count is 0 if the response is better encoded in
-// one buffer, as is any number of small values.
+// inReference counts the values that are large enough to be referenced instead of copied. Its count is 0 if the
+// response is better encoded in one buffer, which is always the case if all values are small.
 type inReference struct{ n, bytes int }
 
 func (c *inReference) add(kv *mvccpb.KeyValue) {
@@ -160,7 +160,7 @@ func rangePieces(r *pb.RangeResponse, n int) (mem.BufferSlice, error) {
 	return p.finish(r)
 }
 
-// largePart and partPieces are for parts of a RangeStream; see partOf.
+// largePart counts the large values in one part of a RangeStream, and partPieces encodes such a part. See partOf.
 func largePart(m *pb.ResponseOp) int {
 	r := m.GetResponseRange()
 	if r == nil {
@@ -199,7 +199,7 @@ func largeWatch(r *pb.WatchResponse) int {
 	return c.count()
 }
 
-// watchPieces relies on the events being the last field.
+// watchPieces encodes a watch response in pieces. It relies on the events being the message's last field.
 func watchPieces(r *pb.WatchResponse, n int) (mem.BufferSlice, error) {
 	p := newPieces(n)
 	head := pb.WatchResponse{

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// sessionTTL is the TTL, in seconds, of the lease granted to a caller that supplies none. As in etcd, the caller
-	// must keep it alive.
+	// sessionTTL is the TTL, in seconds, of the lease that is granted to a caller without a lease. As in etcd, the
+	// caller must keep that lease alive.
 	sessionTTL = 60
 
 	// keyWriteTimeout limits how long a node waits for the outcome of writing a contender's key, and how long it tries
@@ -41,7 +41,7 @@ type contender struct {
 	lease       int64
 	keepValue   bool // keep the value if the key already exists
 
-	// Set by enter.
+	// Server.enter sets the following fields.
 	key     []byte
 	created int64              // the key's create revision
 	header  *pb.ResponseHeader // from this call's write of the key
@@ -130,8 +130,8 @@ func (s *Server) enter(ctx context.Context, c *contender) error {
 	return toStatus(ctx, ctx.Err())
 }
 
-// entry returns a transaction that writes c's key and reads the oldest contender, if the key's mod revision equals
-// modified. Otherwise the transaction reads c's key.
+// entry returns a transaction that writes c's key and reads the oldest contender, provided that the key has the given
+// mod revision. Otherwise the transaction reads c's key.
 func (c *contender) entry(modified int64) *pb.TxnRequest {
 	put := putOp(c.key, c.value, c.lease)
 	put.GetRequestPut().IgnoreValue = c.keepValue && modified != 0
@@ -186,10 +186,10 @@ func (s *Server) withdraw(c *contender) {
 
 // contenders tracks the running Lock and Campaign calls, and the cleanup of failed ones.
 type contenders struct {
-	stopping, stopped context.Context // stopping cancels calls, and stopped cancels their writes and deletes
+	stopping, stopped context.Context // the first context cancels the calls; the second also cancels their writes and deletes
 	stop, giveUp      context.CancelFunc
 
-	mu      sync.Mutex // orders begin and stop
+	mu      sync.Mutex // prevents c.begin from racing with c.stop
 	running sync.WaitGroup
 }
 

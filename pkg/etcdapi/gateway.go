@@ -61,7 +61,8 @@ func newGateway(calls http.Handler, limits Limits) *gateway {
 	return g
 }
 
-// messageType prefers generated code, which is faster. lockpb has none.
+// messageType returns the generated type for d if possible, because generated code is faster. Other messages, such as
+// lockpb's, get a dynamic type.
 func messageType(d protoreflect.MessageDescriptor) protoreflect.MessageType {
 	if generated, err := protoregistry.GlobalTypes.FindMessageByName(d.FullName()); err == nil && d.ParentFile().Package() == "etcdserverpb" {
 		return generated
@@ -72,7 +73,7 @@ func messageType(d protoreflect.MessageDescriptor) protoreflect.MessageType {
 func (g *gateway) add(m protoreflect.MethodDescriptor) {
 	request, response := messageType(m.Input()), messageType(m.Output())
 	rule, _ := proto.GetExtension(m.Options(), annotations.E_Http).(*annotations.HttpRule)
-	if rule == nil { // RangeStream of etcd 3.7
+	if rule == nil { // etcd 3.7's RangeStream has no HTTP route
 		return
 	}
 	for _, r := range slices.Concat(rule.GetAdditionalBindings(), []*annotations.HttpRule{rule}) {
@@ -86,7 +87,7 @@ func (g *gateway) add(m protoreflect.MethodDescriptor) {
 func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	rt, ok := g.routes[strings.Replace(r.URL.Path, "/v3beta/", "/v3/", 1)] // the default of older clients
+	rt, ok := g.routes[strings.Replace(r.URL.Path, "/v3beta/", "/v3/", 1)] // older clients use /v3beta/ by default
 	a := &jsonAnswer{w: w, route: rt, header: http.Header{}, cancel: cancel}
 	ctx = context.WithValue(ctx, gatewayKey{}, a)
 	if !ok {
@@ -104,7 +105,7 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		defer stop()
 	}
 	control := http.NewResponseController(w)
-	_ = control.EnableFullDuplex() // HTTP/2 is always full duplex
+	_ = control.EnableFullDuplex() // the error is ignored, because HTTP/2 is always full duplex
 	frames, in := io.Pipe()
 	decoded := make(chan error, 1)
 	go func() {
@@ -181,7 +182,7 @@ type jsonAnswer struct {
 	w      http.ResponseWriter
 	route  route
 	header http.Header // gRPC's headers, which include the status once the call ends
-	frames []byte      // not written yet
+	frames []byte      // gRPC frames that have not been translated and sent yet
 	began  bool
 	err    error // why a message wasn't written
 	cancel context.CancelFunc
@@ -258,11 +259,12 @@ func (a *jsonAnswer) write(code int, field string, m proto.Message) error {
 	return a.send(b)
 }
 
-// send writes b to the client, which must keep up if the answer has a share of the budget.
+// send writes b to the client. If the response holds a share of the budget, a client that reads too slowly may be
+// disconnected.
 func (a *jsonAnswer) send(b []byte) error {
 	control, pace := http.NewResponseController(a.w), new(pace)
 	if s := a.share.Swap(nil); s != nil {
-		pace = s.watch(func() { _ = control.SetWriteDeadline(time.Now()) }) // if that fails, the write has ended
+		pace = s.watch(func() { _ = control.SetWriteDeadline(time.Now()) }) // setting the deadline fails only if the write has already ended
 		defer pace.stop()
 	}
 	for part := range slices.Chunk(b, progressBytes) {
@@ -298,7 +300,7 @@ func (a *jsonAnswer) fail(s *status.Status) {
 	if a.began && !a.route.serverStreams {
 		return
 	}
-	s = status.New(s.Code(), strings.ToValidUTF8(s.Message(), "\uFFFD")) // it may quote the request
+	s = status.New(s.Code(), strings.ToValidUTF8(s.Message(), "\uFFFD")) // the message may quote invalid UTF-8 from the request
 	code, ok := httpCodes[s.Code()]
 	if !ok {
 		code = http.StatusInternalServerError

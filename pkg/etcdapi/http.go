@@ -14,8 +14,8 @@ import (
 
 // HTTP returns the handler for plain HTTP requests on the client port: /health, and /version, which kubeadm uses to
 // check an external etcd. Fields and reasons match etcd's (server/etcdserver/api/etcdhttp). In the etcd profile it also
-// serves the JSON gateway for the gRPC server calls, which must not be stopped gracefully until all HTTP requests have
-// finished.
+// serves the JSON gateway, which forwards requests to the given gRPC server. That server must not be stopped gracefully
+// until all HTTP requests have finished.
 func (s *Server) HTTP(calls http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	if s.o.Profile == ProfileEtcd {
@@ -73,7 +73,7 @@ func (s *Server) health(w http.ResponseWriter, r *http.Request) {
 }
 
 type health struct {
-	Health string `json:"health"` // a string in etcd, too
+	Health string `json:"health"` // a string rather than a bool, as in etcd
 	Reason string `json:"reason"`
 }
 

@@ -47,7 +47,7 @@ func (s *kvServer) Range(ctx context.Context, req *pb.RangeRequest) (*pb.RangeRe
 	if err != nil {
 		return nil, toStatus(ctx, err)
 	}
-	if err := may(store.Snapshot()); err != nil { // it may have been read from a later state
+	if err := may(store.Snapshot()); err != nil { // authorize again, because the response may come from a later state
 		return nil, err
 	}
 	s.fill(resp.Header)
@@ -142,7 +142,7 @@ func (s *kvServer) readOnlyTxn(ctx context.Context, req *pb.TxnRequest) (*pb.Txn
 	if err != nil {
 		return nil, toStatus(ctx, err)
 	}
-	if resp.Header.Revision != int64(sn.Revision()) { // it was read from a later state
+	if resp.Header.Revision != int64(sn.Revision()) { // the response comes from a later state, so authorize it again
 		if err := accessTo(store.Snapshot(), caller).Txn(req, nil); err != nil {
 			return nil, err
 		}

@@ -26,7 +26,8 @@ func (s *Server) checkLeader(ctx context.Context) error {
 	}
 }
 
-// whileLeader runs serve. If the client requires a leader, the context of serve ends when the leader is lost.
+// whileLeader runs the given function. If the client requires a leader, the function's context is cancelled when the
+// leader is lost.
 func (s *Server) whileLeader(ctx context.Context, serve func(context.Context) error) error {
 	if !requiresLeader(ctx) {
 		return serve(ctx)
@@ -37,7 +38,7 @@ func (s *Server) whileLeader(ctx context.Context, serve func(context.Context) er
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	lost := s.o.Backend.Leader().Lost()
-	go func() { // ends with ctx
+	go func() { // this goroutine exits when ctx is done
 		select {
 		case <-lost:
 			cancel(rpctypes.ErrGRPCNoLeader)

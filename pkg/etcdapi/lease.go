@@ -71,13 +71,13 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 		return err
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- s.keepAlive(stream) }() // ends with the stream
+	go func() { ended <- s.keepAlive(stream) }() // this goroutine exits when the stream ends
 	select {
 	case err := <-ended:
 		return err
 	case <-lost:
 		return rpctypes.ErrGRPCNoLeader
-	case <-hub.Done(): // the node is stopping, so the client should switch to another
+	case <-hub.Done(): // the node is stopping, so the client should switch to another node
 		return rpctypes.ErrGRPCStopped
 	}
 }

@@ -34,8 +34,8 @@ type Limits struct {
 func (l Limits) requestBytes() int { return cmp.Or(l.RequestBytes, maxRequestBytes) }
 func (l Limits) txnOps() int       { return cmp.Or(l.TxnOps, maxTxnOps) }
 
-// messageBytes is the size of the largest message that gRPC accepts. It is above the limit, so that a request that is a
-// little too large gets etcd's error.
+// messageBytes returns the size of the largest message that gRPC accepts. It exceeds the request limit, so that a
+// slightly oversized request gets etcd's error instead of gRPC's.
 func (l Limits) messageBytes() int { return l.requestBytes() + grpcOverheadBytes }
 
 func (l Limits) checkSize(req etcdmsg.Message) error {
@@ -110,8 +110,8 @@ func (l Limits) checkTxn(r *pb.TxnRequest, p Profile) error {
 	return nil
 }
 
-// checkOperations validates r and its nested transactions. most is the remaining operation limit, which each level of
-// nesting reduces.
+// checkOperations validates r and its nested transactions. The second argument is the remaining operation limit, which
+// each level of nesting reduces.
 func checkOperations(r *pb.TxnRequest, most int) error {
 	most -= max(len(r.Compare), len(r.Success), len(r.Failure))
 	if most < 0 {

@@ -21,7 +21,8 @@ type ListenerOptions struct {
 }
 
 // ListenerHTTP returns the HTTP handler of a client listener. It serves Probes, /version and, in both profiles, the
-// JSON gateway for the listener's gRPC server calls. As in etcd, only the gateway requires a login.
+// JSON gateway. The first argument is the listener's gRPC server, to which the gateway forwards requests. As in etcd,
+// only the gateway requires a login.
 func (s *Server) ListenerHTTP(calls, metrics http.Handler, o ListenerOptions) http.Handler {
 	mux := s.probes(metrics)
 	mux.HandleFunc("GET /version", serveVersion)

@@ -51,8 +51,9 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (*pb.Stat
 	return resp, nil
 }
 
-// Alarm lists or disarms this node's alarms. Alarms are raised and cleared by their cause, so they can't be activated.
-// Disarming has an effect only if a put exceeded the remaining quota: smaller puts are then accepted again.
+// Alarm lists or disarms this node's alarms. Clients can't activate an alarm, because alarms are raised and cleared
+// automatically. Disarming has an effect only if a put exceeded the remaining quota: smaller puts are then accepted
+// again.
 func (s *maintenanceServer) Alarm(ctx context.Context, req *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 	if req.Action != pb.AlarmRequest_GET {
 		if err := s.allowed(ctx, auth.CallerOf(ctx), auth.Access.Root); err != nil {
@@ -194,7 +195,7 @@ func (s *Server) whileServing(ctx context.Context, f func(context.Context) error
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	go func() { // ends with ctx
+	go func() { // this goroutine exits when ctx is done
 		select {
 		case <-s.o.Backend.Hub().Done():
 			cancel(rpctypes.ErrGRPCStopped)

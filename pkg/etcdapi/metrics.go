@@ -60,7 +60,7 @@ func isOwnCall(m *dto.Metric) bool {
 	})
 }
 
-// propose is onPrimary for a write, which etcd's metrics call a proposal.
+// propose runs a write through onPrimary, and counts it in etcd's proposal metrics.
 func propose[T any](ctx context.Context, s *Server, f func(context.Context, Primary) (T, error)) (T, error) {
 	s.metrics.pending.Inc()
 	defer s.metrics.pending.Dec()

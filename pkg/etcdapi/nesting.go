@@ -14,8 +14,9 @@ import (
 // operations. So transactions are measured before they are decoded.
 
 const (
-	// maxTxnTotal bounds the compares and operations of a transaction together with all that are nested in it. Two full
-	// levels, 64 transactions with 64 compares and 64 operations in each branch, are well within it.
+	// maxTxnTotal limits the total number of compares and operations in a transaction, including its nested
+	// transactions. It easily allows two full levels: 64 nested transactions, each with 64 compares and 64 operations
+	// per branch.
 	maxTxnTotal = 32768
 	// maxJSONDepth is the message depth of the deepest transaction that checkOperations accepts.
 	maxJSONDepth = 2*maxTxnOps + 8
@@ -96,8 +97,8 @@ func eachMessage(b []byte, fn func(protowire.Number, []byte) error) error {
 	return nil
 }
 
-// tooManyObjects reports whether a JSON text has more objects than the largest transaction, in which an operation takes
-// two. Keys and values are base64, which has no braces.
+// tooManyObjects reports whether a JSON text has more objects than the largest allowed transaction, which has two
+// objects per operation. Counting braces is enough, because keys and values are base64 and contain no braces.
 func (l Limits) tooManyObjects(text []byte) bool {
 	return bytes.Count(text, []byte("{")) > 2*l.txnTotal()+1
 }

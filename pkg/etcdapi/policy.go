@@ -10,7 +10,7 @@ func Policy(profile Profile) identity.Policy {
 	if profile == ProfileEtcd {
 		served = append(served, identity.RoleUser)
 	}
-	p := identity.Policy{"/http/*": served} // see HTTP
+	p := identity.Policy{"/http/*": served} // plain HTTP requests, which Server.HTTP handles
 	for _, service := range []string{
 		"etcdserverpb.KV", "etcdserverpb.Watch", "etcdserverpb.Lease", "etcdserverpb.Cluster", "etcdserverpb.Maintenance", "etcdserverpb.Auth",
 		"v3lockpb.Lock", "v3electionpb.Election",

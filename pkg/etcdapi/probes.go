@@ -28,8 +28,8 @@ func (s *Server) probes(metrics http.Handler) *http.ServeMux {
 	}.mux(metrics)
 }
 
-// StartingProbes is Probes for a node that has no Server yet. It is alive, but neither ready nor healthy, for the
-// reason that why returns.
+// StartingProbes is like Probes, for a node that has no Server yet. It reports the node as alive, but neither ready nor
+// healthy. The given function supplies the reason.
 func StartingProbes(metrics http.Handler, why func() string) http.Handler {
 	starting := func(context.Context) error { return errors.New(why()) }
 	return probes{
@@ -136,8 +136,8 @@ func (s *Server) readOwnCopy(ctx context.Context) error {
 	return nil
 }
 
-// readCheck returns a check that reads a key. A read that needs a Primary fails as soon as the node has
-// lost it, rather than after the request timeout.
+// readCheck returns a check that reads a key. A read that needs a Primary fails as soon as the node has lost its
+// Primary, rather than after the request timeout.
 func (s *Server) readCheck(serializable bool) check {
 	return func(ctx context.Context) error {
 		if !serializable || s.o.Backend.Store().Snapshot().Revision() == 0 {

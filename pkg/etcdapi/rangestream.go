@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
-// rangeStream answers a read in parts. A slow client holds up only its own stream. It can't have the RPC's name, because
-// etcd 3.7's KVServer declares that method with a type that 3.6 lacks.
+// rangeStream answers a read in parts. A slow client blocks only its own stream. The method can't be named RangeStream,
+// because etcd 3.7's KVServer declares that method with a type that etcd 3.6 lacks.
 func (s *kvServer) rangeStream(req *pb.RangeRequest, g grpc.ServerStream) error {
 	if err := checkRangeStream(req); err != nil {
 		return err
@@ -25,7 +25,7 @@ func (s *kvServer) rangeStream(req *pb.RangeRequest, g grpc.ServerStream) error 
 		return err
 	}
 	store := s.o.Backend.Store()
-	next, err := s.budget.streams.reserve(ctx, store.StreamFootprint(sn, req)) // for the part that is read next
+	next, err := s.budget.streams.reserve(ctx, store.StreamFootprint(sn, req)) // reserve memory for the next part before reading it
 	if err != nil {
 		return toStatus(ctx, err)
 	}

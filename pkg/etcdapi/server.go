@@ -29,7 +29,7 @@ type Primary interface {
 	Put(context.Context, *pb.PutRequest) (*pb.PutResponse, error)
 	DeleteRange(context.Context, *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error)
 	Leases
-	// Administer changes users and roles, or disarms the quota's alarm, and returns the revision after it.
+	// Administer changes users and roles, or disarms the quota's alarm, and returns the revision after the change.
 	Administer(context.Context, *pb.InternalRaftRequest) (record.Revision, error)
 	Compact(context.Context, record.Revision) error
 	// Snapshot returns a committed state that is current as of some moment after the call.
@@ -55,7 +55,7 @@ type Backend interface {
 	Store() *mvcc.Store
 	// Hub is nil until the store has a committed state to watch.
 	Hub() *watch.Hub
-	// MemberID is in every response's header: it must be cheap.
+	// MemberID must be cheap, because it is called for every response's header.
 	MemberID() uint64
 	Status() Status
 	// Members returns the members, waiting until at least one is known or ctx is done.
@@ -208,7 +208,7 @@ func (s *Server) header(rev record.Revision) *pb.ResponseHeader {
 	return h
 }
 
-// fill completes the header that the store made with the revision.
+// fill completes a response header in which the store has set only the revision.
 //
 // The term is the epoch of the node's data, not the latest epoch that the node has heard of: clients such as Patroni
 // recognize a node with stale data by its lower term.

@@ -14,13 +14,15 @@ import (
 type rule func(auth.Access) error
 
 var (
-	// The handler authorizes byKeys and own. These rules only refuse callers that have no identity at all.
+	// These three rules only refuse callers that have no identity at all. For RPCs with the first two rules, the
+	// handler performs the actual authorization.
 	byKeys rule = identified
 	own    rule = identified
 	anyone rule = identified
 	user   rule = auth.Access.Some
 	root   rule = auth.Access.Root
-	// allKeys admits callers that may use all keys, as a user or by certificate, because the whole history is theirs.
+	// allKeys admits callers that may use all keys, as a user or by certificate. Such callers already have access to
+	// the whole history.
 	allKeys rule = func(a auth.Access) error {
 		if a.All() {
 			return nil

@@ -37,8 +37,9 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenanc
 	}))
 }
 
-// spool writes a snapshot to a file that disappears when it is closed. Snapshots are written one at a time, so that each
-// sees how much room the others have left. They are sent independently, so that no client waits for a slower one.
+// spool writes a snapshot to a temporary file that is deleted when it is closed. Snapshots are written one at a time,
+// so that the check for free space accounts for earlier snapshots. They are sent concurrently, so that no client waits
+// for a slower client.
 func (s *maintenanceServer) spool(ctx context.Context) (_ *os.File, size int64, _ *pb.ResponseHeader, _ error) {
 	select {
 	case s.spooling <- struct{}{}:
@@ -88,8 +89,8 @@ const (
 var errSnapshotStalled = status.Errorf(codes.Aborted,
 	"netsy: the snapshot was aborted because its client read nothing for %v: take another", snapshotStallTimeout)
 
-// sendFile sends the size bytes of f, and their hash. It closes f if the client stalls: nothing interrupts a Send, but
-// without the file a stalled stream costs next to nothing.
+// sendFile sends the contents of f, followed by their hash. If the client stalls, it closes f to free the disk space. A
+// blocked Send can't be interrupted, but without the file a stalled stream uses almost no resources.
 func sendFile(ctx context.Context, stream pb.Maintenance_SnapshotServer, f *os.File, size int64, header *pb.ResponseHeader) error {
 	stalled := time.AfterFunc(snapshotStallTimeout, func() { f.Close() })
 	defer stalled.Stop()
@@ -111,7 +112,7 @@ func sendFile(ctx context.Context, stream pb.Maintenance_SnapshotServer, f *os.F
 		}
 		h.Write(b)
 		left -= int64(len(b))
-		if err := send(b, left); err != nil { // the codec has copied b
+		if err := send(b, left); err != nil { // b can be reused afterwards, because the codec copies it
 			return err
 		}
 	}

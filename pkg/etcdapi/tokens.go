@@ -13,8 +13,8 @@ import (
 const (
 	// renewalTimeout is the longest that a call waits for the renewal of its token.
 	renewalTimeout = 2 * time.Second
-	// renewalPause is how long a user's renewals are suspended after one has failed. Otherwise each of the user's
-	// serializable reads, which need no Primary, would wait for one.
+	// renewalPause is how long a user's renewals are suspended after a renewal has failed. Otherwise each of the user's
+	// serializable reads would wait for a Primary to renew the token, although the read itself needs no Primary.
 	renewalPause = 30 * time.Second
 )
 

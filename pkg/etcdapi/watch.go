@@ -24,8 +24,8 @@ type WatchOptions struct {
 	// Hub returns the node's hub, nil while there is none yet.
 	Hub    func() *watch.Hub
 	Leader LeaderView
-	// Users returns the auth state against which watches are authorized. If current is set, the state should be up to
-	// date as of the call. If Users is nil, all watches are allowed.
+	// Users returns the auth state against which watches are authorized. If the argument current is true, the state
+	// should be up to date as of the call. If Users is nil, all watches are allowed.
 	Users  func(ctx context.Context, current bool) *auth.State
 	Logger hclog.Logger
 }
@@ -58,7 +58,8 @@ var errStarting = status.Error(codes.Unavailable, "netsy: the node is starting")
 // It returns without waiting for its goroutines: the sender may be blocked on a client that doesn't read, and gRPC
 // unblocks it only after the handler returns.
 func (s *WatchServer) Watch(g pb.Watch_WatchServer) error {
-	// Check this before the leader, because clients end their watches on "no leader" but retry on errStarting.
+	// Check for a hub before checking for a leader, because clients end their watches on "no leader" but retry on
+	// errStarting.
 	hub := s.o.Hub()
 	if hub == nil {
 		return errStarting
@@ -84,7 +85,7 @@ func (s *WatchServer) Watch(g pb.Watch_WatchServer) error {
 	select {
 	case err := <-ended:
 		return s.toStatus(g.Context(), err)
-	case <-stream.Ended(): // the sender may be blocked, and unable to report it
+	case <-stream.Ended(): // the sender may be blocked, and so unable to report that the stream has ended
 		select {
 		case err := <-ended:
 			return s.toStatus(g.Context(), err)
@@ -118,7 +119,7 @@ func (s *WatchServer) leader(ctx context.Context) (<-chan struct{}, error) {
 	}
 }
 
-// send is the only caller of g.Send.
+// send forwards the stream's responses to the client. It is the only caller of g.Send.
 func send(ctx context.Context, g pb.Watch_WatchServer, stream *watch.Stream, watched *watched) error {
 	for {
 		r, err := stream.Recv(ctx)

@@ -18,11 +18,11 @@ import (
 type watched struct {
 	users  func(ctx context.Context, current bool) *auth.State
 	caller *auth.Caller
-	opened time.Time // the token is validated as of this time, because a stream can't present a new one
+	opened time.Time // the token is validated as of this time, because an open stream can't present a new token
 
 	// Owned by the goroutine that calls mayRead.
 	authorized *auth.State
-	access     auth.Access // computed from authorized
+	access     auth.Access // the caller's permissions in the state w.authorized
 }
 
 func (s *WatchServer) watchedBy(ctx context.Context) *watched {

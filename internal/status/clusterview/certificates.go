@@ -33,9 +33,9 @@ const (
 // elector's port, which netsyctl status needs for nothing else.
 const handshakeTimeout = 2 * time.Second
 
-// Certificates returns the certificates that v's nodes and its leading elector present, that of src if it is a node's or
-// an elector's, and their CAs. It reads them in TLS handshakes, which works with every version of Netsy and also after
-// they have expired. A process that can't be reached is left out.
+// Certificates returns the certificates of v's nodes and leading elector, and the certificates of their CAs. It
+// includes src's certificate if that belongs to a node or an elector. It obtains the certificates from TLS handshakes,
+// which works with every version of Netsy, and even with expired certificates. Unreachable processes are omitted.
 func Certificates(ctx context.Context, src *identity.Source, v *View) []Certificate {
 	if src.IsSelfSigned() { // self-signed certificates never need renewal
 		return nil

@@ -10,7 +10,7 @@ import (
 // Checks holds the results of the cluster's integrity checks. A record is nil if no check has run yet.
 type Checks struct {
 	Bucket *scrub.Record `json:"bucket"`
-	Copy   *scrub.Record `json:"copy"` // in the second bucket
+	Copy   *scrub.Record `json:"copy"` // the check of the copy in the second bucket
 }
 
 // Checks reads the results of the integrity checks. It costs one request, or two with a second bucket.

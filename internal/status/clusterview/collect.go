@@ -38,11 +38,11 @@ func Collect(ctx context.Context, st objectstore.Store, clusterID string, ask As
 	if noCluster != nil && mismatchOf(p.Asked) == nil {
 		return nil, noCluster
 	}
-	p.End, err = r.End(ctx) // read after querying the nodes, so their records are uploaded or about to be
+	p.End, err = r.End(ctx) // read the log's end after querying the nodes, so that their records have had time to be uploaded
 	wrong = append(wrong, problems(err, nil)...)
 	p.Snapshots, err = r.Snapshots(ctx)
 	wrong = append(wrong, problems(err, nil)...)
-	p.Reach, _ = r.RestoreWindow(ctx) // any failure has the same cause as one reported above
+	p.Reach, _ = r.RestoreWindow(ctx) // the error is ignored, because an earlier read has already reported its cause
 	p.Backup, err = r.Backup(ctx)
 	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...) // an older IAM policy may deny access to this key
 	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // without encryption, an older IAM policy may deny access to this key

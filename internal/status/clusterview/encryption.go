@@ -13,7 +13,7 @@ import (
 // plaintext files or old data keys.
 func (r *Reader) Encryption(ctx context.Context) (*keyring.Status, error) {
 	return keyring.ReadStatus(ctx, r.store, func(d *keyring.Document, id datafile.KeyID) bool {
-		report, _ := backup.ReadReport(ctx, r.store) // Backup reports the error
+		report, _ := backup.ReadReport(ctx, r.store) // the error is ignored here because Reader.Backup reports it
 		return report != nil && report.Keys.Blocks(d, id)
 	})
 }

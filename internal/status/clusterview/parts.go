@@ -137,7 +137,7 @@ func leaderOf(h leaderlock.Holder, err error) *Leader {
 	return &Leader{h.LeaderID, h.Address}
 }
 
-// problems splits err's message into lines. It returns nil if err is nil or matches expected.
+// problems splits err's message into lines. It returns nil if err is nil or matches the expected error.
 func problems(err, expected error) []string {
 	if err == nil || expected != nil && errors.Is(err, expected) {
 		return nil

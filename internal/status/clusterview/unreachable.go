@@ -10,7 +10,7 @@ import (
 // Reasons why a node doesn't answer.
 const (
 	NothingListens = "connection refused: nothing listens at its address"
-	NoAnswer       = "it does not answer" // for a reason that isn't recognized
+	NoAnswer       = "it does not answer" // used when the cause is not recognized
 )
 
 // reasons classifies connection errors by their text, because gRPC discards their types.

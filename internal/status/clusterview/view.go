@@ -35,7 +35,7 @@ type View struct {
 	Asked              bool            `json:"asked"`     // the nodes were asked for their states
 	Nodes              []Node          `json:"nodes"`
 	ObjectLog          *LogEnd         `json:"object_log"`
-	Snapshot           *Snapshot       `json:"snapshot"` // the newest
+	Snapshot           *Snapshot       `json:"snapshot"` // the newest snapshot
 	Reach              *RestoreWindow  `json:"reach"`    // nil if unknown
 	// These fields describe the Primary's upload backlog: its revisions, its bytes, and the age of its oldest record (0
 	// if it is empty). They are nil if the Primary doesn't respond. Older versions report only their committed

@@ -13,8 +13,8 @@ import (
 // differ by trust.AdminValidity, in which case at least one clock is off by half that amount.
 const maxClockError = trust.AdminValidity / 2
 
-// accessFindings explains why running nodes refuse a certificate that is in the bucket. The obvious fix, to replace
-// them, would lose the writes that only they hold.
+// accessFindings explains why running nodes reject a certificate that is published in the bucket. It warns against
+// replacing those nodes, because their disks may hold the only copies of some writes.
 func accessFindings(s *Observation) (out []Finding) {
 	const keep = "Keep these nodes running, and stop any rollout: their disks may hold the only copies of the latest writes. "
 	refusing := s.nodesWhere(cutFromBucket)

@@ -82,8 +82,8 @@ func unavailableNext(m registry.Mode) string {
 	return "Check the network, `storage` in the cluster file, and the provider's status; everything resumes automatically once it answers."
 }
 
-// writeFindings reports why writes are blocked on object storage. It returns a single finding and prefers the Primary's
-// report, which the other nodes only repeat.
+// writeFindings reports why writes are blocked on object storage. It returns a single finding, preferably based on the
+// Primary's report, because the other nodes only repeat that report.
 func writeFindings(s *Observation) []Finding {
 	from := blockedOnStorage(s.View)
 	if from == nil {

@@ -24,7 +24,7 @@ func certificateFindings(s *Observation) []Finding {
 	for _, c := range s.View.Certificates {
 		switch left := c.Expires.Sub(s.Now); {
 		case left > expiryWarning:
-		case c.Kind == clusterview.OfCA && left < 0: // renewing the others wouldn't help
+		case c.Kind == clusterview.OfCA && left < 0: // while the CA is expired, renewing other certificates wouldn't help
 			return []Finding{trouble(fmt.Sprintf("The CA's certificate expired %s: %s", when(s, c.Expires), broke),
 				"Make a new CA (`netsyctl cert ca`) and new certificates from it, and replace the files of every process and client. "+
 					"No data is lost: see docs/guides/tls.md#an-expired-certificate.")}
@@ -79,13 +79,13 @@ func when(s *Observation, t time.Time) string {
 	return distance + ", at " + t.UTC().Format("2006-01-02 15:04 UTC")
 }
 
-// anyExpired reports whether a certificate for which match is true has expired.
+// anyExpired reports whether any certificate that satisfies the given predicate has expired.
 func (s *Observation) anyExpired(match func(clusterview.Certificate) bool) bool {
 	return slices.ContainsFunc(s.View.Certificates, func(c clusterview.Certificate) bool { return s.Now.After(c.Expires) && match(c) })
 }
 
-// cutOff reports whether this process can't query n because a certificate has expired or n can't read it from the
-// bucket. Such a node may well be running with all its data.
+// cutOff reports whether this process can't query n, either because a certificate has expired or because n can't read
+// this process's certificate from the bucket. Such a node may still be running with all its data.
 func (s *Observation) cutOff(n *clusterview.Node) bool {
 	return cutFromBucket(n) || n.Registered && n.State == nil && s.anyExpired(func(c clusterview.Certificate) bool {
 		return c.Own || c.Kind == clusterview.OfCA || c.Kind == clusterview.OfNode && c.Name == n.NodeID

@@ -14,10 +14,11 @@ const (
 	// minFailures is the number of failures per minute that counts as a fault. A mistyped command or a port scan causes
 	// fewer.
 	minFailures = 3
-	// failedShare is the fraction of failed writes that counts as a fault. An election on a busy cluster stays below
-	// it.
+	// failedShare is the fraction of failed writes that counts as a fault. On a busy cluster, a smaller fraction fails
+	// during an election.
 	failedShare = 0.05
-	// slowWrite is a median latency too high to be explained by a distant bucket.
+	// slowWrite is the median write latency that counts as a fault. Even a bucket in another region doesn't make writes
+	// this slow.
 	slowWrite = time.Second
 	// nearLimitShare is the fraction of a listener's connection limit that triggers a warning.
 	nearLimitShare = 0.9
@@ -79,7 +80,7 @@ func clientFindings(s *Observation) (out []Finding) {
 		if !s.locksClientsOut(&n) {
 			found = append(found, refusedHandshakes(n.NodeID, c)...)
 		}
-		if ready(&n) { // otherwise another finding reports the cause
+		if ready(&n) { // if the node isn't ready, another finding already reports the cause
 			found = append(found, poorWrites(n.NodeID, c)...)
 		}
 		for _, f := range found {

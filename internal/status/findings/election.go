@@ -44,7 +44,7 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 			"Check whether it is registered: `netsyctl cluster nodes`."), true
 	case LostDisk(s.View, n):
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)).blames(OnDisk, n.NodeID), true
-	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters(): // it may have registered since the last listing
+	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters(): // the Primary may have registered since the registrations were last listed
 		return note(fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
 			"They are read once a minute. If this persists, see `netsyctl status`."), true
 	case !n.Registered && s.View.Asked:
@@ -154,7 +154,7 @@ func (s *Observation) TooFewVoters() bool {
 	return (d.Mode == registry.ModeQuorum || d.Mode == registry.ModeLocal) && fit < d.Promises
 }
 
-// voters returns how many voters may take part in an election, and names the others.
+// voters returns the number of voters that may take part in an election, and the names of the voters that may not.
 func voters(s *Observation) (fit int, missing []string) {
 	for _, n := range s.View.Nodes {
 		switch {

@@ -10,7 +10,7 @@ import (
 // encryptionFindings reports keyring problems, and encryption steps that are waiting for the operator.
 func encryptionFindings(s *Observation) (out []Finding) {
 	e := s.View.Encryption
-	if e == nil || s.NoKeyring { // accessFindings reports the latter
+	if e == nil || s.NoKeyring { // accessFindings reports a missing keyring
 		return nil
 	}
 	for _, fault := range e.Faults {

@@ -36,7 +36,7 @@ func faultFindings(s *Observation) (out []Finding) {
 				out = append(out, s.troubleIfDown(attention(sentence(what), p.shared).blames(p.resource, nodes...)))
 				break
 			}
-			if h := blockedOnStorage(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID { // otherwise writeFindings reports it
+			if h := blockedOnStorage(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID { // writeFindings already reports a bucket fault that blocks this node's writes
 				out = append(out, s.troubleIfDown(faultFinding(n.NodeID, n.State.Fault, p.one)))
 			}
 		}
@@ -55,8 +55,9 @@ func faultFinding(node string, fault *clusterview.Fault, next string) Finding {
 	return f
 }
 
-// troubleIfDown raises a fault to Trouble if it may be the reason that no node is serving, so that it sorts before its
-// effects. If voters are missing, their finding has the fix and must stay first.
+// troubleIfDown raises f's level to Trouble if the fault may be the reason that no node is serving, so that f sorts
+// before the findings about its effects. It leaves f unchanged if voters are missing, because the finding about the
+// voters contains the fix and must stay first.
 func (s *Observation) troubleIfDown(f Finding) Finding {
 	missing := slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return (n.Voter || n.Primary) && !answered(&n) })
 	if !s.anyNode(ready) && !missing {

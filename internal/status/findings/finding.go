@@ -39,7 +39,7 @@ type Resource string
 const (
 	OnDisk        Resource = "disk"
 	OnBucket      Resource = "bucket"
-	OnNetwork     Resource = "network" // includes a process that is down, which looks the same from outside
+	OnNetwork     Resource = "network" // also used for a stopped process, which can't be told apart from a network failure
 	OnCertificate Resource = "certificate"
 	OnClients     Resource = "clients"
 	OnClock       Resource = "clock"

@@ -47,7 +47,7 @@ type Copy struct {
 
 // Disk is the data directory of a stopped node that has a history.
 type Disk struct {
-	Dir  string                  // absolute
+	Dir  string                  // absolute path of the data directory
 	Seen registry.ClusterVersion // the last cluster.json that the node saw
 }
 
@@ -106,7 +106,7 @@ func Fresh(v *clusterview.View, now time.Time) *Observation {
 	if v.Asked {
 		s.Asked = now
 	}
-	if v.Snapshot != nil || len(v.Problems) == 0 { // otherwise the listing may have failed
+	if v.Snapshot != nil || len(v.Problems) == 0 { // with no snapshot and a reported problem, the snapshot listing may have failed
 		s.Snapshots = now
 	}
 	return s

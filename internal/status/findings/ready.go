@@ -105,8 +105,8 @@ type Situation struct {
 	Role           pb.PrimaryState
 	HasLeader      bool
 	Commits        Commits
-	Unavailable    string // how this node's own requests to object storage fail, if they do
-	Told           string // why writes are blocked on the Primary that this node follows, if they are
+	Unavailable    string // why this node's own requests to object storage fail; empty if they succeed
+	Told           string // why writes are blocked on this node's Primary; empty if they aren't
 	Mismatch       string // the conflict between the bucket and this node's history, if any
 	Objection      string // another node's mismatch, as reported by the elector
 	Shortage       string // the voters that an election is waiting for, as reported by the elector
@@ -116,14 +116,15 @@ type Situation struct {
 	TimeLeft       time.Duration // time until puts are refused; set along with BacklogAge
 	Loading        bool
 	Primary        string        // the last known Primary's node id, if any
-	Named          bool          // Primary is this node's own id
-	LostDisk       bool          // Primary is an earlier incarnation of this node, with another data directory
+	Named          bool          // the last known Primary has this node's id
+	LostDisk       bool          // the last known Primary is an earlier incarnation of this node, with another data directory
 	SinceContact   time.Duration // time since an elector last heard from this node
 	ContactTimeout time.Duration // the limit for SinceContact
 }
 
 // ReadinessOf diagnoses one node from its local state, without making requests. /readyz shows the result, and Diagnose
-// builds on it. Problems closest to the node take precedence, because they must be fixed before others can be detected.
+// builds on it. The node's own problems take precedence over those of the cluster, because they must be fixed before
+// other problems can be detected.
 func ReadinessOf(s Situation) Readiness {
 	not := func(c Code, format string, args ...any) Readiness {
 		return Readiness{Code: c, Reason: fmt.Sprintf(format, args...)}

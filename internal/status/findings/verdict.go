@@ -43,7 +43,8 @@ func (s *Observation) Report() Report {
 	return Report{verdict, line, found}
 }
 
-// judge requires evidence for both Healthy and Down: the absence of findings proves nothing.
+// judge returns the verdict and its summary line. It requires positive evidence for both Healthy and Down, because the
+// absence of findings proves nothing.
 func (s *Observation) judge(found []Finding) (Verdict, string) {
 	switch {
 	case NotBegun(s.Trouble), registry.Retired(s.Trouble):
@@ -141,7 +142,7 @@ func summary(s *Observation) string {
 	}
 	verb := text.IsAre(healthy)
 	if registered == 1 {
-		verb = "is" // also in "0 of 1 node is healthy"
+		verb = "is" // the singular also applies to "0 of 1 node is healthy"
 	}
 	return fmt.Sprintf("%s; %d of %s %s healthy.", leads, healthy, text.Plural(registered, "node"), verb)
 }

@@ -10,9 +10,10 @@ import (
 // once per interval. It is safe for concurrent use.
 type cache[T any] struct {
 	every time.Duration
-	// read receives the cached value, and may call keep any number of times to update it.
+	// read fetches new data. It receives the currently cached value, and may call keep(v) any number of times to
+	// replace that value.
 	read func(ctx context.Context, known T, keep func(T))
-	ctx  context.Context // cancels the read in progress and prevents new ones
+	ctx  context.Context // cancelling it stops the read in progress and prevents new reads
 
 	mu      sync.Mutex
 	value   T
@@ -31,8 +32,8 @@ func (c *cache[T]) get(ctx context.Context) T {
 	return c.known()
 }
 
-// begin starts a read if one is due. It returns a channel that is closed when the read in progress finishes, or nil if
-// there is none.
+// begin starts a read if the cached value is due for a refresh. It returns a channel that is closed when the read in
+// progress finishes, or nil if no read is in progress.
 func (c *cache[T]) begin() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -41,7 +42,7 @@ func (c *cache[T]) begin() <-chan struct{} {
 	}
 	known, reading := c.value, make(chan struct{})
 	c.begun, c.reading = time.Now(), reading
-	go func() { // cancelled by c.ctx
+	go func() { // this goroutine exits when the read finishes or c.ctx is cancelled
 		defer close(reading)
 		c.read(c.ctx, known, c.keep)
 		c.mu.Lock()

@@ -9,28 +9,29 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// usageSection is the template data for a usage.
+// usageSection is the template data for the page's section on data size and writes.
 type usageSection struct {
-	Charts  []chart // empty until the timeline has a period
+	Charts  []chart // empty until the node has recorded its first data point
 	Groups  []groupRow
-	Total   string // total of the groups; empty if not measured yet
-	Unnamed bool   // some groups are prefixes without a name
+	Total   string // total of all key groups; empty if the keys haven't been measured yet
+	Unnamed bool   // true if some groups are key prefixes, whose names the page hides
 	Node    string
 }
 
-// chart is drawn in a square of 100 by 100, which the style sheet stretches.
+// chart is the template data for one SVG chart. Its coordinates range from 0 to 100 on both axes, and the style sheet
+// scales it to its final size.
 type chart struct {
 	Class, Name   string
 	Value, Detail string
 	Top, Middle   string // labels of the vertical axis, which begins at 0
-	From          string // label of the horizontal axis, which ends now
+	From          string // label for the start of the time axis, which ends at the current time
 	Line, Area    string // SVG paths
 }
 
 type groupRow struct {
 	Name, Size, Keys string
 	Named            bool
-	Width            string // in percent of the largest row
+	Width            string // width of the row's bar, as a percentage of the largest group's bar
 }
 
 func showUsage(u *usage) *usageSection {
@@ -139,7 +140,7 @@ func roundUp(n float64) float64 {
 	}
 }
 
-// roundUpSize is roundUp for bytes, which are shown in binary units.
+// roundUpSize is like roundUp, but for byte counts, which are shown in binary units.
 func roundUpSize(n float64) float64 {
 	unit := 1.0
 	for n >= 1000*unit {

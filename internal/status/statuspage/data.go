@@ -11,14 +11,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// viewerTimeout bounds how long a request waits for fresh data. The bucket gets only half of it, so that a hung bucket
-// leaves time to query the nodes.
+// viewerTimeout limits how long a request waits for fresh data. Reading the bucket may use only half of that time, so
+// that the nodes can still be queried when the bucket hangs.
 const viewerTimeout = 2 * time.Second
 
 // pageData is the data for one response. Each request has its own copy.
 type pageData struct {
 	findings.Observation
-	Usage *usage // nil if no node has reported it
+	Usage *usage // nil if no node has reported its usage
 }
 
 // collect waits up to viewerTimeout for stale data to be refreshed, and returns the data available by then.
@@ -29,7 +29,7 @@ func (p *Page) collect(ctx context.Context) pageData {
 	defer cancel()
 	p.bucket.get(half) // read the bucket first, because it lists the nodes to query
 	a := p.answers.get(ctx)
-	if time.Since(a.at) > findings.MaxAnswerAge { // cached for an earlier viewer; the nodes may have died since
+	if time.Since(a.at) > findings.MaxAnswerAge { // discard old cached answers, because the nodes may have failed since then
 		a.asked = nil
 	}
 	b := p.known()
@@ -37,7 +37,7 @@ func (p *Page) collect(ctx context.Context) pageData {
 	for _, x := range a.asked {
 		for i := range b.parts.Registered.Nodes {
 			if n := &b.parts.Registered.Nodes[i]; n.Incarnation == "" && x.Answer != nil && x.Answer.Node.NodeID == n.NodeID {
-				n.Incarnation = x.Answer.Node.Incarnation // only the id was known, so accept the incarnation that responds
+				n.Incarnation = x.Answer.Node.Incarnation // the node's incarnation was unknown, so take it from the response
 			}
 		}
 	}
@@ -45,7 +45,7 @@ func (p *Page) collect(ctx context.Context) pageData {
 	v.Certificates = a.certificates
 	s := pageData{findings.Observation{View: v, Now: time.Now(), Asked: a.at, Oldest: findings.Oldest(v), Seen: b.seen, Target: unnamed}, a.usage}
 	if s.Oldest == nil {
-		v.Unflushed = nil // a count derived from the log's end would be stale
+		v.Unflushed = nil // the Primary didn't report its backlog, and an estimate from the cached end of the log would be stale
 	}
 	public(v)
 	return s

@@ -56,7 +56,7 @@ type Page struct {
 	o       Options
 	bucket  cache[bucketReading]
 	answers cache[answers]
-	reader  *clusterview.Reader // used only by the bucket read in progress
+	reader  *clusterview.Reader // not safe for concurrent use, but only one bucket read runs at a time
 	cancel  context.CancelFunc
 	viewers chan struct{}
 }
@@ -84,7 +84,7 @@ func (p *Page) Close() {
 }
 
 // Handler serves the page at /status and its JSON form at /status.json, and redirects / to the page. It passes all
-// other requests to rest.
+// other requests to the given handler.
 func (p *Page) Handler(rest http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", rest)
@@ -116,7 +116,8 @@ func (p *Page) guard(next http.HandlerFunc) http.Handler {
 			http.Error(w, "too many concurrent requests", http.StatusServiceUnavailable)
 			return
 		}
-		// A writer without deadlines, such as a test recorder, has no slow clients either.
+		// Ignore the error. A ResponseWriter that doesn't support deadlines, such as a test recorder, has no slow
+		// client to guard against.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(viewerTimeout + writeTimeout))
 		next(w, r)
 	})
@@ -146,7 +147,8 @@ type document struct {
 	StatusPage about            `json:"status_page"`
 }
 
-// about holds the observing process, the time of each read, and the findings. A nil time means never.
+// about is the page's own part of /status.json: the observing process, the time of each read, and the findings. A nil
+// time means that the data has never been read.
 type about struct {
 	Process        string             `json:"process"`
 	At             time.Time          `json:"at"`
@@ -156,7 +158,7 @@ type about struct {
 	LogRead        *time.Time         `json:"object_log_read_at"`
 	SnapshotRead   *time.Time         `json:"snapshots_read_at"`
 	Findings       []findings.Finding `json:"findings"`
-	Usage          *usage             `json:"usage"` // nil if no node has reported it
+	Usage          *usage             `json:"usage"` // nil if no node has reported its usage
 }
 
 func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {

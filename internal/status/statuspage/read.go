@@ -14,14 +14,17 @@ import (
 
 // Refresh intervals while the page has viewers.
 const (
-	// askEvery applies to the nodes. Querying them costs no bucket requests, so it is short enough to appear live.
+	// askEvery is the interval between queries of the nodes. Those queries cost no bucket requests, so they can be
+	// frequent enough for the page to appear live.
 	askEvery = 2 * time.Second
-	// readEvery applies to cluster.json and the elector's lock, which cost 12 requests per minute.
+	// readEvery is the interval between reads of cluster.json and the elector's lock. These reads cost 12 requests per
+	// minute.
 	readEvery = 10 * time.Second
-	// listEvery applies to the parts that need listings: the registrations, the end of the object log and the newest
-	// snapshot. They cost another 12 requests per minute.
+	// listEvery is the interval between the reads that need listings: the registrations, the end of the object log and
+	// the newest snapshot. These reads cost another 12 requests per minute.
 	listEvery = time.Minute
-	// restoreWindowEvery applies to the restore window, which costs up to 20 requests and changes slowly.
+	// restoreWindowEvery is the interval between reads of the restore window. The window changes slowly, and each read
+	// costs up to 20 requests.
 	restoreWindowEvery = 5 * time.Minute
 )
 
@@ -39,7 +42,7 @@ const (
 type answers struct {
 	asked        []clusterview.Asked
 	certificates []clusterview.Certificate
-	usage        *usage    // nil if no node has reported it
+	usage        *usage    // nil if no node has reported its usage
 	at           time.Time // when the nodes were queried; zero if never
 }
 
@@ -54,7 +57,7 @@ func (p *Page) ask(ctx context.Context, last answers, keep func(answers)) {
 	}
 	a.asked = clusterview.AskAll(bounded, parts.Registered.Nodes, p.o.Ask)
 	wg.Wait()
-	keep(a) // publish with the previous usage, for viewers that time out before the new one arrives
+	keep(a) // publish the answers now, because a viewer may time out before the new usage data arrives
 	a.usage = p.askUsage(ctx, a.asked)
 	keep(a)
 }
@@ -73,7 +76,7 @@ func (p *Page) read(ctx context.Context, b bucketReading, keep func(bucketReadin
 	err := p.readParts(bounded, &b, keep)
 	if b.parts.Strays = nil; err != nil && !findings.NotBegun(err) && !registry.Permanent(err) && !objectstore.Retryable(err) {
 		if b.parts.Strays = p.reader.Strays(bounded); len(b.parts.Strays) > 0 {
-			err = nil // strays have their own finding
+			err = nil // the foreign objects explain the error, and a separate finding reports them
 		}
 	}
 	if old := b.seen.Trouble; err != nil && (old == nil || old.Error() != err.Error()) && ctx.Err() == nil {
@@ -83,50 +86,52 @@ func (p *Page) read(ctx context.Context, b bucketReading, keep func(bucketReadin
 	keep(b)
 }
 
-// readParts stops when a required part fails, because the remaining parts would fail the same way.
+// readParts refreshes each part of b that is due. It stops when a required part can't be read, because the remaining
+// reads would fail in the same way.
 func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucketReading)) error {
 	r, before := p.reader, b.parts.Leadership
 	if err := part(ctx, &b.parts.Leadership, &b.seen.Leadership, 0, r.Leadership); err != nil {
-		if findings.NotBegun(err) { // the bucket may have been emptied, which only the nodes can tell
-			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered) // err is more informative than a second failure
+		if findings.NotBegun(err) { // the bucket may have been emptied; only the nodes would know, so list them anyway
+			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered) // ignore a second error, because the first error is more informative
 		}
 		return err
 	}
 	if before == nil || before.Renewed != b.parts.Leadership.Renewed {
-		b.seen.Renewed = time.Now() // an upper bound for the time of the renewal
+		b.seen.Renewed = time.Now() // the lock has changed, so the elector renewed it at or before this time
 	}
 	if err := part(ctx, &b.parts.Registered, &b.seen.Registered, listEvery, r.Registered); err != nil {
 		return err
 	}
 	checks := func(ctx context.Context) (*clusterview.Checks, error) { return r.Checks(ctx, b.parts.Backup != nil) }
-	if part(ctx, &b.parts.Checks, &b.seen.Checks, listEvery, checks) != nil { // before the log's end, which may be the damaged part
+	if part(ctx, &b.parts.Checks, &b.seen.Checks, listEvery, checks) != nil { // read the checks before the end of the log, because that read fails if the log is damaged
 		b.seen.Checks = time.Now()
 	}
-	keep(*b) // the first search for the log's end may take seconds
+	keep(*b) // publish the parts read so far, because the first search for the end of the log may take seconds
 	if err := part(ctx, &b.parts.End, &b.seen.End, listEvery, r.End); err != nil {
 		return err
 	}
-	if part(ctx, &b.parts.Backup, &b.seen.Backup, listEvery, r.Backup) != nil { // an older IAM policy may deny access to this key
+	if part(ctx, &b.parts.Backup, &b.seen.Backup, listEvery, r.Backup) != nil { // ignore the error, because an older IAM policy may deny access to the backup report
 		b.seen.Backup = time.Now()
 	}
 	if err := part(ctx, &b.parts.Snapshots, &b.seen.Snapshots, listEvery, r.Snapshots); err != nil {
 		return err
 	}
 	if b.parts.UsesKeys() && part(ctx, &b.parts.Encryption, &b.seen.Encryption, listEvery, r.Encryption) != nil {
-		b.seen.Encryption = time.Now() // the rest of the page is still valid
+		b.seen.Encryption = time.Now() // ignore the error until the next refresh, because the rest of the page is still valid
 	}
 	keep(*b)
 	every := restoreWindowEvery
-	if b.parts.Reach != nil && b.parts.Reach.Oldest == nil { // a new cluster is about to write its first chunk
+	if b.parts.Reach != nil && b.parts.Reach.Oldest == nil { // a new cluster is about to write its first chunk, so don't cache its empty restore window
 		every = 0
 	}
-	if part(ctx, &b.parts.Reach, &b.seen.Reach, every, r.RestoreWindow) != nil { // for example a damaged chunk; the rest of the page is still valid
+	if part(ctx, &b.parts.Reach, &b.seen.Reach, every, r.RestoreWindow) != nil { // if this read fails, for example on a damaged chunk, show the page without the restore window
 		b.parts.Reach, b.seen.Reach = nil, time.Now()
 	}
 	return nil
 }
 
-// part refreshes *v and its timestamp *at, unless it was read within the interval every.
+// part calls the read function and stores the result in *v and the time in *at. It does nothing if the last read was
+// less than the given interval ago.
 func part[T any](ctx context.Context, v **T, at *time.Time, every time.Duration, read func(context.Context) (*T, error)) error {
 	now := time.Now()
 	if now.Sub(*at) < every {

@@ -23,7 +23,7 @@ var unnamed = text.FixedFlags("--bucket", "BUCKET")
 
 // public redacts v in place. The caller must own v.
 func public(v *clusterview.View) {
-	v.Store, _, _ = strings.Cut(v.Store, ":") // the provider
+	v.Store, _, _ = strings.Cut(v.Store, ":") // keep only the provider's name
 	publicBackup(v)
 	publicRestoreWindow(v)
 	v.Checks = clusterview.Checks{Bucket: publicCheck(v.Checks.Bucket), Copy: publicCheck(v.Checks.Copy)}
@@ -32,7 +32,7 @@ func public(v *clusterview.View) {
 	for i := range v.Nodes {
 		n := &v.Nodes[i]
 		n.ClientURLs, n.PeerURLs, n.ListenerURLs = []string{}, []string{}, nil
-		n.Asleep = false // this process is running, so the cluster only appears asleep because data is missing
+		n.Asleep = false // the cluster can't be asleep while this process is running; missing data only makes it look asleep
 		if n.Error != "" {
 			n.Error = clusterview.PublicReason(n.Error)
 		}
@@ -54,7 +54,7 @@ func public(v *clusterview.View) {
 	}
 	v.Problems = problems
 	v.Strays = slices.Clone(v.Strays)
-	for i, key := range v.Strays { // these names were chosen by users
+	for i, key := range v.Strays { // hide the object names, because users chose them
 		folder, _, _ := strings.Cut(key, "/")
 		v.Strays[i] = folder + "/…"
 	}
@@ -72,7 +72,7 @@ const maxReason = 500
 
 // secret lists the patterns to redact, in order. A path must follow a space, quote, parenthesis or equals sign, so
 // bucket keys such as chunks/1.netsy are kept. Words such as "credentials" and "token" also occur in advice, so the
-// following word is redacted only if it is assigned to them or contains a digit.
+// word after them is redacted only in an assignment (token=abc), or if it contains a digit.
 var secret = []*regexp.Regexp{
 	regexp.MustCompile(`[A-Za-z][A-Za-z0-9+.-]*://[^\s"'<>]+`), // addresses, bucket URLs
 	regexp.MustCompile(`\barn:[^\s"',]+`),                      // AWS principals
@@ -86,7 +86,8 @@ var secret = []*regexp.Regexp{
 	regexp.MustCompile(`(^|[\s"'(=])/[\w.@/+-]+`),                          // paths
 }
 
-// random matches possible keys and tokens. longName matches its false positives: permission names and links.
+// The pattern random matches long strings that may be keys or tokens. The pattern longName exempts the harmless
+// matches, which are permission names and links.
 var (
 	random   = regexp.MustCompile(`\b[A-Za-z0-9+/_-]{40,}={0,2}`)
 	longName = regexp.MustCompile(`^([A-Z]?[a-z]{2,}[/_-]?)+$`)

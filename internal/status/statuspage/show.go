@@ -29,9 +29,9 @@ type page struct {
 	Facts     []fact
 	Recovery  []fact
 	Elections []fact
-	Usage     *usageSection // nil if no node has reported it
+	Usage     *usageSection // nil if no node has reported its usage
 	Nodes     []nodeRow
-	More      int // nodes that are not shown
+	More      int // number of nodes that are omitted from the table
 	Ages      string
 	Refresh   int // refresh interval in seconds when JavaScript is disabled
 }
@@ -102,7 +102,7 @@ var verdictStyles = map[findings.Verdict]verdictStyle{
 	findings.Down: {"Down", "✕", "trouble"}, findings.Unknown: {"Unknown", "?", "note"},
 }
 
-// maxElections fills two rows of the page.
+// maxElections is the number of recent elections shown. That many fill two rows of the page.
 const maxElections = 6
 
 func electionFacts(s *pageData) (out []fact) {

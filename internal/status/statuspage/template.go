@@ -24,7 +24,7 @@ var (
 func embedded(name string) string {
 	b, err := files.ReadFile(name)
 	if err != nil {
-		panic(err) // go:embed would have failed
+		panic(err) // unreachable, because go:embed fails the build if a file is missing
 	}
 	return string(b)
 }

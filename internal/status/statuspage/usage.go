@@ -31,8 +31,8 @@ type keyGroup struct {
 	Bytes int64  `json:"bytes"`
 }
 
-// askUsage queries the responding nodes in turn until one reports its usage, and returns nil if none does. It tries
-// ready nodes first, starting with the longest-running one, which has the longest timeline.
+// askUsage queries the responding nodes in turn, and returns the first usage report, or nil if it gets no report. It
+// tries ready nodes first, and prefers the longest-running node, because that node has the longest timeline.
 func (p *Page) askUsage(ctx context.Context, asked []clusterview.Asked) *usage {
 	if p.o.Overview == nil {
 		return nil

@@ -31,7 +31,7 @@ type Clients struct {
 	mu          sync.Mutex
 	listeners   []*listener
 	slots       [slotCount]slot
-	newest      int // index in slots
+	newest      int // index of the newest slot
 	lastRefusal string
 }
 
@@ -103,7 +103,7 @@ func binOf(d time.Duration) int {
 	return min(int(binsPerDoubling*math.Log2(float64(max(d, minLatency))/float64(minLatency))), binCount-1)
 }
 
-// at returns the latency with the given index in ascending order, or 0 if there are too few.
+// at returns the recorded latency with the given index in ascending order, or 0 if the index is out of range.
 func (h *histogram) at(index int64) time.Duration {
 	for bin, n := range h {
 		if index -= n; index < 0 {
@@ -113,7 +113,8 @@ func (h *histogram) at(index int64) time.Duration {
 	return 0
 }
 
-// Track returns a listener that counts l's connections, and accepts at most limit at a time unless that is 0.
+// Track returns a listener that counts l's connections, and keeps their number within the given limit. A limit of 0
+// means unlimited.
 func (c *Clients) Track(l net.Listener, limit int) net.Listener {
 	if limit > 0 {
 		l = netutil.LimitListener(l, limit)

@@ -41,8 +41,8 @@ func largest(keys Keys) (groups []*pb.KeyGroup, rest *pb.KeyGroup) {
 	var (
 		kinds   = publicKinds{keys: keys}
 		byKind  = map[string]*pb.KeyGroup{}
-		segment string       // the keys are in order, so only one prefix is open at a time
-		open    *pb.KeyGroup // the group for segment
+		segment string       // the current first path segment; the keys are sorted, so each segment's keys are adjacent
+		open    *pb.KeyGroup // the group for the current segment
 	)
 	for key, bytes := range keys.Sizes() {
 		g := rest
@@ -77,7 +77,7 @@ type publicKinds struct {
 	keys   Keys
 	parser kube.Parser
 
-	last     kube.Key // without namespace and name
+	last     kube.Key // the most recently parsed key, without its namespace and name
 	lastKind string
 }
 

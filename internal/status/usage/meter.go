@@ -25,7 +25,7 @@ const maxKeyBytes = 1024
 // Meter counts client writes while a Top request is running. The zero value is ready to use, and it is safe for
 // concurrent use.
 type Meter struct {
-	active atomic.Bool // there are sessions
+	active atomic.Bool // true while at least one session is counting
 
 	mu       sync.Mutex
 	sessions map[*session]struct{}
@@ -134,8 +134,8 @@ type grouping struct {
 	depth  int
 }
 
-// rowOf returns the row of a key that begins with g.prefix. Kubernetes' keys are grouped by kind, unless g.prefix has
-// chosen one kind already.
+// rowOf returns the row for a key that begins with g.prefix. Kubernetes keys are grouped by kind, unless g.prefix
+// already selects a single kind.
 func (g grouping) rowOf(parser *kube.Parser, key string) rowID {
 	k, ok := parser.Parse(key)
 	if !ok || !parser.Knows(k.Prefix) {
@@ -151,8 +151,8 @@ func (g grouping) rowOf(parser *kube.Parser, key string) rowID {
 	return rowID{key[:end], k.Kind()}
 }
 
-// cut returns key up to the end of at most g.depth segments after g.prefix. It leaves out the key's last segment,
-// unless there is no other.
+// cut truncates key to at most g.depth path segments after g.prefix. It omits the key's last segment, unless that is
+// the only segment after the prefix.
 func (g grouping) cut(key string) string {
 	start := len(key) - len(strings.TrimPrefix(key[len(g.prefix):], "/"))
 	end := start

@@ -25,8 +25,8 @@ func (c *counts) add(n counts) {
 	c.bytes += n.bytes
 }
 
-// table sums counts by row. When it is full, it folds the smaller rows into rest. This keeps the total exact, and
-// leaves room for a heavy hitter even among millions of small rows.
+// table sums counts by row. When it is full, it merges the smaller rows into table.rest. This keeps the total exact,
+// and leaves room for a heavy hitter even among millions of small rows.
 type table struct {
 	rows map[rowID]*counts
 	rest counts

@@ -13,14 +13,14 @@ import (
 const (
 	sampleInterval = 5 * time.Second
 	maxPeriods     = 136
-	maxPeriodSize  = 128 // samples
+	maxPeriodSize  = 128 // maximum number of samples per period
 )
 
 // Sample is a node's state at one moment.
 type Sample struct {
 	Epoch    record.Epoch    // epoch of the node's data; 0 while it has no Primary
 	Revision record.Revision // the latest committed revision
-	InUse    int64           // bytes
+	InUse    int64           // size of the node's data, in bytes
 }
 
 type period struct {
@@ -49,7 +49,8 @@ func (t *timeline) add(at time.Time, s Sample) {
 		return
 	}
 	p := period{start: lastAt, end: at, samples: 1, inUse: s.InUse}
-	// The revision also moves while a node catches up, and it may jump when a term begins. Those are not writes.
+	// The revision also advances while a node catches up, and may jump when a term begins. Don't count those changes as
+	// writes.
 	if s.Epoch != 0 && s.Epoch == last.Epoch {
 		p.revisions = max(int64(s.Revision-last.Revision), 0)
 	}

@@ -35,7 +35,8 @@ const (
 	minMeasureAge = 5 * time.Second
 	measureShare  = 100
 
-	// measureWait is how long a request waits for a measurement. After that it gets the previous one.
+	// measureWait is how long a request waits for a new measurement. After that time, the request gets the previous
+	// measurement.
 	measureWait = 50 * time.Millisecond
 )
 
@@ -56,7 +57,7 @@ type Server struct {
 	timeline   timeline
 	largest    []*pb.KeyGroup
 	rest       *pb.KeyGroup
-	freshUntil time.Time     // when largest and rest expire
+	freshUntil time.Time     // when the last measurement of the keys becomes stale
 	measured   chan struct{} // closed and replaced after each measurement
 }
 
