@@ -14,7 +14,8 @@ import (
 // call it only after a problem has been detected.
 func (r *Reader) Strays(ctx context.Context) (keys []string) {
 	list := func(prefix, after string, own func(key string) bool) {
-		_ = objectstore.ListAll(ctx, r.store, prefix, after, func(o objectstore.Info) error { // the error is ignored, because the Reader's other methods report bucket failures
+		// The error is ignored, because the Reader's other methods report bucket failures.
+		_ = objectstore.ListAll(ctx, r.store, prefix, after, func(o objectstore.Info) error {
 			if !own(o.Key) {
 				keys = append(keys, o.Key)
 			}

@@ -44,7 +44,8 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 			"Check whether it is registered: `netsyctl cluster nodes`."), true
 	case LostDisk(s.View, n):
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)).blames(OnDisk, n.NodeID), true
-	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters(): // the Primary may have registered since the registrations were last listed
+	// The Primary may have registered since the registrations were last listed.
+	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters():
 		return note(fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
 			"They are read once a minute. If this persists, see `netsyctl status`."), true
 	case !n.Registered && s.View.Asked:

@@ -36,7 +36,8 @@ func faultFindings(s *Observation) (out []Finding) {
 				out = append(out, s.troubleIfDown(attention(sentence(what), p.shared).blames(p.resource, nodes...)))
 				break
 			}
-			if h := blockedOnStorage(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID { // writeFindings already reports a bucket fault that blocks this node's writes
+			// writeFindings already reports a bucket fault that blocks this node's writes.
+			if h := blockedOnStorage(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID {
 				out = append(out, s.troubleIfDown(faultFinding(n.NodeID, n.State.Fault, p.one)))
 			}
 		}

@@ -92,7 +92,8 @@ func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucket
 	r, before := p.reader, b.parts.Leadership
 	if err := part(ctx, &b.parts.Leadership, &b.seen.Leadership, 0, r.Leadership); err != nil {
 		if findings.NotBegun(err) { // the bucket may have been emptied; only the nodes would know, so list them anyway
-			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered) // ignore a second error, because the first error is more informative
+			// Ignore a second error, because the first error is more informative.
+			_ = part(ctx, &b.parts.Registered, &b.seen.Registered, 0, r.Registered)
 		}
 		return err
 	}
@@ -103,14 +104,16 @@ func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucket
 		return err
 	}
 	checks := func(ctx context.Context) (*clusterview.Checks, error) { return r.Checks(ctx, b.parts.Backup != nil) }
-	if part(ctx, &b.parts.Checks, &b.seen.Checks, listEvery, checks) != nil { // read the checks before the end of the log, because that read fails if the log is damaged
+	// Read the checks before the end of the log, because that read fails if the log is damaged.
+	if part(ctx, &b.parts.Checks, &b.seen.Checks, listEvery, checks) != nil {
 		b.seen.Checks = time.Now()
 	}
 	keep(*b) // publish the parts read so far, because the first search for the end of the log may take seconds
 	if err := part(ctx, &b.parts.End, &b.seen.End, listEvery, r.End); err != nil {
 		return err
 	}
-	if part(ctx, &b.parts.Backup, &b.seen.Backup, listEvery, r.Backup) != nil { // ignore the error, because an older IAM policy may deny access to the backup report
+	// Ignore the error, because an older IAM policy may deny access to the backup report.
+	if part(ctx, &b.parts.Backup, &b.seen.Backup, listEvery, r.Backup) != nil {
 		b.seen.Backup = time.Now()
 	}
 	if err := part(ctx, &b.parts.Snapshots, &b.seen.Snapshots, listEvery, r.Snapshots); err != nil {
@@ -121,10 +124,12 @@ func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucket
 	}
 	keep(*b)
 	every := restoreWindowEvery
-	if b.parts.Reach != nil && b.parts.Reach.Oldest == nil { // a new cluster is about to write its first chunk, so don't cache its empty restore window
+	// A new cluster is about to write its first chunk, so don't cache its empty restore window.
+	if b.parts.Reach != nil && b.parts.Reach.Oldest == nil {
 		every = 0
 	}
-	if part(ctx, &b.parts.Reach, &b.seen.Reach, every, r.RestoreWindow) != nil { // if this read fails, for example on a damaged chunk, show the page without the restore window
+	// If this read fails, for example on a damaged chunk, show the page without the restore window.
+	if part(ctx, &b.parts.Reach, &b.seen.Reach, every, r.RestoreWindow) != nil {
 		b.parts.Reach, b.seen.Reach = nil, time.Now()
 	}
 	return nil
