@@ -43,9 +43,10 @@ func userDataDir() string {
 	return ""
 }
 
-// chooseDataDir chooses between the system-wide and the per-user data directory. It prefers the system directory,
-// unless only the user's directory has data. It never falls back from a mounted volume to the user's directory, because
-// a container's home directory is deleted with the container.
+// chooseDataDir chooses between the system-wide and the per-user data directory. It prefers a writable system
+// directory, unless that directory is empty and the user's directory has data. If the system directory is an unwritable
+// volume, it reports a problem rather than starting afresh in the user's directory, because a container's home
+// directory is deleted with the container.
 func (r *resolver) chooseDataDir(system, user dirState) {
 	r.process.DataDir = system.path
 	switch {

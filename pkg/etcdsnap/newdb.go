@@ -20,9 +20,10 @@ const (
 	batchBytes = 16 << 20
 	// entryOverhead is the size of an entry in addition to its key and value.
 	entryOverhead = 64
-	// fillPercent matches etcd's. Entries are written in order, so pages can be nearly full.
+	// fillPercent is how full bbolt makes each page, and matches etcd's setting. Entries are written in order, so pages
+	// can be nearly full.
 	fillPercent = 0.9
-	// pageSize is the page size of etcd's usual platforms, regardless of this machine's.
+	// pageSize is the page size of etcd's usual platforms. It is used regardless of this machine's page size.
 	pageSize = 4096
 )
 
@@ -89,7 +90,8 @@ func (d *newDB) putEntry(e *entry) error {
 	return d.put(bucketKey, e.bytes(), v)
 }
 
-// end writes the leases and the metadata that etcd expects. compacted is the compaction revision, or 0 if none.
+// end writes the leases and the metadata that etcd expects. The first argument is the compaction revision, or 0 if
+// there was no compaction.
 func (d *newDB) end(compacted record.Revision, leases map[int64]etcdLease) error {
 	for _, l := range leases {
 		if err := d.put(bucketLease, l.key(), l.bytes()); err != nil {
@@ -104,7 +106,7 @@ func (d *newDB) end(compacted record.Revision, leases map[int64]etcdLease) error
 			}
 		}
 	}
-	one := []byte{0, 0, 0, 0, 0, 0, 0, 1} // a restore overwrites both the index and the term
+	one := []byte{0, 0, 0, 0, 0, 0, 0, 1} // a placeholder, because a restore overwrites both the Raft index and the term
 	return errors.Join(
 		d.put(bucketMeta, metaConsistentIndex, one),
 		d.put(bucketMeta, metaTerm, one),

@@ -52,8 +52,8 @@ type meta struct {
 	root, pages, txid uint64
 }
 
-// checkPages checks the structure of the database in the first size bytes of r. It keeps one bit per page in memory,
-// plus the pages on one path from the root to a leaf.
+// checkPages checks the structure of a database of the given size at the start of r. It keeps one bit per page in
+// memory, plus the pages on one path from the root to a leaf.
 func checkPages(r io.ReaderAt, size int64) error {
 	m, err := newestMeta(r, size)
 	if err != nil {

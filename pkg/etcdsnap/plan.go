@@ -11,7 +11,7 @@ import "github.com/netsy-io/netsy/pkg/record"
 type span struct {
 	floor record.Revision
 	last  record.Revision // the current revision of etcd
-	sub   int64           // the highest sub-revision seen in revision last
+	sub   int64           // the highest sub-revision seen in the current revision
 	gaps  int64           // the number of times the floor was raised
 }
 

@@ -29,7 +29,7 @@ var otherFormats = []struct {
 	{257, "ustar", "it is a tar archive: unpack the snapshot from it first"},
 }
 
-// headBytes is enough of a file to tell its format.
+// headBytes is the number of leading bytes needed to detect a file's format.
 const headBytes = 512
 
 // readHead returns the beginning of the file at path.
@@ -71,7 +71,7 @@ func checkFormat(head []byte) error {
 	return nil
 }
 
-// gunzip unpacks the file at path to the file to.
+// gunzip decompresses the file at path into the given writer.
 func gunzip(ctx context.Context, to io.Writer, path string) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -47,8 +47,8 @@ func (f *File) users(s *Summary) ([]record.Record, error) {
 	return append(recs, limits...), err
 }
 
-// quotaRecords returns records, at revision at, for the quotas of the roles in users. It skips other quotas, whose
-// roles may have been deleted while etcd was using the file.
+// quotaRecords returns the records for the role quotas, at the given revision. It skips quotas whose role isn't among
+// the given user and role records, because the role may have been deleted while etcd was using the file.
 func quotaRecords(users []record.Record, quotas map[string][]byte, at record.Revision) (recs []record.Record, _ error) {
 	state := auth.New()
 	for i := range users {

@@ -19,7 +19,7 @@ import (
 
 // CheckMember checks whether a member's own database, opened from path, is up to date. etcd acknowledges a write once
 // it is in the write-ahead log (WAL), and updates the database later. CheckMember returns ErrBehindWAL if the member's
-// WAL has newer writes. Otherwise, doubts holds human-readable warnings about data that the file may still lack.
+// WAL has newer writes. Otherwise it returns human-readable warnings about data that the file may still lack.
 func (f *File) CheckMember(ctx context.Context, path string) (doubts []string, err error) {
 	if info, err := os.Stat(path); err != nil || hasHash(info.Size()) {
 		return nil, err
@@ -55,7 +55,7 @@ func (f *File) CheckMember(ctx context.Context, path string) (doubts []string, e
 	return doubts, nil
 }
 
-// pendingInDir returns the Raft indexes above applied at which a WAL has writes.
+// pendingInDir returns the Raft indexes of the writes in a WAL directory that come after the given applied index.
 func pendingInDir(ctx context.Context, dir string, applied uint64) (pending []uint64, err error) {
 	files, err := os.ReadDir(dir) // sorted by name, and therefore in log order
 	if err != nil {
@@ -65,7 +65,7 @@ func pendingInDir(ctx context.Context, dir string, applied uint64) (pending []ui
 		if filepath.Ext(file.Name()) != ".wal" {
 			continue
 		}
-		segment, err := os.ReadFile(filepath.Join(dir, file.Name())) // about 64 MB
+		segment, err := os.ReadFile(filepath.Join(dir, file.Name())) // each WAL file is about 64 MB
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return nil, err
 		}

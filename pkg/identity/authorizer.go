@@ -111,7 +111,8 @@ func (a *Authorizer) decideTLS(state tls.ConnectionState, method string) (Identi
 	return id, Expect{ClusterID: a.clusterID, Roles: roles}.Check(id)
 }
 
-// refusedBy reports a handler's error like the Authorizer's own denials if it wraps ErrNoIdentity or ErrWrongRole.
+// refusedBy inspects a handler's error. If the error wraps ErrNoIdentity or ErrWrongRole, it is reported in the same
+// way as the Authorizer's own denials.
 func (a *Authorizer) refusedBy(ctx context.Context, method string, err error) error {
 	if errors.Is(err, ErrNoIdentity) || errors.Is(err, ErrWrongRole) {
 		return a.deny(ctx, method, err)
@@ -124,8 +125,8 @@ func (a *Authorizer) deny(ctx context.Context, method string, err error) error {
 	return status.Errorf(codes.PermissionDenied, "netsy: %s: %v", method, err)
 }
 
-// RequireName denies the call, in the same way as the interceptors, unless the caller matches want. Handlers use it
-// when a request names its sender.
+// RequireName denies the call, in the same way as the interceptors, unless the caller has the expected identity.
+// Handlers use it when a request names its sender.
 func (a *Authorizer) RequireName(ctx context.Context, method string, want Expect) error {
 	id, ok := FromContext(ctx)
 	if !ok {

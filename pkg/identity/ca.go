@@ -17,7 +17,8 @@ import (
 	"time"
 )
 
-// backdate lets a certificate be used at once on machines whose clocks are behind.
+// backdate is how far in the past a new certificate's validity starts, so that machines whose clocks are behind accept
+// it immediately.
 const backdate = 5 * time.Minute
 
 // KeyPair is a certificate with its key, as PEM (PKCS #8 for the key).
@@ -153,7 +154,7 @@ func (ca *CA) checkIssued(leaf *x509.Certificate) error {
 // intermediates returns the PEM chain from the CA up to, but excluding, its root. Peers that trust only the root need
 // this chain with each issued certificate. It is empty for a root CA.
 func (ca *CA) intermediates() []byte {
-	certs, _ := parseCertificates("", ca.CertPEM) // ReadCA has parsed them before
+	certs, _ := parseCertificates("", ca.CertPEM) // ReadCA has already parsed these certificates successfully
 	var chain []byte
 	for _, c := range inOrder(certs, slices.IndexFunc(certs, ca.Certificate.Equal)) {
 		if bytes.Equal(c.RawSubject, c.RawIssuer) {

@@ -17,10 +17,11 @@ type Expiry struct {
 	CA          time.Time // the earliest expiry among the certificate's CA and intermediates
 }
 
-// expired is in the text of every error about an expired certificate. See SaysExpired.
+// expired is a substring of every error message about an expired certificate. See SaysExpired.
 const expired = "certificate expired"
 
-// Check returns an error that names the remedy if the certificate or its CA has expired at now.
+// Check returns an error if the certificate or its CA has expired by the given time. The error explains how to fix the
+// problem.
 func (e Expiry) Check(now time.Time) error {
 	const layout = time.DateTime + " UTC"
 	switch {
@@ -77,7 +78,7 @@ func (s *Source) ServerExpiry(ctx context.Context, address string, want Expect) 
 	if err != nil {
 		return Identity{}, Expiry{}, fmt.Errorf("identity: the certificate of %s: %w", address, err)
 	}
-	_ = conn.Close() // nothing was sent that could be lost
+	_ = conn.Close() // the error is harmless, because no request was sent
 	return id, expiry, nil
 }
 
@@ -96,7 +97,7 @@ func expiryOf(chain []*x509.Certificate, pool *x509.CertPool, now time.Time) (e 
 		}
 		e.Certificate = leaf.NotAfter
 		for _, path := range paths {
-			issuers := path[min(1, len(path)-1):] // a CA's own path is only itself
+			issuers := path[min(1, len(path)-1):] // if the certificate is itself the CA, it is its own issuer
 			first := slices.MinFunc(issuers, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 			if first.NotAfter.After(e.CA) {
 				e.CA = first.NotAfter

@@ -154,7 +154,8 @@ func inOrder(certs []*x509.Certificate, i int) []*x509.Certificate {
 	return append(chain, rest...)
 }
 
-// withEnding returns the output file name for a suggested command: name with a new extension, and never name itself.
+// withEnding replaces a file name's extension, to name the output file of a suggested command. The result always
+// differs from the input.
 func withEnding(name, ending string) string {
 	base := name
 	for _, old := range []string{".pfx", ".p12", ".p7b", ".p7c", ".pem", ".der", ".cer", ".crt", ".key"} {

@@ -32,7 +32,7 @@ type sharedCredentials struct {
 	plain     bool        // the port accepts plain text
 	hangUp    bool        // close plain-text HTTP/2 connections instead of failing their requests
 	anonymous bool        // TLS clients need no certificate
-	source    *Source     // the source of tls; nil on a client listener
+	source    *Source     // the Source that provides the TLS configuration; nil on a client listener
 	http      *HTTP
 	refused   *refusals
 }
@@ -64,7 +64,7 @@ func (c *sharedCredentials) publicCause(err error) string {
 		return "the client uses TLS on a port without it"
 	case wrongScheme:
 		return "the client uses plain text on a port with TLS"
-	case isDisconnect(err), errors.As(err, new(tls.RecordHeaderError)): // a port check, or not an etcd client
+	case isDisconnect(err), errors.As(err, new(tls.RecordHeaderError)): // a port probe, or a client of some other protocol
 	case strings.Contains(text, "remote error"):
 		return "the client refuses the node's certificate"
 	case strings.Contains(text, "didn't provide a certificate"):
@@ -79,7 +79,7 @@ func (c *sharedCredentials) publicCause(err error) string {
 	return ""
 }
 
-// schemeError refuses a client that speaks TLS to a port without it, or the reverse.
+// schemeError reports that a client used TLS on a plain-text port, or plain text on a TLS port.
 type schemeError struct{ error }
 
 func (c *sharedCredentials) handshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
@@ -117,7 +117,7 @@ func (c *sharedCredentials) report(conn net.Conn, err error) {
 	c.refused.report("server", withAdvice(err), "peer", conn.RemoteAddr().String())
 }
 
-// dispatch gives a connection to gRPC or to HTTP. secure is nil for plain text.
+// dispatch hands a connection to the gRPC server or the HTTP server. The TLS state is nil for a plain-text connection.
 func (c *sharedCredentials) dispatch(conn net.Conn, isHTTP2 bool, secure *tls.ConnectionState) (net.Conn, credentials.AuthInfo, error) {
 	var state tls.ConnectionState
 	var info credentials.AuthInfo
@@ -128,7 +128,7 @@ func (c *sharedCredentials) dispatch(conn net.Conn, isHTTP2 bool, secure *tls.Co
 	if isHTTP2 {
 		return connection.Wrap(newHTTP2Conn(conn, state, c.http)), info, nil
 	}
-	if err := c.http.give(conn, state); err != nil { // unrelated to the client's identity, so not counted as a refusal
+	if err := c.http.give(conn, state); err != nil { // this failure is unrelated to the client's identity, so it isn't counted as a refusal
 		c.refused.log.Debug("a connection for HTTP isn't taken", "peer", conn.RemoteAddr().String(), "error", err)
 		return nil, nil, err
 	}
@@ -146,7 +146,7 @@ const (
 )
 
 const (
-	sniffLeast = 4       // bytes that tell the protocols apart
+	sniffLeast = 4       // the number of bytes needed to distinguish the protocols
 	sniffMost  = 4 << 10 // enough for a client's first message; closing a socket with unread bytes would discard our response
 )
 
@@ -195,7 +195,7 @@ func (c *sharedCredentials) turnAway(conn net.Conn, speaks protocol, advice stri
 	err := schemeError{errors.New(advice)}
 	c.refused.wrongScheme(conn, err)
 	if speaks != speaksHTTP2 || c.hangUp || !answerHTTP2(conn, "netsy: "+advice) {
-		// A TLS client can't read this, but most then report that the server speaks HTTP.
+		// A TLS client can't parse this response, but most clients then report that the server speaks plain HTTP.
 		_, _ = io.WriteString(conn, "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\n"+advice+"\n")
 	}
 	return err
@@ -204,9 +204,9 @@ func (c *sharedCredentials) turnAway(conn net.Conn, speaks protocol, advice stri
 // turnAwayTime is how long a rejected client's requests are answered before its connection is closed.
 const turnAwayTime = 2 * time.Second
 
-// answerHTTP2 fails every request on a connection with text, using a non-retryable code for gRPC and status 400
-// otherwise. It returns false if the client turns out not to speak HTTP/2. Write errors are ignored, because the next
-// read fails too.
+// answerHTTP2 fails every request on a connection with the given message, using a non-retryable code for gRPC and
+// status 400 otherwise. It returns false if the client turns out not to speak HTTP/2. Write errors are ignored, because
+// the next read fails too.
 func answerHTTP2(conn net.Conn, text string) (spoken bool) {
 	_ = conn.SetReadDeadline(time.Now().Add(turnAwayTime))
 	if _, err := io.CopyN(io.Discard, conn, int64(len(http2.ClientPreface))); err != nil {
@@ -245,7 +245,8 @@ func writeHeaders(fr *http2.Framer, stream uint32, last bool, fields ...string) 
 	var block bytes.Buffer
 	encoder := hpack.NewEncoder(&block)
 	for field := range slices.Chunk(fields, 2) {
-		// Sensitive fields stay out of the connection's table, so that each block can have an encoder of its own.
+		// Marking the fields as sensitive keeps them out of HPACK's per-connection dynamic table, so that each header
+		// block can use a new encoder.
 		_ = encoder.WriteField(hpack.HeaderField{Name: field[0], Value: field[1], Sensitive: true})
 	}
 	_ = fr.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: block.Bytes(), EndHeaders: true, EndStream: last})

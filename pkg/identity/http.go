@@ -36,7 +36,7 @@ type HTTP struct {
 	decider decider
 	refused *refusals
 
-	conns chan net.Conn // buffered for every slot, so that a handshake never blocks
+	conns chan net.Conn // has capacity for one connection per slot, so that a handshake never blocks
 	slots chan struct{} // nil on a client listener, which admits every connection and applies no limits
 	drain time.Duration // httpDrain, except in tests
 
@@ -235,7 +235,8 @@ func (c *httpConn) Close() error {
 	return c.Conn.Close()
 }
 
-// admit lifts the limits. An authorized client could do the same work over gRPC, which has no such limits.
+// admit exempts the connection from the limits on lifetime and number of connections. An authorized client could do the
+// same work over gRPC, which has no such limits.
 func (c *httpConn) admit() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

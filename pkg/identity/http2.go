@@ -25,7 +25,7 @@ type http2Conn struct {
 	// These fields are used only by the reading goroutine.
 	in     *bufio.Reader // nil once inspection is over and the buffer is drained
 	pass   int           // bytes that gRPC may read before the next frame begins
-	repeat bool          // those bytes must also be saved in before
+	repeat bool          // whether those bytes must also be saved in c.before
 	before []byte        // bytes to replay to net/http
 	seen   bool          // inspection is over, normally because the first request has arrived
 
@@ -52,7 +52,8 @@ func newHTTP2Conn(c net.Conn, state tls.ConnectionState, h *HTTP) *http2Conn {
 	return &http2Conn{Conn: c, state: state, http: h, in: bufio.NewReaderSize(c, maxRequestFrame), pass: len(http2.ClientPreface), repeat: true}
 }
 
-// Read passes whole frames to gRPC up to the first request, and everything from there on if that request is gRPC.
+// Read passes data to gRPC one frame at a time until the first request arrives. If that is a gRPC request, Read passes
+// all further data through without inspecting it.
 func (c *http2Conn) Read(p []byte) (int, error) {
 	if c.in == nil {
 		return c.Conn.Read(p)
@@ -130,7 +131,7 @@ func (c *http2Conn) Write(p []byte) (int, error) {
 	if c.taken.Load() {
 		return len(p), nil
 	}
-	if !c.acked { // the ack comes early, in a write of whole frames
+	if !c.acked { // gRPC sends its SETTINGS ack early, in a write that consists of whole frames
 		_, c.acked = greeting(p)
 	}
 	return c.Conn.Write(p)
@@ -171,8 +172,8 @@ func (c *takenConn) Write(p []byte) (int, error) {
 	return len(p) - len(rest) + n, err
 }
 
-// greeting returns the length of a server's initial SETTINGS and WINDOW_UPDATE frames at the start of p. ended reports
-// whether they include the last such frame, the acknowledgement of the client's settings.
+// greeting returns the length of a server's initial SETTINGS and WINDOW_UPDATE frames at the start of p. It also
+// reports whether they include the last such frame, which acknowledges the client's settings.
 func greeting(p []byte) (n int, ended bool) {
 	for len(p)-n >= frameHeader {
 		f := p[n:]

@@ -98,8 +98,8 @@ func (l *Listener) decideTLS(state tls.ConnectionState, _ string) (Identity, err
 	return l.guest(state, ""), nil
 }
 
-// guest returns the identity of a caller whose connection has the given state, which is empty for plain text.
-// nameless stands in for a common name that is empty.
+// guest returns the identity of a caller with the given TLS state, which is empty for a plain-text connection. The
+// second argument is the name to use if the certificate has no common name.
 func (l *Listener) guest(state tls.ConnectionState, nameless string) Identity {
 	id := Identity{Role: RoleGuest}
 	if len(state.VerifiedChains) > 0 && l.TLS.o.CommonNames {

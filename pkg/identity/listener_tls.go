@@ -59,9 +59,9 @@ type ListenerTLS struct {
 	o       ListenerTLSOptions
 	pair    reloadable[tls.Certificate]
 	cas     reloadable[*x509.CertPool]
-	revoked reloadable[map[string]bool] // by serial number
+	revoked reloadable[map[string]bool] // the serial numbers of revoked certificates
 
-	pairEnds, casEnd atomic.Int64 // Unix seconds
+	pairEnds, casEnd atomic.Int64 // expiry of the certificate and of the CAs, in Unix seconds
 }
 
 // OpenListenerTLS loads the files. It reports a problem with any of them as a *FileError.
@@ -136,7 +136,7 @@ func checkClient(chains [][]*x509.Certificate, revoked map[string]bool, allowedH
 		return errNotVerified
 	}
 	for _, chain := range chains {
-		for _, c := range chain[:max(1, len(chain)-1)] { // a list doesn't revoke the CA that signed it
+		for _, c := range chain[:max(1, len(chain)-1)] { // skip the root, because a CRL can't revoke the CA that signed it
 			if revoked[c.SerialNumber.String()] {
 				return fmt.Errorf("the certificate of %q (serial %x) is revoked by --client-crl-file: issue a new one", c.Subject, c.SerialNumber)
 			}
@@ -216,7 +216,8 @@ func parseRevoked(files []file, content [][]byte) (map[string]bool, error) {
 	return revoked, nil
 }
 
-// selfSignedValidity outlasts any process. Each start makes a new certificate.
+// selfSignedValidity is the validity of a generated server certificate. It is longer than any process runs, and each
+// start generates a new certificate.
 const selfSignedValidity = 10 * 365 * 24 * time.Hour
 
 func selfSignedFor(hosts []string) (tls.Certificate, error) {
@@ -253,8 +254,8 @@ type reloadable[T any] struct {
 
 	mu      sync.Mutex
 	value   T
-	content [][]byte // the file contents that value was parsed from
-	fault   string   // why the files can't be used now; empty if they can
+	content [][]byte // the file contents from which the current value was parsed
+	fault   string   // why the files are currently unusable; empty if they are usable
 }
 
 func (f *reloadable[T]) open(o *ListenerTLSOptions, parse func([]file, [][]byte) (T, error), files ...file) error {

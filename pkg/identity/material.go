@@ -37,12 +37,12 @@ func (f Files) caError(err error) error   { return &FileError{"NETSY_TLS_CA", f.
 func (f Files) certError(err error) error { return &FileError{"NETSY_TLS_CERT", f.Cert, err} }
 func (f Files) keyError(err error) error  { return &FileError{"NETSY_TLS_KEY", f.Key, err} }
 
-// material is one consistent state of the three files.
+// material holds a consistent, parsed set of the certificate, key and CA files.
 type material struct {
 	raw       rawFiles
 	pair      tls.Certificate
 	pool      *x509.CertPool
-	trustEnds time.Time // when the last certificate of pool expires
+	trustEnds time.Time // the latest expiry among the trusted CA certificates
 	expiry    Expiry
 	owner     Identity
 }
@@ -176,7 +176,7 @@ func verifyChain(chain []*x509.Certificate, pool *x509.CertPool, use x509.ExtKey
 	return err
 }
 
-// verifiedPaths returns the paths from a leaf to a CA of pool that are valid at the given time.
+// verifiedPaths returns the certificate chains from the leaf to a CA in the pool that are valid at the given time.
 func verifiedPaths(chain []*x509.Certificate, pool *x509.CertPool, use x509.ExtKeyUsage, at time.Time) ([][]*x509.Certificate, error) {
 	inter := x509.NewCertPool()
 	for _, c := range chain[1:] {

@@ -19,9 +19,9 @@ const (
 	Refused                  // the process is running, but the handshake fails for another reason, such as expiry
 )
 
-// Probe checks whether the process described by want is listening at address. Unlike a request, it can distinguish a
-// process with a different CA from one that is down. It relies on the name in an unverified certificate for this
-// purpose only.
+// Probe checks whether a process with the expected identity is listening at address. Unlike a request, it can
+// distinguish a process with a different CA from a process that is down. It relies on the name in an unverified
+// certificate for this purpose only.
 func (s *Source) Probe(ctx context.Context, address string, want Expect) Presence {
 	var (
 		named   bool
@@ -38,7 +38,8 @@ func (s *Source) Probe(ctx context.Context, address string, want Expect) Presenc
 	}
 	conn, err := (&tls.Dialer{Config: cfg}).DialContext(ctx, "tcp", address)
 	if err == nil {
-		// In TLS 1.3 the server's refusal comes after the handshake. A server that accepts sends HTTP/2's settings.
+		// In TLS 1.3, the client learns only after the handshake whether the server has accepted its certificate, so
+		// read one byte. A server that has accepted it sends an HTTP/2 SETTINGS frame.
 		stop := context.AfterFunc(ctx, func() { conn.Close() })
 		_, err = conn.Read(make([]byte, 1))
 		stop()

@@ -59,7 +59,7 @@ func (r *refusals) wrongScheme(conn net.Conn, err error) {
 	}
 }
 
-// count counts a refusal. If the limit allows another line in the log, it returns that line's fields.
+// count adds a refusal to the metrics. If the rate limit allows logging the refusal, it returns the fields to log.
 func (r *refusals) count(side string, err error, fields []any) (_ []any, log bool) {
 	r.metrics.refusals.WithLabelValues(side, reasonOf(err)).Inc()
 	if !r.limit.Allow() {

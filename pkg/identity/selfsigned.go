@@ -23,7 +23,7 @@ type Directory interface {
 	Admit(id Identity, cert *x509.Certificate) (listed context.Context, err error)
 }
 
-// ErrNotListed is wrapped by a Directory's refusal.
+// ErrNotListed is wrapped by the error with which a Directory rejects a certificate.
 var ErrNotListed = errors.New("the certificate is not in the cluster's bucket")
 
 // SelfSigned returns a Source with a self-signed certificate for id, whose key exists only in memory. It accepts the
@@ -119,7 +119,8 @@ func (s *Source) requireListed(c *tls.Config) {
 	}
 }
 
-// revocable prepares a connection for bind. With a CA, or without a Source, there is nothing to prepare.
+// revocable wraps a connection so that s.bind can close it when the peer is removed from the directory. It returns c
+// unchanged if s is nil or uses a CA.
 func (s *Source) revocable(c net.Conn) net.Conn {
 	if s == nil || !s.IsSelfSigned() {
 		return c
@@ -129,9 +130,9 @@ func (s *Source) revocable(c net.Conn) net.Conn {
 	return r
 }
 
-// bind is called after a successful handshake on a connection from revocable. It arranges for the connection to be
-// closed when the peer is no longer listed. It also sets state.VerifiedChains, which crypto/tls does only when
-// verifying against a CA.
+// bind is called after a successful handshake on a connection returned by s.revocable. It arranges for the connection
+// to be closed when the peer is removed from the directory. It also sets state.VerifiedChains, which crypto/tls does
+// only when verifying against a CA.
 func (s *Source) bind(c net.Conn, state *tls.ConnectionState) error {
 	r, ok := c.(*revocableConn)
 	if !ok {

@@ -33,12 +33,12 @@ type Source struct {
 	log     hclog.Logger
 	metrics *Metrics
 
-	directory Directory // in place of files; see SelfSigned
+	directory Directory // used instead of the files by a self-signed Source; see SelfSigned
 
 	mu     sync.Mutex
 	cur    *material
 	failed rawFiles // the last rejected contents, so that each error is reported once
-	broken error    // why the files on disk are unusable, or nil if they match cur
+	broken error    // why the files on disk are unusable, or nil if they match s.cur
 }
 
 // Open loads the files, and fails if they are unusable.
@@ -102,7 +102,7 @@ func (s *Source) Watch(ctx context.Context, every time.Duration) {
 		case <-ctx.Done():
 			return
 		case <-t.C:
-			_ = s.Check() // refresh has already logged the error
+			_ = s.Check() // s.refresh has already logged the error
 		}
 	}
 }

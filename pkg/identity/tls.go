@@ -53,7 +53,7 @@ func (s *Source) serverTLS(port Port, protocols []string) *tls.Config {
 }
 
 // ClientTLS returns a client configuration that requires a currently valid server certificate from the cluster's CA,
-// with an identity that matches want. The address isn't checked, so nodes can move and be dialled by IP.
+// with the expected identity. The address isn't checked, so nodes can move and be dialled by IP.
 func (s *Source) ClientTLS(want Expect) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,

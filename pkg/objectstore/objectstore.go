@@ -68,8 +68,8 @@ type Store interface {
 
 // Retainer is implemented by stores that may retain, and charge for, overwritten or deleted objects.
 type Retainer interface {
-	// Retained calls fn for each version that is kept but not current. how is "old versions"
-	// or "soft-deleted".
+	// Retained calls fn for each version that is kept but not current. The first argument of fn is "old versions" or
+	// "soft-deleted".
 	Retained(ctx context.Context, fn func(how string, o Info)) error
 }
 

@@ -157,7 +157,7 @@ type outcome int
 
 const (
 	oneWon     outcome = iota
-	severalWon         // the store checks and writes in two steps, or doesn't check
+	severalWon         // the store checks the condition non-atomically, or not at all
 	allRefused         // every write that got a response was refused
 	unanswered         // too few responses to decide
 	failed             // a write failed for a reason other than its condition
@@ -200,7 +200,7 @@ func classify(errs []error) (o outcome, which int) {
 
 func content(what string, i int) []byte { return fmt.Appendf(nil, "netsy probe: %s, %d", what, i) }
 
-// readBack reads key, and reports whether its contents came from a writer in the race named by what.
+// readBack reads key, and reports whether its contents were written by one of the writers in the named race.
 func (p *probe) readBack(key, what string) (v Version, ours bool, err error) {
 	var body []byte
 	info, err := withRetries(p.ctx, func() (info Info, err error) {

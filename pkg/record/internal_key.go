@@ -80,8 +80,9 @@ func EpochStart(rev Revision, epoch Epoch, leaderID string, prev KeyState, now t
 	return r
 }
 
-// Skipped returns placeholder records for the revisions after start, an epoch's first record, up to and including
-// until. If there are several, the last one deletes their key. It returns nil if until is not after start.
+// Skipped returns placeholder records for the revisions in the range (start.Revision, until], or nil if that range is
+// empty. The argument start is an epoch's first record. If there are several placeholders, the last one deletes their
+// key.
 func Skipped(start Record, until Revision) []Record {
 	if until <= start.Revision {
 		return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
-// errBeyondEnd is the cause of a range that begins at or beyond the object's end.
+// errBeyondEnd means that a requested range begins at or beyond the end of the object.
 var errBeyondEnd = errors.New("the range begins beyond the end of the object")
 
 // request holds the details of a request that are needed to classify its error.

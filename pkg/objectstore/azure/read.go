@@ -131,7 +131,8 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 	if err != nil {
 		return objectstore.Page{}, err
 	}
-	in := &container.ListBlobsFlatOptions{Prefix: ptr(s.prefix + prefix), MaxResults: ptr(int32(limit) + 2)} // room for startAfter itself, plus one to make More exact
+	// Request two extra entries: startAfter itself, and one to determine Page.More.
+	in := &container.ListBlobsFlatOptions{Prefix: ptr(s.prefix + prefix), MaxResults: ptr(int32(limit) + 2)}
 	if startAfter != "" {
 		in.StartFrom = ptr(s.prefix + startAfter)
 	}

@@ -64,7 +64,7 @@ func (s *Store) putBlocks(ctx context.Context, key string, body io.ReadSeeker, s
 		return "", err
 	}
 	client := s.client.NewBlockBlobClient(s.prefix + key)
-	upload := rand.Text() // keeps the block ids distinct from those of concurrent writers
+	upload := rand.Text() // a random id keeps this upload's block ids distinct from those of concurrent writers
 	part := max(s.cfg.PartSize, (size+blockblob.MaxBlocks-1)/blockblob.MaxBlocks)
 	var ids []string
 	for off := int64(0); off < size; off += part {

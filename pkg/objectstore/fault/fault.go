@@ -17,24 +17,24 @@ import (
 // Request describes one call to a Store. Only the fields relevant to Op are set.
 type Request struct {
 	Op     string // get, put, delete, list, stat
-	Key    string // for list: the prefix
-	Body   []byte // put
-	Stream bool   // put: the call was PutStream
+	Key    string // the object key, or the prefix for a list request
+	Body   []byte // set for put requests
+	Stream bool   // set if a put request came from PutStream
 	Cond   objectstore.Condition
 
-	Ranged         bool // get: the call was GetRange
+	Ranged         bool // set if a get request came from GetRange
 	Offset, Length int64
 
-	StartAfter string // list
+	StartAfter string // set for list requests
 	Limit      int
 }
 
 // Response is the result of a Request.
 type Response struct {
-	Version objectstore.Version // put
-	Object  *objectstore.Object // get
-	Page    objectstore.Page    // list
-	Info    objectstore.Info    // stat
+	Version objectstore.Version // set for put requests
+	Object  *objectstore.Object // set for get requests
+	Page    objectstore.Page    // set for list requests
+	Info    objectstore.Info    // set for stat requests
 }
 
 // Next passes a request to the next fault in the chain, or finally to the store.
@@ -77,7 +77,7 @@ func (s *Store) Heal() {
 
 func (s *Store) do(ctx context.Context, r *Request) (Response, error) {
 	s.mu.Lock()
-	faults := s.faults // replaced, never changed in place
+	faults := s.faults // safe to use without the lock, because the slice is replaced and never modified
 	s.mu.Unlock()
 	next := s.perform
 	for i := len(faults) - 1; i >= 0; i-- {

@@ -81,7 +81,7 @@ func EchoedRetry() Fault {
 	}
 }
 
-// Hold blocks requests until release is closed. If ctx is done first, the request is never sent.
+// Hold blocks requests until the given channel is closed. If ctx is done first, the request is never sent.
 func Hold(release <-chan struct{}) Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		select {
@@ -93,8 +93,8 @@ func Hold(release <-chan struct{}) Fault {
 	}
 }
 
-// HoldReply sends requests immediately but withholds their responses until release is closed. If ctx is done first, the
-// response is lost.
+// HoldReply sends requests immediately, but withholds their responses until the given channel is closed. If ctx is done
+// first, the response is lost.
 func HoldReply(release <-chan struct{}) Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		resp, err := next(ctx, r)
@@ -110,7 +110,7 @@ func HoldReply(release <-chan struct{}) Fault {
 	}
 }
 
-// Hook calls before with each request, and then passes the request on.
+// Hook calls the given function with each request, and then passes the request on.
 func Hook(before func(r *Request)) Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		before(r)
@@ -118,7 +118,7 @@ func Hook(before func(r *Request)) Fault {
 	}
 }
 
-// After calls after with each request's outcome, before the caller sees it.
+// After calls the given function with each request's outcome, before the caller sees that outcome.
 func After(after func(r *Request, err error)) Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		resp, err := next(ctx, r)

@@ -38,7 +38,7 @@ func Once(m Match, f Fault) Fault { return Nth(m, 1, 1, f) }
 // Times applies f to the first n requests that m selects.
 func Times(n int, m Match, f Fault) Fault { return Nth(m, 1, n, f) }
 
-// Nth applies f to count consecutive requests that m selects, starting at request number first (counting from 1).
+// Nth numbers the requests that m selects, starting at 1, and applies f to those in the range [first, first+count).
 func Nth(m Match, first, count int, f Fault) Fault {
 	var mu sync.Mutex
 	seen := 0
@@ -54,7 +54,7 @@ func Nth(m Match, first, count int, f Fault) Fault {
 	})
 }
 
-// Randomly applies f to each request with probability share (0 to 1), using rng.
+// Randomly applies f to each request with the given probability (0 to 1), using rng.
 func Randomly(rng *rand.Rand, share float64, f Fault) Fault {
 	var mu sync.Mutex
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {

@@ -23,8 +23,8 @@ type Trace struct {
 	lines []string
 }
 
-// Fault returns a Fault that records requests. Placed outside other faults, it records the caller's view; placed inside
-// them, the store's.
+// Fault returns a Fault that records requests. If it comes before other faults in the chain, it records the outcomes
+// that the caller sees. If it comes after them, it records the outcomes at the store.
 func (t *Trace) Fault() Fault {
 	return func(ctx context.Context, r *Request, next Next) (Response, error) {
 		resp, err := next(ctx, r)

@@ -10,7 +10,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// errNoChange is returned by change's callback when there is nothing to do.
+// errNoChange is returned by the callback of Store.change when there is nothing to do.
 var errNoChange = errors.New("nothing to change")
 
 // change runs fn under the lock, and makes the result durable before any reader can return it. fn creates, replaces or

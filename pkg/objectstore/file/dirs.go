@@ -68,9 +68,9 @@ func makeDir(path string) error {
 	return err
 }
 
-// inheritOwner gives a file that root creates in another user's store to that user. Otherwise, running netsyctl under
-// sudo would leave objects that the node can't read. Failures are ignored, because the node's read error will name the
-// file.
+// inheritOwner changes a new file's owner to the store's owner, if the process runs as root. Otherwise, running
+// netsyctl under sudo would leave objects that the node can't read. Failures are ignored, because the node's read error
+// will name the file.
 func inheritOwner(path string, chown func(uid, gid int) error) {
 	if os.Geteuid() != 0 {
 		return

@@ -18,7 +18,7 @@ import (
 // Uniqueness depends on the clock only after a deletion, and 16 random bits then separate simultaneous writers.
 type generation int64
 
-// spread is the range of the random part, about 65 microseconds.
+// spread is the range of a generation's random part, in nanoseconds: about 65 microseconds.
 const spread = 1 << 16
 
 func newGeneration(now time.Time) generation {

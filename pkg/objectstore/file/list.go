@@ -21,7 +21,7 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 	if err != nil {
 		return objectstore.Page{}, err
 	}
-	// One key beyond the page makes More exact.
+	// Collect one key more than the page holds, to determine Page.More.
 	l := &lister{ctx: ctx, root: s.path(""), prefix: prefix, after: startAfter, max: limit + 1}
 	start := prefix[:strings.LastIndexByte(prefix, '/')+1]
 	if start == "" || objectstore.ValidateKey(strings.TrimSuffix(start, "/")) == nil {
@@ -46,7 +46,7 @@ type lister struct {
 	found         []objectstore.Info
 }
 
-// directory adds, in order, the objects below dir ("" or ending in a slash).
+// directory adds the objects below dir to the listing, in key order. dir is either empty or ends in a slash.
 func (l *lister) directory(dir string) error {
 	floor := ""
 	for {
@@ -85,8 +85,9 @@ func (l *lister) entry(name string) error {
 	return nil
 }
 
-// lowest returns the n lowest wanted names in dir above floor, in order, and whether there are more. Directory names
-// get a trailing slash, so that names sort in the same order as keys.
+// lowest returns, in order, the n lowest names in dir that belong in the listing and sort after the argument floor. It
+// also reports whether there are more. Directory names get a trailing slash, so that names sort in the same order as
+// keys.
 func (l *lister) lowest(dir, floor string, n int) (names []string, more bool, err error) {
 	d, err := os.Open(filepath.Join(l.root, filepath.FromSlash(dir)))
 	if isAbsent(err) {
@@ -112,14 +113,14 @@ func (l *lister) lowest(dir, floor string, n int) (names []string, more bool, er
 				names = append(names, name)
 			}
 		}
-		if len(names) > 2*n+4096 { // infrequent enough that sorting is cheap
+		if len(names) > 2*n+4096 { // trim the list only occasionally, so that sorting stays cheap
 			cut()
 		}
 		if errors.Is(err, io.EOF) {
 			cut()
 			return names, more, nil
 		}
-		if isAbsent(err) { // an object, not a directory
+		if isAbsent(err) { // the path is an object, not a directory
 			return nil, false, nil
 		}
 		if err != nil {

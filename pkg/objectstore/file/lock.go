@@ -35,7 +35,7 @@ func openLock(path string) (*lock, error) {
 	return &lock{path: path, turn: make(chan struct{}, 1), f: f}, nil
 }
 
-// acquire waits for the lock or for ctx.
+// acquire blocks until it holds the lock or ctx is done.
 func (l *lock) acquire(ctx context.Context) error {
 	if err := l.takeTurn(ctx); err != nil {
 		return err
@@ -61,8 +61,8 @@ func (l *lock) takeTurn(ctx context.Context) error {
 	}
 }
 
-// reopen switches to the lock file now at the path, if it has been replaced. It calls replaced before any writer can
-// use the new file.
+// reopen switches to the new lock file if the file at l.path has been replaced. In that case it runs the callback
+// before any writer can use the new file.
 func (l *lock) reopen(ctx context.Context, replaced func()) error {
 	if err := l.takeTurn(ctx); err != nil {
 		return err
@@ -122,7 +122,8 @@ func (l *lock) release() error {
 	return err
 }
 
-// note returns the note. Only the lock's holder may read or write it.
+// note returns the name of the directory whose sync is pending, as stored in the lock file. Only the lock's holder may
+// read or write this note.
 func (l *lock) note() (string, error) {
 	b := make([]byte, 4096) // longer than any key
 	n, err := l.f.ReadAt(b, 0)

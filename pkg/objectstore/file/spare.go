@@ -27,7 +27,7 @@ func (s *Store) takeTemp() (*temp, error) {
 			if _, err := os.Lstat(t.path); err == nil {
 				return t, nil
 			}
-			_ = t.discard() // its directory was removed, and possibly recreated
+			_ = t.discard() // the spare file's directory was removed, and possibly recreated
 		default:
 		}
 	}
@@ -55,7 +55,8 @@ func (p *spares) end(t *temp, err error) {
 	}
 }
 
-// makeSpare creates a temporary file for the next write in the background. wait blocks until that is done.
+// makeSpare creates a temporary file for the next write in the background. The returned function blocks until that work
+// is done.
 func (s *Store) makeSpare() (wait func()) {
 	if s.spares == nil || !s.spares.begin() {
 		return func() {}

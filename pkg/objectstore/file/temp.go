@@ -128,7 +128,7 @@ func removeLeftovers(dir string) error {
 func removeLeftover(path string) error {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // its writer was alive and has finished
+		return nil // the file's writer has finished in the meantime
 	}
 	if err != nil {
 		return err
@@ -136,7 +136,7 @@ func removeLeftover(path string) error {
 	defer f.Close()
 	err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil // its writer is alive
+		return nil // the file's writer is still running
 	}
 	if err == nil {
 		err = os.Remove(path)

@@ -16,7 +16,7 @@ import (
 // errThrottled marks a request that GCS rejected because of a rate limit.
 var errThrottled = errors.New("throttled")
 
-// errBeyondEnd is the cause of a range that begins at or beyond the object's end.
+// errBeyondEnd means that a requested range begins at or beyond the end of the object.
 var errBeyondEnd = errors.New("the range begins beyond the end of the object")
 
 // request holds the details of a request that are needed to classify its error.
@@ -104,7 +104,7 @@ func throttled(ans answer) bool {
 func notFound(r request, ans answer) error {
 	_, match := r.cond.Match()
 	switch {
-	case r.list, r.op == "put", bucketMissing(ans): // a put gets 412 if only the object is missing
+	case r.list, r.op == "put", bucketMissing(ans): // if only the object were missing, a put would get 412 instead of 404
 		return objectstore.ErrPermanent
 	case match:
 		return objectstore.ErrPreconditionFailed

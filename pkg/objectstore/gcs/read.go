@@ -142,7 +142,8 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 }
 
 func (s *Store) listOnce(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
-	// Fetch two extra entries, so that one request suffices: startAfter itself, and one to make More exact.
+	// Leave room for two extra entries, so that one request suffices: startAfter itself, and one to determine
+	// Page.More.
 	limit = min(limit, objectstore.MaxPage-2)
 	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
 	defer a.Close()

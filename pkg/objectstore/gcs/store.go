@@ -139,7 +139,7 @@ var retryReads = []storage.RetryOption{
 	}),
 }
 
-// forWrite is like object, but also applies cond.
+// forWrite returns a handle for key that has retries disabled and applies the precondition cond.
 func (s *Store) forWrite(key string, cond objectstore.Condition) (*storage.ObjectHandle, error) {
 	h := s.object(key)
 	if cond.IsAbsent() {

@@ -61,7 +61,7 @@ func (s *Store) put(ctx context.Context, key string, cond objectstore.Condition,
 func (s *Store) retryThrottled(ctx context.Context, write func() error) error {
 	for began := time.Now(); ; {
 		err := write()
-		if !errors.Is(err, errThrottled) || time.Since(began) > s.cfg.Timeout || retry.Pause(ctx, 3) != nil { // 100 to 200 ms
+		if !errors.Is(err, errThrottled) || time.Since(began) > s.cfg.Timeout || retry.Pause(ctx, 3) != nil { // the pause is 100 to 200 ms
 			return err
 		}
 	}
@@ -75,7 +75,7 @@ func (s *Store) putOnce(ctx context.Context, key string, body io.Reader, size in
 	a := provider.Begin(ctx, provider.Timeout(s.cfg.Timeout, size))
 	defer a.Close()
 	w := h.NewWriter(a.Context())
-	w.ChunkSize = 0 // one request; a resumable upload would be several
+	w.ChunkSize = 0 // upload in a single request, instead of a multi-request resumable upload
 	w.StorageClass = s.cfg.Class
 	w.KMSKeyName = s.cfg.KMSKeyName
 	w.ContentType = "application/octet-stream"

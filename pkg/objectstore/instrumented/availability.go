@@ -19,7 +19,7 @@ type Availability struct {
 	reads, writes Outage // tracked separately, because a full bucket still serves reads
 	createFailed  bool   // a create failed in the write outage, so an overwrite doesn't prove recovery
 
-	late atomic.Int32 // reads that have been waiting for lateAfter
+	late atomic.Int32 // the number of reads that have been waiting for at least lateAfter
 }
 
 // Reach is the former name of [Availability].
@@ -125,14 +125,14 @@ func (a *Availability) Away() Outage {
 	return a.reads
 }
 
-// lateAfter is far longer than a healthy bucket takes to start responding.
+// lateAfter is how long a read may wait before it counts as late. A healthy bucket starts responding much sooner.
 const lateAfter = 2 * time.Second
 
 // Late reports whether a read has been waiting for two seconds or more. This detects a hung bucket before any request
 // times out.
 func (a *Availability) Late() bool { return a.late.Load() > 0 }
 
-// await counts a read as late unless answered is called in time.
+// await starts timing a read. The read counts as late unless the returned function is called within lateAfter.
 func (a *Availability) await() (answered func()) {
 	timer := time.AfterFunc(lateAfter, func() { a.late.Add(1) })
 	return func() {

@@ -15,9 +15,9 @@ import (
 // Metrics holds the object storage metrics. Labels are bounded: op is get, put, delete, list or stat, and result is ok
 // or the kind of error.
 type Metrics struct {
-	Operations *prometheus.CounterVec   // op, result
-	Duration   *prometheus.HistogramVec // op
-	Bytes      *prometheus.CounterVec   // op: get or put
+	Operations *prometheus.CounterVec   // labelled by op and result
+	Duration   *prometheus.HistogramVec // labelled by op
+	Bytes      *prometheus.CounterVec   // labelled by op, which is get or put
 
 	Reach Availability // the store's availability, judged by these requests
 
@@ -47,7 +47,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 func (m *Metrics) observe(op string, start time.Time, err error) {
 	m.Reach.note(time.Now(), op, err)
 	if op == opCreate {
-		op = "put" // the metrics have one label for both
+		op = "put" // the metrics don't distinguish creates from other puts
 	}
 	if e, ok := errors.AsType[*objectstore.Error](err); ok && m.Log != nil && answered(err) != nil {
 		m.Log.Debug("a request to object storage failed", "op", op, "error", e.Detail())

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Wrap returns a Store that records every request to inner in m.
+// Wrap returns a Store that forwards every request to the given store, and records it in m.
 func Wrap(inner objectstore.Store, m *Metrics) objectstore.Store {
 	return &store{inner: inner, m: m}
 }

@@ -35,7 +35,7 @@ type object struct {
 
 var _ objectstore.Store = (*Store)(nil)
 
-// New returns an empty store that uses now as its clock, or time.Now if now is nil.
+// New returns an empty store that uses the given clock, or time.Now if the clock is nil.
 func New(now func() time.Time) *Store {
 	if now == nil {
 		now = time.Now

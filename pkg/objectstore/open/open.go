@@ -65,7 +65,7 @@ func (cfg Config) MissingDir() bool {
 // objectstore.Probe afterwards.
 func Open(ctx context.Context, cfg Config) (objectstore.Store, error) {
 	if cfg.Provider == ProviderFile {
-		cfg.Endpoint = "" // ignored since the first release, but refused in a cluster file
+		cfg.Endpoint = "" // the file provider has always ignored the endpoint, although a cluster file may not set one
 	}
 	if err := cfg.validate(); err != nil {
 		return nil, &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "open", Key: cfg.Bucket, Err: err}

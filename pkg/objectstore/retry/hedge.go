@@ -81,7 +81,7 @@ type request[T any] struct {
 	discard func(T) // releases the response of a losing attempt; may be nil
 
 	attempts []*attempt[T]
-	open     int // attempts that have not been received from ended
+	open     int // the number of attempts whose results have not yet been received from r.ended
 	ended    chan *attempt[T]
 }
 
@@ -91,7 +91,7 @@ type attempt[T any] struct {
 	err    error
 }
 
-// start begins an attempt. The channel fires when the next one is due.
+// start begins an attempt. The returned channel fires when the next attempt is due.
 func (r *request[T]) start(ctx context.Context) <-chan time.Time {
 	if r.ended == nil {
 		r.ended = make(chan *attempt[T])
@@ -99,7 +99,7 @@ func (r *request[T]) start(ctx context.Context) <-chan time.Time {
 	ctx, cancel := context.WithCancel(ctx)
 	a := &attempt[T]{cancel: cancel}
 	r.attempts, r.open = append(r.attempts, a), r.open+1
-	go func() { // finish waits for it
+	go func() { // r.finish waits for this goroutine
 		a.value, a.err = r.sendInTurn(ctx)
 		r.ended <- a
 	}()
@@ -124,7 +124,7 @@ func (r *request[T]) sendInTurn(ctx context.Context) (v T, err error) {
 	return v, err
 }
 
-// finish cancels all attempts except keep, and waits for them.
+// finish cancels all attempts except the given one, and waits for them to return.
 func (r *request[T]) finish(keep *attempt[T]) {
 	for _, a := range r.attempts {
 		if a != keep {
@@ -138,7 +138,7 @@ func (r *request[T]) finish(keep *attempt[T]) {
 	}
 }
 
-// read returns the first attempt that was answered, or else the last that failed.
+// read returns the first attempt that got a final response. If no attempt did, it returns the last failed attempt.
 func (r *request[T]) read(ctx context.Context) *attempt[T] {
 	for next := r.start(ctx); ; {
 		select {
@@ -158,8 +158,8 @@ func (r *request[T]) read(ctx context.Context) *attempt[T] {
 	}
 }
 
-// write returns on the first success. A rejection may have been caused by another attempt of the same write, so write
-// then waits one more deadline for that attempt's response.
+// write returns as soon as an attempt succeeds. If an attempt is rejected, the cause may be that another attempt of the
+// same write has succeeded, so it waits one more deadline for the other attempt's response.
 func (r *request[T]) write(ctx context.Context, hedge bool) (v T, err error) {
 	var giveUp <-chan time.Time
 	next := r.start(ctx)

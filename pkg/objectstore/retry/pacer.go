@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// An answer is late after lateFactor times the usual latency, and never before pause.Hedge.
+	// A response counts as late once it has taken lateFactor times the usual latency, but no less than pause.Hedge.
 	lateFactor = 3
 
 	// A bucket is considered down after outageFailures consecutive failures that span at least outageAfter. The
@@ -38,9 +38,9 @@ type Pacer struct {
 // streak counts consecutive failures.
 type streak struct {
 	failures int
-	since    time.Time // of the first failure
+	since    time.Time // the time of the first failure
 	last     error
-	down     chan struct{} // nil unless the streak is an outage; closed when it ends
+	down     chan struct{} // non-nil during an outage, and closed when the outage ends
 }
 
 func (s *streak) end() {
@@ -62,7 +62,7 @@ func (s *streak) add(err error) {
 
 func isWrite(op string) bool { return op == "put" || op == "delete" }
 
-// latency is a moving average of the time until an answer begins.
+// latency is a moving average of the time until a response starts to arrive.
 type latency struct {
 	mu    sync.Mutex
 	usual time.Duration
@@ -80,7 +80,7 @@ func (l *latency) deadline() time.Duration {
 	return max(pause.Hedge, lateFactor*l.usual)
 }
 
-// answered reports whether the result is final, which includes a refusal.
+// answered reports whether a request has a final result: either success or a definite rejection.
 func answered(err error) bool {
 	return !objectstore.Retryable(err) && !errors.Is(err, objectstore.ErrUnknownOutcome)
 }
@@ -91,7 +91,7 @@ func (p *Pacer) observe(op string, err error) {
 	defer p.mu.Unlock()
 	refused := errors.Is(err, objectstore.ErrPermanent)
 	switch {
-	case refused && isWrite(op): // no sign of an outage: a policy or a retention lock may forbid just this write
+	case refused && isWrite(op): // this doesn't indicate an outage, because a policy or a retention lock may forbid just this write
 	case refused || !answered(err):
 		p.all.add(err)
 	default:
@@ -131,7 +131,7 @@ func (p *Pacer) tryTurn(op string) (wait time.Duration, recovered <-chan struct{
 	return 0, nil, nil
 }
 
-// awaitTurn returns nil when a request may be sent.
+// awaitTurn blocks until the Pacer allows a request to be sent, and returns an error if it gives up waiting.
 func (p *Pacer) awaitTurn(ctx context.Context, op, key string) error {
 	for began := time.Now(); ; {
 		wait, recovered, last := p.tryTurn(op)
@@ -150,7 +150,8 @@ func (p *Pacer) awaitTurn(ctx context.Context, op, key string) error {
 	}
 }
 
-// notSent returns the error of a request that got no turn. It repeats the last failure, except that the outcome is known.
+// notSent returns the error for a request that the Pacer never sent. The error repeats the most recent failure, but
+// never reports an unknown outcome.
 func notSent(ctx context.Context, op, key string, last error) error {
 	if errors.Is(last, objectstore.ErrPermanent) {
 		return last

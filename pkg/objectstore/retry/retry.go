@@ -26,8 +26,8 @@ const (
 // Pause waits up to two seconds before attempt n+1 (n counts from 1). It returns an error if ctx is done first.
 func Pause(ctx context.Context, n int) error { return pause.Before(ctx, n) }
 
-// Do calls fn until it succeeds, returns an error that isn't retryable, or ctx is done. Unless attempts is 0, it also
-// stops after that many attempts or after ten seconds. It calls again before each retry.
+// Do calls fn until it succeeds, returns an error that isn't retryable, or ctx is done. If the attempt limit is not 0,
+// Do also stops at that limit or after ten seconds. Before each retry it calls again(attempt, err).
 func Do(ctx context.Context, attempts int, again func(attempt int, err error), fn func() error) error {
 	began := time.Now()
 	for n := 1; ; n++ {
@@ -84,10 +84,10 @@ func Probe(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 	return objectstore.Probe(ctx, s)
 }
 
-// progressInterval is longer than the probe of a healthy store takes.
+// progressInterval is the interval between progress messages. Probing a healthy store takes less time than this.
 const progressInterval = 3 * time.Second
 
-// deletes records a permanent failure to delete, which the probe itself ignores.
+// deletes is a Store wrapper that records permanent Delete failures, which the probe itself ignores.
 type deletes struct {
 	objectstore.Store
 	refused atomic.Pointer[error]

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
-// errBeyondEnd is the cause of a range that begins at or beyond the object's end.
+// errBeyondEnd means that a requested range begins at or beyond the end of the object.
 var errBeyondEnd = errors.New("the range begins beyond the end of the object")
 
 // request holds the details of a request that are needed to classify its error.
@@ -133,7 +133,7 @@ func kindOf(r request, ans answer) error {
 			return objectstore.ErrUnknownOutcome
 		}
 		return objectstore.ErrUnavailable
-	default: // 3xx: another region or endpoint; 4xx, 501: refused
+	default: // 3xx points to another region or endpoint; 4xx and 501 reject the request
 		return objectstore.ErrPermanent
 	}
 }
@@ -146,7 +146,7 @@ func notFound(r request, ans answer) error {
 		return objectstore.ErrPermanent
 	case match: // S3's answer to If-Match on a missing object
 		return objectstore.ErrPreconditionFailed
-	case r.op == "put", r.op == "list": // only the bucket can be missing
+	case r.op == "put", r.op == "list": // for these operations, a 404 can only mean that the bucket is missing
 		return objectstore.ErrPermanent
 	default:
 		return objectstore.ErrNotFound

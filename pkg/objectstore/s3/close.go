@@ -12,7 +12,8 @@ func (s *Store) Close() error {
 	return nil
 }
 
-// connections closes the connections of a store, because the SDK hides the transport that holds them.
+// connections tracks a store's connections so that Close can close them. The SDK doesn't expose the transport that
+// holds them.
 type connections struct {
 	open  context.Context
 	close context.CancelFunc

@@ -27,7 +27,8 @@ func credentialsIn(dir string) (aws.CredentialsProvider, error) {
 
 // notFetched describes a failure to retrieve credentials from provider.
 func notFetched(cfg Config, provider aws.CredentialsProvider, err error) error {
-	if !aws.IsCredentialsProvider(provider, (*ec2rolecreds.Provider)(nil)) { // the SDK's last resort
+	// The SDK falls back to the EC2 role only if it finds no other source of credentials.
+	if !aws.IsCredentialsProvider(provider, (*ec2rolecreds.Provider)(nil)) {
 		return unusable(cfg, fmt.Sprintf("no AWS credentials can be fetched: %v", err), notYetAvailable(err))
 	}
 	if metadataEnabled() || os.Getenv("AWS_SHARED_CREDENTIALS_FILE") != "" {

@@ -70,7 +70,7 @@ func (s *Store) listObjects(ctx context.Context, l *listing) error {
 	in := &s3.ListObjectsV2Input{Bucket: &s.cfg.Bucket, Prefix: s.key(l.prefix), MaxKeys: aws.Int32(int32(l.limit))}
 	if l.startAfter != "" {
 		in.StartAfter = s.key(l.startAfter)
-		in.MaxKeys = aws.Int32(int32(min(l.limit+1, objectstore.MaxPage))) // one may be startAfter
+		in.MaxKeys = aws.Int32(int32(min(l.limit+1, objectstore.MaxPage))) // one extra key, because some servers include startAfter
 	}
 	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
 	defer a.Close()

@@ -145,7 +145,7 @@ type window struct {
 	body       io.ReadSeeker
 	from, size int64
 	at         int64
-	placed     bool // body is at from+at
+	placed     bool // the body's read offset is already w.from+w.at
 }
 
 func (w *window) Read(p []byte) (int, error) {

@@ -19,7 +19,7 @@ func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.
 		a := provider.Begin(ctx, s.readTimeout())
 		page, err := pages.NextPage(a.Context())
 		if err != nil {
-			defer a.Close() // afterwards, or its cancellation would be reported as the cause
+			defer a.Close() // close the attempt after building the error, or its cancellation would be reported as the cause
 			return s.failed(a, request{op: "list versions"}, err)
 		}
 		a.Close()

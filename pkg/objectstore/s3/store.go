@@ -88,8 +88,8 @@ const (
 	// maxConns bounds the connections to the store. A reader of the object log has up to 128 requests in flight, and
 	// the renewal of a lock must not queue behind them.
 	maxConns = 192
-	// idleConn is shorter than S3's idle timeout, because a write on a connection that the server is closing has an
-	// unknown outcome.
+	// idleConn is how long an idle connection is kept. It is shorter than S3's idle timeout, because a write on a
+	// connection that the server is closing has an unknown outcome.
 	idleConn = 10 * time.Second
 )
 

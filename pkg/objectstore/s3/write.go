@@ -69,7 +69,8 @@ func (s *Store) put(ctx context.Context, key string, body io.ReadSeeker, size in
 		return err
 	})
 	if err == nil {
-		// Only a put shows which form works: some servers ignore If-Match on other requests.
+		// Only a put shows which ETag format the server accepts, because some servers ignore If-Match on other
+		// requests.
 		s.etags.CompareAndSwap(int32(etagUnknown), int32(form))
 	}
 	return version, err

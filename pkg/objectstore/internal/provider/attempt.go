@@ -20,7 +20,7 @@ var ErrTimeout = errors.New("no answer within the request timeout")
 // slowest is the minimum upload throughput, in bytes per second. Slower uploads time out.
 const slowest = 1 << 20
 
-// Timeout is how long a request with a body of size bytes may take.
+// Timeout returns how long a request may take, given the size of its body in bytes.
 func Timeout(base time.Duration, size int64) time.Duration {
 	return base + time.Duration(size/slowest)*time.Second
 }

@@ -122,7 +122,7 @@ func (r Report) clock() string {
 	return fmt.Sprintf("this machine's clock %s %s's: set it, and keep it synchronized with NTP", off, r.Service)
 }
 
-// Unanswered fills in why attempt a got no response, based on err or on the cause of the attempt's cancellation.
+// Unanswered fills in why the attempt got no response, based on err or on the cause of the attempt's cancellation.
 func (r Report) Unanswered(a *Attempt, err error) Report {
 	var (
 		authority x509.UnknownAuthorityError

@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// CheckSize rewinds body and fails unless it has exactly size bytes.
+// CheckSize rewinds the body, and returns an error unless its length equals the given size.
 func CheckSize(body io.Seeker, size int64) error {
 	end, err := body.Seek(0, io.SeekEnd)
 	if err != nil {
