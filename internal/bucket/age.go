@@ -43,7 +43,7 @@ func ListAges(ctx context.Context, st objectstore.Store) (Ages, error) {
 	return notes, nil
 }
 
-// Stored returns when an object was first stored. modified is its modification time in this bucket.
+// Stored returns when an object was first stored in any bucket, given its key and its modification time in this bucket.
 func (n Ages) Stored(key string, modified time.Time) time.Time {
 	if first, ok := n[key]; ok && first.Before(modified) {
 		return first

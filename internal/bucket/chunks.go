@@ -97,7 +97,7 @@ type pipeline struct {
 	keys     datafile.Keys
 	wg       sync.WaitGroup
 	fetching *objectlog.Prefetcher[File]
-	idle     chan *datafile.ChunkDecoder // with a nil decoder, each record is allocated separately
+	idle     chan *datafile.ChunkDecoder // the idle decoders; a nil decoder means that each record is allocated separately
 	decoding chan *download
 }
 

@@ -19,9 +19,9 @@ import (
 const (
 	CopyPrefix       = "copy/"
 	CopyKey          = CopyPrefix + "source.json" // marks the bucket as a copy, and names its source
-	CopyMoveKey      = CopyPrefix + "move.json"   // a cluster is about to move here
-	CopyBatchPrefix  = CopyPrefix + "batches/"    // each lists the slots of chunks that are uploaded in parallel
-	CopyOriginPrefix = CopyPrefix + "origins/"    // each names a snapshot from which the copy resumed after a gap
+	CopyMoveKey      = CopyPrefix + "move.json"   // marks the bucket as the destination of a move
+	CopyBatchPrefix  = CopyPrefix + "batches/"    // each object lists the slots of chunks that are uploaded in parallel
+	CopyOriginPrefix = CopyPrefix + "origins/"    // each object names a snapshot from which the copy resumed after a gap
 
 	// BackupReportKey is in the cluster's own bucket, and records the copy's progress.
 	BackupReportKey = "backup.json"
@@ -51,9 +51,9 @@ func (c *Contents) CopyOrigin() record.Revision {
 	return 0
 }
 
-// trim drops the listed chunks above revision after that are not part of the log: a retired log's fence and, in a copy,
-// the chunks that follow one that is still being uploaded. snapshots is used only for a copy, and must have been listed
-// before chunks.
+// trim takes the chunks listed above the given revision, and removes those that are not part of the log. These are the
+// fence of a retired log and, in a copy, the chunks that follow an unfinished upload. The snapshots are used only for a
+// copy, and must have been listed before the chunks.
 func trim(ctx context.Context, st objectstore.Store, chunks, snapshots []File, after record.Revision, isCopy bool) ([]File, error) {
 	n := len(chunks)
 	if n == 0 {
@@ -113,11 +113,11 @@ func Slots(ctx context.Context, st objectstore.Store, after record.Revision) (fi
 	return files, err
 }
 
-// finished lists a copy's chunks in (after, last], up to the first unfinished upload. last comes from an earlier
-// listing.
+// finished lists a copy's chunks in the range (after, last], and stops at the first unfinished upload. The upper bound
+// must come from an earlier listing.
 //
-// The notes must be read before the new listing. A slot below last that is still empty then belongs to a batch that
-// started before the earlier listing and hasn't finished, so its note existed when the notes were read.
+// The batch notes must be read before the new listing. A slot in the range that is still empty then belongs to a batch
+// that started before the earlier listing and hasn't finished, so the batch's note existed when the notes were read.
 func finished(ctx context.Context, st objectstore.Store, after, last record.Revision) ([]File, error) {
 	if last <= after {
 		return nil, nil
@@ -130,8 +130,8 @@ func finished(ctx context.Context, st objectstore.Store, after, last record.Revi
 	return beforeHole(listed, announced, after, last), err
 }
 
-// beforeHole returns the listed chunks up to last. It stops early at the first slot above after that is announced but
-// empty.
+// beforeHole returns the listed chunks up to the end of the range (after, last]. It stops early at the first slot in
+// that range that a batch has announced but that is still empty.
 func beforeHole(listed []File, announced []record.Revision, after, last record.Revision) []File {
 	bySlot := func(f File, slot record.Revision) int { return cmp.Compare(f.Revision, slot) }
 	for _, slot := range announced {
@@ -143,7 +143,8 @@ func beforeHole(listed []File, announced []record.Revision, after, last record.R
 	return listed[:n]
 }
 
-// announcedSlots returns the slots of the batches that end at or above last. Earlier batches are complete.
+// announcedSlots returns the slots of the batches that end at or above the given revision. Earlier batches are
+// complete.
 func announcedSlots(ctx context.Context, st objectstore.Store, last record.Revision) (slots []record.Revision, err error) {
 	err = retry.Request(ctx, func() error {
 		slots = nil

@@ -81,7 +81,8 @@ func ParsePin(o objectstore.Info) (p Pin, ok bool) {
 // Expires returns the pin's expiry time, by the store's clock.
 func (p Pin) Expires() time.Time { return p.Modified.Add(p.Lifetime) }
 
-// Expired reports whether the pin has expired at now, by the store's clock. A pin of unknown age never expires.
+// Expired reports whether the pin has expired at the given time, by the store's clock. A pin of unknown age never
+// expires.
 func (p Pin) Expired(now time.Time) bool { return !p.Modified.IsZero() && !p.Expires().After(now) }
 
 // ListPins returns all pins, oldest first, including expired ones that have not been deleted yet.

@@ -172,8 +172,8 @@ func (s *State) Snapshots() (listed objectlog.Snapshots) {
 	return listed
 }
 
-// Keys lists the bucket until it has found limit keys that are not leftovers. It returns those keys, and separately the
-// leftovers that it passed.
+// Keys lists the bucket until it has found the given number of keys that are not leftovers. It returns those keys, and
+// separately the leftovers that it found along the way.
 func (s *State) Keys(limit int) (keys, leftovers []string) {
 	for after, more := "", true; more && s.err == nil; {
 		var page objectstore.Page

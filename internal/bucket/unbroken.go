@@ -22,7 +22,7 @@ func UnbrokenSince(ctx context.Context, st objectstore.Store, snapshots []File, 
 		starts = append(starts, File{}) // the beginning of history
 	}
 	for _, s := range snapshots {
-		if s.Revision >= origin { // earlier ones are left over in a bucket that was rebuilt
+		if s.Revision >= origin { // snapshots before the origin are leftovers in a bucket that was rebuilt
 			starts = append(starts, s)
 		}
 	}

@@ -20,8 +20,8 @@ import (
 )
 
 // archive copies the objects that don't extend the copy's log: snapshots, pins and older chunks. It can be slow, so Run
-// calls it concurrently with follow. Older history is copied only once after each gap, or if everything is true.
-// Otherwise the objects that the copy's own retention deletes would be copied again and again.
+// calls it concurrently with c.follow. Unless the argument everything is true, older history is copied only once after
+// each gap. Otherwise the objects that the copy's own retention deletes would be copied again and again.
 func (c *Copier) archive(ctx context.Context, everything bool) (err error) {
 	defer func() { err = c.refuse(err) }()
 	end := c.lastEnd()
@@ -62,7 +62,8 @@ const filledSuffix = ".filled"
 
 var emptyNote = []byte("{}\n")
 
-// unfilled returns the notes of the origins, up to end, whose earlier history is still to be copied.
+// unfilled returns the keys of the origin notes whose earlier history is still to be copied. It ignores origins beyond
+// the given end of the copy.
 func (s *session) unfilled(ctx context.Context, end tip) (keys []string, err error) {
 	err = retry.Request(ctx, func() error {
 		keys = nil
@@ -78,8 +79,8 @@ func (s *session) unfilled(ctx context.Context, end tip) (keys []string, err err
 	return keys, err
 }
 
-// copySnapshots copies the source's newest intact snapshot at or below end. If all is true, it copies the older ones
-// too.
+// copySnapshots copies the source's newest intact snapshot that is not beyond the given end of the copy. If the
+// argument all is true, it copies the older snapshots too.
 func (s *session) copySnapshots(ctx context.Context, end tip, all bool) error {
 	source, err := bucket.Snapshots(ctx, s.o.Source)
 	if err != nil {
@@ -191,7 +192,7 @@ func (s *session) backfillBatch(ctx context.Context, files []bucket.File) error 
 func (s *session) removeOldNotes(ctx context.Context, end tip) error {
 	var page objectstore.Page
 	err := retry.Request(ctx, func() (err error) {
-		page, err = s.o.Copy.List(ctx, bucket.CopyBatchPrefix, "", uploads) // few, in case the bucket refuses deletions
+		page, err = s.o.Copy.List(ctx, bucket.CopyBatchPrefix, "", uploads) // list only a few notes, in case the bucket refuses deletions
 		return err
 	})
 	for _, o := range page.Objects {
@@ -202,8 +203,9 @@ func (s *session) removeOldNotes(ctx context.Context, end tip) error {
 	return err
 }
 
-// copySnapshot downloads a snapshot or a pin, verifies it, and uploads it. It calls check with each record. If note is
-// set, it first creates a note with that key. last is zero if the snapshot is damaged or missing.
+// copySnapshot downloads a snapshot or a pin, verifies it, and uploads it. It passes each record to the callback. If
+// the argument note is not empty, it first creates a note with that key. It returns the snapshot's last position, or
+// zero if the snapshot is damaged or missing.
 func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*record.Record) error, note string) (last record.Pos, err error) {
 	if s.knownDamaged(f.Info) {
 		return record.Pos{}, nil
@@ -224,7 +226,7 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 	switch {
 	case bucket.Gone(err):
 		return record.Pos{}, nil
-	case errors.Is(err, ErrOtherHistory): // not damage, which would have failed the record's checksum first
+	case errors.Is(err, ErrOtherHistory): // this can't be damage, because a damaged record would have failed its checksum first
 		return record.Pos{}, err
 	case objectlog.Damaged(err):
 		s.skipDamaged(f.Info, err)
@@ -245,7 +247,8 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 	return last, s.upload(ctx, f.Key, body, note)
 }
 
-// freshFor is the age up to which a snapshot is copied without an age note, so that a copier that keeps up writes none.
+// freshFor is the age up to which a snapshot is copied without an age note. So a copier that keeps up with the source
+// writes no age notes.
 const freshFor = 10 * time.Minute
 
 // noteAge records in the copy when a snapshot or pin was first stored.

@@ -16,7 +16,8 @@ import (
 // probePrefix holds the probe's objects. They are never deleted, because a second bucket may forbid deletion.
 const probePrefix = bucket.CopyPrefix + "probe/"
 
-// probeNames are deliberately created out of order.
+// probeNames are the names of the probe's objects. They are deliberately out of order, to test that listings are
+// sorted.
 var probeNames = []string{"3", "0", "4", "1", "2"}
 
 // probe checks once that the second bucket supports create-if-absent and sorted listings. objectstore.Probe would

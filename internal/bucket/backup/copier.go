@@ -38,11 +38,11 @@ type Options struct {
 	Report bool
 	// Tidy applies the retention rules to the copy. Run calls it every hour. If it is nil, all data is kept.
 	Tidy func(context.Context) error
-	// Checks reports whether this Copier is currently the one responsible for verifying the copy. If it is nil, it
-	// always is.
+	// Checks reports whether this Copier is currently responsible for verifying the copy. If Checks is nil, the Copier
+	// is always responsible.
 	Checks func() bool
 
-	Dir      string                            // holds one snapshot at a time; the default is os.TempDir()
+	Dir      string                            // temporary directory for one snapshot at a time; the default is os.TempDir()
 	Progress func(what string, done, of int64) // optional
 	Logger   hclog.Logger                      // optional
 	Metrics  *Metrics                          // optional
@@ -68,9 +68,9 @@ type Copier struct {
 
 // Result describes the copy's progress, and the work that this Copier has done.
 type Result struct {
-	Revision  record.Revision `json:"revision"` // the last one in the copy
+	Revision  record.Revision `json:"revision"` // the last revision in the copy
 	Chunks    int             `json:"chunks_copied"`
-	Snapshots int             `json:"snapshots_copied"` // pins included
+	Snapshots int             `json:"snapshots_copied"` // the count includes pins
 	Bytes     int64           `json:"bytes_copied"`
 	Damaged   []string        `json:"damaged,omitempty"` // keys of the source's objects that were skipped
 }
@@ -164,7 +164,7 @@ func (c *Copier) knownDamaged(o objectstore.Info) bool {
 	return known && version == o.Version
 }
 
-// create retries put, a create-if-absent write to the copy, until key exists. created is false if the key already
+// create retries the given create-if-absent write to the copy until the key exists. It returns false if the key already
 // existed, possibly because of an earlier attempt.
 func (c *Copier) create(ctx context.Context, key string, put func() (objectstore.Version, error)) (created bool, err error) {
 	for n := 1; ; n++ {
@@ -188,7 +188,7 @@ func (c *Copier) create(ctx context.Context, key string, put func() (objectstore
 	}
 }
 
-// createObject is create for an object that is in memory.
+// createObject is like the create method, for an object that is in memory.
 func (c *Copier) createObject(ctx context.Context, key string, body []byte) (created bool, err error) {
 	return c.create(ctx, key, func() (objectstore.Version, error) { return c.o.Copy.Put(ctx, key, body, objectstore.IfAbsent()) })
 }

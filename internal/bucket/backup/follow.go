@@ -18,11 +18,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// uploads limits the concurrent uploads of chunks. A Primary writes one at a time, so the copier keeps up even if the
-// second bucket is many times slower than the first.
+// uploads limits the concurrent uploads of chunks. A Primary writes only one chunk at a time, so the copier keeps up
+// even if the second bucket is many times slower than the first.
 const uploads = 32
 
-// follow extends the copy to the current end of the source's log. fenced reports that the log ends in the fence of a
+// follow extends the copy to the current end of the source's log. It reports whether that log ends in the fence of a
 // move.
 func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
 	s, err := c.begin(ctx)
@@ -39,7 +39,7 @@ func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
 	} else {
 		err = s.checkEnd(ctx, end)
 	}
-	for err == nil { // terminates, because each round starts from a newer snapshot
+	for err == nil { // the loop terminates, because each iteration starts from a newer snapshot
 		began := time.Now()
 		if fenced, err = s.copyChain(ctx); err == nil {
 			if !fenced { // after a fence, the cluster's writes go to another bucket
@@ -54,7 +54,8 @@ func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
 	return false, c.refuse(err)
 }
 
-// findEnd returns the end of a copy's log. slot is a hint: a chunk up to which the copy was known to be complete, or 0.
+// findEnd returns the end of a copy's log. The argument slot is a hint: the slot up to which the copy was known to be
+// complete, or 0.
 func findEnd(ctx context.Context, st objectstore.Store, slot record.Revision) (end tip, err error) {
 	snapshots, err := bucket.Snapshots(ctx, st)
 	if err != nil {
@@ -77,7 +78,7 @@ func findEnd(ctx context.Context, st objectstore.Store, slot record.Revision) (e
 			return tipByHeader(ctx, st, chunks[len(chunks)-1])
 		}
 		return end, err
-	case slot-1 > base: // the chunk in slot has been deleted
+	case slot-1 > base: // the chunk that the hint refers to has been deleted
 		return findEnd(ctx, st, 0)
 	case base == 0:
 		return tip{}, nil
@@ -167,7 +168,7 @@ type object struct {
 	body       []byte
 	id         string
 	startsTerm bool
-	plain      bool            // it has records, and is not encrypted
+	plain      bool            // the object has records, and is not encrypted
 	last       record.Revision // revision of the last record
 }
 
@@ -181,7 +182,7 @@ func objectOf(c *bucket.Chunk) object {
 }
 
 // appendBatch adds chunks to the end of the copy. Parallel uploads finish in any order, so it first writes a note that
-// lists their slots. Readers then treat an empty one as the end of the copy instead of a gap.
+// lists their slots. If a listed slot is empty, readers then treat it as the end of the copy instead of a gap.
 func (s *session) appendBatch(ctx context.Context, batch []object) error {
 	if len(batch) < 2 {
 		return s.putChunks(ctx, batch)
@@ -231,8 +232,8 @@ func (s *session) putChunk(ctx context.Context, o object) error {
 	})
 }
 
-// skipToSnapshot continues from the source's newest intact snapshot beyond the copy's end. If there is none, it returns
-// broken, the reason why the log can't be followed.
+// skipToSnapshot continues from the source's newest intact snapshot beyond the copy's end. If there is no such
+// snapshot, it returns the given error, which explains why the log can't be followed.
 func (s *session) skipToSnapshot(ctx context.Context, broken error) error {
 	snapshots, err := bucket.Snapshots(ctx, s.o.Source)
 	if err != nil {

@@ -78,7 +78,8 @@ func (s *session) storedChunk(o object) ([]byte, error) {
 	return io.ReadAll(io.NewSectionReader(e, 0, e.Size()))
 }
 
-// storedSnapshot is storedChunk for a verified snapshot in a file, whose records go from first to last.
+// storedSnapshot is like storedChunk, for a verified snapshot in a file. The other arguments are the snapshot's first
+// and last revision.
 func (s *session) storedSnapshot(file *os.File, first, last record.Revision) (*io.SectionReader, error) {
 	size, err := file.Seek(0, io.SeekEnd)
 	if err != nil {
@@ -140,7 +141,7 @@ func (m *Mover) moveKeyring(ctx context.Context) error {
 		return nil
 	}
 	if err == nil {
-		_, err = ring.WriteKey(ctx) // reads the newest version
+		_, err = ring.WriteKey(ctx) // WriteKey reads the newest version of the keyring
 	}
 	if err != nil {
 		return err
@@ -151,7 +152,7 @@ func (m *Mover) moveKeyring(ctx context.Context) error {
 // removeKeyrings deletes the archived versions of the keyring from a copy that has become the cluster's bucket.
 // Otherwise a master key could still open them after it is retired.
 func (m *Mover) removeKeyrings(ctx context.Context) {
-	keys, _ := keyring.CopyKeys(ctx, m.o.Copy) // repeating the move retries this
+	keys, _ := keyring.CopyKeys(ctx, m.o.Copy) // ignore the error: running the move again repeats this step
 	for _, key := range keys {
 		m.removeNote(ctx, key)
 	}

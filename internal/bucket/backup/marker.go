@@ -53,7 +53,7 @@ type session struct {
 	*Copier
 	marker *Marker
 
-	encrypted bool              // from the last read of cluster.json
+	encrypted bool              // the cluster is encrypted, according to the last read of cluster.json
 	writeKey  *datafile.Key     // encrypts the source's plain files; nil until encryption has begun
 	keyring   *keyring.Document // the newest version that the copy is known to have
 }
@@ -110,7 +110,7 @@ func (c *Copier) claim(ctx context.Context, cluster *registry.Cluster) (*Marker,
 			return nil, err
 		}
 	}
-	m, err := ReadMarker(ctx, c.o.Copy) // another copier may have been first
+	m, err := ReadMarker(ctx, c.o.Copy) // read the marker back, because another copier may have written it first
 	if err == nil && m == nil {
 		err = fmt.Errorf("%w: %s holds a cluster, or other objects; name an empty bucket or prefix", ErrOccupied, c.o.Copy)
 	}
@@ -146,7 +146,7 @@ func (s *session) matches(ctx context.Context, cluster *registry.Cluster) error 
 	return nil
 }
 
-// refuse adds the next step to an ErrOtherHistory.
+// refuse adds advice for the operator to an ErrOtherHistory. It returns other errors unchanged.
 func (c *Copier) refuse(err error) error {
 	if !errors.Is(err, ErrOtherHistory) {
 		return err

@@ -24,9 +24,11 @@ import (
 var ErrUnfinished = errors.New("the move is unfinished, and the cluster may be stopped: run the same command again")
 
 const (
-	// uploadWait covers the 25 s after which a Primary reads cluster.json, and then its upload.
+	// uploadWait limits the wait for the Primary to upload its backlog. It allows 25 s for the Primary to read
+	// cluster.json, and the remaining time for the upload.
 	uploadWait = time.Minute
-	// fenceWait bounds the race for a slot with a Primary of an earlier version, which stops only once it loses one.
+	// fenceWait limits the attempts to write the fence while a Primary of an earlier version is still appending chunks.
+	// Such a Primary stops only after it loses a slot.
 	fenceWait = time.Minute
 	pollEvery = 250 * time.Millisecond
 )
@@ -59,7 +61,7 @@ func (m *Mover) prepare(ctx context.Context) (registry.Move, error) {
 	if cluster.ElectorTerm == 0 {
 		return registry.Move{}, fmt.Errorf("no elector has led in %s yet: start the cluster first", m.o.Source)
 	}
-	if cluster.Durability.Mode == registry.ModeRetired { // before anything is written into a wrong destination
+	if cluster.Durability.Mode == registry.ModeRetired { // check this before anything is written to a wrong destination
 		if marker, err := ReadMarker(ctx, m.o.Copy); err != nil {
 			return registry.Move{}, err
 		} else if marker == nil || marker.ID != cluster.Move.CopyID {
@@ -164,7 +166,7 @@ func (m *Mover) finished(ctx context.Context) (end record.Revision, done bool, e
 }
 
 // retire waits for the Primary to upload all writes, and then stores the final version of cluster.json. The cluster
-// accepts writes until then. at is zero if the cluster was already retired.
+// accepts writes until then. The returned time is zero if the cluster was already retired.
 func (m *Mover) retire(ctx context.Context, move registry.Move) (c registry.Cluster, at time.Time, err error) {
 	told := false
 	for began := time.Now(); ; {
@@ -234,7 +236,7 @@ func (m *Mover) Abort(ctx context.Context) error {
 	return m.o.Copy.Delete(ctx, bucket.CopyMoveKey, objectstore.Always())
 }
 
-// handOver stops the retired cluster's writes and reads, and only then lets the new one start.
+// handOver stops the retired cluster's writes and reads, and only then lets the cluster start in the new bucket.
 func (m *Mover) handOver(ctx context.Context, old registry.Cluster) error {
 	m.Step("the old cluster is retired, and writes pause; fencing its log and waiting for its read leases to end")
 	g, gctx := errgroup.WithContext(ctx)
@@ -263,7 +265,7 @@ func (m *Mover) unmarkCopy(ctx context.Context) {
 }
 
 // endLeases waits until no old Primary can hold a read lease, which would let it serve stale reads. An elector grants
-// leases only while it can renew its lock, and none becomes leader of a retired cluster.
+// leases only while it can renew its lock, and no elector can become leader of a retired cluster.
 func (m *Mover) endLeases(ctx context.Context, lease time.Duration) error {
 	if err := retry.Request(ctx, func() error { return m.o.Source.Delete(ctx, bucket.ElectorLockKey, objectstore.Always()) }); err != nil {
 		return fmt.Errorf("removing the lock of the old electors: %w", err)

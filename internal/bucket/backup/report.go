@@ -65,7 +65,7 @@ func Inspect(ctx context.Context, o Options) *Report {
 type CopyEnd struct {
 	Marker
 	Revision record.Revision
-	Written  time.Time // by the Primary's clock, or the snapshot's creation time if the copy ends in one
+	Written  time.Time // when the last revision was written, by the Primary's clock; if the copy ends in a snapshot, its creation time
 }
 
 // End returns the end of a copy, or nil if the bucket is not a copy.

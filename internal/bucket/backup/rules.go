@@ -18,7 +18,7 @@ var errBroken = errors.New("the source's log can't be followed")
 type tip struct {
 	record.Pos
 	slot   record.Revision // the last chunk's slot; 0 if the log ends in a snapshot
-	record *record.Record  // a record of the last revision, without its value; nil after a snapshot, or without the key
+	record *record.Record  // a record of the last revision, without its value; nil if the log ends in a snapshot or the data key is unavailable
 }
 
 func tipOf(c *bucket.Chunk) tip {
@@ -83,7 +83,7 @@ const (
 	batchBytes  = 32 << 20
 )
 
-// batchLen returns how many of the files make the next batch: at least one, unless there is none.
+// batchLen returns how many of the files form the next batch. The result is at least 1 unless the list is empty.
 func batchLen(files []bucket.File) (n int) {
 	for size := int64(0); n < min(len(files), batchChunks) && (n == 0 || size+files[n].Size <= batchBytes); n++ {
 		size += files[n].Size

@@ -14,12 +14,14 @@ import (
 )
 
 const (
-	// followEvery leaves room for three failed passes within a minute. While the log is idle, a pass is two requests.
+	// followEvery is the interval between passes over the log. It keeps the lag within a minute even if three passes
+	// fail. While the log is idle, a pass makes two requests.
 	followEvery = 15 * time.Second
 	// recheckEvery is how often the copy is checked while the log is idle.
 	recheckEvery = 5 * time.Minute
 	archiveEvery = time.Minute
-	// tidyEvery is long because each attempt reads up to a page of chunks, even in a bucket that forbids deletion.
+	// tidyEvery is the interval between calls of Options.Tidy. It is long because each call reads up to a page of
+	// chunks, even in a bucket that forbids deletion.
 	tidyEvery = time.Hour
 )
 
@@ -134,7 +136,7 @@ func (f *failureLog) note(err error) {
 	case now == f.last:
 	case err == nil:
 		f.o.Logger.Info("copying works again", "event", logevent.BackupResumed, "stage", f.stage)
-	case errors.Is(err, ErrNoCluster) && f.lastEnd().Revision == 0: // as in the first seconds of a new cluster
+	case errors.Is(err, ErrNoCluster) && f.lastEnd().Revision == 0: // this is normal in the first seconds of a new cluster
 		f.o.Logger.Info("nothing is copied yet", "event", logevent.BackupFailed, "stage", f.stage, "error", now)
 	default:
 		f.o.Logger.Error("copying to the second bucket failed, and will be retried", "event", logevent.BackupFailed, "stage", f.stage, "error", now)
@@ -149,7 +151,7 @@ type reporter struct {
 }
 
 func (r *reporter) write(ctx context.Context, failure error) {
-	// An emptied bucket must stay empty, and a retired one or another cluster's must not be touched.
+	// Don't write the report to a bucket that was emptied, is retired, or belongs to another cluster.
 	if !r.o.Report || errors.Is(failure, ErrNoCluster) || registry.Retired(failure) ||
 		errors.As(failure, new(*registry.ClusterMismatchError)) {
 		return

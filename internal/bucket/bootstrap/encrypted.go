@@ -11,8 +11,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// promotedForm returns the bytes to upload for a bootstrap.netsy that ends at last. It encrypts a plain file if the
-// cluster is encrypted, and otherwise returns the file unchanged.
+// promotedForm returns the bytes to upload for a bootstrap.netsy that ends at the given revision. It encrypts a plain
+// file if the cluster is encrypted, and otherwise returns the file unchanged.
 func (s *Bootstrapper) promotedForm(ctx context.Context, src *source, last record.Revision) (io.ReadSeeker, int64, error) {
 	key, err := encryption.WriteKey(ctx, s.o.Store, retry.Attempts)
 	if err != nil || key == nil {

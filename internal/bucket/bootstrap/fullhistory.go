@@ -5,8 +5,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// fullHistory checks that bootstrap.netsy is a snapshot with every revision, not just the final state. Call header, and
-// then add for each record. Package datafile has already checked the order of the records.
+// fullHistory checks that bootstrap.netsy is a snapshot with every revision, not just the final state. Call the header
+// method first, and then the add method for each record. Package datafile has already checked the order of the records.
 type fullHistory struct {
 	last  record.Pos
 	sub   int32

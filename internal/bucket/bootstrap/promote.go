@@ -101,7 +101,7 @@ func mayExist(err error) bool {
 	return errors.Is(err, objectstore.ErrPreconditionFailed) || errors.Is(err, objectstore.ErrUnknownOutcome)
 }
 
-// copy uploads the object version described by from as the snapshot at last.
+// copy uploads the given version of bootstrap.netsy as the snapshot at the given revision.
 func (s *Bootstrapper) copy(ctx context.Context, from objectstore.Info, last record.Revision) error {
 	src := open(ctx, s.o.Store, from)
 	defer src.Close()

@@ -10,8 +10,8 @@ import (
 
 // Holds lists the objects, other than cluster.json, that determine a cluster's initial history.
 type Holds struct {
-	Members   bool   // members.json
-	Bootstrap bool   // bootstrap.netsy
+	Members   bool   // members.json exists
+	Bootstrap bool   // bootstrap.netsy exists
 	Chunk     string // key of the first object under chunks/, if any
 	Snapshots []record.Revision
 }
@@ -21,8 +21,8 @@ type Source int
 
 const (
 	Nothing   Source = iota // the cluster begins empty
-	Snapshot                // the bucket's only snapshot
-	Bootstrap               // bootstrap.netsy
+	Snapshot                // the cluster begins with the bucket's only snapshot
+	Bootstrap               // the cluster begins with bootstrap.netsy
 )
 
 func (s Source) String() string { return [...]string{"nothing", "snapshot", "bootstrap"}[s] }
@@ -91,7 +91,7 @@ func another(snapshots []record.Revision, origin record.Revision) record.Revisio
 	return snapshots[slices.IndexFunc(snapshots, func(s record.Revision) bool { return s != origin })]
 }
 
-// beginning returns the initial values of cluster.json for a history that ends at last and is reduced up to purged.
+// beginning returns the initial values of cluster.json for a history with the given last position and purged revision.
 func beginning(key string, last record.Pos, purged record.Revision) (registry.Beginning, error) {
 	if last.Epoch < 0 || last.Epoch > maxEpoch || last.Revision < 1 || last.Revision > maxRevision || purged < 0 || purged >= last.Revision {
 		return registry.Beginning{}, refuse(ErrAbsurd, key, "revision %d of epoch %d, reduced up to %d: at most revision %d and epoch %d are possible; use another file",
@@ -99,7 +99,7 @@ func beginning(key string, last record.Pos, purged record.Revision) (registry.Be
 	}
 	b := registry.Beginning{Origin: last.Revision, Epoch: last.Epoch}
 	if purged > 0 {
-		b.CompactionRevision = purged + 1 // the history below has gaps
+		b.CompactionRevision = purged + 1 // the history up to the purged revision has gaps
 	}
 	return b, nil
 }

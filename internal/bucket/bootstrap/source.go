@@ -106,7 +106,7 @@ func (s *source) Seek(offset int64, whence int) (int64, error) {
 // Close ends the download. The next Read starts a new one.
 func (s *source) Close() {
 	if s.body != nil {
-		_ = s.body.Close() // the body is read-only
+		_ = s.body.Close() // ignore the error, because the body was only read
 		s.body = nil
 	}
 }

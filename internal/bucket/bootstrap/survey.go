@@ -18,8 +18,8 @@ type found struct {
 	snapshots []bucket.File    // in the order of Holds.Snapshots
 }
 
-// survey inspects everything but cluster.json. The result is not atomic, so a caller that would refuse because of it
-// must first read cluster.json again: a cluster writes that object before any other.
+// survey inspects everything but cluster.json. The result is not atomic, and a cluster may start meanwhile. So a caller
+// must read cluster.json again before it rejects the bucket, because a cluster writes that object before any other.
 func survey(ctx context.Context, st objectstore.Store) (f found, err error) {
 	state := bucket.Inspect(ctx, st)
 	_, f.Members = state.Stat(registry.MembersKey)

@@ -109,7 +109,7 @@ func (b *Fixture) must(err error) {
 	}
 }
 
-// At returns the records of a snapshot that ends at end and is reduced up to purged.
+// At returns the records of a snapshot with the given purged revision and last revision.
 func (b *Fixture) At(purged, end record.Revision) (out []record.Record) {
 	for i, r := range b.Recs[:end] {
 		later := slices.ContainsFunc(b.Recs[i+1:], func(l record.Record) bool { return string(l.Key) == string(r.Key) && l.Revision <= purged })

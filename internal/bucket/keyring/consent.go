@@ -31,7 +31,7 @@ func TakeSurvey(ctx context.Context, state *bucket.State) (Survey, error) {
 	if s.Encrypted {
 		return s, nil
 	}
-	d, err := Read(ctx, state.Store()) // after findTraces, because a new cluster's first node creates the keyring before anything else
+	d, err := Read(ctx, state.Store()) // read the keyring after findTraces, because a new cluster's first node creates the keyring before any other object
 	if errors.Is(err, ErrNoKeyring) || errors.Is(err, ErrDamaged) {
 		return s, nil
 	} else if err != nil {
@@ -82,7 +82,7 @@ func Cancel(ctx context.Context, st objectstore.Store) error {
 	if err != nil {
 		return err
 	}
-	files, err := findFiles(ctx, st) // after readHolders: with no holder left, no encrypted file can be added
+	files, err := findFiles(ctx, st) // check the files after the holders, because no encrypted file can be added once no holder is left
 	if err != nil {
 		return err
 	}

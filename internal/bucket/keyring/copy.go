@@ -131,7 +131,8 @@ func (r *Ring) keyInCopy(ctx context.Context, st objectstore.Store, id datafile.
 	return key, nil
 }
 
-// WithKeysOf attaches the keys of source to second, which holds its copy. source must be a store that Of accepts.
+// WithKeysOf attaches the source bucket's keys to the second bucket, which holds a copy of the source. The source must
+// be a store that the function Of accepts.
 func WithKeysOf(source, second objectstore.Store) objectstore.Store {
 	keys := encryption.Of(source)
 	if keys == nil {
@@ -192,8 +193,9 @@ func UseOfCopy(ctx context.Context, second objectstore.Store, d *Document) (*Cop
 	return &CopyUse{Seq: d.Seq, Needs: needs}, nil
 }
 
-// Blocks reports whether the copy may need a data key, or plain files if id is zero. A copy that has not seen the
-// active data key may still get files of any older one. u is nil if the copier has reported no keys.
+// Blocks reports whether the copy may need the given data key or, if id is zero, may hold plain files. A copy that has
+// not seen the active data key may still receive files that use any older key. The receiver is nil if the copier has
+// reported no keys.
 func (u *CopyUse) Blocks(d *Document, id datafile.KeyID) bool {
 	return u == nil || !slices.Contains(u.Needs, d.Active) || slices.Contains(u.Needs, id)
 }

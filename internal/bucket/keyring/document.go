@@ -46,8 +46,8 @@ type Document struct {
 	ID     string `json:"id"`  // random; the same in all versions
 	Seq    int64  `json:"seq"` // grows by one with each version
 
-	Active datafile.KeyID `json:"active,omitzero"` // encrypts new files; zero while encryption is pending
-	Next   datafile.KeyID `json:"next,omitzero"`   // becomes active once every process can read it
+	Active datafile.KeyID `json:"active,omitzero"` // the key for new files; zero while encryption is pending
+	Next   datafile.KeyID `json:"next,omitzero"`   // the key that becomes active once every process can read it
 
 	// EncryptedFrom is the first revision for which plain files are rejected, or 0 if it is not known yet.
 	EncryptedFrom record.Revision `json:"encrypted_from"`
@@ -58,7 +58,7 @@ type Document struct {
 
 	DataKeys []DataKey   `json:"data_keys"`   // oldest first
 	Masters  []MasterKey `json:"master_keys"` // oldest first
-	Signers  []Signer    `json:"signers"`     // the last one signs the document
+	Signers  []Signer    `json:"signers"`     // the last signer signs the document
 
 	raw     []byte
 	version objectstore.Version // empty unless the document was read from a bucket
@@ -69,7 +69,7 @@ type DataKey struct {
 	ID      datafile.KeyID `json:"id"`
 	Seq     int64          `json:"seq"` // the version of the keyring that added the key
 	Created time.Time      `json:"created"`
-	Exposed bool           `json:"exposed,omitempty"` // a master key that has since been retired could read it
+	Exposed bool           `json:"exposed,omitempty"` // a master key that is now retired could decrypt this key
 	Retired bool           `json:"retired,omitempty"`
 }
 
@@ -81,7 +81,7 @@ type MasterKey struct {
 	Added   time.Time `json:"added"`
 	Public  []byte    `json:"public_key"`
 	Wrapped Wrapped   `json:"wrapped"` // the private key, and the first signer's public key
-	Secrets []byte    `json:"secrets"` // sealed for Public: the last signer's private key, and the data keys
+	Secrets []byte    `json:"secrets"` // the last signer's private key and the data keys, encrypted to the key in Public
 }
 
 func (m MasterKey) String() string {
@@ -94,7 +94,7 @@ func (m MasterKey) String() string {
 	return "key file " + m.ID
 }
 
-// Signer is a key that signs documents. A new one is added whenever a master key is retired, and two in a fork.
+// Signer is a key that signs documents. Retiring a master key adds one signer, and forking a keyring adds two.
 type Signer struct {
 	Public      []byte `json:"public_key"`
 	Endorsement []byte `json:"endorsement,omitempty"` // the previous signer's signature of Public
@@ -110,7 +110,8 @@ func Read(ctx context.Context, st objectstore.Store) (*Document, error) {
 	return readAfter(ctx, st, nil)
 }
 
-// readAfter is like Read, but skips the signature checks if the document is identical to known, which may be nil.
+// readAfter is like Read, but skips the signature checks if the stored document is identical to the given document,
+// which may be nil.
 func readAfter(ctx context.Context, st objectstore.Store, known *Document) (*Document, error) {
 	b, info, err := objectstore.ReadAll(ctx, st, Key, MaxSize)
 	if bucket.Gone(err) {

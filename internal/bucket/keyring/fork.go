@@ -6,12 +6,12 @@ import (
 	"fmt"
 )
 
-// A fork's chain of signers must start with its source's, because the master keys wrap the first signer, and an offline
-// recovery key can't wrap a new one. But any endorsed signer could also sign the source's next version. So the chain
-// continues through a signer that the source can derive and rejects, and ends in a random one. The fork keeps only the
-// last private key.
+// A fork's chain of signers must start with the chain of the source keyring, because the master keys wrap the first
+// signer, and an offline recovery key can't wrap a new signer. But any endorsed signer could also sign the source's
+// next version. So the fork's chain continues with a signer that the source can derive and therefore reject, and ends
+// with a random signer. The fork keeps only the last private key.
 
-// forkSigner derives the signer that follows source in the chain of every fork.
+// forkSigner derives the first signer that a fork adds to the chain, from the last signer of the source keyring.
 func forkSigner(source ed25519.PrivateKey) ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(derive([secretSize]byte(source.Seed()), "netsy keyring fork"))
 }
@@ -22,8 +22,8 @@ func (d *draft) branchOff() {
 	d.addSigner()
 }
 
-// refuseFork returns ErrForeign if next was signed by a fork of known. signer is known's last signer, or nil if known
-// could not be opened.
+// refuseFork returns ErrForeign if the next document was signed by a fork of the known document. The argument signer is
+// the private key of the known document's last signer, or nil if that document could not be opened.
 func refuseFork(next, known *Document, signer ed25519.PrivateKey) error {
 	n := len(known.Signers)
 	if signer == nil || len(next.Signers) <= n || !bytes.Equal(next.Signers[n].Public, forkSigner(signer).Public().(ed25519.PublicKey)) {

@@ -26,7 +26,8 @@ const (
 )
 
 const (
-	// A running process rewrites its Holder every holderRenewal. One that was killed counts as gone after holderExpiry.
+	// A running process rewrites its Holder at the interval holderRenewal. A process that was killed counts as gone
+	// after holderExpiry.
 	holderRenewal = 5 * time.Minute
 	holderExpiry  = 15 * time.Minute
 
@@ -47,7 +48,7 @@ type Holder struct {
 func (h Holder) String() string { return fmt.Sprintf("%s %s", h.Role, h.Name) }
 
 func (h Holder) key() string {
-	name := strings.Map(func(c rune) rune { // a compactor may be named after its host
+	name := strings.Map(func(c rune) rune { // sanitize the name, because a compactor may be named after its host
 		if c >= 'a' && c <= 'z' || c >= '0' && c <= '9' {
 			return c
 		}
@@ -61,7 +62,7 @@ type processes struct {
 	now       time.Time         // lower bound for the store's current time
 	cluster   *registry.Cluster // nil if missing; read before the other fields
 	nodes     []registry.Node
-	gone      []registry.Node // deregistered
+	gone      []registry.Node // nodes that are deregistered
 	unknown   []error         // invalid registrations
 	elector   lock
 	compactor lock
@@ -128,7 +129,8 @@ func readHolders(ctx context.Context, st objectstore.Store, p processes) (holder
 			return nil, fmt.Errorf("%q is damaged: delete it, and its process will write it again", o.Key)
 		}
 		registered := slices.ContainsFunc(p.nodes, func(n registry.Node) bool { return n.NodeID == h.Name && n.HasKey })
-		// A node that was killed is deregistered long before its holder expires. One that is starting isn't registered yet.
+		// A node that was killed is deregistered long before its holder expires, so ignore the holders of unregistered
+		// nodes. Keep recent holders, because a starting node isn't registered yet.
 		if h.Role != RoleNode || registered || p.now.Sub(o.Modified) < time.Minute {
 			holders = append(holders, h)
 		}

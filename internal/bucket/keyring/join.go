@@ -118,7 +118,7 @@ func openForServer(ctx context.Context, o Options, create func(context.Context, 
 	switch {
 	case errors.Is(err, ErrNoKeyring), errors.Is(err, ErrDamaged), err == nil && saved.Follows(found):
 		r, err := open(ctx, o.Store, saved, o.Master)
-		if errors.Is(err, ErrWrongKey) && !saved.Encrypting() { // left over from an abandoned attempt to enable encryption
+		if errors.Is(err, ErrWrongKey) && !saved.Encrypting() { // the local copy is left over from an abandoned attempt to enable encryption
 			return create(ctx, o.Store, o.Master)
 		}
 		return r, err
@@ -129,7 +129,7 @@ func openForServer(ctx context.Context, o Options, create func(context.Context, 
 		if err != nil {
 			return nil, err
 		}
-		known, _ := r.identity.open(saved) // it fails if the master key is newer than the copy
+		known, _ := r.identity.open(saved) // opening fails if the master key was added after the local copy was saved
 		return r, refuseFork(found, saved, known.signer)
 	}
 	return nil, fmt.Errorf("%w: it doesn't continue %s, which this node used last. If the bucket was restored or replaced on purpose, "+
@@ -145,7 +145,7 @@ func readSaved(dir string) *Document {
 	if err != nil {
 		return nil
 	}
-	d, _ := Parse(b) // a damaged copy is replaced by the bucket's
+	d, _ := Parse(b) // ignore the error: a damaged local copy is replaced by the bucket's keyring
 	return d
 }
 
@@ -180,5 +180,5 @@ func CheckPlain(ctx context.Context, st objectstore.Store, dir string) error {
 	case errors.Is(err, ErrDamaged), errors.Is(err, ErrUnsupported):
 		return err
 	}
-	return nil // includes access denied by a policy that predates keyrings
+	return nil // this also covers a read that is denied by a bucket policy written before keyrings existed
 }

@@ -22,7 +22,7 @@ import (
 
 const (
 	secretSize = 32      // bytes in a master key, data key or private key
-	maxKeyFile = 4 << 10 // leaves room for comments
+	maxKeyFile = 4 << 10 // size limit of a key file, with room for comments
 )
 
 // KeyFile is a master key that was read from a file.
@@ -63,7 +63,7 @@ func GenerateKeyFile(path string) (*KeyFile, error) {
 	return newKeyFile(path, secret), nil
 }
 
-// parseKey never quotes its input in an error.
+// parseKey decodes the contents of a key file. Its errors never quote those contents.
 func parseKey(file []byte) (secret [secretSize]byte, err error) {
 	if len(file) > maxKeyFile {
 		return secret, fmt.Errorf("is larger than %d bytes", maxKeyFile)
@@ -122,7 +122,7 @@ func (k *KeyFile) Unwrap(_ context.Context, w Wrapped) ([]byte, error) {
 }
 
 func newSecret() (s [secretSize]byte) {
-	rand.Read(s[:]) // never fails
+	rand.Read(s[:]) // rand.Read never fails
 	return s
 }
 

@@ -19,8 +19,8 @@ import (
 // maxMasters limits the number of master keys, because each entry holds a copy of all data keys.
 const maxMasters = 16
 
-// AddMaster lets another master key open the keyring. added is false if it could already. kind is the master key's
-// own, or KindRecovery for a key file.
+// AddMaster lets another master key open the keyring. The result added is false if that key could already open it. The
+// argument kind must be master.Kind(), or KindRecovery for a key file that is kept offline.
 func (r *Ring) AddMaster(ctx context.Context, master Master, kind Kind) (_ MasterKey, added bool, err error) {
 	if _, err := r.beforeChange(ctx); err != nil {
 		return MasterKey{}, false, err
@@ -97,7 +97,7 @@ func (r *Ring) Stage(ctx context.Context) (id datafile.KeyID, err error) {
 }
 
 // AwaitRotation returns once the next data key is active and every process writes with it. It activates the key itself
-// if no node does. After each poll it calls waiting with a progress message.
+// if no node does. After each poll it passes a progress message to the callback.
 func (r *Ring) AwaitRotation(ctx context.Context, waiting func(string)) error {
 	const interval = time.Second
 	for {
@@ -131,7 +131,7 @@ func (r *Ring) AwaitRotation(ctx context.Context, waiting func(string)) error {
 // RetireData removes a data key that is no longer needed. The zero id retires plain files, which are then rejected.
 // findUse returns the objects in the bucket and its copy that need the key; see FindUse.
 func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, findUse func() (Use, error)) error {
-	// Check the processes first: once none writes with the key, no new object can need it.
+	// Check the processes first. Once no process writes with the key, no new object can need it.
 	holders, err := r.beforeChange(ctx)
 	if err != nil {
 		return err
@@ -153,7 +153,8 @@ func (r *Ring) RetireData(ctx context.Context, id datafile.KeyID, findUse func()
 	if err := mayRetireData(seen, id, holders, use); err != nil {
 		return err
 	}
-	// The checks survive concurrent changes, because an old key never becomes active or next again.
+	// The checks above remain valid after a concurrent change, because an old key can never again become the active or
+	// the next key.
 	return r.update(ctx, func(d *draft) error {
 		switch k := d.DataKey(id); {
 		case id.IsZero() && !d.PlainRetired:
@@ -184,7 +185,7 @@ func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
 		if holders, err = readHolders(ctx, r.store, p); err != nil {
 			return err
 		}
-		return r.sync(ctx) // after readHolders, so that only a rollback can put a holder ahead of us
+		return r.sync(ctx) // sync after readHolders, so that a holder can have a newer version only after a rollback
 	})
 	if err != nil {
 		return nil, err
@@ -193,7 +194,7 @@ func (r *Ring) beforeChange(ctx context.Context) (holders []Holder, err error) {
 }
 
 // storeTime reads the store's clock by writing a probe object, because no object has a recent time while all processes
-// are down. It returns zero on failure, which only makes dead processes count for longer.
+// are down. It returns zero on failure. The only effect of that is that dead processes are considered alive for longer.
 func storeTime(ctx context.Context, st objectstore.Store) time.Time {
 	key := "probe/" + strings.ToLower(rand.Text())
 	if _, err := st.Put(ctx, key, []byte("time"), objectstore.IfAbsent()); err != nil {

@@ -27,9 +27,10 @@ func (p plugin) Wrap(ctx context.Context, secret []byte) (Wrapped, error) {
 	return Wrapped{KeyID: text.KeyID, Data: text.Data, Annotations: text.Annotations}, err
 }
 
-// Unwrap returns ErrWrongKey only if the plugin has a different key id, works with that key, and refuses w both before
-// and after that test. Neither sign is enough alone: plugins use the same code for a wrong key and an outage, and the
-// id also changes with a rotation.
+// Unwrap returns ErrWrongKey only if the plugin has a different key id, passes a test with its own key, and refuses to
+// decrypt w both before and after that test. A refusal alone is not enough, because plugins return the same code for a
+// wrong key and for an outage. A different id alone is not enough either, because the id also changes when the key is
+// rotated.
 func (p plugin) Unwrap(ctx context.Context, w Wrapped) ([]byte, error) {
 	text := kms.Ciphertext{KeyID: w.KeyID, Data: w.Data, Annotations: w.Annotations}
 	secret, err := p.client.Decrypt(ctx, text)

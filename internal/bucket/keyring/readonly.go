@@ -23,7 +23,7 @@ import (
 func OpenReadOnly(ctx context.Context, st objectstore.Store, setting string) objectstore.Store {
 	v := &lazyRing{store: st, setting: setting}
 	if setting != "" {
-		_, _ = v.open(ctx) // so that even the first read rejects a forged plain file
+		_, _ = v.open(ctx) // open the keyring now, so that even the first read rejects a forged plain file
 	}
 	return encryption.With(st, v)
 }
@@ -63,7 +63,7 @@ func (v *lazyRing) open(ctx context.Context) (*Ring, error) {
 		return v.ring, nil
 	}
 	switch err := v.load(ctx); {
-	case errors.Is(err, ErrNoKeyring): // not cached, because no plain file may be written once a keyring encrypts
+	case errors.Is(err, ErrNoKeyring): // don't cache this result, because no plain file may be written once encryption begins
 		return nil, err
 	case err != nil:
 		v.failure, v.failedAt = err, time.Now()
@@ -97,7 +97,7 @@ func (v *lazyRing) load(ctx context.Context) error {
 	return err
 }
 
-// state returns the result of open so far. The Ring is nil if no keyring has been read.
+// state returns what earlier calls of v.open have found. The Ring is nil if no keyring has been read.
 func (v *lazyRing) state() (_ *Ring, isCopy bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -134,7 +134,8 @@ func (v *lazyRing) Encrypting() bool {
 	return r != nil && r.Encrypting()
 }
 
-// WriteKey allows a plain file in a bucket without a keyring only if nothing suggests that there should be one.
+// WriteKey implements encryption.Keyring. In a bucket without a keyring, it allows a plain file only if nothing
+// suggests that the bucket should have a keyring.
 func (v *lazyRing) WriteKey(ctx context.Context) (*datafile.Key, error) {
 	r, err := v.open(ctx)
 	if err == nil {

@@ -43,7 +43,8 @@ func NewRekeySurveyor(st objectstore.Store) *RekeySurveyor {
 	return &RekeySurveyor{store: st, keys: map[record.Revision]known{}}
 }
 
-// Finished reports whether there is nothing to survey for key: it is zero, or a survey has found nothing pending.
+// Finished reports whether the given key needs no further survey, because its id is zero or an earlier survey found its
+// transition complete.
 func (s *RekeySurveyor) Finished(key datafile.KeyID) bool { return key.IsZero() || key == s.finished }
 
 // Survey returns the progress of the transition to key. snapshots lists the bucket's snapshots in ascending order.

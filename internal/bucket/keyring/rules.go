@@ -14,8 +14,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
-// Follows reports whether d is a later version of older: signed by older's last signer or one that it has endorsed, with
-// every data key accounted for, and with encryption at least as strict.
+// Follows reports whether d is a later version of the given document. For that, d must be signed by the older
+// document's last signer or by an endorsed successor, must list all of its data keys, and must enforce encryption at
+// least as strictly.
 func (d *Document) Follows(older *Document) bool {
 	if d.ID != older.ID || d.Seq <= older.Seq || !d.continuesSigners(older) || len(d.DataKeys) < len(older.DataKeys) {
 		return false
@@ -51,7 +52,7 @@ func (d *Document) continuesSigners(older *Document) bool {
 type begin int
 
 const (
-	beginNever          begin = iota // the bucket's keyring is lost
+	beginNever          begin = iota // no keyring may be created, because the bucket's keyring is lost
 	beginPending                     // processes without a key may be running
 	beginOnPlainHistory              // no process has run; the plain history that was imported must stay readable
 	beginEncrypted                   // no plain file is ever accepted
@@ -72,7 +73,8 @@ func beginning(t traces) begin {
 // compactorSilence is how long after its last pass a compactor counts as one of the cluster's processes.
 const compactorSilence = 3 * time.Minute
 
-// nodeAbsence is how long a node that has left without a key is expected back, unless an operator has confirmed encryption.
+// nodeAbsence is how long a deregistered node without a master key is expected to return, and so delays the start of
+// encryption. It doesn't apply if an operator has confirmed encryption.
 const nodeAbsence = 3 * time.Minute
 
 // switchOnBlockers returns the reasons why encryption can't begin. There are none once every known process has a key.
@@ -108,7 +110,8 @@ func switchOnBlockers(p processes, confirmed bool) (blockers []string) {
 	return blockers
 }
 
-// mayCancel is the rule for deleting the keyring: no file may need it, and no process may be able to write one.
+// mayCancel returns nil if the keyring may be deleted: no file is encrypted, and no process is able to write an
+// encrypted file.
 func mayCancel(files traces, holders []Holder) error {
 	switch {
 	case files.encrypted != "":
@@ -126,7 +129,8 @@ func mayCancel(files traces, holders []Holder) error {
 // dead, or will reload the keyring when it finds the key in a file.
 const stagingTimeout = 2 * time.Minute
 
-// activationBlockers returns the processes that can't read the next data key yet. staged is how long that key has waited.
+// activationBlockers returns the processes that can't read the next data key yet. The argument staged is how long that
+// key has been waiting for activation.
 func activationBlockers(d *Document, holders []Holder, staged time.Duration) []Holder {
 	if staged >= stagingTimeout {
 		return nil
@@ -139,7 +143,8 @@ func behind(d *Document, holders []Holder) []Holder {
 	return where(holders, func(h Holder) bool { return h.Writes != d.Active })
 }
 
-// mayChange refuses a change to a keyring that is older than the one that a process holds: the change would fork it.
+// mayChange returns an error if a process holds a newer version of the keyring than d. Changing d would then create two
+// diverging versions.
 func mayChange(d *Document, holders []Holder) error {
 	if ahead := where(holders, func(h Holder) bool { return h.Seq > d.Seq }); len(ahead) > 0 {
 		return fmt.Errorf("%w: a later one is known to %s, which will put it back within a minute; then try again", errWentBack, names(ahead))
@@ -150,8 +155,8 @@ func mayChange(d *Document, holders []Holder) error {
 // ErrNeeded means that a key can't be retired.
 var ErrNeeded = errors.New("is still needed")
 
-// mayRetireMaster checks whether master key m can be retired. caller is the master key that opened the keyring. It must
-// differ from m, which proves that the operator holds one of the remaining keys.
+// mayRetireMaster checks whether master key m can be retired. The argument caller is the id of the master key that
+// opened the keyring. It must differ from m, which proves that the operator holds one of the remaining keys.
 func mayRetireMaster(d *Document, m MasterKey, caller string, holders []Holder) error {
 	users := where(holders, func(h Holder) bool { return h.Master == m.ID })
 	switch {
@@ -166,8 +171,8 @@ func mayRetireMaster(d *Document, m MasterKey, caller string, holders []Holder) 
 	return nil
 }
 
-// mayRetireData checks whether a data key can be retired, or plain files if id is zero. use lists the objects in the
-// bucket and its copy that need the key.
+// mayRetireData checks whether a data key can be retired. If id is zero, it checks whether plain files can be retired.
+// The argument use lists the objects in the bucket and its copy that need the key.
 func mayRetireData(d *Document, id datafile.KeyID, holders []Holder, use Use) error {
 	what := "data key " + id.String()
 	if id.IsZero() {

@@ -51,7 +51,7 @@ func (d *draft) addSigner() {
 	d.endorse(ed25519.NewKeyFromSeed(seed[:]))
 }
 
-// endorse makes private the key that signs the document.
+// endorse makes the given private key the signer of the document. The previous signer, if any, endorses it.
 func (d *draft) endorse(private ed25519.PrivateKey) {
 	s := Signer{Public: private.Public().(ed25519.PublicKey)}
 	if d.signer != nil {
@@ -60,7 +60,7 @@ func (d *draft) endorse(private ed25519.PrivateKey) {
 	d.Signers, d.signer = append(d.Signers, s), private
 }
 
-// stage adds a data key, and makes it Next.
+// stage adds a data key, and records its id in d.Next.
 func (d *draft) stage(secret [secretSize]byte) {
 	d.Next = datafile.NewKey(secret).ID()
 	d.data[d.Next] = secret

@@ -18,16 +18,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// server is the additional state of a server's Ring. Except for changed, only Join and then Run access it.
+// server is the additional state of a server's Ring. Only Join and then Run access it, except for the channel
+// server.changed.
 type server struct {
 	Options
 	changed chan struct{} // capacity 1; wakes Run
 
 	saved      int64  // the Seq of the copy on the disk
-	reported   Holder // last written to the bucket
+	reported   Holder // the Holder that was last written to the bucket
 	reportedAt time.Time
 	fenced     bool   // cluster.json is known to be marked as encrypted
-	blockers   string // as last logged
+	blockers   string // the last logged reasons why encryption can't begin
 }
 
 // wake makes Run act on a new version immediately. s may be nil.
@@ -132,8 +133,8 @@ func (r *Ring) Leave(ctx context.Context) {
 	}
 }
 
-// advance takes the next step that is due. Every node does so, and each step is one conditional write, so any process
-// may die at any point.
+// advance takes the next step towards enabling encryption or rotating the data key, if a step is due. Every node calls
+// it, and each step is one conditional write, so any process may safely die at any point.
 func (r *Ring) advance(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -252,7 +253,8 @@ func (k heldKeys) Key(id datafile.KeyID) (*datafile.Key, error) {
 	return nil, fmt.Errorf("%s has no data key %s", Key, id)
 }
 
-// activateNext activates the next data key if every process can read it. Otherwise it returns those that can't.
+// activateNext activates the next data key if every process can read it. Otherwise it returns the processes that can't
+// read the key yet.
 func (r *Ring) activateNext(ctx context.Context) ([]Holder, error) {
 	v := r.view.Load()
 	if v.doc.Next.IsZero() {

@@ -28,7 +28,7 @@ const (
 // Status describes a bucket's encryption. It holds no secret, and can be read without a key.
 type Status struct {
 	State         State           `json:"state"`
-	EncryptedFrom record.Revision `json:"encrypted_from"`    // 0 if not known yet
+	EncryptedFrom record.Revision `json:"encrypted_from"`    // the first revision for which plain files are rejected; 0 if not known yet
 	Waiting       []string        `json:"waiting,omitempty"` // reasons why enabling or rotation can't proceed yet
 	Faults        []string        `json:"faults,omitempty"`  // problems with the keyring
 
@@ -44,7 +44,7 @@ type DataKeyStatus struct {
 	ID       datafile.KeyID `json:"id"`
 	State    string         `json:"state"` // one of the constants below
 	Created  time.Time      `json:"created"`
-	Exposed  bool           `json:"exposed"`   // a retired master key could read it
+	Exposed  bool           `json:"exposed"`   // a master key that is now retired could decrypt this key
 	NeededBy *Use           `json:"needed_by"` // the objects that still need an old key, or nil
 }
 
@@ -61,11 +61,12 @@ type MasterStatus struct {
 	Kind     Kind      `json:"kind"`
 	KMSKeyID string    `json:"kms_key_id,omitempty"`
 	Added    time.Time `json:"added"`
-	UsedBy   []string  `json:"used_by"` // running processes
+	UsedBy   []string  `json:"used_by"` // the running processes that use this master key
 }
 
-// ReadStatus returns the state of a bucket's encryption, or nil if it has none. inCopy reports whether the copy in a
-// second bucket needs a data key, or has plain files if the id is zero; it may be nil.
+// ReadStatus returns the state of a bucket's encryption, or nil if the bucket has no encryption. The optional callback
+// inCopy reports whether the copy in a second bucket needs a data key. When called with the zero id, it reports whether
+// the copy has plain files.
 func ReadStatus(ctx context.Context, st objectstore.Store, inCopy func(*Document, datafile.KeyID) bool) (*Status, error) {
 	d, err := Read(ctx, st)
 	if errors.Is(err, ErrNoKeyring) {

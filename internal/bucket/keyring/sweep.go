@@ -25,8 +25,8 @@ func (r *Ring) sweepHolders(ctx context.Context) {
 	}
 }
 
-// sweep deletes the holders of role that no longer count, and returns the number that remain. It deletes only holders
-// that are due for renewal, so a process that is still alive rewrites its holder at its next poll.
+// sweep deletes the expired holders with the given role, and returns the number of holders that remain. It deletes only
+// holders that are due for renewal, so a process that is still alive rewrites its holder at its next poll.
 func sweep(ctx context.Context, st objectstore.Store, role Role) (left int, err error) {
 	var listed []objectstore.Info
 	var now time.Time

@@ -101,8 +101,9 @@ func lostRace(err error) bool {
 	return errors.Is(err, objectstore.ErrPreconditionFailed) || errors.Is(err, objectstore.ErrUnknownOutcome)
 }
 
-// update applies change to a draft of the next version, and writes it with a compare-and-swap. It calls change again
-// after a conflict or a lost response, so change must return errNoChange if it has already been applied.
+// update applies the callback to a draft of the next version, and writes the draft with a compare-and-swap. It runs the
+// callback again after a conflict or a lost response, so the callback must return errNoChange if its change is already
+// present.
 func (r *Ring) update(ctx context.Context, change func(*draft) error) (err error) {
 	if r.identity == nil {
 		return r.errNoMaster()

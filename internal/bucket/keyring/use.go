@@ -80,7 +80,8 @@ func (u *Use) note(o objectstore.Info) {
 	}
 }
 
-// maxTombstone is more than the size of any tombstone, and less than that of any chunk that Netsy writes.
+// maxTombstone is a size that separates tombstones from chunks: every tombstone is smaller, and every chunk that Netsy
+// writes is larger.
 const maxTombstone = 100
 
 // EstimateUse returns the use of each data key, and of plain files under the zero id, with a few requests. It reads
@@ -117,8 +118,9 @@ func EstimateUse(ctx context.Context, st objectstore.Store, d *Document) (map[da
 	return uses, err
 }
 
-// FindUse reads the header of every data file, and returns the files that need data key id, or the plain files if id is
-// zero. It stops early once it has found some. It calls progress with the number of headers read.
+// FindUse reads the header of every data file, and returns the files that need the given data key, or the plain files
+// if id is zero. It stops early once it has found some files. It passes the number of headers read to the progress
+// callback.
 func FindUse(ctx context.Context, st objectstore.Store, id datafile.KeyID, progress func(int)) (u Use, err error) {
 	read := 0
 	scan := func(files []objectstore.Info) error {

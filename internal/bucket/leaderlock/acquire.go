@@ -122,8 +122,8 @@ func (l *Lock) untilFree(w *watch) time.Duration {
 	return left
 }
 
-// free reports whether this process may try to take the lock that it has just read. vacant is the time since which no
-// other process can have acted as leader.
+// free reports whether this process may try to take the lock that it has just read. It also returns the time since
+// which no other process can have acted as leader.
 func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bool) {
 	absent, released := lock.version == "", lock.LeaderID == ""
 	switch {
@@ -181,18 +181,19 @@ func (l *Lock) read(ctx context.Context) (seen, error) {
 	return s, nil
 }
 
-// Some stores refuse any write to an object for a second after the last one. These repeats outlast that second.
+// Some stores reject writes to an object for one second after each write. Together, these retries take longer than that
+// second.
 const (
 	refusedRepeats = 6
 	refusedEvery   = 200 * time.Millisecond
 )
 
-// changeHolder takes the lock for leader, or releases it if leader is empty. It returns the newest version that it
-// knows, even with an error.
+// changeHolder takes the lock for the given leader id, or releases the lock if the id is empty. It returns the newest
+// version that it knows, even with an error.
 //
 // It retries a throttled or lost write, because giving up can leave the lock unused for the whole timeout. Each retry
 // is conditional on the same version, so other processes see at most one delayed write. Each version gets only one
-// series of retries: if that fails, the store is down and not just busy.
+// series of retries: if that series fails, the store is down and not just busy.
 func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen, time.Time, error) {
 	for left := refusedRepeats; ; left-- {
 		next, sent, err := l.swap(ctx, from, leader, "")
@@ -200,8 +201,8 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 			return next, sent, nil
 		}
 		transient := objectstore.Retryable(err) || errors.Is(err, objectstore.ErrUnknownOutcome)
-		// Another process may have won, or we did if the client library retried. If our write arrives after this read,
-		// the next round recognizes it by its session.
+		// Read the lock to find the winner. It may be another process, or this process if the client library retried
+		// our write. If our write takes effect after this read, the next round recognizes the write by its session.
 		switch now, rerr := l.read(ctx); {
 		case rerr != nil:
 			err = fmt.Errorf("%w; reading it back: %w", err, rerr)
@@ -219,7 +220,8 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 	}
 }
 
-// swap replaces version from with one that names leader. On error it returns the attempted contents, without a version.
+// swap replaces the given version of the lock with a version that names the given leader and standby. On error it
+// returns the attempted contents, without a version.
 func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (seen, time.Time, error) {
 	b := body{LeaderID: leader, Address: l.o.Address, Session: l.session, Standby: standby, HasKey: l.o.Keys != nil}
 	if leader != "" && l.o.Connectivity != nil {
@@ -232,7 +234,8 @@ func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (see
 	return next, sent, err
 }
 
-// write stores b as the version after from, and returns it with the time at which it was sent.
+// write stores b as the successor of the given version. It returns the new version, and the time at which the write was
+// sent.
 func (l *Lock) write(ctx context.Context, from seen, b body) (seen, time.Time, error) {
 	b.ClusterID = encryption.MarkID(l.o.ClusterID, encryption.Encrypts(l.o.Keys))
 	b.UpdatedAt, b.Seq, b.WriteID = time.Now().UTC().Round(0), from.Seq+1, newWriteID()
@@ -255,24 +258,24 @@ func (l *Lock) write(ctx context.Context, from seen, b body) (seen, time.Time, e
 // watch is a waiting process's view of the lock and its holder.
 type watch struct {
 	version objectstore.Version
-	since   time.Time // earliest time at which version is known to have existed; zero before the first read
-	standby string    // the standby named in that version
+	since   time.Time // the earliest time at which the last version read is known to have existed; zero before the first read
+	standby string    // the standby named in the last version read
 
-	writeID    string // that version's write id
+	writeID    string // the write id of the last version read
 	challenger string // the challenger's session, if any
 
 	heard   string // write id of the last renewal that the holder reported
 	heardAt time.Time
 
 	name     string    // this process's name as standby; see resetName
-	shown    string    // id of the last answer received under that name, if any
-	answered time.Time // when that answer arrived
+	shown    string    // id of the last answer received under the current standby name, if any
+	answered time.Time // when the last answer arrived
 
 	asked  Holder
 	silent int // reads of the lock since the holder stopped answering
 }
 
-// recordAnswer records the holder's answer to a probe, received at now.
+// recordAnswer records the holder's answer to a probe, and the time at which it arrived.
 func (w *watch) recordAnswer(a Answer, now time.Time) {
 	if a.Renewal != "" && a.Renewal != w.heard {
 		w.heard, w.heardAt = a.Renewal, now
@@ -289,8 +292,8 @@ func (w *watch) resetName() { w.name, w.shown, w.answered = newWriteID(), "", ti
 // standsBy reports whether the last version read names this process as standby.
 func (w *watch) standsBy() bool { return w.name != "" && w.standby == w.name }
 
-// recordRead records a read of the lock that finished at now. If the holder has already reported this version in an
-// answer, the timeout counts from that answer.
+// recordRead records a read of the lock that finished at the given time. If the holder has already reported this
+// version in an answer, the timeout counts from that answer.
 func (w *watch) recordRead(v seen, now time.Time) {
 	if !w.since.IsZero() && v.version == w.version {
 		return

@@ -21,8 +21,8 @@ import (
 // Connectivity is the part of the cluster that an elector can talk to.
 type Connectivity struct {
 	Nodes    []string `json:"nodes"`     // ids of the nodes that answer and could be elected
-	Serving  bool     `json:"serving"`   // the Primary is among them, and active
-	CanElect bool     `json:"can_elect"` // they are enough for an election
+	Serving  bool     `json:"serving"`   // the Primary is in Nodes, and is active
+	CanElect bool     `json:"can_elect"` // the listed nodes are enough for an election
 }
 
 // challenger is a waiting process that has asked for the lock.

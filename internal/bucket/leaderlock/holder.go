@@ -42,7 +42,7 @@ type body struct {
 type seen struct {
 	body
 	version   objectstore.Version // empty if the object does not exist
-	encrypted bool                // its cluster_id is marked
+	encrypted bool                // the lock's cluster_id has the encryption mark
 }
 
 // DamagedError reports an invalid lock object. Such an object is never overwritten.
@@ -82,7 +82,7 @@ func (b body) encode() []byte {
 
 func newWriteID() string {
 	var b [16]byte
-	rand.Read(b[:]) // never fails
+	rand.Read(b[:]) // rand.Read never fails
 	return hex.EncodeToString(b[:])
 }
 
@@ -103,7 +103,7 @@ func ReadVersion(ctx context.Context, store objectstore.Store, key, clusterID st
 type Status struct {
 	Holder
 	objectstore.Info
-	HasKey       bool          // the process that holds it, or held it last, has a master key
+	HasKey       bool          // the current or last holder of the lock has a master key
 	Connectivity *Connectivity // nil if not reported, or if the holder is already challenged
 
 	seen seen

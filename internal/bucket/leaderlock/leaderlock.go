@@ -40,7 +40,7 @@ const (
 // Options configures a Lock. Store, Key, ClusterID and LeaderID are required.
 type Options struct {
 	Store     objectstore.Store
-	Key       string // such as leader/elector.json
+	Key       string // the key of the lock object, such as leader/elector.json
 	ClusterID string
 	LeaderID  string // identifies this process among the contenders
 	Address   string // where this process answers probes
@@ -101,13 +101,13 @@ type Lock struct {
 	// term, comes from a delayed write, or was handed over to us. In each case no process is acting under it.
 	session string
 
-	unwritable *objectstore.Version // the version on which changeHolder last used up its repeats; only Run uses it
+	unwritable *objectstore.Version // the version on which changeHolder last exhausted its retries; only Run uses it
 
 	challenged chan struct{} // capacity 1; wakes Run to read the lock after Challenge
 
 	mu       sync.Mutex
 	lastSent time.Time // when the last successful renewal was sent; zero if the lock is not held
-	renewal  string    // its write id
+	renewal  string    // the write id of the last successful renewal
 	vacant   time.Time // see Vacant
 	standbys standbys
 	holder   Holder
@@ -121,9 +121,9 @@ func New(o Options) (*Lock, error) {
 	return &Lock{o: o, session: newWriteID(), challenged: make(chan struct{}, 1)}, nil
 }
 
-// MayAct reports whether this process, and no other, may act as leader now. It checks the clock, because after a pause
-// the context passed to lead is cancelled slightly too late. It can be false briefly while a silent standby is being
-// dropped.
+// MayAct reports whether this process, and no other, may act as leader now. It checks the clock, because the leader's
+// context is cancelled slightly too late if the process was paused. It can be false briefly while a silent standby is
+// being dropped.
 func (l *Lock) MayAct() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -159,11 +159,11 @@ func (l *Lock) note(h Holder) {
 	l.holder = h
 }
 
-// Run competes for the lock until ctx is cancelled. Each time it wins, it calls lead, and waits for it to return. The
-// context passed to lead is cancelled with ErrLost when the lock may no longer be held, and Run then competes again.
+// Run competes for the lock until ctx is cancelled. Each time it wins, it runs the callback and waits for it to return.
+// The callback's context is cancelled with ErrLost when the lock may no longer be held, and Run then competes again.
 //
-// If lead returns while the lock is held, Run releases the lock so that a successor needn't wait, and returns lead's
-// error. Run also returns permanent errors, such as denied access or a damaged lock.
+// If the callback returns while the lock is held, Run releases the lock so that a successor needn't wait, and returns
+// the callback's error. Run also returns permanent errors, such as denied access or a damaged lock.
 func (l *Lock) Run(ctx context.Context, lead func(context.Context) error) error {
 	for {
 		s, sent, vacant, err := l.acquire(ctx)

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// mayAct reports whether a holder may still act: less than limit has passed since it sent its last successful renewal.
-// The time counts from sending, because a waiter may see the renewal, and start its timeout, before the response
-// arrives.
+// mayAct reports whether a holder may still act: the time since it sent its last successful renewal must be below the
+// given limit. The time counts from sending, because a waiter may see the renewal, and start its timeout, before the
+// response arrives.
 //
-// limit is shorter than the waiters' timeout; see limitOf. A zero lastSent means that the lock is not held.
+// The limit is shorter than the waiters' timeout; see limitOf. A zero lastSent means that the lock is not held.
 func mayAct(now, lastSent time.Time, limit time.Duration) bool {
 	return !lastSent.IsZero() && elapsed(lastSent, now) < limit
 }
@@ -40,8 +40,8 @@ func (o *Options) request(ctx context.Context) (context.Context, context.CancelF
 	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("object storage is too slow to choose a leader: requests must finish within %v", limit))
 }
 
-// stale reports whether a waiter may take over: the lock's version has not changed for timeout since the waiter first
-// saw it, by the waiter's own monotonic clock.
+// stale reports whether a waiter may take over the lock. That is the case once the timeout has passed, by the waiter's
+// own monotonic clock, since the waiter first saw the lock's current version.
 func stale(now, firstSeen time.Time, timeout time.Duration) bool {
 	return !firstSeen.IsZero() && now.Sub(firstSeen) >= timeout
 }

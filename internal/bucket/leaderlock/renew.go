@@ -11,11 +11,12 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// retryAfter is the pause after a renewal that failed: short, since a holder that
-// can't renew has only the rest of the timeout.
+// retryAfter is the pause after a failed renewal. It is short because the holder must succeed before the lock times
+// out.
 const retryAfter = 500 * time.Millisecond
 
-// renewal keeps the lock for one term. While loop runs, no other goroutine accesses held and pending.
+// renewal keeps the lock for one term. While its loop method runs, no other goroutine accesses the fields held and
+// pending.
 type renewal struct {
 	l       *Lock
 	held    seen                 // the version last known to be ours
@@ -25,7 +26,8 @@ type renewal struct {
 	over    bool // the term has ended for good; guarded by Lock.mu
 }
 
-// renewed records that r.held was written successfully, and extends the term, counting from sent.
+// renewed records that r.held was written successfully. It extends the term, counting from the time at which the write
+// was sent.
 func (r *renewal) renewed(sent time.Time) {
 	r.pending = map[string]time.Time{}
 	r.l.mu.Lock()

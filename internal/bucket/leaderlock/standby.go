@@ -4,14 +4,14 @@ import "time"
 
 // The lock may name one waiter as standby. The standby doesn't wait for the full timeout: it takes the lock once the
 // holder has not answered its probes for standbyTimeout. In return, the holder acts only while it knows that the
-// standby has received an answer within touch.
+// standby has received an answer recently. The constant touch is the maximum age of that answer.
 //
 // To provide that knowledge, each answer has an id, which the next probe echoes. However long the probe was delayed,
 // the standby must have received the echoed answer after the holder sent it. test/model/lock checks these rules, and
 // shows why each is needed.
 const (
 	touch          = 500 * time.Millisecond // allows four lost or late probes, or a round trip of 200 ms
-	standbyTimeout = time.Second            // longer than touch, so that a briefly slow holder can drop its standby first
+	standbyTimeout = time.Second            // exceeds the constant touch, so that a briefly slow holder can drop its standby first
 )
 
 // Probe is a waiter's request to the holder.
@@ -35,8 +35,8 @@ type waiter struct {
 	lapsed bool      // contact has been lost at least once
 }
 
-// inTouch returns how much longer a standby counts as in contact, if its newest echoed answer was sent at shown. It
-// applies the safety margin of limitOf to touch.
+// inTouch returns how much longer a standby counts as in contact. The argument shown is when the holder sent the newest
+// answer that the standby has echoed. Contact lasts for limitOf(touch) from that time.
 func inTouch(now, shown time.Time) time.Duration {
 	if shown.IsZero() {
 		return 0
@@ -50,7 +50,7 @@ func mayTakeOver(now, answered time.Time) bool { return stale(now, answered, sta
 // standbys is the holder's view of all waiters. Lock.mu guards it.
 type standbys struct {
 	waiters map[string]*waiter
-	named   []string // standbys in the last confirmed version of the lock, or in any sent since
+	named   []string // the standbys named in the last confirmed version of the lock, or in any version sent since
 }
 
 // ask records a probe, and returns the id for its answer.
@@ -78,7 +78,7 @@ func (s *standbys) ask(q Probe, now time.Time) string {
 	return w.id
 }
 
-// sureFor returns how long it is certain that no standby takes the lock, up to most.
+// sureFor returns for how long no standby can take the lock, capped at the given duration.
 func (s *standbys) sureFor(now time.Time, most time.Duration) time.Duration {
 	for _, name := range s.named {
 		w := s.waiters[name]
@@ -113,8 +113,8 @@ func (s *standbys) name(now time.Time, atLeast time.Duration) string {
 	return best
 }
 
-// known records that a version with standby name, which may be empty, has been stored. Earlier pending writes can no
-// longer succeed.
+// known records that a version of the lock with the given standby, which may be empty, has been stored. Earlier pending
+// writes can no longer succeed.
 func (s *standbys) known(name string) {
 	if s.named = nil; name != "" {
 		s.named = []string{name}

@@ -13,7 +13,7 @@ type chain struct {
 	end  End             // the end so far; end.Last is zero until a chunk or snapshot has been read
 }
 
-// checkSlot checks that the object at key, which begins at revision first, is in the chain's next slot.
+// checkSlot checks that the object with the given first revision and key is in the chain's next slot.
 func (c *chain) checkSlot(first record.Revision, key string) error {
 	switch {
 	case first > c.next:
@@ -44,8 +44,8 @@ func (c *chain) advance(info ChunkInfo) {
 	c.end.HeaderEpoch = max(c.end.HeaderEpoch, info.Epoch)
 }
 
-// decodeChunk decodes and verifies the object in slot first. It reports a tombstone as ErrGap, because the records are
-// now in a snapshot.
+// decodeChunk decodes and verifies the object in the given slot. It reports a tombstone as ErrGap, because the records
+// are now in a snapshot.
 func decodeChunk(first record.Revision, body []byte, keys datafile.Keys) (Chunk, error) {
 	key := ChunkKey(first)
 	h, recs, err := datafile.DecodeChunkWithKeys(body, keys)
@@ -74,7 +74,7 @@ func infoOf(h datafile.Header, recs []record.Record, size int) ChunkInfo {
 // The compactor may free a slot once two snapshots cover it, and a deposed writer that was paused may then fill it
 // again. So a slot's contents can be trusted only if a listing made after the read shows fewer than two such snapshots.
 
-// checkStart returns ErrSuperseded if a slot above revision after may have been freed.
+// checkStart returns ErrSuperseded if a slot above the given revision may have been freed.
 func checkStart(after record.Revision, snapshots []record.Revision) error {
 	if n := len(snapshots); n >= 2 && snapshots[n-2] > after {
 		return &ChainError{Kind: ErrSuperseded, Key: SnapshotKey(snapshots[n-1]), Err: fmt.Errorf("two snapshots are above revision %d: load this one", after)}
@@ -82,8 +82,9 @@ func checkStart(after record.Revision, snapshots []record.Revision) error {
 	return nil
 }
 
-// checkEnd checks that the chain, read from revision after, really ends before slot next. The caller must have found
-// that slot empty before it listed the snapshots, because the compactor writes a snapshot before it deletes the chunks.
+// checkEnd checks that the chain really ends at an empty slot. The argument after is the revision at which the read
+// began, and the argument next is the empty slot. The caller must have found that slot empty before it listed the
+// snapshots, because the compactor writes a snapshot before it deletes the chunks.
 func checkEnd(after, next record.Revision, snapshots []record.Revision) error {
 	if err := checkStart(after, snapshots); err != nil {
 		return err
@@ -113,9 +114,9 @@ func gap(missing record.Revision, evidence string) error {
 type verdict uint8
 
 const (
-	lost  verdict = iota // another writer's chunk
-	won                  // our chunk
-	freed                // the tombstone of our chunk
+	lost  verdict = iota // the slot holds another writer's chunk
+	won                  // the slot holds our chunk
+	freed                // the slot holds the tombstone of our chunk
 )
 
 // classifySlot compares the header found in a slot with the header that was sent. The random chunk id should be enough,

@@ -78,8 +78,8 @@ func keyRevision(key string) record.Revision {
 	return rev
 }
 
-// findEnd searches the keys at or above revision from. If they have all been deleted, it searches the whole log. If the
-// last file can't be read, only the result's Key is set.
+// findEnd searches the keys at or above the given revision. If those objects have all been deleted, it searches the
+// whole log. If the last file can't be read, only the result's Key is set.
 func findEnd(ctx context.Context, store objectstore.Store, from record.Revision) (LogEnd, error) {
 	chunk, err := lastKey(ctx, store, ChunkPrefix, from)
 	if err != nil {
@@ -115,14 +115,15 @@ func findEnd(ctx context.Context, store objectstore.Store, from record.Revision)
 	return LogEnd{Last: end.Last, Key: key, Written: info.Modified}, nil
 }
 
-// lastKey returns the revision of the last key under prefix, or 0 if there is none at or above from. Object stores list
-// only forwards, so it uses an exponential search followed by a binary search.
+// lastKey returns the revision of the last key with the given prefix, or 0 if there is no key at or above the given
+// revision. Object stores list only forwards, so it uses an exponential search followed by a binary search.
 func lastKey(ctx context.Context, store objectstore.Store, prefix string, from record.Revision) (record.Revision, error) {
 	last, ok, err := firstBeyond(ctx, store, prefix, max(from-1, 0))
 	if err != nil || !ok {
 		return 0, err
 	}
-	// Invariant: there is a key at last and none above top, and last+step <= top.
+	// Invariant: the variable last is the revision of an existing key, no key has a revision > top, and last+step <=
+	// top.
 	top, step := record.Revision(math.MaxInt64), record.Revision(1)
 	for last < top {
 		from := last + step
@@ -141,7 +142,8 @@ func lastKey(ctx context.Context, store objectstore.Store, prefix string, from r
 
 func half(r record.Revision) record.Revision { return max(r/2, 1) }
 
-// firstBeyond returns the lowest revision above after that has a key under prefix, and whether there is one.
+// firstBeyond finds the first key with the given prefix whose revision is greater than the given revision. It returns
+// that key's revision, and whether such a key exists.
 func firstBeyond(ctx context.Context, store objectstore.Store, prefix string, after record.Revision) (record.Revision, bool, error) {
 	page, err := store.List(ctx, prefix, prefix+after.Key()+suffix, 1)
 	if err != nil {

@@ -10,14 +10,15 @@ import (
 )
 
 const (
-	// distant is the median PUT latency at which hedging starts. In a closer bucket, a slow PUT indicates a busy disk
-	// or CPU, and a second PUT would only add load.
+	// distant is the median PUT latency at or above which slow PUTs are hedged, that is, sent a second time. If the
+	// bucket's latency is lower, a slow PUT indicates a busy disk or CPU, and a second PUT would only add load.
 	distant = 10 * time.Millisecond
 	// A writer estimates the latency from its last latencySamples successful PUTs, and needs at least
 	// minLatencySamples.
 	latencySamples    = 32
 	minLatencySamples = 8
-	// maxHedgedBytes is the size of the largest chunk that is hedged. A larger one is slow for lack of bandwidth.
+	// maxHedgedBytes is the size of the largest chunk that is hedged. The upload of a larger chunk is limited by
+	// bandwidth, so a second PUT would not help.
 	maxHedgedBytes = 1 << 20
 )
 
@@ -31,10 +32,10 @@ func (l *latencies) add(d time.Duration) {
 	*l = append(*l, d)
 }
 
-// estimate returns the median PUT latency and the hedging delay. Both are zero unless the bucket is known to be
-// distant.
+// estimate returns the median PUT latency and the hedging delay. Both are zero unless the bucket is known to have a
+// high latency (see the constant distant).
 //
-// The delay is at least twice the median, and clearly longer than seven in eight recent PUTs. The second condition
+// The delay is at least twice the median, and clearly longer than seven out of eight recent PUTs. The second condition
 // bounds the cost when latencies vary widely, and soon stops the hedging when the whole bucket slows down.
 func (l latencies) estimate() (usual, hedgeAfter time.Duration) {
 	if len(l) < minLatencySamples {
@@ -50,14 +51,15 @@ func (l latencies) estimate() (usual, hedgeAfter time.Duration) {
 	return usual, max(2*usual, slow+slow/8)
 }
 
-// RoundTrip returns how long the writer's PUTs usually take, or zero unless the bucket is known to be distant.
+// RoundTrip returns the median duration of the writer's PUTs. It returns zero unless the bucket is known to have a high
+// latency.
 func (w *Writer) RoundTrip() time.Duration {
 	usual, _ := w.latencies.estimate()
 	return usual
 }
 
-// send sends the chunk once, and hedges the PUT if it is unusually slow. To its caller the two PUTs look like one that a
-// client library has retried.
+// send makes one attempt to upload the chunk, and sends a second PUT if the first is unusually slow. To the caller, the
+// two PUTs look like a single PUT that a client library has retried.
 func (a *attempt) send(ctx context.Context) (err error) {
 	began := time.Now()
 	if _, after := a.latencies.estimate(); after > 0 && len(a.body) <= maxHedgedBytes {
@@ -98,7 +100,8 @@ func (a *attempt) putHedged(ctx context.Context, after time.Duration) error {
 	return combinedAnswer(err, <-second)
 }
 
-// combinedAnswer merges the results of two PUTs of the same bytes. The result means "not written" only if both do.
+// combinedAnswer merges the results of two PUTs of the same bytes. The combined result means "not written" only if both
+// results mean that.
 func combinedAnswer(first, second error) error {
 	switch {
 	case first == nil || second == nil:

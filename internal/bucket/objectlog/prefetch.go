@@ -21,7 +21,8 @@ const (
 
 // PrefetchSource describes the objects to download. T identifies an object.
 type PrefetchSource[T any] struct {
-	// List calls add for each object, in the order in which the reader needs them. It stops at add's first error.
+	// List runs the callback for each object, in the order in which the reader needs the objects. It stops at the
+	// callback's first error.
 	List func(ctx context.Context, add func(object T, size int64) error) error
 	// Get downloads one object. It is called concurrently.
 	Get func(ctx context.Context, object T) ([]byte, error)
@@ -36,7 +37,7 @@ type Prefetcher[T any] struct {
 	cancel    context.CancelFunc
 	wg        sync.WaitGroup
 	downloads chan *Download[T]
-	err       error // List's error; set before downloads is closed
+	err       error // the error from source.List; set before the downloads channel is closed
 	requests  *semaphore.Weighted
 	memory    *semaphore.Weighted
 }
@@ -66,8 +67,8 @@ func Prefetch[T any](ctx context.Context, source PrefetchSource[T]) *Prefetcher[
 	return q
 }
 
-// add starts a download once there is memory for it. Memory is granted in the reader's order, so the object that the
-// reader waits for always has its share.
+// add starts a download once there is memory for it. Memory is granted in the reader's order, so later objects can
+// never block the download that the reader is waiting for.
 func (q *Prefetcher[T]) add(ctx context.Context, object T, size int64) error {
 	d := &Download[T]{Object: object, queue: q, weight: min(size, q.source.Memory), done: make(chan struct{})}
 	if err := q.memory.Acquire(ctx, d.weight); err != nil {

@@ -57,11 +57,11 @@ type reading struct {
 	fn    func(Chunk) error
 	chain chain
 
-	page []slot // listed and not yet read
-	more bool   // the listing continues after page
+	page []slot // slots that were listed and not yet read
+	more bool   // the listing has further pages
 
-	unproven []Chunk // read, but not yet delivered
-	weight   int     // approximate memory used by unproven
+	unproven []Chunk // chunks that were read but not yet delivered
+	weight   int     // approximate memory used by the undelivered chunks
 }
 
 // start finds the point at which to enter the chain. Usually that is slot r.after+1. Otherwise it is the chunk that
@@ -142,7 +142,7 @@ func (r *reading) follow(ctx context.Context) error {
 	return q.Err()
 }
 
-// list calls add for each slot of the page that start has listed, and of all later pages.
+// list runs the callback for each slot of the page that r.start has listed, and of all later pages.
 func (r *reading) list(ctx context.Context, add func(first record.Revision, size int64) error) (err error) {
 	for page, more := r.page, r.more; ; {
 		for _, s := range page {
@@ -243,8 +243,8 @@ func (r *reading) deliver() error {
 	return nil
 }
 
-// Holds reports whether the chunk in slot first ends at pos, which confirms that the log still contains a remembered
-// position. It reads that one chunk. It returns false for an empty slot or a tombstone.
+// Holds reports whether the chunk in the given slot ends at pos, which confirms that the log still contains a
+// remembered position. It reads only that chunk. It returns false for an empty slot or a tombstone.
 func (l *Log) Holds(ctx context.Context, first record.Revision, pos record.Pos) (bool, error) {
 	ch, err := l.getChunk(ctx, first)
 	switch {

@@ -34,8 +34,9 @@ type Writer struct {
 	latencies latencies
 }
 
-// NewWriter returns the writer for the term that leaderID serves in epoch. next is the first slot after the end of the
-// chain that the caller has read. A starting Primary needs a new Writer after it has adopted another writer's chunk.
+// NewWriter returns the writer for the term with the given epoch and Primary. The argument next is the first slot after
+// the end of the chain that the caller has read. A starting Primary needs a new Writer after it has adopted another
+// writer's chunk.
 func (l *Log) NewWriter(epoch record.Epoch, leaderID string, next record.Revision) *Writer {
 	return &Writer{log: l, epoch: epoch, leaderID: leaderID, next: next}
 }
@@ -102,8 +103,9 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 	return info, nil
 }
 
-// verifyFirst checks that the first slot won in this term is not one that another Primary filled, and the compactor
-// freed, while this writer was paused. It must run before the writer sends another chunk.
+// verifyFirst checks that the first slot won in this term had never been used. While this writer was paused, another
+// Primary could have filled the slot and the compactor could have freed it again. verifyFirst must run before the
+// writer sends another chunk.
 func (w *Writer) verifyFirst(ctx context.Context) error {
 	above, _, err := w.log.listPage(ctx, SnapshotPrefix, w.next-1, 1, 0)
 	if err != nil {
@@ -118,7 +120,7 @@ func (w *Writer) verifyFirst(ctx context.Context) error {
 
 func randomID() datafile.ChunkID {
 	var b [16]byte
-	rand.Read(b[:]) // never fails
+	rand.Read(b[:]) // rand.Read never fails
 	return datafile.ChunkID(b[:])
 }
 
@@ -128,9 +130,9 @@ type attempt struct {
 	key    string
 	body   []byte
 	header datafile.Header
-	loose  bool // a PUT of body may have taken effect, or may still do so
+	loose  bool // a PUT of this chunk may have taken effect, or may still do so
 
-	latencies *latencies // the writer's
+	latencies *latencies // the recent PUT latencies, shared with the Writer
 	outlast   bool       // see Writer.OutlastRefusal
 }
 
@@ -140,7 +142,7 @@ func (a *attempt) put(ctx context.Context) error {
 	return err
 }
 
-// win sends the chunk until it knows who won the slot. It returns nil if this chunk did.
+// win sends the chunk repeatedly until it knows which writer won the slot. It returns nil if this chunk won.
 func (a *attempt) win(ctx context.Context) error {
 	for n := 1; ; n++ {
 		err := a.send(ctx)
@@ -219,8 +221,8 @@ type Cutter struct {
 	encoded   int64 // upper bound of the size of recs in a chunk
 }
 
-// NewCutter returns a Cutter that passes each run to emit, which may keep the slice. Add and Close return emit's
-// errors. After an error the Cutter must not be used.
+// NewCutter returns a Cutter that passes each run to the given callback, which may keep the slice. Add and Close return
+// the callback's errors. After an error the Cutter must not be used.
 func NewCutter(threshold int, emit func([]record.Record) error) *Cutter {
 	return &Cutter{threshold: threshold, emit: emit}
 }

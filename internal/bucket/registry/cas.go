@@ -16,14 +16,14 @@ type document struct {
 	version objectstore.Version
 }
 
-// retryTimeout is how long put retries a write that had no effect. It exceeds the one second that some stores require
-// between writes to an object. Resending the same write remains valid, whereas the caller might not be able to start
-// over.
+// retryTimeout is how long Registry.put retries a write that had no effect. It exceeds the one second that some stores
+// require between writes to an object. The retry happens here because resending the same write remains valid, whereas
+// the caller might not be able to start over.
 const retryTimeout = 2 * time.Second
 
-// cas writes body under cond, and returns the new version. To resolve an ambiguous response it calls read, which
-// returns the current document or ErrNotFound. Any error other than ErrConflict and ErrUnknownOutcome means that
-// nothing was written.
+// cas writes a document under the condition cond, and returns the new version. To resolve an ambiguous response it runs
+// the callback, which must return the current document or ErrNotFound. Any error other than ErrConflict and
+// ErrUnknownOutcome means that nothing was written.
 func (r *Registry) cas(ctx context.Context, key string, body []byte, writeID string, cond objectstore.Condition,
 	read func(context.Context) (document, error)) (objectstore.Version, error) {
 	v, err := r.put(ctx, key, body, cond)
@@ -42,7 +42,7 @@ func (r *Registry) cas(ctx context.Context, key string, body []byte, writeID str
 func (r *Registry) put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {
 	began := time.Now()
 	v, err := r.store.Put(ctx, key, body, cond)
-	var lost error // an attempt that may have taken effect
+	var lost error // the error of an earlier attempt that may have taken effect
 	for n := 1; objectstore.Retryable(err) || n > 1 && errors.Is(err, objectstore.ErrUnknownOutcome); n++ {
 		if !objectstore.Retryable(err) {
 			lost = err

@@ -40,8 +40,8 @@ type Beginning struct {
 	Trust  Trust
 
 	// The remaining fields describe the history that precedes the first term. They are zero for an empty cluster.
-	Origin             record.Revision // last revision
-	Epoch              record.Epoch    // epoch of Origin; the first term gets a higher one
+	Origin             record.Revision // the last revision of the initial history
+	Epoch              record.Epoch    // the epoch of that revision; the first term gets a higher epoch
 	CompactionRevision record.Revision // earlier revisions are compacted
 }
 
@@ -74,9 +74,9 @@ func (r *Registry) EnsureCluster(ctx context.Context, quorum int) (Cluster, erro
 	return c, err
 }
 
-// SwapCluster applies fn to a copy of from, writes the result with one compare-and-swap, and returns the new version.
-// It returns ErrConflict if from is no longer current, and ErrUnknownOutcome if the write may have taken effect or
-// still might.
+// SwapCluster applies fn to a copy of the given version of cluster.json, writes the result with one compare-and-swap,
+// and returns the new version. It returns ErrConflict if the given version is no longer current, and ErrUnknownOutcome
+// if the write may have taken effect or still might.
 func (r *Registry) SwapCluster(ctx context.Context, from Cluster, fn func(*Cluster) error) (Cluster, error) {
 	c := from
 	c.Durability = from.Durability.Clone()

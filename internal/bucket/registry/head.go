@@ -11,8 +11,8 @@ import (
 type Trust string
 
 const (
-	TrustCA     Trust = ""       // signed by a CA; cluster.json omits the field, as in earlier releases
-	TrustBucket Trust = "bucket" // published in the bucket, under trust/
+	TrustCA     Trust = ""       // certificates are signed by a CA; cluster.json omits the field, as in earlier releases
+	TrustBucket Trust = "bucket" // certificates are published in the bucket, under trust/
 )
 
 // Head holds the fields of cluster.json that a process needs before it knows the cluster's id.

@@ -27,9 +27,9 @@ func HistoryReportOf(s *peerpb.NodeState) HistoryReport {
 	return r
 }
 
-// ElectionBlocker returns the reason why this report forbids a new epoch on version now of cluster.json, or nil. If now
-// is nil, cluster.json is missing, and the result decides whether it may be created. The report may be newer than now,
-// so the caller must confirm a blocker by reading cluster.json again.
+// ElectionBlocker returns the reason why this report forbids a new epoch on the given version of cluster.json, or nil.
+// A nil version means that cluster.json is missing, and the result then decides whether it may be created. The report
+// may be newer than the given version, so the caller must confirm a blocker by reading cluster.json again.
 func (r HistoryReport) ElectionBlocker(now *ClusterVersion) *MismatchError {
 	found := r.Mismatch
 	switch {

@@ -36,8 +36,8 @@ func (d Durability) Shown() Mode {
 }
 
 // WithoutDisk returns the rule to record when the loss of disks is accepted, together with a new epoch that has no
-// Primary. The next election needs all of voters, or any node if voters is empty. No write commits by acks under this
-// rule.
+// Primary. The next election needs all the given voters, or any node if the list is empty. No write commits by acks
+// under this rule.
 func (d Durability) WithoutDisk(voters []NodeRef) Durability {
 	next := Durability{Mode: ModeObjectStorage, Quorum: QuorumMajority, Voters: []NodeRef{}, Local: d.Local}
 	if len(voters) > 0 {

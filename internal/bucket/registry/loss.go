@@ -18,9 +18,9 @@ const (
 	MostReserved = 2_500_000
 )
 
-// NextReservation returns the value that Cluster.Reserved should have when the object log ends at logged. It grows in
-// large steps, to save writes of cluster.json. At least 2.4 million revisions stay reserved, which is 6 h 40 min of 100
-// writes a second.
+// NextReservation returns the value that Cluster.Reserved should have, given its current value and the last revision in
+// the object log. The value grows in large steps, to save writes of cluster.json. At least 2.4 million revisions stay
+// reserved, which lasts 6 h 40 min at 100 writes a second.
 func NextReservation(reserved, logged record.Revision) record.Revision {
 	const step = 100_000
 	if next := logged + MostReserved; next > reserved+step {
@@ -43,7 +43,7 @@ type Loss struct {
 	Node  NodeRef         `json:"node"` // the node whose disk was lost; if there are several, preferably the Primary
 	After record.Revision `json:"after"`
 	Until record.Revision `json:"until"`
-	At    time.Time       `json:"at"` // when the next Primary found out
+	At    time.Time       `json:"at"` // when the next Primary learned of the loss
 
 	// Epoch is the epoch in which the loss of a quorum was accepted, or 0 for the loss of a lone node (see Local).
 	// Until the object log has a record of that epoch or a later one, the abandoned nodes can still extend it, so After
@@ -51,9 +51,9 @@ type Loss struct {
 	Epoch record.Epoch `json:"epoch,omitempty"`
 }
 
-// AcceptLoss abandons the writes that exist only on lost disks, including that of node lost. It begins a new epoch
-// without a Primary, so that the old Primary can no longer change cluster.json, and sets the rule to
-// WithoutDisk(survivors). held is the last revision in the object log or on a survivor.
+// AcceptLoss abandons the writes that exist only on lost disks, and attributes the loss to the given node. It begins a
+// new epoch without a Primary, so that the old Primary can no longer change cluster.json, and sets the rule to
+// WithoutDisk(survivors). The argument held is the last revision in the object log or on a survivor.
 func (c *Cluster) AcceptLoss(lost NodeRef, survivors []NodeRef, held record.Revision, now time.Time) {
 	c.Epoch++
 	c.Primary = NodeRef{}
@@ -63,17 +63,18 @@ func (c *Cluster) AcceptLoss(lost NodeRef, survivors []NodeRef, held record.Revi
 	c.Durability = c.Durability.WithoutDisk(survivors)
 }
 
-// RequireJump records that a quorum's writes after revision held may be lost, so that the first Primary of c's epoch, or
-// of a later one, jumps.
+// RequireJump records that a quorum's writes after the given revision may be lost. The first Primary of c's epoch, or
+// of a later epoch, then skips the revisions that those writes may have used.
 func (c *Cluster) RequireJump(lost NodeRef, held record.Revision, now time.Time) {
 	until := max(c.Loss.Until, held+MostAheadByQuorum, c.Reserved)
 	c.Loss = Loss{Node: lost, After: held, Until: until, At: now.UTC(), Epoch: c.Epoch}
 }
 
-// AtSeal returns the updated loss when self, a starting Primary, seals an object log that ends at end. l, d and
-// reserved come from cluster.json. first reports whether self is the first Primary since a loss was accepted, in which
-// case it must record the result before it seals. Until never decreases, so a second loss can't undo an unfinished
-// jump.
+// AtSeal returns the updated loss when a starting Primary seals the object log. The argument self is that Primary, and
+// the argument end is the log's last position. The receiver and the other arguments come from cluster.json.
+//
+// The boolean result is true for the first Primary since a loss was accepted. That Primary must record the updated loss
+// before it seals. Loss.Until never decreases, so a second loss can't undo an unfinished jump.
 func (l Loss) AtSeal(d Durability, reserved record.Revision, self NodeRef, end record.Pos) (_ Loss, first bool) {
 	if lone, ok := d.Missing(self, end); ok {
 		l.Node, l.After, l.Until, first = lone.Node, lone.After, max(l.Until, lone.Until), true
@@ -84,9 +85,12 @@ func (l Loss) AtSeal(d Durability, reserved record.Revision, self NodeRef, end r
 	return l, first
 }
 
-// Missing returns the revisions that a lone node may have acknowledged and lost, when self becomes Primary and the
-// object log ends at end. ok is false if nothing can be lost: Local is still in effect, so the election included the
-// disk; or self has that disk; or a Primary of a later epoch has written to the log.
+// Missing returns the revisions that a lone node may have acknowledged and lost, given the new Primary and the last
+// position in the object log. It returns false if nothing can be lost, which is the case if:
+//
+//   - d.Local is still in effect, so the election included the lone node's disk;
+//   - the new Primary has that disk; or
+//   - a Primary of a later epoch has written to the log.
 func (d Durability) Missing(self NodeRef, end record.Pos) (l Loss, ok bool) {
 	if d.Local == nil || d.Alone() != nil || d.Local.Node == self || end.Epoch > d.Local.Epoch {
 		return Loss{}, false

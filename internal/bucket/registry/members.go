@@ -133,7 +133,7 @@ func (m *Members) NewID() uint64 { return newMemberID(m.used()) }
 func newMemberID(used map[uint64]bool) uint64 {
 	for {
 		var b [8]byte
-		rand.Read(b[:]) // never fails
+		rand.Read(b[:]) // rand.Read never fails
 		if id := binary.BigEndian.Uint64(b[:]); id != 0 && !used[id] {
 			return id
 		}
@@ -173,8 +173,8 @@ func (r *Registry) AssignMembers(ctx context.Context, nodeIDs []string) (Members
 	return Members{}, fmt.Errorf("%w: %s", ErrBusy, MembersKey)
 }
 
-// UpdateMembers applies change to the current members.json, and stores the result if it differs. It calls change again
-// after a conflict. It returns ErrNotFound instead of creating the document.
+// UpdateMembers applies the callback to the current members.json, and stores the result if it differs. It runs the
+// callback again after a conflict. If the document is missing, it returns ErrNotFound instead of creating it.
 func (r *Registry) UpdateMembers(ctx context.Context, change func(*Members) error) (Members, error) {
 	for range maxConflicts {
 		was, err := r.Members(ctx)

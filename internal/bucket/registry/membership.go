@@ -113,9 +113,9 @@ func (v *Membership) Promote(id uint64, inSync func(*Node) bool) error {
 	return nil
 }
 
-// Remove marks a member as removed. ready holds the ids of the nodes that currently serve requests. One of them must
-// remain, so that even concurrent removals never leave the cluster without a node. Repeating a removal succeeds while
-// the member is still listed, so that a caller can resume waiting for its release.
+// Remove marks a member as removed. The argument ready holds the ids of the nodes that currently serve requests. One of
+// those nodes must remain, so that even concurrent removals never leave the cluster without a node. Repeating a removal
+// succeeds while the member is still listed, so that a caller can resume waiting for its release.
 func (v *Membership) Remove(id uint64, ready []string) error {
 	nodeID := v.NodeID(id)
 	remains := func(other string) bool { return other != nodeID && !v.Removed(other) }
@@ -157,7 +157,8 @@ func (v *Membership) Join(nodeID string, peerURLs []string) error {
 	return nil
 }
 
-// Arrive is called by a node that has registered. It is no longer expected, unless it still has to be promoted.
+// Arrive records that a node has registered. It removes the node from the expected members, unless the node is a
+// learner that still has to be promoted.
 func (v *Membership) Arrive(nodeID string) {
 	if e := v.expected(v.Members.IDs[nodeID]); e != nil && !e.Learner {
 		v.forget(e.ID)

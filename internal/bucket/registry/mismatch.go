@@ -17,15 +17,15 @@ type ClusterVersion struct {
 	Epoch       record.Epoch `json:"epoch"`
 	Primary     string       `json:"primary"` // node id of that epoch's Primary
 	ElectorTerm int64        `json:"office"`  // the elector's term
-	Seq         int64        `json:"seq"`     // known only together with ElectorTerm
+	Seq         int64        `json:"seq"`     // valid only if ElectorTerm is known too
 }
 
 // changes counts the writes to cluster.json, excluding those with which an elector becomes leader. Seq alone is not
 // enough, because electors that restart on an old copy increment it until the copy looks new.
 func (m ClusterVersion) changes() int64 { return m.Seq - m.ElectorTerm }
 
-// CompareVersions compares the current version of cluster.json with one that was seen before the current one was read.
-// It returns nil if now can be the same as seen, or a successor.
+// CompareVersions compares the current version of cluster.json with a version that was seen before the current version
+// was read. It returns nil if the current version can be the earlier version or one of its successors.
 func CompareVersions(seen, now ClusterVersion) *MismatchError {
 	switch {
 	case seen.ID != "" && now.ID != "" && seen.ID != now.ID:
@@ -44,7 +44,7 @@ func CompareVersions(seen, now ClusterVersion) *MismatchError {
 	return nil
 }
 
-// Advance merges a newly seen version into m. It returns m unchanged if now contradicts it.
+// Advance merges a newly seen version into m. It returns m unchanged if the new version contradicts m.
 func (m ClusterVersion) Advance(now ClusterVersion) ClusterVersion {
 	if CompareVersions(m, now) != nil {
 		return m

@@ -16,7 +16,7 @@ type Node struct {
 	ClusterID   string
 	NodeID      string
 	Incarnation string // random, created with the node's SQLite file
-	StartCount  int64  // number of starts, as recorded in that file
+	StartCount  int64  // number of starts, as recorded in the node's SQLite file
 	Version     string // software version
 	ClientURLs  []string
 	PeerURLs    []string
@@ -28,15 +28,15 @@ type Node struct {
 
 	Member *Member // nil if the node doesn't serve etcd's member calls
 
-	KnowsLeases bool // supports lease records, which it needs to take over as Primary
-	KnowsUsers  bool // supports users and roles
-	HasKey      bool // supports encrypted data files, and has opened the keyring
-	Sleeps      bool // stops while no client is connected, and is started by the next connection
+	KnowsLeases bool // the node supports lease records, which it needs to take over as Primary
+	KnowsUsers  bool // the node supports users and roles
+	HasKey      bool // the node supports encrypted data files, and has opened the keyring
+	Sleeps      bool // the node stops while no client is connected, and is started by the next connection
 
-	KnowsReservations bool // jumps to Cluster.Reserved after an accepted loss
+	KnowsReservations bool // as Primary, the node skips the revisions up to Cluster.Reserved after an accepted loss
 
 	StartID  string    // random for each process; set by Registry
-	Gone     bool      // deregistered; the document is kept for a while to preserve StartCount
+	Gone     bool      // the node is deregistered; the document is kept for a while to preserve StartCount
 	Modified time.Time // when the document was written, by the store's clock
 
 	// lost is set if all earlier registrations had disappeared from the bucket when this one was created. lostAt is the
@@ -76,7 +76,7 @@ type listeners struct {
 // maxEarlier limits the earlier incarnations in a document. Disks are rarely lost or replaced.
 const maxEarlier = 16
 
-// supersede makes n the next version of have, and carries over the start counts of other incarnations.
+// supersede makes n the next version of the given document, and carries over the start counts of other incarnations.
 func (n *Node) supersede(have *Node) {
 	n.raw, n.seq, n.earlier = have.raw, have.seq, nil
 	for _, s := range append([]start{{have.Incarnation, have.StartCount}}, have.earlier...) {

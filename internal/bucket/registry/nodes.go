@@ -24,12 +24,13 @@ type NodeList struct {
 // NewNodeList returns an empty list. Call Refresh to fill it.
 func (r *Registry) NewNodeList() *NodeList { return &NodeList{r: r, nodes: map[string]Node{}} }
 
-// parallelReads is the number of documents read at once, so that those of former nodes don't delay startup or a new
-// leader's first election.
+// parallelReads is the number of documents that are read concurrently. Reading in parallel keeps the documents of
+// former nodes from delaying startup or a new leader's first election.
 const parallelReads = 16
 
-// Refresh updates the list, and returns the registered nodes sorted by id. Invalid documents are reported in problems,
-// so that one damaged registration does not hide the other nodes. On error the list is unchanged.
+// Refresh updates the list, and returns the registered nodes sorted by id. It returns a separate error for each invalid
+// document, so that one damaged registration does not hide the other nodes. If the refresh itself fails, the list is
+// unchanged.
 func (l *NodeList) Refresh(ctx context.Context) (nodes []Node, problems []error, err error) {
 	type result struct {
 		node Node
@@ -43,7 +44,7 @@ func (l *NodeList) Refresh(ctx context.Context) (nodes []Node, problems []error,
 		results = append(results, r)
 		reads.Go(func() error {
 			r.node, r.err = l.load(ctx, o)
-			if errors.Is(r.err, ErrNotFound) || isDocumentProblem(r.err) { // not found: deleted since the listing
+			if errors.Is(r.err, ErrNotFound) || isDocumentProblem(r.err) { // a missing document was deleted after the listing
 				return nil
 			}
 			return r.err

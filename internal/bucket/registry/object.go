@@ -139,6 +139,6 @@ func (f *fields) child(name string) *fields {
 
 func newWriteID() string {
 	var b [16]byte
-	rand.Read(b[:]) // never fails
+	rand.Read(b[:]) // rand.Read never fails
 	return hex.EncodeToString(b[:])
 }

@@ -48,7 +48,8 @@ func (r *Registry) ReclaimNode(ctx context.Context, n, by Node) error {
 	})
 }
 
-// register writes n if decide allows it. decide receives the current document, or nil if there is none.
+// register writes the registration n if the callback allows it. The callback receives the current document, or nil if
+// there is none.
 func (r *Registry) register(ctx context.Context, n Node, decide func(have *Node, n Node) (write bool, err error)) error {
 	n.ClusterID, n.StartID, n.Gone, n.lost = r.clusterID, r.startID, false, false
 	if err := n.validate(); err != nil {
@@ -97,8 +98,8 @@ func (r *Registry) lost(ctx context.Context, starts int64) (bool, record.Epoch, 
 	return len(problems) == 0 && allLost(slices.Collect(maps.Values(list.nodes)), c.Epoch, starts), c.Epoch, nil
 }
 
-// allLost is the decision of Registry.lost. nodes holds all existing documents, and starts is the start count of the
-// node that has none.
+// allLost implements the decision of Registry.lost. The argument nodes holds all existing documents, and the argument
+// starts is the start count of the node whose document is missing.
 func allLost(nodes []Node, epoch record.Epoch, starts int64) bool {
 	for _, n := range nodes {
 		if !n.lost || n.lostAt != epoch {
@@ -117,11 +118,11 @@ func (r *Registry) putNode(ctx context.Context, n Node, cond objectstore.Conditi
 	return err
 }
 
-// checkStart decides whether a starting process may replace the document have with its registration n.
+// checkStart decides whether a starting process may replace the existing document with its registration n.
 //
-// A node durably increments its start count before it registers. So the original disk's count is always higher than the
-// registered one, and that of a copied or rolled-back disk is not. If no count is registered, only a first start is
-// accepted, unless all registrations were lost.
+// A node durably increments its start count before it registers. So the count on the original disk is always higher
+// than the registered count, whereas the count on a copied or rolled-back disk is not. If no count is registered, only
+// a first start is accepted, unless all registrations were lost.
 func checkStart(have *Node, n Node) (write bool, err error) {
 	last := int64(0)
 	if have != nil {
@@ -157,7 +158,7 @@ func checkRunning(have *Node, n Node) (write bool, err error) {
 	return false, nil
 }
 
-// copied reports whether have shows that a copy of n's data directory was started while n was running.
+// copied reports whether the existing document shows that a copy of n's data directory was started while n was running.
 func copied(have, n *Node) bool {
 	last := have.lastStart(n.Incarnation)
 	return last > n.StartCount || last == n.StartCount && have.Incarnation == n.Incarnation && have.StartID != n.StartID

@@ -28,7 +28,7 @@ func (r *Registry) Cluster(ctx context.Context) (Cluster, error) {
 	if r.witness == nil {
 		return r.readCluster(ctx)
 	}
-	seen, known := r.witness.Seen() // before the read, because a version seen during it may legitimately be newer
+	seen, known := r.witness.Seen() // call Seen before the read, because a version seen during the read may legitimately be newer
 	c, err := r.readCluster(ctx)
 	var mismatch *MismatchError
 	switch {

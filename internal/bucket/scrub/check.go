@@ -40,7 +40,7 @@ type Depth int
 const (
 	Changes Depth = iota // like Present, but skips objects that this Checker has already verified
 	Present              // all objects that a new node would load
-	Whole                // also the history retained for restores
+	Whole                // like Present, and also the history retained for restores
 )
 
 // Checker checks one bucket. It is not safe for concurrent use.
@@ -52,7 +52,7 @@ type Checker struct {
 	snapshots *snapshot.Store
 
 	record   Record
-	stored   Record                  // last read from or written to the bucket
+	stored   Record                  // the record as it was last read from or written to the bucket
 	verified map[string]verifiedFile // the objects that a new node would load, by key
 	end      logEnd
 
@@ -194,8 +194,8 @@ func (c *Checker) cluster(ctx context.Context) (registry.Cluster, error) {
 // ErrBroken means that a new node can't load the current state from the bucket.
 var ErrBroken = errors.New("objects are missing or damaged")
 
-// Loadable returns nil if a new node could load the bucket at least up to revision through. Otherwise it returns
-// ErrBroken, ErrShort, or an error as from Check. It writes nothing.
+// Loadable returns nil if a new node could load the bucket at least up to the given revision. Otherwise it returns
+// ErrBroken, ErrShort, or one of the errors of Check. It writes nothing.
 func (c *Checker) Loadable(ctx context.Context, through record.Revision) error {
 	switch err := c.check(ctx, Changes); {
 	case err != nil:

@@ -14,7 +14,8 @@ type Metrics struct {
 	found, failures            prometheus.Counter
 }
 
-// NewMetrics creates the metrics, and registers them unless reg is nil. bucket describes the bucket in the help texts.
+// NewMetrics creates the metrics, and registers them unless reg is nil. The last argument describes the bucket in the
+// help texts.
 func NewMetrics(reg prometheus.Registerer, prefix, bucket string) *Metrics {
 	f := promauto.With(reg)
 	gauge := func(name, help string) prometheus.Gauge {

@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// readPast reads the pins, and the chunks and snapshots up to the snapshot at base. A compactor may free them
-// concurrently, so it determines only afterwards which of them are required.
+// readPast reads the pins, and the chunks and snapshots up to the snapshot at the given revision. A compactor may free
+// these objects concurrently, so readPast determines which of them are required only after it has read them.
 func (c *Checker) readPast(ctx context.Context, base record.Revision) ([]Damage, []Span, error) {
 	var h holdings
 	if err := c.readOldChunks(ctx, &h, base); err != nil {

@@ -16,7 +16,7 @@ type present struct {
 	broken bool
 }
 
-// maxRechecks limits the attempts to see the same damage twice.
+// maxRechecks limits how often confirmedPresent reads the bucket to get the same result twice in a row.
 const maxRechecks = 4
 
 // confirmedPresent reports damage only if two consecutive reads agree, because a single read can race with a compactor.
@@ -52,7 +52,7 @@ func (c *Checker) readPresent(ctx context.Context, depth Depth) (p present, err 
 			found[f.Key] = verifiedFile{version: f.Version, size: f.Size, holds: p.base}
 			break
 		}
-		p.broken = i <= len(snapshots)-2 // nodes distrust the chunks below two snapshots
+		p.broken = i <= len(snapshots)-2 // nodes don't read chunks that two snapshots cover, because those slots may have been freed
 	}
 	chunks, err := bucket.ChunksAfter(ctx, c.checked, p.base.To)
 	if err != nil {
@@ -103,7 +103,8 @@ func (c *Checker) readSnapshot(ctx context.Context, h *holdings, f bucket.File) 
 	return Span{info.Purged + 1, f.Revision}, nil
 }
 
-// readChanged adds the intact chunks to found. It skips reading those whose listed version is already verified.
+// readChanged adds the intact chunks to the given map. It doesn't read a chunk again if its listed version is already
+// verified.
 func (c *Checker) readChanged(ctx context.Context, h *holdings, chunks []bucket.File, found map[string]verifiedFile) error {
 	var changed []bucket.File
 	for _, f := range chunks {

@@ -29,12 +29,12 @@ const (
 
 // Record holds the findings of one bucket's checks. No deletion or election depends on it, so losing it is harmless.
 type Record struct {
-	Checked   time.Time `json:"checked_at,omitzero"`    // by the checker's clock; a stored record may be an hour behind
+	Checked   time.Time `json:"checked_at,omitzero"`    // time of the last check, by the checker's clock; the stored value may be an hour old
 	ReadWhole time.Time `json:"read_whole_at,omitzero"` // when every object was last read to its end
 
 	Broken  bool            `json:"broken"`            // the current state can't be restored, or loaded by a new node
-	Damaged []Damage        `json:"damaged,omitempty"` // ascending
-	Lost    []Span          `json:"lost,omitempty"`    // ascending
+	Damaged []Damage        `json:"damaged,omitempty"` // damaged objects, in ascending order
+	Lost    []Span          `json:"lost,omitempty"`    // revisions that can't be restored, in ascending order
 	Mended  record.Revision `json:"mended,omitempty"`  // the newest snapshot that was made from a node's disk
 	Error   string          `json:"error,omitempty"`   // why the last check or repair failed
 }
@@ -42,7 +42,7 @@ type Record struct {
 // Damage is a chunk, a snapshot or a pin that is missing or can't be decoded.
 type Damage struct {
 	Key      string              `json:"key"`
-	Revision record.Revision     `json:"revision"` // the one in its key
+	Revision record.Revision     `json:"revision"` // the revision in the object's key
 	Version  objectstore.Version `json:"version,omitempty"`
 	Problem  string              `json:"problem"`
 }
@@ -77,8 +77,8 @@ func (r *Record) sameFindings(o *Record) bool {
 		slices.Equal(r.Damaged, o.Damaged) && slices.Equal(r.Lost, o.Lost)
 }
 
-// Read returns the record under Key or CopyKey. It returns nil if there is none, or one that can't be decoded, which the
-// next check replaces.
+// Read returns the record under Key or CopyKey. It returns nil if the record is missing or can't be decoded. The next
+// check replaces an undecodable record.
 func Read(ctx context.Context, st objectstore.Store, key string) (*Record, error) {
 	body, _, err := objectstore.ReadAll(ctx, st, key, maxRecord)
 	if err != nil && !bucket.Gone(err) {

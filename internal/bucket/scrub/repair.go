@@ -59,7 +59,7 @@ func (c *Checker) publish(ctx context.Context, from Disk) error {
 	if err := from.Vouch(&cluster); err != nil {
 		return err
 	}
-	// Publish would read the last chunk to see where it ends, and that chunk may be the damaged one.
+	// Use PublishAs, because Publish would read the last chunk to find its end, and that chunk may be damaged.
 	if _, err := c.snapshots.PublishAs(ctx, draft, draft.Info().Key, nil); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ func (h *holdings) addChunk(c Span) {
 	h.runs = append(h.runs, c)
 }
 
-// reach returns the last revision that can be reached by replaying chunks after revision from.
+// reach returns the last revision that can be reached by replaying the chunks that follow the given revision.
 func (h *holdings) reach(from record.Revision) record.Revision {
 	for _, r := range h.runs {
 		if r.From <= from+1 && from < r.To {
@@ -39,7 +39,7 @@ func (h *holdings) reach(from record.Revision) record.Revision {
 	return from
 }
 
-// lost returns the revisions in within that can't be restored from any snapshot and the chunks after it.
+// lost returns the revisions of the given span that can't be restored from any snapshot and the chunks after it.
 func (h *holdings) lost(within Span) []Span {
 	restorable := []Span{{1, h.reach(0)}}
 	for _, s := range h.snapshots {
@@ -49,7 +49,8 @@ func (h *holdings) lost(within Span) []Span {
 	return without(within, restorable)
 }
 
-// noteGaps records missing chunks as damage. within must contain no slot that may have been freed.
+// noteGaps records the chunks that are missing from the given span as damage. The span must contain no slot that may
+// have been freed.
 func (h *holdings) noteGaps(within Span) {
 	for _, gap := range without(within, h.runs) {
 		key := objectlog.ChunkKey(gap.From)
@@ -59,7 +60,7 @@ func (h *holdings) noteGaps(within Span) {
 	}
 }
 
-// without subtracts parts, which are sorted by From, from s.
+// without subtracts the given spans from s, and returns what remains. The spans must be sorted by their first revision.
 func without(s Span, parts []Span) (left []Span) {
 	for _, p := range parts {
 		if before := (Span{s.From, min(p.From-1, s.To)}); before.From <= before.To {
@@ -73,7 +74,7 @@ func without(s Span, parts []Span) (left []Span) {
 	return left
 }
 
-// before returns the record's findings about pins, and about the history up to the intact snapshot base.
+// before returns the record's findings about pins, and about the history up to the given intact snapshot.
 func (r *Record) before(base Span) (damaged []Damage, lost []Span) {
 	for _, d := range r.Damaged {
 		if d.Revision <= base.To && d.Key != objectlog.SnapshotKey(base.To) || strings.HasPrefix(d.Key, bucket.PinPrefix) {
@@ -92,7 +93,7 @@ func (r *Record) before(base Span) (damaged []Damage, lost []Span) {
 type logEnd struct {
 	snapshot record.Revision // the newest listed snapshot, even if damaged
 	slot     record.Revision // the last listed slot
-	last     record.Pos      // end of the chunk in that slot; zero if the chunk is damaged
+	last     record.Pos      // the last position of the chunk in the last slot; zero if that chunk is damaged
 }
 
 // ErrShort means that the newest chunks are missing, which a snapshot can't repair.
@@ -104,8 +105,8 @@ var (
 )
 
 // repairAt returns the position at which a snapshot from a node's disk must end. It is always the end of a chunk,
-// because the records up to there are committed, and readers continue at the next slot. logged is the end of the newest
-// chunk that the node knew of before the log was listed.
+// because the records up to there are committed, and readers continue at the next slot. The argument is the end of the
+// newest chunk that the node knew of before the log was listed.
 func (e logEnd) repairAt(logged record.Pos) (record.Pos, error) {
 	switch intact := e.last.Revision > 0; {
 	case e.slot <= e.snapshot:

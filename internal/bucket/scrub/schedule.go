@@ -16,7 +16,8 @@ var (
 	// OfBucket is the schedule for a cluster's bucket. It leaves time to finish the checks within ten minutes and
 	// within a day.
 	OfBucket = Schedule{Changes: 8 * time.Minute, Whole: 23 * time.Hour}
-	// OfCopy is slower, because each byte that is read from another region costs money.
+	// OfCopy is the schedule for a copy in a second bucket. It checks less often, because each byte that is read from
+	// another region costs money.
 	OfCopy = Schedule{Changes: time.Hour, Whole: 7 * 24 * time.Hour}
 )
 
@@ -43,8 +44,8 @@ func (c *Checker) Suspect() {
 	c.due, c.verified = c.suspected, nil
 }
 
-// Tick runs the checks that are due, calls repair if the current state can't be restored, and reports the result in the
-// record, the metrics and the log. If responsible is false, it makes no request.
+// Tick runs the checks that are due, and runs the repair callback if the current state can't be restored. It reports
+// the result in the record, the metrics and the log. If the argument responsible is false, Tick makes no request.
 func (c *Checker) Tick(ctx context.Context, responsible bool, repair func(context.Context) error) {
 	if !responsible {
 		c.o.Metrics.show(&Record{})
@@ -80,7 +81,7 @@ func (c *Checker) checkAndRepair(ctx context.Context, depth Depth, repair func(c
 		return err
 	}
 	c.o.Metrics.show(&c.record)
-	_ = c.save(ctx) // a repair may take long; Tick saves again, and reports a failure then
+	_ = c.save(ctx) // save now, because a repair may take long; Tick saves again later, and reports any error then
 	if err := repair(ctx); err != nil {
 		return err
 	}

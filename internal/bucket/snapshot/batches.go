@@ -11,7 +11,8 @@ import (
 // processes the current one, and reuses those two buffers. The caller must close it.
 type BatchReader struct{ r *Reader }
 
-// OpenBatches is Open for a BatchReader. records and bytes, both positive, bound a batch as in datafile.Batch.Fill.
+// OpenBatches is like Open, but returns a BatchReader. The arguments records and bytes must be positive, and limit each
+// batch as in datafile.Batch.Fill.
 func (s *Store) OpenBatches(ctx context.Context, rev record.Revision, records, bytes int) (*BatchReader, error) {
 	lent, next := new(datafile.Batch), new(datafile.Batch)
 	// The channel is unbuffered, so the decoder reuses a buffer only after the consumer has moved on to the other one.

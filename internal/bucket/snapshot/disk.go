@@ -10,14 +10,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// DiskRecords calls fn with each record on a node's disk, in order. purged is the revision up to which the disk has
-// only the state and no history. It stops at fn's first error, and returns it.
+// DiskRecords calls fn with each record on a node's disk, in order. It also passes the disk's purged revision, up to
+// which the disk has only the state and no history. It stops at fn's first error, and returns that error.
 type DiskRecords func(ctx context.Context, fn func(r *record.Record, purged record.Revision) error) error
 
 var errBeyondEnd = errors.New("snapshot: the record is beyond the end")
 
-// FromDisk writes a node's records up to end to a finished draft in dir, which the caller must close. It fails unless
-// the node has exactly that position, and each record is consistent with its key's previous record.
+// FromDisk writes a node's records up to the given position to a finished draft in dir. The caller must close the
+// draft. FromDisk fails unless the node has exactly that position, and each record is consistent with its key's
+// previous record.
 func FromDisk(ctx context.Context, dir, nodeID string, records DiskRecords, end record.Pos) (*Draft, error) {
 	d, err := NewDraft(dir)
 	if err != nil {
@@ -34,8 +35,9 @@ func FromDisk(ctx context.Context, dir, nodeID string, records DiskRecords, end 
 	return d.reduced(dir, nil, d.info.Purged+2)
 }
 
-// copyDisk fills and finishes the draft. trimmed reports that the disk has already dropped records that revision
-// purged+1 replaced, as it does with large ones. The first complete state is then that of purged+1.
+// copyDisk fills and finishes the draft. The result trimmed is true if the disk has already dropped records that were
+// replaced at revision purged+1, which happens to large records. The earliest complete state is then the state at
+// revision purged+1.
 func (d *Draft) copyDisk(ctx context.Context, nodeID string, records DiskRecords, end record.Pos) (trimmed bool, err error) {
 	keys, last := newKeys(0), record.Pos{}
 	err = records(ctx, func(r *record.Record, purged record.Revision) error {

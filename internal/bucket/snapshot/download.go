@@ -10,8 +10,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Download copies the snapshot at key, which ends at rev, to w, and verifies it as it goes. The output is valid only if
-// there is no error. It calls visit with each record, and stops at visit's first error.
+// Download copies the snapshot with the given key and last revision to w, and verifies the snapshot while copying. The
+// output is valid only if there is no error. It passes each record to the callback, and stops at the callback's first
+// error.
 func (s *Store) Download(ctx context.Context, key string, rev record.Revision, w io.Writer, visit func(*record.Record, Progress) error) (err error) {
 	r := &Reader{key: key, rev: rev}
 	r.ctx, r.cancel = context.WithCancel(ctx)
@@ -21,7 +22,7 @@ func (s *Store) Download(ctx context.Context, key string, rev record.Revision, w
 	}
 	out := &errWriter{w: w}
 	defer func() {
-		if out.err != nil { // the decoder would report that as damage
+		if out.err != nil { // the decoder would report a failed write to w as damage to the snapshot
 			err = fmt.Errorf("snapshot: keeping a copy of %q: %w", key, out.err)
 		}
 	}()

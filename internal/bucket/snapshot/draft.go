@@ -22,7 +22,7 @@ type Draft struct {
 	buf  *bufio.Writer
 	body *datafile.BodyWriter
 
-	head     []byte // nil until Finish succeeds
+	head     []byte // the encoded header; nil until Finish succeeds
 	header   datafile.Header
 	footer   datafile.Footer
 	info     Info
@@ -31,7 +31,7 @@ type Draft struct {
 
 var errUnfinished = errors.New("snapshot: the draft is not finished")
 
-// draftBuffer saves system calls.
+// draftBuffer is the size of a draft's I/O buffer. A large buffer saves system calls.
 const draftBuffer = 1 << 20
 
 // NewDraft starts a draft in dir, or in os.TempDir() if dir is empty. The directory needs room for the whole snapshot.

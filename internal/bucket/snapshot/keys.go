@@ -50,9 +50,10 @@ func (k *keys) follow(r *record.Record) error {
 	return nil
 }
 
-// sparseUpTo returns the last revision, in the snapshot at end, whose records may lack their predecessors. If the
-// header doesn't give a purged revision, any record may. A snapshot made from a node's disk may lack the records that
-// the compaction revision replaced, because nodes trim them.
+// sparseUpTo returns the last revision of a snapshot whose records may lack the previous record of their key. The
+// arguments are the snapshot's last revision and its purged revision. If the header gives no purged revision, any
+// record may lack its predecessor. A snapshot made from a node's disk may also lack the records that were replaced at
+// the compaction revision, because nodes trim them.
 func sparseUpTo(end, purged record.Revision) record.Revision {
 	if purged == 0 {
 		return end
@@ -68,7 +69,7 @@ func (k *keys) check(r *record.Record, before keyState, known bool) error {
 		if known {
 			return fmt.Errorf("it is in the state at %d already, with revision %v", k.purged, before.Place)
 		}
-	case r.Epoch == 0: // written by another program
+	case r.Epoch == 0: // the record was written by another program
 	case !known && r.Revision <= k.sparse:
 	case !known || before.deleted:
 		return checkFirst(r)

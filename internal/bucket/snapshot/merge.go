@@ -61,7 +61,7 @@ type merge struct {
 	bytes   int64 // total size of the chunks read
 }
 
-// errReached stops the reading of the chain at To.
+// errReached stops the reading of the chain once the merge has reached MergeOptions.To.
 var errReached = errors.New("the revision asked for is reached")
 
 func (m *merge) run(ctx context.Context) (Info, error) {
@@ -90,15 +90,16 @@ func (m *merge) read(ctx context.Context) error {
 	return m.readChain(ctx)
 }
 
-// begin sets up the reducer for a base that is reduced up to purged. For sparse, see sparseUpTo.
+// begin sets up the reducer. Its arguments are the purged revision of the base snapshot, and the result of sparseUpTo
+// for that snapshot.
 func (m *merge) begin(purged, sparse record.Revision) {
 	m.spool.seen = func(n int64) { report(m.o.Progress, Progress{Phase: PhaseReduce, Records: n, OfRecords: m.spool.n}) }
 	m.reducer = newReducer(purged, m.o.Compaction, m.o.To, m.spool, m.draft.Write)
 	m.reducer.keys.sparse = sparse
 }
 
-// readBase merges the base's records up to To. It always reads the whole file, because only the footer proves that no
-// record is missing.
+// readBase merges the base snapshot's records up to m.o.To. It always reads the whole file, because only the footer
+// proves that no record is missing.
 func (m *merge) readBase(ctx context.Context) error {
 	r, err := m.store.Open(ctx, m.o.Base)
 	if err != nil {
@@ -143,7 +144,7 @@ func (m *merge) readChain(ctx context.Context) error {
 	return nil
 }
 
-// takeChunk merges a chunk's records up to To.
+// takeChunk merges a chunk's records up to m.o.To.
 func (m *merge) takeChunk(c objectlog.Chunk) error {
 	for i := range c.Records {
 		rec := &c.Records[i]
@@ -170,7 +171,7 @@ func (m *merge) take(r *record.Record) error {
 	return m.reducer.add(r)
 }
 
-// reached returns an error unless the merge has reached To.
+// reached returns an error unless the merge has reached m.o.To.
 func (m *merge) reached() error {
 	last := m.at.last.Revision
 	switch {

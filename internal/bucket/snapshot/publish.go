@@ -95,8 +95,8 @@ func (s *Store) checkEnd(ctx context.Context, info Info) error {
 	return nil
 }
 
-// upload returns nil once key exists. If won is true, the object is ours; otherwise it may also be another writer's.
-// Resending is harmless, because only the first write can succeed.
+// upload returns nil once an object exists under the given key. If the result won is true, the object is ours;
+// otherwise it may also be another writer's. Resending is harmless, because only the first write can succeed.
 func (s *Store) upload(ctx context.Context, key string, body *uploading) (won bool, err error) {
 	var doubt error // set if an earlier attempt may still take effect
 	for n := 1; ; n++ {
@@ -141,9 +141,10 @@ func uploadFailed(key string, err, doubt error) error {
 	return fmt.Errorf("snapshot: writing %q: %w", key, err)
 }
 
-// checkPublished reports whether the verified snapshot that was found is the one that was sent. It returns an error
-// unless it is that one or an equivalent. If won is true, the store has confirmed our write, so only our snapshot is
-// acceptable. Contents are compared by checksum, and different writers' headers differ in their timestamps.
+// checkPublished reports whether the stored snapshot, which has been verified, is the snapshot that was uploaded. It
+// returns an error if the two are neither identical nor equivalent. If the argument won is true, the store has
+// confirmed our write, so they must be identical. Contents are compared by checksum, and different writers' headers
+// differ in their timestamps.
 func checkPublished(won bool, sent, found sum) (ours bool, err error) {
 	switch {
 	case sameHeader(&sent.header, &found.header) && sent.footer == found.footer:

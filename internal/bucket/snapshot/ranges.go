@@ -24,10 +24,10 @@ type ranges struct {
 	ctx   context.Context
 	store *Store
 	key   string
-	info  objectstore.Info // from the first response; the others must match
+	info  objectstore.Info // the object's metadata from the first response; later responses must match it
 	size  int64            // bytes per range
 
-	queue   chan *part // in order; closed after the last
+	queue   chan *part // the downloads in order; closed after the last range is queued
 	free    chan []byte
 	current *part
 	rest    []byte

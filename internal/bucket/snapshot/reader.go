@@ -37,7 +37,7 @@ type Reader struct {
 	batch   []record.Record
 	count   int64
 	last    record.Pos
-	err     error // sticky; returned once batch is exhausted
+	err     error // the error that ended the stream; returned by every call once the current batch is exhausted
 }
 
 // batch holds decoded records, and any error that followed the last of them.
@@ -52,7 +52,8 @@ func (s *Store) Open(ctx context.Context, rev record.Revision) (*Reader, error) 
 	return s.open(ctx, rev, batchesAhead, (*Reader).fill)
 }
 
-// open starts a Reader whose batches are made by fill. Up to queued of them wait for the consumer.
+// open starts a Reader that decodes each batch with the given function. The argument queued is the number of batches
+// that may wait for the consumer.
 func (s *Store) open(ctx context.Context, rev record.Revision, queued int, fill func(*Reader) batch) (*Reader, error) {
 	r := &Reader{key: s.key(rev), rev: rev, batches: make(chan batch, queued)}
 	r.ctx, r.cancel = context.WithCancel(ctx)

@@ -36,8 +36,9 @@ func (d *Draft) Each(fn func(*record.Record) error) error {
 	}
 }
 
-// Reduced returns a new finished draft in dir, which the caller closes. It holds d's records followed by more, with
-// all history before the last revision reduced to the state. Revisions may be left out between d and more.
+// Reduced returns a new finished draft in dir, which the caller must close. The new draft holds d's records followed by
+// the given records, with all history before the last revision reduced to the state. There may be a gap in the
+// revisions between d and the given records.
 func (d *Draft) Reduced(dir string, more []record.Record) (*Draft, error) {
 	return d.reduced(dir, more, math.MaxInt64)
 }
@@ -62,7 +63,7 @@ func (d *Draft) reduceInto(out *Draft, spool spool, more []record.Record, compac
 		last = more[len(more)-1].Revision
 	}
 	r := newReducer(d.info.Purged, compaction, last, spool, out.Write)
-	r.keys.sparse = d.info.Last.Revision // a copy of a node's disk may lack records that its newer ones replaced
+	r.keys.sparse = d.info.Last.Revision // a copy of a node's disk may lack records that newer records have replaced
 	if err := d.Each(r.add); err != nil {
 		return err
 	}

@@ -17,7 +17,8 @@ type Reduction struct {
 	reducer *reducer
 }
 
-// NewReduction begins a draft in dir. purged is the revision up to which the snapshot at o.Base is reduced.
+// NewReduction starts a draft in the directory dir. The argument purged is the revision up to which the snapshot at
+// o.Base is reduced.
 func NewReduction(dir string, purged record.Revision, o MergeOptions) (*Reduction, error) {
 	d, err := NewDraft(dir)
 	if err != nil {
@@ -32,7 +33,7 @@ func NewReduction(dir string, purged record.Revision, o MergeOptions) (*Reductio
 
 // Write adds the next record of the base or the chain. It does not retain rec.
 func (r *Reduction) Write(rec *record.Record) error {
-	own := *rec // the reducer buffers the records of one revision
+	own := *rec // copy the record, because the reducer buffers the records of one revision
 	own.Key, own.Value = bytes.Clone(rec.Key), bytes.Clone(rec.Value)
 	return r.reducer.add(&own)
 }

@@ -10,35 +10,37 @@ import (
 // A merge sees the records in order, so it knows which ones form the state only when it reaches the first record above
 // P. It may not know P itself before then, because P must be below the last revision.
 
-// purgedBy returns P for a snapshot that ends at last. P is just below the compaction revision, which must stay
-// readable, but never below the base's P. The last revision is never reduced, so that its epoch is preserved.
+// purgedBy returns the purged revision P for a snapshot with the given last revision. P is just below the compaction
+// revision, which must stay readable, but never below the purged revision of the base snapshot. The last revision is
+// never reduced, so that its epoch is preserved.
 func purgedBy(base, compaction, last record.Revision) record.Revision {
 	return max(base, min(compaction-1, last-1), 0)
 }
 
-// isState reports whether r belongs to the state at P. newest is the position of its key's newest record at or below P.
+// isState reports whether r belongs to the state at the purged revision P. The second argument is the position of the
+// newest record of r's key at or below P.
 func isState(r *record.Record, newest record.Place) bool { return !r.Deleted && r.Place() == newest }
 
 // reducer reduces a history whose records are added in order.
 type reducer struct {
-	purged record.Revision            // P, once done is set
-	bound  record.Revision            // P, if the history continues beyond it
-	base   record.Revision            // the base's P, which is a lower bound
-	keys   *keys                      // covers the records spooled or emitted so far
-	spool  spool                      // records at or below P, until the state is known
+	purged record.Revision            // the purged revision P; valid once the field done is set
+	bound  record.Revision            // the value that P takes if the history continues beyond this revision
+	base   record.Revision            // the purged revision of the base snapshot, which is a lower bound for P
+	keys   *keys                      // tracks the keys of the records spooled or emitted so far
+	spool  spool                      // holds the records at or below P until the state is known
 	emit   func(*record.Record) error // receives the output, in order
-	held   []record.Record            // the latest revision, which is reduced only if another follows
+	held   []record.Record            // records of the latest revision, which is reduced only if another revision follows
 	done   bool                       // the state has been emitted; later records pass through
 }
 
 // spool stores records for a second pass.
 type spool interface {
 	add(*record.Record) error
-	each(func(*record.Record) error) error // in order; a record is valid only during the call
+	each(func(*record.Record) error) error // visits the records in order; a record is valid only during the callback
 }
 
-// newReducer returns a reducer for a history that is already reduced up to base, which may be 0. limit is the last
-// revision that will be added, or 0 if it is unknown.
+// newReducer returns a reducer. The argument base is the revision up to which the history is already reduced, or 0. The
+// argument limit is the last revision that will be added, or 0 if that is unknown.
 func newReducer(base, compaction, limit record.Revision, s spool, emit func(*record.Record) error) *reducer {
 	r := &reducer{base: base, keys: newKeys(base), spool: s, emit: emit}
 	r.bound = max(compaction-1, 0)
@@ -73,7 +75,7 @@ func (r *reducer) add(rec *record.Record) error {
 	return nil
 }
 
-// end is called after the last record. It returns P.
+// end must be called after the last record was added. It returns the purged revision P.
 func (r *reducer) end() (record.Revision, error) {
 	if r.done {
 		return r.purged, nil
@@ -107,7 +109,7 @@ func (r *reducer) release() error {
 	return nil
 }
 
-// emitState fixes P at purged, and emits the spooled records that form the state.
+// emitState sets the purged revision P to the given value, and emits the spooled records that form the state at P.
 func (r *reducer) emitState(purged record.Revision) error {
 	r.purged, r.done = purged, true
 	return r.spool.each(func(rec *record.Record) error {

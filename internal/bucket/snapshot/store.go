@@ -26,7 +26,7 @@ type Store struct {
 	key     func(record.Revision) string
 
 	rangesAhead int
-	rangeSize   int64 // tests use small ranges
+	rangeSize   int64 // size of one range request; tests set a smaller size
 }
 
 // Options configures a Store. The zero value is valid.
@@ -65,8 +65,8 @@ func (s *Store) At(key string) *Store {
 // Listed is a snapshot's entry in a listing. Its contents have not been verified.
 type Listed struct {
 	Revision record.Revision // the last revision
-	Size     int64           // bytes
-	Modified time.Time       // by the store's clock
+	Size     int64           // stored size in bytes
+	Modified time.Time       // when the snapshot was stored, by the store's clock
 	Version  objectstore.Version
 }
 

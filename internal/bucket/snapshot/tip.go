@@ -11,7 +11,7 @@ import (
 type tip struct {
 	last    record.Pos
 	sub     int32
-	lacking bool // records are missing somewhere before last
+	lacking bool // some records before the current position are missing
 	records int64
 }
 

@@ -55,7 +55,7 @@ func (s sum) String() string {
 		s.header.RecordsCount, s.last(), s.header.Purged, s.footer.RecordsCRC, s.header.CreatedAt, s.header.LeaderID)
 }
 
-// drain reads to the end.
+// drain reads and discards the remaining records of the snapshot.
 func (r *Reader) drain(progress func(Progress)) error {
 	for {
 		_, err := r.Next()

@@ -41,8 +41,8 @@ const (
 	// as that many Stats.
 	maxStats = 12
 
-	parallelReads  = 64       // so that the certificates of recently killed machines add no round trip to a handshake
-	maxCertificate = 16 << 10 // ours have about 700 bytes
+	parallelReads  = 64       // high enough that the certificates of recently killed machines add no round trip to a handshake
+	maxCertificate = 16 << 10 // size limit of a certificate; Netsy's certificates have about 700 bytes
 )
 
 // entry is one object under Prefix. Entries are immutable.
@@ -72,11 +72,12 @@ type directory struct {
 	clusterID string
 	log       hclog.Logger
 
-	// turn is held during each request that changes entries, so that an old answer never replaces a newer one. It is a
-	// channel because its holder sleeps, and it guards lastRefresh and lastErr.
+	// turn is a lock that is held during each request that changes the entries, so that an old response never replaces
+	// a newer response. It also guards lastRefresh and lastErr. It is a channel instead of a mutex because its holder
+	// sleeps.
 	turn        chan struct{}
 	refreshes   atomic.Int64 // number of refreshes started
-	lastRefresh time.Time    // when the last one began
+	lastRefresh time.Time    // when the last refresh began
 	lastErr     error
 
 	mu      sync.Mutex
@@ -211,8 +212,8 @@ func parseEntry(clusterID, key string, b []byte) (*x509.Certificate, error) {
 	return cert, nil
 }
 
-// set replaces the entry for key, or removes it if next is nil. Connections stay open only if the public key is
-// unchanged.
+// set replaces the entry for the given key, or removes it if the new entry is nil. Connections stay open only if the
+// public key is unchanged.
 func (d *directory) set(key string, next *entry) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -28,7 +28,7 @@ func (m *Member) overdue() bool {
 }
 
 // sweepElectors deletes the certificates of dead electors. Certificates are added only at startup, so it returns once
-// those of this elector's predecessors have expired.
+// the certificates of this elector's predecessors have expired.
 func (m *Member) sweepElectors(ctx context.Context) {
 	for range electorExpiry/electorRenewal + 3 {
 		if err := m.deleteExpired(ctx); err != nil {
@@ -47,7 +47,8 @@ func (m *Member) deleteExpired(ctx context.Context) error {
 	}
 	for _, o := range stale {
 		b, now, err := objectstore.ReadAll(ctx, m.dir.store, o.Key, maxCertificate)
-		// A renewal has the same bytes, and so on S3 the same version. Only the modification time reveals it.
+		// A renewed certificate has the same bytes, and therefore the same version on S3. Only the modification time
+		// shows that it was renewed.
 		if err == nil && bytes.HasSuffix(b, []byte(renewalNote)) && now.Modified.Sub(o.Modified) < electorRenewal {
 			err = m.deleteVersion(ctx, o)
 		}

@@ -73,8 +73,9 @@ func (d *directory) checkMAC(ctx context.Context, e *entry) error {
 	return d.keys.VerifyMAC(ctx, e.mac.keyID, macMessage(e.cert), []byte(e.mac.sum))
 }
 
-// disconnectUnproven closes the connections that were admitted before encryption began, or with a key that has since been
-// retired. The entries stay, because a later version of the keyring may prove them.
+// disconnectUnproven closes the connections of peers whose certificates lack a valid MAC, because they were admitted
+// before encryption began or with a key that has since been retired. Their entries are kept, because a later version of
+// the keyring may be able to verify them.
 func (d *directory) disconnectUnproven(ctx context.Context) {
 	for key, e := range d.all() {
 		if e.cert == nil || e.listed.Err() != nil || d.checkMAC(ctx, e) == nil {

@@ -105,7 +105,7 @@ func (m *Member) Leave(ctx context.Context) {
 
 // deleteVersion deletes an object unless it has changed.
 func (m *Member) deleteVersion(ctx context.Context, o objectstore.Info) error {
-	info, err := m.dir.store.Stat(ctx, o.Key) // some stores ignore the condition of a delete
+	info, err := m.dir.store.Stat(ctx, o.Key) // check the version first, because some stores ignore the condition of a delete
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (m *Member) Tidy(ctx context.Context) error {
 	return err
 }
 
-// listStale returns the objects of a role that were written more than age before its newest one.
+// listStale returns the objects of a role that are older than the role's newest object by more than the given duration.
 func (m *Member) listStale(ctx context.Context, role identity.Role, age time.Duration) ([]objectstore.Info, error) {
 	prefix := Key(identity.Identity{Role: role})
 	page, err := m.dir.store.List(ctx, prefix, "", 0) // further pages are left for the next call
@@ -144,8 +144,8 @@ func (m *Member) listStale(ctx context.Context, role identity.Role, age time.Dur
 }
 
 // Run polls the bucket's certificates until ctx is cancelled, and then returns nil. Call it after Publish. It returns
-// ErrRevoked or ErrReplaced when the other processes no longer accept this one. epoch returns the latest epoch that the
-// process knows of, or 0.
+// ErrRevoked or ErrReplaced when the other processes no longer accept this process. The callback must return the latest
+// epoch that the process knows of, or 0.
 func (m *Member) Run(ctx context.Context, epoch func() record.Epoch) error {
 	if err := m.reclaim(ctx); err != nil {
 		m.dir.log.Debug("this process's certificate is left to the first poll", "key", m.key, "error", err)
@@ -184,8 +184,9 @@ func (m *Member) keepPublished(ctx context.Context, epoch record.Epoch) error {
 	return m.handleLoss(ctx, found, epoch)
 }
 
-// handleLoss handles a certificate that was deleted or overwritten. It publishes it again, or returns the reason why
-// the process must exit. found is the object now stored under its key, or nil.
+// handleLoss reacts to the deletion or replacement of this process's certificate. It publishes the certificate again,
+// or returns the reason why the process must exit. The argument found is the object now stored under the certificate's
+// key, or nil.
 func (m *Member) handleLoss(ctx context.Context, found *entry, epoch record.Epoch) error {
 	s, written, err := m.registrationState(ctx)
 	if err != nil {
@@ -204,8 +205,9 @@ func (m *Member) handleLoss(ctx context.Context, found *entry, epoch record.Epoc
 			return fmt.Errorf("%w: %s was deleted from %s. To let it in again, start it again; to keep it out, take away its access to the bucket",
 				ErrRevoked, m.key, m.dir.store)
 		}
-	// An older rival may be a dead predecessor from an old copy of the bucket, so it is overwritten once. If it is
-	// alive, it publishes its certificate again, and our next poll finds the same rival.
+	// An older certificate of another process may belong to a dead predecessor, restored with an old copy of the
+	// bucket. So such a certificate is overwritten once. If that process is alive, it publishes its certificate again,
+	// and our next poll finds the same certificate.
 	case rival && (s == noNode || s == displaced) && later(found.cert, m.Source.Certificate()),
 		rival && s == displaced && found.hasKeyOf(m.overwritten):
 		return m.errReplaced()

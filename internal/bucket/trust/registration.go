@@ -17,7 +17,7 @@ import (
 // registration holds the fields by which a node recognizes its own document in nodes/.
 type registration struct {
 	incarnation, peerURL string
-	written              time.Time // the document's time when the certificate was last known to be in place
+	written              time.Time // the document's modification time when the certificate was last known to be published
 }
 
 // registrationState describes a process's document in nodes/.
@@ -25,9 +25,9 @@ type registrationState int
 
 const (
 	noNode       registrationState = iota // the process is an elector or an admin
-	registered                            // unchanged since the certificate was last known to be in place
-	deregistered                          // now or a short while ago, so the other nodes may have deleted its certificate
-	displaced                             // another process is registered under its name
+	registered                            // the document is unchanged since the certificate was last known to be published
+	deregistered                          // the node is, or recently was, deregistered, so other nodes may have deleted its certificate
+	displaced                             // another process is registered under this node's name
 )
 
 // returnWindow is how long a node still counts as deregistered after it has registered again. A few polls would be

@@ -25,8 +25,8 @@ const (
 	peerPrefix = Prefix + string(identity.RolePeer) + "/"
 )
 
-// abandoned reports whether a node's certificate may be deleted. node is nil if it has no document. All times are by
-// the store's clock.
+// abandoned reports whether a node's certificate may be deleted. The argument node is nil if the node has no document
+// in nodes/. All times are by the store's clock.
 func abandoned(published time.Time, node *registry.Node, now time.Time) bool {
 	return now.Sub(published) > sweepAfter && (node == nil || node.Gone && now.Sub(node.Modified) > sweepAfter)
 }
@@ -77,7 +77,7 @@ func (m *Member) sweep(ctx context.Context, suspect func(key string) bool, clock
 		return false, err
 	}
 	var g errgroup.Group
-	g.SetLimit(parallelReads / 4) // the rest is for handshakes
+	g.SetLimit(parallelReads / 4) // leave the remaining capacity for handshakes
 	for _, o := range suspects {
 		g.Go(func() error { return m.deleteIfAbandoned(ctx, o, clock.now()) })
 	}

@@ -89,7 +89,7 @@ func (c *Client) Status(ctx context.Context) (keyID string, err error) {
 		return "", c.errorf(ErrUnavailable, "%q; check that it runs, and that this user may write its socket", message(err))
 	case answer.Healthz != "ok":
 		return "", c.errorf(ErrUnavailable, "it reports its health as %q; see its log", answer.Healthz)
-	case answer.Version != "v2" && answer.Version != "v2beta1": // the protocol treats these as equal
+	case answer.Version != "v2" && answer.Version != "v2beta1": // the protocol treats these two versions as equivalent
 		return "", c.errorf(ErrProtocol, "it reports the version %q", answer.Version)
 	}
 	return answer.KeyId, c.checkSize("key id", len(answer.KeyId), maxKeyID)
@@ -123,7 +123,7 @@ func (c *Client) Decrypt(ctx context.Context, text Ciphertext) ([]byte, error) {
 }
 
 func (c *Client) call(ctx context.Context, method string, request, answer any) error {
-	// The target is the authority that kube-apiserver sends. Some plugins refuse a socket's path in its place.
+	// Use the same HTTP/2 authority as kube-apiserver. Some plugins reject a socket's path as the authority.
 	conn, err := grpc.NewClient("passthrough:///localhost", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", c.socket)
@@ -137,8 +137,8 @@ func (c *Client) call(ctx context.Context, method string, request, answer any) e
 	return conn.Invoke(ctx, method, request, answer)
 }
 
-// explain classifies the failure of a request. Most plugins give a wrong key and an outage of their service the same
-// code, so their health has to tell the two apart.
+// explain classifies the failure of a request. Most plugins return the same code for a wrong key and for an outage of
+// their service, so it checks the plugin's health to tell the two apart.
 func (c *Client) explain(ctx context.Context, what, uid string, failure error) error {
 	code := status.Code(failure)
 	if code == codes.DeadlineExceeded && ctx.Err() == nil {
