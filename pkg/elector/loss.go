@@ -40,7 +40,9 @@ func lossTimeout(d registry.Durability, heard []*peerpb.NodeState, ofQuorum time
 		return d.Local.AcceptLossAfter
 	case slices.ContainsFunc(heard, inTerm): // a Primary may still upload its backlog
 		return 0
-	case len(electable(heard)) == 0: // don't count time while no node is electable, or the loss would be accepted as soon as the first voter returns from a power cut
+	case len(electable(heard)) == 0:
+		// Don't count time while no node is electable, or the loss would be accepted as soon as the first voter returns
+		// from a power cut.
 		return 0
 	}
 	return ofQuorum

@@ -133,7 +133,9 @@ var errNotLoaded = errors.New("node: the object log could not be loaded")
 // followOrLoad replicates from the Primary until one stream ends, and loads the object log if the local copy is too far
 // behind.
 func (n *Node) followOrLoad(ctx context.Context, l leadership, client pb.PeerClient) error {
-	if n.healer.LoadFailed() { // wait until the bucket is repaired, because data copied from the Primary would later be mistaken for independent confirmation
+	// Wait until the bucket is repaired, because data copied from the Primary would later be mistaken for independent
+	// confirmation.
+	if n.healer.LoadFailed() {
 		if err := n.catchUp(ctx); resync.MetDamage(err) {
 			return err
 		}

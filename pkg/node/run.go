@@ -82,7 +82,8 @@ func (n *Node) Run(ctx context.Context) error {
 	err := g.Wait()
 	stopProbe()
 
-	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) { // callers treat nil and ErrRemoved as a clean stop
+	// Callers treat nil and ErrRemoved as a clean stop, so replace both if the disk is still needed.
+	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) {
 		err = diskNeeded
 	}
 	if f := n.fatal(); f != nil && !errors.Is(err, f) { // runRoles may already have returned the fatal error

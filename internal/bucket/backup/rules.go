@@ -17,8 +17,10 @@ var errBroken = errors.New("the source's log can't be followed")
 // tip is the end of the copy's log. It is zero for an empty copy.
 type tip struct {
 	record.Pos
-	slot   record.Revision // the last chunk's slot; 0 if the log ends in a snapshot
-	record *record.Record  // a record of the last revision, without its value; nil if the log ends in a snapshot or the data key is unavailable
+	slot record.Revision // the last chunk's slot; 0 if the log ends in a snapshot
+	// record is a record of the last revision, without its value. It is nil if the log ends in a snapshot or the data
+	// key is unavailable.
+	record *record.Record
 }
 
 func tipOf(c *bucket.Chunk) tip {

@@ -230,7 +230,8 @@ func unreadable(key string, err error) error {
 		return refuse(ErrDamaged, key, "%w; if the file is yours, put it alone into an empty prefix, and start there", err)
 	case objectlog.Damaged(err):
 		return refuse(ErrDamaged, key, "%w; use another copy of it", err)
-	case errors.Is(err, objectstore.ErrNotFound), errors.Is(err, snapshot.ErrChanged): // the object was deleted or replaced meanwhile, so retry
+	case errors.Is(err, objectstore.ErrNotFound), errors.Is(err, snapshot.ErrChanged):
+		// The object was deleted or replaced meanwhile, so retry.
 		return objectstore.Errorf(objectstore.ErrUnavailable, "get", key, "%v", err)
 	default:
 		return fmt.Errorf("bootstrap: reading %s: %w", key, err)

@@ -31,7 +31,9 @@ func TakeSurvey(ctx context.Context, state *bucket.State) (Survey, error) {
 	if s.Encrypted {
 		return s, nil
 	}
-	d, err := Read(ctx, state.Store()) // read the keyring after findTraces, because a new cluster's first node creates the keyring before any other object
+	// Read the keyring after findTraces, because a new cluster's first node creates the keyring before any other
+	// object.
+	d, err := Read(ctx, state.Store())
 	if errors.Is(err, ErrNoKeyring) || errors.Is(err, ErrDamaged) {
 		return s, nil
 	} else if err != nil {

@@ -25,7 +25,7 @@ func (r *Ring) sweepHolders(ctx context.Context) {
 	}
 }
 
-// sweep deletes the expired holders with the given role, and returns the number of holders that remain. It deletes only
+// sweep deletes the stale holders with the given role, and returns the number of holders that remain. It deletes only
 // holders that are due for renewal, so a process that is still alive rewrites its holder at its next poll.
 func sweep(ctx context.Context, st objectstore.Store, role Role) (left int, err error) {
 	var listed []objectstore.Info

@@ -13,10 +13,11 @@ import (
 // The field stays in cluster.json when the loss of the disk is accepted, to tell the next Primary that the object log
 // may lack acknowledged writes. See Durability.Missing.
 type Local struct {
-	Node            NodeRef       `json:"node"`
-	Epoch           record.Epoch  `json:"epoch"` // the epoch in which this mode began
-	Window          time.Duration `json:"window_nanos"`
-	AcceptLossAfter time.Duration `json:"accept_loss_after_nanos"` // how long an elector waits for the disk; if 0, an operator must accept the loss
+	Node   NodeRef       `json:"node"`
+	Epoch  record.Epoch  `json:"epoch"` // the epoch in which this mode began
+	Window time.Duration `json:"window_nanos"`
+	// AcceptLossAfter is how long an elector waits for the disk. If it is 0, an operator must accept the loss.
+	AcceptLossAfter time.Duration `json:"accept_loss_after_nanos"`
 }
 
 // Alone returns d.Local if it is in effect, which requires its node to be the only voter. Otherwise it returns nil.
