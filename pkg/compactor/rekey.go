@@ -44,7 +44,7 @@ const promptSnapshots = 3
 // rekeyDue reports whether another snapshot is needed before the objects with older keys can be freed. snapshots is in
 // ascending order.
 //
-// In an idle cluster, waiting is not enough: the Keep newest snapshots are always retained, and so is the newest
+// In an idle cluster, waiting is not enough: the newest o.Keep snapshots are always retained, and so is the newest
 // checkpoint with all chunks after it. While these include an object with an older key, one snapshot is due in each
 // checkpoint period.
 func (o *Options) rekeyDue(p keyring.RekeyProgress, snapshots []snapshot.Listed, now time.Time) bool {

@@ -83,7 +83,7 @@ type Keys interface {
 // is neither ErrCorrupt nor ErrUnsupported.
 var ErrKey = errors.New("the key of an encrypted data file is not available")
 
-// KeyError reports that the data key that a file needs is unavailable.
+// KeyError reports that a file's data key is unavailable.
 type KeyError struct {
 	ID  KeyID
 	Err error // the error from Keys.Key; nil if the reader was given no Keys

@@ -64,9 +64,9 @@ func (s *Server) snapshot(ctx context.Context, serializable bool) (*mvcc.Snapsho
 	return onPrimary(ctx, s, func(ctx context.Context, p Primary) (*mvcc.Snapshot, error) { return p.Snapshot(ctx) })
 }
 
-// askAgain is the extra pause before retrying on the same Primary. A draining Primary refuses requests immediately
+// samePrimaryPause is the pause before retrying on the same Primary. A draining Primary refuses requests immediately
 // until it has finished. The pause is short compared with an election.
-const askAgain = 20 * time.Millisecond
+const samePrimaryPause = 20 * time.Millisecond
 
 // onPrimary calls f with the Primary, waiting for one if necessary. It retries if the Primary refused the request
 // because it is draining or no longer Primary, since f then certainly had no effect. It returns all other errors.
@@ -81,7 +81,7 @@ func onPrimary[T any](ctx context.Context, s *Server, f func(context.Context, Pr
 			return none, err
 		}
 		if p == last {
-			_ = wait.For(ctx, askAgain)
+			_ = wait.For(ctx, samePrimaryPause)
 		}
 		last = p
 		v, err := f(ctx, p)
@@ -91,12 +91,8 @@ func onPrimary[T any](ctx context.Context, s *Server, f func(context.Context, Pr
 		if !errors.Is(err, primary.ErrNotPrimary) && !errors.Is(err, primary.ErrDraining) {
 			return v, err
 		}
-		_ = wait.For(ctx, primaryRetry) // a draining Primary remains in place for a while
 	}
 }
-
-// primaryRetry is the pause before a Primary that refused is asked again.
-const primaryRetry = 10 * time.Millisecond
 
 // Txn evaluates a transaction.
 func (s *kvServer) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {

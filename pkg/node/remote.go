@@ -42,12 +42,12 @@ func (r *remote) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
 
 // await waits until rev is published locally. It returns primary.ErrNotPrimary if the follow stream ends first.
 func (r *remote) await(ctx context.Context, rev record.Revision) error {
-	return waited(ctx, r.store.AwaitPublished(ctx, rev, r.following.Done()))
+	return waitError(ctx, r.store.AwaitPublished(ctx, rev, r.following.Done()))
 }
 
-// waited converts the error of a wait to primary.ErrNotPrimary, unless ctx has ended. The only other cause is the end
+// waitError converts the error of a wait to primary.ErrNotPrimary, unless ctx has ended. The only other cause is the end
 // of the follow stream.
-func waited(ctx context.Context, err error) error {
+func waitError(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() == nil {
 		return primary.ErrNotPrimary
 	}
@@ -120,5 +120,5 @@ func (r *remote) Compact(ctx context.Context, rev record.Revision) error {
 
 // compacted is like await, but waits until the local store is compacted up to rev.
 func (r *remote) compacted(ctx context.Context, rev record.Revision) error {
-	return waited(ctx, r.store.AwaitCompacted(ctx, rev, r.following.Done()))
+	return waitError(ctx, r.store.AwaitCompacted(ctx, rev, r.following.Done()))
 }

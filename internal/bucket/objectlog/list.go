@@ -56,7 +56,7 @@ func FreedUpTo(snapshots []File, origin record.Revision) record.Revision {
 }
 
 // EachPage lists the occupied slots above the given revision in ascending order, and calls fn with each page until fn
-// returns false or an error. It skips foreign keys.
+// returns false or an error. It skips keys that Netsy didn't create.
 func EachPage(ctx context.Context, st objectstore.Store, after record.Revision, fn func([]File) (more bool, err error)) error {
 	for key := ChunkKey(after); ; {
 		var page objectstore.Page

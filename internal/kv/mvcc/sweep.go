@@ -14,7 +14,7 @@ import (
 // the stretches of blocks with enough space to reclaim. BenchmarkCompaction measures the cost.
 
 const (
-	// sweepPercent is the share of the used pages that dead values may take before a sweep begins.
+	// sweepPercent is the percentage of the used pages that dead values may occupy before a sweep begins.
 	sweepPercent = 50
 	// minSlack is the minimum number of dead bytes that justifies a sweep.
 	minSlack = 256 << 10

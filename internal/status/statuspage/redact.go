@@ -67,7 +67,7 @@ func nameOnly(l *clusterview.Leader) *clusterview.Leader {
 	return &clusterview.Leader{LeaderID: l.LeaderID}
 }
 
-// maxReason bounds the length of text reported by a node, in characters. It fits Netsy's longest advice.
+// maxReason bounds the length of text reported by a node, in characters. Netsy's own messages are shorter.
 const maxReason = 500
 
 // secret lists the patterns to redact, in order. A path must follow a space, quote, parenthesis or equals sign, so
