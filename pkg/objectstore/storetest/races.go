@@ -100,7 +100,8 @@ func testRaceCounter(s *suite) {
 			switch {
 			case err == nil:
 				done++
-			case errors.Is(err, objectstore.ErrPreconditionFailed), objectstore.Retryable(err):
+			case errors.Is(err, objectstore.ErrPreconditionFailed), objectstore.Retryable(err),
+				s.o.UnclearLosers && errors.Is(err, objectstore.ErrUnknownOutcome):
 				lost.Add(1)
 			default:
 				s.Error(err)

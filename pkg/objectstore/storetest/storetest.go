@@ -26,6 +26,9 @@ type Options struct {
 	// Directories means that the backend stores key segments as real directories (SeaweedFS). A directory can then be
 	// read like an object, and its keys sort by the directory's name: "a/b" before "a-b".
 	Directories bool
+	// UnclearLosers: a write that loses a race to replace an object may report an unknown outcome (Ceph 16
+	// answers 500). It must still have no effect.
+	UnclearLosers bool
 	// Racers is how many writers take part in each race; default 8.
 	Racers int
 	// Rounds is how many times each race is run; default 50.

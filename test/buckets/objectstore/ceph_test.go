@@ -22,7 +22,7 @@ func TestCeph(t *testing.T) {
 		return g.open(t, cfg)
 	}
 	t.Run("plain", func(t *testing.T) {
-		storetest.RunWith(t, storetest.Options{ContentVersions: true, RacingDeletesWin: true, DeletesAlways: true, Rounds: 20}, newStore)
+		storetest.RunWith(t, storetest.Options{ContentVersions: true, RacingDeletesWin: true, DeletesAlways: true, UnclearLosers: true, Rounds: 20}, newStore)
 		t.Run("AfterManyDeletions", func(t *testing.T) { listsPastDeleted(t, newStore(t)) })
 		t.Run("Node", func(t *testing.T) { nodeOn(t, newStore(t), g.proxy) })
 		t.Run("Compactor", func(t *testing.T) { compactorOn(t, newStore(t)) })

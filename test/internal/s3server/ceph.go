@@ -21,6 +21,7 @@ const cephConfig = `[global]
 fsid = 6e657473-7900-4000-8000-000000000000
 mon host = v2:%[2]s
 ms bind msgr1 = false
+ms mon client mode = crc
 auth cluster required = none
 auth service required = none
 auth client required = none
