@@ -23,7 +23,7 @@ func Trying(t testing.TB) time.Duration {
 // leaveTimeout.
 func Node(t testing.TB) time.Duration {
 	t.Helper()
-	return Trying(t) + constant(t, "options.go", "drainTimeout") + constant(t, "leave.go", "leaveTimeout")
+	return Trying(t) + constant(t, "options.go", "drainTimeout") + constant(t, "shutdown.go", "leaveTimeout")
 }
 
 // constant reads a constant of the form n * time.Second.
