@@ -24,9 +24,10 @@ ssh_genkeytypes: []
 	"/etc/systemd/system.conf.d/aws.conf": `[Manager]
 DefaultEnvironment=AWS_EC2_METADATA_SERVICE_ENDPOINT=http://` + mockAddr + ` AWS_ENDPOINT_URL=http://127.0.0.1:7070
 `,
-	// Debian 12's AWS CLI doesn't read AWS_ENDPOINT_URL.
+	// Debian 12's AWS CLI doesn't read AWS_ENDPOINT_URL, and needs a slash after the metadata endpoint.
 	"/usr/local/bin/aws": `#!/bin/sh
 [ "$1" = s3 ] || AWS_ENDPOINT_URL=$AWS_EC2_METADATA_SERVICE_ENDPOINT
+AWS_EC2_METADATA_SERVICE_ENDPOINT=$AWS_EC2_METADATA_SERVICE_ENDPOINT/
 exec /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"
 `,
 	// The mock can start only after the boot has created the network namespace.
@@ -71,7 +72,7 @@ func TestAWSUserData(t *testing.T) {
 	})
 	m.sh(t, "curl -sS --fail-with-body http://127.0.0.1:8080/keepz")
 
-	const dropIn = "/run/systemd/system/netsy-node.service.d/fault.conf"
+	const dropIn = "/etc/systemd/system/netsy-node.service.d/fault.conf"
 	for _, c := range []struct {
 		name    string
 		command string // replaces the node, which has been killed
