@@ -205,7 +205,7 @@ func detailsTable(w io.Writer, v *clusterview.View) {
 	row(w, "read whole", readWhole(v.Checks.Bucket))
 	row(w, "compacted", fmt.Sprintf("to revision %d", v.CompactionRevision))
 	if v.Compactor == nil { // it is normal for no compactor to be active between passes
-		row(w, "compactor", "none at work")
+		row(w, "compactor", "none active")
 	} else {
 		row(w, "compactor", v.Compactor.String())
 	}

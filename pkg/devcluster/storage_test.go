@@ -130,7 +130,8 @@ func TestPrimaryCutOffFromStorage(t *testing.T) {
 	write(t, c, first, "through the one that was Primary")
 }
 
-// Object storage is unavailable to all nodes until the Primary gives up. Once it recovers, writes resume automatically.
+// Object storage is unavailable to all nodes for longer than clients wait. The Primary keeps its term, because no successor
+// could be elected. Once the storage recovers, writes resume automatically.
 func TestStorageUnavailableForAll(t *testing.T) {
 	var all *fault.Store
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3, Wrap: func(s objectstore.Store) objectstore.Store {
@@ -166,7 +167,10 @@ func TestStorageUnavailableForAll(t *testing.T) {
 		defer close(done)
 		_, _ = dialNode(t, c, first).Put(ctx, &clientpb.PutRequest{Key: []byte("unknown"), Value: []byte("v")})
 	}()
-	<-term.Over()
+	await(t, "writes stall", term.Stalled)
+	if err := term.Err(); err != nil {
+		t.Errorf("the term ended: %v", err)
+	}
 	cancel()
 	<-done
 	all.Heal()
