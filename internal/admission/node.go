@@ -26,7 +26,7 @@ func CheckID(ctx context.Context, st objectstore.Store, p Process) (*registry.No
 	// duplicate would overwrite the running node's certificate or key holder. Other duplicates are resolved at run time.
 	mustProbe := p.OpensPorts || p.HasKey || p.Trust == registry.TrustBucket
 	if mustProbe && firstLive(ctx, p.Prober, duplicateTimeout, []member{nodeMember(old)}) != nil {
-		return nil, fmt.Errorf("node %s runs already, and answers at %s: stop it first; or, if two machines have the same host name or a cloned disk, "+
+		return nil, fmt.Errorf("node %s is already running, and answers at %s: stop it first; or, if two machines have the same host name or a cloned disk, "+
 			"give this one another --node-id (NETSY_NODE_ID) and an empty data directory", old.NodeID, old.PeerAddress())
 	}
 	if p.Trust == registry.TrustCA { // without a CA, a node may change its addresses

@@ -202,9 +202,9 @@ func TestWrongName(t *testing.T) {
 
 			other := l.start(e.home(l, "other"))
 			c.name, c.dir, c.store = other.name, e.dir(l, "empty"), other.store
-			l.refuses(c, "runs already")
+			l.refuses(c, "is already running")
 			if c.key = ""; ca == "" {
-				l.refuses(c, "runs already")
+				l.refuses(c, "is already running")
 			}
 			other.serves("other")
 		})

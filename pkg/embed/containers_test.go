@@ -36,7 +36,7 @@ func TestNameFollowsTheDataDirectory(t *testing.T) {
 		t.Error("the recreated container is a new incarnation")
 	}
 	_, err = Start(patience(t), Config{Bucket: bucket, DataDir: clone})
-	expectText(t, fmt.Sprint(err), "earlier-host runs already", "cloned disk")
+	expectText(t, fmt.Sprint(err), "earlier-host is already running", "cloned disk")
 	put(t, client, "two")
 	must(t, recreated.Close())
 

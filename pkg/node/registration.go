@@ -258,7 +258,7 @@ type ClaimedError struct {
 
 func (e *ClaimedError) Error() string {
 	if e.SameID {
-		return fmt.Sprintf("node: %s runs already, and answers at %s: stop it first, or set another NETSY_NODE_ID and data directory", e.By.NodeID, e.Address)
+		return fmt.Sprintf("node: %s is already running, and answers at %s: stop it first, or set another NETSY_NODE_ID and data directory", e.By.NodeID, e.Address)
 	}
 	return fmt.Sprintf("node: %s is registered by %s, which answers there: set NETSY_ADVERTISE_PEER", e.Address, e.By.NodeID)
 }

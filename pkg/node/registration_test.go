@@ -49,8 +49,8 @@ func TestClaimOf(t *testing.T) {
 		{node("n2", "https://a:2"), ""},
 		{node("n2", "https://a:1"), "node: a:1 is registered by n2, which answers there: set NETSY_ADVERTISE_PEER"},
 		{node("n2", "https://c:1", "https://b:1"), "node: b:1 is registered by n2, which answers there: set NETSY_ADVERTISE_PEER"},
-		{node("n1", "https://a:1"), "node: n1 runs already, and answers at a:1: stop it first, or set another NETSY_NODE_ID and data directory"},
-		{node("n1", "https://c:1"), "node: n1 runs already, and answers at c:1: stop it first, or set another NETSY_NODE_ID and data directory"},
+		{node("n1", "https://a:1"), "node: n1 is already running, and answers at a:1: stop it first, or set another NETSY_NODE_ID and data directory"},
+		{node("n1", "https://c:1"), "node: n1 is already running, and answers at c:1: stop it first, or set another NETSY_NODE_ID and data directory"},
 	} {
 		got := ""
 		if claim := claimOf(c.of, "n1", mine); claim != nil {

@@ -48,7 +48,7 @@ func TestSlips(t *testing.T) {
 
 	namesake := cluster.New(t, cluster.Encrypted(), cluster.Unverified()).Node("node-1")
 	namesake.Run("--bucket", prod.Bucket.URL())
-	if _, err := keyring.Read(t.Context(), prod.Bucket.Open()); err == nil || !strings.Contains(namesake.Out.String(), "runs already") {
+	if _, err := keyring.Read(t.Context(), prod.Bucket.Open()); err == nil || !strings.Contains(namesake.Out.String(), "is already running") {
 		t.Fatalf("a live node's namesake with a key was let in, or has left a keyring:\n%s", namesake.Out)
 	}
 

@@ -67,7 +67,7 @@ func TestThreeMachines(t *testing.T) {
 
 	t.Log("a second machine with a name that is in use is refused, and disturbs nobody")
 	twin := n.newMachine(replacement.ID, "twin")
-	if twin.Run() == 0 || !strings.Contains(twin.Out.String(), "runs already, and answers at "+replacement.ip) {
+	if twin.Run() == 0 || !strings.Contains(twin.Out.String(), "is already running, and answers at "+replacement.ip) {
 		t.Errorf("the twin:\n%s", twin.Out)
 	}
 	if out := n.Ctl("status"); !strings.Contains(out, "3 of 3 answer") {

@@ -92,7 +92,7 @@ var badStarts = []badStart{
 	{name: "node id of another address", ran: true, say: []string{`"node-1" is registered at`, "netsyctl cluster forget node-1", "id of its own"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		n.ClientAddr, n.PeerAddr, n.DataDir = testutil.FreeAddr(t), testutil.FreeAddr(t), c.Path("elsewhere")
 	}},
-	{name: "a second process with the same id", running: true, say: []string{"node-1 runs already, and answers at", "NETSY_NODE_ID"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
+	{name: "a second process with the same id", running: true, say: []string{"node-1 is already running, and answers at", "NETSY_NODE_ID"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		n.Env["NETSY_ADVERTISE_PEER"], n.Env["NETSY_ADVERTISE_CLIENT"] = n.PeerAddr, n.ClientAddr
 		n.ClientAddr, n.PeerAddr, n.ElectionAddr, n.HealthAddr, n.DataDir = testutil.FreeAddr(t), testutil.FreeAddr(t), testutil.FreeAddr(t), testutil.FreeAddr(t), c.Path("elsewhere")
 	}},
