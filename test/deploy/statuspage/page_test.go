@@ -91,7 +91,7 @@ func TestPage(t *testing.T) {
 	// When its server dies, the page marks its content as stale.
 	server.Kill()
 	awaitText(t, live, "it is said that nobody answers", func(text string) bool {
-		return containsAll(text, []string{"doesn't answer: what is below is", "Unknown"})
+		return containsAll(text, []string{"doesn't answer. The data below is", "Unknown"})
 	})
 	legible(t, live)
 	shoot(t, live, "lost-phone")
