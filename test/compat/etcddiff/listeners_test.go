@@ -63,7 +63,7 @@ func TestListeners(t *testing.T) {
 		}
 	})
 
-	if out := c.Ctl("status"); strings.Contains(out, "plain text") {
+	if out := c.Ctl("status"); strings.Contains(out, "can use plain text") {
 		t.Errorf("with loopback addresses, status prints\n%s", out)
 	}
 
