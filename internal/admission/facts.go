@@ -45,7 +45,7 @@ func explain(v verdict, st objectstore.Store, dir string) string {
 	saved, member := filepath.Join(dir, keyring.Key), filepath.Join(dir, etcdMemberDir)
 	switch v {
 	case refuseHistory:
-		return fmt.Sprintf("the bucket holds another history: %s is not the home of the data in %s. %s. "+
+		return fmt.Sprintf("the bucket holds another history: %s does not match the data in %s. %s. "+
 			"If the bucket was emptied, keep the directory, and see %s", st, dir, otherBucket, text.Command("netsyctl", "status", "--data-dir", dir))
 	case refuseEtcdFiles:
 		return fmt.Sprintf("%s holds etcd's data, which a node doesn't read, and an empty cluster would begin in %s. "+

@@ -209,7 +209,7 @@ func readSlot(ctx context.Context, st objectstore.Store, o objectstore.Info) (*s
 	s := &slotRow{Kind: slotForeign, Key: o.Key, Size: o.Size}
 	rev, err := objectlog.ParseChunkKey(o.Key)
 	if err != nil {
-		s.Problem = "not a name of Netsy's: move it away from " + objectlog.ChunkPrefix
+		s.Problem = "not a valid chunk name: move it out of " + objectlog.ChunkPrefix
 		return s, nil
 	}
 	s.First = rev

@@ -58,7 +58,7 @@ func chainOf(slots []slotRow, begin, freed, newest record.Revision) (out []slotR
 			out = append(out, missing(next, s.First-1, freed)...)
 		}
 		if s.First < next && sure && s.First > freed {
-			s.Problem = fmt.Sprintf("begins within what is before it, which goes up to revision %d", next-1)
+			s.Problem = fmt.Sprintf("overlaps the preceding log, which ends at revision %d", next-1)
 		}
 		if s.Kind == slotChunk && s.Epoch < header && s.First > freed {
 			s.Problem = fmt.Sprintf("was written in epoch %d, after chunks of epoch %d", s.Epoch, header)

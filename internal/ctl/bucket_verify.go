@@ -56,7 +56,7 @@ Exit status: 0 no errors (warnings are possible), 1 errors or no data at all, 2 
 				return &inconclusiveError{err}
 			}
 			if n := r.Count(verify.Error); n > 0 {
-				return fmt.Errorf("%s is not sound: %s", st, text.Plural(n, "error"))
+				return fmt.Errorf("%s is not intact: %s", st, text.Plural(n, "error"))
 			}
 			if r.Unread != "" {
 				return &inconclusiveError{fmt.Errorf("only the documents and the headers in %s were checked: %s", st, r.Unread)}
@@ -75,9 +75,9 @@ type verifyOutput struct {
 }
 
 func (v *verifyOutput) table(w io.Writer) {
-	verdict := "not sound"
+	verdict := "not intact"
 	if v.Sound {
-		verdict = "sound"
+		verdict = "intact"
 	} else if v.Count(verify.Error) == 0 {
 		verdict = "unknown without the key"
 	}

@@ -92,13 +92,13 @@ func splitJSON(t *testing.T, into any, args ...string) error {
 func TestVerify(t *testing.T) {
 	k := keep(t)
 	out, err := split(t, "verify", "--config", k.config)
-	if err != nil || ExitStatus(err) != 0 || !strings.Contains(out, "sound: 0 errors, 0 warnings") || !strings.Contains(out, "revision 17 of epoch 4") {
+	if err != nil || ExitStatus(err) != 0 || !strings.Contains(out, "intact: 0 errors, 0 warnings") || !strings.Contains(out, "revision 17 of epoch 4") {
 		t.Errorf("%v:\n%s", err, out)
 	}
 	k.damage(objectlog.ChunkKey(13))
 	var r verifyOutput
 	err = splitJSON(t, &r, "verify", "--dir", k.dir, "-o", "json")
-	if ExitStatus(err) != 1 || r.Sound || r.ClusterID != "demo" || r.Findings[0].Key != objectlog.ChunkKey(13) || !strings.Contains(err.Error(), "not sound: 2 errors") {
+	if ExitStatus(err) != 1 || r.Sound || r.ClusterID != "demo" || r.Findings[0].Key != objectlog.ChunkKey(13) || !strings.Contains(err.Error(), "not intact: 2 errors") {
 		t.Errorf("%v: %+v", err, r)
 	}
 	if out, err = split(t, "verify", "--config", k.config); ExitStatus(err) != 1 || !strings.Contains(out, "error: damaged: "+objectlog.ChunkKey(13)) || !strings.Contains(out, "next: ") {
@@ -155,7 +155,7 @@ func TestRestoreCommand(t *testing.T) {
 		"at least 1":         {"--to-revision", "0", "--dry-run"},
 		"no destination":     {"--to-revision", "9"},
 		"give one of --into": {"--to-revision", "9", "--into-dir", "x", "--into-file", "y"},
-		"is there already":   {"--to-revision", "9", "--into-file", path},
+		"already exists":     {"--to-revision", "9", "--into-file", path},
 	} {
 		if out, err := split(t, append([]string{"restore", "--dir", k.dir}, args...)...); err == nil || !strings.Contains(err.Error(), says) || out != "" {
 			t.Errorf("%v: %v, want %q", args, err, says)
@@ -169,7 +169,7 @@ func TestRestoreBeyondTheLog(t *testing.T) {
 	for mode, atRisk := range map[string]string{
 		`"object-storage"`: "",
 		`"quorum"`:         "acknowledges on a quorum of nodes",
-		`broken`:           "it isn't known whether the bucket has all",
+		`broken`:           "it is unknown whether the bucket has all",
 	} {
 		k := keep(t)
 		path := filepath.Join(k.dir, registry.ClusterKey)

@@ -46,7 +46,7 @@ func (b *clusterBucket) explainNotFound(ctx context.Context, err error) error {
 			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl status shows the next step",
 				b.store, marker.Source)
 		}
-		return fmt.Errorf("%w: cluster.json: no elector has begun work on %s: check storage in the cluster file or --bucket, or start the cluster; "+
+		return fmt.Errorf("%w: cluster.json: no elector has initialized %s: check storage in the cluster file or --bucket, or start the cluster; "+
 			"if the bucket was emptied, netsyctl status shows the next step", registry.ErrNotFound, b.store)
 	}
 	return err

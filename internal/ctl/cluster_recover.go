@@ -177,7 +177,7 @@ func (b *clusterBucket) giveUpVoters(c *cli.Context, found []findings.Finding) e
 func advise(c *cli.Context, f recovery.Survey) error {
 	err := refusal(f)
 	if err == nil && isTableOutput(c) {
-		_, err = fmt.Fprintln(c.App.Writer, "\nBring back every node and disk that can be brought back. To give up what is at risk:",
+		_, err = fmt.Fprintln(c.App.Writer, "\nFirst restore as many nodes and disks as you can. To give up the writes at risk:",
 			commandLine(c, "cluster", "recover", "--accept-data-loss"))
 	}
 	return err
@@ -193,7 +193,7 @@ func refusal(f recovery.Survey) error {
 	case findings.PrimaryAnswers:
 		for _, n := range f.Nodes {
 			if n.Answer != nil && n.Answer.Node == d.Primary {
-				return fmt.Errorf("nothing to recover: %s answers and says it is %s Primary of epoch %d; if it shouldn't be, stop it first", d.Primary, clusterview.PrimaryStateName(n.Answer.PrimaryState), n.Answer.ServedEpoch)
+				return fmt.Errorf("nothing to recover: %s reports that it is the %s Primary of epoch %d; if it shouldn't be, stop it first", d.Primary, clusterview.PrimaryStateName(n.Answer.PrimaryState), n.Answer.ServedEpoch)
 			}
 		}
 	case findings.EnoughAnswer:

@@ -26,7 +26,7 @@ func (b *clusterBucket) repair(c *cli.Context, checker *scrub.Checker, nodes []c
 		return err
 	}
 	if !c.Bool("yes") {
-		fmt.Fprintln(c.App.ErrWriter, "The present can't be restored. A snapshot of a node's disk will be added, and nothing deleted.")
+		fmt.Fprintln(c.App.ErrWriter, "The current state can't be restored. A snapshot of a node's disk will be added, and nothing deleted.")
 		if err := confirm(c, b.clusterID); err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func (b *clusterBucket) repair(c *cli.Context, checker *scrub.Checker, nodes []c
 		r, err := checker.Repair(c.Context, recovery.DiskOf(d, n, nodes))
 		if err == nil && !r.Broken {
 			return showChange(c, r, func(w io.Writer) {
-				row(w, "result", "the present can be restored again, from the disk of "+n.Registered.NodeID)
+				row(w, "result", "the current state can be restored again, from the disk of "+n.Registered.NodeID)
 				row(w, "not restorable", orDash(clusterview.LostIn(r)))
 			})
 		}

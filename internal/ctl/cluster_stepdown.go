@@ -113,7 +113,7 @@ func handOverTable(w io.Writer, r *transfer.Result) {
 		row(w, "stepped down", "no")
 	}
 	if r.After == nil {
-		row(w, "after", "nobody yet")
+		row(w, "after", "none yet")
 		return
 	}
 	row(w, "after", fmt.Sprintf("%s, epoch %d", handOverRef(r.After.Primary), r.After.Epoch))

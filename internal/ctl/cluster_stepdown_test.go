@@ -114,7 +114,7 @@ func TestStepDownOfOther(t *testing.T) {
 	// The Primary steps down and no node takes over. Then a node other than the requested one does.
 	l.nodes["n1"].refusal = nil
 	out, err := l.transferTimesOut("n2", "it has stepped down at")
-	if !errors.Is(err, transfer.ErrNobody) || !strings.Contains(out, "nobody yet") {
+	if !errors.Is(err, transfer.ErrNobody) || !strings.Contains(out, "none yet") {
 		t.Error(err, out)
 	}
 	l.start("n3", 1, func(s *peerpb.NodeState) {

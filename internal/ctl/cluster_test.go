@@ -220,7 +220,7 @@ func TestClusterShowOfNothing(t *testing.T) {
 	l.must(os.RemoveAll(l.path("objects")))
 	l.must(os.Mkdir(l.path("objects"), 0o755))
 	out, err := l.run("", "show")
-	l.wants(out, err, "no elector has begun work")
+	l.wants(out, err, "no elector has initialized")
 }
 
 func TestClusterRecover(t *testing.T) {
@@ -273,7 +273,7 @@ func TestClusterRecoverRefuses(t *testing.T) {
 
 	l.nodes["n2"].state.PrimaryState = peerpb.PrimaryState_PRIMARY_STATE_STARTING
 	out, err = l.run("", "recover", "--accept-data-loss", "--yes")
-	l.wants(out, err, "n2/i-n2 answers and says it is starting Primary of epoch 4")
+	l.wants(out, err, "n2/i-n2 reports that it is the starting Primary of epoch 4")
 
 	// A certificate that the nodes reject must not make them appear dead.
 	out, err = l.run("", "recover", "--tls-cert", l.path("client-app.crt"), "--tls-key", l.path("client-app.key"))

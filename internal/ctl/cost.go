@@ -304,7 +304,7 @@ func (x *costOutput) table(w io.Writer) {
 	}
 	row(w)
 	if len(x.Operations) == 0 {
-		row(w, "a month", money(x.Storage)+" for what is stored; requests are not known")
+		row(w, "a month", money(x.Storage)+" for storage; requests are unknown")
 		return
 	}
 	row(w, "a month", fmt.Sprintf("%s: requests %s, stored %s, read %s", money(x.Total), money(x.Requests), money(x.Storage), money(x.ReadCost)))
@@ -320,7 +320,7 @@ func (x *costOutput) howMeasured() string {
 	of := fmt.Sprintf("%d of %d processes", answer, len(x.Processes))
 	switch {
 	case answer == 0:
-		return "what is stored only: no process answers (see --metrics, --health-port)"
+		return "storage only: no process answers (see --metrics, --health-port)"
 	case x.Window == 0:
 		return of + ", each since its start"
 	}

@@ -138,7 +138,7 @@ func misplaced(name string, h *datafile.Header, x *fileOutput) string {
 
 func (x *fileOutput) verdict() error {
 	if x.Problem != "" {
-		return fmt.Errorf("%s is not sound", x.File)
+		return fmt.Errorf("%s is not intact", x.File)
 	}
 	return nil
 }
@@ -177,5 +177,5 @@ func (x *fileOutput) table(w io.Writer) {
 		row(w, "PROBLEM", x.Problem)
 		return
 	}
-	row(w, "verdict", "sound")
+	row(w, "verdict", "intact")
 }

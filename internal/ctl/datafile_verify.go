@@ -54,14 +54,14 @@ func verifyDataFiles(c *cli.Context) error {
 	err := show(c, list, func(w io.Writer) {
 		for _, v := range list {
 			if v.Sound {
-				row(w, v.File, "sound")
+				row(w, v.File, "intact")
 			} else {
-				row(w, v.File, "NOT SOUND", v.Problem)
+				row(w, v.File, "NOT INTACT", v.Problem)
 			}
 		}
 	})
 	if err == nil && bad > 0 {
-		err = fmt.Errorf("%d of %s not sound", bad, text.Plural(len(list), "file"))
+		err = fmt.Errorf("%d of %s not intact", bad, text.Plural(len(list), "file"))
 	}
 	return err
 }

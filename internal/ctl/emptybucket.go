@@ -17,7 +17,7 @@ import (
 // Restore, rescue and import seed an empty bucket with a single snapshot, plus a keyring if it is encrypted.
 
 // errNotEmpty means that the bucket can't be seeded because it already contains objects.
-var errNotEmpty = errors.New("there is something in the bucket already")
+var errNotEmpty = errors.New("the bucket is not empty")
 
 // fill publishes a finished draft as the only snapshot of an empty bucket.
 func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *progress) error {

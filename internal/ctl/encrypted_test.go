@@ -70,7 +70,7 @@ func TestCommandsWithAndWithoutTheKey(t *testing.T) {
 		shows   string // expected output with the key
 		keyless string // expected output without the key, or "-" if none is needed
 	}{
-		{"verify", nil, "sound: 0 errors, 0 warnings", "unknown without the key: 0 errors"},
+		{"verify", nil, "intact: 0 errors, 0 warnings", "unknown without the key: 0 errors"},
 		{"history", []string{"/a/key"}, "second", ""},
 		{"get", []string{"--at", l.first, "/a/key"}, "first", ""},
 		{"diff", []string{"--since", l.first}, "/a/more", ""},
@@ -84,8 +84,8 @@ func TestCommandsWithAndWithoutTheKey(t *testing.T) {
 		{"cluster move", []string{"--prepare", "--to", l.path("next")}, "prepared", ""},
 		{"export etcd", []string{"--out", l.path("etcd.db")}, "but this file is not", ""},
 		{"export keys", []string{"--prefix", "/a/", "--out", l.path("a.netsy")}, "a.netsy.keyring.json", ""},
-		{"datafile inspect", []string{chunk}, "sound", "unknown without the key"},
-		{"datafile verify", []string{chunk, onDisk}, "sound", ""},
+		{"datafile inspect", []string{chunk}, "intact", "unknown without the key"},
+		{"datafile verify", []string{chunk, onDisk}, "intact", ""},
 		{"datafile cat", []string{"--values", "text", onDisk}, "first", ""},
 		{"datafile cat", []string{"--values", "text", l.path("a.netsy")}, "third", ""},
 		{"datafile diff", []string{chunk, chunk}, "", ""},
@@ -122,7 +122,7 @@ func TestCommandsWithAndWithoutTheKey(t *testing.T) {
 	l.run("import keys", "--encryption-key", l.key, "--yes", l.path("a.netsy"))
 	l.has(map[string]string{"/a/key": "second", "/a/more": "third"})
 	l.says(mustRun(t, "history", "--dir", l.path("copy"), "--encryption-key", l.recovery, "/a/key"), "second")
-	l.says(mustRun(t, "datafile", "verify", "--encryption-key", l.recovery, files(l.path("copy"), "pins/kept")[0]), "sound")
+	l.says(mustRun(t, "datafile", "verify", "--encryption-key", l.recovery, files(l.path("copy"), "pins/kept")[0]), "intact")
 }
 
 func TestWhatANewBucketIsEncryptedWith(t *testing.T) {

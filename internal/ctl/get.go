@@ -51,10 +51,10 @@ func runGet(c *cli.Context) error {
 		return err
 	}
 	if c.Bool("raw") && !isTableOutput(c) {
-		return wrongUse("--raw and --output don't go together: give one")
+		return wrongUse("--raw and --output can't be combined: give one")
 	}
 	if c.Bool("raw") && c.Bool("manifest") {
-		return wrongUse("--raw and --manifest don't go together: give one")
+		return wrongUse("--raw and --manifest can't be combined: give one")
 	}
 	p, err := openPast(c)
 	if err != nil {

@@ -256,13 +256,13 @@ func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsn
 // warnings describes how this import differs from the etcd source, beyond the general differences in docs/migration.md.
 func warnings(s *etcdsnap.Summary) (w []string) {
 	if s.Auth {
-		w = append(w, "etcd's users and roles are in force: with etcd_api etcd they also apply here, alongside client and admin certificates")
+		w = append(w, "etcd's users and roles are enforced: with etcd_api etcd they also apply here, alongside client and admin certificates")
 	}
 	if s.KeysWithoutLease > 0 {
 		w = append(w, fmt.Sprintf("%d keys have a lease that etcd doesn't know any more: they are imported without one and never expire", s.KeysWithoutLease))
 	}
 	if s.LeasesLeftOut > 0 {
-		w = append(w, fmt.Sprintf("%d leases have no keys and are left out, which does Kubernetes no harm: with etcd_api etcd all leases are kept, with their ids", s.LeasesLeftOut))
+		w = append(w, fmt.Sprintf("%d leases have no keys and are left out, which is harmless for Kubernetes: with etcd_api etcd all leases are kept, with their ids", s.LeasesLeftOut))
 	}
 	if s.Gaps > 0 && s.Start == s.Revision+1 { // gaps don't matter after a revision jump, which discards the history
 		w = append(w, fmt.Sprintf("the history has gaps (etcdutl snapshot restore --bump-revision makes them): it begins after the last gap, at revision %d", s.Purged+1))

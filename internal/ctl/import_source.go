@@ -100,11 +100,11 @@ func dialTarget(from, caFile, certFile, keyFile string) (target string, _ creden
 	u, err := url.Parse(from)
 	switch {
 	case err != nil || u.Host == "" && u.Scheme != "unix":
-		return "", nil, wrongUse("--from wants the URL of one server, as https://old:2379, not %q", from)
+		return "", nil, wrongUse("--from must be the URL of one server, as https://old:2379, not %q", from)
 	case u.Scheme == "unix":
 		return from, insecure.NewCredentials(), nil
 	case u.Scheme != "http" && u.Scheme != "https":
-		return "", nil, wrongUse("--from wants a URL with https, http or unix, not %q", from)
+		return "", nil, wrongUse("--from must be a URL with https, http or unix, not %q", from)
 	case u.Port() == "":
 		u.Host = net.JoinHostPort(u.Hostname(), "2379")
 	}

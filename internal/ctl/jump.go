@@ -32,8 +32,8 @@ type jumpChoice struct {
 // etcdutl's syntax.
 func noArgsAfterBump(c *cli.Context) error {
 	if c.Bool("bump-revision") && c.Args().Present() {
-		return wrongUse("--bump-revision takes no number (got %q), because Netsy finds out how far to jump; "+
-			"to clear a revision that you know of, give --above-revision", c.Args().First())
+		return wrongUse("--bump-revision takes no number (got %q), because Netsy calculates the jump; "+
+			"to jump past a specific revision, use --above-revision", c.Args().First())
 	}
 	return noArgs(c)
 }
@@ -63,5 +63,5 @@ func (j jumpChoice) warn(c *cli.Context, jumpedTo record.Revision) {
 }
 
 func showJump(to record.Revision) string {
-	return fmt.Sprintf("to revision %d; all before it is compacted, so clients that watch list again", to)
+	return fmt.Sprintf("to revision %d; all earlier history is compacted, so watching clients list again", to)
 }

@@ -105,11 +105,11 @@ func observeDisk(ctx context.Context, dir string) (d *findings.Disk, err error) 
 	}
 	switch peeked, err := mvcc.Peek(ctx, dir); {
 	case errors.Is(err, mvcc.ErrLocked):
-		return nil, fmt.Errorf("%w: its node runs and can be asked, so leave out --data-dir", err)
+		return nil, fmt.Errorf("%w: its node is running and reachable, so leave out --data-dir", err)
 	case err != nil:
 		return nil, err
 	case !peeked.Used || json.Unmarshal(peeked.Lineage, &d.Seen) != nil:
-		return nil, fmt.Errorf("%s remembers no cluster: name the directory that the node has as --data-dir", dir)
+		return nil, fmt.Errorf("%s has no record of a cluster: name the directory that the node has as --data-dir", dir)
 	}
 	return d, nil
 }

@@ -247,7 +247,7 @@ func TestUndoTenant(t *testing.T) {
 
 			file := filepath.Join(t.TempDir(), "a.netsy")
 			l.run("export keys", "--prefix", "/a/", "--at", good, "--out", file)
-			l.fails("is there already", "export keys", "--prefix", "/a/", "--out", file)
+			l.fails("already exists", "export keys", "--prefix", "/a/", "--out", file)
 			other := newPastLab(t, 1, profile)
 			other.write("/c/theirs", "7")
 			out = other.run("import keys", "--yes", file)

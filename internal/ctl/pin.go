@@ -134,7 +134,7 @@ func runPinAdd(c *cli.Context) error {
 	case err != nil:
 		return err
 	case !old.Expired(replay.BucketTime(c.Context, b.store)):
-		return fmt.Errorf("there is a pin %s already, of revision %d: choose another name, or remove it with %s",
+		return fmt.Errorf("pin %s already exists, at revision %d: choose another name, or remove it with %s",
 			name, old.Revision, commandLine(c, "pin", "remove", name))
 	}
 	added, warnings, err := b.addPin(c, name, at, lifetime)

@@ -29,7 +29,7 @@ func TestPins(t *testing.T) {
 		t.Errorf("the present moment: %+v", p)
 	}
 	early := pins("add", "--at", "10", "--expires-in", "2h", "early")[0] // within a chunk
-	if _, err := run(t, "pin", "add", "--config", k.config, "early"); err == nil || !strings.Contains(err.Error(), "there is a pin early already") {
+	if _, err := run(t, "pin", "add", "--config", k.config, "early"); err == nil || !strings.Contains(err.Error(), "pin early already exists") {
 		t.Errorf("a name that is taken: %v", err)
 	}
 	verifytest.SoundDir(t, k.dir)
@@ -78,10 +78,10 @@ func TestVerifyRecentLeavesOutWhatOnlyRestoresNeed(t *testing.T) {
 	mustRun(t, "snapshot", "create", "--config", k.config)
 	k.damage(out.Pins[0].Key)
 	k.damage("chunks/0000000000000000009.netsy")
-	if out, err := run(t, "verify", "--config", k.config); err == nil || !strings.Contains(out, "not sound: 2 errors") {
+	if out, err := run(t, "verify", "--config", k.config); err == nil || !strings.Contains(out, "not intact: 2 errors") {
 		t.Errorf("%v:\n%s", err, out)
 	}
-	if out, err := run(t, "verify", "--config", k.config, "--recent"); err != nil || !strings.Contains(out, "sound: 0 errors, 0 warnings") {
+	if out, err := run(t, "verify", "--config", k.config, "--recent"); err != nil || !strings.Contains(out, "intact: 0 errors, 0 warnings") {
 		t.Errorf("%v:\n%s", err, out)
 	}
 	k.damage("chunks/0000000000000000013.netsy")

@@ -198,7 +198,7 @@ func describeDisk(disk recovery.Disk) (*rescueResult, error) {
 	err := disk.Each(func(rec *record.Record) error { r.Time = rec.CreatedAt; return nil })
 	r.Missing = fmt.Sprintf("writes after %s that %s had not received; none if it was the last Primary", showTime(r.Time), disk.NodeID)
 	if disk.Promised > last.Epoch {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%s has heard of epoch %d, and holds nothing of it: another node's disk may have more", disk.NodeID, disk.Promised))
+		r.Warnings = append(r.Warnings, fmt.Sprintf("%s has seen epoch %d, but holds none of its records: another node's disk may have more", disk.NodeID, disk.Promised))
 	}
 	if disk.Damage != "" {
 		r.Warnings = append(r.Warnings, "the node had found this file damaged, so prefer another disk, and check the data: "+disk.Damage)

@@ -136,7 +136,7 @@ func TestRescueRefuses(t *testing.T) {
 		"there is no netsy.db": {"--dry-run", "--from-data-dir", t.TempDir()},
 		"not a database":       {"--dry-run", "--from-data-dir", garbage},
 		"with --from-data-dir": {"--dry-run", "--from-node", "127.0.0.1:1"},
-		"something in the":     {"--from-data-dir", garbage, "--into-config", keep(t).config},
+		"is not empty":         {"--from-data-dir", garbage, "--into-config", keep(t).config},
 	} {
 		if _, err := run(t, append([]string{"rescue"}, args...)...); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v: %v, want %q", args, err, says)

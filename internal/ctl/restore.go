@@ -263,7 +263,7 @@ func (r *restoreJob) run(ctx context.Context) (result restoreResult, err error) 
 	case atEnd && marker != nil:
 		result.Warnings = []string{missingFromCopy(marker, &result)}
 	case atEnd && unknown != nil:
-		result.Warnings = []string{"it isn't known whether the bucket has all that was acknowledged: " + unknown.Error()}
+		result.Warnings = []string{"it is unknown whether the bucket has all acknowledged writes: " + unknown.Error()}
 	case atEnd:
 		result.Warnings = onNodesOnly(cluster, "restore")
 	}
@@ -309,7 +309,7 @@ func (p *progress) bytes(at snapshot.Progress) { p.at("bytes ("+at.Phase+")", at
 func nextStep(key string, file, encrypted bool) string {
 	switch {
 	case file && encrypted:
-		return fmt.Sprintf("to begin a cluster with it, put it into an empty bucket or prefix as %s, and the file beside it that ends in %s as %s",
+		return fmt.Sprintf("to begin a cluster with it, put it into an empty bucket or prefix as %s, and the accompanying file that ends in %s as %s",
 			key, keyringSuffix, keyring.Key)
 	case file:
 		return "to begin a cluster with it, put it alone into an empty bucket or prefix, as " + key
@@ -323,7 +323,7 @@ func nextStep(key string, file, encrypted bool) string {
 func checkNewDataFile(path string) error {
 	for _, name := range []string{path, path + keyringSuffix} {
 		if _, err := os.Lstat(name); err == nil {
-			return fmt.Errorf("%s is there already: name a new file", name)
+			return fmt.Errorf("%s already exists: name a new file", name)
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -34,7 +34,7 @@ func onNodesOnly(c registry.Cluster, again string) (warnings []string) {
 	if l := c.Durability.Alone(); l != nil {
 		return []string{fmt.Sprintf("%s acknowledges from its own disk: writes from the last %v may not be in the bucket, and are left out; if it is running, stop it and %s again", l.Node.NodeID, l.Window, again)}
 	}
-	return []string{"the cluster acknowledges on a quorum of nodes: what reached them in the last seconds may not be in the bucket, " +
+	return []string{"the cluster acknowledges on a quorum of nodes: data written in the last few seconds may not be in the bucket, " +
 		"and is left out; if nodes are running, run netsyctl cluster step-down, which uploads it, and " + again + " again"}
 }
 

@@ -232,7 +232,7 @@ func restorable(v *clusterview.View) string {
 	case r == nil || len(r.Lost) == 0:
 		return v.Reach.String()
 	case r.Broken:
-		return "NOT the present: the bucket has lost " + clusterview.LostIn(r)
+		return "NOT the current state: the bucket has lost " + clusterview.LostIn(r)
 	default:
 		return v.Reach.String() + "; except " + clusterview.LostIn(r)
 	}

@@ -238,7 +238,7 @@ func TestStatusWatch(t *testing.T) {
 	}
 	l.must(os.Rename(l.path("objects/cluster.json"), l.path("kept")))
 	for s := range seen {
-		if strings.Contains(s, "no elector has begun work") {
+		if strings.Contains(s, "no elector has initialized") {
 			break
 		}
 	}

@@ -97,7 +97,7 @@ func runTop(c *cli.Context) error {
 		case err != nil:
 			return err
 		case report.Nodes == 0 && i == 0: // after the first table, keep running through outages
-			return fmt.Errorf("no node counts (see netsyctl status): %s", strings.Join(report.Problems, "; "))
+			return fmt.Errorf("no node reports its writes (see netsyctl status): %s", strings.Join(report.Problems, "; "))
 		}
 		if err := showTop(c, report, live, i == 0); err != nil {
 			return err

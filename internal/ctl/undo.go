@@ -55,7 +55,7 @@ func undoMode(c *cli.Context, selected bool) (string, error) {
 	isMoment, standsAlone := mode == "at" || mode == "to-time" || mode == "to-revision", mode == "take-back" || mode == "since"
 	switch {
 	case len(given) > 1:
-		return "", wrongUse("--%s and --%s don't go together: give one", given[0], given[1])
+		return "", wrongUse("--%s and --%s can't be combined: give one", given[0], given[1])
 	case selected && standsAlone:
 		return "", wrongUse("--%s takes no key, object, --prefix or --namespace", mode)
 	case !selected && (isMoment || mode == "deletion" || c.IsSet("prefix") || c.Bool("cancel-deletion")):

@@ -29,7 +29,7 @@ func inheritedSocket() (*os.File, error) {
 		return nil, nil // any sockets are meant for another process
 	}
 	if n := os.Getenv("LISTEN_FDS"); n != "1" {
-		return nil, fmt.Errorf("the service manager hands over %s sockets, and a node takes one, its client port: leave one ListenStream= in netsy-node.socket", n)
+		return nil, fmt.Errorf("the service manager passed %s sockets, but a node takes only its client port: leave one ListenStream= in netsy-node.socket", n)
 	}
 	const first = 3 // SD_LISTEN_FDS_START
 	return os.NewFile(first, "the service manager's socket"), nil
@@ -75,7 +75,7 @@ func checkSleepSettings(after time.Duration, handed, withElector bool) error {
 	case after == 0:
 		return nil
 	case !handed:
-		return errors.New("NETSY_SLEEP_AFTER is set, but nobody would start this node again: let the service manager listen at the client port (systemctl enable --now netsy-node.socket)")
+		return errors.New("NETSY_SLEEP_AFTER is set, but nothing would restart this node: let the service manager listen on the client port (systemctl enable --now netsy-node.socket)")
 	case !withElector:
 		return errors.New("NETSY_SLEEP_AFTER needs the elector inside the node (NETSY_WITH_ELECTOR=true): a separate elector would keep running")
 	}
@@ -184,7 +184,7 @@ func trySleep(n *node.Node, stop context.CancelCauseFunc, log hclog.Logger) bool
 		log.Info("no client is connected, but the node is needed", "event", logevent.NodeKeptAwake, "reason", why)
 		return false
 	}
-	log.Info("no client is connected: the node stops, and the next one starts it", "event", logevent.NodeAsleep)
+	log.Info("no client is connected: the node stops, and the next client starts it", "event", logevent.NodeAsleep)
 	stop(errAsleep)
 	return true
 }

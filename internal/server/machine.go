@@ -88,7 +88,7 @@ func checkDataDir(dir string, access func(path string, mode uint32) error) error
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		if path := filepath.Join(dir, e.Name()); e.Type().IsRegular() && errors.Is(access(path, unix.R_OK|unix.W_OK), fs.ErrPermission) {
-			return fmt.Errorf("NETSY_DATA_DIR: %s belongs to another user than %s, which this process runs as: chown -R %s %s", path, userName(), userName(), dir)
+			return fmt.Errorf("NETSY_DATA_DIR: %s is not owned by user %s, which this process runs as: chown -R %s %s", path, userName(), userName(), dir)
 		}
 	}
 	return err

@@ -59,7 +59,7 @@ func TestCheckDataDir(t *testing.T) {
 		{filepath.Join(root, "new", "deep"), "", ""},
 		{root, root, "NETSY_DATA_DIR: " + root + " is not writable by user " + userName()},
 		{filepath.Join(root, "new", "deep"), root, root + " is not writable"},
-		{root, file, file + " belongs to another user than " + userName()},
+		{root, file, file + " is not owned by user " + userName()},
 		{file, "", file + " is a file"},
 		{filepath.Join(file, "x"), "", "NETSY_DATA_DIR"},
 	} {

@@ -63,7 +63,7 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 			continue
 		}
 		if !showsRunning(lock, n.NodeID) {
-			why = fmt.Sprintf("node %s doesn't answer at %s, and no elector hears it, so its machine is probably down: see netsyctl status",
+			why = fmt.Sprintf("node %s doesn't answer at %s, and no elector receives its heartbeats, so its machine is probably down: see netsyctl status",
 				n.NodeID, n.PeerAddress())
 		}
 		d.log.Warn(why, "event", logevent.PeerUnreachable, "node_id", n.NodeID, "address", n.PeerAddress())
@@ -101,7 +101,7 @@ func (d *process) whyUnreachable(ctx context.Context, nodeID, address string) st
 	case err == nil:
 		return ""
 	case errors.Is(err, identity.ErrWrongName):
-		return fmt.Sprintf("another node than %s answers at %s, so the machines' addresses aren't unique: %s", nodeID, address, otherAddress)
+		return fmt.Sprintf("a node other than %s answers at %s, so the machines' addresses aren't unique: %s", nodeID, address, otherAddress)
 	case dial != nil && dial.Op == "dial":
 		_, peer, _ := net.SplitHostPort(d.AdvertisePeer)
 		_, election, _ := net.SplitHostPort(d.AdvertiseElection)

@@ -62,7 +62,7 @@ func (r Report) String() string {
 	case NoCluster:
 		return "there is no cluster.json yet: nothing to do"
 	case Busy:
-		return fmt.Sprintf("another compactor (%s) is at work: nothing done", r.Holder)
+		return fmt.Sprintf("another compactor (%s) is running: nothing done", r.Holder)
 	case LockLost:
 		return "another compactor took over: stopped"
 	}

@@ -12,7 +12,7 @@ const day = 24 * time.Hour
 // retentionPolicy decides which snapshots and chunks to keep so that earlier states can be restored. It only adds to
 // the objects that the compactor's other rules keep, and the zero value adds nothing. See DESIGN.md.
 type retentionPolicy struct {
-	Window time.Duration // every moment of this period before the present can be restored
+	Window time.Duration // every moment of this period before the current state can be restored
 	Days   int           // the first snapshot of each day is kept for today and this many previous days
 }
 

@@ -19,7 +19,7 @@ func ParseSecondBucket(bucketURL string, first Storage) (Storage, error) {
 	s, err := ParseBucket(bucketURL)
 	a, b := s.URL()+"/", first.URL()+"/"
 	if err == nil && s.Endpoint == first.Endpoint && (strings.HasPrefix(a, b) || strings.HasPrefix(b, a)) {
-		err = fmt.Errorf("must lie outside the cluster's own bucket and prefix, %s (got %s)", first.URL(), s.URL())
+		err = fmt.Errorf("must be outside the cluster's own bucket and prefix, %s (got %s)", first.URL(), s.URL())
 	}
 	return s, err
 }

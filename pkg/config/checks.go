@@ -46,7 +46,7 @@ var classForm = regexp.MustCompile(`^[A-Za-z0-9_]*$`)
 func storageClass(s string) error {
 	switch {
 	case s == "GLACIER" || s == "DEEP_ARCHIVE":
-		return fmt.Errorf("must be a class whose objects can be read at once (%s objects must be restored first)", s)
+		return fmt.Errorf("must be a class whose objects can be read immediately (%s objects must be restored first)", s)
 	case !classForm.MatchString(s):
 		return fmt.Errorf("must be letters, digits and underscores, such as STANDARD (got %q)", s)
 	}

@@ -80,7 +80,7 @@ func (c *Cluster) checkSnapshot(add addFunc) {
 	s := c.Snapshot
 	add(s.ThresholdRecords == 0 && s.ThresholdSizeMB == 0 && s.ThresholdAgeMinutes == 0, "snapshot.threshold_records",
 		[]string{"snapshot.threshold_size_mb", "snapshot.threshold_age_minutes"},
-		"must not be 0 when the size and age thresholds are: no snapshot would ever be written and the log would grow for ever")
+		"must not be 0 when the size and age thresholds are: no snapshot would ever be written and the log would grow forever")
 }
 
 func (c *Cluster) checkDurability(add addFunc) {

@@ -14,7 +14,7 @@ var fields = []field{
 		"The bucket, an S3 access point's ARN, or Azure's container, which must exist; for \"file\" the absolute path of a directory."),
 	optional("storage.key_prefix", func(c *Cluster) *string { return &c.Storage.KeyPrefix }, "", stringCodec("letters, digits, . _ - /", keyPrefix),
 		"A prefix for every object's key, so that clusters can share a bucket. No lifecycle rule may expire objects under it. It can't change later."),
-	optional("storage.class", func(c *Cluster) *string { return &c.Storage.Class }, "STANDARD", stringCodec("a class whose objects can be read at once", storageClass),
+	optional("storage.class", func(c *Cluster) *string { return &c.Storage.Class }, "STANDARD", stringCodec("a class whose objects can be read immediately", storageClass),
 		"Storage class of new objects, or Azure's access tier (Hot, Cool, Cold); \"\" leaves it to the bucket. Ignored by provider \"file\"."),
 	optional("storage.encryption", func(c *Cluster) *string { return &c.Storage.Encryption }, EncryptionProvider, oneOf(EncryptionProvider, EncryptionKMS),
 		"Encryption at rest: the bucket's default, or a key in the provider's key management service."),

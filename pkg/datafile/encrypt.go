@@ -151,7 +151,7 @@ func encrypt(key *Key, salt []byte, plain io.ReaderAt, size int64, first, last r
 	case err != nil:
 		return nil, at("header", err)
 	case key == nil || h.Encrypted() || size == int64(n):
-		return nil, fmt.Errorf("datafile: %w: encrypting takes a key, and a plain file with records", ErrUsage)
+		return nil, fmt.Errorf("datafile: %w: encrypting requires a key, and a plain file with records", ErrUsage)
 	}
 	e := &Encrypted{header: h, plainSize: size - int64(n), body: io.NewSectionReader(plain, int64(n), size-int64(n))}
 	if e.head, e.cipher, err = sealHeader(&e.header, key, salt, first, last); err != nil {
@@ -169,7 +169,7 @@ func readAt(r io.ReaderAt, b []byte, offset int64) error {
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}
-	return fmt.Errorf("datafile: reading the file that is to be encrypted: %w", err)
+	return fmt.Errorf("datafile: reading the file to encrypt: %w", err)
 }
 
 // Header returns the header of the encrypted file.

@@ -144,7 +144,7 @@ func (h *Header) validate() error {
 	case !utf8.ValidString(h.LeaderID):
 		return corrupt(ErrMalformed, "leader_id %q is not valid UTF-8", h.LeaderID)
 	case !validTime(h.CreatedAt):
-		return corrupt(ErrMalformed, "created_at %v is not of years 1 to 9999", h.CreatedAt)
+		return corrupt(ErrMalformed, "created_at %v is outside the years 1 to 9999", h.CreatedAt)
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func (r *Reader) decodeRecord() (record.Record, error) {
 	}
 	if err != nil {
 		if _, footerErr := parseFooter(msg); footerErr == nil {
-			err = corrupt(ErrRecordMissing, "the footer comes where this record belongs")
+			err = corrupt(ErrRecordMissing, "found the footer instead of this record")
 		}
 		return record.Record{}, err
 	}

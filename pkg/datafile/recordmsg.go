@@ -109,7 +109,7 @@ func validateRecord(r *record.Record) error {
 	}
 	for _, t := range [...]time.Time{r.CreatedAt, r.CompactedAt, r.ReplicatedAt} {
 		if !validTime(t) {
-			return corrupt(ErrMalformed, "revision %d: time %v is not of years 1 to 9999", r.Revision, t)
+			return corrupt(ErrMalformed, "revision %d: time %v is outside the years 1 to 9999", r.Revision, t)
 		}
 	}
 	return nil

@@ -198,7 +198,7 @@ func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatRepl
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s == nil || s.NodeId != c.id || s.Incarnation == "" {
-		return nil, false, fmt.Errorf("the heartbeat is of node %q, not of %q: check advertise addresses", s.GetNodeId(), c.id)
+		return nil, false, fmt.Errorf("the heartbeat is from node %q, not from %q: check advertise addresses", s.GetNodeId(), c.id)
 	}
 	old, now := c.state, time.Now()
 	c.state, c.lastState, c.lastContact, c.leaves, c.missing = s, s, now, s.Leaving, false
@@ -266,7 +266,7 @@ func (c *conn) tell(ctx context.Context, s *peerpb.ClusterState) error {
 	ctx, cancel := context.WithTimeout(ctx, c.leader.e.opt.RequestTimeout)
 	defer cancel()
 	if _, err := client.PushClusterState(ctx, s); err != nil {
-		return fmt.Errorf("elector: telling %s the state of the cluster: %w", c.id, err)
+		return fmt.Errorf("elector: sending %s the cluster state: %w", c.id, err)
 	}
 	c.leader.mu.Lock()
 	defer c.leader.mu.Unlock()

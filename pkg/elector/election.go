@@ -219,7 +219,7 @@ func (l *leader) priorAnswer(ctx context.Context, c *conn) *peerpb.NodeState {
 	}
 	answer, err := c.askState(ctx)
 	if err != nil {
-		l.e.opt.Logger.Debug("the previous Primary gives no answer", "node_id", c.id, "reason", err)
+		l.e.opt.Logger.Debug("the previous Primary doesn't respond", "node_id", c.id, "reason", err)
 	}
 	return answer
 }
@@ -363,7 +363,7 @@ func (l *leader) appoint(ctx context.Context, best Candidate, w TransferHint) er
 	l.mu.Unlock()
 	if n != nil {
 		if err := n.tell(ctx, s); err != nil {
-			l.e.opt.Logger.Info("primary not told yet, trying again", "event", logevent.ElectionUntold, "primary", best.Node, "reason", err)
+			l.e.opt.Logger.Info("could not notify the new Primary, trying again", "event", logevent.ElectionUntold, "primary", best.Node, "reason", err)
 		}
 	}
 	l.announced = announcement{seq: c.Seq, at: time.Now()}

@@ -160,7 +160,7 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 	}
 	if l.hasPrimary() { // skip this step without a Primary, so that it can't delay an election or make it fail
 		if err := l.tidyMembers(ctx); err != nil {
-			l.e.opt.Logger.Debug("members.json not tidied, trying again at the next poll", "error", err)
+			l.e.opt.Logger.Debug("could not clean up members.json, trying again at the next poll", "error", err)
 		}
 	}
 	return nil
@@ -342,7 +342,7 @@ func (l *leader) report(err error) {
 		if l.stopped() {
 			level = hclog.Info
 		}
-		l.e.opt.Logger.Log(level, "elector is held up, trying again", "event", logevent.ElectorHeldUp, "error", err)
+		l.e.opt.Logger.Log(level, "elector is blocked, trying again", "event", logevent.ElectorHeldUp, "error", err)
 	}
 }
 

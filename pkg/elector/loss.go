@@ -80,7 +80,7 @@ func advise(d registry.Durability, missing []registry.NodeRef, wait time.Duratio
 			"or give up the writes that only that disk has: netsyctl cluster recover", d.Local.Node)
 	}
 	if wait > 0 {
-		text += fmt.Sprintf(" (the elector does so by itself after %v)", wait)
+		text += fmt.Sprintf(" (the elector does so automatically after %v)", wait)
 	}
 	return text
 }

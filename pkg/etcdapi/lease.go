@@ -25,7 +25,7 @@ func (s *leaseServer) LeaseGrant(ctx context.Context, req *pb.LeaseGrantRequest)
 		return onLeases(ctx, s, "LeaseGrant", req, Primary.GrantLease)
 	}
 	if req.ID != 0 {
-		return nil, status.Errorf(codes.InvalidArgument, "netsy: lease id %d was asked for: with etcd_api %q ids are given by the server, send 0", req.ID, s.o.Profile)
+		return nil, status.Errorf(codes.InvalidArgument, "netsy: lease id %d was requested, but with etcd_api %q the server assigns the ids: send 0", req.ID, s.o.Profile)
 	}
 	type grant struct{ id, ttl int64 }
 	g, err := onPrimary(ctx, s.Server, func(ctx context.Context, p Primary) (g grant, err error) {

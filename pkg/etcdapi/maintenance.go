@@ -106,7 +106,7 @@ func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequ
 	err := store.AwaitShrunk(ctx)
 	if short, _ := store.ShortOfRoom(limit.Request); short && ctx.Err() == nil {
 		return nil, status.Error(codes.ResourceExhausted, "netsy: the disk is still nearly full, as defragmenting frees only "+
-			"what has been compacted: delete what isn't needed and compact at the present revision, or enlarge the disk")
+			"what has been compacted: delete unneeded keys and compact at the current revision, or enlarge the disk")
 	}
 	if err != nil {
 		return nil, toStatus(ctx, err)

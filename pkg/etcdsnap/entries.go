@@ -85,7 +85,7 @@ func (e *entry) check() error {
 	case e.tombstone:
 		return nil
 	case e.kv.ModRevision != int64(e.revision):
-		return corrupt(e.String(), "key %q says that it is of revision %d", e.kv.Key, e.kv.ModRevision)
+		return corrupt(e.String(), "key %q claims revision %d", e.kv.Key, e.kv.ModRevision)
 	case e.kv.CreateRevision < 1 || e.kv.CreateRevision > e.kv.ModRevision || e.kv.Version < 1:
 		return corrupt(e.String(), "key %q was created at revision %d, its version is %d", e.kv.Key, e.kv.CreateRevision, e.kv.Version)
 	case e.kv.Version == 1 && e.kv.CreateRevision != e.kv.ModRevision:

@@ -112,7 +112,7 @@ func (f *fetch) leases(ctx context.Context) (map[int64]etcdLease, error) {
 	ids := slices.Collect(maps.Keys(f.held))
 	all, err := f.lease.LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
 	if err != nil && status.Code(err) != codes.Unimplemented {
-		f.leaveOut("leases without keys are not taken over, because the server doesn't list its leases: %s", status.Convert(err).Message())
+		f.leaveOut("leases without keys are not imported, because the server doesn't list its leases: %s", status.Convert(err).Message())
 	}
 	for _, l := range all.GetLeases() {
 		if f.held[l.ID] == nil {
@@ -153,9 +153,9 @@ func (f *fetch) noteUsers(ctx context.Context) {
 	switch {
 	case status.Code(err) == codes.Unimplemented:
 	case err != nil:
-		f.leaveOut("the server may have users and roles (%s), and they are not taken over: %s", status.Convert(err).Message(), advice)
+		f.leaveOut("the server may have users and roles (%s), and they are not imported: %s", status.Convert(err).Message(), advice)
 	case len(users.Users)+len(roles.Roles) > 0:
-		f.leaveOut("the server's %d users and %d roles are not taken over, because a running server doesn't tell passwords: %s",
+		f.leaveOut("the server's %d users and %d roles are not imported, because a running server doesn't reveal passwords: %s",
 			len(users.Users), len(roles.Roles), advice)
 	}
 }

@@ -127,7 +127,7 @@ func (f *fetch) take(kv *mvccpb.KeyValue) error {
 	// Sub-revisions only need to be unique, because their order is irrelevant in compacted history.
 	e := entry{place: place{revision: record.Revision(kv.ModRevision), sub: int64(len(f.taken))}, kv: *kv}
 	if e.revision > f.revision {
-		return unsupported(e.String(), "key %q is newer than revision %d, which was asked for: the server can't read the past", kv.Key, f.revision)
+		return unsupported(e.String(), "key %q is newer than the requested revision %d: the server can't read past revisions", kv.Key, f.revision)
 	}
 	if err := e.check(); err != nil {
 		return err

@@ -35,7 +35,7 @@ func (f *fetch) restOfKine(ctx context.Context) error {
 		if f.missorted {
 			return errCollation
 		}
-		f.leaveOut("this kine doesn't list all of its keys, so only those below / are taken over, where Kubernetes keeps everything")
+		f.leaveOut("this kine doesn't list all of its keys, so only those below / are imported, where Kubernetes keeps everything")
 		return nil
 	}
 	if err != nil {
@@ -62,7 +62,7 @@ func (f *fetch) restOfKine(ctx context.Context) error {
 	case f.missorted:
 		return errCollation
 	default:
-		return fmt.Errorf("%w: kine counts %d keys at revision %d, but %d were found: stop what writes to it, and import its present revision",
+		return fmt.Errorf("%w: kine counts %d keys at revision %d, but %d were found: stop its clients, and import its current revision",
 			ErrIncomplete, want, f.revision, got)
 	}
 }

@@ -314,8 +314,8 @@ func TestFetchSaysWhatItLeavesOut(t *testing.T) {
 		says   []string
 	}{
 		{leases: 1},
-		{users: []string{"root", "joe"}, leases: 1, says: []string{"2 users and 0 roles are not taken over"}},
-		{denied: rpctypes.ErrGRPCPermissionDenied, says: []string{"may have users", "leases without keys are not taken over"}},
+		{users: []string{"root", "joe"}, leases: 1, says: []string{"2 users and 0 roles are not imported"}},
+		{denied: rpctypes.ErrGRPCPermissionDenied, says: []string{"may have users", "leases without keys are not imported"}},
 	} {
 		s := newLive(3)
 		s.ttl, s.users, s.denied = map[int64]int64{7: 100}, c.users, c.denied

@@ -165,7 +165,7 @@ func openDB(path string) (db *bolt.DB, err error) {
 	db, err = bolt.Open(path, 0, &bolt.Options{ReadOnly: true, Timeout: lockTimeout})
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
-		return nil, &Error{Class: ErrInUse, Err: fmt.Errorf("by an etcd that runs: use `etcdctl snapshot save`: %w", err)}
+		return nil, &Error{Class: ErrInUse, Err: fmt.Errorf("by a running etcd: use `etcdctl snapshot save`: %w", err)}
 	case err != nil:
 		return nil, corrupt("", "%w", err)
 	}

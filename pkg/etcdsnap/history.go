@@ -100,7 +100,7 @@ func put(e *entry, prev keyState) record.Record {
 
 // follows checks that an entry above the floor is consistent with the key's previous state.
 func (h *history) follows(e *entry, prev keyState, lives bool) error {
-	const hint = "; if the etcd works otherwise, compact it to its present revision and take another snapshot"
+	const hint = "; if the etcd works otherwise, compact it to its current revision and take another snapshot"
 	if err := checkName(e); err != nil {
 		return err
 	}
@@ -108,11 +108,11 @@ func (h *history) follows(e *entry, prev keyState, lives bool) error {
 	case lives && prev.revision == e.revision:
 		return corrupt(e.String(), "key %q is changed twice%s", e.kv.Key, hint)
 	case e.tombstone && !lives:
-		return corrupt(e.String(), "key %q is deleted, but wasn't there%s", e.kv.Key, hint)
+		return corrupt(e.String(), "key %q is deleted, but didn't exist%s", e.kv.Key, hint)
 	case e.tombstone:
 		return nil
 	case !lives && e.kv.Version != 1:
-		return corrupt(e.String(), "key %q has version %d, but wasn't there%s", e.kv.Key, e.kv.Version, hint)
+		return corrupt(e.String(), "key %q has version %d, but didn't exist%s", e.kv.Key, e.kv.Version, hint)
 	case lives && (e.kv.Version != prev.version+1 || e.kv.CreateRevision != int64(prev.create)):
 		return corrupt(e.String(), "key %q, created at revision %d, has version %d after %d of revision %d, created at %d%s",
 			e.kv.Key, e.kv.CreateRevision, e.kv.Version, prev.version, prev.revision, prev.create, hint)
@@ -122,7 +122,7 @@ func (h *history) follows(e *entry, prev keyState, lives bool) error {
 
 func checkName(e *entry) error {
 	if record.IsReserved(e.kv.Key) {
-		return unsupported(e.String(), "key %q: names that begin like this are Netsy's own; delete it in etcd, compact to the present revision, and take another snapshot", e.kv.Key)
+		return unsupported(e.String(), "key %q: this prefix is reserved by Netsy; delete it in etcd, compact to the current revision, and take another snapshot", e.kv.Key)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (f *File) readLeases() (map[int64]etcdLease, error) {
 			id := int64(binary.BigEndian.Uint64(k))
 			l, err := parseLease(v)
 			if err == nil && (l.id != id || id == 0 || l.ttl < 0 || l.remaining < 0) {
-				err = fmt.Errorf("it is entered as id %d, TTL %d s, %d s remaining", l.id, l.ttl, l.remaining)
+				err = fmt.Errorf("it is stored with id %d, TTL %d s, %d s remaining", l.id, l.ttl, l.remaining)
 			}
 			if err != nil {
 				return corrupt(leaseName(id), "%w", err)

@@ -143,7 +143,7 @@ func (c *pageCheck) read(id uint64) ([]byte, error) {
 	self, overflow := native.Uint64(h[:]), uint64(native.Uint32(h[12:]))
 	switch {
 	case self != id:
-		return nil, corrupt(pageName(id), "it says that it is page %d", self)
+		return nil, corrupt(pageName(id), "it claims to be page %d", self)
 	case overflow >= c.pages-id:
 		return nil, corrupt(pageName(id), "it overflows into %d pages, but there are only %d", overflow, c.pages)
 	}
@@ -242,7 +242,7 @@ func element(b []byte, i int, pageFlags uint16) (e pageElement, err error) {
 	}
 	rest := uint64(len(b) - at)
 	if offset > rest || keySize+valueSize > rest-offset {
-		return e, fmt.Errorf("its %d+%d bytes at %d lie outside of the page", keySize, valueSize, offset)
+		return e, fmt.Errorf("its %d+%d bytes at %d are outside the page", keySize, valueSize, offset)
 	}
 	data := b[at+int(offset):]
 	e.key, e.value = data[:keySize:keySize], data[keySize:keySize+valueSize:keySize+valueSize]

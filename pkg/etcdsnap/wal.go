@@ -30,7 +30,7 @@ func (f *File) CheckMember(ctx context.Context, path string) (doubts []string, e
 			applied = binary.BigEndian.Uint64(v)
 		}
 		if b := tx.Bucket([]byte("members")); b != nil && b.Stats().KeyN > 1 {
-			doubts = append(doubts, "the file is of one of several members, and lacks what the others acknowledged after that one "+
+			doubts = append(doubts, "the file is from one of several members, and lacks any writes that the others acknowledged after that one "+
 				"had stopped: unless the clients were stopped first, import the file of the member that stopped last")
 		}
 		return nil
@@ -44,7 +44,7 @@ func (f *File) CheckMember(ctx context.Context, path string) (doubts []string, e
 		"the database from another directory"
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		doubts = append(doubts, "there is no WAL beside the file: if etcd was killed, its last acknowledged writes may be missing")
+		doubts = append(doubts, "there is no WAL next to the file: if etcd was killed, its last acknowledged writes may be missing")
 	case errors.Is(err, errTornWAL):
 		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("%w: %s", err, advice)}
 	case err != nil:

@@ -124,7 +124,7 @@ func (ca *CA) Issue(r IssueRequest) (*KeyPair, error) {
 	}
 	tmpl.DNSNames, tmpl.IPAddresses = r.DNS, r.IPs
 	if tmpl.NotAfter.After(ca.Certificate.NotAfter) {
-		return nil, fmt.Errorf("identity: a certificate for %s would outlive its CA, which ends %s; ask for less validity or make a new CA",
+		return nil, fmt.Errorf("identity: a certificate for %s would outlive its CA, which expires %s; request a shorter validity or make a new CA",
 			id, ca.Certificate.NotAfter.Format(time.RFC3339))
 	}
 	pair, _, err := sign(tmpl, ca.Certificate, ca.key)

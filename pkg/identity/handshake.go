@@ -90,7 +90,7 @@ func (c *sharedCredentials) handshake(raw net.Conn) (net.Conn, credentials.AuthI
 	}
 	switch {
 	case speaks == speaksTLS && c.tls == nil:
-		return nil, nil, c.turnAway(conn, speaks, "this port takes no TLS: use http:// and no certificates, "+
+		return nil, nil, c.turnAway(conn, speaks, "this port doesn't use TLS: use http:// and no certificates, "+
 			"or have the node listen with https://")
 	case speaks != speaksTLS && c.plain:
 		return c.dispatch(conn, speaks == speaksHTTP2, nil)

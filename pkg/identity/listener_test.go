@@ -246,7 +246,7 @@ func TestWrongScheme(t *testing.T) {
 	if got := plain.ask(t, &tls.Config{InsecureSkipVerify: true})[1]; !strings.Contains(got, "server gave HTTP response to HTTPS client") {
 		t.Errorf("TLS: %q", got)
 	}
-	plain.log.await(t, "this port takes no TLS: use http://")
+	plain.log.await(t, "this port doesn't use TLS: use http://")
 }
 
 // TestManyHTTPConnections checks that, unlike the client port, a listener has no low limit on connections that haven't

@@ -196,7 +196,7 @@ func parsePool(name string, b []byte) (_ *x509.CertPool, ends time.Time, _ error
 		return nil, ends, err
 	}
 	if bytes.Contains(b, []byte("PRIVATE KEY-----")) {
-		return nil, ends, errors.New("it holds a private key, and everybody gets this file: remove the key")
+		return nil, ends, errors.New("it holds a private key, and this file is public: remove the key")
 	}
 	pool := x509.NewCertPool()
 	for i, c := range certs {

@@ -132,7 +132,7 @@ func (s *Source) refresh() (*material, error) {
 	}
 	next, err := s.files.parse(raw, time.Now())
 	if err == nil && next.owner != s.cur.owner {
-		err = fmt.Errorf("identity: certificate %s is now of %s, but this process is %s; restart it if the change is intended",
+		err = fmt.Errorf("identity: certificate %s now identifies %s, but this process is %s; restart it if the change is intended",
 			s.files.Cert, next.owner, s.cur.owner)
 	}
 	if err != nil {

@@ -124,7 +124,7 @@ func (n *Node) reportWaits(ctx context.Context) {
 		case !waited && why != "":
 			n.log.Error("writes can't be served", "event", logevent.WritesWait, "reason", why, "error", n.o.Reach.Away().Err)
 		case waited && why == "":
-			n.log.Info("writes don't wait for object storage any more", "event", logevent.WritesResumed)
+			n.log.Info("writes no longer wait for object storage", "event", logevent.WritesResumed)
 		}
 		waited = why != ""
 	}

@@ -91,7 +91,7 @@ func (n *Node) machineFault(ctx context.Context) machineFault {
 	switch unfit := n.vitals.unfit(n.o.NodeID); {
 	case n.state.isStopping(): // a stopping node reports through its exit status, unless the process can't exit
 		if n.vitals.disk.Running() >= diskHungAfter {
-			return machineFault{Readied{Code: CodeDisk, Reason: "the node can't finish its stop, because its disk hangs"}, 0}
+			return machineFault{Readied{Code: CodeDisk, Reason: "the node can't finish shutting down, because its disk hangs"}, 0}
 		}
 	case ready.Code == CodeDisk && (heard && unfit != nil || n.alone()): // a lone node has no peer to be compared with
 		return machineFault{Readied{Code: CodeDisk, Reason: ready.Reason}, 0}

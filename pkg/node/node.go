@@ -178,7 +178,7 @@ func (n *Node) openStore(ctx context.Context) (*mvcc.Store, error) {
 	st, err := n.tryStore(ctx, false)
 	switch {
 	case errors.Is(err, registry.ErrRolledBack):
-		n.log.Warn("the data directory may be older than what this node has promised: it becomes a new incarnation", "event", logevent.NewIncarnation, "reason", err)
+		n.log.Warn("the data directory may be older than this node's last promise: it becomes a new incarnation", "event", logevent.NewIncarnation, "reason", err)
 		return n.tryStore(ctx, true)
 	case errors.Is(err, mvcc.ErrCorrupt):
 		aside, serr := mvcc.SetAside(n.o.DataDir)

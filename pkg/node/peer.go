@@ -37,7 +37,7 @@ func (p peerNode) PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.Nod
 	es, err := p.n.mvcc.Promise(ctx, epoch)
 	var higher *mvcc.PromisedError
 	if errors.As(err, &higher) {
-		return nil, fmt.Errorf("%w: epoch %d was asked for, %d is promised", peerapi.ErrPromised, epoch, higher.Promised)
+		return nil, fmt.Errorf("%w: epoch %d was requested, but %d is promised", peerapi.ErrPromised, epoch, higher.Promised)
 	}
 	if err != nil {
 		p.n.storeFailed(err)

@@ -53,7 +53,7 @@ func (n *Node) knowLeases(ctx context.Context) error {
 
 // knowUsers is like knowLeases, for users and roles.
 func (n *Node) knowUsers(ctx context.Context) error {
-	return n.allNodes(ctx, "users and roles can be made", func(other *registry.Node) bool { return other.KnowsUsers })
+	return n.allNodes(ctx, "users and roles can be created", func(other *registry.Node) bool { return other.KnowsUsers })
 }
 
 func (n *Node) allNodes(ctx context.Context, what string, know func(*registry.Node) bool) error {
@@ -191,10 +191,10 @@ func (n *Node) resolveDuplicateID(ctx context.Context, self registry.Node, d *re
 		say(hclog.Warn, "another process has registered under this node's id; this one answers at the node's address, and registers again")
 		return n.registry.ReclaimNode(ctx, self, d.By)
 	case giveWay:
-		say(hclog.Error, "another process is this node now; this one exits")
+		say(hclog.Error, "another process has taken over this node's id; exiting")
 		n.fail(fmt.Errorf("node: %w; two processes can't be one node: give this one an id and a data directory of its own, or don't start it", d))
 	case recheck:
-		say(hclog.Warn, "another process has registered under this node's id, and nobody answers at the node's address")
+		say(hclog.Warn, "another process has registered under this node's id, and no process answers at the node's address")
 	}
 	return nil
 }

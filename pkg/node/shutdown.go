@@ -169,7 +169,7 @@ func (d *shutdown) release() error {
 // retry repeats one step of d.release until the step succeeds or can no longer succeed. The pauses between attempts
 // grow up to the given maximum.
 func (d *shutdown) retry(longest time.Duration, step func() error) error {
-	cause, backoff := errors.New("the stop ran out of time"), wait.Backoff{First: releaseRetry, Longest: longest}
+	cause, backoff := errors.New("the shutdown timed out"), wait.Backoff{First: releaseRetry, Longest: longest}
 	for reported := time.Now(); ; {
 		err := step()
 		switch {
@@ -274,7 +274,7 @@ func (d *shutdown) upload(ctx context.Context, epoch record.Epoch) error {
 }
 
 func (d *shutdown) report(cause error) {
-	d.n.log.Warn("the stop waits until the cluster no longer needs this disk", "event", logevent.StopWaits, "at_risk", d.atRisk(), "reason", cause)
+	d.n.log.Warn("the shutdown waits until the cluster no longer needs this disk", "event", logevent.StopWaits, "at_risk", d.atRisk(), "reason", cause)
 }
 
 func (d *shutdown) diskNeeded(cause error) error {

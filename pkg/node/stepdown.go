@@ -108,7 +108,7 @@ func (n *Node) mayStepDown(successor string) error {
 	case n.alone():
 		return refused(pb.StepDownRefusal_REASON_ALONE, errors.New("node: no other node is a member of the cluster"))
 	case !n.recentContact():
-		return refused(pb.StepDownRefusal_REASON_NO_ELECTOR, errors.New("node: no elector has been heard lately, so nobody would be elected"))
+		return refused(pb.StepDownRefusal_REASON_NO_ELECTOR, errors.New("node: no elector has responded recently, so no successor would be elected"))
 	}
 	return nil
 }

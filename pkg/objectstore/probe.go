@@ -97,7 +97,7 @@ func (p *probe) raceToReplace(key string) error {
 	if errors.Is(err, ErrPreconditionFailed) { // the write may have been sent twice
 		created, _, err = p.readBack(key, "write")
 		if err == nil && created == "" {
-			return p.unfit(ErrNoConditionalWrites, "lets nobody create an object")
+			return p.unfit(ErrNoConditionalWrites, "refuses every attempt to create an object")
 		}
 	}
 	if err != nil {
@@ -105,7 +105,7 @@ func (p *probe) raceToReplace(key string) error {
 	}
 	replaced, err := p.race(key, "replace the same version of an object", IfMatch(created))
 	if err == nil && replaced == created {
-		err = p.unfit(ErrNoConditionalWrites, "gives other contents the same version")
+		err = p.unfit(ErrNoConditionalWrites, "gives different contents the same version")
 	}
 	return err
 }
@@ -146,9 +146,9 @@ func (p *probe) race(key, what string, cond Condition) (Version, error) {
 	case err != nil:
 		return "", err
 	case !ours:
-		return "", p.unfit(ErrNoConditionalWrites, "lets nobody "+what)
+		return "", p.unfit(ErrNoConditionalWrites, "refuses every attempt to "+what)
 	case result == oneWon && v != versions[i]:
-		return "", p.unfit(ErrNoConditionalWrites, "refuses writes and does them all the same")
+		return "", p.unfit(ErrNoConditionalWrites, "applies writes that it reports as refused")
 	}
 	return v, nil
 }
@@ -243,7 +243,7 @@ func (p *probe) ordered() error {
 		return err
 	}
 	if len(page.Objects) != races {
-		return p.unfit(ErrUnordered, "lists other objects than those after a key")
+		return p.unfit(ErrUnordered, "lists the wrong objects after a given key")
 	}
 	for i, o := range page.Objects {
 		if o.Key != p.key(races+i) {

@@ -66,7 +66,7 @@ func TestProbeFindsOut(t *testing.T) {
 			resp.Version = "always the same"
 			return resp, err
 		}), objectstore.ErrNoConditionalWrites, ""},
-		"ignores start-after": {rewrite(func(r *fault.Request) { r.StartAfter = "" }), objectstore.ErrUnordered, "lists other objects than those after a key"},
+		"ignores start-after": {rewrite(func(r *fault.Request) { r.StartAfter = "" }), objectstore.ErrUnordered, "lists the wrong objects after a given key"},
 		"lists without order": {listing(func(p *objectstore.Page) { slices.Reverse(p.Objects) }), objectstore.ErrUnordered, "doesn't list objects in the order of their names"},
 		"stops at deleted objects": {listing(func(p *objectstore.Page) {
 			if len(p.Objects) == 1 {
@@ -78,7 +78,7 @@ func TestProbeFindsOut(t *testing.T) {
 				p.Objects[0].Key = strings.TrimSuffix(p.Objects[0].Key, "08") + "00"
 			}
 		}), objectstore.ErrUnordered, "after some were deleted"},
-		"lists less than all": {listing(func(p *objectstore.Page) { p.Objects = p.Objects[:len(p.Objects)/2] }), objectstore.ErrUnordered, "lists other objects"},
+		"lists less than all": {listing(func(p *objectstore.Page) { p.Objects = p.Objects[:len(p.Objects)/2] }), objectstore.ErrUnordered, "after a given key"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			mem := memstore.New(nil)

@@ -345,7 +345,7 @@ func (d *drill) expectAllWrites() {
 func (d *drill) expectSoundBucket() {
 	report, err := verify.Run(context.Background(), verify.Options{Store: d.bucket.mem.Clone()})
 	if err != nil || report.Count(verify.Error) > 0 {
-		_ = d.fail("the bucket is not sound: %v, %+v", err, report.Findings)
+		_ = d.fail("the bucket is not intact: %v, %+v", err, report.Findings)
 	}
 }
 

@@ -58,7 +58,7 @@ func TestTerms(t *testing.T) {
 	shuffled := sound() // answers come in any order
 	slices.Reverse(shuffled)
 	if faults := terms(shuffled); len(faults) > 0 {
-		t.Fatalf("a sound history: %q", faults)
+		t.Fatalf("a valid history: %q", faults)
 	}
 	for name, c := range map[string]struct {
 		spoil func(cs []clusterDoc)

@@ -292,7 +292,7 @@ func TestVerifyFindsLossInCopy(t *testing.T) {
 		w.copyAll() // which also repairs the copy
 		must(t, w.copy.Delete(t.Context(), objectlog.ChunkKey(slot), objectstore.Always()))
 		if len(verifytest.Faults(w.copy)) == 0 {
-			t.Errorf("a copy without chunk %d is called sound", slot)
+			t.Errorf("a copy without chunk %d is reported as intact", slot)
 		}
 	}
 }

@@ -63,7 +63,7 @@ func TestCopyIsCheckedAndRefilled(t *testing.T) {
 			return r.Broken
 		}
 		if broken(10*time.Minute + time.Second) {
-			t.Error("a sound copy counts as broken")
+			t.Error("an intact copy counts as broken")
 		}
 		must(t, second.Delete(ctx, objectlog.ChunkKey(13), objectstore.Always()))
 		if c.Prove(ctx) == nil || !broken(time.Hour) {

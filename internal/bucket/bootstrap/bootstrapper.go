@@ -129,7 +129,7 @@ func (s *Bootstrapper) complete(ctx context.Context, c *registry.Cluster) error 
 	if b.Origin != c.Origin || b.Epoch != c.Epoch || b.CompactionRevision != c.CompactionRevision {
 		key, _ := f.history(from)
 		return refuse(ErrChanged, key, "it ends at revision %d of epoch %d, reduced below %d; %s says %d of epoch %d, below %d: "+
-			"restore the previous file, or, since nobody has been Primary yet, stop the electors and remove %s to begin with what is there now",
+			"restore the previous file, or, since no Primary has been elected yet, stop the electors and remove %s to use the current file",
 			b.Origin, b.Epoch, b.CompactionRevision, registry.ClusterKey, c.Origin, c.Epoch, c.CompactionRevision, registry.ClusterKey)
 	}
 	if from == Bootstrap {

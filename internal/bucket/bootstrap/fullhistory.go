@@ -32,7 +32,7 @@ func (w *fullHistory) add(r *record.Record) error {
 	last := record.Place{Revision: w.last.Revision, Sub: w.sub}
 	switch {
 	case !r.Place().Follows(last):
-		return refuse(ErrGap, BootstrapKey, "%v follows %v; use a file that leaves nothing out", r.Place(), last)
+		return refuse(ErrGap, BootstrapKey, "%v follows %v; use a file without gaps", r.Place(), last)
 	case r.Revision == 1 && !r.Internal():
 		return refuse(ErrFirst, BootstrapKey, "its key is %q; the history of a cluster begins with the start of a term, so that its first write has revision 2", clip(r.Key))
 	}

@@ -67,7 +67,7 @@ func Resume(origin record.Revision, h Holds) (Source, error) {
 	case h.Chunk != "":
 		return 0, older(h.Chunk)
 	case origin == 0 && len(h.Snapshots) > 0:
-		return 0, refuse(ErrSnapshotLate, objectlog.SnapshotKey(h.Snapshots[0]), "nobody has been Primary yet: stop the electors and remove %s, "+
+		return 0, refuse(ErrSnapshotLate, objectlog.SnapshotKey(h.Snapshots[0]), "no Primary has been elected yet: stop the electors and remove %s, "+
 			"and the cluster begins with the snapshot; or remove the snapshot, and it begins empty", registry.ClusterKey)
 	case origin == 0:
 		return Nothing, nil
@@ -77,7 +77,7 @@ func Resume(origin record.Revision, h Holds) (Source, error) {
 		return Bootstrap, nil
 	case len(h.Snapshots) == 0:
 		return 0, refuse(ErrGone, objectlog.SnapshotKey(origin), "%s says that the cluster begins with revision %d: put %s back; "+
-			"or, since nobody has been Primary yet, stop the electors and remove %s to start over", registry.ClusterKey, origin, BootstrapKey, registry.ClusterKey)
+			"or, since no Primary has been elected yet, stop the electors and remove %s to start over", registry.ClusterKey, origin, BootstrapKey, registry.ClusterKey)
 	default:
 		return Snapshot, nil
 	}

@@ -80,7 +80,7 @@ const nodeAbsence = 3 * time.Minute
 // switchOnBlockers returns the reasons why encryption can't begin. There are none once every known process has a key.
 func switchOnBlockers(p processes, confirmed bool) (blockers []string) {
 	if p.cluster == nil {
-		return []string{"no elector has begun the cluster"}
+		return []string{"no elector has initialized the cluster"}
 	}
 	for _, n := range p.nodes {
 		if !n.HasKey {

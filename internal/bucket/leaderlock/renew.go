@@ -23,7 +23,7 @@ type renewal struct {
 	pending map[string]time.Time // send times of the writes with unknown outcome, by write id
 	cancel  context.CancelCauseFunc
 	expiry  *time.Timer
-	over    bool // the term has ended for good; guarded by Lock.mu
+	over    bool // the term has ended permanently; guarded by Lock.mu
 }
 
 // renewed records that r.held was written successfully. It extends the term, counting from the time at which the write

@@ -128,7 +128,7 @@ func (k Mismatch) Rescue() string {
 	case MismatchOther:
 		return "check storage in the cluster file; if the nodes' data is right: netsyctl cluster recover; if the bucket is, move the data directory away"
 	case MismatchShort:
-		return "start all nodes, and the next Primary uploads what is missing; if one is gone for good: netsyctl cluster recover"
+		return "start all nodes, and the next Primary uploads what is missing; if one is permanently lost: netsyctl cluster recover"
 	}
 	return "keep the data directories; put the bucket's newest version back, or rebuild it from the nodes: netsyctl cluster recover"
 }

@@ -136,7 +136,7 @@ func checkStart(have *Node, n Node) (write bool, err error) {
 	}
 	switch {
 	case last == 0 && n.StartCount > 1 && !n.lost:
-		return false, fmt.Errorf("%w: %s is at start %d, and no registration tells whether that is its last one", ErrRolledBack, n.Ref(), n.StartCount)
+		return false, fmt.Errorf("%w: %s is at start %d, and no registration confirms that this was its last start", ErrRolledBack, n.Ref(), n.StartCount)
 	case last >= n.StartCount:
 		return false, fmt.Errorf("%w: %s was registered with start %d, the data directory is at start %d", ErrRolledBack, n.Ref(), last, n.StartCount)
 	}

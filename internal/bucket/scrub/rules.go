@@ -100,7 +100,7 @@ type logEnd struct {
 var ErrShort = errors.New("the log ends earlier than it did, as in a bucket that was rolled back: see netsyctl status")
 
 var (
-	errNoPlace = errors.New("the log has no chunk after the newest snapshot, so a new snapshot has no place: write any key, and try again")
+	errNoPlace = errors.New("the log has no chunk after the newest snapshot, so a new snapshot would have the same revision: write any key, and try again")
 	errBehind  = errors.New("the node doesn't have the end of the log yet: try again, or with the Primary")
 )
 

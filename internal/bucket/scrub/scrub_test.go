@@ -180,7 +180,7 @@ func TestSchedule(t *testing.T) {
 			t.Error("a replica has made requests")
 		}
 		if r := after(24*time.Hour, true); r.Stale(time.Now()) || r.ReadWhole.IsZero() || r.Broken || len(r.Damaged)+len(r.Lost) > 0 {
-			t.Errorf("a sound bucket: %+v", r)
+			t.Errorf("an intact bucket: %+v", r)
 		}
 		if month := float64(microUSD.Load()) * 30.4 / 1e6; month > 0.09 {
 			t.Errorf("the checks cost %.3f USD a month", month)

@@ -51,7 +51,7 @@ func (d *Draft) Write(r *record.Record) error { return d.body.Write(r) }
 // the records. The records must be reduced to the state at Purged, or be the full history if Purged is 0.
 func (d *Draft) Finish(h datafile.Header) (Info, error) {
 	if d.finished {
-		return Info{}, errors.New("snapshot: the draft is finished already")
+		return Info{}, errors.New("snapshot: the draft is already finished")
 	}
 	d.finished = true
 	head, full, footer, err := d.body.Close(h)

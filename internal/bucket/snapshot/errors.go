@@ -30,7 +30,7 @@ var (
 // Publish errors.
 var (
 	// ErrConflict means that a snapshot of a different history already exists at the same revision.
-	ErrConflict = errors.New("a snapshot of another history is there already")
+	ErrConflict = errors.New("a snapshot of another history already exists")
 	// ErrSplitsChunk means that the snapshot ends inside one of the bucket's chunks, where readers could not continue.
 	// Such a snapshot can be published only in another bucket.
 	ErrSplitsChunk = errors.New("the snapshot ends within a chunk of the log")

@@ -67,7 +67,7 @@ func (k *keys) check(r *record.Record, before keyState, known bool) error {
 	switch {
 	case r.Revision <= k.purged:
 		if known {
-			return fmt.Errorf("it is in the state at %d already, with revision %v", k.purged, before.Place)
+			return fmt.Errorf("it is already in the state at %d, with revision %v", k.purged, before.Place)
 		}
 	case r.Epoch == 0: // the record was written by another program
 	case !known && r.Revision <= k.sparse:
@@ -80,8 +80,8 @@ func (k *keys) check(r *record.Record, before keyState, known bool) error {
 }
 
 var (
-	errDeletedTwice = errors.New("it is deleted, but was not there")
-	errNotCreated   = errors.New("it was not there, but is not created")
+	errDeletedTwice = errors.New("it is deleted, but did not exist")
+	errNotCreated   = errors.New("it is new, but is not marked as created")
 )
 
 // checkFirst checks a record whose key does not currently exist.

@@ -62,7 +62,7 @@ type merge struct {
 }
 
 // errReached stops the reading of the chain once the merge has reached MergeOptions.To.
-var errReached = errors.New("the revision asked for is reached")
+var errReached = errors.New("reached the requested revision")
 
 func (m *merge) run(ctx context.Context) (Info, error) {
 	if err := m.read(ctx); err != nil {
@@ -107,7 +107,7 @@ func (m *merge) readBase(ctx context.Context) error {
 	}
 	m.base = r.Header()
 	if m.o.To > 0 && m.o.To <= m.base.Purged {
-		err = &UnreachableError{To: m.o.To, Above: m.base.Purged + 1, Err: fmt.Errorf("the snapshot at %d holds the state at %d and what came after it", m.o.Base, m.base.Purged)}
+		err = &UnreachableError{To: m.o.To, Above: m.base.Purged + 1, Err: fmt.Errorf("the snapshot at %d holds the state at %d and all later changes", m.o.Base, m.base.Purged)}
 	} else {
 		m.begin(m.base.Purged, sparseUpTo(m.o.Base, m.base.Purged))
 		err = m.takeBase(r)
@@ -180,7 +180,7 @@ func (m *merge) reached() error {
 	case m.o.To == 0:
 		return nil
 	case m.o.To < m.o.Base && m.base.Purged == 0 && (m.at.lacking || last < m.o.To):
-		return &UnreachableError{To: m.o.To, Above: m.o.Base, Err: fmt.Errorf("the snapshot at %d leaves out history before it and doesn't say up to where", m.o.Base)}
+		return &UnreachableError{To: m.o.To, Above: m.o.Base, Err: fmt.Errorf("the snapshot at %d omits earlier history, and doesn't record how much", m.o.Base)}
 	case last < m.o.To:
 		return &UnreachableError{To: m.o.To, Below: last, Err: fmt.Errorf("the log ends at %v", m.at.last)}
 	}

@@ -40,7 +40,7 @@ const (
 // Errors returned by Run.
 var (
 	ErrRevoked  = errors.New("this process was revoked")
-	ErrReplaced = errors.New("another process has taken this one's name")
+	ErrReplaced = errors.New("another process is using this process's name")
 )
 
 // Member manages one process's private key, its published certificate, and its cache of the other processes'
@@ -148,7 +148,7 @@ func (m *Member) listStale(ctx context.Context, role identity.Role, age time.Dur
 // epoch that the process knows of, or 0.
 func (m *Member) Run(ctx context.Context, epoch func() record.Epoch) error {
 	if err := m.reclaim(ctx); err != nil {
-		m.dir.log.Debug("this process's certificate is left to the first poll", "key", m.key, "error", err)
+		m.dir.log.Debug("this process's certificate will be published at the first poll", "key", m.key, "error", err)
 	}
 	for wait.For(ctx, PollInterval) == nil {
 		m.dir.poll(ctx)
@@ -202,7 +202,7 @@ func (m *Member) handleLoss(ctx context.Context, found *entry, epoch record.Epoc
 		if !lost && s == displaced {
 			return m.errReplaced()
 		} else if !lost {
-			return fmt.Errorf("%w: %s was deleted from %s. To let it in again, start it again; to keep it out, take away its access to the bucket",
+			return fmt.Errorf("%w: %s was deleted from %s. To readmit the process, restart it; to exclude it, revoke its access to the bucket",
 				ErrRevoked, m.key, m.dir.store)
 		}
 	// An older certificate of another process may belong to a dead predecessor, restored with an old copy of the

@@ -16,5 +16,5 @@ func unanswered(write, handed bool, cause error) error {
 	if write && handed {
 		return fmt.Errorf("%w: forward: no answer from the Primary: %w", primary.ErrUnknownOutcome, cause)
 	}
-	return fmt.Errorf("%w: forward: the Primary can't be asked: %w", primary.ErrNotPrimary, cause)
+	return fmt.Errorf("%w: forward: the Primary is unreachable: %w", primary.ErrNotPrimary, cause)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // ErrPromised means that the node has promised a higher epoch than it was asked to prepare.
-var ErrPromised = errors.New("peerapi: a higher epoch was promised already")
+var ErrPromised = errors.New("peerapi: a higher epoch was already promised")
 
 // Node is the backend of a Server.
 type Node interface {

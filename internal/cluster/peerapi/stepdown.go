@@ -15,7 +15,7 @@ import (
 // StepDown asks the node to hand its term over.
 func (s *Server) StepDown(ctx context.Context, req *pb.StepDownRequest) (*pb.StepDownResponse, error) {
 	if req.Epoch <= 0 {
-		return nil, status.Errorf(codes.InvalidArgument, "peerapi: stepping down needs the epoch that is meant to end, got %d", req.Epoch)
+		return nil, status.Errorf(codes.InvalidArgument, "peerapi: stepping down requires the epoch of the term to end, got %d", req.Epoch)
 	}
 	resp, err := s.node.StepDown(ctx, req.Successor, record.Epoch(req.Epoch))
 	if err == nil {

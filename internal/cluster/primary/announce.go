@@ -32,7 +32,7 @@ type announcements struct {
 // announceCompaction writes the compaction revision to compactRevKey, if Kubernetes uses this store.
 func (t *Term) announceCompaction(ctx context.Context) {
 	if _, err := t.propose(ctx, nil, written(nil), t.announcement); err != nil && ctx.Err() == nil {
-		t.cfg.Logger.Warn("kube-apiserver could not be told of a compaction", "event", logevent.CompactionFailed,
+		t.cfg.Logger.Warn("failed to notify kube-apiserver of a compaction", "event", logevent.CompactionFailed,
 			"key", compactRevKey, "error", err)
 	}
 }

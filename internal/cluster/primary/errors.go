@@ -15,12 +15,12 @@ var (
 	// the next Primary may apply it.
 	ErrUnknownOutcome = errors.New("primary: the outcome of the write is unknown")
 	// ErrDraining means that the Primary is handing over. The proposal was not applied.
-	ErrDraining = errors.New("primary: draining, no new writes are taken")
+	ErrDraining = errors.New("primary: draining, no new writes are accepted")
 	// ErrQueueFull means that too many proposals are waiting. The proposal was not applied.
 	ErrQueueFull = errors.New("primary: too many writes are waiting")
 	// ErrNoSpace means that the backlog is full, so puts are rejected until object storage is reachable. The proposal
 	// was not applied. Deletes still work.
-	ErrNoSpace = errors.New("primary: too much is not in object storage yet")
+	ErrNoSpace = errors.New("primary: the upload backlog is full")
 	// ErrQuota is an ErrNoSpace: the data has reached the operator's quota.
 	ErrQuota error = &refusal{"the data has reached the quota", ErrNoSpace}
 	// ErrDiskFull is an ErrNoSpace: the remaining disk space is reserved for deletes and compaction.

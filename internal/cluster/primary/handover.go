@@ -18,7 +18,7 @@ var (
 	// ErrSuccessorBehind means that no eligible successor caught up in time.
 	ErrSuccessorBehind = errors.New("primary: no eligible successor caught up in time")
 	// ErrNotFlushed means that the backlog was not uploaded in time.
-	ErrNotFlushed = errors.New("primary: object storage did not take everything in time")
+	ErrNotFlushed = errors.New("primary: the uploads to object storage did not finish in time")
 )
 
 // ErrMayEnd means that the outcome of a hand-over is unknown: the term may still end.

@@ -112,7 +112,7 @@ func (t *Term) endLease(ctx context.Context, id int64, expired bool) (header *pb
 		case errors.Is(err, lease.ErrLeaseNotFound): // another caller has finished the job
 			return t.publishedHeader(), keys, nil
 		case err != nil: // the first part was applied, so don't report a clean failure
-			return nil, keys, fmt.Errorf("%w: the lease has begun to end: %w", ErrUnknownOutcome, err)
+			return nil, keys, fmt.Errorf("%w: the lease is partly revoked: %w", ErrUnknownOutcome, err)
 		}
 	}
 	return part.header, keys, nil

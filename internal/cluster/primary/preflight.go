@@ -156,10 +156,10 @@ func (p *preflight) dropOversized(ctx context.Context, rev record.Revision, caus
 	}
 	if t.Durability.Local != nil {
 		return fmt.Errorf("revision %d is too large for the object log, and may have been acknowledged within the loss window; "+
-			"all before it is in the bucket: stop the node, move its data directory away, start it again, "+
+			"all earlier revisions are in the bucket: stop the node, move its data directory away, start it again, "+
 			"and run netsyctl cluster recover --accept-data-loss: %w", rev, cause)
 	}
-	p.log.Warn("giving up local records that were never committed: the first is too large for the object log",
+	p.log.Warn("dropping local records that were never committed: the first is too large for the object log",
 		"event", logevent.LoadingTruncate, "after", rev-1, "local_tail", p.cfg.Store.Tail().String())
 	return p.cfg.Store.TruncateAfter(ctx, rev-1)
 }

@@ -40,7 +40,7 @@ func (t *Term) serveRekeying(ctx context.Context) {
 	for wait.For(ctx, keyPollInterval) == nil {
 		if err := r.poll(ctx); err != nil && ctx.Err() == nil {
 			// Either the bucket is unavailable or the term has ended. Both are reported elsewhere.
-			t.cfg.Logger.Debug("could not move on to the new data key, trying again", "error", err)
+			t.cfg.Logger.Debug("could not switch to the new data key, trying again", "error", err)
 		}
 	}
 }

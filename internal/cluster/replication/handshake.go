@@ -48,7 +48,7 @@ func (r *replica) compare(ctx context.Context, tail, last record.Pos) (point, he
 	}
 	point, r.id = position(a.Pos), a.Stream
 	if point.Revision > tail.Revision || last != tail && !descends(last, point) {
-		return point, held, fmt.Errorf("%w: agreement point %v after %v, the tail being %v", ErrProtocol, point, last, tail)
+		return point, held, fmt.Errorf("%w: agreement point %v after %v, with tail %v", ErrProtocol, point, last, tail)
 	}
 	if held, err = r.cfg.Store.PosAt(ctx, point.Revision); err != nil {
 		return point, held, err

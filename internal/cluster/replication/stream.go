@@ -189,10 +189,10 @@ func (s *stream) greet(h *peerpb.Hello) (tail record.Pos, err error) {
 	}
 	if seen := max(record.Epoch(h.Epoch), tail.Epoch); seen > f.cfg.Epoch {
 		f.cfg.HigherEpoch(seen)
-		return tail, status.Errorf(codes.FailedPrecondition, "replication: this Primary is of epoch %d, not %d", f.cfg.Epoch, seen)
+		return tail, status.Errorf(codes.FailedPrecondition, "replication: this Primary's epoch is %d, not %d", f.cfg.Epoch, seen)
 	}
 	if record.Epoch(h.Epoch) != f.cfg.Epoch {
-		return tail, status.Errorf(codes.FailedPrecondition, "replication: this Primary is of epoch %d, not %d", f.cfg.Epoch, h.Epoch)
+		return tail, status.Errorf(codes.FailedPrecondition, "replication: this Primary's epoch is %d, not %d", f.cfg.Epoch, h.Epoch)
 	}
 	return tail, f.enter(s, ref)
 }
@@ -248,7 +248,7 @@ func (s *stream) agree(held record.Pos) error {
 			return s.begin(pos, r)
 		}
 		if held = position(answer.GetHeld()); held.Revision != pos.Revision {
-			return fmt.Errorf("%w: asked for revision %d it answered with %v", ErrProtocol, pos.Revision, held)
+			return fmt.Errorf("%w: requested revision %d, got %v", ErrProtocol, pos.Revision, held)
 		}
 	}
 }

@@ -100,7 +100,7 @@ func (c *comparer) sumAt(ctx context.Context, rev record.Revision) {
 	sum, err := sumOfCopy(ctx, c.Store, rev)
 	c.restUntil = time.Now().Add(restFactor * time.Since(began))
 	if err != nil { // the node is behind, or has compacted rev; the store reports damage itself
-		c.Logger.Debug("the local copy can't be summed", "revision", rev, "error", err)
+		c.Logger.Debug("the local copy's checksum can't be computed", "revision", rev, "error", err)
 		return
 	}
 	c.bucketSum = nil // read the bucket again even if the revision is the same, because it may have been repaired
@@ -126,7 +126,7 @@ func (c *comparer) compare(ctx context.Context, peers []*pb.NodeState) verdict {
 		c.become(Agrees, "")
 	case askBucket:
 		if c.state != Disputed && c.state != Different {
-			c.become(Disputed, fmt.Sprintf("the nodes' copies differ at revision %d, and the bucket has not decided yet", c.revision))
+			c.become(Disputed, fmt.Sprintf("the nodes' copies differ at revision %d, and the comparison with the bucket is pending", c.revision))
 		}
 		if c.readBucket(ctx) {
 			return c.compare(ctx, c.peers(ctx))

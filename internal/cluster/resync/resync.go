@@ -134,7 +134,7 @@ func (h *Healer) Report() *pb.Copy {
 	}
 	switch doubted := h.Doubted(); {
 	case doubted && r.state != Disputed && r.state != Different:
-		c.State, c.Detail = Disputed, "another copy has differed from this one, and the next comparison has not decided yet"
+		c.State, c.Detail = Disputed, "another copy has differed from this one, and the next comparison is pending"
 	case !doubted && h.advice != "":
 		c.State, c.Detail = Full, h.advice
 	}

@@ -67,7 +67,7 @@ const (
 	startMetric      = "process_start_time_seconds"
 )
 
-var errNotNetsy = errors.New("not the metrics of a process of Netsy's: " + operationsMetric + " or " + startMetric + " is missing")
+var errNotNetsy = errors.New("not the metrics of a Netsy process: " + operationsMetric + " or " + startMetric + " is missing")
 
 // Parse reads a page in Prometheus' text format.
 func Parse(r io.Reader) (*Sample, error) {

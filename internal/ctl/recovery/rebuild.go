@@ -50,7 +50,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 	}
 	if c.Seq == 0 && log.firstSlot == 0 && log.end.Revision > 0 && log.end != tail {
 		return registry.Cluster{}, fmt.Errorf("recovery: %s holds only a snapshot, as after a restore or an import: to begin with it, "+
-			"start the nodes with empty data directories; to keep what the nodes hold, start them on an empty prefix and run this there", r.Store)
+			"start the nodes with empty data directories; to keep the nodes' data, start them on an empty prefix and run this there", r.Store)
 	}
 	if !log.whole || log.end.Less(tail) {
 		trusted := trustedAt(ctx, r.Dialer, p.Candidates, tail)
@@ -188,7 +188,7 @@ func eachRecord(ctx context.Context, client peerpb.PeerClient, fn func(*record.R
 			return purged, keys, nil
 		}
 		if status.Code(err) == codes.Unimplemented {
-			return 0, nil, errors.New("its version can't hand out its records: upgrade it, keeping its data directory")
+			return 0, nil, errors.New("its version can't send its records: upgrade it, keeping its data directory")
 		}
 		if err != nil {
 			return 0, nil, err

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrRenamed means that a stray object may be the only copy of a part of the history.
-var ErrRenamed = errors.New("it is one of Netsy's data files under another name: give it its name back, or move it away yourself if it is only a copy")
+var ErrRenamed = errors.New("it is one of Netsy's data files under another name: restore its original name, or move it away yourself if it is only a copy")
 
 // MoveStray saves an object that Netsy didn't make as a new file in dir, and then deletes it from the bucket.
 func MoveStray(ctx context.Context, st objectstore.Store, key, dir string) error {

@@ -43,7 +43,7 @@ func (t *Target) Dialer(ctx context.Context, clusterID string) (peer.Dialer, err
 	// A wrong certificate would make every node look dead.
 	id, allowed := src.Identity(), peer.Policy[peerpb.Peer_GetNodeState_FullMethodName]
 	if id.ClusterID != clusterID || !slices.Contains(allowed, id.Role) {
-		return peer.Dialer{}, fmt.Errorf("%s is for %s, but nodes of cluster %q answer only to its roles %v: make one with netsyctl cert admin",
+		return peer.Dialer{}, fmt.Errorf("%s is for %s, but nodes of cluster %q accept only its roles %v: make one with netsyctl cert admin",
 			t.names.TLSCert, id, clusterID, allowed)
 	}
 	return peer.Dialer{Source: src, ClusterID: clusterID}, nil

@@ -35,7 +35,7 @@ type snapshotFile struct {
 func openSnapshotFile(path string) (objectstore.Store, error) {
 	last, err := lastRevision(path)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not a directory, and not a sound snapshot of Netsy's: %w", path, err)
+		return nil, fmt.Errorf("%s is neither a directory nor a valid Netsy snapshot: %w", path, err)
 	}
 	return snapshotFile{path, objectlog.SnapshotKey(last)}, nil
 }

@@ -20,12 +20,12 @@ import (
 
 var (
 	// ErrNeedsCertificate means that the nodes require a certificate, and none is configured.
-	ErrNeedsCertificate = errors.New("nodes answer to an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, " +
+	ErrNeedsCertificate = errors.New("nodes require an admin's certificate: name its files with --tls-ca, --tls-cert and --tls-key, " +
 		"or in a context (see netsyctl cert admin --help)")
 	// errNeedsKey means that no master key was given for an encrypted cluster without a CA.
-	errNeedsKey = errors.New("nodes answer only to those who have the cluster's master key (--encryption-key)")
+	errNeedsKey = errors.New("nodes accept only callers that have the cluster's master key (--encryption-key)")
 
-	errMayNotJoin = errors.New("nodes answer only to those who may write " + trust.Prefix + "admin/ in the bucket, and have its master key if it is encrypted")
+	errMayNotJoin = errors.New("nodes accept only callers that may write " + trust.Prefix + "admin/ in the bucket, and have its master key if it is encrypted")
 )
 
 // UnwritableError means that publishing the command's key failed for a reason other than permissions.

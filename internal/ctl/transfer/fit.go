@@ -13,7 +13,7 @@ import (
 
 // ErrUnfit means that the successor is unhealthy or unreachable, so the Primary was not asked to step down. The Primary
 // can't check this itself: it only knows which nodes follow it.
-var ErrUnfit = errors.New("nothing was done: the node that was to take over is not known to be healthy")
+var ErrUnfit = errors.New("nothing was done: the intended successor is not known to be healthy")
 
 // successors returns the candidates: the named node, or else all nodes but the Primary. It returns none if the Primary
 // is certain to refuse, because the Primary gives a more precise reason.

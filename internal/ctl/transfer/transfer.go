@@ -81,7 +81,7 @@ func Run(ctx context.Context, req Request) (*Result, error) {
 	if err := primary.reachable(ctx); denied(err) {
 		return nil, ErrDenied
 	} else if err != nil {
-		return nil, fmt.Errorf("%w: %s doesn't answer, and was not asked to: %w", ErrNoPrimary, req.Cluster.Primary, err)
+		return nil, fmt.Errorf("%w: %s doesn't answer, and was not asked to step down: %w", ErrNoPrimary, req.Cluster.Primary, err)
 	}
 	if err := oneFit(ctx, successors(peers, req.Cluster.Primary.NodeID, req.Successor)); err != nil {
 		return nil, err

@@ -115,7 +115,7 @@ var table = []row{
 			"experimental-distributed-tracing-instance-id experimental-distributed-tracing-sampling-rate"},
 
 	{treatment: refused, security: true, names: "peer-cert-allowed-cn peer-cert-allowed-hostname peer-crl-file",
-		note: "Peers don't use etcd's certificates, so this would keep nobody out. Remove it, and restrict who may write to the bucket."},
+		note: "Peers don't use etcd's certificates, so this setting would restrict nothing. Remove it, and restrict who may write to the bucket."},
 	{treatment: refused, security: true, harmless: "false", note: noDiscovery,
 		names: "discovery-cert discovery-key discovery-cacert discovery-user discovery-password discovery-insecure-skip-tls-verify?"},
 	{treatment: refused, security: true, harmless: "true", names: "discovery-insecure-transport?", note: noDiscovery},

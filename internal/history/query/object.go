@@ -34,5 +34,5 @@ func ObjectJSON(value []byte) ([]byte, error) {
 	if text := kube.AsJSON(value); text != nil {
 		return text, nil
 	}
-	return nil, errors.New("it is not one of Kubernetes' objects")
+	return nil, errors.New("it is not a Kubernetes object")
 }

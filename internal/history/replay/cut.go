@@ -43,7 +43,7 @@ func (c *cut) take(r *record.Record) error {
 	case purged == 0 && c.last.Revision == 0:
 		err = outOfReach("it begins beyond %v (%v)", c.target, c.next)
 	case r.Revision <= purged+1:
-		err = outOfReach("its history is reduced up to revision %d, and what is left of that is already beyond %v (%v)", purged, c.target, c.next)
+		err = outOfReach("its history is reduced up to revision %d, and the remaining records are already beyond %v (%v)", purged, c.target, c.next)
 	default:
 		return nil
 	}

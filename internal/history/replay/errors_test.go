@@ -44,7 +44,7 @@ func TestUnreachableNamesOnlyFaults(t *testing.T) {
 	}
 	for _, to := range []Target{{Revision: 3}, {Time: b.Recs[0].CreatedAt.Add(-time.Hour)}, {Revision: 18}} {
 		if got := message(to); strings.Contains(got, "\n") {
-			t.Errorf("a sound bucket: %s", got)
+			t.Errorf("an intact bucket: %s", got)
 		}
 	}
 	b.Remove(objectlog.SnapshotKey(7)) // one snapshot without the chunks before it, as after a restore

@@ -56,7 +56,7 @@ func ParseMoment(text string) (Moment, error) {
 		return Moment{Pin: s}, nil
 	}
 	if _, err := ParseDuration(s); err == nil {
-		return Moment{}, fmt.Errorf("%q is a length of time: write %q, with the quotes", text, s+" ago")
+		return Moment{}, fmt.Errorf("%q is a duration: write %q, with the quotes", text, s+" ago")
 	}
 	return Moment{}, fmt.Errorf("%q is not a point in time: write %s", text, MomentForms)
 }

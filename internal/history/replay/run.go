@@ -15,7 +15,7 @@ var (
 	// ErrOverlap means that a chunk begins inside the previous one.
 	ErrOverlap = errors.New("chunks overlap")
 	// ErrEpochBack means that a record has a lower epoch than the previous one.
-	ErrEpochBack = errors.New("epochs go back along the chain")
+	ErrEpochBack = errors.New("epochs decrease along the chain")
 	// ErrTerm means that an epoch lacks its epoch start, or has a second one.
 	ErrTerm = errors.New("a term doesn't begin with its epoch start")
 	// ErrEpochStart means that an epoch start doesn't refer to the previous epoch start.

@@ -44,7 +44,7 @@ func (s *search) walk(ctx context.Context, v Visitor, enough func(*replay) bool)
 	}
 }
 
-var errUnproven = errors.New("records were passed on that are not proven")
+var errUnproven = errors.New("unproven records were delivered")
 
 type walker struct {
 	s       *search

@@ -158,7 +158,7 @@ func (a *applier) apply(ctx context.Context, s *Step) (err error) {
 	case s.Action != Cancel && regenerated(s.kube, s.owners):
 		a.out.Regenerated++
 	default:
-		a.out.Failed = append(a.out.Failed, LeftOut{s.Name, "somebody wrote it after the plan was made"})
+		a.out.Failed = append(a.out.Failed, LeftOut{s.Name, "modified after the plan was made"})
 	}
 	return nil
 }

@@ -169,7 +169,7 @@ func (f *finder) check() error {
 		chosen := f.chosen[0]
 		otherCluster := f.sel.Namespace != "" && r.kube.Prefix != chosen.kube.Prefix
 		if f.span == (Span{}) && (otherCluster || f.names(r) && f.names(chosen) && r.key != chosen.key) {
-			return fmt.Errorf("%v fits both %q and %q: choose one with --prefix, or give its key", f.sel, chosen.key, r.key)
+			return fmt.Errorf("%v matches both %q and %q: choose one with --prefix, or give its key", f.sel, chosen.key, r.key)
 		}
 	}
 	for _, r := range f.chosen {

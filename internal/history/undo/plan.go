@@ -312,7 +312,7 @@ func (p *Plan) useIntactVersions(ctx context.Context) error {
 	p.Steps = slices.DeleteFunc(p.Steps, func(s *Step) bool {
 		k := p.state.keys[s.Key]
 		if k != nil && k.deleting() && s.Kind == "namespaces" {
-			p.warn("namespace %q was being deleted already, so some of its objects may be missing: use --namespace for it", s.kube.Name)
+			p.warn("namespace %q was already being deleted, so some of its objects may be missing: use --namespace for it", s.kube.Name)
 		}
 		if k == nil || k.intact != (spooled{}) {
 			return false

@@ -34,11 +34,11 @@ const (
 	reasonOtherObject  = "another object has this name now"
 	reasonTerminating  = "is still terminating (see the warnings)"
 	reasonCancelled    = "its deletion was cancelled, and taking back does not resume it"
-	reasonWrittenSince = "somebody has written it since (--overwrite takes it back anyway)"
+	reasonWrittenSince = "modified since (--overwrite takes it back anyway)"
 	reasonAddressTaken = "its address was given away"
 	reasonOccupied     = "other objects still need it"
 	reasonNoOwner      = "made by a controller for an owner that does not come back"
-	reasonNoIntact     = "was being deleted already, and the bucket has no version from before"
+	reasonNoIntact     = "was already being deleted, and the bucket has no version from before"
 )
 
 // facts holds the properties of one version of a key that the rules use.

@@ -248,10 +248,10 @@ func (s *State) backBeforeNamespaceDeletion(ctx context.Context) error {
 		return err
 	}
 	if k.began == 0 {
-		return fmt.Errorf("%v was being deleted already at %v, and the bucket no longer has the moment before: "+
+		return fmt.Errorf("%v was already being deleted at %v, and the bucket no longer has the moment before: "+
 			"netsyctl history %s shows which moments are left", s.sel, &s.Read.At, key)
 	}
-	s.Warnings = append(s.Warnings, fmt.Sprintf("%v was being deleted already at revision %d: going back to revision %d, just before that began",
+	s.Warnings = append(s.Warnings, fmt.Sprintf("%v was already being deleted at revision %d: going back to revision %d, just before that began",
 		s.sel, s.Read.At.Revision, k.began-1))
 	return s.read(ctx, replay.Target{Revision: k.began - 1})
 }

@@ -51,7 +51,7 @@ func (c *chain) take(ch *bucket.Chunk) {
 func (c *chain) place(ch *bucket.Chunk) bool {
 	switch {
 	case ch.Revision < c.next:
-		c.add(Finding{Error, KindOverlap, ch.Key, fmt.Sprintf("begins within the chunk before it, which goes up to revision %d", c.next-1),
+		c.add(Finding{Error, KindOverlap, ch.Key, fmt.Sprintf("overlaps the previous chunk, which ends at revision %d", c.next-1),
 			"another writer has used this bucket; keep a copy of both objects before anything is changed"})
 		return false
 	case ch.Revision > c.next && !c.unsure:
@@ -66,7 +66,7 @@ func (c *chain) gap(to record.Revision, witness string) {
 		missing = fmt.Sprintf("revisions %d to %d are missing", c.next, to-1)
 	}
 	c.add(Finding{Error, KindGap, objectlog.ChunkKey(c.next), missing + ": " + witness,
-		"something other than Netsy removed the chunk: look for lifecycle rules on the bucket, switch them off, and bring the object back (an older version of it, a copy of the bucket)"})
+		"something other than Netsy removed the chunk: look for lifecycle rules on the bucket, switch them off, and restore the object from an older version or a copy of the bucket"})
 	c.last = record.Pos{}
 }
 

@@ -117,7 +117,7 @@ func (d *documents) note(key string, err error) error {
 	var damaged *registry.DamagedError
 	var mismatch *registry.ClusterMismatchError
 	var lock *leaderlock.DamagedError
-	f := Finding{Severity: Error, Kind: KindDocument, Key: key, Next: "bring it back from an older version of the object; netsyctl never overwrites what it can't understand"}
+	f := Finding{Severity: Error, Kind: KindDocument, Key: key, Next: "restore it from an older version of the object; netsyctl never overwrites an object that it can't parse"}
 	switch {
 	case err == nil, errors.Is(err, registry.ErrNotFound), bucket.Gone(err):
 		return nil
@@ -188,14 +188,14 @@ func checkPresence(r *Report, d *documents, c *bucket.Contents) {
 	case c.IsCopy():
 		r.add(Finding{Note, KindBootstrap, bucket.CopyKey, "marks this bucket as a copy: no cluster can run in it", "netsyctl restore begins a cluster from it"})
 	case begun:
-		r.add(Finding{Error, KindDocument, registry.ClusterKey, "is missing, but there was a cluster", "bring it back from an older version of the object; without it no elector can continue"})
+		r.add(Finding{Error, KindDocument, registry.ClusterKey, "is missing, but there was a cluster", "restore it from an older version of the object; without it no elector can continue"})
 	case len(c.Snapshots) > 0:
-		r.add(Finding{Note, KindBootstrap, registry.ClusterKey, "is not there yet: the cluster that is started here begins with the snapshot", ""})
+		r.add(Finding{Note, KindBootstrap, registry.ClusterKey, "does not exist yet: the cluster that is started here begins with the snapshot", ""})
 	default:
-		r.add(Finding{Note, KindBootstrap, registry.ClusterKey, "is not there: no cluster has begun here", "check storage in the cluster file if there should be one"})
+		r.add(Finding{Note, KindBootstrap, registry.ClusterKey, "does not exist: no cluster has begun here", "check storage in the cluster file if there should be one"})
 	}
 	if d.cluster != nil && d.cluster.Epoch > 0 && d.members == nil && !d.unreadable[registry.MembersKey] {
-		r.add(Finding{Error, KindDocument, registry.MembersKey, "is missing, but Primaries have been elected", "bring it back from an older version of the object; otherwise nodes get other member ids"})
+		r.add(Finding{Error, KindDocument, registry.MembersKey, "is missing, but Primaries have been elected", "restore it from an older version of the object; otherwise nodes get other member ids"})
 	}
 }
 
@@ -203,7 +203,7 @@ func checkPresence(r *Report, d *documents, c *bucket.Contents) {
 func checkEpochs(r *Report, c *registry.Cluster, highest record.Epoch) {
 	if highest > c.Epoch {
 		r.add(Finding{Error, KindEpochs, registry.ClusterKey, fmt.Sprintf("says epoch %d, but there are files of epoch %d", c.Epoch, highest),
-			"an older version of it was brought back, or the files are another cluster's: bring back its newest version"})
+			"it was rolled back, or the files are another cluster's: restore its newest version"})
 	}
 }
 
@@ -222,7 +222,7 @@ func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end reco
 	}
 	// The two newest snapshots are never deleted, so with fewer than two, the origin snapshot must still exist.
 	if n := len(b.Snapshots); n == 0 || n == 1 && b.Snapshots[0].Revision != c.Origin {
-		r.add(Finding{Error, KindSnapshot, objectlog.SnapshotKey(c.Origin), "is missing: the cluster began with it, and no two newer ones are there", "something other than Netsy removed it: look for lifecycle rules on the bucket, and bring it back"})
+		r.add(Finding{Error, KindSnapshot, objectlog.SnapshotKey(c.Origin), "is missing: the cluster began with it, and fewer than two newer ones exist", "something other than Netsy removed it: look for lifecycle rules on the bucket, and restore it"})
 	}
 	for _, ch := range b.Chunks {
 		if ch.Revision <= c.Origin {
@@ -245,7 +245,7 @@ func checkMembers(r *Report, was, now *documents) {
 	}
 	for _, ref := range append([]registry.NodeRef{was.cluster.Primary}, was.cluster.Durability.Voters...) {
 		if !ref.IsZero() && !has(ref.NodeID) {
-			r.add(Finding{Error, KindMember, registry.ClusterKey, fmt.Sprintf("names %s, who has no member id in members.json", ref), "members.json was replaced by an older version: bring back its newest"})
+			r.add(Finding{Error, KindMember, registry.ClusterKey, fmt.Sprintf("names %s, which has no member id in members.json", ref), "members.json was replaced by an older version: restore its newest"})
 			return
 		}
 	}

@@ -23,7 +23,7 @@ const headersAtOnce = 16
 
 // checkKeyring returns the bucket's keyring, or nil, and any findings about it.
 func (v *verifier) checkKeyring(ctx context.Context, docs *documents) (*keyring.Document, []Finding, error) {
-	const next = "bring it back from a node's data directory, from a copy of the bucket, or from an older version of the object"
+	const next = "restore it from a node's data directory, from a copy of the bucket, or from an older version of the object"
 	d, err := keyring.Find(ctx, v.o.Store)
 	if err == nil {
 		// Opening the keyring makes the store reject unencrypted files, even without a master key. Errors other than
@@ -73,12 +73,12 @@ func (v *verifier) checkHeaders(ctx context.Context, c *bucket.Contents, docs *d
 		switch {
 		case bucket.Gone(h.err):
 		case h.err != nil:
-			r.add(Finding{Error, kindOf(h.err), h.Key, h.err.Error(), "bring the object back from an older version of it, or from a copy of the bucket"})
+			r.add(Finding{Error, kindOf(h.err), h.Key, h.err.Error(), "restore the object from an older version, or from a copy of the bucket"})
 		case h.Tombstone():
 			r.Totals.Tombstones++
 		case h.Encrypted() && ring != nil && ring.DataKey(h.KeyID) == nil:
 			r.add(Finding{Error, KindKey, h.Key, fmt.Sprintf("needs data key %v, which the keyring never had", h.KeyID),
-				"if the keyring was rolled back, bring back its newest version; otherwise the file is forged, or another cluster's"})
+				"if the keyring was rolled back, restore its newest version; otherwise the file is forged, or another cluster's"})
 		case h.Last > r.Totals.Last:
 			r.Totals.Last, r.Totals.LastEpoch = h.Last, h.Epoch
 		}
@@ -110,7 +110,7 @@ func checkSlots(r *Report, chunks []header, freed record.Revision) {
 		}
 		if next != 0 && h.Revision > next {
 			r.add(Finding{Error, KindGap, objectlog.ChunkKey(next), "is missing, and the log continues at " + h.Key,
-				"bring the object back from an older version of it, or from a copy of the bucket"})
+				"restore the object from an older version, or from a copy of the bucket"})
 		}
 		if next = 0; h.err == nil && h.Encrypted() {
 			next = h.Last + 1

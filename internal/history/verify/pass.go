@@ -168,7 +168,7 @@ func (p *pass) count(c *bucket.Chunk) {
 	case c.Err != nil && c.Revision <= p.freed:
 		p.report.add(Finding{Error, kindOf(c.Err), c.Key, c.Err.Error(), "the cluster no longer needs it, because snapshots cover it; a restore to one of its revisions may still need it"})
 	case c.Err != nil:
-		p.report.add(Finding{Error, kindOf(c.Err), c.Key, c.Err.Error(), "bring the object back from an older version of it, or from a copy of the bucket"})
+		p.report.add(Finding{Error, kindOf(c.Err), c.Key, c.Err.Error(), "restore the object from an older version, or from a copy of the bucket"})
 	case len(c.Records) == 0:
 		t.Tombstones++
 	default:
@@ -197,7 +197,7 @@ func (p *pass) finish() {
 	}
 	p.report.Totals.Keys = p.now.src.Keys()
 	if p.retained > 0 {
-		p.report.add(Finding{Note, KindRetained, "chunks/", fmt.Sprintf("%d chunks at or below revision %d are in snapshots and still there", p.retained, p.freed),
+		p.report.add(Finding{Note, KindRetained, "chunks/", fmt.Sprintf("%d chunks at or below revision %d are covered by snapshots and not yet freed", p.retained, p.freed),
 			"the compactor frees them when they are old enough"})
 	}
 	p.checkPresent()
@@ -208,8 +208,8 @@ func (p *pass) checkPresent() {
 	s := p.now
 	if !s.known {
 		p.broken = true
-		p.report.add(Finding{Error, KindState, "snapshots/", "no snapshot is sound, and the chain doesn't reach back to the beginning: the state can't be loaded",
-			"keep a copy of the bucket, and bring back the snapshots from older versions of the objects"})
+		p.report.add(Finding{Error, KindState, "snapshots/", "no snapshot is intact, and the chain doesn't reach back to the beginning: the state can't be loaded",
+			"keep a copy of the bucket, and restore the snapshots from older versions of the objects"})
 		return
 	}
 	if s.broken != nil {
@@ -218,6 +218,6 @@ func (p *pass) checkPresent() {
 		if s.base.rev() > 0 {
 			from = objectlog.SnapshotKey(s.base.rev())
 		}
-		p.report.add(Finding{Error, KindState, "chunks/", fmt.Sprintf("nothing leads from %s to the end of the log: %v", from, s.broken), "repair the chain first; until then nodes without a copy of their own can't start, and none should be wiped"})
+		p.report.add(Finding{Error, KindState, "chunks/", fmt.Sprintf("there is no unbroken chain from %s to the end of the log: %v", from, s.broken), "repair the chain first; until then nodes without a copy of their own can't start, and none should be wiped"})
 	}
 }

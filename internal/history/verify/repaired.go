@@ -21,7 +21,7 @@ func (v *verifier) downgradeRepaired(ctx context.Context, r *Report) error {
 	}
 	for i := range r.Findings {
 		if f := &r.Findings[i]; f.Severity == Error && bridged(f, known) {
-			f.Severity, f.Next = Note, "the cluster knows of it, and a later snapshot stands in for it; leave it as it is"
+			f.Severity, f.Next = Note, "the cluster has recorded this damage, and a later snapshot covers it; no action is needed"
 		}
 	}
 	for _, s := range known.Lost {

@@ -285,11 +285,11 @@ func (s *segment) reportRecords() {
 func (s *segment) unchecked(key string) {
 	switch {
 	case s.target.rev() == s.p.origin:
-		s.p.report.add(Finding{Note, KindBootstrap, key, "is what the cluster begins with", ""})
+		s.p.report.add(Finding{Note, KindBootstrap, key, "is the cluster's initial snapshot", ""})
 	case s.trusted:
-		s.p.report.add(Finding{Note, KindUnchecked, key, "is sound and agrees with the snapshot before it; it can't be recomputed: " + s.broken.Error(), ""})
+		s.p.report.add(Finding{Note, KindUnchecked, key, "is intact and agrees with the snapshot before it; it can't be recomputed: " + s.broken.Error(), ""})
 	default:
-		s.p.report.add(Finding{Note, KindUnchecked, key, "is sound and agrees with the snapshot before it; it can't be recomputed, since chunks before it are freed", ""})
+		s.p.report.add(Finding{Note, KindUnchecked, key, "is intact and agrees with the snapshot before it; it can't be recomputed, since chunks before it are freed", ""})
 	}
 }
 

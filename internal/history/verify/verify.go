@@ -159,7 +159,7 @@ func (v *verifier) checkPins(ctx context.Context, r *Report, c *bucket.Contents)
 	for _, p := range c.Pins {
 		switch _, err := v.snapshots.At(p.Key).Verify(ctx, p.Revision, nil); {
 		case objectlog.Damaged(err):
-			r.add(Finding{Error, kindOf(err), p.Key, err.Error(), "the cluster doesn't need it; bring it back from a copy of the bucket, or remove it with netsyctl pin remove"})
+			r.add(Finding{Error, kindOf(err), p.Key, err.Error(), "the cluster doesn't need it; restore it from a copy of the bucket, or remove it with netsyctl pin remove"})
 		case err != nil && !bucket.Gone(err):
 			return fmt.Errorf("verify: %w", err)
 		}

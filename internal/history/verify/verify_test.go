@@ -156,7 +156,7 @@ func TestSoundBeginnings(t *testing.T) {
 			for _, f := range b.verify().Findings {
 				t.Log(f)
 				if f.Severity != Note {
-					t.Error("not sound")
+					t.Error("not intact")
 				}
 			}
 		})

@@ -32,7 +32,7 @@ const (
 	maxPruned = 1000
 )
 
-var errTooManyTokens = status.Errorf(codes.ResourceExhausted, "netsy: the user has %d renewed tokens already", maxRenewed)
+var errTooManyTokens = status.Errorf(codes.ResourceExhausted, "netsy: the user already has %d renewed tokens", maxRenewed)
 
 // Renewal returns the request that renews a token, and the name of the token's user. The request is nil if the token is
 // invalid, or was issued or renewed less than RenewAfter ago.

@@ -20,7 +20,7 @@ import (
 
 // ErrSetAsideBefore is returned by MarkCorrupt if a database was set aside recently, or if several set-aside databases
 // remain. Recurring damage points to a failing disk or a bug, and a new file would fix neither.
-var ErrSetAsideBefore = errors.New("mvcc: files were set aside before, and damage has come back")
+var ErrSetAsideBefore = errors.New("mvcc: files were set aside before, and the damage has recurred")
 
 // A database is marked corrupt only if markCorruptPause has passed since the last one was set aside, and fewer than
 // maxSetAside remain. Only an operator removes them.

@@ -19,7 +19,7 @@ var (
 	ErrFutureRev = errors.New("mvcc: required revision is a future revision")
 	// ErrOvertaken means that a load has replaced the history, so the published state is no longer fully readable. A
 	// newer state will be published soon.
-	ErrOvertaken = errors.New("mvcc: the present state is being replaced by a later one")
+	ErrOvertaken = errors.New("mvcc: the current state is being replaced by a later one")
 	// ErrKeyNotFound means that a put used ignore_value or ignore_lease on a key that does not exist.
 	ErrKeyNotFound = errors.New("mvcc: key not found")
 	// ErrUnsupported is returned for a request that the caller's validation should have rejected: a reserved key, a key
@@ -54,7 +54,7 @@ var (
 	// ErrNotStored is returned by Publish for a snapshot beyond the stored history.
 	ErrNotStored = errors.New("mvcc: revision is not stored yet")
 	// ErrRevisionBack is returned by Publish for a snapshot below the published revision.
-	ErrRevisionBack = errors.New("mvcc: published revision would go back")
+	ErrRevisionBack = errors.New("mvcc: published revision would decrease")
 )
 
 // IdentityError reports that the data directory belongs to another cluster or node.
@@ -77,7 +77,7 @@ func (e *PromisedError) Error() string {
 type ServedError struct{ Served, Epoch record.Epoch }
 
 func (e *ServedError) Error() string {
-	return fmt.Sprintf("mvcc: epoch %d can't be served: epoch %d has been; a new epoch is needed", e.Epoch, e.Served)
+	return fmt.Sprintf("mvcc: epoch %d can't be served: epoch %d was already served; a new epoch is needed", e.Epoch, e.Served)
 }
 
 // OrderError reports records that don't continue the stored history.

@@ -21,7 +21,7 @@ func (s *Store) Leases(ctx context.Context) (leases []record.Lease, recorded boo
 		case string(r.Key) == record.LeasesKey:
 			recorded = true
 		case !ok:
-			return fmt.Errorf("%w: key %q with value %q is no lease", ErrCorrupt, r.Key, r.Value)
+			return fmt.Errorf("%w: key %q with value %q is not a lease", ErrCorrupt, r.Key, r.Value)
 		case r.Deleted:
 			delete(found, id)
 		default:

@@ -178,7 +178,7 @@ func TestRefusals(t *testing.T) {
 			`-1@1 created canceled reason="etcdserver: mvcc: required revision has been compacted"`,
 			`-1@1 created canceled reason="mvcc: watcher range is empty"`,
 			`-1@1 created canceled reason="mvcc: watcher range is empty"`,
-			`-1@1 created canceled reason="watch: watch_id is negative; leave it 0 to be given one"`,
+			`-1@1 created canceled reason="watch: watch_id is negative; send 0 to have one assigned"`,
 			"7@1 created",
 			`-1@1 created canceled reason="mvcc: duplicate watch ID provided on the WatchStream"`,
 			"0@1 created",

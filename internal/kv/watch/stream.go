@@ -26,7 +26,7 @@ const maxKeyBytes = 64<<10 + 1
 var (
 	reasonEmptyRange  = "mvcc: watcher range is empty"
 	reasonDuplicateID = "mvcc: duplicate watch ID provided on the WatchStream"
-	reasonNegativeID  = "watch: watch_id is negative; leave it 0 to be given one"
+	reasonNegativeID  = "watch: watch_id is negative; send 0 to have one assigned"
 	reasonLongKey     = "watch: key or range_end is longer than 64 KiB, which no stored key is"
 	reasonCompacted   = rpctypes.ErrorDesc(rpctypes.ErrGRPCCompacted)
 	reasonTooMany     = rpctypes.ErrorDesc(rpctypes.ErrGRPCRequestTooManyRequests)

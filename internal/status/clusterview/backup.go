@@ -26,7 +26,7 @@ func (b *Backup) String() string {
 	case b == nil:
 		return "none"
 	case b.Revision == 0:
-		return b.Store + ": nothing is known to be there"
+		return b.Store + ": nothing is known to have been copied"
 	case b.LagRevisions == 0:
 		return fmt.Sprintf("%s: up to revision %d, the whole object log", b.Store, b.Revision)
 	}

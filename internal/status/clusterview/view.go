@@ -88,7 +88,7 @@ func lossOf(l registry.Loss) *Loss {
 }
 
 func (l *Loss) String() string {
-	return fmt.Sprintf("everything up to revision %d is kept; what %s acknowledged after it may be missing, up to revision %d", l.After, l.NodeID, l.Until)
+	return fmt.Sprintf("everything up to revision %d is kept; later writes that %s acknowledged may be missing, up to revision %d", l.After, l.NodeID, l.Until)
 }
 
 // Users summarizes the cluster's use of etcd's Auth API.

@@ -33,7 +33,7 @@ func accessFindings(s *Observation) (out []Finding) {
 	for _, id := range refusing {
 		if ahead := s.ClockAhead[id]; ahead > maxClockError {
 			out = append(out, trouble(fmt.Sprintf("The clock of %s was %s ahead of the bucket's when the node started, so it considers this process's certificate expired.", id, text.Age(ahead)),
-				"Set that machine's clock, and keep it right with NTP. Keep the node running.").blames(OnClock, id))
+				"Set that machine's clock, and keep it synchronized with NTP. Keep the node running.").blames(OnClock, id))
 		} else {
 			names = append(names, id)
 		}

@@ -21,10 +21,10 @@ func bucketFindings(s *Observation) []Finding {
 	case err == nil:
 		return nil
 	case s.Filled:
-		return []Finding{trouble(fmt.Sprintf("%s was filled by a restore, a rescue or an import, and no elector has begun work on it.", s.View.Store),
+		return []Finding{trouble(fmt.Sprintf("%s was filled by a restore, a rescue or an import, and no elector has initialized it.", s.View.Store),
 			"Start the nodes there, with empty data directories.")}
 	case NotBegun(err) && s.URL != "": // unlike a node, netsyctl may be inspecting a bucket with no running cluster
-		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json`: no elector has begun work on %s, or the bucket was emptied.", s.View.Store),
+		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json`: no elector has initialized %s, or the bucket was emptied.", s.View.Store),
 			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+
 				"run the old nodes with their data directories, and rebuild it from them. A cluster with a CA needs `--tls-ca`, `--tls-cert` and `--tls-key` for that.").withFix(s.recoverWith("--from-nodes"), "")}
 	case NotBegun(err):

@@ -19,12 +19,12 @@ func (s *Observation) DiagnoseObjects() []Finding {
 func damageFindings(s *Observation) (out []Finding) {
 	const findCause = "Look for lifecycle rules, and for other programs that write there."
 	if r := s.View.Checks.Bucket; r != nil && r.Broken {
-		out = append(out, trouble("The present can't be restored from the bucket, and no new node can load it: "+damageIn(r),
+		out = append(out, trouble("The current state can't be restored from the bucket, and no new node can load it: "+damageIn(r),
 			"Keep the nodes running, with their disks, and repair the bucket from one of them. "+findCause).
 			withFix(s.recoverWith("--from-nodes"), "Until then only the nodes have "+clusterview.LostIn(r)+"."))
 	}
 	if r := s.View.Checks.Copy; r != nil && r.Broken {
-		out = append(out, attention("The present can't be restored from the second bucket: "+damageIn(r),
+		out = append(out, attention("The current state can't be restored from the second bucket: "+damageIn(r),
 			"If this persists, name an empty prefix in `backup.bucket`. "+findCause))
 	}
 	return slices.Concat(out, checkFindings(s, "bucket", s.View.Checks.Bucket), checkFindings(s, "second bucket", s.View.Checks.Copy))
@@ -36,7 +36,7 @@ func checkFindings(s *Observation, bucket string, r *scrub.Record) (out []Findin
 		return nil
 	}
 	if lost := clusterview.LostIn(r); !r.Broken && (lost != "" || len(r.Damaged) > 0) {
-		f := note(fmt.Sprintf("The %s has damage in its past: %s", bucket, damageIn(r)), "Leave the objects as they are: the present can be restored.")
+		f := note(fmt.Sprintf("The %s has damage in its older history: %s", bucket, damageIn(r)), "Leave the objects as they are: the current state can be restored.")
 		if lost != "" {
 			f.Level, f.Risk = Attention, "No restore can reach "+lost+"."
 		}

@@ -32,7 +32,7 @@ func electorFinding(s *Observation) (f Finding, ok bool) {
 
 // primaryFinding returns a finding if there is no active Primary, including the reason why the election is blocked.
 func primaryFinding(s *Observation) (f Finding, ok bool) {
-	const wait = "writes, and reads that must be current, wait"
+	const wait = "writes and linearizable reads wait"
 	n := NamedPrimary(s.View)
 	switch {
 	case !s.TermKnown(), len(s.View.Nodes) == 0: // nodeFindings reports a cluster without nodes
@@ -111,7 +111,7 @@ func electionFinding(s *Observation, what string) Finding {
 func withLossCommand(s *Observation, f Finding) Finding {
 	v := s.View
 	if v.Cluster == nil || !v.Asked {
-		f.Next += " If a disk is gone for good, see what is at risk."
+		f.Next += " If a disk is permanently lost, check which writes are at risk."
 		return f.withFix(s.recoverWith(), "")
 	}
 	d := Decide(v.Cluster.Durability, clusterview.Answers(v.Answers))
@@ -123,7 +123,7 @@ func withLossCommand(s *Observation, f Finding) Finding {
 		_, held := quorum.Survivors(v.Cluster.Durability, d.Healthy, record.Pos{Epoch: log.Epoch, Revision: log.Revision})
 		risk += fmt.Sprintf(" Everything up to revision %d is kept.", held)
 	}
-	f.Next += " Give up only disks that are gone for good, and whose machines are off."
+	f.Next += " Give up only disks that are permanently lost, and whose machines are off."
 	return f.withFix(s.recoverWith("--accept-data-loss"), risk)
 }
 

@@ -154,7 +154,7 @@ func causes(s *Observation) []Finding {
 
 // quotaFindings reports the cluster's quota usage, as measured by the Primary.
 func quotaFindings(s *Observation) []Finding {
-	const next = "Delete what isn't needed; there is room once history is compacted. Or raise `quota_mb` in the cluster file, and restart the nodes one after the other."
+	const next = "Delete unneeded keys; their space is freed once history is compacted. Or raise `quota_mb` in the cluster file, and restart the nodes one after the other."
 	switch q := s.View.Quota; {
 	case q == nil:
 		return nil

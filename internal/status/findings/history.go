@@ -46,7 +46,7 @@ func historyFindings(s *Observation) []Finding {
 	case len(plan.Missing) > 0:
 		missing := strings.Join(plan.Missing, ", ")
 		f.Next = fmt.Sprintf("Keep the nodes running. Start %s with the old data, and check again after 30 s. "+
-			"Only if that data is gone for good, rebuild the bucket without it.", missing)
+			"Only if that data is permanently lost, rebuild the bucket without it.", missing)
 		f = f.withFix(s.recoverWith("--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", plan.Source.Answer.Tail.Revision, missing))
 	case mismatch.Kind == registry.MismatchShort:
 		f.Next = "Keep all nodes running: the next Primary uploads what is missing."

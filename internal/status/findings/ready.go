@@ -149,7 +149,7 @@ func ReadinessOf(s Situation) Readiness {
 	case s.Health != pb.Health_HEALTH_HEALTHY && !s.ByStorage:
 		return not(CodeDisk, "%s", s.Reason)
 	case s.HasLeader && s.Commits == Refuses:
-		return not(CodeStorage, "writes are refused, as too much waits for object storage%s", colon(s.Unavailable))
+		return not(CodeStorage, "writes are refused, because the backlog for object storage is full%s", colon(s.Unavailable))
 	case s.HasLeader && s.Commits == ByLog && s.Unavailable != "":
 		return not(CodeStorage, "writes wait%s", colon(s.Unavailable))
 	case s.HasLeader && s.Told != "":
@@ -188,7 +188,7 @@ func ReadinessOf(s Situation) Readiness {
 	case s.Shortage != "" && s.SinceContact <= s.ContactTimeout:
 		return not(CodeNoPrimary, "%s", s.Shortage)
 	case s.LostDisk:
-		return not(CodeNoPrimary, "this node was the Primary and has lost its data directory; if no election follows, netsyctl status says what to do")
+		return not(CodeNoPrimary, "this node was the Primary and has lost its data directory; if no election follows, netsyctl status shows the next step")
 	case s.Primary != "" && !s.Named:
 		return not(CodeFollowing, "%s is the Primary, and this node doesn't follow it yet", s.Primary)
 	case s.SinceContact > s.ContactTimeout:
@@ -206,4 +206,4 @@ func colon(why string) string {
 
 // DiskFullAdvice is the warning of a Primary whose disk is nearly full.
 const DiskFullAdvice = "puts are refused: the Primary's disk is nearly full; " +
-	"delete what isn't needed and compact at the present revision, or enlarge the disk"
+	"delete unneeded keys and compact at the current revision, or enlarge the disk"

@@ -80,7 +80,7 @@ func (s *Observation) judgeWithoutAnswers() (Verdict, string) {
 	case errors.Is(s.Unwritable, objectstore.ErrNoSpace) && s.View.Durability.Mode != registry.ModeQuorum:
 		return Down, "The bucket is full, so writes fail."
 	case s.Unwritable != nil:
-		return Unknown, "The bucket takes no writes, so the nodes can't be asked."
+		return Unknown, "The bucket rejects writes, so the nodes can't be asked."
 	case s.bucketIsFresh() && s.View.Primary == nil, s.answersAreFresh() && !s.Registered.IsZero() && !s.anyNode(mayRun):
 		return Down, summary(s)
 	case s.answersAreFresh() && s.anyNode(func(n *clusterview.Node) bool { return n.Error != "" }):

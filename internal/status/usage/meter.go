@@ -95,7 +95,7 @@ func (m *Meter) add(c Client, rawKey []byte, n counts) {
 func (m *Meter) count(ctx context.Context, duration time.Duration, g grouping) (*pb.TopResponse, error) {
 	s, start := &session{grouping: g}, time.Now()
 	if !m.begin(s) {
-		return nil, status.Errorf(codes.ResourceExhausted, "netsyctl top is running %d times already: end one of them", maxSessions)
+		return nil, status.Errorf(codes.ResourceExhausted, "%d instances of netsyctl top are already running: stop one of them", maxSessions)
 	}
 	err := wait.For(ctx, duration)
 	m.end(s)

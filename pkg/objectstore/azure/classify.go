@@ -98,7 +98,7 @@ const credentials = "AZURE_STORAGE_SAS_TOKEN, AZURE_STORAGE_KEY, or the identity
 
 // forbidden holds advice for each 403 code that a role assignment can't fix.
 var forbidden = map[bloberror.Code]string{
-	bloberror.AuthorizationFailure: "the account's firewall or network rules shut this machine out: " +
+	bloberror.AuthorizationFailure: "the account's firewall or network rules block this machine: " +
 		"allow its address or subnet, or use a private endpoint",
 	"KeyBasedAuthenticationNotPermitted": "the account has shared key access switched off: " +
 		"unset AZURE_STORAGE_KEY and AZURE_STORAGE_SAS_TOKEN, and give the machine or pod an identity",

@@ -133,7 +133,7 @@ func accountOf(u *url.URL) string {
 // accessTier returns the canonical capitalization of a tier. Unknown names are passed through for Azure to validate.
 func accessTier(name string) (string, error) {
 	if strings.EqualFold(name, string(blob.AccessTierArchive)) {
-		return "", errors.New("blobs in the archive tier can't be read at once: use Hot, Cool or Cold")
+		return "", errors.New("blobs in the archive tier can't be read immediately: use Hot, Cool or Cold")
 	}
 	for _, tier := range blob.PossibleAccessTierValues() {
 		if strings.EqualFold(name, string(tier)) {

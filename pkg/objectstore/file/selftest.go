@@ -22,7 +22,7 @@ func (s *Store) selfTest(ctx context.Context) (err error) {
 		return fmt.Errorf("%w: hard links: %w", errUnsuitable, err)
 	}
 	if err := s.sys.link(t.path, name); !errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%w: link(2) over a taken name answered %v, expected EEXIST", errUnsuitable, err)
+		return fmt.Errorf("%w: link(2) to an existing name returned %v, expected EEXIST", errUnsuitable, err)
 	}
 	return nil
 }

@@ -109,12 +109,12 @@ func (cfg Config) validate() error {
 	switch cfg.Provider {
 	case ProviderS3, ProviderGCS, ProviderAzure, ProviderFile:
 	default:
-		return fmt.Errorf("provider %q is none of s3, gcs, azure, file", cfg.Provider)
+		return fmt.Errorf("provider %q is not one of s3, gcs, azure, file", cfg.Provider)
 	}
 	switch cfg.Encryption {
 	case "", EncryptionProviderManaged, EncryptionKMS:
 	default:
-		return fmt.Errorf("encryption %q is none of provider-managed, kms", cfg.Encryption)
+		return fmt.Errorf("encryption %q is not one of provider-managed, kms", cfg.Encryption)
 	}
 	if cs := cfg.Contradictions(); len(cs) > 0 {
 		return fmt.Errorf("%s %s", cs[0].Setting, cs[0].Message)
@@ -146,7 +146,7 @@ func (cfg Config) Contradictions() []Contradiction {
 	add(!isFile && !isS3 && kms && cfg.KMSKeyID == "", "storage.kms_key_id", []string{provider, encryption},
 		"must name the key for encryption \"kms\" with provider %q", cfg.Provider)
 	add(cfg.Provider == ProviderAzure && strings.EqualFold(cfg.Class, "archive"), "storage.class", []string{provider},
-		"must be a tier whose blobs can be read at once: Hot, Cool or Cold (archived blobs must be restored first)")
+		"must be a tier whose blobs can be read immediately: Hot, Cool or Cold (archived blobs must be restored first)")
 	add(isFile && cfg.Endpoint != "", "storage.endpoint", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)
 	add(!isS3 && cfg.Region != "", "storage.region", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)
 	add(!isS3 && cfg.Profile != "", "storage.profile", []string{provider}, "has no meaning for provider %q: leave it out", cfg.Provider)

@@ -31,7 +31,7 @@ func TestRefusals(t *testing.T) {
 		"storage.region":          {Provider: ProviderGCS, Bucket: "b", Region: "r"},
 		"storage.path_style":      {Provider: ProviderAzure, Bucket: "b", PathStyle: true},
 		"key prefix":              {Provider: ProviderGCS, Bucket: "b", Prefix: "a//b"},
-		"can't be read at":        {Provider: ProviderS3, Bucket: "b", Class: "GLACIER"},
+		"can't be read":           {Provider: ProviderS3, Bucket: "b", Class: "GLACIER"},
 		"endpoint":                {Provider: ProviderGCS, Bucket: "b", Endpoint: "nohost"},
 		"timeout -1ns is nega":    {Provider: ProviderS3, Bucket: "b", Timeout: -1},
 	} {

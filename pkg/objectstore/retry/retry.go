@@ -53,7 +53,7 @@ func Prove(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 	watched := &deletes{Store: s}
 	defer func() {
 		if err := watched.refused.Load(); err != nil {
-			log.Warn("object storage lets nothing be deleted: each start leaves small objects below probe/", "event", logevent.DeleteRefused, "error", *err)
+			log.Warn("object storage refuses deletes: each start leaves small objects below probe/", "event", logevent.DeleteRefused, "error", *err)
 		}
 	}()
 	backoff := wait.Backoff{First: time.Second, Longest: longestWait}

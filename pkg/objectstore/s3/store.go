@@ -216,7 +216,7 @@ func validate(cfg *Config) (prefix string, err error) {
 	case cfg.Timeout < 0:
 		return "", fmt.Errorf("the timeout %v is negative", cfg.Timeout)
 	case types.StorageClass(cfg.Class) == types.StorageClassGlacier, types.StorageClass(cfg.Class) == types.StorageClassDeepArchive:
-		return "", fmt.Errorf("storage class %s can't be read at once", cfg.Class)
+		return "", fmt.Errorf("storage class %s can't be read immediately", cfg.Class)
 	}
 	return objectstore.CleanKeyPrefix(cfg.Prefix)
 }

@@ -58,7 +58,7 @@ func (s *suite) raceForSlot(put func(key string, body []byte) (objectstore.Versi
 			s.fails(err, objectstore.ErrPreconditionFailed)
 		}
 		if winner < 0 {
-			s.Fatalf("round %d: nobody won", round)
+			s.Fatalf("round %d: no writer won", round)
 		}
 		s.holds(key, body(round, winner), versions[winner])
 	}
@@ -145,7 +145,7 @@ func testRaceDelete(s *suite) {
 		}
 		switch {
 		case winner < 0:
-			s.Fatalf("round %d: nobody won", round)
+			s.Fatalf("round %d: no writer won", round)
 		case winner%2 == 0:
 			s.fails(s.getErr(key), objectstore.ErrNotFound)
 		default:

@@ -150,7 +150,7 @@ func (s *suite) putErr(key, body string, cond objectstore.Condition) error {
 	s.Helper()
 	v, err := s.store.Put(s.ctx, key, []byte(body), cond)
 	if err != nil && v != "" {
-		s.Fatalf("put %s: version %s beside error %v", key, v, err)
+		s.Fatalf("put %s: version %s together with error %v", key, v, err)
 	}
 	return err
 }

@@ -128,7 +128,7 @@ func TestS3PartsRace(t *testing.T) {
 			}
 		}
 		if winner < 0 {
-			t.Fatalf("round %d: nobody won: %v", round, errs)
+			t.Fatalf("round %d: no writer won: %v", round, errs)
 		}
 		holdsBody(t, s, key, bodies[winner], "")
 	}

@@ -66,7 +66,7 @@ func live(t *testing.T, version string, e *clientv3.Client) {
 	if done["result"] != "imported" || done["etcd_revision"] != float64(last) || done["start_revision"] != float64(last+1) {
 		t.Errorf("%v", done)
 	}
-	if said := fmt.Sprint(done["warnings"]); !strings.Contains(said, "1 users and 0 roles are not taken over") {
+	if said := fmt.Sprint(done["warnings"]); !strings.Contains(said, "1 users and 0 roles are not imported") {
 		t.Errorf("of the users it says %s", said)
 	}
 	if again := p.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", from, "--user", "root:secret"); again["result"] != "already imported" {

@@ -109,7 +109,7 @@ var accidents = []accident{
 		s.putObject(objectlog.ChunkKey(3), "junk")
 		s.must(says(s.TryCtl("bucket", "verify").Stdout, "Run: netsyctl cluster recover --from-nodes"))
 		s.follow("can't be restored", "--check") // the cluster's own check is minutes away
-		s.must(says(s.Ctl("status"), "damage in its past: "+objectlog.ChunkKey(3)))
+		s.must(says(s.Ctl("status"), "damage in its older history: "+objectlog.ChunkKey(3)))
 		s.Node("node-2").Start()
 	}},
 	{"stray objects stop the election", 1, func(s *scene) {
@@ -174,7 +174,7 @@ func TestStatusAsksForTheKey(t *testing.T) {
 	t.Parallel()
 	s := newScene(t, cluster.Nodes(1), cluster.Encrypted())
 	s.Await("status names the key", func(context.Context) error {
-		return says(s.Ctl("status", "--encryption-key="), "not asked: nodes answer only to those who have the cluster's master key")
+		return says(s.Ctl("status", "--encryption-key="), "not asked: nodes accept only callers that have the cluster's master key")
 	})
 }
 
@@ -186,7 +186,7 @@ func TestRenamedChunkStays(t *testing.T) {
 	chunk, _, err := objectstore.ReadAll(t.Context(), s.Bucket.Open(), objectlog.ChunkKey(2), 1<<20)
 	s.must(err)
 	s.putObject("chunks/renamed", string(chunk))
-	s.must(says(s.TryCtl("cluster", "recover", "--move-strays", s.cwd, "--yes").Stderr, "give it its name back"))
+	s.must(says(s.TryCtl("cluster", "recover", "--move-strays", s.cwd, "--yes").Stderr, "restore its original name"))
 	s.must(says(s.TryCtl("status").Stdout, "chunks/renamed"))
 }
 

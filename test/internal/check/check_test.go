@@ -80,7 +80,7 @@ const (
 
 func TestSound(t *testing.T) {
 	if faults := sound().Faults(); len(faults) > 0 {
-		t.Fatalf("a sound history: %q", faults)
+		t.Fatalf("a valid history: %q", faults)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestFaults(t *testing.T) {
 		"acknowledged and lost":               {func(e *Evidence) { e.Ops = append(e.Ops, Op{Key: "q", Value: "v", Outcome: Done, Rev: 6}) }, "is lost"},
 		"acknowledged elsewhere":              {func(e *Evidence) { e.Ops[opCount].Rev = 4 }, "happened at revision 2"},
 		"one revision for two":                {func(e *Evidence) { e.Ops[opK].Rev = 2 }, "acknowledged twice"},
-		"refused but done":                    {func(e *Evidence) { e.Ops[opX].Outcome = Refused }, "happened all the same"},
+		"refused but done":                    {func(e *Evidence) { e.Ops[opX].Outcome = Refused }, "was applied anyway"},
 		"refused deletion done":               {func(e *Evidence) { e.Ops[opDelete].Outcome = Refused }, "nobody is known"},
 		"in doubt and done twice":             {func(e *Evidence) { rec(e, 4, 0).Key, rec(e, 4, 0).Value = []byte(count), []byte("2:c") }, "happened 2 times"},
 		"done against its condition":          {func(e *Evidence) { e.Ops[opDoubt].If = 3 }, "mod revision was 2, not 3"},

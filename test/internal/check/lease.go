@@ -204,7 +204,7 @@ func (l *leases) answer(o LeaseOp, all []LeaseOp) {
 	case bare(o.ID):
 	case o.Kind == Grant && o.Outcome == Refused:
 		if s != nil {
-			l.add("%v was refused and happened all the same, at revision %d", o, s.granted)
+			l.add("%v was refused and was applied anyway, at revision %d", o, s.granted)
 		}
 		return
 	case o.Outcome == Refused:

@@ -125,7 +125,7 @@ const togetherList = 8
 
 func TestTogether(t *testing.T) {
 	if faults := soundTogether(t).Faults(); len(faults) > 0 {
-		t.Fatalf("a sound history: %q", faults)
+		t.Fatalf("a valid history: %q", faults)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestIDGivenTwice(t *testing.T) {
 	g := soundTogether(t)
 	g.Leases = append(g.Leases, LeaseOp{Kind: Grant, ID: g.bare, TTL: 5 * time.Second, Outcome: Done, Rev: 11, Call: 12 * time.Second, Return: 15 * time.Second})
 	if faults := g.Faults(); len(faults) > 0 {
-		t.Fatalf("a sound history: %q", faults)
+		t.Fatalf("a valid history: %q", faults)
 	}
 }
 
@@ -148,7 +148,7 @@ func TestTogetherFaults(t *testing.T) {
 		"one in doubt is half there":       {func(g *together) { g.remove("dd", 4) }, "was torn apart"},
 		"something else beside it":         {func(g *together) { g.Ops = slices.Delete(g.Ops, 3, 4) }, "was torn apart"},
 		"refused for no reason":            {func(g *together) { g.Ops[4].If = 0 }, "but all did"},
-		"refused and done":                 {func(g *together) { g.Ops[4].Key, g.Ops[4].Value = "e", "of e" }, "happened all the same"},
+		"refused and done":                 {func(g *together) { g.Ops[4].Key, g.Ops[4].Value = "e", "of e" }, "was applied anyway"},
 		"torn in a list":                   {func(g *together) { g.Ops[togetherList].Saw = g.Ops[togetherList].Saw[1:] }, "but at revision 5 there was"},
 		"another lease":                    {func(g *together) { g.Ops[9].Lease = 7 }, "with lease 8 instead of 7"},
 		"a lease leaves a key behind":      {func(g *together) { g.remove("b", 9) }, "left [b] of its keys"},
@@ -161,7 +161,7 @@ func TestTogetherFaults(t *testing.T) {
 		"one without a record is refused":  {func(g *together) { g.Leases[9].Return = g.Leases[6].Call + time.Second*4 }, "too early after"},
 		"granted and lost":                 {func(g *together) { g.Leases[0].ID = 10 }, "the lease is lost"},
 		"granted for another time":         {func(g *together) { g.Leases[0].TTL = 3 * time.Second }, "the lease for 4s"},
-		"refused and granted":              {func(g *together) { g.Leases[7].ID = 8 }, "happened all the same"},
+		"refused and granted":              {func(g *together) { g.Leases[7].ID = 8 }, "was applied anyway"},
 		"revoked and still there":          {func(g *together) { g.remove(string(record.LeaseKey(8)), 7) }, "ended at 0 (0: never)"},
 		"granted again":                    {func(g *together) { g.record(string(record.LeaseKey(8)), 5).Key = record.LeaseKey(7) }, "grants lease 7 again"},
 		"ended and found":                  {func(g *together) { g.Leases[5].Outcome = Done }, "found a lease that had ended"},
@@ -193,7 +193,7 @@ func TestEndInParts(t *testing.T) {
 		return g
 	}
 	if faults := inParts().Faults(); len(faults) > 0 {
-		t.Fatalf("a sound history: %q", faults)
+		t.Fatalf("a valid history: %q", faults)
 	}
 	for say, spoil := range map[string]func(*together){
 		"had begun to end": func(g *together) {

@@ -108,7 +108,7 @@ func (v *verdict) once(o Op, at []*change) {
 		v.add("%v happened %d times, first at revisions %d and %d", o, len(at), at[0].Rev, at[1].Rev)
 	case len(at) == 0:
 	case o.Outcome == Refused:
-		v.add("%v was refused and happened all the same, at revision %d", o, at[0].Rev)
+		v.add("%v was refused and was applied anyway, at revision %d", o, at[0].Rev)
 	case o.Outcome == Done && at[0].Rev != o.Rev:
 		v.add("%v happened at revision %d", o, at[0].Rev)
 	case at[0].Lease != o.Lease:

@@ -90,7 +90,7 @@ func verifyBuckets(ctx context.Context, dir string) (int64, error) {
 			return 0, fmt.Errorf("%s: %w", cmd, errors.Join(runErr, err))
 		}
 		if !verified.Sound && verified.Totals.Chunks > 0 {
-			return 0, fmt.Errorf("the bucket is not sound: %s", out)
+			return 0, fmt.Errorf("the bucket is not intact: %s", out)
 		}
 		revisions += max(0, verified.Totals.LastRevision-1) // a new store is at revision 1
 	}

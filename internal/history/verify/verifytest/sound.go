@@ -29,7 +29,7 @@ func Faults(st objectstore.Store) (faults []string) {
 	}
 	for _, f := range r.Findings {
 		if f.Severity != verify.Note {
-			faults = append(faults, "the bucket is not sound: "+f.String())
+			faults = append(faults, "the bucket is not intact: "+f.String())
 		}
 	}
 	return faults
