@@ -4,7 +4,7 @@
 # The image needs cloud-init (Ubuntu's have it) and gcloud. The service account needs the bucket (docs/iam.md), and the
 # template the scope cloud-platform. Open TCP ports 2381 and 8443 among the machines.
 #
-# The group asks /keepz which machine to replace. Open port 8080 to Google's probes, 35.191.0.0/16 and 130.211.0.0/22,
+# The group replaces machines that fail /keepz. Open port 8080 to Google's probes, 35.191.0.0/16 and 130.211.0.0/22,
 # first: a machine that they can't reach is replaced, too.
 #
 #   gcloud compute health-checks create http netsy-keep --port 8080 --request-path /keepz \

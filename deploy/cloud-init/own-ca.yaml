@@ -1,12 +1,12 @@
 #cloud-config
 # For VM auto-scalers that have a CA of their own and an agent on each machine (Nstance is one), with the
-# package in the image. The agent is to write
+# package in the image. The agent must write
 #   /etc/netsy/tls/ca.crt, node.crt   the CA and this machine's certificate, mode 0644
 #   /etc/netsy/tls/node.key           its key, root:netsy 0640
-# with the single URI SAN netsy://prod/peer/{node_id} (an elector: netsy://prod/elector/{node_id}), the DNS
-# name and the IP address that clients dial, for serverAuth and clientAuth, and to replace them before
-# they expire. The node waits for them: until they are there it is started again every 5 seconds; later
-# ones are taken up as they change. Replace {{ ... }} per machine. Explained in docs/vms.md.
+# and renew them before they expire. The certificate needs the usages serverAuth and clientAuth, the DNS name
+# and IP address that clients dial, and one URI SAN: netsy://prod/peer/{node_id}, or for an elector
+# netsy://prod/elector/{node_id}. The node restarts every 5 seconds until the files exist, and reloads them
+# when they change. Replace {{ ... }} per machine. See docs/vms.md.
 write_files:
   - path: /etc/netsy/cluster.jsonc
     permissions: "0644"

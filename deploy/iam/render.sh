@@ -1,8 +1,8 @@
 #!/bin/sh
 # Fills in a policy's variables: BUCKET=my-bucket PREFIX=prod/ render.sh s3/node.json
-# PREFIX is storage.key_prefix with a slash behind it, or empty. Terraform's templatefile()
+# PREFIX is storage.key_prefix with a trailing slash, or empty. Terraform's templatefile()
 # fills in the same variables. PARTITION=aws-us-gov or aws-cn makes ARNs of GovCloud or China.
-# GOOGLE_ACCOUNT=name@project.iam.gserviceaccount.com takes the place of the service account in a file of gcs/.
+# GOOGLE_ACCOUNT=name@project.iam.gserviceaccount.com replaces the service account in a file of gcs/.
 set -eu
 for v in $(grep -o '\${[A-Z_]*}' "$1" | tr -d '${}' | sort -u); do
 	case $v in PREFIX) : "${PREFIX?}" ;; *) eval ": \"\${$v:?}\"" ;; esac

@@ -20,7 +20,7 @@ image:
   # can pull it, and name it here.
   repository: ghcr.io/netsy-io/netsy
   tag: "" # the chart's appVersion
-  digest: "" # sha256:...; wins over the tag
+  digest: "" # sha256:...; overrides the tag
   pullPolicy: IfNotPresent
   pullSecrets: [] # names
 
@@ -70,8 +70,8 @@ tls:
 # Credentials for object storage. If both are empty, the pod's identity (serviceAccount) or the machine's is
 # used.
 credentials:
-  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and AWS_SESSION_TOKEN if need be).
-  # To change the key, change this Secret and keep the pods: they read it again.
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY (and optionally AWS_SESSION_TOKEN).
+  # To rotate the key, update this Secret. The pods reload it without a restart.
   s3Secret: ""
   # A Secret with key.json, a Google service account's key or a workload identity configuration.
   gcsSecret: ""
@@ -117,7 +117,7 @@ nodes:
     # eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/netsy-node
     # iam.gke.io/gcp-service-account: netsy-node@my-project.iam.gserviceaccount.com
     annotations: {}
-  # NETSY_VALUE_CACHE_MB: memory for values, in MiB; the others are read from disk. 0: no bound.
+  # NETSY_VALUE_CACHE_MB: memory for values, in MiB; other values are read from disk. 0 means no limit.
   # null: a sixteenth of resources.limits.memory.
   valueCacheMB: null
   # Run the electors within the nodes; then there is no Deployment of electors.
@@ -224,9 +224,9 @@ backup:
   extraVolumeMounts: []
 
 service:
-  # For clients: any ready node. A client that knows several endpoints does better with the pods' names.
+  # Routes clients to any ready node. A client that accepts several endpoints should use the pods' names instead.
   type: ClusterIP # or NodePort, LoadBalancer
-  # Also serve clients at port 2379, without TLS. Until etcd's Auth is on, whoever connects there may do everything.
+  # Also serve clients at port 2379, without TLS. Until etcd's Auth is on, anyone who can connect has full access.
   plainText: false
   annotations: {}
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Prints a bucket's IAM policy with Netsy's bindings added, for
-# gcloud storage buckets set-iam-policy: the bindings that are there stay.
+# gcloud storage buckets set-iam-policy. Existing bindings are kept.
 #   BUCKET=b PREFIX=prod/ PROJECT=p gcs/bucket-policy.sh current.json gcs/node.json gcs/elector.json …
 set -eu
 current=$1

@@ -20,7 +20,7 @@ tests:
       - {series: 'netsy_build_info{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", version="v1"}', values: '1x20'}
     alert_rule_test:
       - {eval_time: 10m, alertname: NetsyAbsent, exp_alerts: []}
-  - name: 'one node is down; another job''s target is none of ours'
+  - name: 'one node is down; another job''s target is ignored'
     interval: 1m
     input_series:
       - {series: 'up{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x20'}
@@ -37,7 +37,7 @@ tests:
               summary: 'Netsy target node-2 can''t be scraped'
               description: 'Netsy prod (storage/prod-netsy): node-2 has not responded on its health port for 2 minutes. The process has exited, is hung or is unreachable.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytargetdown'
-  - name: 'the Primary moves from node-1 to node-2 within a minute, and later is gone for good'
+  - name: 'the Primary moves from node-1 to node-2 within a minute, and later fails permanently'
     interval: 1m
     input_series:
       - {series: 'up{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x20'}
@@ -89,7 +89,7 @@ tests:
     alert_rule_test:
       - {eval_time: 10m, alertname: NetsyNoPrimary, exp_alerts: []}
       - {eval_time: 10m, alertname: NetsyTwoPrimaries, exp_alerts: []}
-  - name: 'two Primaries for two scrapes, and later for long'
+  - name: 'two Primaries for two scrapes, and later for a long time'
     interval: 1m
     input_series:
       - {series: 'netsy_node_primary{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x20'}
@@ -105,7 +105,7 @@ tests:
               summary: 'Two Netsy nodes claim to be the Primary'
               description: 'Netsy prod (storage/prod-netsy): 2 nodes have claimed to be the active Primary for longer than a failover takes. Only one can acknowledge writes; the other is partitioned from the cluster.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytwoprimaries'
-  - name: 'the leading elector goes, and nobody follows for a while'
+  - name: 'the leading elector stops, and has no successor for a while'
     interval: 1m
     input_series:
       - {series: 'up{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x20'}
@@ -139,7 +139,7 @@ tests:
               description: 'Netsy prod (storage/prod-netsy): within the last hour, the cluster accepted the loss of one or more disks. Acknowledged writes stored only on those disks are lost. netsyctl status shows the affected revisions.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylossaccepted'
       - {eval_time: 66m, alertname: NetsyLossAccepted, exp_alerts: []}
-  - name: 'one elector refuses, then the bucket is mended'
+  - name: 'one elector refuses, then the bucket is repaired'
     interval: 1m
     input_series:
       - {series: 'netsy_office_origin_refused{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="elector-1"}', values: '0x2 1x5 0x5'}
@@ -172,7 +172,7 @@ tests:
               description: 'Netsy prod (storage/prod-netsy): the bucket conflicts with the history on 2 of the nodes, which have stopped serving. Do not wipe their disks, which hold the data. netsyctl status shows the cause; netsyctl cluster recover rebuilds the bucket from the nodes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketlosthistory'
       - {eval_time: 9m, alertname: NetsyBucketLostHistory, exp_alerts: []}
-  - name: 'a node restarts; another isn''t ready for long'
+  - name: 'a node restarts; another isn''t ready for a long time'
     interval: 1m
     input_series:
       - {series: 'netsy_node_ready{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x3 0x2 1x15'}
@@ -235,7 +235,7 @@ tests:
               description: 'Netsy prod (storage/prod-netsy): node-1 found another process registered with its node ID, possibly on a cloned machine. The node_displaced event in its log identifies that process.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsynodedisplaced'
       - {eval_time: 25m, alertname: NetsyNodeDisplaced, exp_alerts: []}
-  - name: 'one node loads for 10 minutes, another for ever'
+  - name: 'one node loads for 10 minutes, another forever'
     interval: 1m
     input_series:
       - {series: 'netsy_loading_active{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x10 0x50'}
@@ -265,7 +265,7 @@ tests:
               summary: 'Requests to Netsy are failing'
               description: 'Netsy prod (storage/prod-netsy): 10% of client requests failed with a server error in the last 5 minutes.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyrequestsfailing'
-  - name: 'what clients do wrong, and what nodes say to each other, is no failure of the server'
+  - name: 'client errors and calls between nodes are not server failures'
     interval: 1m
     input_series:
       - {series: 'grpc_server_handled_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", grpc_service="etcdserverpb.KV", grpc_method="Txn", grpc_type="unary", grpc_code="OK"}', values: '0+50x30'}

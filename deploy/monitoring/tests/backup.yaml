@@ -24,7 +24,7 @@ tests:
       - {series: 'netsy_backup_lag_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-2"}', values: '0+60x30'}
     alert_rule_test:
       - {eval_time: 30m, alertname: NetsyBackupLagging, exp_alerts: []}
-  - name: 'snapshots fail to be copied, once and then for good'
+  - name: 'snapshots fail to be copied, once and then permanently'
     interval: 1m
     input_series:
       - {series: 'netsy_backup_failures_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="backup-1", stage="archive"}', values: '0x10 1x290 2+1x200'}

@@ -10,7 +10,7 @@ tests:
       - {eval_time: 30m, alertname: NetsyHistoryNotCompacted, exp_alerts: []}
       - {eval_time: 43m, alertname: NetsyHistoryNotCompacted, exp_alerts: []}
       - {eval_time: 47m, alertname: NetsyHistoryNotCompacted, exp_alerts: []}
-  - name: 'watches hold back a compaction for long'
+  - name: 'watches hold back a compaction for a long time'
     interval: 1m
     input_series:
       - {series: 'netsy_primary_compaction_blocked_since_timestamp_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x9 600x60'}
@@ -65,7 +65,7 @@ tests:
       - {series: 'netsy_compactor_passes_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="compactor-1", result="busy"}', values: '0+1x60'}
     alert_rule_test:
       - {eval_time: 50m, alertname: NetsyCompactorFailing, exp_alerts: []}
-  - name: 'a snapshot is damaged, until two sound ones supersede it'
+  - name: 'a snapshot is damaged, until two intact ones supersede it'
     interval: 1m
     input_series:
       - {series: 'netsy_compactor_snapshots_corrupt{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="compactor-1"}', values: '0x5 1x5 0x5'}

@@ -33,7 +33,7 @@ tests:
               description: 'Netsy prod (storage/prod-netsy): node-2 could not write to its SQLite file. Its disk is full or failing.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylocalstoreerrors'
       - {eval_time: 20m, alertname: NetsyLocalStoreErrors, exp_alerts: []}
-  - name: 'old records can''t be removed; one failure is nothing yet'
+  - name: 'old records can''t be removed; one failure doesn''t alert'
     interval: 1m
     input_series:
       - {series: 'netsy_mvcc_purge_errors_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x5 1x10 1+1x20'}
@@ -102,7 +102,7 @@ tests:
               summary: 'The CA certificate on Netsy instance node-2 expires soon'
               description: 'Netsy prod (storage/prod-netsy): the last certificate in the CA file on node-2 expires in 6d 22h 30m 0s. The process will then be unable to verify any certificate.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycaexpiring'
-  - name: 'files are half written for 2 minutes, and later for long'
+  - name: 'files are half written for 2 minutes, and later for a long time'
     interval: 1m
     input_series:
       - {series: 'netsy_tls_files_unusable{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x2 1x2 0x5 1x20'}
@@ -117,7 +117,7 @@ tests:
               summary: 'The TLS files on Netsy instance node-1 are unusable'
               description: 'Netsy prod (storage/prod-netsy): the TLS files on node-1 do not form a valid set of certificate, key and CA. The process keeps using the last valid set until it expires. Check its log for the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytlsfilesunusable'
-  - name: 'somebody comes with another cluster''s certificate'
+  - name: 'a client presents another cluster''s certificate'
     interval: 1m
     input_series:
       - {series: 'netsy_identity_refusals_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", side="handshake", reason="wrong_cluster"}', values: '0+60x30'}

@@ -18,7 +18,7 @@ tests:
               summary: 'Object storage requests from Netsy instance node-2 are failing'
               description: 'Netsy prod (storage/prod-netsy): 10% of object storage requests from node-2 are failing or have an unknown outcome.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyobjectstoreerrors'
-  - name: 'what isn''t there, and lost races, are ordinary answers'
+  - name: 'missing objects and lost races are not failures'
     interval: 1m
     input_series:
       - {series: 'netsy_objectstore_operations_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", op="get", result="ok"}', values: '0+10x40'}

@@ -2,7 +2,7 @@
 rule_files: [../alerts.yaml]
 evaluation_interval: 1m
 tests:
-  - name: 'one of two followers is missing for 3 minutes, and later for long'
+  - name: 'one of two followers is missing for 3 minutes, and later for a long time'
     interval: 1m
     input_series:
       - {series: 'netsy_primary_followers_healthy{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '2x4 1x3 2x5 1x20'}
@@ -26,7 +26,7 @@ tests:
       - {series: 'netsy_node_members{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x20'}
     alert_rule_test:
       - {eval_time: 15m, alertname: NetsyFollowerMissing, exp_alerts: []}
-  - name: 'node-2 lags under load, node-3 for ever'
+  - name: 'node-2 lags under load, node-3 forever'
     interval: 1m
     input_series:
       - {series: 'netsy_replica_lag_revisions{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-2"}', values: '0x5 9000x3 0x20'}

@@ -102,7 +102,7 @@ tests:
       - {series: 'netsy_primary_refused_writes_total{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", reason="draining"}', values: '0+30x20'}
     alert_rule_test:
       - {eval_time: 15m, alertname: NetsyWritesRefused, exp_alerts: []}
-  - name: 'quorum is lost for 5 minutes, and later for long'
+  - name: 'quorum is lost for 5 minutes, and later for a long time'
     interval: 1m
     input_series:
       - {series: 'netsy_primary_quorum_mode{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '1x5 0x5 1x5 0x30'}

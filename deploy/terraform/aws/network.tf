@@ -108,7 +108,7 @@ resource "aws_lb_target_group" "keepz" {
   }
 }
 
-# AWS checks a target group only while a listener uses it. The security group admits nobody to the one for /keepz.
+# AWS checks a target group only while a listener uses it. The security group blocks the listener for /keepz.
 resource "aws_lb_listener" "this" {
   for_each          = { 2379 = aws_lb_target_group.clients.arn, 8080 = aws_lb_target_group.keepz.arn }
   load_balancer_arn = aws_lb.this.arn

@@ -1,4 +1,4 @@
-# In k3s' place: the two servers agree on the cluster's keys, and kube-apiserver runs with the flags that k3s gives it.
+# A stand-in for k3s: the two servers agree on the cluster's keys, and kube-apiserver runs with the flags that k3s gives it.
 config=/etc/rancher/k3s/config.yaml
 await has_voters 2
 on server-1 "k3s-datastore $config" > flags-1 2> logs/k3s-1.log & first=$!

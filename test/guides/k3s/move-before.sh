@@ -1,4 +1,4 @@
-# In k3s' place: kube-apiserver on kine and SQLite, or on the datastore of k3s' configuration.
+# A stand-in for k3s: kube-apiserver on kine and SQLite, or on the datastore of k3s' configuration.
 echo NETSY_BUCKET=s3://my-bucket/prod > /etc/netsy/node.env
 mkdir -p /var/lib/rancher/k3s/server/db
 systemctl() {

@@ -11,7 +11,7 @@ for phase in 'certs all' 'kubeconfig all' 'etcd local' 'control-plane apiserver'
   kubeadm init phase $phase --config old.yaml
 done
 
-# static_pod NAME: in the kubelet's place, runs a manifest's command for as long as the manifest is there.
+# static_pod NAME: stands in for the kubelet, and runs a manifest's command while the manifest exists.
 static_pod() {
   local manifest=/etc/kubernetes/manifests/$1.yaml
   while sleep 0.2; do

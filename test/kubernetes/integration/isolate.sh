@@ -1,6 +1,6 @@
 # Runs its arguments in the new network namespace of unshare, with the program $STORE as the etcd on PATH.
 ip link set lo up
-# kube-apiserver wants a default route, to choose its address by. The rule makes other hosts fail at once.
+# kube-apiserver needs a default route to choose its address. The rule makes other hosts fail at once.
 ip address add 192.0.2.1/32 dev lo
 ip route add default via 192.0.2.1 dev lo
 ip rule add unreachable

@@ -1,4 +1,4 @@
-# Each pod gets a certificate of its own from cert-manager's CSI driver. One service account, and so one role, for all.
+# Each pod gets a certificate of its own from cert-manager's CSI driver. All share one service account and role.
 cluster:
   cluster_id: prod
   storage:

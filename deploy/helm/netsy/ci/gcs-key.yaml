@@ -1,4 +1,4 @@
-# Google Cloud Storage from elsewhere, with a key from a Secret; an IPv6 cluster.
+# Google Cloud Storage from outside Google Cloud, with a key from a Secret; an IPv6 cluster.
 cluster:
   cluster_id: edge
   storage:

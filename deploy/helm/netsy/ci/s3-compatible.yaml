@@ -1,4 +1,4 @@
-# A server that speaks S3's protocol, with keys from a Secret, and disks that outlive pods.
+# An S3-compatible server, with keys from a Secret, and disks that outlive pods.
 cluster:
   cluster_id: lab
   storage:

@@ -1,5 +1,5 @@
 # Amazon S3; each program's role comes from its service account (EKS). Release "prod" in namespace "storage" has the
-# accounts prod-netsy-node, prod-netsy-elector and prod-netsy-compactor: those are what the roles have to trust.
+# accounts prod-netsy-node, prod-netsy-elector and prod-netsy-compactor, which the roles must trust.
 cluster:
   cluster_id: prod
   storage:

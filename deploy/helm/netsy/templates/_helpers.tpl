@@ -33,7 +33,7 @@ no dots, single hyphens. A name is never cut short: two releases could end up wi
 {{ include "netsy.fullname" . }}-nodes
 {{- end -}}
 
-{{/* The domain under which each node has its name. */}}
+{{/* The DNS domain of the nodes. */}}
 {{- define "netsy.nodesDomain" -}}
 {{ include "netsy.nodesService" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
@@ -77,7 +77,7 @@ app.kubernetes.io/component: {{ .component }}
 {{- if dig "create" .root.Values.serviceAccount.create .values.serviceAccount -}}true{{- end -}}
 {{- end -}}
 
-{{/* The service account of a workload: its own name, the name for all, one made of the release's name, or "default". */}}
+{{/* The service account of a workload: its own name, the shared name, one derived from the release's name, or "default". */}}
 {{- define "netsy.serviceAccount" -}}
 {{- $made := ternary (printf "%s-%s" (include "netsy.fullname" .root) .component) "default" (eq (include "netsy.serviceAccountCreate" .) "true") -}}
 {{ coalesce .values.serviceAccount.name .root.Values.serviceAccount.name $made }}
@@ -187,7 +187,7 @@ securityContext:
 - name: NETSY_CREDENTIALS_DIR
   value: /etc/netsy/credentials
 {{- end }}
-{{- /* The servers follow the files. These variables are for netsyctl in a pod, and for images of earlier versions. */}}
+{{- /* The servers read the mounted files. These variables are for netsyctl in a pod, and for images of earlier versions. */}}
 {{- with .root.Values.credentials.s3Secret }}
 {{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" "AWS_SESSION_TOKEN" }}
 - name: {{ . }}

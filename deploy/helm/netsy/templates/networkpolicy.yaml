@@ -62,7 +62,7 @@ spec:
     {{- end }}
 {{- end }}
 ---
-# The compactor listens nowhere.
+# The compactor has no listener.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

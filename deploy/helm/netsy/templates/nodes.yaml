@@ -30,7 +30,7 @@ spec:
       {{- include "netsy.selector" . | nindent 6 }}
       app.kubernetes.io/component: node
   {{- if .Values.nodes.persistence.enabled }}
-  # A node that is scaled away is deregistered, and can always return with an empty disk.
+  # A node that a scale-down removes is deregistered, and can always return with an empty disk.
   persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
   volumeClaimTemplates:
     - metadata:

@@ -9,7 +9,7 @@
 {{- if .Values.backup.bucket -}}
   {{- $workloads = append $workloads (dict "section" "backup" "component" "backup") -}}
 {{- end -}}
-{{- /* name: {annotations, of}. Workloads may share an account, not with different annotations. */ -}}
+{{- /* name: {annotations, of}. Workloads may share an account only if their annotations match. */ -}}
 {{- $accounts := dict -}}
 {{- range $w := $workloads -}}
   {{- $values := index $root.Values $w.section -}}

@@ -1,4 +1,4 @@
-# Gives each node its name, ready or not: nodes find each other before any of them is ready.
+# Gives each node a DNS name, even if it is unready: nodes must find each other before any of them is ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
 title: Netsy create
-description: Write objects that aren't there yet.
+description: Create new objects.
 stage: GA
 includedPermissions:
 - storage.objects.create

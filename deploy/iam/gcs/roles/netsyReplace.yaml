@@ -1,5 +1,5 @@
 title: Netsy replace
-description: Write objects, also over ones that are there, and delete them. Cloud Storage asks for delete where an object is replaced.
+description: Create, overwrite and delete objects. Cloud Storage requires the delete permission to overwrite an object.
 stage: GA
 includedPermissions:
 - storage.objects.create

@@ -5,7 +5,7 @@
 # Each machine has a network, a host name, processes and a disk of its own: namespaces, and an
 # overlay of this machine's files. All of it ends with the shell. Only three programs are stand-ins: ssh
 # and scp enter a machine's namespaces, systemctl (and journalctl) runs the real unit's command line
-# with the real unit's environment and user. Real systemd and its confinement are test/deploy/packaging's.
+# with the real unit's environment and user. test/deploy covers real systemd and its sandboxing.
 #
 # LAB: this file's directory. LAB_TOOLS: a directory with what tools.sh puts there. Needs root.
 __disks=/run/lab-disks
