@@ -22,7 +22,7 @@ func TestDecide(t *testing.T) {
 			{"a node restarts in its own bucket", ours && f.disk == diskOwn && (!f.diskEncrypted || f.encryption != off), true},
 			{"a node runs in a bucket that was rolled back", ours && f.disk == diskOwn && f.rolledBack, true},
 			{"a node runs in an emptied bucket", ours && f.disk == diskUnnamed && !f.cluster && !f.records && f.hasKey == f.diskEncrypted, true},
-			{"a node runs beside a history without records", ours && !f.records && !f.hasKey && !f.diskEncrypted, true},
+			{"a node runs on a history without records", ours && !f.records && !f.hasKey && !f.diskEncrypted, true},
 			{"a new node without a key is left to the keyring", blank && !f.hasKey, true},
 			{"a new node brings its key where encryption is wanted", blank && f.encryption >= requested, true},
 			{"the first node encrypts an imported history", blank && !f.cluster, true},
@@ -32,12 +32,12 @@ func TestDecide(t *testing.T) {
 			{"another cluster's disk stays out", f.disk == diskOther && f.records, false},
 			{"an old disk doesn't keep a restored cluster from beginning", f.disk == diskUnnamed && f.seeded && !f.registered, false},
 			{"another node's disk stays out", f.otherOwner, false},
-			{"no empty cluster begins beside etcd's data", f.etcdFiles && f.disk == diskEmpty && !f.records, false},
+			{"no empty cluster begins on etcd's data", f.etcdFiles && f.disk == diskEmpty && !f.records, false},
 			{"another cluster's keyring stays out", f.diskEncrypted && f.disk != diskOwn && f.encryption != on && (f.cluster || f.records), false},
 			{"no node brings a keyring home", f.diskEncrypted && f.cluster && f.encryption == off && !f.rolledBack, false},
 			{"no plain node makes one elsewhere", f.disk == diskUnnamed && f.hasKey && !f.diskEncrypted && !f.cluster && f.encryption != on, false},
 			{"a newcomer's key begins nothing", unwanted && f.disk != diskOwn && !f.registered, false},
-			{"nor does the key of another cluster's namesake", unwanted && f.disk == diskOther, false},
+			{"nor does the key of another cluster's node with the same id", unwanted && f.disk == diskOther, false},
 		} {
 			if promise.when && (v == admit || v == admitWithoutKey) != promise.admitted {
 				t.Fatalf("%s: verdict %d on %+v", promise.text, v, f)

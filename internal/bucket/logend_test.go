@@ -90,7 +90,7 @@ func TestFindEndAgain(t *testing.T) {
 		end, err := objectlog.FindEndAgain(t.Context(), s, known)
 		n := strings.Count(trace.String(), "list") - before
 		if all, allErr := objectlog.FindEnd(t.Context(), s); err != nil || allErr != nil || end != all || end.Last.Revision != want {
-			t.Errorf("%s: %+v, %v; looked for anew: %+v, %v", name, end, err, all, allErr)
+			t.Errorf("%s: %+v, %v; searched again: %+v, %v", name, end, err, all, allErr)
 		}
 		if n > listings {
 			t.Errorf("%s: %d listings", name, n)

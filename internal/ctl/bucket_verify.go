@@ -48,7 +48,7 @@ Exit status: 0 no errors (warnings are possible), 1 errors or no data at all, 2 
 			for i := range r.Findings {
 				r.Findings[i].Next = complete(c, r.Findings[i].Next)
 			}
-			shown := verifyOutput{Store: st.String(), Sound: r.Sound(), Report: r}
+			shown := verifyOutput{Store: st.String(), Intact: r.Intact(), Report: r}
 			if r.Count(verify.Error) > 0 {
 				shown.Diagnosis = diagnoseObjects(c)
 			}
@@ -68,15 +68,15 @@ Exit status: 0 no errors (warnings are possible), 1 errors or no data at all, 2 
 
 // verifyOutput is the output of bucket verify.
 type verifyOutput struct {
-	Store string `json:"store"`
-	Sound bool   `json:"sound"`
+	Store  string `json:"store"`
+	Intact bool   `json:"sound"`
 	verify.Report
 	Diagnosis []findings.Finding `json:"diagnosis,omitempty"` // explains the errors, in the same form as status
 }
 
 func (v *verifyOutput) table(w io.Writer) {
 	verdict := "not intact"
-	if v.Sound {
+	if v.Intact {
 		verdict = "intact"
 	} else if v.Count(verify.Error) == 0 {
 		verdict = "unknown without the key"

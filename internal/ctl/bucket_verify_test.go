@@ -98,7 +98,7 @@ func TestVerify(t *testing.T) {
 	k.damage(objectlog.ChunkKey(13))
 	var r verifyOutput
 	err = splitJSON(t, &r, "verify", "--dir", k.dir, "-o", "json")
-	if ExitStatus(err) != 1 || r.Sound || r.ClusterID != "demo" || r.Findings[0].Key != objectlog.ChunkKey(13) || !strings.Contains(err.Error(), "not intact: 2 errors") {
+	if ExitStatus(err) != 1 || r.Intact || r.ClusterID != "demo" || r.Findings[0].Key != objectlog.ChunkKey(13) || !strings.Contains(err.Error(), "not intact: 2 errors") {
 		t.Errorf("%v: %+v", err, r)
 	}
 	if out, err = split(t, "verify", "--config", k.config); ExitStatus(err) != 1 || !strings.Contains(out, "error: damaged: "+objectlog.ChunkKey(13)) || !strings.Contains(out, "next: ") {
@@ -118,7 +118,7 @@ func TestRestoreCommand(t *testing.T) {
 	if err := splitJSON(t, &r, "restore", "--config", k.config, "--to-revision", "14", "--into-dir", into, "-o", "json"); err != nil || r.Revision != 14 || r.Next == nil || r.Next.Revision != 15 || r.Key != objectlog.SnapshotKey(14) {
 		t.Errorf("%v: %+v", err, r)
 	}
-	verifytest.SoundDir(t, into)
+	verifytest.CheckDir(t, into)
 	if _, err := split(t, "restore", "--config", k.config, "--to-revision", "14", "--into-dir", into); err == nil || !strings.Contains(err.Error(), "a snapshot at revision 14") {
 		t.Errorf("a second time: %v", err)
 	}
@@ -130,7 +130,7 @@ func TestRestoreCommand(t *testing.T) {
 	if err != nil || !strings.Contains(out, "16 of epoch 4") {
 		t.Errorf("%v:\n%s", err, out)
 	}
-	verifytest.SoundDir(t, second)
+	verifytest.CheckDir(t, second)
 
 	path := filepath.Join(t.TempDir(), "state.netsy")
 	if out, err := split(t, "restore", "--dir", k.dir, "--to-revision", "17", "--into-file", path); err != nil || !strings.Contains(out, "left out       nothing") {
@@ -214,7 +214,7 @@ func TestSnapshotCommands(t *testing.T) {
 	if err := splitJSON(t, &m, "snapshot", "create", "--config", k.config, "-o", "json"); err != nil || !m.Created || m.Revision != 17 || m.Purged != 9 || m.Base != 12 {
 		t.Errorf("%v: %+v", err, m)
 	}
-	verifytest.SoundDir(t, k.dir)
+	verifytest.CheckDir(t, k.dir)
 	m = snapshotResult{}
 	if err := splitJSON(t, &m, "snapshot", "create", "--config", k.config, "-o", "json"); err != nil || m.Created || m.Revision != 17 {
 		t.Errorf("again: %v: %+v", err, m)

@@ -93,7 +93,7 @@ func testRebuild(t *testing.T, key string, empty func(ctx context.Context, store
 
 // A user with a copy of the cluster file but a different CA can't start a cluster in the bucket, deregister a running
 // node, or declare it lost.
-func TestStrangerIsRefused(t *testing.T) {
+func TestForeignCAIsRefused(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), realTimeout)
 	defer cancel()
 	dir, second := t.TempDir(), t.TempDir()

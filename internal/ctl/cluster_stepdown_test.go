@@ -47,7 +47,7 @@ func TestStepDownRealCluster(t *testing.T) {
 	}
 	// The Primary refuses a successor that has only just started following or whose acks are late, so ask again.
 	askUntilFit := func(command string, args ...string) (out string, err error) {
-		eventually(t, ctx, "somebody can take over", func() error {
+		eventually(t, ctx, "a node can take over", func() error {
 			out, err = ask(command, args...)
 			var r *peer.StepDownRefused
 			if errors.As(err, &r) && (r.Reason == peerpb.StepDownRefusal_REASON_UNFIT || r.Reason == peerpb.StepDownRefusal_REASON_ALONE) {
@@ -99,10 +99,10 @@ func TestStepDownOfOther(t *testing.T) {
 	}
 	l.start("n1", 1, nil)
 	l.start("n2", 1, func(s *peerpb.NodeState) {
-		s.Health, s.HealthReason = peerpb.Health_HEALTH_DEGRADED, "storage is away"
+		s.Health, s.HealthReason = peerpb.Health_HEALTH_DEGRADED, "storage is unavailable"
 	})
 	for _, ask := range [][]string{{"step-down"}, {"transfer", "n2"}} {
-		if out, err := l.run("", ask[0], ask[1:]...); !errors.Is(err, transfer.ErrUnfit) || ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "n2 is degraded: storage is away") || strings.Contains(out, "asking") {
+		if out, err := l.run("", ask[0], ask[1:]...); !errors.Is(err, transfer.ErrUnfit) || ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "n2 is degraded: storage is unavailable") || strings.Contains(out, "asking") {
 			t.Error(ask, err, out)
 		}
 	}

@@ -65,7 +65,7 @@ func TestDatafileStatuses(t *testing.T) {
 	}
 	var list []verdictRow
 	err := splitJSON(t, &list, "datafile", "verify", "--dir", k.dir, "-o", "json", good, in("cut"), "bucket:"+moved)
-	if ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "2 of 3 files") || len(list) != 3 || !list[0].Sound || list[1].Sound || !strings.Contains(list[2].Problem, "from revision 16 on, under the key of a chunk from revision 18 on") {
+	if ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "2 of 3 files") || len(list) != 3 || !list[0].Intact || list[1].Intact || !strings.Contains(list[2].Problem, "from revision 16 on, under the key of a chunk from revision 18 on") {
 		t.Errorf("%v: %+v", err, list)
 	}
 	if _, err := split(t, "datafile", "verify", "bucket:"+moved); ExitStatus(err) != exitInconclusive || !strings.Contains(err.Error(), "which cluster?") {

@@ -29,7 +29,7 @@ func datafileVerifyCommand() *cli.Command {
 
 type verdictRow struct {
 	File    string `json:"file"`
-	Sound   bool   `json:"sound"`
+	Intact  bool   `json:"sound"`
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -46,14 +46,14 @@ func verifyDataFiles(c *cli.Context) error {
 		default:
 			v.Problem = x.Problem
 		}
-		if v.Sound = v.Problem == ""; !v.Sound {
+		if v.Intact = v.Problem == ""; !v.Intact {
 			bad++
 		}
 		list = append(list, v)
 	}
 	err := show(c, list, func(w io.Writer) {
 		for _, v := range list {
-			if v.Sound {
+			if v.Intact {
 				row(w, v.File, "intact")
 			} else {
 				row(w, v.File, "NOT INTACT", v.Problem)

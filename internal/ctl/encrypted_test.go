@@ -182,7 +182,7 @@ func TestRestoreThatWasInterruptedAfterItsKeyring(t *testing.T) {
 	}
 	l.fails("encrypted", "restore", append(restore, "--into-plain")...)
 	if _, err := run(t, "import", "etcd", "--bucket", into, "--snapshot", etcdFile(t, "k")); err == nil || len(files(into, "*")) > 0 {
-		t.Errorf("an import without a key beside a keyring: %v", err)
+		t.Errorf("an import without a key into a bucket with a keyring: %v", err)
 	}
 	l.run("restore", restore...)
 	mustRun(t, "verify", "--dir", into, "--encryption-key", l.recovery)

@@ -36,7 +36,7 @@ func TestRestoreJumpFlags(t *testing.T) {
 			r.Key != objectlog.SnapshotKey(max(r.JumpedTo, 9)) {
 			t.Errorf("%q: %+v, %v", flags, r, err)
 		}
-		verifytest.SoundDir(t, into)
+		verifytest.CheckDir(t, into)
 	}
 	for _, flags := range []string{"--to-revision 9 --keep-revisions --bump-revision", "--to-revision 9 --above-revision -1", "--to-time 1700000000"} {
 		if _, err := run(t, append([]string{"restore", "--config", k.config, "--dry-run"}, strings.Fields(flags)...)...); ExitStatus(err) != exitInconclusive {

@@ -32,7 +32,7 @@ func TestPins(t *testing.T) {
 	if _, err := run(t, "pin", "add", "--config", k.config, "early"); err == nil || !strings.Contains(err.Error(), "pin early already exists") {
 		t.Errorf("a name that is taken: %v", err)
 	}
-	verifytest.SoundDir(t, k.dir)
+	verifytest.CheckDir(t, k.dir)
 	if out, _ := run(t, "status", "--config", k.config); !strings.Contains(out, "any moment since") || !strings.Contains(out, "2 pins back to 2023-11-14T22:13:30Z (revision 10)") {
 		t.Errorf("status:\n%s", out)
 	}
@@ -47,7 +47,7 @@ func TestPins(t *testing.T) {
 	if err != nil || r.Revision != 10 || int(r.Records) != len(k.bed.At(9, 10)) {
 		t.Errorf("%+v, %v", r, err)
 	}
-	verifytest.SoundDir(t, into)
+	verifytest.CheckDir(t, into)
 
 	stored := time.Now().Add(-3 * time.Hour)
 	if err := os.Chtimes(filepath.Join(k.dir, early.Key), stored, stored); err != nil {

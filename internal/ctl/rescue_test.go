@@ -87,7 +87,7 @@ func TestRescue(t *testing.T) {
 			int64(r.Revision) != seen.Revision || r.NodeID != "node-1" || r.Keys != 2 || r.Leases != 1 || r.Users != 1 || r.Quotas != 1 || r.Missing == "" {
 			t.Fatalf("%v: %+v, %v", from, r, err)
 		}
-		verifytest.SoundDir(t, filepath.Join(into, "objects"))
+		verifytest.CheckDir(t, filepath.Join(into, "objects"))
 		return into
 	}
 	admin, data := old.AdminFiles(), filepath.Join(dir, "node-1")
@@ -121,7 +121,7 @@ func TestRescue(t *testing.T) {
 		orPanic(keys.Put(ctx, &clientpb.PutRequest{Key: []byte("k")}))
 		orPanic(runOn(t, c, c, "status"))
 		mustRun(t, "snapshot", "create", "--config", c.ConfigFile())
-		verifytest.SoundDir(t, filepath.Join(dir, "objects"))
+		verifytest.CheckDir(t, filepath.Join(dir, "objects"))
 	}
 }
 

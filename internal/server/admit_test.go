@@ -54,9 +54,9 @@ func (s startCase) cluster() string {
 
 func (s startCase) hasData() bool { return s.dir == "own" || s.dir == "third" }
 
-// TestCrossedSlips combines data directories, buckets, keys, trust and roles, in plain and encrypted clusters with both
+// TestCombinedMistakes combines data directories, buckets, keys, trust and roles, in plain and encrypted clusters with both
 // kinds of trust. It follows the advice of each refusal until the process runs.
-func TestCrossedSlips(t *testing.T) {
+func TestCombinedMistakes(t *testing.T) {
 	stride := 11 // it divides no dimension, so the sample has every value of each
 	if testing.Short() {
 		stride = 97
@@ -64,7 +64,7 @@ func TestCrossedSlips(t *testing.T) {
 	runStartCases(t, stride)
 }
 
-func TestAllCrossedSlips(t *testing.T) {
+func TestAllCombinedMistakes(t *testing.T) {
 	testutil.Long(t)
 	runStartCases(t, 1)
 }
@@ -96,7 +96,7 @@ func (e *fleet) followAdvice(t *testing.T, s startCase, refusals map[startCase]e
 			return
 		}
 		if s = e.applyAdvice(s, refusal.Error()); slices.Contains(path, s) {
-			t.Errorf("%v: no cure works: %v", path, refusal)
+			t.Errorf("%v: no suggested fix works: %v", path, refusal)
 			return
 		}
 	}
@@ -282,7 +282,7 @@ func TestClusterIDs(t *testing.T) {
 	})
 }
 
-// TestCheckAgreesWithStart covers the refusals that depend on the bucket's documents. TestCrossedSlips covers wrong settings.
+// TestCheckAgreesWithStart covers the refusals that depend on the bucket's documents. TestCombinedMistakes covers wrong settings.
 func TestCheckAgreesWithStart(t *testing.T) {
 	e := newFleet(t, "ca", "own", "other")
 	for message, spoil := range map[string]func(*lan, *command){

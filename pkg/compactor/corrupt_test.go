@@ -35,7 +35,7 @@ func TestCorruptNewest(t *testing.T) {
 	if last := c.Last(); last.Err == nil || !strings.Contains(last.Err.Error(), "left in place") {
 		t.Errorf("got %+v", last)
 	}
-	expect(t, "chunks above 3, of which there is one intact snapshot beside the new one", keysOf(t, w.mem, "chunks/"), -1, 4, 5)
+	expect(t, "chunks above 3, of which there is one intact snapshot apart from the new one", keysOf(t, w.mem, "chunks/"), -1, 4, 5)
 	expect(t, "snapshots", keysOf(t, w.mem, "snapshots/"), 3, 4, 5)
 	w.check(w.mem)
 

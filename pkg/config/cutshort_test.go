@@ -22,7 +22,7 @@ func TestCutShort(t *testing.T) {
 	}
 	for _, wrong := range []string{`{}`, `{"a": tru}`, `{"a": tru }`, minimal + `}`, minimal + `x`, `{"a" 1}`, `{a}`, `{"a": 1 x}`, `]`} {
 		if !lasting(wrong) {
-			t.Errorf("%s may mend by itself", wrong)
+			t.Errorf("%s may recover by itself", wrong)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 type golden struct {
 	name   string

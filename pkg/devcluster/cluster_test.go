@@ -35,7 +35,7 @@ func start(t *testing.T, o devcluster.Options) *devcluster.Cluster {
 		if err := c.Close(); err != nil {
 			t.Errorf("closing the cluster: %v", err)
 		}
-		verifytest.SoundDir(t, filepath.Join(o.Dir, "objects"))
+		verifytest.CheckDir(t, filepath.Join(o.Dir, "objects"))
 	})
 	return c
 }

@@ -75,7 +75,7 @@ func TestIdleClusterMovesToNewKey(t *testing.T) {
 			if err := c.Close(); err != nil {
 				t.Fatal(err)
 			}
-			verifytest.Sound(t, c.Store())
+			verifytest.Check(t, c.Store())
 			for i := range nodes {
 				if err := os.RemoveAll(filepath.Join(o.Dir, fmt.Sprint("node-", i+1))); err != nil {
 					t.Fatal(err)

@@ -280,7 +280,7 @@ func TestDamage(t *testing.T) {
 			e.stop(t)
 		})
 	})
-	t.Run("cluster.json is waited for until it is mended", func(t *testing.T) {
+	t.Run("cluster.json is waited for until it is repaired", func(t *testing.T) {
 		inBubble(t, func(t *testing.T, b *bed) {
 			n := b.add("node-1")
 			e := b.elector("e1")

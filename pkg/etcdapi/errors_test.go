@@ -30,7 +30,7 @@ func TestToStatus(t *testing.T) {
 		{"a deadline of ours", context.DeadlineExceeded, rpctypes.ErrGRPCTimeout},
 		{"a cancelation of ours", context.Canceled, rpctypes.ErrGRPCTimeout},
 		{"no proof of the term", fmt.Errorf("%w: %w", primary.ErrNotPrimary, unavailable), rpctypes.ErrGRPCNoLeader},
-		{"object storage is away", unavailable, rpctypes.ErrGRPCTimeout},
+		{"object storage is unavailable", unavailable, rpctypes.ErrGRPCTimeout},
 		{"compaction may have been recorded", registry.ErrUnknownOutcome, rpctypes.ErrGRPCTimeout},
 		{"a status stays", status.Error(codes.InvalidArgument, "no"), status.Error(codes.InvalidArgument, "no")},
 		{"anything else", errors.New("odd"), status.Error(codes.Unknown, "odd")},

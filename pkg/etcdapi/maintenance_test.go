@@ -150,7 +150,7 @@ func TestHashKV(t *testing.T) {
 }
 
 // A stalled client doesn't prevent others from taking a snapshot.
-func TestSnapshotBesideAStalledOne(t *testing.T) {
+func TestSnapshotWhileAnotherStalls(t *testing.T) {
 	c := start(t, etcdapi.ProfileEtcd)
 	conn := c.dial(t, "admin")
 	for key := range 2 {

@@ -69,7 +69,7 @@ func TestRefused(t *testing.T) {
 		"deleted from nowhere": {&database{entries: []entry{deleteAt(2, 0, "a")}}, ErrCorrupt, "revision 2/0"},
 		"version from nowhere": {&database{entries: []entry{putAt(2, 0, "x", "", 2, 1, 0), putAt(3, 0, "a", "", 2, 2, 0)}}, ErrCorrupt, "revision 3/0"},
 		"version skipped":      {&database{entries: []entry{putAt(2, 0, "a", "", 2, 1, 0), putAt(3, 0, "a", "", 2, 3, 0)}}, ErrCorrupt, "revision 3/0"},
-		"created anew":         {&database{entries: []entry{putAt(2, 0, "a", "", 2, 1, 0), putAt(3, 0, "a", "", 3, 1, 0)}}, ErrCorrupt, "revision 3/0"},
+		"recreated":            {&database{entries: []entry{putAt(2, 0, "a", "", 2, 1, 0), putAt(3, 0, "a", "", 3, 1, 0)}}, ErrCorrupt, "revision 3/0"},
 		"version of old":       {&database{entries: []entry{putAt(3, 0, "a", "", 2, 1, 0)}}, ErrCorrupt, "revision 3/0"},
 	} {
 		_, _, err := convert(t, c.d.write(t))

@@ -167,8 +167,8 @@ func TestFetch(t *testing.T) {
 	}
 }
 
-// TestFetchOfAServerThatGoesOn checks that concurrent writes are never dropped silently.
-func TestFetchOfAServerThatGoesOn(t *testing.T) {
+// TestFetchDuringWrites checks that concurrent writes are never dropped silently.
+func TestFetchDuringWrites(t *testing.T) {
 	write := func(s *live) {
 		s.revision++
 		s.kvs = append(s.kvs, &mvccpb.KeyValue{Key: []byte("z"), CreateRevision: s.revision, ModRevision: s.revision, Version: 1})

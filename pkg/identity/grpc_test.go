@@ -459,7 +459,7 @@ func TestGoneIsNotRefused(t *testing.T) {
 	}
 	for _, err := range []error{ErrWrongRole, errNotVerified, tls.RecordHeaderError{Msg: "no TLS"}, errors.New("remote error: tls: bad certificate")} {
 		if isDisconnect(fmt.Errorf("handshake: %w", err)) {
-			t.Errorf("%v is taken for somebody who went away", err)
+			t.Errorf("%v is mistaken for a disconnection", err)
 		}
 	}
 }

@@ -238,7 +238,7 @@ func TestWrongScheme(t *testing.T) {
 	// A client that knows both kinds of URL must find this one unavailable, so that it uses the others.
 	mixed := listenWith(t, Listener{BothSchemes: true}, &ListenerTLSOptions{})
 	if err := call(t, mixed.addr, insecure.NewCredentials()); status.Code(err) != codes.Unavailable {
-		t.Errorf("beside a plain listener: %v", err)
+		t.Errorf("with a plain listener: %v", err)
 	}
 	mixed.log.await(t, "this port needs TLS")
 

@@ -66,14 +66,14 @@ func TestDegradationAndRecovery(t *testing.T) {
 	old := s.currentDegradation()
 	s.degrade(degradation{storage, "bucket again"})
 	if s.recovered(old) {
-		t.Fatal("mended by a look at what was before")
+		t.Fatal("repaired from the earlier state")
 	}
 	is(pb.Health_HEALTH_DEGRADED, "bucket again", true)
 	s.degrade(degradation{disk, "full"})
 	s.degrade(degradation{storage, "bucket"})
 	is(pb.Health_HEALTH_DEGRADED, "full", false)
 	if !s.recovered(s.currentDegradation()) {
-		t.Fatal("not mended")
+		t.Fatal("not repaired")
 	}
 	is(pb.Health_HEALTH_HEALTHY, "", true)
 

@@ -56,7 +56,7 @@ func TestLeaderIsAwaited(t *testing.T) {
 	cancel()
 	c.leads = func(context.Context, *target, int) (bool, error) { return false, nil }
 	if _, err := c.leader(ctx); err == nil {
-		t.Error("somebody leads where nobody does")
+		t.Error("a leader is reported, but there is none")
 	}
 }
 

@@ -31,7 +31,7 @@ func TestMachinesInARow(t *testing.T) {
 	c := prepare(t, store, harness.Options{EventTTL: time.Hour, CompactionInterval: harness.DefaultInterval}, explainedOutage...)
 	c.startAPI(t)
 	w := newWitness(t, c.client, c.namespace(t, "witness"), 1)
-	w.goesOn(t, "the start")
+	w.awaitRecovery(t, "the start")
 
 	rnd := rand.New(rand.NewPCG(1, 0))
 	var stalls []time.Duration
@@ -51,7 +51,7 @@ func TestMachinesInARow(t *testing.T) {
 		killed := time.Now()
 		turn, cancel := proc.WithTimeout(t.Context(), 10*time.Second)
 		replace(netsy, victim, fmt.Sprintf("vm-%03x-%d", rnd.IntN(1<<12), i+1))
-		stall := w.goesOn(t, what)
+		stall := w.awaitRecovery(t, what)
 		<-turn.Done()
 		cancel()
 		stall = max(stall, w.takePause())

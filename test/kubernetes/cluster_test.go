@@ -92,7 +92,7 @@ func (c *controlPlane) judgeLog(t *testing.T, explained []harness.Explained) {
 	if err != nil {
 		t.Error(err)
 	}
-	t.Logf("kube-apiserver began %d of its watch caches anew", anew)
+	t.Logf("kube-apiserver reinitialized %d of its watch caches", anew)
 }
 
 // explainedAlways are errors that kube-apiserver logs on etcd too.
@@ -124,7 +124,7 @@ var explainedOutage = []harness.Explained{
 	{Pattern: regexp.MustCompile(`"Failed to update lease".*leases.coordination.k8s.io \\"apiserver-.*the object has been modified`),
 		Reason: "a renewal of its own lease took effect, and the answer was lost with a node; it reads the lease again"},
 	{Pattern: regexp.MustCompile(`(etcdserver: (no leader|leader changed|request timed out(, possibly due to previous leader failure)?)|there is no connection available)("|$)`),
-		Reason: "no Primary just then: whoever asked is told that it failed, and tries again"},
+		Reason: "no Primary just then: the caller is told that it failed, and tries again"},
 }
 
 // explainedAPIRestart are errors of a kube-apiserver that stops or starts.

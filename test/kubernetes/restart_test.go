@@ -11,25 +11,25 @@ import (
 func TestStoreRestarts(t *testing.T) {
 	c := startCluster(t, oneNode, "etcd", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval}, explainedOutage...)
 	w := newWitness(t, c.client, c.namespace(t, "witness"), 1)
-	w.goesOn(t, "the start")
+	w.awaitRecovery(t, "the start")
 	for _, p := range c.store.Members() {
 		p.Stop()
 		p.Start()
-		w.goesOn(t, "a stop of "+p.Name)
+		w.awaitRecovery(t, "a stop of "+p.Name)
 		p.Kill()
 		p.Start()
-		w.goesOn(t, "a kill of "+p.Name)
+		w.awaitRecovery(t, "a kill of "+p.Name)
 	}
 	for range 3 {
 		c.store.Nodes[0].Kill()
 		c.store.Nodes[0].Start()
-		w.goesOn(t, "another kill of "+c.store.Nodes[0].Name)
+		w.awaitRecovery(t, "another kill of "+c.store.Nodes[0].Name)
 	}
 	for _, p := range c.store.Members() {
 		p.Kill()
 	}
 	c.store.Start()
-	w.goesOn(t, "a kill of everything")
+	w.awaitRecovery(t, "a kill of everything")
 	c.api.AwaitReady()
 	w.finish(t, 0)
 }
@@ -39,13 +39,13 @@ func TestStoreRestarts(t *testing.T) {
 func TestAPIServerRestarts(t *testing.T) {
 	c := startCluster(t, oneNode, "etcd", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval}, explainedAPIRestart...)
 	w := newWitness(t, c.client, c.namespace(t, "witness"), 1)
-	w.goesOn(t, "the start")
+	w.awaitRecovery(t, "the start")
 	c.api.Stop()
 	c.api.Start()
-	w.goesOn(t, "a stop of kube-apiserver")
+	w.awaitRecovery(t, "a stop of kube-apiserver")
 	c.api.Kill()
 	c.api.Start()
-	w.goesOn(t, "a kill of kube-apiserver")
+	w.awaitRecovery(t, "a kill of kube-apiserver")
 	w.finish(t, 2)
 	t.Run("own endpoints", c.testOwnEndpoints)
 	t.Run("consistent reads", c.testConsistentReads)

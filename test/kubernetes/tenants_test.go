@@ -159,7 +159,7 @@ func (s *shared) restore(t *testing.T) {
 func (s *shared) goOn(t *testing.T, after string) {
 	t.Helper()
 	for _, c := range s.tenants {
-		c.goesOn(t, after)
+		c.awaitRecovery(t, after)
 		c.api.AwaitReady()
 	}
 }

@@ -28,7 +28,7 @@ func TestThreeNodes(t *testing.T) {
 	t.Run("consistent reads", c.testConsistentReads)
 
 	w := newWitness(t, c.client, c.namespace(t, "witness"), 3)
-	w.goesOn(t, "the start")
+	w.awaitRecovery(t, "the start")
 	for range rounds(t) {
 		c.killLeader(t, w)
 		c.pauseLeader(t, w)
@@ -51,7 +51,7 @@ func rounds(t *testing.T) int {
 // recovers waits until everything works again.
 func (c *controlPlane) recovers(t *testing.T, w *witness, after string) {
 	t.Helper()
-	w.goesOn(t, after)
+	w.awaitRecovery(t, after)
 	c.api.AwaitReady()
 }
 

@@ -117,7 +117,7 @@ func TestUndoNamespace(t *testing.T) {
 		if now := c.shopUIDs(t); fmt.Sprint(now) != fmt.Sprint(before) {
 			t.Fatalf("the objects are\n%v, and were\n%v", now, before)
 		}
-		if other.goesOn(t, "the undo"); time.Now().After(end) {
+		if other.awaitRecovery(t, "the undo"); time.Now().After(end) {
 			break
 		}
 	}

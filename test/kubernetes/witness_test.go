@@ -68,12 +68,12 @@ func newWitness(t *testing.T, client kubernetes.Interface, namespace string, wri
 	return w
 }
 
-// goesOn waits until the writers and the watch have recovered from an outage, and returns its duration.
-func (w *witness) goesOn(t *testing.T, after string) time.Duration {
+// awaitRecovery waits until the writers and the watch have recovered from an outage, and returns its duration.
+func (w *witness) awaitRecovery(t *testing.T, after string) time.Duration {
 	t.Helper()
 	const enough = 20
 	before := w.writes()
-	await(t, "writes go on after "+after, func(context.Context) (bool, error) { return w.writes() >= before+enough, nil })
+	await(t, "writes continue after "+after, func(context.Context) (bool, error) { return w.writes() >= before+enough, nil })
 	w.mu.Lock()
 	last := w.lastPut()
 	w.mu.Unlock()
@@ -94,7 +94,7 @@ func (w *witness) takePause() time.Duration {
 
 func (w *witness) awaitWatched(t *testing.T, revision uint64, after string) {
 	t.Helper()
-	await(t, "the watch goes on after "+after, func(context.Context) (bool, error) {
+	await(t, "the watch continues after "+after, func(context.Context) (bool, error) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		return w.lastRV >= revision, nil
@@ -120,7 +120,7 @@ func (w *witness) lastPut() (last uint64) {
 // limits how often the watcher may have listed again.
 func (w *witness) finish(t *testing.T, maxRelists int) (lost int) {
 	t.Helper()
-	w.goesOn(t, "everything")
+	w.awaitRecovery(t, "everything")
 	w.stopWriting()
 	w.writers.Wait()
 	end, err := w.maps.Create(t.Context(), configMap("end", ""), metav1.CreateOptions{})
@@ -130,7 +130,7 @@ func (w *witness) finish(t *testing.T, maxRelists int) (lost int) {
 	w.watcher.Wait()
 	check(t, errors.Join(w.faults...))
 	if n := len(w.relists) - 1; n > maxRelists { // the first is the start
-		t.Errorf("the watch had to begin anew %d times, at most %d may be: %v", n, maxRelists, w.relists)
+		t.Errorf("the watch restarted %d times, want at most %d: %v", n, maxRelists, w.relists)
 	}
 	missed := w.missed(t)
 	lost = w.compare(t)

@@ -144,7 +144,7 @@ func (b *bucket) failAfter(name string, requests int) {
 	b.outages[name], b.grace[name] = outFail, requests
 }
 
-func (b *bucket) mend() {
+func (b *bucket) repair() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.rates, b.delay.Odd = storeRates{}, 0

@@ -109,6 +109,6 @@ func (l *loss) dieWithBacklog(primary *machine) (rev int64) {
 	primary.crash()
 	time.Sleep(apart)
 	l.w.net.heal()
-	l.w.bucket.mend()
+	l.w.bucket.repair()
 	return rev
 }

@@ -29,14 +29,14 @@ func (d *disk) setDelay(delay time.Duration) {
 // write waits for as long as a write takes, or until the writing process is killed.
 func (d *disk) write(p *party) {
 	d.mu.Lock()
-	delay, mended := d.delay, d.changed
+	delay, repaired := d.delay, d.changed
 	d.mu.Unlock()
 	if delay == 0 {
 		return
 	}
 	select {
 	case <-time.After(delay):
-	case <-mended:
+	case <-repaired:
 	case <-p.ctx.Done():
 	}
 }

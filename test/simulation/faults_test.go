@@ -388,7 +388,7 @@ func (n *nemesis) pause(m *machine) {
 	n.w.note("%s is paused", m.name)
 	m.hold(true)
 	n.later(func() {
-		n.w.note("%s goes on", m.name)
+		n.w.note("%s continues", m.name)
 		m.hold(false)
 	})
 }

@@ -77,7 +77,7 @@ func asGroup(story func(*group)) func(*world, context.Context) {
 		story(g)
 		g.stops.Wait()
 		for _, m := range g.present() {
-			g.cure(m)
+			g.repair(m)
 		}
 		if len(g.present()) == 0 {
 			g.launch(1)
@@ -188,7 +188,7 @@ func (g *group) afflict(m *machine, a ailment) {
 	g.setAilment(m, a)
 }
 
-func (g *group) cure(m *machine) {
+func (g *group) repair(m *machine) {
 	if g.ailment(m) != "" {
 		g.note("%s is well again", m.name)
 		g.setAilment(m, "")
@@ -213,7 +213,7 @@ func (g *group) ailment(m *machine) ailment {
 
 // outage makes the bucket unavailable for d, and calls meanwhile when the outage starts.
 func (g *group) outage(o outage, d time.Duration, meanwhile func()) {
-	g.note("the bucket is away for %v (%d)", d, o)
+	g.note("the bucket is unavailable for %v (%d)", d, o)
 	end := time.Now().Add(d)
 	g.bucket.setOutage("", o)
 	meanwhile()
@@ -271,7 +271,7 @@ func (g *group) probe(c *client, m *machine) {
 // excusedUntil returns the time until which writes on m may stall. A healthy machine that can reach no peer is also
 // excused, because in an even split the current leader's side keeps the leadership.
 func (g *group) excusedUntil(m *machine) time.Time {
-	if n := len(g.sound()); n == 0 || n == 1 && g.anyAils(ailment.ofNetwork) {
+	if n := len(g.healthy()); n == 0 || n == 1 && g.anyAils(ailment.ofNetwork) {
 		g.excuse(greyStall)
 	}
 	if g.ailment(m) != "" || m.defective.Load() {
@@ -293,8 +293,8 @@ func (g *group) anyAils(is func(ailment) bool) bool {
 	return false
 }
 
-// sound returns the machines without an ailment or a defect.
-func (g *group) sound() []*machine {
+// healthy returns the machines without an ailment or a defect.
+func (g *group) healthy() []*machine {
 	return slices.DeleteFunc(g.present(), func(m *machine) bool { return g.ailment(m) != "" || m.defective.Load() })
 }
 

@@ -103,7 +103,7 @@ func TestRebuildWithoutANode(t *testing.T) {
 		d.nodes, d.acked = others, kept
 		d.expectAllWrites()
 		if next, _ := d.client.until(context.Background(), others[0].name, keyPrefix+"next"); next < lost+registry.MostAhead {
-			_ = d.fail("revision %d was lost, and the history goes on at %d", lost, next)
+			_ = d.fail("revision %d was lost, and the history continues at %d", lost, next)
 		}
 		primary.start()
 		time.Sleep(time.Minute)
@@ -115,9 +115,9 @@ func TestRebuildWithoutANode(t *testing.T) {
 	})
 }
 
-// TestStranger checks that a second cluster with the same cluster file but another CA doesn't touch the bucket, even
+// TestForeignCA checks that a second cluster with the same cluster file but another CA doesn't touch the bucket, even
 // while the first cluster's electors restart. A new CA is accepted once no old member is running.
-func TestStranger(t *testing.T) {
+func TestForeignCA(t *testing.T) {
 	script(t, calmSwarm(1), func(d *drill) {
 		d.write()
 		strangers := []*machine{d.newElector("stranger-elector"), d.newNode("stranger-node")}
@@ -240,7 +240,7 @@ func (d *drill) suffer(a accident) {
 		}
 	}
 	d.expectAllWrites()
-	d.expectSoundBucket()
+	d.expectIntactBucket()
 	for _, m := range d.nodes { // the bucket alone must hold all writes
 		m.halt()
 	}
@@ -342,7 +342,7 @@ func (d *drill) expectAllWrites() {
 	}
 }
 
-func (d *drill) expectSoundBucket() {
+func (d *drill) expectIntactBucket() {
 	report, err := verify.Run(context.Background(), verify.Options{Store: d.bucket.mem.Clone()})
 	if err != nil || report.Count(verify.Error) > 0 {
 		_ = d.fail("the bucket is not intact: %v, %+v", err, report.Findings)

@@ -42,7 +42,7 @@ func TestKeepz(t *testing.T) {
 		g.setDefect(m, defect{ofDisk, isFull})
 		g.expectUnwanted("")
 		g.setDefect(m, defect{})
-		g.bucket.mend()
+		g.bucket.repair()
 	})
 	playDamage(t, "lone-full-disk", chunkDeleted, oneCopy, func(d *damaged) {
 		m := d.primary()
@@ -60,7 +60,7 @@ func TestKeepz(t *testing.T) {
 		d.bucket.setOutage("", outChunks) // no term can begin
 		d.stop(old)
 		d.expectUnwanted("never_joined", d.launchIdle())
-		d.bucket.mend()
+		d.bucket.repair()
 		d.expectUnwanted("")
 	})
 }

@@ -257,7 +257,7 @@ func TestLossAfterALongOutage(t *testing.T) {
 		seen := l.put(p, "lost")
 		l.wipeAll()
 		l.crashAll()
-		w.bucket.mend()
+		w.bucket.repair()
 		p.start()
 		l.accept()
 		if rev := l.put(p, "new"); rev <= seen {

@@ -33,9 +33,9 @@ func TestAcceptedLosses(t *testing.T) {
 			survivor.start()
 			l.accept()
 			l.watch(survivor) // before the jump
-			l.goesOn(survivor)
+			l.checkContinues(survivor)
 			l.startAll()
-			l.goesOn(l.w.nodes...)
+			l.checkContinues(l.w.nodes...)
 			if files, _ := filepath.Glob(filepath.Join(old.dir, mvcc.SetAsideDir, "*.netsy")); len(files) != 1 {
 				l.t.Errorf("%s has set aside %q", old.name, files)
 			}
@@ -50,7 +50,7 @@ func TestAcceptedLosses(t *testing.T) {
 			})
 			l.wipeAll() // these disks have acknowledged nothing, so there is no second loss to accept
 			l.watch(l.w.nodes...)
-			l.goesOn(l.w.nodes...)
+			l.checkContinues(l.w.nodes...)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -185,7 +185,7 @@ func (l *loss) watch(nodes ...*machine) {
 	}
 }
 
-func (l *loss) goesOn(nodes ...*machine) {
+func (l *loss) checkContinues(nodes ...*machine) {
 	for _, m := range nodes {
 		if rev := l.put(m, "new-"+m.name); rev <= l.seen {
 			l.t.Errorf("%s gave revision %d, and a lost write had %d", m.name, rev, l.seen)

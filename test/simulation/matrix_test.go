@@ -214,7 +214,7 @@ func (s *scaler) replaceAll() {
 // latency, and the first of those writes must reach the bucket in the usual time.
 func (s *scaler) expectService(stall time.Duration) {
 	s.excuse(stall + normalLatency)
-	machines := s.sound()
+	machines := s.healthy()
 	s.run(stall)
 	var first int64
 	for end := time.Now().Add(s.uploadWithin); time.Now().Before(end) && !s.failed(); s.wait(time.Second) {
@@ -253,7 +253,7 @@ func TestSharedFaults(t *testing.T) {
 			begin(g)
 			newScaler(g).run(70 * time.Second)
 			g.expectSharedDiagnosis(name)
-			g.bucket.mend()
+			g.bucket.repair()
 			g.eachMember(func(m *machine) { g.setDefect(m, defect{}) })
 			g.wait(greyStall)
 			if c := g.cluster(); c.Epoch != before.Epoch || len(c.Durability.Voters) != 3 {
@@ -273,7 +273,7 @@ func TestPrimaryStaysWithoutSuccessor(t *testing.T) {
 			g.excuse(90*time.Second + maxStall)
 			g.setAilment(p, cutOff)
 			g.wait(90 * time.Second)
-			g.cure(p)
+			g.repair(p)
 			g.wait(greyStall)
 			g.eachMember(func(m *machine) { g.write(m) })
 			g.eachMember(func(m *machine) { g.setDefect(m, defect{}) })

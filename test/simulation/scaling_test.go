@@ -47,7 +47,7 @@ func (g *group) step() {
 func (g *group) strike() {
 	for _, m := range g.present() {
 		if g.ailment(m) != "" && g.rng.IntN(3) > 0 {
-			pick(g, g.cure, g.unplug, func(*machine) { g.wait(greyStall) })(m)
+			pick(g, g.repair, g.unplug, func(*machine) { g.wait(greyStall) })(m)
 			return
 		}
 	}
@@ -89,7 +89,7 @@ func (g *group) resize(size int) {
 // retire terminates m. It first unfreezes the disk, because a process can't exit while blocked on disk I/O.
 func (g *group) retire(m *machine) {
 	if g.ailment(m) == frozenDisk {
-		g.cure(m)
+		g.repair(m)
 	}
 	g.terminate(m)
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// TestBucketIsMended damages a chunk while a replica is down. The chunk must be repaired without an operator, so that
+// TestBucketIsRepaired damages a chunk while a replica is down. The chunk must be repaired without an operator, so that
 // the replica has every write when it later leads alone.
-func TestBucketIsMended(t *testing.T) {
+func TestBucketIsRepaired(t *testing.T) {
 	s := calmSwarm(2)
 	s.Quorum = 0
 	script(t, s, func(d *drill) {
@@ -27,12 +27,12 @@ func TestBucketIsMended(t *testing.T) {
 		d.write()
 		slot, _ := objectlog.LastSlot(ctx, d.bucket.mem)
 		key := objectlog.ChunkKey(slot)
-		sound, _, _ := objectstore.ReadAll(ctx, d.bucket.mem, key, datafile.MaxChunkSize)
+		intact, _, _ := objectstore.ReadAll(ctx, d.bucket.mem, key, datafile.MaxChunkSize)
 		put := func(body []byte) { _, _ = d.bucket.mem.Put(ctx, key, body, objectstore.Always()) }
 		put([]byte("junk"))
-		defer put(sound) // the final checks read every chunk
+		defer put(intact) // the final checks read every chunk
 		time.Sleep(6 * time.Minute)
-		if r, err := scrub.Read(ctx, d.bucket.mem, scrub.Key); !r.Lists(key) || r.Broken || r.Mended < slot {
+		if r, err := scrub.Read(ctx, d.bucket.mem, scrub.Key); !r.Lists(key) || r.Broken || r.Repaired < slot {
 			_ = d.fail("the record is %+v (%v)", r, err)
 		}
 		primary.halt()

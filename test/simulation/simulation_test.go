@@ -27,7 +27,7 @@ var (
 	seed     = flag.Uint64("seed", 1, "first seed")
 	seeds    = flag.Int("seeds", 0, "number of seeds; 0: as the test says; with -short, a tenth of it")
 	same     = flag.Bool("same", false, "run the first seed -seeds times instead of the seeds after it")
-	budget   = flag.Duration("budget", 0, "instead of -seeds: go on until this much real time has passed")
+	budget   = flag.Duration("budget", 0, "instead of -seeds: continue until this much real time has passed")
 	duration = flag.Duration("duration", 30*time.Second, "virtual time of each world's part with faults")
 	nodes    = flag.Int("nodes", 0, "number of nodes in every world; 0: as the seed says")
 	api      = flag.String("api", "", "etcd_api of every world, kubernetes or etcd; empty: as the seed says")
@@ -35,7 +35,7 @@ var (
 	kinds    = flag.String("kinds", "", "kinds of faults in every world, separated by commas, or none; empty: as the seed says")
 	freeing  = flag.Bool("freeing", false, "compactors that free what they can at once in every world")
 	disks    = flag.String("disks", "", "directory of the nodes' disks; empty: in memory, where that can be had")
-	goOn     = flag.Bool("go-on", false, "go on after a seed that failed")
+	goOn     = flag.Bool("go-on", false, "continue after a seed that failed")
 	verbose  = flag.Bool("trace", false, "keep the processes' logs at level debug, also of worlds that pass")
 )
 

@@ -48,14 +48,14 @@ func terms(cs []clusterDoc) (faults []string) {
 
 func TestTerms(t *testing.T) {
 	n1, n2 := registry.NodeRef{NodeID: "n1", Incarnation: "i"}, registry.NodeRef{NodeID: "n2", Incarnation: "i"}
-	sound := func() []clusterDoc {
+	valid := func() []clusterDoc {
 		return []clusterDoc{
 			{Seq: 1, WriteID: "a", Office: 1}, {Seq: 2, WriteID: "b", Office: 1, Epoch: 1}, {Seq: 3, WriteID: "c", Office: 1, Epoch: 1, Primary: n1},
 			{Seq: 4, WriteID: "d", Office: 2, Epoch: 1, Primary: n1, Compaction: 4}, {Seq: 5, WriteID: "e", Office: 2, Epoch: 2, Compaction: 4},
 			{Seq: 6, WriteID: "f", Office: 2, Epoch: 2, Primary: n2, Compaction: 4},
 		}
 	}
-	shuffled := sound() // answers come in any order
+	shuffled := valid() // answers come in any order
 	slices.Reverse(shuffled)
 	if faults := terms(shuffled); len(faults) > 0 {
 		t.Fatalf("a valid history: %q", faults)
@@ -74,7 +74,7 @@ func TestTerms(t *testing.T) {
 		"a Primary is taken back":      {func(cs []clusterDoc) { cs[3].Primary = registry.NodeRef{} }, "had the Primaries"},
 		"the beginning is missing":     {func(cs []clusterDoc) { cs[0].Seq = 0 }, "began with"},
 	} {
-		cs := sound()
+		cs := valid()
 		c.spoil(cs)
 		if faults := terms(cs); !slices.ContainsFunc(faults, func(s string) bool { return strings.Contains(s, c.say) }) {
 			t.Errorf("%s: no fault says %q: %q", name, c.say, faults)

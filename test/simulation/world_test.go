@@ -247,7 +247,7 @@ func (w *world) heal() {
 	w.note("all faults end")
 	w.quiet.Store(true)
 	w.net.heal()
-	w.bucket.mend()
+	w.bucket.repair()
 	for _, m := range w.machines() {
 		if m.member.Load() {
 			m.start()

@@ -140,7 +140,7 @@ func (w *world) copyAll() backup.Result {
 // checkCopy checks that the copy verifies, that no cluster can start in it, and that it restores to the true history.
 func (w *world) checkCopy() record.Revision {
 	w.t.Helper()
-	verifytest.Sound(w.t, w.copy)
+	verifytest.Check(w.t, w.copy)
 	end, err := backup.End(w.t.Context(), w.copy)
 	must(w.t, err)
 	if end == nil || end.Revision == 0 {
@@ -379,7 +379,7 @@ func TestOccupiedDestination(t *testing.T) {
 		_, err := w.copy.Put(t.Context(), key, []byte("{}"), objectstore.Always())
 		must(t, err)
 		if _, err := w.once(); !errors.Is(err, backup.ErrOccupied) || len(objects(t, w.copy)) != 1 {
-			t.Errorf("beside %s: %v, and the bucket holds %v", key, err, objects(t, w.copy))
+			t.Errorf("with %s: %v, and the bucket holds %v", key, err, objects(t, w.copy))
 		}
 	}
 }
@@ -466,6 +466,6 @@ func TestRun(t *testing.T) {
 		if l := lag(t, reg); l < 3*time.Hour || len(objects(t, w.Store)) > 0 || len(tidied) != 1 {
 			t.Fatalf("emptied: lag %v, the source holds %v, tidied %d times", l, objects(t, w.Store), len(tidied))
 		}
-		verifytest.Sound(t, w.copy)
+		verifytest.Check(t, w.copy)
 	})
 }

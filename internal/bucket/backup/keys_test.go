@@ -127,7 +127,7 @@ func (w *keyedWorld) copier(key string, faults ...fault.Fault) *backup.Copier {
 func (w *keyedWorld) recovered() record.Revision {
 	w.t.Helper()
 	st := keyring.OpenReadOnly(w.t.Context(), w.copy, w.recovery)
-	verifytest.Sound(w.t, st)
+	verifytest.Check(w.t, st)
 	end, err := backup.End(w.t.Context(), w.copy) // without a key
 	must(w.t, err)
 	if end == nil || end.Revision == 0 {
@@ -273,7 +273,7 @@ func TestMoveJustAfterTheSwitch(t *testing.T) {
 			t.Errorf("the new bucket has the plain files %v", plain)
 		}
 		home := keyring.OpenReadOnly(ctx, w.copy, w.recovery)
-		verifytest.Sound(t, home)
+		verifytest.Check(t, home)
 		c, versions := list(t, w.copy), func(o objectstore.Info) bool { return strings.HasPrefix(o.Key, keyring.CopyPrefix) }
 		if !c.Has(bucket.KeyringKey) || slices.ContainsFunc(c.Documents, versions) || w.restores(home, restore.Target{Time: time.Unix(4e9, 0)}) != w.end() {
 			t.Errorf("the new bucket has %v", c.Documents)

@@ -63,7 +63,7 @@ func (w *world) moved() registry.Cluster {
 		t.Errorf("the old cluster.json: %v", err)
 	}
 	for _, st := range []objectstore.Store{w.Store, w.copy} {
-		verifytest.Sound(t, st)
+		verifytest.Check(t, st)
 		end, err := objectlog.FindEnd(ctx, st)
 		if restored := w.restores(st, restore.Target{Time: time.Unix(4e9, 0)}); err != nil || end.Last.Revision != w.end() || restored != w.end() {
 			t.Errorf("a log ends at %v (%v) and restores to %d, want %d", end.Last, err, restored, w.end())

@@ -152,7 +152,7 @@ func TestResumed(t *testing.T) {
 }
 
 // Once an elector has led, only cluster.json is read, and later uploads have no effect.
-func TestSettledForGood(t *testing.T) {
+func TestLaterUploadsAreIgnored(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		c, err := w.bootstrapper().EnsureCluster(t.Context())
 		if err != nil || w.electorTerm(c) != nil {
@@ -362,7 +362,7 @@ func TestBegunMeanwhile(t *testing.T) {
 }
 
 // After an operator repairs the bucket, the same elector continues.
-func TestMended(t *testing.T) {
+func TestRepaired(t *testing.T) {
 	whole := file(t, history(record.Pos{Epoch: lastEpoch, Revision: last}))
 	for k, c := range map[string]struct{ bad, good []byte }{
 		BootstrapKey: {whole[:70], whole}, key(last): {whole[:70], whole}, "chunks/0000000000000000001.netsy": {nil, nil}, "snapshots/x": {nil, nil},
@@ -378,7 +378,7 @@ func TestMended(t *testing.T) {
 			}
 			got, err := s.EnsureCluster(t.Context())
 			if err != nil || (got.Origin != 0) != (c.good != nil) {
-				t.Errorf("%s, mended: %+v, %v", k, got, err)
+				t.Errorf("%s, repaired: %+v, %v", k, got, err)
 			}
 			w.checkCluster(got, whole)
 		})

@@ -78,7 +78,7 @@ func TestResumeExhaustively(t *testing.T) {
 }
 
 // Resume agrees with Begin after cluster.json is created, and again after the promotion.
-func TestResumeGoesOnFromBegin(t *testing.T) {
+func TestResumeContinuesFromBegin(t *testing.T) {
 	everyBucket(func(h Holds) {
 		from, err := Begin(h)
 		if err != nil {

@@ -28,7 +28,7 @@ func cutter(rng *rand.Rand, share float64) fault.Fault {
 	}
 }
 
-func TestSourceGoesOn(t *testing.T) {
+func TestSourceContinues(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		rng := rand.New(rand.NewPCG(1, 2))
 		body := make([]byte, 20_000)

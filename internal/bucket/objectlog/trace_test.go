@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-var update = flag.Bool("update", false, "write the golden traces anew")
+var update = flag.Bool("update", false, "rewrite the golden traces")
 
 // TestTraces compares each operation's requests with testdata/traces.txt, so that changes to their number or order show
 // up in code review.
@@ -85,7 +85,7 @@ func TestTraces(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got.String() != string(want) {
-		t.Errorf("the requests have changed (-update writes them anew); now:\n%s", got.String())
+		t.Errorf("the requests have changed (-update rewrites them); now:\n%s", got.String())
 	}
 }
 

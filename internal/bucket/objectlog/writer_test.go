@@ -134,7 +134,7 @@ func TestAppendSettlesAmbiguity(t *testing.T) {
 					t.Errorf("%d puts, want %d", puts, c.puts)
 				}
 				if _, again := w.Append(t.Context(), run(3, 3, 1)); c.lost && again != err {
-					t.Errorf("a writer that lost goes on: %v", again)
+					t.Errorf("a writer that lost continues: %v", again)
 				}
 			})
 		})
@@ -168,7 +168,7 @@ func TestAppendEndsWithItsContext(t *testing.T) {
 				}
 				s.onPut = nil
 				if _, again := w.Append(t.Context(), run(3, 1, 1)); again != err {
-					t.Errorf("a writer that failed goes on: %v", again)
+					t.Errorf("a writer that failed continues: %v", again)
 				}
 				if puts != 5 {
 					t.Errorf("%d puts", puts)
@@ -183,7 +183,7 @@ func TestAppendKeepsAmbiguityThroughLaterErrors(t *testing.T) {
 	permanent := func(op, key string) error {
 		return objectstore.Errorf(objectstore.ErrPermanent, op, key, "access denied")
 	}
-	t.Run("refused for good after an unknown outcome", func(t *testing.T) {
+	t.Run("refused permanently after an unknown outcome", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSpy()
 			puts := 0
@@ -199,7 +199,7 @@ func TestAppendKeepsAmbiguityThroughLaterErrors(t *testing.T) {
 			}
 		})
 	})
-	t.Run("refused for good at once", func(t *testing.T) {
+	t.Run("refused permanently at once", func(t *testing.T) {
 		s := newSpy()
 		s.onPut = func(_ context.Context, key string, _ []byte, _ objectstore.Condition) (bool, error) {
 			return true, permanent("put", key)

@@ -211,7 +211,7 @@ func TestDeleteNodeOutcomes(t *testing.T) {
 		"lost on its way":                     {fault.Fail(objectstore.ErrUnknownOutcome), nil, ErrUnknownOutcome, true},
 		"late":                                {late.Fault(), nil, ErrUnknownOutcome, true},
 		"unavailable":                         {fault.Fail(objectstore.ErrUnavailable), nil, objectstore.ErrUnavailable, true},
-		"refused for good":                    {fault.Fail(objectstore.ErrPermanent), nil, objectstore.ErrPermanent, true},
+		"refused permanently":                 {fault.Fail(objectstore.ErrPermanent), nil, objectstore.ErrPermanent, true},
 		"lost reply, registered again":        {fault.LostReply(), reregister, ErrConflict, true},
 		"echo of a retry, registered":         {fault.EchoedRetry(), reregister, ErrConflict, true},
 		"lost on its way, registered":         {fault.Fail(objectstore.ErrUnknownOutcome), reregister, ErrConflict, true},

@@ -79,16 +79,16 @@ func TestCompareLog(t *testing.T) {
 		l    LoggedRevision
 		want Mismatch
 	}{
-		"it is there":               {LoggedRevision{Leader: "a", Found: ours, AnyChunk: true, LaterChunks: true}, ""},
-		"ours is purged":            {LoggedRevision{Purged: 7, Found: ours, AnyChunk: true}, ""},
-		"it was freed":              {LoggedRevision{Snapshot: 7, LaterChunks: true}, ""},
-		"a leftover in a free slot": {LoggedRevision{Snapshot: 9, Found: &record.Record{Epoch: 1}}, ""},
-		"the end is lost":           {LoggedRevision{Snapshot: 4, Purged: 4, AnyChunk: true}, MismatchShort},
-		"and purged here":           {LoggedRevision{Snapshot: 4, Purged: 5, AnyChunk: true}, MismatchHole},
-		"the log goes on behind it": {LoggedRevision{AnyChunk: true, LaterChunks: true}, MismatchHole},
-		"all chunks are lost":       {LoggedRevision{Snapshot: 4}, MismatchHole},
-		"another epoch":             {LoggedRevision{Found: &record.Record{Epoch: 3}}, MismatchOther},
-		"the epoch was given twice": {LoggedRevision{Leader: "b", Found: ours}, MismatchOther},
+		"it is there":                {LoggedRevision{Leader: "a", Found: ours, AnyChunk: true, LaterChunks: true}, ""},
+		"ours is purged":             {LoggedRevision{Purged: 7, Found: ours, AnyChunk: true}, ""},
+		"it was freed":               {LoggedRevision{Snapshot: 7, LaterChunks: true}, ""},
+		"a leftover in a free slot":  {LoggedRevision{Snapshot: 9, Found: &record.Record{Epoch: 1}}, ""},
+		"the end is lost":            {LoggedRevision{Snapshot: 4, Purged: 4, AnyChunk: true}, MismatchShort},
+		"and purged here":            {LoggedRevision{Snapshot: 4, Purged: 5, AnyChunk: true}, MismatchHole},
+		"the log continues after it": {LoggedRevision{AnyChunk: true, LaterChunks: true}, MismatchHole},
+		"all chunks are lost":        {LoggedRevision{Snapshot: 4}, MismatchHole},
+		"another epoch":              {LoggedRevision{Found: &record.Record{Epoch: 3}}, MismatchOther},
+		"the epoch was given twice":  {LoggedRevision{Leader: "b", Found: ours}, MismatchOther},
 	} {
 		c.l.Pos = record.Pos{Epoch: 2, Revision: 7}
 		if got := kindOf(CompareLog(c.l)); got != c.want {

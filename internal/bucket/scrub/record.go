@@ -32,11 +32,11 @@ type Record struct {
 	Checked   time.Time `json:"checked_at,omitzero"`    // time of the last check, by the checker's clock; the stored value may be an hour old
 	ReadWhole time.Time `json:"read_whole_at,omitzero"` // when every object was last read to its end
 
-	Broken  bool            `json:"broken"`            // the current state can't be restored, or loaded by a new node
-	Damaged []Damage        `json:"damaged,omitempty"` // damaged objects, in ascending order
-	Lost    []Span          `json:"lost,omitempty"`    // revisions that can't be restored, in ascending order
-	Mended  record.Revision `json:"mended,omitempty"`  // the newest snapshot that was made from a node's disk
-	Error   string          `json:"error,omitempty"`   // why the last check or repair failed
+	Broken   bool            `json:"broken"`            // the current state can't be restored, or loaded by a new node
+	Damaged  []Damage        `json:"damaged,omitempty"` // damaged objects, in ascending order
+	Lost     []Span          `json:"lost,omitempty"`    // revisions that can't be restored, in ascending order
+	Repaired record.Revision `json:"mended,omitempty"`  // the newest snapshot that was made from a node's disk
+	Error    string          `json:"error,omitempty"`   // why the last check or repair failed
 }
 
 // Damage is a chunk, a snapshot or a pin that is missing or can't be decoded.
@@ -73,7 +73,7 @@ func (r *Record) Lists(key string) bool {
 
 // sameFindings reports whether two records are equal except for Checked.
 func (r *Record) sameFindings(o *Record) bool {
-	return r.ReadWhole.Equal(o.ReadWhole) && r.Broken == o.Broken && r.Mended == o.Mended && r.Error == o.Error &&
+	return r.ReadWhole.Equal(o.ReadWhole) && r.Broken == o.Broken && r.Repaired == o.Repaired && r.Error == o.Error &&
 		slices.Equal(r.Damaged, o.Damaged) && slices.Equal(r.Lost, o.Lost)
 }
 

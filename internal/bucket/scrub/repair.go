@@ -63,7 +63,7 @@ func (c *Checker) publish(ctx context.Context, from Disk) error {
 	if _, err := c.snapshots.PublishAs(ctx, draft, draft.Info().Key, nil); err != nil {
 		return err
 	}
-	c.record.Mended = end.Revision
+	c.record.Repaired = end.Revision
 	c.o.Logger.Warn("a snapshot of a node's disk has made the current state restorable again", "event", logevent.BucketMended,
 		"key", draft.Info().Key)
 	return nil

@@ -41,8 +41,8 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// TestMendAt tries every log of five revisions, with every snapshot, and a node that has the log up to any chunk.
-func TestMendAt(t *testing.T) {
+// TestRepairAt tries every log of five revisions, with every snapshot, and a node that has the log up to any chunk.
+func TestRepairAt(t *testing.T) {
 	for cuts := range 1 << 4 {
 		ends := []record.Revision{0}
 		for rev := record.Revision(1); rev <= 5; rev++ {

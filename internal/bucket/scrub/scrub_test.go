@@ -66,7 +66,7 @@ func loads(t *testing.T, st objectstore.Store) (ok bool, r verify.Report) {
 }
 
 // Any object is damaged or deleted, alone or together with a snapshot.
-func TestEveryAccidentIsMended(t *testing.T) {
+func TestEveryAccidentIsRepaired(t *testing.T) {
 	keys := []string{snap(7), snap(12), chunk(8), chunk(9), chunk(12), chunk(13), chunk(16)}
 	for i := range 2 * len(keys) {
 		for j := i; j < 2*len(keys)-1; j++ { // a missing last chunk is detected by registry.CompareLog instead
@@ -93,7 +93,7 @@ func TestEveryAccidentIsMended(t *testing.T) {
 			after, err := c.Repair(t.Context(), diskOf(b, 9))
 			must(t, err)
 			ok, report := loads(t, b.Store)
-			if !ok || after.Broken || (after.Mended == 17) != found.Broken || found.Broken && !report.Sound() {
+			if !ok || after.Broken || (after.Repaired == 17) != found.Broken || found.Broken && !report.Intact() {
 				t.Errorf("%s: afterwards %+v, and %v", accident, after, report.Findings)
 			}
 		}
@@ -112,20 +112,20 @@ func TestLostSpan(t *testing.T) {
 	} {
 		b := buckettest.Long(t)
 		flip(b, chunk(13))
-		mended, err := checker(t, b.Store).Repair(t.Context(), diskOf(b, c.purged, c.trimmed...))
+		repaired, err := checker(t, b.Store).Repair(t.Context(), diskOf(b, c.purged, c.trimmed...))
 		must(t, err)
 		reread, err := checker(t, b.Store).Check(t.Context(), scrub.Whole)
 		must(t, err)
-		if !slices.Equal(mended.Lost, c.lost) || !slices.Equal(reread.Lost, c.lost) || !mended.Lists(chunk(13)) || !reread.Lists(chunk(13)) {
-			t.Errorf("%s: %+v, and then %+v", name, mended, reread)
+		if !slices.Equal(repaired.Lost, c.lost) || !slices.Equal(reread.Lost, c.lost) || !repaired.Lists(chunk(13)) || !reread.Lists(chunk(13)) {
+			t.Errorf("%s: %+v, and then %+v", name, repaired, reread)
 		}
-		if _, r := loads(t, b.Store); !r.Sound() || r.Count(verify.Warning) != len(c.lost) {
+		if _, r := loads(t, b.Store); !r.Intact() || r.Count(verify.Warning) != len(c.lost) {
 			t.Errorf("%s: %v", name, r.Findings)
 		}
 	}
 }
 
-func TestMendRefuses(t *testing.T) {
+func TestRepairRefuses(t *testing.T) {
 	for name, change := range map[string]func(*buckettest.Fixture, *scrub.Disk){
 		"an emptied bucket":    func(b *buckettest.Fixture, _ *scrub.Disk) { b.Remove(registry.ClusterKey) },
 		"a shorter log":        func(_ *buckettest.Fixture, d *scrub.Disk) { d.Logged.Revision++ },
@@ -186,7 +186,7 @@ func TestSchedule(t *testing.T) {
 			t.Errorf("the checks cost %.3f USD a month", month)
 		}
 		b.Remove(chunk(13))
-		if r := after(10*time.Minute, true); !r.Lists(chunk(13)) || r.Broken || r.Mended != 17 {
+		if r := after(10*time.Minute, true); !r.Lists(chunk(13)) || r.Broken || r.Repaired != 17 {
 			t.Errorf("ten minutes after a chunk was deleted: %+v", r)
 		}
 		pinned := bucket.PinKey("kept", 7, time.Now(), bucket.MaxPinLifetime)

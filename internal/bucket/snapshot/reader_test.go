@@ -259,7 +259,7 @@ func endReader(t *testing.T, r *Reader, closed bool, cancel context.CancelCauseF
 	r.Close()
 }
 
-func TestNewestSound(t *testing.T) {
+func TestNewestIntact(t *testing.T) {
 	st, h := memstore.New(nil), longHistory(9)
 	s := testStore(t, st)
 	if _, _, ok, err := s.NewestIntact(t.Context()); ok || err != nil {

@@ -56,7 +56,7 @@ func TestTwins(t *testing.T) {
 			if time.Sleep(3 * time.Second); loserRuns {
 				lost := f.run(loser)
 				if passPolls(3); len(lost) == 0 || !errors.Is(<-lost, ErrReplaced) {
-					f.Fatalf("case %d: the twin without the registration goes on", i)
+					f.Fatalf("case %d: the duplicate without the registration continues", i)
 				}
 			}
 			if passPolls(2); len(ended) > 0 || loser.OwnsName(f.Context()) {

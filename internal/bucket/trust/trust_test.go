@@ -204,7 +204,7 @@ func TestRevocation(t *testing.T) {
 		f.refused(a, b, "revoked")
 		f.refused(a, idle, "revoked")
 		if len(ended) == 0 || !errors.Is(<-ended, ErrRevoked) || f.has("trust/peer/b") {
-			f.Error("the revoked process goes on")
+			f.Error("the revoked process continues")
 		}
 	})
 }

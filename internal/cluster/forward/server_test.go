@@ -554,7 +554,7 @@ func (*timelessPrimary) ReadIndex(context.Context) (ReadIndex, error) {
 }
 
 // A proposal may still commit after its caller's deadline.
-func TestProposalsGoOnWithoutTheirAskers(t *testing.T) {
+func TestProposalsOutliveTheirCallers(t *testing.T) {
 	unknown, again := pb.ForwardError_KIND_UNKNOWN_OUTCOME, pb.ForwardError_KIND_NOT_PRIMARY
 	for _, c := range []struct {
 		req  *pb.ForwardRequest

@@ -206,7 +206,7 @@ func TestHandOverUnconfirmed(t *testing.T) {
 
 // After a withdrawn hand-over, acks commit and batches are pipelined as before, even while object storage is
 // unavailable.
-func TestAcksGoOnAfterHandOver(t *testing.T) {
+func TestAcksContinueAfterHandOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)
 		rev := m.mustCreate("k", "v")

@@ -134,7 +134,7 @@ func TestLeasesOutliveTheirPrimary(t *testing.T) {
 }
 
 // Leases can't be renewed while any node lacks support for lease records.
-func TestLeasesBesideOldNodes(t *testing.T) {
+func TestLeasesWithOldNodes(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.mustStart()
 	ctx := t.Context()

@@ -37,7 +37,7 @@ func values(t *testing.T, reg *prometheus.Registry) map[string]float64 {
 }
 
 // A new term resets the previous term's gauges.
-func TestGaugesBeginAnew(t *testing.T) {
+func TestGaugesAreReset(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	m := NewMetrics(reg)
 	voters := []registry.NodeRef{{NodeID: "a"}, {NodeID: "b"}}

@@ -404,7 +404,7 @@ func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 			t.Fatalf("with %+v: %v", m.term.Unflushed(), err)
 		}
 		if _, _, ok, err := m.read(t.Context(), "k0"); !ok || err != nil {
-			t.Fatal("reads must go on:", err)
+			t.Fatal("reads must continue:", err)
 		}
 		get := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte("k0")}}}
 		if resp, err := m.term.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{get}}); err != nil || !resp.Succeeded {

@@ -120,7 +120,7 @@ func TestUsersNeedAllNodes(t *testing.T) {
 		return err
 	}
 	if err := add("joe"); !errors.Is(err, old) || m.st.Tail() != before {
-		t.Errorf("%v, and the history goes on from %v to %v", err, before, m.st.Tail())
+		t.Errorf("%v, and the history continues from %v to %v", err, before, m.st.Tail())
 	}
 	old = nil
 	if err := add("joe"); err != nil {

@@ -195,7 +195,7 @@ func (f *following) ended() error {
 	select {
 	case <-f.done:
 	case <-time.After(time.Minute):
-		f.n.t.Fatal("the stream goes on")
+		f.n.t.Fatal("the stream continues")
 	}
 	return f.err
 }

@@ -210,7 +210,7 @@ func TestRecoverWithUnknownOutcome(t *testing.T) {
 }
 
 // A response from a different node is ignored.
-func TestStrangersAnswer(t *testing.T) {
+func TestAnswerFromWrongNode(t *testing.T) {
 	b := newBed(t)
 	b.states["n1"] = &peerpb.NodeState{NodeId: "n7", Incarnation: "1"}
 	b.states["n3"] = &peerpb.NodeState{NodeId: "n3"}

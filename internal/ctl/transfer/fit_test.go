@@ -72,7 +72,7 @@ func TestAskedOnlyForTheFit(t *testing.T) {
 	const healthy, degraded = peerpb.Health_HEALTH_HEALTHY, peerpb.Health_HEALTH_DEGRADED
 	states := map[string]*peerpb.NodeState{
 		"": {Health: healthy}, "doesn't answer": nil, "is stopping": {Health: degraded, Leaving: true},
-		"is degraded: storage is away": {Health: degraded, HealthReason: "storage is away"}, "is loading: starting": {Health: peerpb.Health_HEALTH_LOADING, HealthReason: "starting"},
+		"is degraded: storage is unavailable": {Health: degraded, HealthReason: "storage is unavailable"}, "is loading: starting": {Health: peerpb.Health_HEALTH_LOADING, HealthReason: "starting"},
 	}
 	for two, state2 := range states {
 		for three, state3 := range states {

@@ -141,7 +141,7 @@ func TestComparerWithoutChunks(t *testing.T) {
 		p.put(k)
 	}
 	base := snapshotOf(p.recs, 3, 4)
-	sound := snapshotOf(p.recs, 6, 7)
+	intact := snapshotOf(p.recs, 6, 7)
 	for name, change := range map[string]func([]record.Record) []record.Record{
 		"older value":  func(s []record.Record) []record.Record { s[0] = p.recs[0]; s[0].Revision = 1; return s },
 		"other value":  func(s []record.Record) []record.Record { s[0].Value = []byte("x"); return s },
@@ -150,7 +150,7 @@ func TestComparerWithoutChunks(t *testing.T) {
 		"fewer writes": func(s []record.Record) []record.Record { s[2].Version = 1; s[2].CreateRevision = 2; return s },
 		"tombstone":    func(s []record.Record) []record.Record { s[0].Deleted = true; return s },
 	} {
-		faults, complete := compare(t, base, 3, 4, nil, change(slices.Clone(sound)), 6, 7)
+		faults, complete := compare(t, base, 3, 4, nil, change(slices.Clone(intact)), 6, 7)
 		if len(faults) == 0 || complete {
 			t.Errorf("%s: not found (complete %v)", name, complete)
 		}

@@ -149,9 +149,9 @@ func (s *search) nearest(ctx context.Context, e *UnreachableError) error {
 	beyond := func(p Point) bool {
 		return p.Revision > 0 && e.Target.beyond(&record.Record{Revision: p.Revision, CreatedAt: p.Time}, s.times)
 	}
-	nobody := Visitor{Reset: func(Base) error { return nil }, Record: func(*record.Record) error { return nil }}
+	discard := Visitor{Reset: func(Base) error { return nil }, Record: func(*record.Record) error { return nil }}
 	s.src.Check = false
-	covered, err := s.walk(ctx, nobody, func(w *replay) bool { return w.proven.Revision > 0 && beyond(w.first) })
+	covered, err := s.walk(ctx, discard, func(w *replay) bool { return w.proven.Revision > 0 && beyond(w.first) })
 	for _, segment := range covered.Segments {
 		if beyond(segment.First) {
 			e.Above = &segment.First

@@ -40,7 +40,7 @@ func restored(t *testing.T, st objectstore.Store, target Target) ([]record.Recor
 	if _, err := snapshot.New(into, snapshot.Options{}).Publish(t.Context(), d, nil); err != nil {
 		t.Fatal(err)
 	}
-	verifytest.Sound(t, into)
+	verifytest.Check(t, into)
 	var file bytes.Buffer
 	if _, err := d.WriteTo(&file); err != nil {
 		t.Fatal(err)
@@ -79,9 +79,9 @@ func TestEveryRevision(t *testing.T) {
 		"a chunk below lost":      {func() { b.Remove(objectlog.ChunkKey(9)) }, func(r record.Revision) bool { return r >= 5 && r <= 8 || r >= 10 && r <= 17 }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			sound := b.Store
-			b.Store = sound.Clone()
-			defer func() { b.Store = sound }()
+			intact := b.Store
+			b.Store = intact.Clone()
+			defer func() { b.Store = intact }()
 			c.change()
 			for rev := record.Revision(1); rev <= 19; rev++ {
 				recs, h, res, err := restored(t, b.Store, Target{Revision: rev})
@@ -185,20 +185,20 @@ func TestClocksThatGoBack(t *testing.T) {
 // A deposed Primary's chunk in a freed slot is never mistaken for part of the log. The test tries each kind of leftover
 // in each such slot.
 func TestLeftoversAreNotTrusted(t *testing.T) {
-	sound := buckettest.Long(t)
-	sound.Seal(6)
-	sound.Write("a", "b")
-	sound.Flush()
-	sound.Snapshot(12, 18)
-	sound.Write("c")
-	sound.Flush()
-	whole := sound.Store
+	intact := buckettest.Long(t)
+	intact.Seal(6)
+	intact.Write("a", "b")
+	intact.Flush()
+	intact.Snapshot(12, 18)
+	intact.Write("c")
+	intact.Flush()
+	whole := intact.Store
 	// Slots 9-11 and 13-15 are freed; 8 and 12 hold tombstones or their chunks still.
 	for _, stays := range []bool{true, false} {
 		for _, first := range []record.Revision{2, 5, 9, 13, 16} {
 			for _, epoch := range []record.Epoch{1, 2, 3, 5, 7} {
 				for n := record.Revision(1); n <= 3; n += 2 {
-					b := *sound
+					b := *intact
 					b.Store = whole.Clone()
 					if !stays {
 						for _, r := range []record.Revision{8, 12} {

@@ -38,7 +38,7 @@ func (v *verifier) downgradeRepaired(ctx context.Context, r *Report) error {
 func bridged(f *Finding, known *scrub.Record) bool {
 	slot, _ := objectlog.ParseChunkKey(f.Key)
 	last, _ := objectlog.ParseSnapshotKey(f.Key)
-	repaired := max(slot, last) > 0 && slot <= known.Mended && last < known.Mended
+	repaired := max(slot, last) > 0 && slot <= known.Repaired && last < known.Repaired
 	switch f.Kind {
 	case KindDamaged, KindMisplaced:
 		return known.Lists(f.Key) && (slot > 0 || repaired)

@@ -99,8 +99,8 @@ func (r *Report) Count(s Severity) (n int) {
 	return n
 }
 
-// Sound reports whether everything was read and no errors were found.
-func (r *Report) Sound() bool { return r.Count(Error) == 0 && r.Unread == "" }
+// Intact reports whether everything was read and no errors were found.
+func (r *Report) Intact() bool { return r.Count(Error) == 0 && r.Unread == "" }
 
 func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
 

@@ -22,7 +22,7 @@ import (
 func chunkKey(rev record.Revision) string    { return objectlog.ChunkKey(rev) }
 func snapshotKey(rev record.Revision) string { return objectlog.SnapshotKey(rev) }
 
-func TestSound(t *testing.T) {
+func TestIntact(t *testing.T) {
 	b := longBed(t)
 	r := b.verify()
 	for _, f := range r.Findings {
@@ -44,7 +44,7 @@ func TestSound(t *testing.T) {
 }
 
 // Buckets at every stage of a cluster's life.
-func TestSoundBeginnings(t *testing.T) {
+func TestIntactBeginnings(t *testing.T) {
 	for name, make := range map[string]func(*bed){
 		"nothing": func(*bed) {},
 		"lone snapshot": func(b *bed) {
@@ -457,18 +457,18 @@ func TestDamages(t *testing.T) {
 
 // Flipping any byte of any object is either detected or harmless (a few bits of a zstd frame, or of a document's text).
 func TestEveryFlippedByteOfFilesIsFound(t *testing.T) {
-	sound := longBed(t)
+	intact := longBed(t)
 	missed := 0
 	for _, key := range []string{chunkKey(1), chunkKey(8), chunkKey(9), chunkKey(13), chunkKey(16), snapshotKey(7), snapshotKey(12)} {
-		body := sound.Get(key)
+		body := intact.Get(key)
 		for i := 0; i < len(body); i += 2 {
-			in := *sound.Fixture
-			in.Store = sound.Store.Clone()
+			in := *intact.Fixture
+			in.Store = intact.Store.Clone()
 			b := &bed{&in, t}
 			flipped := slices.Clone(body)
 			flipped[i] ^= 0x04
 			b.Put(key, flipped)
-			if r := b.verify(); r.Sound() {
+			if r := b.verify(); r.Intact() {
 				missed++
 				t.Logf("%s, byte %d", key, i)
 			}

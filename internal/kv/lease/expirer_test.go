@@ -273,7 +273,7 @@ func TestIDsAreUniqueAndForgotten(t *testing.T) {
 func TestFailuresAreRepeated(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		p := term(t, map[string]int64{})
-		p.setFail(errors.New("object storage is away"))
+		p.setFail(errors.New("object storage is unavailable"))
 		for i := range 200 {
 			p.put(fmt.Sprint(i), p.grant(2))
 		}

@@ -151,10 +151,10 @@ func TestNoFlippedBitIsServed(t *testing.T) {
 	killed := imageOf(t, b.dir)
 	noErrors(t, b.Close())
 	stopped, page := imageOf(t, b.dir), pageSizeOf(filepath.Join(b.dir, dbName))
-	sound, want := openDir(t, b.dir), map[string]any{}
-	noErrors(t, publishAll(sound))
+	intact, want := openDir(t, b.dir), map[string]any{}
+	noErrors(t, publishAll(intact))
 	for name, ask := range questions {
-		answer, err := ask(sound)
+		answer, err := ask(intact)
 		noErrors(t, err)
 		want[name] = answer
 	}

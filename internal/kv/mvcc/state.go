@@ -24,13 +24,13 @@ func (w *Working) load(ctx context.Context, to record.Revision) error {
 		if to < stored.purged {
 			return fmt.Errorf("%w: revision %d, superseded records are gone up to %d", ErrCompacted, to, stored.purged)
 		}
-		anew := w.rev == 0 || w.rev < stored.purged
-		if target := purgeTarget(stored.compact, stored.logged.pos.Revision); anew && stored.purged > 0 && to < target {
+		fromScratch := w.rev == 0 || w.rev < stored.purged
+		if target := purgeTarget(stored.compact, stored.logged.pos.Revision); fromScratch && stored.purged > 0 && to < target {
 			return fmt.Errorf("%w: revision %d, superseded records are being removed up to %d", ErrCompacted, to, target)
 		}
 		reader := newRecordReader(ctx, conn, liveTables)
 		defer reader.close()
-		if anew {
+		if fromScratch {
 			err = w.rebuild(reader, stored.purged, to)
 		} else {
 			err = w.replay(reader, to)

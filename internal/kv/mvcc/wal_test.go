@@ -114,7 +114,7 @@ func TestLoadWithoutWALTakesTurnsWithReaders(t *testing.T) {
 		runtime.Gosched()
 	}
 	if len(added) > 0 {
-		t.Error("records were staged beside a reader")
+		t.Error("records were staged while a reader was open")
 	}
 	if err := errors.Join(reader.Close(), <-added, l.Abort()); err != nil {
 		t.Fatal(err)

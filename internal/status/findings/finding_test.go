@@ -68,11 +68,11 @@ func TestRunningNodeWithAnotherHistory(t *testing.T) {
 	c := registry.Cluster{Epoch: 1, Primary: ref(0, "1")}
 	if f := observe(c, primary, old).Diagnose(); len(f) != 1 || f[0].Level != Trouble ||
 		f[0].Command != "netsyctl rescue --from-node n1:2381 --into s3://b/p-rescued --bucket s3://b/p" {
-		t.Errorf("beside a cluster that began empty: %v", f)
+		t.Errorf("with a cluster that began empty: %v", f)
 	}
 	c.Origin = 3
 	if f := observe(c, primary, old).Diagnose()[0]; f.Level != Attention || !strings.Contains(f.Next, "move its data directory away") {
-		t.Errorf("beside a restored cluster: %v", f)
+		t.Errorf("with a restored cluster: %v", f)
 	}
 }
 

@@ -373,7 +373,7 @@ func TestEscaping(t *testing.T) {
 }
 
 // Conditions are never distinguished by colour alone.
-func TestWordsBesideColours(t *testing.T) {
+func TestColoursHaveLabels(t *testing.T) {
 	for name, change := range states {
 		s := well()
 		change(s)

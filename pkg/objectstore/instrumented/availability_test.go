@@ -15,7 +15,7 @@ import (
 func failure(kind error) error {
 	e := &objectstore.Error{Kind: kind, Op: "get", Key: "k", Err: fmt.Errorf("around: %w", errors.New("why"))}
 	if kind == objectstore.ErrPermanent {
-		e.Hint = "mend it"
+		e.Hint = "repair it"
 	}
 	return fmt.Errorf("around: %w", e)
 }
@@ -65,7 +65,7 @@ func TestReach(t *testing.T) {
 		}
 		why := "why"
 		if strings.Contains(c.what, "refuses") {
-			why = "mend it"
+			why = "repair it"
 		}
 		if says := fmt.Sprintf("object storage %s since 00:00:%02d UTC: %s", c.what, c.since, why); c.since > 0 && o.Describe() != says {
 			t.Errorf("%d: %s, want %s", i, o.Describe(), says)

@@ -44,9 +44,9 @@ func copiesInto(t *testing.T, second objectstore.Store) {
 		_, err := backup.New(backup.Options{Source: source, Copy: second, ClusterID: "demo"}).Once(ctx)
 		check(err)
 	}
-	sound := func() {
+	checkCopy := func() {
 		t.Helper()
-		verifytest.Sound(t, second)
+		verifytest.Check(t, second)
 		d, made, err := restore.Make(ctx, restore.Options{Source: second, Target: restore.Target{Time: time.Now()}})
 		check(err)
 		check(d.Close())
@@ -55,14 +55,14 @@ func copiesInto(t *testing.T, second objectstore.Store) {
 		}
 	}
 	catchUp()
-	sound()
+	checkCopy()
 	time.Sleep(1100 * time.Millisecond) // servers give ages in whole seconds
 	history.Snapshot(13, 17)
 	history.Write("g")
 	history.Flush()
 	catchUp()
 	check(compactor.New(compactor.Options{Store: second, ClusterID: "demo", ID: "test", Retention: time.Millisecond, Keep: 2}).Tidy(ctx))
-	sound()
+	checkCopy()
 }
 
 func TestBackupToGCS(t *testing.T) {

@@ -13,16 +13,16 @@ const (
 	settings    = "the server has no such setting"
 	ownRevision = "a lease has a revision of its own, and so has a change of users and roles"
 
-	goesOn = "a node that is alone goes on, by way of object storage, where etcd needs a majority"
+	servesAlone = "a lone node continues through object storage, where etcd needs a majority"
 )
 
 // failing lists the tests that are expected to fail against Netsy.
 var failing = []group{
 	{"common", membership, `TestAuthMemberAdd TestAuthMemberRemove`},
-	{"common", goesOn, `TestKVGetNoQuorum`},
+	{"common", servesAlone, `TestKVGetNoQuorum`},
 
 	{"integration", ownRevision, `TestV3AuthRevision`},
-	{"integration", goesOn, `TestGRPCRequireLeader TestV3LeaseRequireLeader`},
+	{"integration", servesAlone, `TestGRPCRequireLeader TestV3LeaseRequireLeader`},
 	{"integration", "events come with the revision that they go up to, also where etcd names the newest", `TestV3WatchProgressWaitsForSync`},
 	{"integration", settings + ": options of its gRPC server", `TestV3AdditionalGRPCOptions`},
 
@@ -33,7 +33,7 @@ var failing = []group{
 	{"integration/clientv3", "a watch gets a history of many megabytes in several responses, each of whole revisions", `TestWatchFragmentDisable
 		TestWatchFragmentDisableWithGRPCLimit TestWatchFragmentEnable TestWatchFragmentEnableWithGRPCLimit`},
 
-	{"integration/clientv3/lease", goesOn, `TestLeaseWithRequireLeader`},
+	{"integration/clientv3/lease", servesAlone, `TestLeaseWithRequireLeader`},
 	{"integration/clientv3/lease", ownRevision, `TestLeasingTxnOwnerIf`},
 }
 

@@ -155,9 +155,9 @@ func TestImportOfAnEmptyEtcd(t *testing.T) {
 	}
 }
 
-// TestLeasesGoOn checks that an imported lease lasts for at least its remaining TTL after the cluster starts, and then
+// TestLeasesContinue checks that an imported lease lasts for at least its remaining TTL after the cluster starts, and then
 // expires.
-func TestLeasesGoOn(t *testing.T) {
+func TestLeasesContinue(t *testing.T) {
 	e := startEtcd(t, t.TempDir())
 	short, err := e.Grant(within(t), 4)
 	check(t, err)
@@ -208,7 +208,7 @@ func TestLeasesKeepTheirIDs(t *testing.T) {
 	check(t, err)
 	_, err = e.Put(within(t), "licence", "", clientv3.WithLease(long.ID))
 	check(t, err)
-	goesOn := func(p *place) {
+	checkContinues := func(p *place) {
 		t.Helper()
 		p.verify(t)
 		n := p.start(t, 3)
@@ -229,8 +229,8 @@ func TestLeasesKeepTheirIDs(t *testing.T) {
 	first := newPlace(t).withEtcdAPI(t)
 	first.mustCtl(t, "import", "etcd", "--keep-revisions", "--from", e.Endpoints()[0])
 	file, _ := first.export(t)
-	goesOn(first)
+	checkContinues(first)
 	second := newPlace(t).withEtcdAPI(t)
 	second.mustCtl(t, "import", "etcd", "--keep-revisions", "--snapshot", file)
-	goesOn(second)
+	checkContinues(second)
 }

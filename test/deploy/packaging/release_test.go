@@ -214,7 +214,7 @@ func TestBillOfMaterials(t *testing.T) {
 		}
 		rest := slices.DeleteFunc(slices.Clone(d.DependsOn), func(purl string) bool { return slices.Contains(want, purl) })
 		if len(rest) != 1 || !strings.HasPrefix(rest[0], "pkg:generic/glibc@2.") {
-			t.Errorf("%s: beside Go's it has %v", d.Ref, rest)
+			t.Errorf("%s: apart from Go's it has %v", d.Ref, rest)
 		}
 	}
 }

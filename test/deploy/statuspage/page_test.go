@@ -63,7 +63,7 @@ func TestPage(t *testing.T) {
 		return second != "" && containsAll(text, []string{"Degraded", second + " was elected"}) && strings.Contains(text, first+" doesn't answer this process: connection refused")
 	})
 	if eval[int](t, live, `window.same`) != 1 {
-		t.Error("the page was loaded anew")
+		t.Error("the page was reloaded")
 	}
 	if title := eval[string](t, live, `document.title`); !strings.HasPrefix(title, "! "+clusterID) {
 		t.Errorf("the tab's title is %q", title)

@@ -22,7 +22,7 @@ func upgrade(t *testing.T, m *machine, deb string) {
 		t.Errorf("the upgrade changed settings:\n%s\nbefore:\n%s", now, settings)
 	}
 	if offered := m.sh(t, "cat /etc/netsy/node.env.dpkg-dist"); !strings.Contains(offered, nextLine) {
-		t.Errorf("the new defaults are not beside the settings: %s", offered)
+		t.Errorf("the new defaults are not next to the settings: %s", offered)
 	}
 	if got := m.value(t, "netsy-node", "Description") + m.value(t, "netsy-node", "NeedDaemonReload"); got != "Netsy data node, nextno" {
 		t.Errorf("systemd's idea of the unit is %s", got)

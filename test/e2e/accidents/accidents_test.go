@@ -128,7 +128,7 @@ var accidents = []accident{
 // atOnce limits the concurrent clusters. They mostly wait, so it exceeds go test's default parallelism.
 const atOnce = 6
 
-func TestStatusCuresEveryAccident(t *testing.T) {
+func TestStatusFixesEveryAccident(t *testing.T) {
 	t.Parallel()
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, atOnce)

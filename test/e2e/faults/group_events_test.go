@@ -111,10 +111,10 @@ func (g *group) restoreBucketAfter(d time.Duration) {
 func (g *group) freezeDisk() {
 	m := g.victim()
 	g.announce(m, "has a frozen disk")
-	mend := m.FailDisk(cluster.FrozenDisk)
+	repair := m.FailDisk(cluster.FrozenDisk)
 	g.serves(cluster.Except(g.Nodes(), m))
 	m.AwaitHealth("/keepz", "asks to be replaced", func(h proc.Health) bool { return h.Status == http.StatusServiceUnavailable })
-	g.killOrMend(m, mend)
+	g.killOrRepair(m, repair)
 }
 
 func (g *group) slowDisk() {
@@ -144,19 +144,19 @@ func (g *group) cut(m *cluster.Member, what string, links []cluster.Link) {
 }
 
 // doWithout checks that the other machines keep serving while one is faulty.
-func (g *group) doWithout(sick *cluster.Member, mend func()) {
+func (g *group) doWithout(sick *cluster.Member, repair func()) {
 	g.failed = time.Now()
 	g.serves(cluster.Except(g.Nodes(), sick))
 	g.awaitTurn()
-	g.killOrMend(sick, mend)
+	g.killOrRepair(sick, repair)
 }
 
-func (g *group) killOrMend(sick *cluster.Member, mend func()) {
+func (g *group) killOrRepair(sick *cluster.Member, repair func()) {
 	if g.rnd.IntN(2) == 0 {
 		g.kill(sick)
 	} else {
 		g.announce(sick, "recovers")
 	}
-	mend()
+	repair()
 	g.serves(g.Nodes())
 }

@@ -29,9 +29,9 @@ type storm struct {
 
 // ill is an active fault.
 type ill struct {
-	what  string
-	whose []*cluster.Member // members exempt from other faults meanwhile; empty for link and bucket faults
-	mend  func()
+	what   string
+	whose  []*cluster.Member // members exempt from other faults meanwhile; empty for link and bucket faults
+	repair func()
 }
 
 // most limits the concurrent faults. With more, the cluster would rarely make progress.
@@ -63,7 +63,7 @@ func TestStorm(t *testing.T) {
 		<-time.After(time.Duration(s.rnd.Int64N(int64(2 * cluster.FastPriorTimeout))))
 	}
 	for len(s.ills) > 0 {
-		s.mend(0)
+		s.repair(0)
 	}
 	s.survivors()
 	c.AwaitPrimary()
@@ -79,7 +79,7 @@ func (s *storm) event() {
 	s.t.Helper()
 	s.survivors()
 	if len(s.ills) > 0 && (len(s.ills) >= most || s.rnd.IntN(2) == 0) {
-		s.mend(s.rnd.IntN(len(s.ills)))
+		s.repair(s.rnd.IntN(len(s.ills)))
 		return
 	}
 	kinds := []func() (ill, bool){s.kill, s.kill, s.restart, s.pause, s.wipe, s.cutOff, s.cutOff, s.split, s.badBucket, s.badBucket, s.slowLinks, s.fullDisk, s.twin, s.machine, s.crowd}
@@ -90,15 +90,15 @@ func (s *storm) event() {
 	kind, _, _ := strings.Cut(i.what, ":")
 	s.counted[kind]++
 	s.t.Logf("%s (revision %d)", i.what, s.u.h.Acked())
-	if i.mend != nil {
+	if i.repair != nil {
 		s.ills = append(s.ills, i)
 	}
 }
 
-func (s *storm) mend(i int) {
+func (s *storm) repair(i int) {
 	s.t.Helper()
-	s.t.Logf("mended: %s (revision %d)", s.ills[i].what, s.u.h.Acked())
-	s.ills[i].mend()
+	s.t.Logf("repaired: %s (revision %d)", s.ills[i].what, s.u.h.Acked())
+	s.ills[i].repair()
 	s.ills = slices.Delete(s.ills, i, i+1)
 }
 
@@ -147,7 +147,7 @@ func (s *storm) kill() (ill, bool) {
 		m.Start()
 		return ill{what: "kill and start: " + m.ID}, true
 	}
-	return ill{what: "kill: " + m.ID, whose: []*cluster.Member{m}, mend: func() { m.Start() }}, true
+	return ill{what: "kill: " + m.ID, whose: []*cluster.Member{m}, repair: func() { m.Start() }}, true
 }
 
 // machine kills the Primary together with an elector, as when a host is lost that had both.
@@ -161,7 +161,7 @@ func (s *storm) machine() (ill, bool) {
 	for _, m := range both {
 		m.Kill()
 	}
-	return ill{what: fmt.Sprintf("machine: %v", both), whose: both, mend: func() {
+	return ill{what: fmt.Sprintf("machine: %v", both), whose: both, repair: func() {
 		for _, m := range both {
 			m.Start()
 		}
@@ -175,7 +175,7 @@ func (s *storm) restart() (ill, bool) {
 		return ill{}, false
 	}
 	m.Signal(syscall.SIGTERM)
-	return ill{what: "stop: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
+	return ill{what: "stop: " + m.ID, whose: []*cluster.Member{m}, repair: func() {
 		select {
 		case <-m.Done:
 			if status := m.State().ExitCode(); status > 1 && status != 75 { // 1 is a reported failure, and 75 means that its disk is still needed
@@ -195,7 +195,7 @@ func (s *storm) pause() (ill, bool) {
 		return ill{}, false
 	}
 	m.Pause()
-	return ill{what: "pause: " + m.ID, whose: []*cluster.Member{m}, mend: func() { m.Resume() }}, true
+	return ill{what: "pause: " + m.ID, whose: []*cluster.Member{m}, repair: func() { m.Resume() }}, true
 }
 
 // twin suspends a node, starts a clone of it and wakes it up again: for some seconds two processes
@@ -207,7 +207,7 @@ func (s *storm) twin() (ill, bool) {
 	}
 	m.Pause()
 	clone := m.StartTwin()
-	return ill{what: "twin: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
+	return ill{what: "twin: " + m.ID, whose: []*cluster.Member{m}, repair: func() {
 		m.Resume()
 		<-time.After(time.Duration(s.rnd.Int64N(int64(5 * time.Second))))
 		if clone.Running() { // it may have detected the duplicate and exited
@@ -224,7 +224,7 @@ func (s *storm) wipe() (ill, bool) {
 		return ill{}, false
 	}
 	m.Wipe()
-	return ill{what: "wipe: " + m.ID, whose: []*cluster.Member{m}, mend: func() { m.Start() }}, true
+	return ill{what: "wipe: " + m.ID, whose: []*cluster.Member{m}, repair: func() { m.Start() }}, true
 }
 
 // spare reports whether a node's disk can be deleted without losing a majority's.
@@ -266,10 +266,10 @@ func (s *storm) cutOff() (ill, bool) {
 	}
 	i := s.cutting(fmt.Sprintf("cut off: %s from %s%s", m, what, way), links)
 	if s.rnd.IntN(3) == 0 {
-		undo := i.mend
+		undo := i.repair
 		m.SetBucketFault(cluster.Hanging)
 		i.what += " and the bucket"
-		i.mend = func() { undo(); m.SetBucketFault(cluster.NoFault) }
+		i.repair = func() { undo(); m.SetBucketFault(cluster.NoFault) }
 	}
 	return i, true
 }
@@ -295,7 +295,7 @@ func (s *storm) crowd() (ill, bool) {
 			}
 		})
 	}
-	return ill{what: "crowd: at " + m.ID, mend: func() {
+	return ill{what: "crowd: at " + m.ID, repair: func() {
 		cancel()
 		asking.Wait()
 		s.Network.Heal(links...)
@@ -318,7 +318,7 @@ func (s *storm) split() (ill, bool) {
 
 func (s *storm) cutting(what string, links []cluster.Link) ill {
 	s.Network.Cut(links...)
-	return ill{what: what, mend: func() { s.Network.Heal(links...) }}
+	return ill{what: what, repair: func() { s.Network.Heal(links...) }}
 }
 
 // badBucket injects a bucket fault for one member or for all.
@@ -331,7 +331,7 @@ func (s *storm) badBucket() (ill, bool) {
 	for _, m := range members {
 		m.SetBucketFault(fault)
 	}
-	return ill{what: fmt.Sprintf("bucket: %s for %v", fault, members), mend: func() {
+	return ill{what: fmt.Sprintf("bucket: %s for %v", fault, members), repair: func() {
 		for _, m := range members {
 			m.SetBucketFault(cluster.NoFault)
 		}
@@ -343,7 +343,7 @@ func (s *storm) slowLinks() (ill, bool) {
 	for _, l := range links {
 		s.Network.Delay(time.Duration(s.rnd.Int64N(int64(cluster.FastHeartbeat/2))), l)
 	}
-	return ill{what: "slow links: all", mend: func() { s.Network.Delay(0, links...) }}, true
+	return ill{what: "slow links: all", repair: func() { s.Network.Delay(0, links...) }}, true
 }
 
 // fullDisk fills a node's disk, which may make the node exit.
@@ -354,7 +354,7 @@ func (s *storm) fullDisk() (ill, bool) {
 	}
 	ballast, err := m.FillDisk()
 	s.must(err)
-	return ill{what: "full disk: " + m.ID, whose: []*cluster.Member{m}, mend: func() {
+	return ill{what: "full disk: " + m.ID, whose: []*cluster.Member{m}, repair: func() {
 		s.must(ballast())
 		if !m.Running() {
 			m.Start()

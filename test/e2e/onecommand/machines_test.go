@@ -51,7 +51,7 @@ func TestThreeMachines(t *testing.T) {
 	killed.Start()
 	n.AwaitVoters()
 
-	t.Log("the bucket is away")
+	t.Log("the bucket is unavailable")
 	replica := other(primary())
 	replica.etcdctl("OK", "put", "third", "3")
 	n.Bucket.SetFault(cluster.Down)

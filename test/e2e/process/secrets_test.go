@@ -190,7 +190,7 @@ func TestNoSecretInStorageErrors(t *testing.T) {
 	waiting := node.Start().Proc
 	waiting.AwaitOutput(t.Context(), "event=storage_awaited")
 	waiting.Stop()
-	s.check(t, "a node whose server is away", []byte(waiting.Out.String()))
+	s.check(t, "a node whose server is unavailable", []byte(waiting.Out.String()))
 
 	token := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)

@@ -45,7 +45,7 @@ func TestStorm(t *testing.T) {
 		<-time.After(time.Duration(s.rnd.Int64N(int64(2 * cluster.FastPriorTimeout))))
 	}
 	for _, m := range s.Members() {
-		s.mend(m)
+		s.repair(m)
 	}
 	s.AwaitPrimary()
 	loads[0].More(t, ctx, 50)
@@ -61,8 +61,8 @@ func (s *storm) event(round int) {
 	well := slices.DeleteFunc(s.Members(), func(m *cluster.Member) bool { return m.Paused() || !m.Running() })
 	if ill := cluster.Except(s.Members(), well...); len(well) == 0 || len(ill) > 0 && s.rnd.IntN(2) == 0 {
 		m := ill[s.rnd.IntN(len(ill))]
-		s.t.Logf("round %d: %s mended", round, m)
-		s.mend(m)
+		s.t.Logf("round %d: %s repaired", round, m)
+		s.repair(m)
 		return
 	}
 	m := well[s.rnd.IntN(len(well))]
@@ -91,7 +91,7 @@ func (s *storm) harm(m *cluster.Member) (what string) {
 	return what
 }
 
-func (s *storm) mend(m *cluster.Member) {
+func (s *storm) repair(m *cluster.Member) {
 	switch {
 	case m.Paused():
 		m.Resume()

@@ -14,9 +14,9 @@ import (
 
 const count = "count"
 
-// sound returns a small valid history. It has two terms, a counter, a key that is created and deleted, every kind of
+// valid returns a small valid history. It has two terms, a counter, a key that is created and deleted, every kind of
 // read, and writes with unknown outcomes, one of which took effect.
-func sound() Evidence {
+func valid() Evidence {
 	put := func(rev record.Revision, epoch record.Epoch, leader, key, value string, create record.Revision, version int64) record.Record {
 		return record.Record{Revision: rev, Epoch: epoch, LeaderID: leader, Key: []byte(key), Value: []byte(value), CreateRevision: create, Version: version}
 	}
@@ -78,8 +78,8 @@ const (
 	opRead, opList, opOld, opAt, opEnd                                  = 10, 11, 12, 13, 15
 )
 
-func TestSound(t *testing.T) {
-	if faults := sound().Faults(); len(faults) > 0 {
+func TestIntact(t *testing.T) {
+	if faults := valid().Faults(); len(faults) > 0 {
 		t.Fatalf("a valid history: %q", faults)
 	}
 }
@@ -147,7 +147,7 @@ func TestFaults(t *testing.T) {
 		"no order: in doubt":                  {func(e *Evidence) { e.Ops[opDoubt].Call = 1 << 40; e.Ops = append(e.Ops, readOf(count, 4, 200)) }, "no order of the"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := sound()
+			e := valid()
 			c.spoil(&e)
 			faults := e.Faults()
 			if !slices.ContainsFunc(faults, func(s string) bool { return strings.Contains(s, c.say) }) {
@@ -169,7 +169,7 @@ func readOf(key string, rev int64, at time.Duration) Op {
 
 // TestManyFaults checks that a long report is truncated.
 func TestManyFaults(t *testing.T) {
-	e := sound()
+	e := valid()
 	for range 100 {
 		e.Ops = append(e.Ops, Op{Key: "q", Value: "v", Outcome: Done, Rev: 6})
 	}
@@ -203,7 +203,7 @@ func compacted(e *Evidence, rev, gone record.Revision) {
 // TestCompacted checks that a copy may lack superseded records and tombstones up to its compaction revision.
 func TestCompacted(t *testing.T) {
 	for rev, gone := range map[record.Revision]record.Revision{4: 2, 5: 1, 7: 7} {
-		e := sound()
+		e := valid()
 		compacted(&e, rev, gone)
 		if faults := e.Faults(); len(faults) > 0 {
 			t.Errorf("compacted to %d without revision %d: %q", rev, gone, faults)

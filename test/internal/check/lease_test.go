@@ -44,7 +44,7 @@ func (g *together) at(rev record.Revision, recs ...record.Record) {
 	}
 }
 
-func soundTogether(t *testing.T) *together {
+func validTogether(t *testing.T) *together {
 	bare, err := lease.NewMinter(time.Now()).Mint(5)
 	if err != nil {
 		t.Fatal(err)
@@ -124,14 +124,14 @@ func soundTogether(t *testing.T) *together {
 const togetherList = 8
 
 func TestTogether(t *testing.T) {
-	if faults := soundTogether(t).Faults(); len(faults) > 0 {
+	if faults := validTogether(t).Faults(); len(faults) > 0 {
 		t.Fatalf("a valid history: %q", faults)
 	}
 }
 
 // TestIDGivenTwice lets a lease without a record expire while a grant waits for the next Primary, which reuses the id.
 func TestIDGivenTwice(t *testing.T) {
-	g := soundTogether(t)
+	g := validTogether(t)
 	g.Leases = append(g.Leases, LeaseOp{Kind: Grant, ID: g.bare, TTL: 5 * time.Second, Outcome: Done, Rev: 11, Call: 12 * time.Second, Return: 15 * time.Second})
 	if faults := g.Faults(); len(faults) > 0 {
 		t.Fatalf("a valid history: %q", faults)
@@ -172,7 +172,7 @@ func TestTogetherFaults(t *testing.T) {
 		"not found before it ended": {func(g *together) { g.Leases[8].Call, g.Leases[8].Return = 6e9, 7e9 }, "the lease is gone"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := soundTogether(t)
+			g := validTogether(t)
 			c.spoil(g)
 			if faults := g.Faults(); !slices.ContainsFunc(faults, func(s string) bool { return strings.Contains(s, c.say) }) {
 				t.Errorf("no fault says %q: %q", c.say, faults)
@@ -184,7 +184,7 @@ func TestTogetherFaults(t *testing.T) {
 // TestEndInParts ends lease 7 in two parts: key a at revision 9, and key b and the lease's record at 12.
 func TestEndInParts(t *testing.T) {
 	inParts := func() *together {
-		g := soundTogether(t)
+		g := validTogether(t)
 		g.PartKeys = 1
 		g.remove("b", 9)
 		g.remove(string(record.LeaseKey(7)), 9)

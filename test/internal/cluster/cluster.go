@@ -126,7 +126,7 @@ func New(t testing.TB, opts ...Option) *Cluster {
 // verifyAtEnd checks the bucket after the processes that start from now on have been killed.
 func (c *Cluster) verifyAtEnd(b *Bucket) {
 	if !c.opts.unverified {
-		c.t.Cleanup(func() { verifytest.Sound(c.t, keyring.OpenReadOnly(context.Background(), b.Open(), c.Key)) })
+		c.t.Cleanup(func() { verifytest.Check(c.t, keyring.OpenReadOnly(context.Background(), b.Open(), c.Key)) })
 	}
 }
 

@@ -42,8 +42,8 @@ func (m *Member) AllowDiskFaults() {
 	}
 }
 
-// FailDisk makes the node's disk fail until mend is called.
-func (m *Member) FailDisk(f DiskFault) (mend func()) {
+// FailDisk makes the node's disk fail until repair is called.
+func (m *Member) FailDisk(f DiskFault) (repair func()) {
 	m.c.t.Helper()
 	path, ok := m.Env[string(f)]
 	if !ok {

@@ -52,8 +52,8 @@ const (
 	sentLast
 )
 
-// sound returns a correct history, with a change of Primary at revision 4.
-func sound() *history {
+// valid returns a correct history, with a change of Primary at revision 4.
+func valid() *history {
 	kv := func(key, value string, create, mod, version int64) *mvccpb.KeyValue {
 		return &mvccpb.KeyValue{Key: []byte(key), Value: []byte(value), CreateRevision: create, ModRevision: mod, Version: version}
 	}
@@ -151,7 +151,7 @@ var corruptions = map[string]struct {
 }
 
 func TestHistory(t *testing.T) {
-	h := sound()
+	h := valid()
 	if *corrupt != "" {
 		corruptions[*corrupt].apply(h)
 	}
@@ -172,7 +172,7 @@ func TestCorruptedHistories(t *testing.T) {
 
 // Without narrow, the search would begin with the write, and try every subset of the later reads before it turns back.
 func TestManyOverlappingCalls(t *testing.T) {
-	h := sound()
+	h := valid()
 	write := &h.ops[opOther]
 	read := h.ops[opRead]
 	read.Call, read.Return = write.Call+1, write.Return

@@ -55,7 +55,7 @@ func TestServiceAccounts(t *testing.T) {
 			"prod-netsy-node": "node {}", "prod-netsy-elector": "elector {}", "prod-netsy-compactor": "compactor {}"}},
 		{"one annotation for all", "s3-compatible", `{serviceAccount: {annotations: {a: b}}}`, map[string]string{
 			"prod-netsy-node": "node {a: b}", "prod-netsy-elector": "elector {a: b}", "prod-netsy-compactor": "compactor {a: b}"}},
-		{"each its own, beside what is for all", "s3-compatible",
+		{"own and shared annotations", "s3-compatible",
 			`{serviceAccount: {annotations: {a: b, role: all}}, nodes: {serviceAccount: {annotations: {role: x}}}, electors: {serviceAccount: {annotations: {role: z}}}}`, map[string]string{
 				"prod-netsy-node": "node {a: b, role: x}", "prod-netsy-elector": "elector {a: b, role: z}", "prod-netsy-compactor": "compactor {a: b, role: all}"}},
 		{"one account for all", "s3-compatible", `{serviceAccount: {name: one, annotations: {a: b}}}`, map[string]string{"one": "node+elector+compactor {a: b}"}},

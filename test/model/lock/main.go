@@ -117,7 +117,7 @@ func (r rules) successors(w world, s *state, emit emit) {
 				t.e[i].seen = e.seen
 			}
 		}
-		emit(t, "a challenge lands, and the waiting electors go on counting from the version before it", "")
+		emit(t, "a challenge lands, and the waiting electors keep counting from the version before it", "")
 	}
 	for i := range s.e {
 		if s.e[i].leads {

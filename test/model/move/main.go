@@ -100,7 +100,7 @@ func (w without) cluster(s state, emit emit) {
 	}
 	if n := s; s.step == done && !s.putBack && !slices.ContainsFunc(s.primaries[:], func(p primary) bool { return p.active }) {
 		n.retired, n.putBack = false, true
-		emit(n, "somebody puts an earlier cluster.json back")
+		emit(n, "an earlier cluster.json is restored")
 	}
 }
 

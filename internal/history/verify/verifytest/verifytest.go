@@ -35,21 +35,21 @@ func Faults(st objectstore.Store) (faults []string) {
 	return faults
 }
 
-// Sound fails the test if the bucket has any faults.
-func Sound(t testing.TB, st objectstore.Store) {
+// Check fails the test if the bucket has any faults.
+func Check(t testing.TB, st objectstore.Store) {
 	t.Helper()
 	for _, f := range Faults(st) {
 		t.Error(f)
 	}
 }
 
-// SoundDir is Sound for the directory of a file store.
-func SoundDir(t testing.TB, dir string) {
+// CheckDir is Check for the directory of a file store.
+func CheckDir(t testing.TB, dir string) {
 	t.Helper()
 	st, err := file.Open(context.Background(), file.Config{Dir: dir})
 	if err != nil {
 		t.Error(err)
 		return
 	}
-	Sound(t, st)
+	Check(t, st)
 }

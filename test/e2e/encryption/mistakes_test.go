@@ -35,9 +35,9 @@ func awaitEncryption(c *cluster.Cluster) {
 	})
 }
 
-// TestSlips starts nodes by mistake in the bucket of an unencrypted cluster that is briefly down, and then applies the
+// TestMistakenStarts starts nodes by mistake in the bucket of an unencrypted cluster that is briefly down, and then applies the
 // suggested fixes.
-func TestSlips(t *testing.T) {
+func TestMistakenStarts(t *testing.T) {
 	t.Parallel()
 	// Staging comes first, so that its key file still exists when prod's bucket is verified at the end.
 	staging := cluster.Start(t, cluster.Nodes(1), cluster.Encrypted())
@@ -49,7 +49,7 @@ func TestSlips(t *testing.T) {
 	namesake := cluster.New(t, cluster.Encrypted(), cluster.Unverified()).Node("node-1")
 	namesake.Run("--bucket", prod.Bucket.URL())
 	if _, err := keyring.Read(t.Context(), prod.Bucket.Open()); err == nil || !strings.Contains(namesake.Out.String(), "is already running") {
-		t.Fatalf("a live node's namesake with a key was let in, or has left a keyring:\n%s", namesake.Out)
+		t.Fatalf("a node with a duplicate id and a key was admitted, or has left a keyring:\n%s", namesake.Out)
 	}
 
 	prod.StopAll()
