@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/config"
 )
@@ -27,7 +27,7 @@ func configValidateCommand() *cli.Command {
 			if err != nil {
 				return err
 			}
-			b, err := os.ReadFile(name)
+			b, err := fsutil.ReadLimited(name, config.MaxFileSize)
 			if err != nil {
 				return &inconclusiveError{err}
 			}

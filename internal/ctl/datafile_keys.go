@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
@@ -68,12 +68,7 @@ func (k fileKeys) Key(id datafile.KeyID) (*datafile.Key, error) {
 
 // openKeyringFile opens a keyring on disk. Without a master key, the Ring's errors name the keys that are needed.
 func openKeyringFile(ctx context.Context, path, setting string) (*keyring.Ring, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close() // opened read-only
-	doc, err := io.ReadAll(io.LimitReader(f, keyring.MaxSize+1))
+	doc, err := fsutil.ReadLimited(path, keyring.MaxSize)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,19 +13,20 @@ import (
 
 	"github.com/tailscale/hujson"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
-// maxFileSize bounds the cluster file. A real one is about a page long, so anything larger is the wrong file.
-const maxFileSize = 64 << 10
+// MaxFileSize bounds the cluster file. A real one is about a page long, so anything larger is the wrong file.
+const MaxFileSize = 64 << 10
 
 // Load reads a cluster file. Any error has type Problems, even if the file can't be read.
 func Load(name string) (*Cluster, error) { return load(name, nil) }
 
 // load reads a cluster file that overrides base. With a nil base the file stands alone, and must have the required fields.
 func load(name string, base *Cluster) (*Cluster, error) {
-	b, err := os.ReadFile(name)
+	b, err := fsutil.ReadLimited(name, MaxFileSize)
 	if err != nil {
 		return nil, Problems{{File: name, Message: "can't be read: " + err.Error(), Delivered: true}}.redacted()
 	}
@@ -38,8 +38,8 @@ func load(name string, base *Cluster) (*Cluster, error) {
 func Parse(name string, b []byte) (*Cluster, error) { return parse(name, b, nil) }
 
 func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
-	if len(b) > maxFileSize {
-		return nil, Problems{{File: name, Message: fmt.Sprintf("has %d bytes; a cluster file has at most %d", len(b), maxFileSize)}}
+	if len(b) > MaxFileSize {
+		return nil, Problems{{File: name, Message: fmt.Sprintf("is too large: a cluster file has at most %d bytes", MaxFileSize)}}
 	}
 	b = text.Decode(b)
 	v, err := hujson.Parse(b)

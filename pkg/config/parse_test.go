@@ -191,7 +191,7 @@ func TestParseRefuses(t *testing.T) {
 		{strings.Replace(with("storage", `"path_style": true`), `"s3"`, `"gcs"`, 1), "storage.path_style", "no meaning"},
 		{strings.NewReplacer(`"s3"`, `"file"`, `"my-bucket"`, `"/b"`).Replace(with("storage", `"endpoint": "http://h"`)), "storage.endpoint", "no meaning"},
 		{strings.NewReplacer(`"s3"`, `"file"`, `"my-bucket"`, `"/b"`).Replace(with("storage", `"encryption": "kms"`)), "storage.encryption", "encrypt the disk"},
-		{strings.Repeat(" ", maxFileSize) + minimal, "", "a cluster file has at most"},
+		{strings.Repeat(" ", MaxFileSize) + minimal, "", "a cluster file has at most"},
 	} {
 		c, err := Parse("f", []byte(tc.src))
 		var ps Problems
@@ -260,4 +260,10 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("accepted %+v", c)
 		}
 	})
+}
+
+func TestEndlessFileIsRefused(t *testing.T) {
+	if _, err := Load("/dev/zero"); err == nil || !strings.Contains(err.Error(), "too large") {
+		t.Errorf("got %v, want the size limit", err)
+	}
 }

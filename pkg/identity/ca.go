@@ -75,7 +75,7 @@ func ReadCA(certFile, keyFile string) (*CA, error) {
 	}
 	pair, err := pairOf(certs, key)
 	if err != nil {
-		return nil, fmt.Errorf("identity: CA's key %s: %w than %s", keyFile, err, certFile)
+		return nil, fmt.Errorf("identity: CA's key %s: %w %s", keyFile, err, certFile)
 	}
 	subject := pair.Leaf.Subject
 	if !pair.Leaf.IsCA {

@@ -133,7 +133,7 @@ func pairOf(certs []*x509.Certificate, key crypto.Signer) (tls.Certificate, erro
 	public, _ := key.Public().(interface{ Equal(crypto.PublicKey) bool }) // all public keys in the standard library implement it
 	i := slices.IndexFunc(certs, func(c *x509.Certificate) bool { return public != nil && public.Equal(c.PublicKey) })
 	if i < 0 {
-		return tls.Certificate{}, errors.New("it is the key of another certificate")
+		return tls.Certificate{}, errors.New("it doesn't match the certificate")
 	}
 	pair := tls.Certificate{PrivateKey: key, Leaf: certs[i]}
 	for _, c := range inOrder(certs, i) {

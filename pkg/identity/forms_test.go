@@ -139,7 +139,7 @@ func TestOtherForms(t *testing.T) {
 		{"PKCS#7 in PEM", block("PKCS7", signed), good.KeyPEM, "openssl pkcs7 -in DIR/tls.crt -print_certs"},
 		{"key and certificate swapped", good.KeyPEM, good.CertPEM, "NETSY_TLS_CERT: DIR/tls.crt: it holds no certificate, but a private key"},
 		{"certificate as key", good.CertPEM, good.CertPEM, "NETSY_TLS_KEY: DIR/tls.key: it holds no private key, but a certificate"},
-		{"the CA as certificate", ca.CertPEM, good.KeyPEM, "NETSY_TLS_KEY: DIR/tls.key: it is the key of another certificate than DIR/tls.crt"},
+		{"the CA as certificate", ca.CertPEM, good.KeyPEM, "NETSY_TLS_KEY: DIR/tls.key: it doesn't match the certificate DIR/tls.crt"},
 		{"text", []byte("hello"), good.KeyPEM, "it holds no certificate (PEM or DER)"},
 		{"text as key", good.CertPEM, []byte("hello"), "it holds no private key (PEM or DER)"},
 		{"garbage in PEM", good.CertPEM, block("PRIVATE KEY", []byte("x")), "the private key can't be read"},

@@ -163,7 +163,7 @@ func (t *ListenerTLS) parsePair(files []file, content [][]byte) (tls.Certificate
 	}
 	pair, err := pairOf(certs, key)
 	if err != nil {
-		return tls.Certificate{}, keyFile.fault(fmt.Errorf("%w than %s", err, certFile.name))
+		return tls.Certificate{}, keyFile.fault(fmt.Errorf("%w %s", err, certFile.name))
 	}
 	if end := pair.Leaf.NotAfter; time.Now().After(end) {
 		return tls.Certificate{}, certFile.fault(fmt.Errorf("the %s at %s UTC: issue a new one and replace the files",

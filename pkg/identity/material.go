@@ -8,9 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
@@ -70,13 +70,13 @@ func (f Files) read() (r rawFiles, err error) {
 }
 
 func readFile(name string) ([]byte, error) {
-	b, err := os.ReadFile(name)
+	b, err := fsutil.ReadLimited(name, maxFileSize)
 	var path *fs.PathError
 	if errors.As(err, &path) {
 		return nil, path.Err // the caller adds the file name
 	}
 	if len(b) > maxFileSize {
-		return nil, fmt.Errorf("it has %d bytes, more than the %d a certificate file may have", len(b), maxFileSize)
+		return nil, fmt.Errorf("it has more than %d bytes, the limit for a TLS file", maxFileSize)
 	}
 	return text.Decode(b), err
 }
@@ -97,7 +97,7 @@ func ReadPair(certFile, keyFile string) (tls.Certificate, error) {
 	}
 	pair, err := pairOf(certs, key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("%s: %w than %s", keyFile, err, certFile)
+		return tls.Certificate{}, fmt.Errorf("%s: %w %s", keyFile, err, certFile)
 	}
 	return pair, nil
 }
@@ -119,7 +119,7 @@ func (f Files) parse(raw rawFiles, now time.Time) (*material, error) {
 		return nil, f.keyError(err)
 	}
 	if m.pair, err = pairOf(certs, key); err != nil {
-		return nil, f.keyError(fmt.Errorf("%w than %s", err, f.Cert))
+		return nil, f.keyError(fmt.Errorf("%w %s", err, f.Cert))
 	}
 	if m.owner, err = FromCertificate(m.pair.Leaf); err != nil {
 		return nil, f.certError(err)

@@ -34,7 +34,7 @@ func TestOpenRefuses(t *testing.T) {
 	}{
 		{"good", ca.CertPEM, good.CertPEM, good.KeyPEM, ""},
 		{"two CAs", join(other.CertPEM, ca.CertPEM), good.CertPEM, good.KeyPEM, ""},
-		{"key of another certificate", ca.CertPEM, good.CertPEM, second.KeyPEM, "it is the key of another certificate than"},
+		{"key of another certificate", ca.CertPEM, good.CertPEM, second.KeyPEM, "it doesn't match the certificate"},
 		{"empty key", ca.CertPEM, good.CertPEM, nil, "tls.key: the file is empty"},
 		{"truncated certificate", ca.CertPEM, good.CertPEM[:200], good.KeyPEM, "tls.crt: 1 of its 1 PEM blocks are damaged or cut off"},
 		{"other CA", ca.CertPEM, foreign.CertPEM, foreign.KeyPEM, "unknown authority"},
@@ -58,6 +58,12 @@ func TestOpenRefuses(t *testing.T) {
 	}
 	if _, err := Open(Options{Files: Files{"/none", "/none", "/none"}}); err == nil || !strings.Contains(err.Error(), "/none") {
 		t.Errorf("missing files: %v", err)
+	}
+}
+
+func TestEndlessFileIsRefused(t *testing.T) {
+	if _, err := ReadCertificates("/dev/zero"); err == nil || !strings.Contains(err.Error(), "limit for a TLS file") {
+		t.Errorf("got %v, want the size limit", err)
 	}
 }
 

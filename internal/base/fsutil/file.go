@@ -9,6 +9,17 @@ import (
 	"strings"
 )
 
+// ReadLimited is like os.ReadFile, but stops after limit+1 bytes. The caller can then reject an oversized file, such as
+// a database that was named by mistake, without loading it into memory.
+func ReadLimited(path string, limit int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() // opened read-only
+	return io.ReadAll(io.LimitReader(f, limit+1))
+}
+
 // Create writes a new file. It returns fs.ErrExist if path already exists.
 func Create(path string, content io.Reader, perm fs.FileMode) error {
 	return write(path, content, perm, (*Draft).Create)

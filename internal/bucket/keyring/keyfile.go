@@ -11,7 +11,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -34,14 +33,9 @@ type KeyFile struct {
 // ReadKeyFile reads a 32-byte key, either raw or in base64 or hex. The text forms may include white space and comment
 // lines.
 func ReadKeyFile(path string) (Master, error) {
-	f, err := os.Open(path)
+	b, err := fsutil.ReadLimited(path, maxKeyFile)
 	if err != nil {
 		return nil, fmt.Errorf("reading the master key: %w (netsyctl encryption generate makes a key file)", err)
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxKeyFile+1))
-	if err != nil {
-		return nil, fmt.Errorf("reading the master key: %w", err)
 	}
 	secret, err := parseKey(b)
 	if err != nil {

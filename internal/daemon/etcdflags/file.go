@@ -2,9 +2,7 @@ package etcdflags
 
 import (
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -12,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/config"
 )
@@ -55,12 +54,7 @@ var fileKeys = map[string]string{
 }
 
 func (t *translator) readFile(path string) (values, error) {
-	f, err := os.Open(path)
-	var text []byte
-	if err == nil {
-		defer f.Close()
-		text, err = io.ReadAll(io.LimitReader(f, maxFileSize+1))
-	}
+	text, err := fsutil.ReadLimited(path, maxFileSize)
 	if err != nil {
 		return nil, config.Problems{{File: path, Message: "can't be read: " + err.Error(), Delivered: true}}
 	}
