@@ -81,6 +81,61 @@ func TestInheritedBacklog(t *testing.T) {
 	}
 }
 
+// TestRequestsDuringInheritedUpload revokes a lease and compacts while the backlog is being uploaded, in an encrypted
+// scaling group. A new machine must then load the same state from the bucket alone.
+func TestRequestsDuringInheritedUpload(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	s, dir := groupSwarm(*seed), diskDir(t)
+	s.API, s.Encrypted = etcdapi.ProfileEtcd, true
+	inBubble(t, s.Seed, func(t *testing.T) {
+		w := newWorld(s, dir, hclog.NewNullLogger())
+		w.bucket.client = func(*party) []fault.Fault { return []fault.Fault{slowChunks} }
+		l := &loss{t: t, w: w, client: w.newClient(0)}
+		defer l.abandon()
+		for range 3 {
+			w.addMachine().start()
+		}
+		ctx, replica := t.Context(), l.replica()
+		api := replica.node.Load().API()
+		lease, err := api.Lease().LeaseGrant(ctx, &pb.LeaseGrantRequest{TTL: 3600})
+		l.must(err)
+		_, err = api.KV().Put(ctx, &pb.PutRequest{Key: []byte(keyPrefix + "leased"), Lease: lease.ID})
+		l.must(err)
+		inherited := l.dieWithBacklog(w.primary())
+
+		rev := l.put(replica, "meanwhile")
+		_, err = api.Lease().LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: lease.ID})
+		l.must(err)
+		if end, err := w.logEnd(); err != nil || int64(end) >= inherited {
+			t.Fatalf("fault: the requests waited until the log had %d of %d revisions: %v", end, inherited, err)
+		}
+		l.await("the history is compacted", func() bool {
+			_, err := api.KV().Compact(ctx, &pb.CompactionRequest{Revision: rev})
+			return err == nil
+		})
+		if end, err := w.logEnd(); err != nil || int64(end) < rev {
+			t.Fatalf("fault: revision %d was compacted while the log ended at %d: %v", rev, end, err)
+		}
+
+		for _, m := range w.nodes {
+			if m.up() {
+				l.must(m.terminate())
+			}
+		}
+		fresh := w.addMachine()
+		fresh.start()
+		l.put(fresh, "afterwards")
+		for key, want := range map[string]int64{"large": 1, keyPrefix + "meanwhile": 1, keyPrefix + "leased": 0, "unacknowledged": 0} {
+			got, err := fresh.node.Load().API().KV().Range(ctx, &pb.RangeRequest{Key: []byte(key), CountOnly: true})
+			if err != nil || got.Count != want {
+				t.Errorf("fault: %s exists %d times, want %d: %v", key, got.GetCount(), want, err)
+			}
+		}
+	})
+}
+
 func slowChunks(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 	if r.Op == "put" && strings.HasPrefix(r.Key, objectlog.ChunkPrefix) {
 		sleep(ctx, time.Second)

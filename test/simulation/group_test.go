@@ -118,14 +118,20 @@ func (g *group) launch(n int) {
 	}
 }
 
-// launchWith adds a machine that has an ailment from the start, unless that is empty.
-func (g *group) launchWith(a ailment) *machine {
-	m := g.newNode(fmt.Sprintf("machine-%d", len(g.nodes)+1))
+// addMachine adds a stopped machine that runs netsy-node --bucket.
+func (w *world) addMachine() *machine {
+	m := w.newNode(fmt.Sprintf("machine-%d", len(w.nodes)+1))
 	m.run = m.runOneCommand
 	m.member.Store(true)
-	g.world.mu.Lock()
-	g.nodes = append(g.nodes, m)
-	g.world.mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.nodes = append(w.nodes, m)
+	return m
+}
+
+// launchWith adds a machine that has an ailment from the start, unless that is empty.
+func (g *group) launchWith(a ailment) *machine {
+	m := g.addMachine()
 	g.note("%s is launched", m.name)
 	g.setAilment(m, a)
 	m.start()
