@@ -214,7 +214,7 @@ func (m *snapshotResult) create(ctx context.Context, b *clusterBucket, dir strin
 func (m *snapshotResult) table(w io.Writer) {
 	what := "created"
 	if !m.Created {
-		what = "was there already"
+		what = "already exists"
 	}
 	row(w, "snapshot", m.Key+" "+what)
 	row(w, "revision", fmt.Sprintf("%d of epoch %d", m.Revision, m.Epoch))

@@ -204,7 +204,7 @@ func TestClusterShow(t *testing.T) {
 	l.must(l.reg.RegisterNode(t.Context(), registry.Node{NodeID: "n3", Incarnation: "i-new", StartCount: 1, ClientURLs: []string{"https://n3:2378"}, PeerURLs: []string{"https://" + l.nodes["n3"].addr}}))
 	l.must(l.store.Delete(t.Context(), "leader/elector.json", objectstore.IfMatch(lock)))
 	out, err = l.run("", "show")
-	l.wants(out, err, "", "not registered", "i-new", "none leads")
+	l.wants(out, err, "", "not registered", "i-new", "no leader")
 
 	// Damage is reported, and hides nothing else.
 	_, err = l.store.Put(t.Context(), registry.MembersKey, []byte("{"), objectstore.Always())

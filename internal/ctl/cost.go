@@ -274,7 +274,7 @@ func scrapeAll(ctx context.Context, urls []string) (map[string]*cost.Sample, map
 func (x *costOutput) table(w io.Writer) {
 	row(w, "cluster", x.ClusterID+" in "+x.Store)
 	row(w, "restorable", x.Reach.String())
-	row(w, "keeping that", fmt.Sprintf("%s a month: %s, %s of what is stored", money(x.ForRestores.Cost), text.Plural(x.ForRestores.Objects, "object"), text.Size(x.ForRestores.Bytes)))
+	row(w, "keeping that", fmt.Sprintf("%s a month: %s, %s of the stored data", money(x.ForRestores.Cost), text.Plural(x.ForRestores.Objects, "object"), text.Size(x.ForRestores.Bytes)))
 	row(w, "checking it", "about "+money(x.Checks)+" a month, of which a window shorter than a day misses most")
 	row(w, "measured", x.howMeasured())
 	for _, p := range x.Processes {

@@ -113,7 +113,7 @@ func runKeysAdd(c *cli.Context) error {
 	}
 	out := &keysOutput{OpenedWith: ring.MasterID(), Key: entry.ID, done: fmt.Sprintf("added %s%s", entry, next)}
 	if !added {
-		out.done = fmt.Sprintf("%s opens the keyring already", entry)
+		out.done = fmt.Sprintf("%s already opens the keyring", entry)
 	}
 	return out.show(c, b)
 }

@@ -57,7 +57,7 @@ func (o *order) follows(at record.Place) error {
 			return corrupt(ErrRecordMissing, "the first record is %v, not the revision's first", at)
 		}
 	case at == last:
-		return corrupt(ErrRecordDuplicated, "%v is there twice", at)
+		return corrupt(ErrRecordDuplicated, "%v appears twice", at)
 	case at.Less(last):
 		return corrupt(ErrRecordReordered, "%v follows %v", at, last)
 	case o.kind == Chunk && !at.Follows(last):

@@ -218,7 +218,7 @@ func (r *Reader) extraRecord(msg []byte, err error) error {
 	case bodyErr != nil:
 		return err
 	case rec.Place() == r.order.place():
-		return corrupt(ErrRecordDuplicated, "%v is there twice", rec.Place())
+		return corrupt(ErrRecordDuplicated, "%v appears twice", rec.Place())
 	default:
 		return corrupt(ErrRecordExtra, "%v comes after %d records", rec.Place(), r.count)
 	}

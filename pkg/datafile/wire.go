@@ -198,7 +198,7 @@ func (f *fields) time() time.Time {
 		f.fail(in.err)
 	}
 	if s < minSeconds || s > maxSeconds {
-		f.fail(errors.New("not a time of years 1 to 9999"))
+		f.fail(errors.New("time outside the years 1 to 9999"))
 	}
 	return time.Unix(s, n).UTC()
 }

@@ -93,7 +93,7 @@ func (c *conn) listen(ctx context.Context) {
 		c.expired.Store(identity.SaysExpired(err.Error()))
 		if s := failureKind(err); s != last { // a lasting failure is logged once
 			last = s
-			c.leader.e.opt.Logger.Info("node is out of reach", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
+			c.leader.e.opt.Logger.Info("node is unreachable", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
 		}
 		if wait.For(ctx, c.leader.e.opt.RetryEvery) != nil {
 			return

@@ -352,7 +352,7 @@ func (l *leader) appoint(ctx context.Context, best Candidate, w TransferHint) er
 	if err != nil {
 		return err
 	}
-	l.e.opt.Logger.Info("new epoch begun", "event", logevent.ElectionReign, "epoch", c.Epoch, "mode", c.Durability.Shown())
+	l.e.opt.Logger.Info("new epoch started", "event", logevent.ElectionReign, "epoch", c.Epoch, "mode", c.Durability.Shown())
 	l.e.opt.Logger.Info("primary elected", "event", logevent.ElectionDone, "epoch", c.Epoch, "primary", best.Node, "tail", best.Tail)
 	if w.Epoch > 0 {
 		l.e.opt.Logger.Info("the previous Primary stepped down on request", "event", logevent.ElectionWish, "epoch", c.Epoch,
@@ -441,7 +441,7 @@ func ineligible(s *peerpb.NodeState) error {
 	case s.Health != peerpb.Health_HEALTH_HEALTHY:
 		return fmt.Errorf("elector: %s is not healthy (%v): %s", s.NodeId, s.Health, s.HealthReason)
 	case s.Leaving:
-		return fmt.Errorf("elector: %s is stopping on purpose", s.NodeId)
+		return fmt.Errorf("elector: %s is shutting down", s.NodeId)
 	}
 	return nil
 }

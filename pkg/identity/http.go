@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	errHTTPFull    = fmt.Errorf("identity: %d HTTP connections are open already", httpConnections)
+	errHTTPFull    = fmt.Errorf("identity: %d HTTP connections are already open", httpConnections)
 	errHTTPStopped = errors.New("identity: HTTP isn't served any more")
 )
 

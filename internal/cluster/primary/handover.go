@@ -10,7 +10,7 @@ import (
 // Reasons why a hand-over failed, leaving this node Primary.
 var (
 	// ErrBusy means that a hand-over is already in progress.
-	ErrBusy = errors.New("primary: handing over already")
+	ErrBusy = errors.New("primary: already handing over")
 	// ErrNoSuccessor means that no other node can take over now.
 	ErrNoSuccessor = errors.New("primary: no other node could take over")
 	// ErrSuccessorUnhealthy means that the requested successor can't take over now.

@@ -18,8 +18,8 @@ import (
 
 // ErrHelp and ErrVersion are returned for a command line that only asks for that text.
 var (
-	ErrHelp    = errors.New("help was asked for")
-	ErrVersion = errors.New("the version was asked for")
+	ErrHelp    = errors.New("help was requested")
+	ErrVersion = errors.New("the version was requested")
 )
 
 // value is a setting's value and its source.

@@ -79,7 +79,7 @@ func (c *cut) check() *replayError {
 	case open && w.stopped() == nil && c.target.Revision > 0:
 		return outOfReach("the log ends at revision %d", c.last.Revision)
 	case open && w.stopped() != nil, w.proven.Revision < c.needed():
-		why := cmp.Or(w.stopped(), errors.New("nothing proves what follows"))
+		why := cmp.Or(w.stopped(), errors.New("the later history is unproven"))
 		err := noReplay("the history from there is proven only up to revision %d: %w", w.proven.Revision, why)
 		err.expected = w.proven.Revision < w.s.chunksFrom() && (w.stopped() == nil || errors.Is(why, ErrChunkMissing))
 		return err

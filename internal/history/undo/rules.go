@@ -35,7 +35,7 @@ const (
 	reasonTerminating  = "is still terminating (see the warnings)"
 	reasonCancelled    = "its deletion was cancelled, and taking back does not resume it"
 	reasonWrittenSince = "modified since (--overwrite takes it back anyway)"
-	reasonAddressTaken = "its address was given away"
+	reasonAddressTaken = "its address was reassigned"
 	reasonOccupied     = "other objects still need it"
 	reasonNoOwner      = "made by a controller for an owner that does not come back"
 	reasonNoIntact     = "was already being deleted, and the bucket has no version from before"

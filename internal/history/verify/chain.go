@@ -82,7 +82,7 @@ func (c *chain) checkEpochs(ch *bucket.Chunk) {
 		switch {
 		case last == record.Pos{}: // the previous record is unknown
 		case r.Epoch < last.Epoch:
-			c.add(Finding{Error, KindEpochs, ch.Key, fmt.Sprintf("%v follows %v: epochs go back", r.Pos(), last), nextHistory})
+			c.add(Finding{Error, KindEpochs, ch.Key, fmt.Sprintf("%v follows %v: epochs decrease", r.Pos(), last), nextHistory})
 		case r.Epoch > last.Epoch && !isStart:
 			c.add(Finding{Error, KindReign, ch.Key, fmt.Sprintf("epoch %d begins at revision %d without its epoch start", r.Epoch, r.Revision), nextHistory})
 		case r.Epoch == last.Epoch && isStart && r.Revision > last.Revision:

@@ -26,7 +26,7 @@ var (
 	// ErrTooManyLeases means that too many leases have no key.
 	ErrTooManyLeases = errors.New("lease: too many leases without keys; wait until some have expired")
 	// ErrLeaseExists means that the requested id is already in use.
-	ErrLeaseExists = errors.New("lease: exists already")
+	ErrLeaseExists = errors.New("lease: already exists")
 )
 
 const (

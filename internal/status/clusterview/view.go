@@ -154,7 +154,7 @@ type Leader struct {
 func (l *Leader) String() string {
 	switch {
 	case l == nil:
-		return "none leads"
+		return "no leader"
 	case l.Address == "":
 		return l.LeaderID
 	}

@@ -85,7 +85,7 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	case st == nil:
 		return attention(n.NodeID+" "+noAnswerClause(n), "Check that `netsy-node` is running there, and read its log."), true
 	case st.Leaving:
-		return note(n.NodeID+" is stopping on purpose.", ""), true
+		return note(n.NodeID+" is shutting down.", ""), true
 	case st.Health == "loading":
 		return note(sentence(n.NodeID+" is loading"+colon(st.Reason)), "Its log shows the progress."), true
 	case st.Health != "healthy":

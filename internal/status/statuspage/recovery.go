@@ -17,7 +17,7 @@ func recoveryFacts(s *pageData) []fact {
 }
 
 func anyMomentFact(s *pageData) fact {
-	f := fact{Name: "Can go back to any moment of", Value: unknown}
+	f := fact{Name: "Restore window", Value: unknown}
 	switch r := s.View.Reach; {
 	case r == nil:
 	case r.Since == nil:
@@ -68,7 +68,7 @@ func copyFact(s *pageData) fact {
 	case b.LagRevisions == 0:
 		f.Value, f.Detail = "up to date", "to revision "+text.Grouped(int64(b.Revision))
 	default:
-		f.Value, f.Detail = text.Age(b.Lag())+" behind", plural(b.LagRevisions, "revision")+" of the object log to go"
+		f.Value, f.Detail = text.Age(b.Lag())+" behind", plural(b.LagRevisions, "revision")+" left to copy"
 	}
 	if b.Error != "" {
 		f.Detail = "copying fails"

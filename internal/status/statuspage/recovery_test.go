@@ -31,9 +31,9 @@ func TestRecoveryFacts(t *testing.T) {
 		{weekOfReach(), &clusterview.Backup{Revision: 950}, t0,
 			"the last 25 h (since 21 Nov 11:00 UTC) | 12 days ago (6 earlier snapshots, 1 pin) | up to date (to revision 950) | "},
 		{nil, &clusterview.Backup{Revision: 950, LagRevisions: 3, LagSeconds: 20}, t0,
-			"unknown () | unknown () | 20 s behind (3 revisions of the object log to go) | "},
+			"unknown () | unknown () | 20 s behind (3 revisions left to copy) | "},
 		{nil, &clusterview.Backup{Revision: 950, LagRevisions: 3, LagSeconds: 600}, t0,
-			"unknown () | unknown () | 10 min behind (3 revisions of the object log to go)attention | "},
+			"unknown () | unknown () | 10 min behind (3 revisions left to copy)attention | "},
 		{nil, &clusterview.Backup{LagRevisions: 3, Error: "denied"}, t0, "unknown () | unknown () | empty (copying fails)attention | "},
 	} {
 		s, got := well(), ""

@@ -174,7 +174,7 @@ func electorFact(s *pageData) fact {
 	case s.Leadership.IsZero():
 		return f
 	case e == nil:
-		f.Value, f.Level = "none leads", findings.Attention
+		f.Value, f.Level = "no leader", findings.Attention
 		return f
 	}
 	f.Value, f.Detail = findings.ElectorName(e), fmt.Sprintf("elector term %d", s.View.ElectorTerm)
@@ -273,7 +273,7 @@ func compactedFact(s *pageData) fact {
 	case r == 0:
 		f.Value, f.Detail = "nothing", "all history is available"
 	default:
-		f.Value, f.Detail = "revision "+text.Grouped(int64(r)), "history before it is gone"
+		f.Value, f.Detail = "revision "+text.Grouped(int64(r)), "earlier history is compacted"
 	}
 	return f
 }

@@ -90,7 +90,7 @@ func TestUsageAndRecovery(t *testing.T) {
 		}
 	}
 	look("usage", "Healthy", "Size, with history", "6 revisions in ", "1.1 MiB in 6 keys", "secrets", "684 KiB", longKind, "prefix A", "137 KiB",
-		"Can go back to any moment of\nthe last ", "1 pin", "Copy in a second bucket\nup to date")
+		"Restore window\nthe last ", "1 pin", "Copy in a second bucket\nup to date")
 
 	client := node.Etcd()
 	for i := 0; ; i++ {
