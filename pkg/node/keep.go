@@ -39,8 +39,8 @@ type machineFault struct {
 // replacementProbe computes the result of /keepz in the background, so that the handler waits for neither the disk nor
 // the bucket.
 type replacementProbe struct {
-	replace atomic.Pointer[Readied] // the reason to replace the machine, or nil
-	atFault atomic.Bool             // see Node.route
+	replace        atomic.Pointer[Readied] // the reason to replace the machine, or nil
+	peersAreBetter atomic.Bool             // see Node.route
 
 	// The remaining fields are owned by run's goroutine.
 	joined  bool                // the node has taken part in the cluster with this disk
@@ -72,7 +72,7 @@ func (n *Node) startReplacementProbe() (stop func()) {
 	var wg sync.WaitGroup
 	fault := func(ctx context.Context) machineFault {
 		f := n.machineFault(ctx)
-		n.recordFault(f)
+		n.compareWithPeers(f)
 		return f
 	}
 	wg.Go(func() {

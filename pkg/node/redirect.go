@@ -15,11 +15,11 @@ type route struct {
 
 // route returns the current route, or the zero value and a channel that is closed at the next change.
 //
-// A node redirects only if it can't serve and its own machine is at fault. In an election, or under a fault that all
-// nodes share, no other node would do better. An unfit node that can serve may be a client's only endpoint.
+// A node redirects only if it can't serve and another node would do better. In an election, or under a fault that all
+// nodes share, none would. An unfit node that can serve may be a client's only endpoint.
 func (n *Node) route() (route, <-chan struct{}) {
 	p, changed := n.state.leader()
-	return route{p, n.replacement.atFault.Load() && n.stalled()}, changed
+	return route{p, n.replacement.peersAreBetter.Load() && n.stalled()}, changed
 }
 
 // stalled reports whether the node lacks a Primary or a working disk, so that requests would time out.
@@ -30,10 +30,12 @@ func (n *Node) stalled() bool {
 		n.vitals.disk.Running() >= leaderlessGrace
 }
 
-// recordFault records whether f shows this machine to be worse than its peers.
-func (n *Node) recordFault(f machineFault) {
+// compareWithPeers records whether other nodes would serve clients better. They would if f shows that this machine is
+// at fault, or if this node is still loading while another node is the active Primary.
+func (n *Node) compareWithPeers(f machineFault) {
 	atFault := f.Code != "" && f.Code != codeNeverJoined && !n.alone()
-	if n.replacement.atFault.Store(atFault); atFault {
+	better := atFault || n.loading.Load() && n.vitals.reportsActive(n.ClusterState().Primary.GetNodeId())
+	if n.replacement.peersAreBetter.Store(better); better {
 		n.state.update(func(*state) {}) // wakes the requests that wait for a Primary
 	}
 }

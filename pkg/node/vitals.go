@@ -41,6 +41,12 @@ func (v *vitals) unfit(nodeID string) *pb.Unfit {
 	return nil
 }
 
+// reportsActive reports whether a peer answered its last probe as the active Primary.
+func (v *vitals) reportsActive(nodeID string) bool {
+	l, ok := v.links.Load(nodeID)
+	return ok && l.(*link).answer.Load().GetPrimaryState() == pb.PrimaryState_PRIMARY_STATE_ACTIVE
+}
+
 // askedToProbe reports whether the leading elector needs current readings of a resource.
 func (n *Node) askedToProbe(r fitness.Resource) bool {
 	return n.recentContact() && slices.Contains(n.vitals.verdict.Load().GetProbe(), string(r))

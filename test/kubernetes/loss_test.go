@@ -17,6 +17,8 @@ import (
 // explainedLoss are the errors of a kube-apiserver whose watches are cancelled by the jump.
 var explainedLoss = append([]harness.Explained{
 	{Pattern: regexp.MustCompile(`required revision has been compacted|too old resource version`), Reason: "it is told to list again"},
+	{Pattern: regexp.MustCompile(`failed to list .*(etcdserver: no leader|there is no connection available); reinitializing`),
+		Reason: "a list reached a node that was still storing the jump; it is tried again"},
 	{Pattern: regexp.MustCompile(`"Failed to update lease".*the object has been modified`),
 		Reason: "the last renewal of its own lease was lost; it reads the lease again"},
 }, explainedOutage...)

@@ -1,13 +1,17 @@
 package simulation
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
 // TestClientsLeaveAFaultyMachine checks what a client and a load balancer are told, before and after a repair.
@@ -28,6 +32,36 @@ func TestClientsLeaveAFaultyMachine(t *testing.T) {
 			g.expectAnswers(g.primary(), nil, http.StatusOK)
 			g.setDefect(m, defect{})
 			g.wait(sequelAfter)
+			g.expectAnswers(m, nil, http.StatusOK)
+		})
+	}
+}
+
+// TestClientsLeaveALoadingNode checks that a new machine sends its clients away during a long load, unless it is the
+// only node.
+func TestClientsLeaveALoadingNode(t *testing.T) {
+	const load = 30 * time.Second
+	for name, alone := range map[string]bool{"with-a-primary": false, "alone": true} {
+		play(t, name, 2, func(g *group) {
+			g.excuse(load + greyStall)
+			if alone {
+				g.terminate(g.present()...)
+				g.stops.Wait()
+			}
+			loaded := time.Now().Add(load)
+			delayChunks := func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+				if r.Op == "get" && strings.HasPrefix(r.Key, objectlog.ChunkPrefix) {
+					sleep(ctx, time.Until(loaded))
+				}
+				return next(ctx, r)
+			}
+			g.bucket.client = func(*party) []fault.Fault { return []fault.Fault{delayChunks} }
+			m := g.launchWith("")
+			g.wait(apart)
+			if err := g.writeOnce(m); err == nil || errors.Is(err, etcdapi.ErrUseOtherNode) == alone {
+				_ = g.fail("a write on the loading %s returned %v", m.name, err)
+			}
+			g.wait(load)
 			g.expectAnswers(m, nil, http.StatusOK)
 		})
 	}
