@@ -84,7 +84,8 @@ func TestOnPrimaryWaits(t *testing.T) {
 				if took := time.Since(began); took != 10*time.Second {
 					t.Errorf("gave up after %v, want the request timeout", took)
 				}
-				if most := int(10*time.Second/samePrimaryPause) + 1; b.asked > most {
+				// The first attempt has no pause. The last pause ends at the deadline, and either timer may fire first.
+				if most := int(10*time.Second/samePrimaryPause) + 2; b.asked > most {
 					t.Errorf("asked %d times, want at most %d", b.asked, most)
 				}
 			})

@@ -12,6 +12,12 @@ func TestUnusedValuesExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := beginBounded(t, 1<<30)
 		go b.ExpireValues(t.Context())
+		cachedBytes := func() int64 {
+			synctest.Wait()
+			b.cache.mu.Lock()
+			defer b.cache.mu.Unlock()
+			return b.cache.bytes
+		}
 		b.putKeys(t, 0, expiryStep+1, 10)
 		b.put(t, "read", "v")
 		for range 150 { // until the count of ticks has wrapped around
@@ -19,19 +25,17 @@ func TestUnusedValuesExpire(t *testing.T) {
 			b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("read")})
 			time.Sleep(11 * time.Second)
 		}
-		synctest.Wait()
-		if b.reads(t) != 0 || b.cache.bytes != 2*(1+cachedOverhead) {
-			t.Errorf("with two values in use: %v reads from the disk, %d bytes cached", b.reads(t), b.cache.bytes)
+		if b.reads(t) != 0 || cachedBytes() != 2*(1+cachedOverhead) {
+			t.Errorf("with two values in use: %v reads from the disk, %d bytes cached", b.reads(t), cachedBytes())
 		}
 		time.Sleep(2 * expiryTicks * expiryTick)
-		synctest.Wait()
-		if b.cache.bytes != 0 {
-			t.Errorf("an idle cache has %d bytes", b.cache.bytes)
+		if cachedBytes() != 0 {
+			t.Errorf("an idle cache has %d bytes", cachedBytes())
 		}
 		for _, limit := range []int64{0, shortRange + 1, shortRange} {
 			resp := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Limit: limit})
-			if cached := b.cache.bytes > 0; cached != (limit == shortRange) || string(resp.Kvs[0].Value) != "v" {
-				t.Errorf("a range of %d keys begins with %v, and leaves %d bytes cached", len(resp.Kvs), resp.Kvs[0], b.cache.bytes)
+			if cached := cachedBytes() > 0; cached != (limit == shortRange) || string(resp.Kvs[0].Value) != "v" {
+				t.Errorf("a range of %d keys begins with %v, and leaves %d bytes cached", len(resp.Kvs), resp.Kvs[0], cachedBytes())
 			}
 		}
 	})
