@@ -83,7 +83,7 @@ func TestConnectsAsItSleeps(t *testing.T) {
 // A socket is inherited only if it is meant for this process and is its client port.
 func TestHanded(t *testing.T) {
 	for env, says := range map[[2]string]string{
-		{}: "", {"1", "1"}: "", {strconv.Itoa(os.Getpid()), "2"}: "hands over 2 sockets",
+		{}: "", {"1", "1"}: "", {strconv.Itoa(os.Getpid()), "2"}: "passed 2 sockets",
 	} {
 		t.Setenv("LISTEN_PID", env[0])
 		t.Setenv("LISTEN_FDS", env[1])
