@@ -41,6 +41,7 @@ type conn struct {
 	lastState   *peerpb.NodeState    // the state from the last heartbeat, kept even after the stream ends
 	missing     bool                 // a session has failed, and no heartbeat has come since
 	lastContact time.Time            // when the last heartbeat arrived, or when the registration was first seen
+	reconnected time.Time            // when a heartbeat last ended a silence; see endsSilence
 	leaves      bool                 // the last heartbeat under this registration announced a graceful shutdown
 	pushed      *peerpb.ClusterState // the last state delivered on this connection
 }
@@ -116,6 +117,11 @@ func (c *conn) lost() {
 	if heard {
 		c.leader.nudge()
 	}
+}
+
+// endsSilence reports whether s comes from a missing node that has not restarted meanwhile. The caller holds mu.
+func (c *conn) endsSilence(s *peerpb.NodeState) bool {
+	return c.missing && c.lastState != nil && c.lastState.StartTimeUnixNano == s.StartTimeUnixNano
 }
 
 // session dials the node and answers its heartbeats, until the stream breaks or too many are missed.
@@ -201,6 +207,9 @@ func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatRepl
 		return nil, false, fmt.Errorf("the heartbeat is from node %q, not from %q: check advertise addresses", s.GetNodeId(), c.id)
 	}
 	old, now := c.state, time.Now()
+	if c.endsSilence(s) {
+		c.reconnected = now
+	}
 	c.state, c.lastState, c.lastContact, c.leaves, c.missing = s, s, now, s.Leaving, false
 	if old == nil || old.Health != s.Health || old.PrimaryState != s.PrimaryState || old.Incarnation != s.Incarnation {
 		l.nudge()

@@ -68,7 +68,7 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	}
 	b := l.newBallot()
 	var reports nodeReports
-	willing, err := l.survey(ctx, b, &reports)
+	answers, err := l.survey(ctx, b, &reports)
 	c := l.clusterNow()
 	if blocker := reports.blocker(&c); blocker != nil {
 		return failed, blocker
@@ -79,6 +79,9 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	if promised := reports.promised(); promised > max(c.Epoch, l.asked) {
 		return failed, l.skipTo(ctx, promised)
 	}
+	if l.wasCutOff(b, answers) && l.primaryReconnects(ctx) {
+		return deferred, nil
+	}
 	if c.Epoch == 0 { // the last chance to report a late bootstrap.netsy before the history begins
 		if err := l.e.reportLate(ctx, &c); err != nil {
 			return failed, err
@@ -87,7 +90,7 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	if b.replaces.Grade.Unfit() {
 		l.replacing(b.replaces)
 	}
-	candidates, err := l.collect(ctx, willing, b)
+	candidates, err := l.collect(ctx, l.connsOf(answers), b)
 	if err != nil {
 		return failed, err
 	}
@@ -249,9 +252,9 @@ func (l *leader) tellPrior(ctx context.Context) error {
 }
 
 // survey is step 2 of an election. It checks that enough nodes answer to finish the election, before anything is
-// changed, and returns the nodes to ask for promises. It also waits for the successor that the transfer hint prefers,
-// and replaces the hint if the answers carry a newer one. It adds every answer to reports.
-func (l *leader) survey(ctx context.Context, b *ballot, reports *nodeReports) ([]*conn, error) {
+// changed, and returns the answers of the nodes that may promise. It also waits for the successor that the transfer
+// hint prefers, and replaces the hint if the answers carry a newer one. It adds every answer to reports.
+func (l *leader) survey(ctx context.Context, b *ballot, reports *nodeReports) ([]*peerpb.NodeState, error) {
 	c := l.clusterNow()
 	next := c.Epoch + 1
 	answers, silent := l.askAll(ctx, l.all(), b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
@@ -273,13 +276,7 @@ func (l *leader) survey(ctx context.Context, b *ballot, reports *nodeReports) ([
 	if told := HintFor(answers, next); told.Epoch > b.hint.Epoch {
 		b.hint = told
 	}
-	willing := make([]*conn, 0, len(answers))
-	for _, a := range answers {
-		if n := l.node(a.NodeId); n != nil {
-			willing = append(willing, n)
-		}
-	}
-	return willing, nil
+	return answers, nil
 }
 
 // surveyTimeout returns how long the survey waits for a node. A missing node gets little time even if its answer is
@@ -292,6 +289,34 @@ func (l *leader) surveyTimeout(n *conn) time.Duration {
 		return lateGrace
 	}
 	return l.e.opt.RequestTimeout
+}
+
+// wasCutOff reports whether the election depends on nodes that kept running, but that the leader could not reach until
+// just now. The leader's own network may then be the reason for the Primary's silence.
+func (l *leader) wasCutOff(b *ballot, answers []*peerpb.NodeState) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	steady := slices.DeleteFunc(slices.Clone(answers), func(s *peerpb.NodeState) bool {
+		n := l.nodes[s.NodeId]
+		return n.endsSilence(s) || time.Since(n.reconnected) < l.e.opt.reconnectWithin()
+	})
+	return len(b.contenders(steady)) == 0
+}
+
+// primaryReconnects gives a silent Primary time to reconnect, and reports whether it is still serving its term.
+func (l *leader) primaryReconnects(ctx context.Context) bool {
+	expected := func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		n := l.nodes[l.cluster.Primary.NodeID]
+		return n != nil && n.state == nil && isPrimary(n.lastState, &l.cluster) && !l.promisedNext()
+	}
+	for end := time.Now().Add(l.e.opt.reconnectWithin()); expected(); {
+		if left := time.Until(end); left <= 0 || l.awaitChange(ctx, left) != nil {
+			return false
+		}
+	}
+	return l.hasPrimary()
 }
 
 // notEnough returns the error for an election with too few answers. The error says which nodes are needed.
@@ -461,6 +486,14 @@ func (l *leader) node(id string) *conn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.nodes[id]
+}
+
+// connsOf returns the connections to the nodes that gave these answers. No connection is dropped during an attempt.
+func (l *leader) connsOf(answers []*peerpb.NodeState) (conns []*conn) {
+	for _, a := range answers {
+		conns = append(conns, l.node(a.NodeId))
+	}
+	return conns
 }
 
 func refsOf(states []*peerpb.NodeState) []registry.NodeRef {

@@ -113,6 +113,40 @@ func TestFailoverTimeWithElector(t *testing.T) {
 	})
 }
 
+// A leader that was cut off from all nodes keeps their Primary, at whatever step of an attempt the network returns.
+func TestReturningLeaderKeepsThePrimary(t *testing.T) {
+	for name, cutOff := range map[string]func(n *modelNode, cut bool){
+		"calls hang":        func(n *modelNode, cut bool) { n.set(func() { n.stuck = cut }) },
+		"calls are refused": func(n *modelNode, cut bool) { n.set(func() { n.up = !cut }) },
+	} {
+		inBubble(t, func(t *testing.T, b *bed) {
+			n1, n2, n3 := b.three()
+			defer b.elector("e1").stop(t)
+			epoch := b.awaitPrimary(n1)
+			outage := func(d time.Duration) { // the Primary stays cut off
+				for _, n := range []*modelNode{n1, n2, n3} {
+					cutOff(n, true)
+				}
+				time.Sleep(d)
+				cutOff(n2, false)
+				cutOff(n3, false)
+			}
+			for d := time.Second; d < 6*time.Second; d += 77 * time.Millisecond {
+				outage(d)
+				time.Sleep(d % defaultRetryEvery)
+				cutOff(n1, false)
+				if time.Sleep(10 * time.Second); b.cluster().Epoch != record.Epoch(epoch) {
+					t.Fatalf("%s for %v: the leader replaced a working Primary", name, d)
+				}
+			}
+			outage(5 * time.Second)
+			if time.Sleep(3 * time.Second); b.cluster().Primary.NodeID == n1.id {
+				t.Errorf("%s: the leader keeps a Primary that did not return", name)
+			}
+		})
+	}
+}
+
 // A conflict with the Primary's write to cluster.json doesn't delay an election.
 func TestConflictCostsNoPause(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bed) {

@@ -115,6 +115,10 @@ func (o *Options) complete() error {
 	return nil
 }
 
+// reconnectWithin returns how long the leader needs to reconnect to all nodes once its network works again. A
+// connection is either pausing between attempts, or waiting for TCP to repeat a lost SYN after one second.
+func (o *Options) reconnectWithin() time.Duration { return max(o.RetryEvery, time.Second) + lateGrace }
+
 // missedAfter returns the silence after which a node counts as gone. It allows the last heartbeat to be half an
 // interval late.
 func (o *Options) missedAfter() time.Duration {
