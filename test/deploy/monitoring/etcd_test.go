@@ -71,9 +71,11 @@ var incidents = []incident{
 	{
 		name: "a replica with clients is cut off", nodes: 3, options: []cluster.Option{cluster.Proxies()},
 		fires: []string{
-			"etcdNoLeader/critical", "etcdHighNumberOfFailedProposals/warning", "etcdGRPCRequestsSlow/critical",
+			"etcdNoLeader/critical", "etcdHighNumberOfFailedProposals/warning",
 			"etcdHighNumberOfFailedGRPCRequests/warning", "etcdHighNumberOfFailedGRPCRequests/critical",
 		},
+		// Requests wait only until the node knows that it is cut off. From then on it refuses them at once.
+		mayFire: []string{"etcdGRPCRequestsSlow/critical"},
 		// This is the second half of etcdMembersDown. Its first half, a 0 with the same labels, hides it from the alert.
 		holds: "count(rate(etcd_network_peer_sent_failures_total[20s]) > 0.01) == 1",
 		happen: func(t *testing.T, c *cluster.Cluster) {
@@ -81,10 +83,7 @@ var incidents = []incident{
 			client := cut.Etcd()
 			c.Network.Cut(cluster.Between([]*cluster.Member{cut}, c.Members())...)
 			t.Cleanup(func() { c.Network.Heal(cluster.Between([]*cluster.Member{cut}, c.Members())...) })
-			for range 100 { // each write waits 10 s for a Primary
-				repeat(t, time.Millisecond, func(ctx context.Context) { _, _ = client.Put(ctx, "k", "v") })
-				proc.Rest(t.Context(), 100*time.Millisecond)
-			}
+			repeat(t, time.Millisecond, func(ctx context.Context) { _, _ = client.Put(ctx, "k", "v") })
 		},
 	},
 	{
