@@ -102,6 +102,7 @@ func TestUnknownTermIsSettled(t *testing.T) {
 				survey := old != nil && !old.up && strings.HasPrefix(call, "state") && !strings.HasSuffix(call, old.id)
 				b.mu.Unlock()
 				if survey { // leases are over: the term is about to begin
+					time.Sleep(time.Millisecond) // the old Primary must miss the survey, or it would keep its term
 					old.set(func() { old.up = true })
 					time.Sleep(1500 * time.Millisecond) // its heartbeats resume
 					close(back)
