@@ -17,16 +17,37 @@ import (
 type Grade int
 
 const (
-	Fit     Grade = iota
-	Suspect       // a resource is bad, but the fault is still brief or all peers share it
-	Slow          // unfit, but the resource still works
-	Failing       // unfit, and the resource fails or hangs
+	Fit      Grade = iota
+	Suspect        // a resource is bad, but the fault is still brief or all peers share it
+	Slow           // unfit, but the resource still works
+	Failing        // unfit, and the disk or the network fails or hangs
+	NoBucket       // unfit, and the bucket fails or hangs, so the node could not even start a term
 )
 
-// Unfit reports whether a node of this grade should neither vote nor lead.
+// Unfit reports whether a node of this grade should not lead. See also Resource.NeededToVote.
 func (g Grade) Unfit() bool { return g >= Slow }
 
-// Condition describes a node's worst resource. The zero value is that of a fit node.
+// NeededToVote reports whether a node that is unfit because of r should lose its vote. Voters that
+// have lost the bucket keep the cluster serving when the outage reaches the other machines too.
+func (r Resource) NeededToVote() bool { return r == Disk || r == Network }
+
+// Duties names, for messages, what a node is unfit to do because of r.
+func (r Resource) Duties() string {
+	if r.NeededToVote() {
+		return "vote or lead"
+	}
+	return "lead"
+}
+
+// failing returns the grade of a node on which r fails or hangs.
+func (r Resource) failing() Grade {
+	if r == Bucket {
+		return NoBucket
+	}
+	return Failing
+}
+
+// Condition describes a node's worst fault. The zero value is that of a fit node.
 type Condition struct {
 	Grade    Grade
 	Resource Resource
@@ -34,9 +55,25 @@ type Condition struct {
 	Lasting  bool   // the fault has persisted; true for unfit nodes, and for suspect nodes whose peers share such a fault
 }
 
+// costsVote reports whether a node in this condition should not vote.
+func (c Condition) costsVote() bool { return c.Grade.Unfit() && c.Resource.NeededToVote() }
+
+// worse reports whether c takes precedence over another fault of the same node.
+func (c Condition) worse(other Condition) bool {
+	switch {
+	case c.costsVote() != other.costsVote():
+		return c.costsVote()
+	case c.Grade != other.Grade:
+		return c.Grade > other.Grade
+	}
+	return c.Lasting && !other.Lasting
+}
+
 const (
-	// muchWorse is how many times slower than a peer a node must be to be unfit.
+	// muchWorse is how many times slower than a peer a node must be to become unfit.
 	muchWorse = 4
+	// stillWorse is how many times slower than a peer an unfit node must be to stay unfit.
+	stillWorse = 2
 	// hungAfter is the duration at which a probe counts as hung rather than slow.
 	hungAfter = 5 * time.Second
 	// SilenceLimit is how long a node may be silent before it loses its vote. It allows for a reconnection, and leaves
@@ -47,11 +84,12 @@ const (
 // Judge returns the conditions of the nodes that are not fit, by node id. The argument states holds the states of the
 // nodes that respond. The argument silent maps each other node to the duration of its silence.
 func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]Condition {
-	conditions := map[string]Condition{}
+	conditions, badBucket := map[string]Condition{}, map[string]bool{}
 	note := func(id string, c Condition) {
-		if old := conditions[id]; c.Grade > old.Grade || c.Grade == old.Grade && c.Lasting && !old.Lasting {
+		if c.worse(conditions[id]) {
 			conditions[id] = c
 		}
+		badBucket[id] = badBucket[id] || c.Resource == Bucket && c.Lasting
 	}
 	states = slices.DeleteFunc(slices.Clone(states), (*pb.NodeState).GetLeaving)
 	for _, s := range states {
@@ -64,7 +102,8 @@ func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]C
 		}
 		for i, s := range states {
 			wasUnfit := s.GetVitals().GetUnfit().GetResource() == string(r)
-			note(s.NodeId, r.judge(readings[i], readings, wasUnfit))
+			peers := slices.Delete(slices.Clone(readings), i, i+1)
+			note(s.NodeId, r.judge(readings[i], peers, wasUnfit))
 			// Only peers can show that a network has recovered, and a new leader may not have all their heartbeats yet.
 			if wasUnfit && r == Network && !readings[i].GetCurrent() && len(s.Vitals.Links) > 0 {
 				note(s.NodeId, Condition{Slow, r, s.Vitals.Unfit.Reason, true})
@@ -76,34 +115,60 @@ func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]C
 			note(id, Condition{Failing, Network, "the leading elector can't reach it", true})
 		}
 	}
+	for id, c := range conditions {
+		if c.costsVote() && badBucket[id] { // the fault that is named must not hide the other one
+			c.Grade = NoBucket
+			conditions[id] = c
+		}
+	}
 	return conditions
 }
 
-// judge compares one node's reading with those of all nodes. A node becomes unfit only by comparison, but stays unfit
-// until its own resource has recovered: the peer that it was compared with may be the next machine to fail.
-func (r Resource) judge(own *pb.Reading, all []*pb.Reading, wasUnfit bool) Condition {
-	wasUnfit = wasUnfit && !r.onlyNoise(own, all)
-	if time.Duration(own.GetLostNanos()) < scales[r].limit/5 || !own.Bad && !wasUnfit {
+// judge compares one node's reading with those of its peers. Both the start and the end of a
+// verdict need evidence, so a node stays unfit while nothing is known of its peers.
+func (r Resource) judge(own *pb.Reading, peers []*pb.Reading, wasUnfit bool) Condition {
+	unfit := wasUnfit && !r.noWorse(own, peers)
+	if time.Duration(own.GetLostNanos()) < scales[r].limit/5 || !own.Bad && !unfit {
 		return Condition{}
 	}
+	c := Condition{Grade: Suspect, Resource: r, Reason: r.Describe(own), Lasting: unfit || r.Lasting(own)}
+	// A peer is measured by its worst probe, because a shared fault may have only just reached it.
 	muchBetter := func(peer *pb.Reading) bool {
-		return peer.GetCurrent() && peer.Error == "" && (own.Error != "" && !peer.Bad || own.WorstNanos >= muchWorse*peer.WorstNanos)
+		fails := own.Error != "" && latencyOf(own) >= hungAfter
+		return peer.GetCurrent() && peer.Error == "" &&
+			(fails && !peer.Bad || latencyOf(own) >= muchWorse*time.Duration(peer.WorstNanos))
 	}
-	c := Condition{Grade: Suspect, Resource: r, Reason: r.Describe(own), Lasting: wasUnfit || r.Lasting(own)}
-	if wasUnfit || c.Lasting && slices.ContainsFunc(all, muchBetter) {
+	if unfit || c.Lasting && slices.ContainsFunc(peers, muchBetter) {
 		c.Grade = Slow
 		if own.Error != "" || time.Duration(own.WorstNanos) >= hungAfter {
-			c.Grade = Failing
+			c.Grade = r.failing()
 		}
 	}
 	return c
 }
 
-// onlyNoise reports whether a node's fault is over, and the node now loses about as much time to bad probes as all
-// other nodes. It needs more than two nodes, because two nodes measure the same link.
-func (r Resource) onlyNoise(own *pb.Reading, all []*pb.Reading) bool {
-	losesLess := func(peer *pb.Reading) bool { return 2*peer.GetLostNanos() < own.GetLostNanos() }
-	return len(all) > 2 && !r.Lasting(own) && !slices.ContainsFunc(all, losesLess)
+// noWorse reports whether the readings show that no peer's resource is clearly better.
+func (r Resource) noWorse(own *pb.Reading, peers []*pb.Reading) bool {
+	if len(peers) == 0 || r == Network && len(peers) == 1 { // two nodes measure the same link
+		return false
+	}
+	return !slices.ContainsFunc(peers, func(peer *pb.Reading) bool {
+		if !r.Lasting(own) { // the fault is over, but not yet outside the window, or it is noise
+			return stillWorse*peer.GetLostNanos() < own.GetLostNanos()
+		}
+		return stillWorse*latencyOf(peer) < min(latencyOf(own), hungAfter)
+	})
+}
+
+// latencyOf returns a reading's sustained latency, or the closest value that earlier versions report.
+func latencyOf(r *pb.Reading) time.Duration {
+	switch {
+	case r.GetSustainedNanos() > 0:
+		return time.Duration(r.SustainedNanos)
+	case r.GetError() != "":
+		return hungAfter
+	}
+	return time.Duration(r.GetWorstNanos())
 }
 
 // degraded returns the condition of a node that reports itself as degraded.
@@ -119,7 +184,7 @@ func degraded(s *pb.NodeState, all []*pb.NodeState) Condition {
 	if slices.ContainsFunc(all, func(peer *pb.NodeState) bool {
 		return peer.Health == pb.Health_HEALTH_HEALTHY && !c.Resource.readingOf(peer, all).GetBad()
 	}) {
-		c.Grade = Failing
+		c.Grade = c.Resource.failing()
 	}
 	return c
 }
@@ -188,7 +253,7 @@ func median(readings []*pb.Reading) *pb.Reading {
 }
 
 func compare(a, b *pb.Reading) int {
-	return cmp.Or(cmp.Compare(a.GetLostNanos(), b.GetLostNanos()), cmp.Compare(a.GetWorstNanos(), b.GetWorstNanos()))
+	return cmp.Or(cmp.Compare(a.GetLostNanos(), b.GetLostNanos()), cmp.Compare(latencyOf(a), latencyOf(b)))
 }
 
 // Verdict returns the message that tells the nodes the result of Judge. While a node is suspect, it asks all nodes to

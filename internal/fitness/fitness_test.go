@@ -51,8 +51,15 @@ func TestJudgeExhaustively(t *testing.T) {
 		good: {}, stale: {}, nil: {},
 		brief:   {Suspect, Suspect, Slow},
 		slow:    {Suspect, Slow, Slow},
-		failing: {Suspect, Failing, Failing},
-		healed:  {Fit, Fit, Failing},
+		failing: {Suspect, NoBucket, NoBucket},
+		healed:  {Fit, Fit, NoBucket},
+	}
+	// The peers that are no better than a node with the given reading.
+	noBetter := map[*pb.Reading][]*pb.Reading{
+		brief:   {brief, slow, failing, healed},
+		slow:    {slow, failing, healed},
+		failing: {slow, failing, healed},
+		healed:  {slow, failing, healed},
 	}
 	for own, w := range want {
 		for a := range want {
@@ -67,11 +74,11 @@ func TestJudgeExhaustively(t *testing.T) {
 					t.Errorf("%v, with the peers %v and %v: %+v", own, a, b, got)
 				}
 				states[0].Vitals.Unfit = &pb.Unfit{Resource: string(Bucket)}
-				if grade = w.onceUnfit; own == brief && a.GetLostNanos() > 0 && b.GetLostNanos() > 0 {
-					grade = Suspect // noise that all nodes share
+				if grade = w.onceUnfit; slices.Contains(noBetter[own], a) && slices.Contains(noBetter[own], b) {
+					grade = w.shared
 				}
 				if got := Judge(states, nil)["0"]; got.Grade != grade {
-					t.Errorf("%v, once unfit: %+v", own, got)
+					t.Errorf("%v, once unfit, with the peers %v and %v: %+v, want grade %d", own, a, b, got, grade)
 				}
 			}
 		}
@@ -139,6 +146,68 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+// A node's bucket and its disk fail independently. Neither fault may hide the other.
+func TestTwoFaultsOfOneNode(t *testing.T) {
+	for _, c := range []struct {
+		disk, bucket *pb.Reading
+		grade        Grade
+		votes        bool
+	}{
+		{good, slow, Slow, true},
+		{good, failing, NoBucket, true},
+		{brief, failing, NoBucket, true},
+		{slow, good, Slow, false},
+		{slow, failing, NoBucket, false},
+		{failing, brief, Failing, false},
+	} {
+		states := nodes(3)
+		states[0].Vitals.Disk, states[0].Vitals.Bucket = c.disk, c.bucket
+		if got := Judge(states, nil)["0"]; got.Grade != c.grade || got.Resource.NeededToVote() == c.votes {
+			t.Errorf("disk %v, bucket %v: got %+v, want grade %d and a vote: %t", c.disk, c.bucket, got, c.grade, c.votes)
+		}
+	}
+}
+
+// All nodes are equally slow. Node 0 then has one outlier, a lasting fault, and recovers.
+func TestOnlySustainedLatencyCounts(t *testing.T) {
+	for _, r := range []Resource{Disk, Bucket, Network} {
+		synctest.Test(t, func(t *testing.T) {
+			scale := scales[r]
+			usual := scale.slow + scale.slow/10
+			own := NewGauge(r)
+			peer := &pb.Reading{
+				Current: true, Bad: true,
+				LostNanos: int64(scale.window), WorstNanos: int64(usual), SustainedNanos: int64(usual),
+			}
+			isUnfit := false
+			probe := func(took time.Duration, err error) {
+				own.Probe(func() error { time.Sleep(took); return err })
+				isUnfit = r.judge(own.Read(), []*pb.Reading{peer, peer}, isUnfit).Grade.Unfit()
+			}
+			probeFor := func(latency time.Duration) (everUnfit bool) {
+				for end := time.Now().Add(scale.window); time.Now().Before(end); {
+					probe(latency, nil)
+					everUnfit = everUnfit || isUnfit
+				}
+				return everUnfit
+			}
+			probeFor(usual)
+			probe(scale.limit*9/10, nil)
+			afterOutlier := isUnfit || probeFor(usual)
+			probe(usual, errors.New("refused"))
+			if afterError := isUnfit || probeFor(usual); afterOutlier || afterError {
+				t.Errorf("%s: unfit after one outlier: %t, after one error: %t, want neither", r, afterOutlier, afterError)
+			}
+			if probeFor(muchWorse * usual); !isUnfit {
+				t.Errorf("%s: fit, want unfit while it is much slower than its peers", r)
+			}
+			if probeFor(usual); isUnfit {
+				t.Errorf("%s: unfit, want fit once it is as slow as its peers", r)
+			}
+		})
+	}
+}
+
 func TestGauge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewGauge(Disk)
@@ -156,15 +225,15 @@ func TestGauge(t *testing.T) {
 		expect(&pb.Reading{Current: true})
 		g.Probe(func() error {
 			time.Sleep(3 * time.Second)
-			expect(&pb.Reading{Bad: true, LostNanos: 3e9, WorstNanos: 3e9})
+			expect(&pb.Reading{Bad: true, LostNanos: 3e9, WorstNanos: 3e9, SustainedNanos: 3e9})
 			return nil
 		})
 		g.ProbeUntimed(func() error { return errors.New("EIO") })
 		time.Sleep(time.Second)
 		g.Probe(quick)
-		expect(&pb.Reading{Current: true, LostNanos: 4e9, WorstNanos: 3e9, Error: "EIO"})
+		expect(&pb.Reading{Current: true, LostNanos: 4e9, WorstNanos: 3e9, SustainedNanos: 3e9, Error: "EIO"})
 		g.ProbeUntimed(func() error { time.Sleep(8 * time.Second); return nil })
-		expect(&pb.Reading{LostNanos: 2e9, WorstNanos: 3e9, Error: "EIO"})
+		expect(&pb.Reading{LostNanos: 2e9, WorstNanos: 3e9, SustainedNanos: 3e9, Error: "EIO"})
 		time.Sleep(3 * time.Second)
 		expect(&pb.Reading{})
 		if g.Probe(quick); len(g.probes) != 1 {

@@ -95,6 +95,7 @@ func (g *Gauge) Read() *pb.Reading {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	r, now, completed := &pb.Reading{}, time.Now(), 0
+	var spans []span
 	age := func(t time.Time) time.Duration { return min(now.Sub(t), g.scale.window) }
 	for i, p := range g.probes {
 		running, ended := p.ended.IsZero(), cmp.Or(p.ended, now)
@@ -106,19 +107,45 @@ func (g *Gauge) Read() *pb.Reading {
 		if p.err != nil {
 			r.Error = strings.ToValidUTF8(redact.Text(p.err.Error()), "\uFFFD")
 		}
-		// Count the time from the start of a bad probe to the start of the next good probe as lost.
-		if r.Bad = p.err != nil || took >= g.scale.slow || running && r.Bad; r.Bad {
-			r.LostNanos += int64(age(p.began))
-			if i+1 < len(g.probes) {
-				r.LostNanos -= int64(age(g.probes[i+1].began))
-			}
+		s := span{latency: took, length: age(p.began)}
+		if i+1 < len(g.probes) {
+			s.length -= age(g.probes[i+1].began)
+		}
+		switch {
+		case p.err != nil:
+			s.latency = max(took, hungAfter)
+		case running && len(spans) > 0: // it has not shown an improvement yet
+			s.latency = max(took, spans[len(spans)-1].latency)
+		}
+		spans = append(spans, s)
+		if r.Bad = s.latency >= g.scale.slow; r.Bad {
+			r.LostNanos += int64(s.length)
 		}
 		if !running && age(p.began) < g.scale.window {
 			completed++
 			r.Current = completed >= minProbes && age(p.began) <= g.scale.limit/2
 		}
 	}
+	r.SustainedNanos = int64(sustained(spans, g.scale.limit))
 	return r
+}
+
+// span is the time from the start of one probe to the start of the next.
+type span struct {
+	latency time.Duration // of the first of the two probes
+	length  time.Duration // the part that lies within the window
+}
+
+// sustained returns the highest latency that the spans reach for at least d in total, so that a
+// shorter outlier has no effect. It returns 0 only if no span lies within the window.
+func sustained(spans []span, d time.Duration) (latency time.Duration) {
+	slices.SortFunc(spans, func(a, b span) int { return cmp.Compare(b.latency, a.latency) })
+	for _, s := range spans {
+		if d > 0 && s.length > 0 {
+			latency, d = max(s.latency, 1), d-s.length
+		}
+	}
+	return latency
 }
 
 // Running returns how long the current probe has been running, or 0 if there is none.

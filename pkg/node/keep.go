@@ -34,6 +34,9 @@ var unfitCodes = map[fitness.Resource]Code{fitness.Disk: CodeDisk, fitness.Bucke
 type machineFault struct {
 	Readied
 	after time.Duration // how long the fault must last before the machine is replaced
+
+	byVerdict   bool // the fault was found by comparison with other machines
+	lastMachine bool // no better machine is known to stay
 }
 
 // replacementProbe computes the result of /keepz in the background, so that the handler waits for neither the disk nor
@@ -56,7 +59,7 @@ func (k *replacementProbe) run(ctx context.Context, fault func(context.Context) 
 		switch f := fault(ctx); {
 		case f.Code == "":
 			faultless = time.Now()
-		case time.Since(faultless) >= f.after && checkRelease(ctx) == nil:
+		case time.Since(faultless) >= f.after && !f.lastMachine && checkRelease(ctx) == nil:
 			why = &f.Readied
 		}
 		k.replace.Store(why)
@@ -73,12 +76,24 @@ func (n *Node) startReplacementProbe() (stop func()) {
 	fault := func(ctx context.Context) machineFault {
 		f := n.machineFault(ctx)
 		n.compareWithPeers(f)
+		f.lastMachine = f.byVerdict && !n.primaryStays()
 		return f
 	}
-	wg.Go(func() {
-		n.replacement.run(ctx, fault, func(ctx context.Context) error { return n.healer.CheckRelease(ctx, release) })
-	})
+	checkRelease := func(ctx context.Context) error {
+		release.Fit = nil
+		if n.vitals.unfit(n.o.NodeID).GetResource() == string(fitness.Bucket) && n.recentContact() {
+			release.Fit = func(id string) bool { return n.vitals.unfit(id) == nil }
+		}
+		return n.healer.CheckRelease(ctx, release)
+	}
+	wg.Go(func() { n.replacement.run(ctx, fault, checkRelease) })
 	return func() { cancel(); wg.Wait() }
+}
+
+// primaryStays reports whether another machine is the Primary, which never asks to be replaced.
+func (n *Node) primaryStays() bool {
+	id := n.ClusterState().Primary.GetNodeId()
+	return id != "" && id != n.o.NodeID && (n.vitals.unfit(id) == nil || n.vitals.reportsActive(id))
 }
 
 // machineFault returns why a new machine would do better than this one. The leading elector judges the fitness.
@@ -91,16 +106,16 @@ func (n *Node) machineFault(ctx context.Context) machineFault {
 	switch unfit := n.vitals.unfit(n.o.NodeID); {
 	case n.state.isStopping(): // a stopping node reports through its exit status, unless the process can't exit
 		if n.vitals.disk.Running() >= diskHungAfter {
-			return machineFault{Readied{Code: CodeDisk, Reason: "the node can't finish shutting down, because its disk hangs"}, 0}
+			return machineFault{Readied: Readied{Code: CodeDisk, Reason: "the node can't finish shutting down, because its disk hangs"}}
 		}
 	case ready.Code == CodeDisk && (heard && unfit != nil || n.alone()): // a lone node has no peer to be compared with
-		return machineFault{Readied{Code: CodeDisk, Reason: ready.Reason}, 0}
+		return machineFault{Readied: Readied{Code: CodeDisk, Reason: ready.Reason}, byVerdict: !n.alone()}
 	case heard && unfit != nil:
-		return machineFault{Readied{Code: unfitCodes[fitness.Resource(unfit.Resource)], Reason: unfit.Reason}, replaceAfter}
+		return machineFault{Readied: Readied{Code: unfitCodes[fitness.Resource(unfit.Resource)], Reason: unfit.Reason}, after: replaceAfter, byVerdict: true}
 	case !heard && k.clusterWorks(ctx, &n.o): // the elector considers a silent node unfit, but can't notify it
-		return machineFault{Readied{Code: codeCutOff, Reason: "the cluster works without this node, which the leading elector can't reach"}, replaceAfter}
+		return machineFault{Readied: Readied{Code: codeCutOff, Reason: "the cluster works without this node, which the leading elector can't reach"}, after: replaceAfter}
 	case !k.joined && (!n.loading.Load() || n.healer.LoadFailed()): // the first load has no time limit
-		return machineFault{Readied{Code: codeNeverJoined, Reason: "this node has never joined the cluster: " + ready.Reason}, replaceAfter}
+		return machineFault{Readied: Readied{Code: codeNeverJoined, Reason: "this node has never joined the cluster: " + ready.Reason}, after: replaceAfter}
 	}
 	return machineFault{}
 }

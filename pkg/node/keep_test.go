@@ -28,7 +28,7 @@ func TestKeeperNeedsAWorkingCluster(t *testing.T) {
 			if !k.clusterWorks(ctx, o) {
 				return machineFault{}
 			}
-			return machineFault{Readied{Code: codeCutOff}, replaceAfter}
+			return machineFault{Readied: Readied{Code: codeCutOff}, after: replaceAfter}
 		}, func(context.Context) error {
 			if needed.Load() {
 				return ErrDiskNeeded

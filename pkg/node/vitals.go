@@ -41,6 +41,11 @@ func (v *vitals) unfit(nodeID string) *pb.Unfit {
 	return nil
 }
 
+// losesVote reports whether the last verdict found a node unfit to vote.
+func (v *vitals) losesVote(nodeID string) bool {
+	return fitness.Resource(v.unfit(nodeID).GetResource()).NeededToVote()
+}
+
 // reportsActive reports whether a peer answered its last probe as the active Primary.
 func (v *vitals) reportsActive(nodeID string) bool {
 	l, ok := v.links.Load(nodeID)
@@ -86,7 +91,7 @@ func (n *Node) watchVitals(ctx context.Context) {
 		case u == nil:
 			n.log.Info("this node is fit again", "event", logevent.NodeFit, "resource", was.Resource)
 		default:
-			n.log.Warn("this node is unfit, so it neither votes nor leads: repair or replace the machine",
+			n.log.Warn("this node is unfit to "+fitness.Resource(u.Resource).Duties()+": repair or replace the machine",
 				"event", logevent.NodeUnfit, "resource", u.Resource, "reason", u.Reason, "data_dir", n.o.DataDir)
 		}
 		was = u

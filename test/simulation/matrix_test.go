@@ -349,7 +349,7 @@ func TestKeepzAfterSIGTERM(t *testing.T) {
 
 // TestUnfitReplicaLosesItsVote uses defects under which the replica still acknowledges every write.
 func TestUnfitReplicaLosesItsVote(t *testing.T) {
-	for _, d := range []defect{{ofBucketWrites, isRefused}, {ofAddress, isHung}} {
+	for _, d := range []defect{{ofDisk, isSlow}, {ofAddress, isHung}} {
 		play(t, d.String(), 3, func(g *group) {
 			m := g.replicas()[0]
 			g.inject(m, d)

@@ -63,8 +63,8 @@ const (
 	DiskRecovered = "disk_recovered"
 	// DiskSlow: Small writes to the local disk have been slow for some seconds.
 	DiskSlow = "disk_slow"
-	// NodeUnfit: The node's disk, network or bucket access performs much worse than another node's, so it neither votes
-	// nor leads.
+	// NodeUnfit: The node's disk, network or bucket access performs much worse than another node's, so it doesn't
+	// lead. Unless the resource is the bucket, it doesn't vote either.
 	NodeUnfit = "node_unfit"
 	// NodeFit: The resource that made the node unfit works again.
 	NodeFit = "node_fit"

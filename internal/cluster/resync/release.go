@@ -33,6 +33,8 @@ type disk struct {
 	holders  []copySum         // the peers that have all records up to logged; their sums are not used
 	loadable bool              // a new node could load the bucket, at least up to logged
 	compared *comparison       // the comparison just made at the logged position; nil if none was made
+
+	fit func(nodeID string) bool // see Release.Fit
 }
 
 // whyKeep returns the reason to keep the disk, or nil if it may be deleted: no write and no election depends on it, and
@@ -58,7 +60,7 @@ func (d *disk) whyNeeded() error {
 		return nil
 	case c == nil:
 		return errClusterUnknown
-	case !d.resigned && quorum.Needs(c.Durability, d.self):
+	case !d.resigned && quorum.Needs(c.Durability, d.self) && !spareVoter(c, d.self, d.fit):
 		return errVoter
 	case unlogged && c.Durability.Local != nil && c.Durability.Local.Node == d.self,
 		unlogged && c.Loss.After < d.tail.Revision && d.tail.Revision <= c.Loss.Until:
@@ -85,6 +87,8 @@ type Release struct {
 	Stopped bool
 	// CheckBucket returns nil if a new node could load the bucket. If the field is nil, the bucket doesn't count as a copy.
 	CheckBucket func(context.Context) error
+	// Fit, if set, allows the release of a voter that the fit voters can do without: see spareVoter.
+	Fit func(nodeID string) bool
 }
 
 // CheckRelease returns nil if the node's disk may be deleted, and otherwise the reason to keep it. It gathers evidence,
@@ -96,6 +100,7 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 	store := h.cfg.Store
 	d := disk{self: h.cfg.Self, tail: store.Tail(), promised: store.ElectionState().Promised, disputed: h.Doubted(), resigned: r.Stopped}
 	_, d.logged, _ = store.Logged()
+	d.fit = r.Fit
 	if d.whyNeeded() != nil {
 		if d.cluster, err = h.ReadCluster(ctx); err != nil {
 			return err

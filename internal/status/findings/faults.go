@@ -48,7 +48,7 @@ func faultFindings(s *Observation) (out []Finding) {
 func faultFinding(node string, fault *clusterview.Fault, next string) Finding {
 	f := attention(sentence(fmt.Sprintf("%s has a %s fault: %s", node, fault.Resource, fault.Reason)), next).blames(Resource(fault.Resource), node)
 	if fault.Unfit {
-		f.What += " It is unfit to vote or lead until it recovers."
+		f.What += " It is unfit to " + fault.Resource.Duties() + " until it recovers."
 	}
 	if fault.Peer != "" {
 		f.Nodes = append(f.Nodes, fault.Peer)

@@ -820,14 +820,17 @@ func (x *Vitals) GetUnfit() *Unfit {
 
 // Reading summarizes the recent probes of one resource.
 type Reading struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Bad           bool                   `protobuf:"varint,1,opt,name=bad,proto3" json:"bad,omitempty"`                                 // the latest probe was slow, or failed
-	LostNanos     int64                  `protobuf:"varint,2,opt,name=lost_nanos,json=lostNanos,proto3" json:"lost_nanos,omitempty"`    // time for which the resource was slow or failing in the last few seconds
-	WorstNanos    int64                  `protobuf:"varint,3,opt,name=worst_nanos,json=worstNanos,proto3" json:"worst_nanos,omitempty"` // the longest recent probe
-	Error         string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`                              // the error of the last failed probe, if it was recent
-	Current       bool                   `protobuf:"varint,5,opt,name=current,proto3" json:"current,omitempty"`                         // there are enough recent probes to compare another node with this one
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Bad        bool                   `protobuf:"varint,1,opt,name=bad,proto3" json:"bad,omitempty"`                                 // the latest probe was slow, or failed
+	LostNanos  int64                  `protobuf:"varint,2,opt,name=lost_nanos,json=lostNanos,proto3" json:"lost_nanos,omitempty"`    // time for which the resource was slow or failing in the last few seconds
+	WorstNanos int64                  `protobuf:"varint,3,opt,name=worst_nanos,json=worstNanos,proto3" json:"worst_nanos,omitempty"` // the longest recent probe
+	Error      string                 `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`                              // the error of the last failed probe, if it was recent
+	Current    bool                   `protobuf:"varint,5,opt,name=current,proto3" json:"current,omitempty"`                         // there are enough recent probes to compare another node with this one
+	// The latency that the probes have reached for some seconds in total. A failed probe counts as
+	// hung. It is positive if there is a recent probe; older versions omit it.
+	SustainedNanos int64 `protobuf:"varint,6,opt,name=sustained_nanos,json=sustainedNanos,proto3" json:"sustained_nanos,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Reading) Reset() {
@@ -893,6 +896,13 @@ func (x *Reading) GetCurrent() bool {
 		return x.Current
 	}
 	return false
+}
+
+func (x *Reading) GetSustainedNanos() int64 {
+	if x != nil {
+		return x.SustainedNanos
+	}
+	return 0
 }
 
 // Unfit reports that a resource performs much worse on one node than on another.
@@ -1545,10 +1555,11 @@ func (*SetQuotaResponse) Descriptor() ([]byte, []int) {
 
 type Readiness struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                                  // one of the codes in docs/operations.md
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`                              // human-readable; empty if the node is ready
-	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`                            // human-readable warning from a node that is ready
-	WarningCode   string                 `protobuf:"bytes,4,opt,name=warning_code,json=warningCode,proto3" json:"warning_code,omitempty"` // the machine-readable code for warning
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                                   // one of the codes in docs/operations.md
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`                               // human-readable; empty if the node is ready
+	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`                             // human-readable warning from a node that is ready
+	WarningCode   string                 `protobuf:"bytes,4,opt,name=warning_code,json=warningCode,proto3" json:"warning_code,omitempty"`  // the machine-readable code for warning
+	RefusesPuts   bool                   `protobuf:"varint,5,opt,name=refuses_puts,json=refusesPuts,proto3" json:"refuses_puts,omitempty"` // the Primary's disk or quota is full; older versions omit it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1609,6 +1620,13 @@ func (x *Readiness) GetWarningCode() string {
 		return x.WarningCode
 	}
 	return ""
+}
+
+func (x *Readiness) GetRefusesPuts() bool {
+	if x != nil {
+		return x.RefusesPuts
+	}
+	return false
 }
 
 // Unflushed describes the writes that the Primary has accepted but not yet stored in the object log.
@@ -4262,7 +4280,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"LinksEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
-	"\x05value\x18\x02 \x01(\v2\x16.netsy.peer.v1.ReadingR\x05value:\x028\x01\"\x8b\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x16.netsy.peer.v1.ReadingR\x05value:\x028\x01\"\xb4\x01\n" +
 	"\aReading\x12\x10\n" +
 	"\x03bad\x18\x01 \x01(\bR\x03bad\x12\x1d\n" +
 	"\n" +
@@ -4270,7 +4288,8 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\vworst_nanos\x18\x03 \x01(\x03R\n" +
 	"worstNanos\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\x12\x18\n" +
-	"\acurrent\x18\x05 \x01(\bR\acurrent\"T\n" +
+	"\acurrent\x18\x05 \x01(\bR\acurrent\x12'\n" +
+	"\x0fsustained_nanos\x18\x06 \x01(\x03R\x0esustainedNanos\"T\n" +
 	"\x05Unfit\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x16\n" +
@@ -4318,12 +4337,13 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x06in_use\x18\x04 \x01(\x03R\x05inUse\"A\n" +
 	"\x0fSetQuotaRequest\x12.\n" +
 	"\x05quota\x18\x01 \x01(\v2\x18.netsy.peer.v1.RoleQuotaR\x05quota\"\x12\n" +
-	"\x10SetQuotaResponse\"t\n" +
+	"\x10SetQuotaResponse\"\x97\x01\n" +
 	"\tReadiness\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
 	"\awarning\x18\x03 \x01(\tR\awarning\x12!\n" +
-	"\fwarning_code\x18\x04 \x01(\tR\vwarningCode\"\x91\x01\n" +
+	"\fwarning_code\x18\x04 \x01(\tR\vwarningCode\x12!\n" +
+	"\frefuses_puts\x18\x05 \x01(\bR\vrefusesPuts\"\x91\x01\n" +
 	"\tUnflushed\x12\x1c\n" +
 	"\trevisions\x18\x01 \x01(\x03R\trevisions\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12(\n" +
