@@ -88,3 +88,45 @@ func TestUndoKeepsDisks(t *testing.T) {
 	l.write(claimKey, kubetest.Object{Kind: "PersistentVolumeClaim", UID: "new", Spec: kubetest.Field(3, "disk-2")}.Protobuf())
 	l.says(l.run("undo", claimKey), strings.Replace(retainDisk, "disk", "disk-2", 1)+" && kubectl delete")
 }
+
+// The frames were written by Kubernetes' own code.
+func TestUndoKeepsCompressedDisks(t *testing.T) {
+	l, _ := shopWithDisk(t)
+	l.write(volumeKey, kubetest.Sample("volume.deflate"))
+	intact := l.write(claimKey, kubetest.Sample("claim.deflate"))
+	l.write(claimKey, kubetest.Sample("terminating-claim.deflate"))
+	l.says(l.run("get", "--manifest", volumeKey), "persistentVolumeReclaimPolicy: Delete")
+	l.says(l.run("diff", claimKey, "--since", intact), "deletionTimestamp")
+	l.fails(retainDisk, "undo", claimKey, "--dry-run")
+
+	l.write(claimKey, "")
+	l.run("undo", claimKey, "--yes", "--watch-for", "0")
+	if got := l.all()[claimKey]; got != kubetest.Sample("claim.deflate") {
+		t.Errorf("the claim is %q, want its last version that was not terminating", got)
+	}
+	l.write(volumeKey, "")
+	l.run("undo", volumeKey, "--yes", "--watch-for", "0")
+	l.says(l.run("get", "--manifest", volumeKey), "persistentVolumeReclaimPolicy: Retain")
+}
+
+func TestUndoAsksAboutUndecodableObjects(t *testing.T) {
+	l, _ := shopWithDisk(t)
+	whole := volumeWith("Delete").Protobuf()
+	for _, c := range []struct{ value, cause string }{
+		{kubetest.Frame(7, whole), "is compressed in an unknown way"},
+		{kubetest.Sample("volume.deflate")[:50], "is compressed in an unknown way, or damaged"},
+		{whole[:len(whole)-1], "is encoded in an unknown way, or damaged"},
+		{"a later format", "is encoded in an unknown way"},
+		{"k8s:enc:aescbc:v1:key:secret", "is encrypted"},
+	} {
+		l.write(volumeKey, c.value)
+		l.write(volumeKey, "")
+		l.input = strings.NewReader("no\n")
+		out, asked, err := l.try("undo", volumeKey, "--limit", "1")
+		l.says(out, c.cause, "can't decode it", "give a volume the reclaim policy Retain")
+		l.says(asked, "Type the cluster's id")
+		if got := l.all()[volumeKey]; err == nil || got != "" {
+			t.Errorf("%q: the volume is %q (%v), want nothing written without consent", c.value, got, err)
+		}
+	}
+}

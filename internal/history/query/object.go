@@ -34,5 +34,8 @@ func ObjectJSON(value []byte) ([]byte, error) {
 	if text := kube.AsJSON(value); text != nil {
 		return text, nil
 	}
+	if kube.Wrote(nil, value) {
+		return nil, errors.New("it " + kube.Undecodable(value))
+	}
 	return nil, errors.New("it is not a Kubernetes object")
 }

@@ -79,8 +79,8 @@ func (p *Plan) checkContainers(ctx context.Context) error {
 		if kv := present[key]; kv == nil {
 			p.warn("%s does not exist, and the plan does not create it: "+
 				"bring it back first, with --namespace NAME or crd/NAME", containers[key])
-		} else if o, _ := kube.ParseObject(kv.Value); o.Encoding == kube.Encrypted {
-			p.warn("%s is encrypted: check with kubectl that it is not terminating", containers[key])
+		} else if why := kube.Undecodable(kv.Value); why != "" {
+			p.warn("%s %s: check with kubectl that it is not terminating", containers[key], why)
 		}
 	}
 	return nil

@@ -67,7 +67,7 @@ func createdAfter(definition *mvccpb.KeyValue, s *Step) bool {
 
 // mustBeSeenFirst reports whether the garbage collector may delete something if it sees an owner's dependents before the owner.
 func mustBeSeenFirst(owner *Step) bool {
-	mayBeOwned := len(owner.owners) > 0 || owner.encrypted
+	mayBeOwned := len(owner.owners) > 0 || owner.opaque != ""
 	spansNamespaces := owner.kube.Namespace == "" && owner.level > levelNamespace
 	return owner.Action == Create && (mayBeOwned || spansNamespaces)
 }

@@ -69,7 +69,7 @@ type Step struct {
 	value      spooled
 	kube       kube.Key
 	uid        string
-	encrypted  bool
+	opaque     string // why the object can't be decoded; see kube.Undecodable
 	owners     []kube.Owner
 	level      int
 	finalizers []string
@@ -121,6 +121,7 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 			return nil, err
 		}
 	}
+	p.checkOpaque()
 	p.warnFirst()
 	sortByKey(p.LeftOut)
 	return p, nil
@@ -273,7 +274,7 @@ func newStep(key string, f, now facts) *Step {
 	}
 	o := &f.object
 	return &Step{
-		Name: query.NameOf(key, f.key), kube: f.key, level: levelOf(f.key, o.Encoding), encrypted: o.Encoding == kube.Encrypted,
+		Name: query.NameOf(key, f.key), kube: f.key, level: levelOf(f.key, o.Encoding), opaque: f.opaque,
 		uid: o.UID, owners: o.Owners, finalizers: o.Finalizers, generation: o.Generation,
 	}
 }
@@ -297,6 +298,7 @@ func factsOf(key string, value []byte, lease int64) facts {
 	var isKube bool
 	if f.key, isKube = kube.Recognize(key, value); isKube {
 		f.object, _ = kube.ParseObject(value)
+		f.opaque = kube.Undecodable(value)
 		f.object.Deleting = f.object.Deleting || f.object.Helm.Status == kube.Uninstalling
 	}
 	return f

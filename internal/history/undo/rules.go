@@ -47,6 +47,7 @@ type facts struct {
 	leased bool
 	key    kube.Key    // zero for a non-Kubernetes key
 	object kube.Object // zero unless the value is a Kubernetes object
+	opaque string      // see Step
 }
 
 // transient returns the reason why a key must not be written, or "". If verbatim is set, objects that Kubernetes
@@ -151,7 +152,7 @@ func indexOwners(steps []*Step) ownerIndex {
 	for _, s := range steps {
 		if s.uid != "" {
 			x.byUID[s.uid] = s
-		} else if s.encrypted {
+		} else if s.opaque != "" {
 			name := objectName{s.kube.Prefix, s.kube.Namespace, s.kube.Name}
 			x.opaque[name] = append(x.opaque[name], s)
 		}

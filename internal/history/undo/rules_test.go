@@ -66,10 +66,13 @@ func TestTransient(t *testing.T) {
 
 // creation returns the step that creates an object. Without a UID, the object is encrypted.
 func creation(key, uid string, owners ...kube.Owner) *Step {
-	s := &Step{Action: Create, uid: uid, encrypted: uid == "", owners: owners}
+	s := &Step{Action: Create, uid: uid, owners: owners}
+	if uid == "" {
+		s.opaque = "is encrypted"
+	}
 	s.Key = "/registry/" + key
 	s.kube, _ = kube.ParseKey(s.Key)
-	if s.level = levelOf(s.kube, kube.Protobuf); s.encrypted {
+	if s.level = levelOf(s.kube, kube.Protobuf); s.opaque != "" {
 		s.level = levelOf(s.kube, kube.Encrypted)
 	}
 	return s

@@ -23,8 +23,9 @@ func (p *Plan) checkServices(ctx context.Context) error {
 	}
 	p.leaveOut(taken, reasonAddressTaken)
 	for _, s := range p.services() {
-		if s.encrypted {
-			p.warn("Service %q is encrypted: check with kubectl that no other Service has its address", s.Namespace+"/"+s.kube.Name)
+		if s.opaque != "" {
+			p.warn("Service %q %s: check with kubectl that no other Service has its address",
+				s.Namespace+"/"+s.kube.Name, s.opaque)
 		}
 		if err := p.planPorts(ctx, s); err != nil {
 			return err

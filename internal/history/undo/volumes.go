@@ -14,7 +14,7 @@ import (
 // The history contains every object, but not the data on volumes. Any advice that leads to removing a claim must
 // therefore first tell the user to protect its volume.
 
-// unknownVolume is a placeholder for the volume of an encrypted claim.
+// unknownVolume is a placeholder for the volume of a claim that can't be decoded.
 const unknownVolume = "VOLUME"
 
 func volumeKey(prefix, name string) string { return prefix + "/persistentvolumes/" + name }
@@ -123,7 +123,7 @@ func (p *Plan) unprotectedClaims(ctx context.Context, prefix string) (claims []v
 		return nil, err
 	}
 	err = p.cluster.read(ctx, prefix+"/persistentvolumeclaims/", func(kv *mvccpb.KeyValue) {
-		if claim, volume := stepOf(kv), kube.ClaimedVolume(kv.Value); claim.encrypted {
+		if claim, volume := stepOf(kv), kube.ClaimedVolume(kv.Value); claim.opaque != "" {
 			claims = append(claims, volumeHolder{claim, unknownVolume})
 		} else if reclaimed[volumeKey(prefix, volume)] {
 			claims = append(claims, volumeHolder{claim, volume})
@@ -133,7 +133,7 @@ func (p *Plan) unprotectedClaims(ctx context.Context, prefix string) (claims []v
 }
 
 func mayBeReclaimed(volume []byte) bool {
-	return kube.Reclaimed(volume) || kube.EncodingOf(volume) == kube.Encrypted
+	return kube.Reclaimed(volume) || kube.Undecodable(volume) != ""
 }
 
 // retains reports whether the plan replaces a volume's old reclaim policy with Retain. Otherwise Kubernetes would
@@ -157,9 +157,9 @@ func (p *Plan) checkVolumes(ctx context.Context) error {
 				return err
 			}
 		case s.Kind != "persistentvolumes" || p.verbatim():
-		case s.encrypted:
-			p.warn("PersistentVolume %q is encrypted, and may have the reclaim policy Delete: "+
-				"bring its claim back first, or Kubernetes deletes the disk", s.kube.Name)
+		case s.opaque != "":
+			p.warn("PersistentVolume %q %s, and may have the reclaim policy Delete: "+
+				"bring its claim back first, or Kubernetes deletes the disk", s.kube.Name, s.opaque)
 		default:
 			p.warn("PersistentVolume %q comes back as an object only: if its disk was deleted, so is its data", s.kube.Name)
 		}
@@ -174,8 +174,8 @@ func (p *Plan) checkClaim(ctx context.Context, s *Step) (waiting string, _ error
 		return "", err
 	}
 	claim, volume := fmt.Sprintf("PersistentVolumeClaim %q", s.Namespace+"/"+s.kube.Name), kube.ClaimedVolume(r.Value)
-	if s.encrypted {
-		p.warn("%s is encrypted: check with kubectl that its volume still exists", claim)
+	if s.opaque != "" {
+		p.warn("%s %s: check with kubectl that its volume still exists", claim, s.opaque)
 	}
 	if volume == "" {
 		return "", nil

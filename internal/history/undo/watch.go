@@ -49,7 +49,7 @@ func whyRemoved(s *Step) string {
 		return retainAdvice(unknownVolume)
 	case len(s.owners) > 0:
 		return fmt.Sprintf("if its owner, %s %q, is back and still wants it, %s", s.owners[0].Kind, s.owners[0].Name, remembered)
-	case s.encrypted:
+	case s.opaque != "":
 		return "if it has an owner, bring that back and " + remembered + "; if it was terminating already, give an earlier moment with --at"
 	case s.Kind == "jobs":
 		return "its ttlSecondsAfterFinished may have passed"

@@ -157,7 +157,7 @@ func (k Key) provesPrefix() bool {
 // Wrote reports whether kube-apiserver wrote this key and value. It is stricter than ParseKey, which also accepts
 // another application's "/app/secrets/a/b".
 func Wrote(key, value []byte) bool {
-	if bytes.HasPrefix(Decompress(value), protobufMagic) || bytes.HasPrefix(value, encryptedMagic) {
+	if framed(value) || bytes.HasPrefix(value, protobufMagic) || bytes.HasPrefix(value, encryptedMagic) {
 		return true
 	}
 	k, ok := ParseKey(string(key))

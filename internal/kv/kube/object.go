@@ -46,7 +46,7 @@ func Recognize(key string, value []byte) (Key, bool) {
 		return k, true
 	}
 	encoding := EncodingOf(value)
-	if encoding == "" {
+	if encoding == "" && !framed(value) {
 		return Key{}, false
 	}
 	builtIn, ok := ParseKey(key)
@@ -124,6 +124,20 @@ func ParseObject(value []byte) (o Object, ok bool) {
 		return Object{}, false
 	}
 	return o, true
+}
+
+// Undecodable returns why the object in a value can't be read, as in "is encrypted", or "" if it can.
+func Undecodable(value []byte) string {
+	value = Decompress(value)
+	switch o, ok := ParseObject(value); {
+	case o.Encoding == Encrypted:
+		return "is encrypted"
+	case framed(value):
+		return "is compressed in an unknown way, or damaged"
+	case !ok || o.Encoding == Protobuf && body(value).field(fieldMetadata) == nil:
+		return "is encoded in an unknown way, or damaged"
+	}
+	return ""
 }
 
 // Deleting reports whether value is an object whose deletion has begun. It is faster than ParseObject.

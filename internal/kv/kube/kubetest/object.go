@@ -5,8 +5,10 @@ package kubetest
 import (
 	"bytes"
 	"compress/flate"
+	"embed"
 	"encoding/binary"
 	"encoding/json"
+	"hash/crc32"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -85,9 +87,30 @@ func (o Object) JSON() string {
 
 // Compress returns a value in a frame of kube-apiserver's storage compression.
 func Compress(value string) string {
-	frame := bytes.NewBuffer(binary.AppendUvarint([]byte("\x00k8s\x01"), uint64(len(value))))
-	w, _ := flate.NewWriter(frame, flate.BestSpeed) // errors are impossible: the level is valid, and writes to a buffer never fail
+	body := bytes.NewBuffer(binary.AppendUvarint(nil, uint64(len(value))))
+	// Errors are impossible: the level is valid, and writes to a buffer never fail.
+	w, _ := flate.NewWriter(body, flate.BestSpeed)
 	_, _ = w.Write([]byte(value))
 	_ = w.Close()
-	return frame.String()
+	return Frame(1, body.String())
+}
+
+// Frame returns a compression frame with any algorithm and body, and a correct checksum.
+func Frame(algorithm byte, body string) string {
+	head := append([]byte("\x00k8s"), algorithm)
+	sum := crc32.Checksum([]byte(string(head)+body), crc32.MakeTable(crc32.Castagnoli))
+	return string(binary.LittleEndian.AppendUint32(head, sum)) + body
+}
+
+//go:embed testdata
+var samples embed.FS
+
+// Sample returns a file of testdata: an object, or a frame in which Kubernetes' own code has stored
+// that object. See testdata/frames.sh.
+func Sample(name string) string {
+	b, err := samples.ReadFile("testdata/" + name)
+	if err != nil {
+		panic(err)
+	}
+	return string(b)
 }
