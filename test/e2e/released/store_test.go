@@ -37,7 +37,8 @@ const (
 	first  = "b69de55"
 	second = "a438b3d"  // adds multi-key transactions, a large deletion, users, a role, and a final kill -9
 	third  = "d3e319c4" // adds a second archive, of an encrypted cluster
-	latest = "7a3d4743"
+	fourth = "7a3d4743"
+	latest = "bd6335c7"
 )
 
 // open starts the current version on the stored cluster, with the release's settings.
@@ -78,7 +79,10 @@ func TestStoredCluster(t *testing.T) {
 	for _, run := range []struct {
 		release     string
 		withDataDir bool
-	}{{first, true}, {first, false}, {second, true}, {second, false}, {third, true}, {third, false}, {latest, true}, {latest, false}} {
+	}{
+		{first, true}, {first, false}, {second, true}, {second, false}, {third, true}, {third, false},
+		{fourth, true}, {fourth, false}, {latest, true}, {latest, false},
+	} {
 		t.Run(fmt.Sprintf("%s, with its data directory: %v", run.release, run.withDataDir), func(t *testing.T) {
 			t.Parallel()
 			c := open(t, run.release, run.withDataDir)
@@ -96,7 +100,7 @@ func TestStoredCluster(t *testing.T) {
 
 // TestRescuedCluster: a released version's data directory alone is enough for a new bucket.
 func TestRescuedCluster(t *testing.T) {
-	for _, release := range []string{first, second, third, latest} {
+	for _, release := range []string{first, second, third, fourth, latest} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			c := unpack(t, release, cluster.WithCA(), cluster.EtcdAPI())

@@ -21,7 +21,8 @@ const (
 	first       version = "b69de55" // the first release
 	second      version = "a438b3d" // the last release without cluster move, and with the old data directory layout
 	third       version = "d3e319c" // the first release with --bucket
-	latest      version = "7a3d474" // the latest release
+	fourth      version = "7a3d474" // the last release without reserved revisions
+	latest      version = "bd6335c" // the latest release
 	beforeUsers version = "49a5230" // the last commit without users and roles
 	now         version = "this version"
 )
@@ -43,7 +44,7 @@ func TestMain(m *testing.M) {
 // fromEachRelease runs a test once for each release that a cluster may be upgraded from.
 func fromEachRelease(t *testing.T, test func(t *testing.T, old version)) {
 	t.Parallel()
-	for _, old := range []version{latest, third, second, first} {
+	for _, old := range []version{latest, fourth, third, second, first} {
 		t.Run(string(old), func(t *testing.T) {
 			t.Parallel()
 			test(t, old)
