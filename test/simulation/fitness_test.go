@@ -43,7 +43,7 @@ func TestVotersWithoutTheBucket(t *testing.T) {
 
 // TestEquallySlowDisks gives each disk one write that takes much longer than the others.
 func TestEquallySlowDisks(t *testing.T) {
-	const usual, outlier = 120 * time.Millisecond, 900 * time.Millisecond
+	const usual, outlier = 120 * time.Millisecond, 1400 * time.Millisecond
 	play(t, "one-outlier-each", 3, func(g *group) {
 		g.excuse(time.Hour)
 		before := g.cluster().Epoch
