@@ -12,6 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -39,35 +40,40 @@ func (n *Node) registration(st *mvcc.Store) registry.Node {
 		member = &registry.Member{Name: m.Name, PeerURLs: m.PeerURLs, TokenHash: m.TokenHash}
 	}
 	return registry.Node{
-		ClusterID: n.o.ClusterID, NodeID: n.o.NodeID, Version: n.o.Version,
-		Incarnation: st.Incarnation(), StartCount: st.StartCount(), Member: member,
-		ClientURLs: n.o.AdvertiseClient, PeerURLs: n.o.AdvertisePeer, KnowsLeases: true, KnowsUsers: true, KnowsReservations: true, Sleeps: n.o.Sleeps,
-		ListenerURLs: n.o.Listeners.Advertise, PlainText: n.o.Listeners.PlainText, HasKey: n.registry.HasKey(),
+		ClusterID:    n.o.ClusterID,
+		NodeID:       n.o.NodeID,
+		Version:      n.o.Version,
+		Protocol:     protocol.Current,
+		Incarnation:  st.Incarnation(),
+		StartCount:   st.StartCount(),
+		Member:       member,
+		ClientURLs:   n.o.AdvertiseClient,
+		PeerURLs:     n.o.AdvertisePeer,
+		ListenerURLs: n.o.Listeners.Advertise,
+		PlainText:    n.o.Listeners.PlainText,
+		Sleeps:       n.o.Sleeps,
+		HasKey:       n.registry.HasKey(),
 	}
 }
 
 // knowLeases returns a *primary.OldNodesError if some nodes don't support lease records.
 func (n *Node) knowLeases(ctx context.Context) error {
-	return n.allNodes(ctx, "", func(other *registry.Node) bool { return other.KnowsLeases })
+	return n.allNodes(ctx, "", protocol.Leases)
 }
 
 // knowUsers is like knowLeases, for users and roles.
 func (n *Node) knowUsers(ctx context.Context) error {
-	return n.allNodes(ctx, "users and roles can be created", func(other *registry.Node) bool { return other.KnowsUsers })
+	return n.allNodes(ctx, "users and roles can be created", protocol.Users)
 }
 
-func (n *Node) allNodes(ctx context.Context, what string, know func(*registry.Node) bool) error {
+// allNodes returns a *primary.OldNodesError if a registered node lacks the feature. The argument
+// what says, for that error, what becomes possible after the upgrade.
+func (n *Node) allNodes(ctx context.Context, what string, f protocol.Feature) error {
 	nodes, problems, err := n.registry.NewNodeList().Refresh(ctx)
 	if err := errors.Join(append(problems, err)...); err != nil {
 		return err
 	}
-	var old []string
-	for _, other := range nodes {
-		if !know(&other) {
-			old = append(old, other.NodeID)
-		}
-	}
-	if len(old) > 0 {
+	if old := registry.Lacking(nodes, f); len(old) > 0 {
 		return &primary.OldNodesError{What: what, Nodes: old}
 	}
 	return nil

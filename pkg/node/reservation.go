@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -12,7 +13,7 @@ var errEnoughReserved = errors.New("enough revisions are reserved")
 
 // Reserve implements primary.ClusterRecord.
 func (o clusterRecord) Reserve(ctx context.Context, logged record.Revision) (upTo record.Revision, err error) {
-	err = o.n.allNodes(ctx, "revisions can be reserved", func(other *registry.Node) bool { return other.KnowsReservations })
+	err = o.n.allNodes(ctx, "revisions can be reserved", protocol.Reservations)
 	if err != nil {
 		return 0, err
 	}
@@ -29,9 +30,9 @@ func (o clusterRecord) Reserve(ctx context.Context, logged record.Revision) (upT
 	return upTo, nil
 }
 
-// DeferSeal implements primary.ClusterRecord. Reservations and deferred seals were introduced in the same release.
+// DeferSeal implements primary.ClusterRecord.
 func (o clusterRecord) DeferSeal(ctx context.Context) error {
-	err := o.n.allNodes(ctx, "a new Primary can serve during its upload", func(other *registry.Node) bool { return other.KnowsReservations })
+	err := o.n.allNodes(ctx, "a new Primary can serve during its upload", protocol.DeferredSeals)
 	if err != nil {
 		return err
 	}

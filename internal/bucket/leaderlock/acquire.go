@@ -10,6 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -223,7 +224,14 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 // swap replaces the given version of the lock with a version that names the given leader and standby. On error it
 // returns the attempted contents, without a version.
 func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (seen, time.Time, error) {
-	b := body{LeaderID: leader, Address: l.o.Address, Session: l.session, Standby: standby, HasKey: l.o.Keys != nil}
+	b := body{
+		LeaderID: leader,
+		Address:  l.o.Address,
+		Session:  l.session,
+		Standby:  standby,
+		HasKey:   l.o.Keys != nil,
+		Protocol: protocol.Current,
+	}
 	if leader != "" && l.o.Connectivity != nil {
 		b.Connectivity = l.o.Connectivity()
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -33,6 +34,8 @@ type body struct {
 	WriteID   string    `json:"write_id"`
 	Standby   string    `json:"standby,omitempty"` // the waiter that may take the lock before the timeout
 	HasKey    bool      `json:"has_key,omitempty"` // the writer has opened the keyring
+
+	Protocol protocol.Version `json:"protocol,omitempty"` // the holder's, if it has written it
 
 	Connectivity *Connectivity `json:"reach,omitempty"` // nil if not reported, or if the holder is already challenged
 	Challenger   challenger    `json:"challenger,omitzero"`
@@ -103,8 +106,9 @@ func ReadVersion(ctx context.Context, store objectstore.Store, key, clusterID st
 type Status struct {
 	Holder
 	objectstore.Info
-	HasKey       bool          // the current or last holder of the lock has a master key
-	Connectivity *Connectivity // nil if not reported, or if the holder is already challenged
+	Protocol     protocol.Version // the current or last holder of the lock has at least this version
+	HasKey       bool             // the current or last holder of the lock has a master key
+	Connectivity *Connectivity    // nil if not reported, or if the holder is already challenged
 
 	seen seen
 }
@@ -119,5 +123,12 @@ func ReadStatus(ctx context.Context, store objectstore.Store, key, clusterID str
 	if err != nil {
 		return Status{}, err
 	}
-	return Status{Holder{LeaderID: s.LeaderID, Address: s.Address}, info, s.HasKey, s.Connectivity, s}, nil
+	return Status{
+		Holder:       Holder{LeaderID: s.LeaderID, Address: s.Address},
+		Info:         info,
+		Protocol:     max(s.Protocol, protocol.V1),
+		HasKey:       s.HasKey,
+		Connectivity: s.Connectivity,
+		seen:         s,
+	}, nil
 }

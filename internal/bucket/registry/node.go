@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -28,12 +29,9 @@ type Node struct {
 
 	Member *Member // nil if the node doesn't serve etcd's member calls
 
-	KnowsLeases bool // the node supports lease records, which it needs to take over as Primary
-	KnowsUsers  bool // the node supports users and roles
-	HasKey      bool // the node supports encrypted data files, and has opened the keyring
-	Sleeps      bool // the node stops while no client is connected, and is started by the next connection
-
-	KnowsReservations bool // as Primary, the node skips the revisions up to Cluster.Reserved after an accepted loss
+	Protocol protocol.Version // what the node's software can do
+	HasKey   bool             // the node supports encrypted data files, and has opened the keyring
+	Sleeps   bool             // the node stops while no client is connected, and is started by the next connection
 
 	StartID  string    // random for each process; set by Registry
 	Gone     bool      // the node is deregistered; the document is kept for a while to preserve StartCount
@@ -130,13 +128,10 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 	f.get("seq", &n.seq)
 	f.get("write_id", &n.writeID)
 	f.get("start_id", &n.StartID)
-	var goneSeq, lostSeq, leasesSeq, usersSeq, sleepsSeq, keySeq, reservationsSeq int64
+	var goneSeq, lostSeq, sleepsSeq, keySeq int64
 	f.optional("gone_seq", &goneSeq)
 	f.optional("lost_seq", &lostSeq)
-	f.optional("leases_seq", &leasesSeq)
-	f.optional("users_seq", &usersSeq)
 	f.optional("sleeps_seq", &sleepsSeq)
-	f.optional("reservations_seq", &reservationsSeq)
 	f.optional("key_seq", &keySeq)
 	f.optional("lost_at_epoch", &n.lostAt)
 	f.optional("earlier", &n.earlier)
@@ -145,12 +140,11 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 		n.ListenerURLs, n.PlainText = l.URLs, l.PlainText
 	}
 	f.optional("member", &n.Member)
+	n.Protocol = parseProtocol(f, n.seq)
 	if f.err != nil {
 		return Node{}, f.err
 	}
 	n.Gone, n.lost = goneSeq != 0 && goneSeq == n.seq, lostSeq != 0 && lostSeq == n.seq
-	n.KnowsLeases, n.KnowsUsers = leasesSeq != 0 && leasesSeq == n.seq, usersSeq != 0 && usersSeq == n.seq
-	n.KnowsReservations = reservationsSeq != 0 && reservationsSeq == n.seq
 	n.Sleeps, n.HasKey = sleepsSeq != 0 && sleepsSeq == n.seq, keySeq != 0 && keySeq == n.seq
 	if err := n.validate(); err != nil {
 		return Node{}, &DamagedError{Key: key, Err: err}
@@ -205,19 +199,11 @@ func (n *Node) encode() []byte {
 	if n.Member != nil {
 		o.set("member", n.Member)
 	}
+	encodeProtocol(o, n.Protocol, n.seq)
 	// Flags are stored as the current seq, so that the next registration clears them, even if it comes from a release
 	// that only preserves the fields.
 	if n.Gone {
 		o.set("gone_seq", n.seq)
-	}
-	if n.KnowsLeases {
-		o.set("leases_seq", n.seq)
-	}
-	if n.KnowsUsers {
-		o.set("users_seq", n.seq)
-	}
-	if n.KnowsReservations {
-		o.set("reservations_seq", n.seq)
 	}
 	if n.Sleeps {
 		o.set("sleeps_seq", n.seq)
