@@ -70,12 +70,9 @@ func (d *process) newElector(leaderID string, own pb.PeerServer) (*elector.Elect
 	o := elector.Options{
 		Store: instrumented.Wrap(d.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: own != nil,
 		OwnNode: own, AdvertiseAddr: d.AdvertiseElection, Quorum: c.Replication.Quorum,
-		HeartbeatInterval: c.HeartbeatInterval, DegradationCount: c.Elector.DegradationCount,
-		PrimaryPriorTimeout: c.Elector.PrimaryPriorTimeout, LeaseDuration: c.LeaseDuration(),
-		DeregistrationTimeout: c.Elector.DeregistrationTimeout,
-		AcceptQuorumLossAfter: c.Durability.AcceptQuorumLossAfter,
-		Dialer:                d.network(),
-		Logger:                d.log.Named("elector"), Metrics: elector.NewMetrics(d.metrics),
+		Cluster: c, LeaseDuration: c.LeaseDuration(),
+		Dialer: d.network(),
+		Logger: d.log.Named("elector"), Metrics: elector.NewMetrics(d.metrics),
 	}
 	if d.usesTCP() {
 		o.ElectorCredentials = d.source.ClientCredentials(identity.ExpectElector(c.ClusterID))

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,15 +22,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
-
-// compaction returns the interval of automatic compaction, or 0 if it is off, and how much history it retains. The
-// default retention matches kube-apiserver's.
-func compaction(c *config.Cluster) (interval, retention time.Duration) {
-	if c.EtcdAPI == config.APIEtcd && c.CompactionRetention == 0 {
-		return 0, 0 // clients call the Compact RPC themselves
-	}
-	return c.CompactionInterval, cmp.Or(c.CompactionRetention, node.DefaultCompactionWindow)
-}
 
 // progressInterval is how often an idle watch gets a progress notification, if it requested them. kubeadm sets the same
 // value for etcd, whose default of 10 minutes is longer than kube-apiserver keeps history. With that default, a watch
@@ -188,24 +178,26 @@ func (d *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Nod
 }
 
 func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
-	interval, retention := compaction(d.Cluster)
 	o := node.Options{
-		ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, Version: version.String(), DataDir: d.DataDir, ValueCache: d.ValueCache(), Store: d.store, Reach: d.reach,
-		AnswerBudget:    d.AnswerBudget(),
-		Sleeps:          d.Sleep() > 0,
-		AdvertiseClient: []string{"https://" + d.AdvertiseClient}, AdvertisePeer: []string{"https://" + d.AdvertisePeer},
-		Peers:   d.network(),
-		Profile: etcdapi.Profile(d.Cluster.EtcdAPI), HeartbeatInterval: d.Cluster.HeartbeatInterval,
-		DegradationCount: d.Cluster.Replication.DegradationCount,
-		Quorum:           d.Cluster.Replication.Quorum, QuorumTimeout: d.Cluster.Replication.QuorumTimeout,
-		FlushBytes:         d.Cluster.Replication.ChunkBuffer.ThresholdSizeMB << 20,
-		Window:             primary.Window{Loss: d.Cluster.Durability.Window, AcceptLossAfter: d.Cluster.Durability.AcceptLossAfter},
-		CommitInterval:     d.Cluster.Durability.CommitInterval,
-		Quota:              int64(d.Cluster.QuotaMB) << 20,
-		FlushAge:           time.Duration(d.Cluster.Replication.ChunkBuffer.ThresholdAgeMinutes) * time.Minute,
-		CompactionInterval: interval, CompactionWindow: retention, ProgressInterval: progressInterval,
-		Logger: d.log, Metrics: d.metrics, ClusterFlags: d.ClusterFlags(),
-		Membership: d.membership(),
+		ClusterID:        d.Cluster.ClusterID,
+		NodeID:           d.NodeID,
+		Version:          version.String(),
+		DataDir:          d.DataDir,
+		ValueCache:       d.ValueCache(),
+		AnswerBudget:     d.AnswerBudget(),
+		Store:            d.store,
+		Reach:            d.reach,
+		Sleeps:           d.Sleep() > 0,
+		AdvertiseClient:  []string{"https://" + d.AdvertiseClient},
+		AdvertisePeer:    []string{"https://" + d.AdvertisePeer},
+		Peers:            d.network(),
+		Profile:          etcdapi.Profile(d.Cluster.EtcdAPI),
+		Settings:         func() primary.Settings { return primary.SettingsOf(d.Cluster) },
+		ProgressInterval: progressInterval,
+		Logger:           d.log,
+		Metrics:          d.metrics,
+		ClusterFlags:     d.ClusterFlags(),
+		Membership:       d.membership(),
 	}
 	if d.usesTCP() {
 		o.Members = members

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tailscale/hujson"
 
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
@@ -86,8 +87,8 @@ func integer(low, high int) codec[int] {
 	}
 }
 
-// durationPattern matches the syntax of time.ParseDuration. A pattern can't express the allowed range.
-const durationPattern = `^[-+]?(0|((\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h))+)$`
+// durationPattern matches the syntax of flags.ParseDuration. A pattern can't express the allowed range.
+const durationPattern = `^[-+]?(0|((\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h|d))+)$`
 
 // duration returns a codec for Go durations in the range [low, high]. If the last argument is true, it also accepts
 // "0".
@@ -104,9 +105,9 @@ func duration(low, high time.Duration, zero bool) codec[time.Duration] {
 			if !ok {
 				return 0, fmt.Errorf(`must be a duration in quotes, such as "%s" (got %s)`, showDuration(low), string(l))
 			}
-			d, err := time.ParseDuration(s)
+			d, err := flags.ParseDuration(s)
 			if err != nil {
-				return 0, fmt.Errorf(`must be a duration such as "1s", "5m" or "1h30m" (got %q)`, s)
+				return 0, fmt.Errorf(`must be a duration such as "1s", "1h30m" or "30d" (got %q)`, s)
 			}
 			if d == 0 && zero || d >= low && d <= high {
 				return d, nil

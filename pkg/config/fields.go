@@ -2,6 +2,84 @@ package config
 
 import "time"
 
+// Cluster is the content of the cluster file. Its fields are documented in docs/configuration.md.
+type Cluster struct {
+	ClusterID           string
+	Storage             Storage
+	HeartbeatInterval   time.Duration
+	Elector             Elector
+	Replication         Replication
+	Durability          Durability
+	Snapshot            Snapshot
+	Backup              Backup
+	Encryption          Encryption
+	CompactionInterval  time.Duration // 0 disables automatic compaction
+	CompactionRetention time.Duration // 0 selects the default for EtcdAPI
+	EtcdAPI             string        // APIKubernetes or APIEtcd
+	QuotaMB             int           // 0 means no quota
+}
+
+// Storage configures the object storage.
+type Storage struct {
+	Provider   string // ProviderS3, ProviderGCS, ProviderAzure or ProviderFile
+	BucketName string // for ProviderFile: an absolute directory
+	KeyPrefix  string
+	Class      string
+	Encryption string // EncryptionProvider or EncryptionKMS
+	KMSKeyID   string
+	Region     string
+	Endpoint   string
+	PathStyle  bool
+	Profile    string
+}
+
+// Backup configures a copy of the bucket.
+type Backup struct {
+	Bucket string // a URL (see ParseBucket); empty disables the copy
+}
+
+// Elector configures elections.
+type Elector struct {
+	DegradationCount      int
+	DeregistrationTimeout time.Duration
+	PrimaryPriorTimeout   time.Duration
+}
+
+// Replication configures quorum commits.
+type Replication struct {
+	Quorum           int // QuorumMajority, 0 (object storage only), or acks needed
+	DegradationCount int
+	QuorumTimeout    time.Duration
+	ChunkBuffer      ChunkBuffer
+}
+
+// ChunkBuffer configures when committed records are flushed to the object log.
+type ChunkBuffer struct {
+	ThresholdSizeMB     int
+	ThresholdAgeMinutes int // 0 means five seconds
+}
+
+// Durability configures how often writes are committed, and which data losses are accepted.
+type Durability struct {
+	Window          time.Duration // 0 allows no loss
+	AcceptLossAfter time.Duration // 0 waits for an operator to accept the loss
+	CommitInterval  time.Duration // 0 commits immediately
+
+	AcceptQuorumLossAfter time.Duration // like AcceptLossAfter, for the disks of a majority of voters
+}
+
+// Snapshot configures when the compactor writes snapshots, and how much history it retains. A threshold of 0 is
+// disabled.
+type Snapshot struct {
+	ThresholdRecords    int
+	ThresholdSizeMB     int
+	ThresholdAgeMinutes int
+	Retention           time.Duration
+	Keep                int
+	RestoreWindow       time.Duration // 0 disables the window
+	KeepDaily           int           // 0 disables daily snapshots
+}
+
 // fields lists every setting of the cluster file, in the order of the reference
 // and of the sample.
 var fields = []field{

@@ -83,7 +83,7 @@ func (p *Process) AnswerBudget() int64 {
 // Sleep returns how long a node may be without clients before it stops, or 0 if it never sleeps. p must have been
 // validated by Resolve.
 func (p *Process) Sleep() time.Duration {
-	d, _ := time.ParseDuration(p.SleepAfter)
+	d, _ := flags.ParseDuration(p.SleepAfter)
 	return d
 }
 
@@ -209,7 +209,7 @@ func (r *resolver) checkNames() {
 		r.checkMemory("value-cache-mb", &p.ValueCacheMB, available.ValueCache())
 		r.checkMemory("answer-budget-mb", &p.AnswerBudgetMB, available.AnswerBudget())
 	}
-	if d, err := time.ParseDuration(p.SleepAfter); r.program&NodeProgram != 0 && (err != nil || d != 0 && d < time.Second) {
+	if d, err := flags.ParseDuration(p.SleepAfter); r.program&NodeProgram != 0 && (err != nil || d != 0 && d < time.Second) {
 		r.add("sleep-after", "must be a duration of at least 1s, such as 15m, or 0 for never (got %q)", p.SleepAfter)
 	}
 	if r.program&overTLS != 0 && !slices.Contains(switches, p.StatusPage) {

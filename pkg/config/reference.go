@@ -48,7 +48,7 @@ To change settings of a running cluster, see [change a setting](guides/replace-m
 
 ## The cluster file
 
-JSON with comments and trailing commas. Durations are strings such as "500ms", "1m30s" or "1h". ` + "`netsyctl config sample`" + ` prints [a file with every default](cluster.example.jsonc).
+JSON with comments and trailing commas. Durations are strings such as "500ms", "1h30m" or "30d". ` + "`netsyctl config sample`" + ` prints [a file with every default](cluster.example.jsonc).
 
 `
 

@@ -10,12 +10,13 @@ import (
 	"github.com/tailscale/hujson"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/configuration.md and docs/cluster.example.jsonc")
+var update = flag.Bool("update", false, "rewrite the files that are generated from the tables of settings")
 
 func TestDocsAreCurrent(t *testing.T) {
 	for name, want := range map[string]string{
 		"../../docs/configuration.md":      Reference(),
 		"../../docs/cluster.example.jsonc": Sample(),
+		chartSchemaFile:                    chartSchema(t),
 	} {
 		if *update {
 			if err := os.WriteFile(name, []byte(want), 0o644); err != nil {

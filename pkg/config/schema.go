@@ -15,20 +15,13 @@ func Schema() ([]byte, error) {
 	root := object("A Netsy cluster's file: the same for every process of the cluster.")
 	for i := range fields {
 		f := &fields[i]
-		at := root
-		path := strings.Split(f.path, ".")
-		for n, name := range path[:len(path)-1] {
-			at = at.section(name, sections[strings.Join(path[:n+1], ".")])
-		}
-		name := path[len(path)-1]
-		value := maps.Clone(f.schema)
+		value := root.add(f)
 		value["description"] = fmt.Sprintf("%s (%s; %s)", f.doc, f.kind, f.limits)
 		if f.required {
-			root.require(path)
+			root.require(strings.Split(f.path, "."))
 		} else {
 			value["default"] = json.RawMessage(f.def)
 		}
-		at.properties()[name] = value
 	}
 	root["$schema"] = "https://json-schema.org/draft/2020-12/schema"
 	root["title"] = "Netsy cluster file"
@@ -44,6 +37,17 @@ func object(doc string) node {
 }
 
 func (n node) properties() map[string]any { return n["properties"].(map[string]any) }
+
+// add inserts a field into the root schema n, and returns the schema of its value.
+func (n node) add(f *field) map[string]any {
+	path := strings.Split(f.path, ".")
+	for i, name := range path[:len(path)-1] {
+		n = n.section(name, sections[strings.Join(path[:i+1], ".")])
+	}
+	value := maps.Clone(f.schema)
+	n.properties()[path[len(path)-1]] = value
+	return value
+}
 
 // section returns the named child object of n, creating it if necessary.
 func (n node) section(name, doc string) node {

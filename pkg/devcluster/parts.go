@@ -46,6 +46,7 @@ const keyringPoll = 250 * time.Millisecond
 func (c *Cluster) serverOptions(name string) server.Options {
 	cluster := config.Defaults()
 	cluster.ClusterID, cluster.EtcdAPI, cluster.Encryption.Key = c.o.ClusterID, string(c.o.Profile), c.o.EncryptionKey
+	cluster.CompactionInterval = c.o.CompactionInterval
 	return server.Options{
 		Settings: &config.Process{Cluster: cluster, NodeID: name, TLS: c.certs.files(name)},
 		Store:    c.store, Logger: c.o.Logger.Named(name),

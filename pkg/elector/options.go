@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -18,19 +19,15 @@ import (
 // LockKey is the lock object of the electors.
 const LockKey = "leader/elector.json"
 
-// Defaults for Options. They match those of the cluster file.
+// Defaults for Options.
 //
-// Together they bound how long writes wait when a Primary dies. A killed process is detected immediately, and a dead
+// Together with those of the cluster file, they bound how long writes wait when a Primary dies. A killed process is detected immediately, and a dead
 // host after missedAfter (1.25 s). Either way the last lease must expire, primary_prior_timeout after the last
 // heartbeat. That is 1.5 to 2 s after the failure, so detection adds nothing. The election and the preflight follow.
 const (
-	defaultHeartbeatInterval     = 500 * time.Millisecond
-	defaultDegradationCount      = 2
-	defaultPrimaryPriorTimeout   = 2 * time.Second // config.MinPrimaryPriorTimeout is 1.67 s
-	defaultDeregistrationTimeout = 3 * time.Minute
-	defaultRetryEvery            = 500 * time.Millisecond
-	defaultDiscoverEvery         = 20 * time.Second // costs an idle cluster 3 requests a minute
-	defaultRequestTimeout        = 2 * time.Second  // allows for one fsync on a busy disk and one round trip
+	defaultRetryEvery     = 500 * time.Millisecond
+	defaultDiscoverEvery  = 20 * time.Second // costs an idle cluster 3 requests a minute
+	defaultRequestTimeout = 2 * time.Second  // allows for one fsync on a busy disk and one round trip
 )
 
 // Dialer connects to nodes. It must authenticate the peer's node id and cluster id. The incarnation is self-reported.
@@ -54,6 +51,9 @@ type Options struct {
 
 	// Quorum is used only to create cluster.json. Elections use the value recorded there.
 	Quorum int
+
+	// Cluster supplies each setting of the cluster file that is zero below. The default is config.Defaults.
+	Cluster *config.Cluster
 
 	HeartbeatInterval     time.Duration
 	DegradationCount      int // missed heartbeats until a node counts as gone
@@ -89,13 +89,15 @@ type Options struct {
 }
 
 func (o *Options) complete() error {
-	setDefault(&o.HeartbeatInterval, defaultHeartbeatInterval)
-	setDefault(&o.PrimaryPriorTimeout, defaultPrimaryPriorTimeout)
-	setDefault(&o.DeregistrationTimeout, defaultDeregistrationTimeout)
+	setDefault(&o.Cluster, config.Defaults())
+	setDefault(&o.AcceptQuorumLossAfter, o.Cluster.Durability.AcceptQuorumLossAfter)
+	setDefault(&o.HeartbeatInterval, o.Cluster.HeartbeatInterval)
+	setDefault(&o.PrimaryPriorTimeout, o.Cluster.Elector.PrimaryPriorTimeout)
+	setDefault(&o.DeregistrationTimeout, o.Cluster.Elector.DeregistrationTimeout)
 	setDefault(&o.RetryEvery, defaultRetryEvery)
 	setDefault(&o.DiscoverEvery, defaultDiscoverEvery)
 	setDefault(&o.RequestTimeout, defaultRequestTimeout)
-	setDefault(&o.DegradationCount, defaultDegradationCount)
+	setDefault(&o.DegradationCount, o.Cluster.Elector.DegradationCount)
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}

@@ -41,7 +41,7 @@ func TestMissingElector(t *testing.T) {
 				)
 				began := time.Now()
 				n := &Node{started: began, state: newState(), log: hclog.New(&hclog.LoggerOptions{Output: &log, Mutex: &mu}),
-					o: Options{Store: memstore.New(time.Now), ClusterID: "c1", HeartbeatInterval: defaultHeartbeatInterval}}
+					o: Options{Store: memstore.New(time.Now), ClusterID: "c1", HeartbeatInterval: 500 * time.Millisecond}}
 				defer n.state.close()
 				ctx, cancel := context.WithCancel(t.Context())
 				var warning sync.WaitGroup

@@ -54,24 +54,29 @@ type Options struct {
 	// Peers connects to other nodes.
 	Peers Dialer
 
-	Profile            etcdapi.Profile
-	LikeEtcd           bool // see etcdapi.Options
-	HeartbeatInterval  time.Duration
-	DegradationCount   int // missed heartbeats after which a follower or the Primary counts as lost
-	Quorum             int // for this and the following fields, see primary.Config
-	QuorumTimeout      time.Duration
-	FlushBytes         int
-	FlushAge           time.Duration
-	Window             primary.Window
-	CommitInterval     time.Duration
-	Quota              int64         // size limit of the Primary's data, in bytes; 0 means no limit
-	CompactionInterval time.Duration // 0 disables automatic compaction
-	CompactionWindow   time.Duration
-	ProgressInterval   time.Duration // interval between watch progress notifications; 0 selects etcd's default of 10 min
+	Profile  etcdapi.Profile
+	LikeEtcd bool // see etcdapi.Options
 
-	CompactionRevisions int64 // revisions to keep; overrides CompactionWindow unless 0
-	Limits              etcdapi.Limits
-	Logins              etcdapi.Logins
+	// Settings returns the cluster's current settings. The default is primary.BareSettings.
+	Settings func() primary.Settings
+	// The fields from here to CompactionRevisions override Settings unless they are zero. A new
+	// setting needs no such field.
+	HeartbeatInterval   time.Duration
+	DegradationCount    int // missed heartbeats after which a follower or the Primary counts as lost
+	Quorum              int // for this and the following fields, see primary.Settings
+	QuorumTimeout       time.Duration
+	FlushBytes          int
+	FlushAge            time.Duration
+	Window              primary.Window
+	CommitInterval      time.Duration
+	Quota               int64 // size limit of the Primary's data, in bytes; 0 means no limit
+	CompactionInterval  time.Duration
+	CompactionWindow    time.Duration
+	CompactionRevisions int64
+
+	ProgressInterval time.Duration // interval between watch progress notifications; 0 selects etcd's default of 10 min
+	Limits           etcdapi.Limits
+	Logins           etcdapi.Logins
 
 	// StopTimeout bounds how long a stopping node tries to make its disk safe to delete. The default is 80 s. If it is
 	// negative, the node doesn't try, and Run never returns ErrDiskNeeded.
@@ -112,23 +117,12 @@ type Dialer interface {
 	Dial(ctx context.Context, node registry.NodeRef, address string) (pb.PeerClient, io.Closer, error)
 }
 
-// Defaults for Options. They match those of the cluster file.
-const (
-	defaultHeartbeatInterval = 500 * time.Millisecond
-	defaultDegradationCount  = 2
-	DefaultCompactionWindow  = 5 * time.Minute
-)
+// DefaultCompactionWindow is how much history automatic compaction keeps by default.
+const DefaultCompactionWindow = primary.DefaultCompactionWindow
 
 func (o *Options) complete() error {
-	if o.HeartbeatInterval == 0 {
-		o.HeartbeatInterval = defaultHeartbeatInterval
-	}
-	if o.DegradationCount == 0 {
-		o.DegradationCount = defaultDegradationCount
-	}
-	if o.CompactionWindow == 0 {
-		o.CompactionWindow = DefaultCompactionWindow
-	}
+	s := o.settings()
+	o.HeartbeatInterval, o.DegradationCount, o.Quorum = s.HeartbeatInterval, s.DegradationCount, s.Quorum
 	if o.StopTimeout == 0 {
 		o.StopTimeout = defaultStopTimeout
 	}

@@ -20,7 +20,7 @@ func (n *Node) quotaUse() quota.Use {
 	if told := n.primaryQuota.Load(); told != nil {
 		return *told
 	}
-	return quota.Use{Limit: n.o.Quota}
+	return quota.Use{Limit: n.o.settings().Quota}
 }
 
 // quotaOfTerm returns the quota usage if this node is the Primary, and nil otherwise.

@@ -141,10 +141,8 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 	cfg := primary.Config{
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, ClusterRecord: clusterRecord{n, epoch},
 		Epoch: epoch, Self: n.ref(), OfferFeed: n.startingFeed.Store, Loaded: n.preloaded, LeasePartKeys: n.o.LeasePartKeys,
-		Quorum: n.o.Quorum, QuorumTimeout: n.o.QuorumTimeout, FlushBytes: n.o.FlushBytes, FlushAge: n.o.FlushAge, Quota: n.o.Quota, Window: n.o.Window, CommitInterval: n.o.CommitInterval,
+		Settings: n.o.settings(), Live: n.o.settings,
 		Alone: n.alone, LogOnly: n.monitor.moving.Load, Unfit: n.vitals.losesVote,
-		HeartbeatInterval: n.o.HeartbeatInterval, DegradationCount: n.o.DegradationCount,
-		CompactionInterval: n.o.CompactionInterval, CompactionWindow: n.o.CompactionWindow, CompactionRevisions: n.o.CompactionRevisions,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
 		LoadMetrics: n.meters.loading,
 	}

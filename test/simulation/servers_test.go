@@ -30,9 +30,10 @@ func (m *machine) runOneCommand(ctx context.Context, p *party) error {
 // runNode is a node with a CA, at the swarm's settings.
 func (m *machine) runNode(ctx context.Context, p *party) error {
 	s, o := m.w.swarm, m.serverOptions(p)
+	o.Settings.Cluster.Replication.Quorum, o.Settings.Cluster.CompactionInterval = s.Quorum, s.Compaction
 	o.Adjust.Node = func(o *node.Options) {
 		m.attach(o, p)
-		o.HeartbeatInterval, o.Quorum, o.QuorumTimeout = s.Heartbeat, s.Quorum, s.QuorumTimeout
+		o.HeartbeatInterval, o.QuorumTimeout = s.Heartbeat, s.QuorumTimeout
 		o.FlushAge, o.FlushBytes, o.Window.Loss, o.CommitInterval = s.FlushAge, s.FlushBytes, s.Window, s.CommitInterval
 		o.CompactionInterval, o.CompactionWindow, o.ProgressInterval, o.ValueCache = s.Compaction, s.Compaction, s.Progress, s.ValueCache
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/cluster/replication"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -115,21 +116,18 @@ func (t *Term) autoCompact(ctx context.Context) {
 	defer t.cfg.Metrics.compactionBlocked.Set(0)
 	// A term doesn't know the age of revisions written before it began.
 	marks := []mark{{time.Now(), t.cfg.Store.Snapshot().Revision()}}
-	tick := time.NewTicker(t.cfg.CompactionInterval)
-	defer tick.Stop()
-	for blocked := false; ; {
-		select {
-		case <-ctx.Done():
+	for blocked, last := false, time.Now(); ; {
+		s, ok := t.awaitCompaction(ctx, last)
+		if !ok {
 			return
-		case <-tick.C:
 		}
 		var h horizon
 		now := time.Now()
-		marks = append(marks, mark{now, t.cfg.Store.Snapshot().Revision()})
-		if keep := record.Revision(t.cfg.CompactionRevisions); keep > 0 {
+		last, marks = now, append(marks, mark{now, t.cfg.Store.Snapshot().Revision()})
+		if keep := record.Revision(s.CompactionRevisions); keep > 0 {
 			h, marks = horizonByCount(marks, keep)
 		} else {
-			h, marks = horizonOf(marks, now, t.cfg.CompactionWindow)
+			h, marks = horizonOf(marks, now, s.CompactionWindow)
 		}
 		before := t.cfg.Store.CompactRevision()
 		by, err := t.compactUpTo(ctx, h)
@@ -150,6 +148,26 @@ func (t *Term) autoCompact(ctx context.Context) {
 	}
 }
 
+// settingsEvery is how soon a changed interval takes effect, and a changed quota shows in the metrics.
+const settingsEvery = 5 * time.Second
+
+// awaitCompaction waits until the interval has passed since the last compaction, and returns the
+// settings for the next one. It returns false when ctx ends.
+func (t *Term) awaitCompaction(ctx context.Context, last time.Time) (Settings, bool) {
+	for ctx.Err() == nil {
+		s, pause := t.cfg.live(), settingsEvery
+		t.cfg.Metrics.quota.Set(float64(s.Quota))
+		if s.CompactionInterval > 0 {
+			pause = min(pause, s.CompactionInterval-time.Since(last))
+		}
+		if pause <= 0 {
+			return s, true
+		}
+		_ = wait.For(ctx, pause) // the loop's condition notices the end of ctx
+	}
+	return Settings{}, false
+}
+
 // reportBlocked reports that the given nodes block compaction. An empty list clears the report.
 func (t *Term) reportBlocked(now time.Time, h horizon, by []replication.CompactionAnswer) {
 	if len(by) == 0 {
@@ -157,9 +175,10 @@ func (t *Term) reportBlocked(now time.Time, h horizon, by []replication.Compacti
 		return
 	}
 	t.cfg.Metrics.compactionBlocked.Set(float64(now.Unix()))
-	keptFor := heldWindows * t.cfg.CompactionWindow
-	if t.cfg.CompactionRevisions > 0 {
-		keptFor = t.cfg.CompactionInterval
+	s := t.cfg.live()
+	keptFor := heldWindows * s.CompactionWindow
+	if s.CompactionRevisions > 0 {
+		keptFor = s.CompactionInterval
 	}
 	t.cfg.Logger.Warn("watches that are far behind hold back the compaction of history; they are cancelled once the revisions they need are too old",
 		"event", logevent.CompactionBlocked, "wanted", h.wanted, "nodes", describe(by), "kept_for", keptFor)

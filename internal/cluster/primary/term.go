@@ -79,18 +79,9 @@ type Config struct {
 	// replicas must be able to connect to the feed.
 	OfferFeed func(*replication.Feed)
 
-	// Quorum is the number of acks that a commit needs in addition to the Primary's own copy. -1 means a majority of
-	// the voters. 0 means that all commits go through object storage.
-	Quorum        int
-	QuorumTimeout time.Duration // how long a batch waits for acks before it goes to the object log
-	// CommitInterval is the minimum time between two batches with records, unless the second is full.
-	CommitInterval time.Duration
-
-	// Committed records are uploaded once they total FlushBytes, or are FlushAge old.
-	FlushBytes int
-	FlushAge   time.Duration
-	Window     Window
-	Quota      int64 // size of the history, in bytes, at which puts are rejected; 0 means no limit
+	Settings // the zero value selects BareSettings
+	// Live, if set, returns the current settings, some of which may change during the term.
+	Live func() Settings
 
 	LeasePartKeys int // see lease.WithPartKeys
 
@@ -112,45 +103,20 @@ type Config struct {
 	// the cluster moves to another bucket.
 	LogOnly func() bool
 
-	// Followers send a message every HeartbeatInterval, and count as unhealthy after missing DegradationCount of them.
-	HeartbeatInterval time.Duration
-	DegradationCount  int
-
-	// Every CompactionInterval, history older than CompactionWindow is compacted. An interval of 0 disables automatic
-	// compaction.
-	CompactionInterval, CompactionWindow time.Duration
-	// CompactionRevisions, if not 0, is the number of revisions to keep. It overrides CompactionWindow.
-	CompactionRevisions int64
-
 	Logger      hclog.Logger
 	Metrics     *Metrics
 	FeedMetrics *replication.Metrics
 	LoadMetrics *catchup.Metrics
 }
 
-// Defaults for Config. They match those of the cluster file.
-const (
-	defaultQuorumTimeout     = time.Second
-	defaultSlotTimeout       = 10 * time.Second // matches the timeout of clients
-	defaultFlushBytes        = 4 << 20
-	defaultFlushAge          = 5 * time.Second
-	defaultHeartbeatInterval = time.Second
-	defaultDegradationCount  = 2
-)
+const defaultSlotTimeout = 10 * time.Second // matches the timeout of clients
 
 func (c *Config) complete() {
-	setDefault(&c.QuorumTimeout, defaultQuorumTimeout)
-	setDefault(&c.SlotTimeout, defaultSlotTimeout)
-	setDefault(&c.FlushBytes, defaultFlushBytes)
-	setDefault(&c.FlushAge, defaultFlushAge)
-	setDefault(&c.HeartbeatInterval, defaultHeartbeatInterval)
-	setDefault(&c.DegradationCount, defaultDegradationCount)
-}
-
-func setDefault[T comparable](p *T, v T) {
-	var zero T
-	if *p == zero {
-		*p = v
+	if c.Settings == (Settings{}) {
+		c.Settings = BareSettings()
+	}
+	if c.SlotTimeout == 0 {
+		c.SlotTimeout = defaultSlotTimeout
 	}
 }
 
@@ -342,9 +308,7 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	t.goFunc(func(ctx context.Context) { t.cancel(c.run(ctx)) })
 	t.goFunc(t.proof.Run)
 	t.goFunc(func(ctx context.Context) { t.leases.Run(ctx) })
-	if t.cfg.CompactionInterval > 0 {
-		t.goFunc(t.autoCompact)
-	}
+	t.goFunc(t.autoCompact)
 	if encryption.Of(t.cfg.Log.Store()) != nil {
 		t.goFunc(t.serveRekeying)
 	}

@@ -110,8 +110,9 @@ func (m *machine) startAt(ctx context.Context, epoch record.Epoch) error {
 	log := objectlog.New(m.net, objectlog.Options{})
 	cfg := Config{
 		KnowLeases: func(context.Context) error { return nil },
-		Store:      m.st, Log: log, Snapshots: snapshot.New(m.net, snapshot.Options{}), Hub: m.hub, ClusterRecord: fakeClusterRecord{m, epoch}, Epoch: epoch, Self: registry.NodeRef{NodeID: m.id, Incarnation: m.st.Incarnation()}, Quorum: m.quorum, Alone: func() bool { return m.alone }, Logger: hclog.NewNullLogger(), Metrics: NewMetrics(nil),
+		Store:      m.st, Log: log, Snapshots: snapshot.New(m.net, snapshot.Options{}), Hub: m.hub, ClusterRecord: fakeClusterRecord{m, epoch}, Epoch: epoch, Self: registry.NodeRef{NodeID: m.id, Incarnation: m.st.Incarnation()}, Settings: BareSettings(), Alone: func() bool { return m.alone }, Logger: hclog.NewNullLogger(), Metrics: NewMetrics(nil),
 	}
+	cfg.Quorum, cfg.HeartbeatInterval = m.quorum, time.Second
 	if m.tune != nil {
 		m.tune(&cfg)
 	}
@@ -298,3 +299,5 @@ func within(t *testing.T) context.Context {
 	t.Cleanup(cancel)
 	return ctx
 }
+
+var defaultQuorumTimeout = BareSettings().QuorumTimeout

@@ -1,14 +1,8 @@
 package chart
 
 import (
-	"encoding/json"
-	"os"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
-
-	"github.com/netsy-io/netsy/pkg/config"
 )
 
 // TestSchemaRefuses checks that the schema rejects likely mistakes.
@@ -71,36 +65,4 @@ func TestNamesThatAreTooLong(t *testing.T) {
 			t.Errorf("release %q: %v", name, err)
 		}
 	}
-}
-
-// TestSchemaKnowsTheClusterFile checks that the schema has exactly the settings of pkg/config. Validating their values
-// is left to pkg/config.
-func TestSchemaKnowsTheClusterFile(t *testing.T) {
-	b, err := os.ReadFile(chartDir + "/values.schema.json")
-	check(t, err)
-	var schema struct {
-		Properties struct{ Cluster any }
-	}
-	check(t, json.Unmarshal(b, &schema))
-	got := leaves(schema.Properties.Cluster, "")
-	var want []string
-	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z_.]+)` \\|").FindAllStringSubmatch(config.Reference(), -1) {
-		want = append(want, m[1])
-	}
-	slices.Sort(got)
-	slices.Sort(want)
-	if len(want) < 20 || !slices.Equal(got, want) {
-		t.Errorf("the schema has the settings\n%v\npkg/config has\n%v", got, want)
-	}
-}
-
-func leaves(schema any, path string) (names []string) {
-	props, ok := schema.(map[string]any)["properties"].(map[string]any)
-	if !ok {
-		return []string{strings.TrimPrefix(path, ".")}
-	}
-	for name, s := range props {
-		names = append(names, leaves(s, path+"."+name)...)
-	}
-	return names
 }
