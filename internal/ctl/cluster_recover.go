@@ -19,7 +19,6 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
-	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 func clusterRecoverCommand() *cli.Command {
@@ -121,7 +120,7 @@ func (o observation) mayRecover() error {
 		return &diagnosedError{o.Diagnose()[0]}
 	case n == nil:
 		return o.unasked
-	case identity.SaysExpired(n.Err.Error()):
+	case n.Cause().IsExpiry():
 		return fmt.Errorf("nothing was done: %s runs, perhaps with all its data, and can't be asked because its certificate has expired: "+
 			"renew that first (docs/guides/tls.md#an-expired-certificate)", n.Registered.NodeID)
 	default:

@@ -9,7 +9,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
-	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // nodeTable writes the table of nodes. Each command chooses the columns that it has data for.
@@ -66,7 +65,7 @@ func nodeHealth(n *clusterview.Node) (health, note string) {
 		return s.Condition(), s.Note()
 	case n.Error == "":
 		return "not asked", ""
-	case identity.SaysExpired(n.Error):
+	case n.Cause.IsExpiry():
 		return "expired", "a certificate has expired"
 	}
 	return "unreachable", n.Error

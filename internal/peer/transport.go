@@ -5,6 +5,7 @@ package peer
 import (
 	"context"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -49,7 +50,10 @@ func (d Dialer) Dial(_ context.Context, n registry.NodeRef, address string) (pb.
 
 // Connect is Dial for the other services of the peer port.
 func (d Dialer) Connect(nodeID, address string) (*grpc.ClientConn, error) {
-	return identity.Dial(address, d.Source.ClientCredentials(identity.ExpectNode(d.ClusterID, nodeID)),
+	want := identity.ExpectNode(d.ClusterID, nodeID)
+	creds := handshakes{d.Source.ClientCredentials(want), new(atomic.Pointer[error])}
+	return identity.Dial(address, creds,
+		grpc.WithUnaryInterceptor(creds.unary), grpc.WithStreamInterceptor(creds.stream),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveEvery, Timeout: keepaliveEvery / 2}),
 		grpc.WithInitialWindowSize(streamWindow), grpc.WithInitialConnWindowSize(connectionWindow),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)),

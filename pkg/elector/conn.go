@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
-	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -91,7 +91,7 @@ func (c *conn) listen(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		c.expired.Store(identity.SaysExpired(err.Error()))
+		c.expired.Store(peer.CauseOf(err).IsExpiry())
 		if s := failureKind(err); s != last { // a lasting failure is logged once
 			last = s
 			c.leader.e.opt.Logger.Info("node is unreachable", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)

@@ -17,8 +17,8 @@ type Expiry struct {
 	CA          time.Time // the earliest expiry among the certificate's CA and intermediates
 }
 
-// expired is a substring of every error message about an expired certificate. See SaysExpired.
-const expired = "certificate expired"
+// ErrExpired is wrapped by the errors about a certificate, or a CA, that has expired.
+var ErrExpired = errors.New("certificate expired")
 
 // Check returns an error if the certificate or its CA has expired by the given time. The error explains how to fix the
 // problem.
@@ -26,19 +26,19 @@ func (e Expiry) Check(now time.Time) error {
 	const layout = time.DateTime + " UTC"
 	switch {
 	case now.After(e.CA):
-		return fmt.Errorf("the CA %s at %s: make a new CA, and new certificates from it (docs/guides/tls.md#an-expired-certificate)",
-			expired, e.CA.UTC().Format(layout))
+		return fmt.Errorf("the CA %w at %s: make a new CA, and new certificates from it (docs/guides/tls.md#an-expired-certificate)",
+			ErrExpired, e.CA.UTC().Format(layout))
 	case now.After(e.Certificate):
-		return fmt.Errorf("the %s at %s: issue a new one and replace the files, without a restart (docs/guides/tls.md#an-expired-certificate)",
-			expired, e.Certificate.UTC().Format(layout))
+		return fmt.Errorf("the %w at %s: issue a new one and replace the files, without a restart (docs/guides/tls.md#an-expired-certificate)",
+			ErrExpired, e.Certificate.UTC().Format(layout))
 	}
 	return nil
 }
 
 // SaysExpired reports whether an error message indicates that a connection failed because either side's certificate has
-// expired. It takes a string because gRPC preserves only the text of a handshake error.
+// expired. It is for callers that have only the text. Others should test for ErrExpired.
 func SaysExpired(text string) bool {
-	return strings.Contains(text, expired) || strings.Contains(text, "tls: expired certificate")
+	return strings.Contains(text, ErrExpired.Error()) || strings.Contains(text, "tls: expired certificate")
 }
 
 // CheckExpiry returns an error if the process's certificate or its CA has expired. Existing connections keep working in

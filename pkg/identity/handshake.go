@@ -57,6 +57,7 @@ func (c *sharedCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials
 
 // publicCause describes a failed handshake without identifying the client. It returns "" if no client was refused.
 func (c *sharedCredentials) publicCause(err error) string {
+	const distrusted = "the node doesn't trust the client's certificate"
 	wrongScheme := errors.As(err, new(schemeError))
 	switch text := err.Error(); {
 	case wrongScheme && c.hangUp: // the client also dials the URL with the right scheme
@@ -65,19 +66,27 @@ func (c *sharedCredentials) publicCause(err error) string {
 	case wrongScheme:
 		return "the client uses plain text on a port with TLS"
 	case isDisconnect(err), errors.As(err, new(tls.RecordHeaderError)): // a port probe, or a client of some other protocol
-	case strings.Contains(text, "remote error"):
+	case errors.As(err, new(distrustError)), errors.Is(err, ErrNotListed),
+		errors.Is(err, ErrWrongCluster), errors.As(err, new(x509.UnknownAuthorityError)):
+		return distrusted
+	case strings.Contains(text, "remote error"): // the remaining errors are those of crypto/tls
 		return "the client refuses the node's certificate"
 	case strings.Contains(text, "didn't provide a certificate"):
 		return "the client has no certificate"
 	case strings.Contains(text, "expired"):
 		return "the client's certificate has expired, or isn't valid yet"
 	case strings.Contains(text, "certificate"):
-		return "the node doesn't trust the client's certificate"
+		return distrusted
 	case strings.Contains(text, "tls:"):
 		return "the client and the node can't agree on TLS"
 	}
 	return ""
 }
+
+// distrustError reports that a listener's own checks refuse a valid certificate.
+type distrustError struct{ error }
+
+func distrustf(format string, args ...any) error { return distrustError{fmt.Errorf(format, args...)} }
 
 // schemeError reports that a client used TLS on a plain-text port, or plain text on a TLS port.
 type schemeError struct{ error }

@@ -138,14 +138,14 @@ func checkClient(chains [][]*x509.Certificate, revoked map[string]bool, allowedH
 	for _, chain := range chains {
 		for _, c := range chain[:max(1, len(chain)-1)] { // skip the root, because a CRL can't revoke the CA that signed it
 			if revoked[c.SerialNumber.String()] {
-				return fmt.Errorf("the certificate of %q (serial %x) is revoked by --client-crl-file: issue a new one", c.Subject, c.SerialNumber)
+				return distrustf("the certificate of %q (serial %x) is revoked by --client-crl-file: issue a new one", c.Subject, c.SerialNumber)
 			}
 		}
 	}
 	leaf := chains[0][0]
 	validFor := func(host string) bool { return leaf.VerifyHostname(host) == nil }
 	if len(allowedHosts) > 0 && !slices.ContainsFunc(allowedHosts, validFor) {
-		return fmt.Errorf("the certificate of %q has none of the names of --client-cert-allowed-hostname: issue one for %s",
+		return distrustf("the certificate of %q has none of the names of --client-cert-allowed-hostname: issue one for %s",
 			leaf.Subject, strings.Join(allowedHosts, " or "))
 	}
 	return nil
@@ -166,8 +166,8 @@ func (t *ListenerTLS) parsePair(files []file, content [][]byte) (tls.Certificate
 		return tls.Certificate{}, keyFile.fault(fmt.Errorf("%w %s", err, certFile.name))
 	}
 	if end := pair.Leaf.NotAfter; time.Now().After(end) {
-		return tls.Certificate{}, certFile.fault(fmt.Errorf("the %s at %s UTC: issue a new one and replace the files",
-			expired, end.UTC().Format(time.DateTime)))
+		return tls.Certificate{}, certFile.fault(fmt.Errorf("the %w at %s UTC: issue a new one and replace the files",
+			ErrExpired, end.UTC().Format(time.DateTime)))
 	}
 	t.o.Metrics.listenerNotAfter.WithLabelValues(certFile.name).Set(float64(pair.Leaf.NotAfter.Unix()))
 	t.pairEnds.Store(pair.Leaf.NotAfter.Unix())

@@ -4,6 +4,7 @@ package objectstore
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"time"
 )
@@ -147,8 +148,15 @@ func (c Condition) String() string {
 	}
 }
 
-// ReadAll reads a whole object into memory. To bound memory use, it returns ErrPermanent if the object is larger than
-// limit bytes.
+// TooLargeError means that ReadAll refused an object because of its size.
+type TooLargeError struct{ Size, Limit int64 }
+
+func (e *TooLargeError) Error() string {
+	return fmt.Sprintf("object has %d bytes, expected at most %d", e.Size, e.Limit)
+}
+
+// ReadAll reads a whole object into memory. To bound memory use, it returns ErrPermanent, wrapping a
+// *TooLargeError, if the object is larger than limit bytes.
 func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, Info, error) {
 	o, err := s.Get(ctx, key)
 	if err != nil {
@@ -156,7 +164,7 @@ func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, Inf
 	}
 	defer o.Body.Close()
 	if o.Size > limit {
-		return nil, o.Info, Errorf(ErrPermanent, "get", key, "object has %d bytes, expected at most %d", o.Size, limit)
+		return nil, o.Info, Errorf(ErrPermanent, "get", key, "%w", &TooLargeError{o.Size, limit})
 	}
 	b, err := io.ReadAll(io.LimitReader(o.Body, limit+1))
 	if err != nil {

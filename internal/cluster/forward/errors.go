@@ -130,9 +130,10 @@ func (e *EarlierError) GRPCStatus() *status.Status { return status.New(codes.Uni
 
 // isEarlier reports whether the Primary's answer contains one of the error texts that earlier releases use for
 // unsupported requests. A replica forwards only requests that its own version supports, so these texts can only come
-// from an older Primary.
+// from an older Primary. They are copies, because the current messages may be reworded.
 func isEarlier(answer string) bool {
-	return strings.Contains(answer, errBadRequest.Error()) || strings.Contains(answer, mvcc.ErrUnsupported.Error())
+	return strings.Contains(answer, "forward: the request can't be read") ||
+		strings.Contains(answer, "mvcc: request not supported")
 }
 
 // decodeError converts e to an error, which is never nil. A kind from a later version becomes ErrUnknownOutcome,

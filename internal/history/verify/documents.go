@@ -123,7 +123,7 @@ func (d *documents) note(key string, err error) error {
 		return nil
 	case errors.As(err, &mismatch):
 		f.Kind, f.Next = KindCluster, "two clusters must not share a bucket and key prefix: find out whose object this is"
-	case errors.As(err, &damaged), errors.As(err, &lock), errors.Is(err, objectstore.ErrPermanent) && strings.Contains(err.Error(), "expected at most"):
+	case errors.As(err, &damaged), errors.As(err, &lock), errors.As(err, new(*objectstore.TooLargeError)):
 	default:
 		return fmt.Errorf("verify: %w", err)
 	}

@@ -34,14 +34,10 @@ type Ask func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error)
 // side rejects the other's certificate.
 var ErrCertificateRejected = errors.New("it runs, but its certificate and the one used here don't accept each other (another CA, or one has expired)")
 
-// CutFromBucket is the error prefix for a running node in a cluster without a CA that rejects a certificate published
-// in the bucket.
-const CutFromBucket = "it runs, but doesn't find this process's certificate in the bucket"
-
 // cutFromBucketError is the form of ErrCertificateRejected for a cluster without a CA.
 type cutFromBucketError struct{}
 
-func (cutFromBucketError) Error() string { return CutFromBucket }
+func (cutFromBucketError) Error() string { return cutFromBucket }
 func (cutFromBucketError) Unwrap() error { return ErrCertificateRejected }
 
 // AskBy returns an Ask that connects with d, which must have an admin certificate.
@@ -63,14 +59,22 @@ func AskBy(d peer.Dialer) Ask {
 		}
 		switch d.Probe(ctx, n.PeerAddress(), identity.ExpectNode(d.ClusterID, n.NodeID)) {
 		case identity.Stranger, identity.Refused:
-			cause, said := ErrCertificateRejected, status.Convert(err).Message()
-			if d.Trust() == registry.TrustBucket && !strings.Contains(said, identity.ErrNotListed.Error()) { // the node rejected our certificate
-				cause = cutFromBucketError{}
-			}
-			err = fmt.Errorf("%w: %s", cause, said)
+			err = rejection(d.Trust(), err)
 		}
 		return nil, err
 	}
+}
+
+// rejection explains the error of a call to a running node whose handshake fails.
+func rejection(trust registry.Trust, err error) error {
+	kind, cause := ErrCertificateRejected, peer.CauseOf(err)
+	switch {
+	case trust == registry.TrustBucket && !errors.Is(err, identity.ErrNotListed):
+		kind, cause = cutFromBucketError{}, peer.CutFromBucket // the node rejected our certificate
+	case !cause.IsExpiry():
+		cause = peer.Incompatible
+	}
+	return peer.WithCause(cause, fmt.Errorf("%w: %s", kind, status.Convert(err).Message()))
 }
 
 // Dialer connects to nodes' peer ports, as peer.Dialer does.
@@ -139,7 +143,7 @@ func AskAll(ctx context.Context, nodes []registry.Node, ask Ask) []Asked {
 			out[i] = Asked{Registered: n}
 			s, err := ask(ctx, n)
 			if err == nil && (s.GetNodeId() != n.NodeID || s.GetIncarnation() == "") {
-				err = fmt.Errorf("%q answers at its address", s.GetNodeId())
+				err = peer.WithCause(peer.OtherNode, fmt.Errorf("%q answers at its address", s.GetNodeId()))
 			}
 			if out[i].Err = err; err == nil {
 				out[i].Answer = answerOf(s)

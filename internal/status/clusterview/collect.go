@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -127,9 +128,10 @@ func (v *View) addStates(asked []Asked) {
 			switch {
 			case !n.Registered || n.NodeID != a.Registered.NodeID:
 			case a.Err != nil:
-				n.Error = a.Failure()
+				n.Error, n.Cause = a.Failure(), a.Cause()
 			case a.Answer.Node.Incarnation != n.Incarnation:
 				n.Error = "incarnation " + a.Answer.Node.Incarnation + " answers at its address"
+				n.Cause = peer.OtherNode
 			default:
 				n.State = stateOf(a.Answer)
 			}

@@ -5,59 +5,47 @@ import (
 	"strings"
 
 	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/peer"
 )
 
-// Reasons why a node doesn't answer.
-const (
-	NothingListens = "connection refused: nothing listens at its address"
-	NoAnswer       = "it does not answer" // used when the cause is not recognized
-)
+// NoAnswer describes a failure whose cause is unknown.
+const NoAnswer = "it does not answer"
 
-// reasons classifies connection errors by their text, because gRPC discards their types.
-var reasons = []struct {
-	sign, words string
-	complete    bool // the original error adds no useful detail
+const cutFromBucket = "it runs, but doesn't find this process's certificate in the bucket"
+
+// reasons describes why a node doesn't answer.
+var reasons = map[peer.Cause]struct {
+	words    string
+	complete bool // the original error adds no useful detail
 }{
-	{CutFromBucket, CutFromBucket, true},
-	{"connection refused", NothingListens, true},
-	{"no such host", "its address is a name that can't be resolved here", true},
-	{"no route to host", "there is no route to its address", true},
-	{"network is unreachable", "there is no route to its address", true},
-	{"certificate expired", "its certificate, or the CA's, has expired", false},
-	{"expired certificate", "it refuses this process's certificate, which has expired", false},
-	{"certificate", "its certificate and this process's are incompatible", false},
-	{"tls:", "its certificate and this process's are incompatible", false},
-	{"deadline exceeded", "no answer in time", true},
-	{"i/o timeout", "no answer in time", true},
-	{"connection reset", "the connection broke", true},
-	{"EOF", "the connection broke", true},
-	{"authentication handshake", "its certificate and this process's are incompatible", false},
-	{"Denied", "it refuses this process's certificate", false},
-	{"answers at its address", "another node, or another incarnation of it, answers at its address", false},
+	peer.Unknown:        {NoAnswer, false},
+	peer.NothingListens: {"connection refused: nothing listens at its address", true},
+	peer.NoSuchHost:     {"its address is a name that can't be resolved here", true},
+	peer.NoRoute:        {"there is no route to its address", true},
+	peer.Timeout:        {"no answer in time", true},
+	peer.Broken:         {"the connection broke", true},
+	peer.Expired:        {"its certificate, or the CA's, has expired", false},
+	peer.OwnExpired:     {"it refuses this process's certificate, which has expired", false},
+	peer.Incompatible:   {"its certificate and this process's are incompatible", false},
+	peer.CutFromBucket:  {cutFromBucket, true},
+	peer.Denied:         {"it refuses this process's certificate", false},
+	peer.OtherNode:      {"another node, or another incarnation of it, answers at its address", false},
 }
 
-func reasonIn(text string) (words string, complete bool) {
-	for _, r := range reasons {
-		if strings.Contains(text, r.sign) || strings.HasPrefix(text, r.words) {
-			return r.words, r.complete
-		}
-	}
-	return NoAnswer, false
-}
+// PublicReason describes a cause without quoting any part of an error.
+func PublicReason(c peer.Cause) string { return reasons[c].words }
 
-// PublicReason maps a Node.Error to a fixed message that quotes no part of the error.
-func PublicReason(text string) string {
-	words, _ := reasonIn(text)
-	return words
-}
+// Cause classifies a.Err.
+func (a Asked) Cause() peer.Cause { return peer.CauseOf(a.Err) }
 
 var grpcWrapping = regexp.MustCompile(`connection error: desc = "(?:transport: )?(.*)"`)
 
 // Failure explains a.Err, which must not be nil, without gRPC's wording.
 func (a Asked) Failure() string {
-	text := strings.ReplaceAll(status.Convert(a.Err).Message(), "\n", "; ")
-	if words, complete := reasonIn(text); complete {
-		return words + " (" + a.Registered.PeerAddress() + ")"
+	if r := reasons[a.Cause()]; r.complete {
+		return r.words + " (" + a.Registered.PeerAddress() + ")"
 	}
+	text := strings.ReplaceAll(status.Convert(a.Err).Message(), "\n", "; ")
 	return strings.ReplaceAll(grpcWrapping.ReplaceAllString(text, "$1"), `\"`, `"`)
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 )
 
 func TestFailure(t *testing.T) {
@@ -15,7 +16,7 @@ func TestFailure(t *testing.T) {
 		return Asked{Registered: registry.Node{PeerURLs: []string{"https://a:1"}}, Err: err}.Failure()
 	}
 	for text, want := range map[string]string{
-		"Error while dialing: dial tcp a:1: connect: connection refused": NothingListens + " (a:1)",
+		"Error while dialing: dial tcp a:1: connect: connection refused": "connection refused: nothing listens at its address (a:1)",
 		"authentication handshake failed: context deadline exceeded":     "no answer in time (a:1)",
 		`the certificate of "b"`: `the certificate of "b"`,
 	} {
@@ -23,12 +24,9 @@ func TestFailure(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	for _, r := range reasons {
-		if got := PublicReason(failure(r.sign + " 10.1.2.3")); got != r.words {
-			t.Errorf("%s: got %q", r.sign, got)
+	for c := range peer.OtherNode + 1 {
+		if PublicReason(c) == "" {
+			t.Errorf("want a description of cause %d", c)
 		}
-	}
-	if got := PublicReason(failure("token=abc at https://x")); got != NoAnswer {
-		t.Error(got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/quota"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -178,8 +179,9 @@ type Node struct {
 	ListenerURLs []string `json:"listener_urls,omitempty"` // advertised URLs of the client listeners
 	PlainText    bool     `json:"plain_text,omitempty"`    // a client listener accepts plaintext from other machines
 
-	State *State `json:"state"`           // nil if the node wasn't queried or didn't respond
-	Error string `json:"error,omitempty"` // why the query failed
+	State *State     `json:"state"`           // nil if the node wasn't queried or didn't respond
+	Error string     `json:"error,omitempty"` // why the query failed
+	Cause peer.Cause `json:"-"`               // the same, for decisions
 
 	sleeps bool // the node is configured to sleep when idle
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -48,5 +49,5 @@ func accessFindings(s *Observation) (out []Finding) {
 }
 
 func cutFromBucket(n *clusterview.Node) bool {
-	return strings.HasPrefix(n.Error, clusterview.CutFromBucket)
+	return n.Cause == peer.CutFromBucket
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
-	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // Observation holds everything known about a cluster at one moment, with the age of each part.
@@ -76,7 +75,7 @@ func (s *Observation) anyNode(match func(*clusterview.Node) bool) bool {
 // not be declared lost.
 func (s *Observation) Unheard() *clusterview.Asked {
 	for i, n := range s.View.Answers {
-		if n.Err != nil && (errors.Is(n.Err, clusterview.ErrCertificateRejected) || identity.SaysExpired(n.Err.Error())) {
+		if errors.Is(n.Err, clusterview.ErrCertificateRejected) || n.Cause().IsExpiry() {
 			return &s.View.Answers[i]
 		}
 	}

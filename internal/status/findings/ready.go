@@ -18,7 +18,7 @@ const (
 	CodeFailed     Code = "failed"       // the process has failed and is about to exit
 	CodeStopping   Code = "stopping"     // the node was asked to stop and is handing over
 	CodeStarting   Code = "starting"     // the node isn't serving its ports yet
-	CodeDisk       Code = "disk"         // the local disk can't be read or written; as a warning, it is nearly full
+	CodeDisk       Code = "disk"         // the local disk can't be read or written; as a warning, it is nearly full and puts are refused
 	CodeHistory    Code = "history"      // the bucket was emptied, rolled back or replaced
 	CodeTakingOver Code = "taking_over"  // the node was elected and is taking over the object log
 	CodeLoading    Code = "loading"      // the local copy is catching up

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -75,7 +75,7 @@ func (s *Observation) judge(found []Finding) (Verdict, string) {
 // judgeWithoutAnswers returns the verdict when no node has responded, which may be a fault of the observer's own
 // network.
 func (s *Observation) judgeWithoutAnswers() (Verdict, string) {
-	mayRun := func(n *clusterview.Node) bool { return !strings.HasPrefix(n.Error, clusterview.NothingListens) }
+	mayRun := func(n *clusterview.Node) bool { return n.Cause != peer.NothingListens }
 	switch {
 	case errors.Is(s.Unwritable, objectstore.ErrNoSpace) && s.View.Durability.Mode != registry.ModeQuorum:
 		return Down, "The bucket is full, so writes fail."
@@ -101,9 +101,10 @@ func ready(n *clusterview.Node) bool {
 	return answered(n) && (Code(n.State.ReadyCode) == CodeOK || n.State.ReadyCode == "" && n.State.PrimaryState == "active")
 }
 
-// refusesPuts reports whether n is a Primary whose disk is nearly full.
+// refusesPuts reports whether n is a Primary whose disk is nearly full. In every version, the
+// warning code disk has no other meaning.
 func refusesPuts(n *clusterview.Node) bool {
-	return answered(n) && Code(n.State.WarningCode) == CodeDisk && strings.HasPrefix(n.State.Warning, "puts are refused")
+	return answered(n) && Code(n.State.WarningCode) == CodeDisk
 }
 
 // summary returns a sentence that names the Primary and counts the healthy nodes.

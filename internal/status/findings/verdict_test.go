@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -67,7 +68,7 @@ func TestVerdictNeedsFreshEvidence(t *testing.T) {
 	unwritable := func(err error, mode registry.Mode) *Observation {
 		return three(nil).with(func(s *Observation) { s.Asked, s.Unwritable, s.View.Durability.Mode = time.Time{}, err, mode })
 	}
-	diskFull := func(n *node) { n.Answer.Readiness.WarningCode, n.Answer.Readiness.Warning = "disk", DiskFullAdvice }
+	diskFull := func(n *node) { n.Answer.Readiness.WarningCode, n.Answer.Readiness.Warning = "disk", "any words" }
 	checkVerdicts(t, map[string]verdictCase{
 		"fresh":             {three(nil), "healthy"},
 		"old answers":       {three(nil).with(func(s *Observation) { s.Asked = s.Now.Add(-6 * time.Second) }), "unknown"},
@@ -84,7 +85,7 @@ func TestVerdictNeedsFreshEvidence(t *testing.T) {
 }
 
 func TestWhyNodesRefuseTheObserver(t *testing.T) {
-	refuses := fails(errors.New(clusterview.CutFromBucket))
+	refuses := fails(peer.WithCause(peer.CutFromBucket, errors.New("any words")))
 	checkVerdicts(t, map[string]verdictCase{
 		"bucket":    {three(refuses, 1), "degraded: trouble bucket [n1]"},
 		"own clock": {all(refuses).with(func(s *Observation) { s.OwnClockAhead = -time.Hour }), "unknown: trouble clock []"},

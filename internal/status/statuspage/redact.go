@@ -34,7 +34,7 @@ func public(v *clusterview.View) {
 		n.ClientURLs, n.PeerURLs, n.ListenerURLs = []string{}, []string{}, nil
 		n.Asleep = false // the cluster can't be asleep while this process is running; missing data only makes it look asleep
 		if n.Error != "" {
-			n.Error = clusterview.PublicReason(n.Error)
+			n.Error = clusterview.PublicReason(n.Cause)
 		}
 		if n.State != nil {
 			if f := n.State.Fault; f != nil {

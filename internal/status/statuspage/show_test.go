@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -79,7 +80,8 @@ func certificate(kind clusterview.CertificateKind, name string, left time.Durati
 func cutOff(s *pageData, places ...int) {
 	s.View.Unflushed, s.Oldest = nil, nil
 	for _, i := range places {
-		s.View.Nodes[i].State, s.View.Nodes[i].Error = nil, clusterview.PublicReason("the certificate expired at")
+		s.View.Nodes[i].State, s.View.Nodes[i].Error = nil, clusterview.PublicReason(peer.Expired)
+		s.View.Nodes[i].Cause = peer.Expired
 	}
 }
 
@@ -132,7 +134,8 @@ var states = map[string]func(*pageData){
 	},
 	"too-few-voters": func(s *pageData) {
 		s.View.Primary, s.View.Unflushed, s.Oldest = nil, nil, nil
-		s.View.Nodes[1].Primary, s.View.Nodes[1].State, s.View.Nodes[1].Error = false, nil, "connection refused: nothing listens at its address"
+		s.View.Nodes[1].Primary, s.View.Nodes[1].State, s.View.Nodes[1].Error = false, nil, clusterview.PublicReason(peer.NothingListens)
+		s.View.Nodes[1].Cause = peer.NothingListens
 		s.View.Nodes[2].State.Health, s.View.Nodes[2].State.Reason = "degraded", "the disk is full"
 	},
 	"primary-gone": func(s *pageData) {

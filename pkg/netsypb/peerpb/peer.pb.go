@@ -1555,11 +1555,10 @@ func (*SetQuotaResponse) Descriptor() ([]byte, []int) {
 
 type Readiness struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                                   // one of the codes in docs/operations.md
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`                               // human-readable; empty if the node is ready
-	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`                             // human-readable warning from a node that is ready
-	WarningCode   string                 `protobuf:"bytes,4,opt,name=warning_code,json=warningCode,proto3" json:"warning_code,omitempty"`  // the machine-readable code for warning
-	RefusesPuts   bool                   `protobuf:"varint,5,opt,name=refuses_puts,json=refusesPuts,proto3" json:"refuses_puts,omitempty"` // the Primary's disk or quota is full; older versions omit it
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                                  // one of the codes in docs/operations.md
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`                              // human-readable; empty if the node is ready
+	Warning       string                 `protobuf:"bytes,3,opt,name=warning,proto3" json:"warning,omitempty"`                            // human-readable warning from a node that is ready
+	WarningCode   string                 `protobuf:"bytes,4,opt,name=warning_code,json=warningCode,proto3" json:"warning_code,omitempty"` // the machine-readable code for warning
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1620,13 +1619,6 @@ func (x *Readiness) GetWarningCode() string {
 		return x.WarningCode
 	}
 	return ""
-}
-
-func (x *Readiness) GetRefusesPuts() bool {
-	if x != nil {
-		return x.RefusesPuts
-	}
-	return false
 }
 
 // Unflushed describes the writes that the Primary has accepted but not yet stored in the object log.
@@ -4337,13 +4329,12 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x06in_use\x18\x04 \x01(\x03R\x05inUse\"A\n" +
 	"\x0fSetQuotaRequest\x12.\n" +
 	"\x05quota\x18\x01 \x01(\v2\x18.netsy.peer.v1.RoleQuotaR\x05quota\"\x12\n" +
-	"\x10SetQuotaResponse\"\x97\x01\n" +
+	"\x10SetQuotaResponse\"t\n" +
 	"\tReadiness\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
 	"\awarning\x18\x03 \x01(\tR\awarning\x12!\n" +
-	"\fwarning_code\x18\x04 \x01(\tR\vwarningCode\x12!\n" +
-	"\frefuses_puts\x18\x05 \x01(\bR\vrefusesPuts\"\x91\x01\n" +
+	"\fwarning_code\x18\x04 \x01(\tR\vwarningCode\"\x91\x01\n" +
 	"\tUnflushed\x12\x1c\n" +
 	"\trevisions\x18\x01 \x01(\x03R\trevisions\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\x03R\x05bytes\x12(\n" +
