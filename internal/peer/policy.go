@@ -18,7 +18,7 @@ var Policy = identity.Policy{
 	pb.Peer_RemoveVoter_FullMethodName:      {identity.RoleElector, identity.RolePeer, identity.RoleAdmin},
 	pb.Peer_StepDown_FullMethodName:         {identity.RoleAdmin},
 	pb.Peer_SetQuota_FullMethodName:         {identity.RoleAdmin},
-	pb.Peer_CopyRecords_FullMethodName:      {identity.RoleAdmin},
+	pb.Peer_CopyRecords_FullMethodName:      {identity.RolePeer, identity.RoleAdmin},
 	pb.Peer_Follow_FullMethodName:           {identity.RolePeer},
 	pb.Peer_Forward_FullMethodName:          {identity.RolePeer},
 

@@ -295,9 +295,9 @@ func (c *conn) askState(ctx context.Context) (*peerpb.NodeState, error) {
 }
 
 // askPromise asks the node to promise epoch. The returned state comes from the same transaction as the promise.
-func (c *conn) askPromise(ctx context.Context, epoch record.Epoch) (*peerpb.NodeState, error) {
+func (c *conn) askPromise(ctx context.Context, epoch record.Epoch, adoptFrom string) (*peerpb.NodeState, error) {
 	s, err := c.ask(ctx, func(ctx context.Context, p peerpb.PeerClient) (*peerpb.NodeState, error) {
-		r, err := p.PrepareEpoch(ctx, &peerpb.PrepareEpochRequest{Epoch: int64(epoch)})
+		r, err := p.PrepareEpoch(ctx, &peerpb.PrepareEpochRequest{Epoch: int64(epoch), AdoptFrom: adoptFrom})
 		return r.GetState(), err
 	})
 	if err == nil && record.Epoch(s.PromisedEpoch) != epoch {

@@ -103,8 +103,8 @@ func Forgettable(gone []registry.Node, c *registry.Cluster, now time.Time) (out 
 	return out
 }
 
-// removalTimeout bounds one request to remove a voter. The Primary uploads its backlog of up to a few megabytes, and
-// swaps cluster.json up to three times.
+// removalTimeout bounds one request to remove a voter. To drop its last other voter, the Primary must upload
+// its backlog.
 const removalTimeout = 30 * time.Second
 
 // deregister applies Deregistration after a poll. Its argument is cluster.json as of the previous poll. Requests to the

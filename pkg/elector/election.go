@@ -105,7 +105,7 @@ type ballot struct {
 	rule     registry.Durability // the rule in the version of cluster.json that step 4 replaces
 	hint     TransferHint
 	conds    conditions
-	anyFit   bool              // a node that isn't unfit could be elected, according to the heartbeats
+	expected fitness.Grade     // the best grade that could be elected, according to the heartbeats
 	replaces fitness.Condition // the previous Primary's condition, if a fitter node is to take over
 }
 
@@ -118,7 +118,7 @@ func (l *leader) newBallot() *ballot {
 		reports = append(reports, n.lastState)
 	}
 	b := &ballot{rule: l.cluster.Durability, hint: HintFor(reports, l.cluster.Epoch+1), conds: l.assess()}
-	b.replaces, b.anyFit = l.outranked(b.conds), b.fitNodeWins(l.heard())
+	b.replaces, b.expected = l.outranked(b.conds), b.gradeOf(b.prospects(l.heard()))
 	if b.hint.Epoch > 0 { // an operator's choice of successor takes precedence over a suspected fault
 		maps.DeleteFunc(b.conds, func(_ string, c fitness.Condition) bool { return !c.Grade.Unfit() })
 	}
@@ -129,13 +129,26 @@ func (b *ballot) contenders(answers []*peerpb.NodeState) []*peerpb.NodeState {
 	return contenders(b.rule, answers, b.conds)
 }
 
-func (b *ballot) fitNodeWins(answers []*peerpb.NodeState) bool {
-	return slices.ContainsFunc(b.contenders(answers), func(s *peerpb.NodeState) bool { return !b.conds[s.NodeId].Grade.Unfit() })
+func (b *ballot) prospects(answers []*peerpb.NodeState) []*peerpb.NodeState {
+	return prospects(b.rule, answers, b.conds)
+}
+
+// gradeOf returns the grade of equally fit nodes, or the worst grade if there are none. A mere
+// suspicion is not worth a delay, and counts as fit.
+func (b *ballot) gradeOf(nodes []*peerpb.NodeState) fitness.Grade {
+	if len(nodes) == 0 {
+		return fitness.NoBucket
+	}
+	if grade := b.conds[nodes[0].NodeId].Grade; grade.Unfit() {
+		return grade
+	}
+	return fitness.Fit
 }
 
 // decided reports whether the answers allow an election, and no missing answer is worth a long wait.
 func (b *ballot) decided(answers []*peerpb.NodeState) bool {
-	return len(b.contenders(answers)) > 0 && b.hint.met(electable(answers)) && (!b.anyFit || b.fitNodeWins(answers))
+	best := b.prospects(answers)
+	return len(best) > 0 && b.hint.met(electable(answers)) && b.gradeOf(best) <= b.expected
 }
 
 // resolveUnknownWrite resolves an earlier write to cluster.json whose outcome is unknown, by rewriting the current
@@ -270,7 +283,7 @@ func (l *leader) survey(ctx context.Context, b *ballot, reports *nodeReports) ([
 		}
 		return s, nil
 	})
-	if len(b.contenders(answers)) == 0 {
+	if len(b.prospects(answers)) == 0 {
 		return nil, notEnough("to begin an election", c.Durability, answers, silent)
 	}
 	if told := HintFor(answers, next); told.Epoch > b.hint.Epoch {
@@ -300,7 +313,7 @@ func (l *leader) wasCutOff(b *ballot, answers []*peerpb.NodeState) bool {
 		n := l.nodes[s.NodeId]
 		return n.endsSilence(s) || time.Since(n.reconnected) < l.e.opt.reconnectWithin()
 	})
-	return len(b.contenders(steady)) == 0
+	return len(b.prospects(steady)) == 0
 }
 
 // primaryReconnects gives a silent Primary time to reconnect, and reports whether it is still serving its term.
@@ -345,8 +358,11 @@ func (l *leader) collect(ctx context.Context, willing []*conn, b *ballot) ([]Can
 	next := c.Epoch + 1
 	l.asked = next
 	answers, silent := l.askAll(ctx, willing, b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
-		return n.askPromise(ctx, next)
+		return n.askPromise(ctx, next, "")
 	})
+	if err := l.adopt(ctx, b, answers); err != nil {
+		silent = append(silent, err)
+	}
 	winners := b.contenders(answers)
 	if len(winners) == 0 {
 		return nil, notEnough(fmt.Sprintf("promise epoch %d", next), c.Durability, answers, silent)
@@ -360,6 +376,36 @@ func (l *leader) collect(ctx context.Context, willing []*conn, b *ballot) ([]Can
 		}
 	}
 	return cs, nil
+}
+
+// adopt lets a fitter node win than the promises allow so far. That node copies the longest history
+// and promises again, and its new answer replaces its first one in answers.
+func (l *leader) adopt(ctx context.Context, b *ballot, answers []*peerpb.NodeState) error {
+	winners, best := b.contenders(answers), b.prospects(answers)
+	if len(best) == 0 || len(winners) > 0 && b.gradeOf(winners) <= b.gradeOf(best) {
+		return nil
+	}
+	heir := longest(best)
+	s, err := l.node(heir.NodeId).askPromise(ctx, l.asked, longest(answers).NodeId)
+	if err != nil {
+		return err
+	}
+	if !mayPromise(s) {
+		return ineligible(s)
+	}
+	answers[slices.Index(answers, heir)] = s
+	return nil
+}
+
+// longest returns a node with the newest last record. The list must not be empty.
+func longest(nodes []*peerpb.NodeState) *peerpb.NodeState {
+	best := nodes[0]
+	for _, s := range nodes {
+		if tailOf(best).Less(tailOf(s)) {
+			best = s
+		}
+	}
+	return best
 }
 
 // appoint is step 4 of an election. It writes the next epoch and its Primary to cluster.json, and leaves the mode and

@@ -10,6 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/quorum"
@@ -34,11 +35,30 @@ func (l *leader) assess() conditions {
 //
 // This is a safety rule. A node can win only if enough promises come from nodes whose histories are no longer than its
 // own. Those nodes need not be fit themselves. A longer history is passed over as if its node had not answered.
-func contenders(d registry.Durability, answers []*peerpb.NodeState, conds conditions) (best []*peerpb.NodeState) {
-	for _, s := range electable(answers) {
+func contenders(d registry.Durability, answers []*peerpb.NodeState, conds conditions) []*peerpb.NodeState {
+	return fittest(slices.DeleteFunc(electable(answers), func(s *peerpb.NodeState) bool {
 		supporters := slices.DeleteFunc(slices.Clone(answers), func(other *peerpb.NodeState) bool { return tailOf(s).Less(tailOf(other)) })
+		return !enough(d, answers, supporters)
+	}), conds)
+}
+
+// prospects returns the fittest of the nodes that could win after adopting the longest history.
+func prospects(d registry.Durability, answers []*peerpb.NodeState, conds conditions) []*peerpb.NodeState {
+	if !enough(d, answers, answers) {
+		return nil
+	}
+	return fittest(electable(answers), conds)
+}
+
+// enough reports whether the supporters' promises, which are among answers, allow an election.
+func enough(d registry.Durability, answers, supporters []*peerpb.NodeState) bool {
+	return quorum.EnoughPromises(d, refsOf(supporters)) && len(awaited(answers, supporters)) == 0
+}
+
+// fittest returns the nodes with the best grade.
+func fittest(nodes []*peerpb.NodeState, conds conditions) (best []*peerpb.NodeState) {
+	for _, s := range nodes {
 		switch grade := conds[s.NodeId].Grade; {
-		case !quorum.EnoughPromises(d, refsOf(supporters)) || len(awaited(answers, supporters)) > 0:
 		case len(best) == 0 || grade < conds[best[0].NodeId].Grade:
 			best = []*peerpb.NodeState{s}
 		case grade == conds[best[0].NodeId].Grade:
@@ -48,17 +68,21 @@ func contenders(d registry.Durability, answers []*peerpb.NodeState, conds condit
 	return best
 }
 
-// hasSuccessor reports whether a node that is fitter than the Primary could win an election. An active Primary's
-// history keeps growing until the Primary promises the next epoch, so the fitter nodes must be able to win without its
-// promise.
-func hasSuccessor(c *registry.Cluster, heard []*peerpb.NodeState, conds conditions) bool {
+// hasSuccessor reports whether a node that is fitter than the Primary could win an election. An
+// active Primary is deposed only if the election needs no node with a bad disk or network, because
+// such a node might not promise, or not pass its records on. The argument adoption says whether the
+// nodes can pass records on at all.
+func hasSuccessor(c *registry.Cluster, heard []*peerpb.NodeState, conds conditions, adoption bool) bool {
+	grade := conds[c.Primary.NodeID].Grade
 	if slices.ContainsFunc(heard, func(s *peerpb.NodeState) bool { return activePrimary(s, c) }) {
-		heard = slices.DeleteFunc(electable(heard), func(s *peerpb.NodeState) bool {
-			return conds[s.NodeId].Grade >= conds[c.Primary.NodeID].Grade || s.GetReadiness().GetCode() == "loading"
+		heard = slices.DeleteFunc(slices.Clone(heard), func(s *peerpb.NodeState) bool {
+			own := conds[s.NodeId]
+			reliable := adoption && own.Resource == fitness.Bucket && mayPromise(s) || own.Grade < grade && ineligible(s) == nil
+			return !reliable || s.GetReadiness().GetCode() == "loading"
 		})
 	}
-	next := contenders(c.Durability, heard, conds)
-	return len(next) > 0 && conds[next[0].NodeId].Grade < conds[c.Primary.NodeID].Grade
+	next := prospects(c.Durability, heard, conds)
+	return len(next) > 0 && conds[next[0].NodeId].Grade < grade
 }
 
 // outranked returns the Primary's condition if a fitter node could take over now, and otherwise the zero value. The
@@ -66,10 +90,20 @@ func hasSuccessor(c *registry.Cluster, heard []*peerpb.NodeState, conds conditio
 func (l *leader) outranked(conds conditions) fitness.Condition {
 	id := l.cluster.Primary.NodeID
 	if n := l.nodes[id]; conds[id].Grade == fitness.Fit || n == nil || !isPrimary(n.state, &l.cluster) ||
-		!l.replacements.allowed(time.Now()) || !hasSuccessor(&l.cluster, l.heard(), conds) {
+		!l.replacements.allowed(time.Now()) || !hasSuccessor(&l.cluster, l.heard(), conds, l.allCan(protocol.CopyBeforeElection)) {
 		return fitness.Condition{}
 	}
 	return conds[id]
+}
+
+// allCan reports whether all nodes that send heartbeats have the feature. The caller holds mu.
+func (l *leader) allCan(f protocol.Feature) bool {
+	for _, n := range l.nodes {
+		if n.state != nil && !n.reg.Protocol.Can(f) {
+			return false
+		}
+	}
+	return true
 }
 
 const (

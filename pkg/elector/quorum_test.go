@@ -360,11 +360,11 @@ func TestPromiseOfAnotherEpoch(t *testing.T) {
 		b.awaitPrimary(n)
 		conn := e.leader.Load().node("node-1")
 		n.set(func() { n.forgets = true })
-		if s, err := conn.askPromise(t.Context(), 7); err == nil {
+		if s, err := conn.askPromise(t.Context(), 7, ""); err == nil {
 			t.Errorf("taken for a promise of epoch 7: %v", s)
 		}
 		n.set(func() { n.forgets = false })
-		if s, err := conn.askPromise(t.Context(), 7); err != nil || s.PromisedEpoch != 7 {
+		if s, err := conn.askPromise(t.Context(), 7, ""); err != nil || s.PromisedEpoch != 7 {
 			t.Errorf("%v, %v", s, err)
 		}
 		e.stop(t)

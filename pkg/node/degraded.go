@@ -7,11 +7,9 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/cluster/catchup"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // degradation is a reason why the node must not be elected: it would fail as Primary. It lasts until recoverLoop finds
@@ -58,54 +56,33 @@ func damaged(err error) bool {
 	return errors.Is(err, mvcc.ErrCorrupt) && !errors.Is(err, mvcc.ErrDisk)
 }
 
-// termFailed handles the error that ended a term or prevented its start. Unless a later term or the disk is the cause,
-// it blames this node's access to object storage, and degrades the node so that it isn't re-elected only to fail again.
-// It returns an error only if the node must stop.
+// termFailed handles the error that ended a term or prevented its start. If the next term on this
+// node would fail in the same way, it degrades the node. It returns an error only if the node must
+// stop.
 func (n *Node) termFailed(err error) error {
-	if fatal := n.storeFailed(err); fatal != nil {
+	if fatal := n.storeFailed(err); fatal != nil { // also degrades the node for a failing disk
 		return fatal
 	}
-	if !blamesStorage(err) {
-		return nil
+	if what := storageTrouble(primary.ReasonOf(err)); what != "" {
+		n.log.Error(what+"; staying out of elections until it recovers", "event", logevent.StorageDegraded, "error", err)
+		n.state.degrade(degradation{storage, what + ": " + err.Error()})
 	}
-	what := "this node can't take over from object storage"
-	if unreachable(err) {
-		what = "object storage can't be reached from this node"
-	}
-	n.log.Error(what+"; staying out of elections until it recovers", "event", logevent.StorageDegraded, "error", err)
-	n.state.degrade(degradation{storage, what + ": " + err.Error()})
 	return nil
 }
 
-// blamesStorage reports whether a term's error points to object storage, rather than to another Primary, a requested
-// stop or the local store.
-func blamesStorage(err error) bool {
-	for _, other := range []error{
-		primary.ErrDeposed, primary.ErrStopped, objectlog.ErrSlotFreed,
-		mvcc.ErrDisk, mvcc.ErrPoisoned, mvcc.ErrCorrupt, mvcc.ErrClosed,
-	} {
-		if errors.Is(err, other) {
-			return false
-		}
+// storageTrouble describes the reasons after which a node must pass a check of the bucket before it
+// is elected again. It returns "" for the other reasons.
+func storageTrouble(reason primary.Reason) string {
+	switch reason {
+	case primary.BucketUnreachable:
+		return "object storage can't be reached from this node"
+	case primary.BucketUnusable:
+		return "this node can't take over from object storage"
+	case primary.Unexpected:
+		return "this node has failed as Primary"
+	case primary.Stopped, primary.HandedOver, primary.Superseded, primary.ChunksMissing, primary.DiskFailed:
 	}
-	var (
-		promised *mvcc.PromisedError
-		served   *mvcc.ServedError
-	)
-	return !errors.As(err, &promised) && !errors.As(err, &served)
-}
-
-// unreachable reports whether err means that object storage failed or didn't respond.
-func unreachable(err error) bool {
-	for _, unavailable := range []error{
-		primary.ErrStorageUnavailable, objectstore.ErrUnavailable, objectstore.ErrPermanent, objectstore.ErrUnknownOutcome,
-		objectlog.ErrOutcomeUnknown, context.DeadlineExceeded,
-	} {
-		if errors.Is(err, unavailable) {
-			return true
-		}
-	}
-	return false
+	return ""
 }
 
 // recovered returns the log event for the recovery of w.

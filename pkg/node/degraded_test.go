@@ -22,28 +22,30 @@ import (
 
 func TestWhatATermEndsFor(t *testing.T) {
 	for _, c := range []struct {
-		err                error
-		storage, reachable bool
+		err      error
+		reason   primary.Reason
+		degrades bool
 	}{
-		{primary.ErrStorageUnavailable, true, false},
-		{objectstore.ErrUnavailable, true, false},
-		{objectstore.ErrPermanent, true, false},
-		{objectlog.ErrOutcomeUnknown, true, false},
-		{&objectlog.ChainError{Kind: objectlog.ErrGap, Err: errors.New("x")}, true, true},
-		{primary.ErrDeposed, false, true},
-		{&primary.HigherEpochError{}, false, true},
-		{fmt.Errorf("%w: %w", primary.ErrDeposed, objectstore.ErrUnavailable), false, false},
-		{primary.ErrStopped, false, true},
-		{objectlog.ErrSlotFreed, false, true},
-		{&mvcc.PromisedError{}, false, true},
-		{&mvcc.ServedError{}, false, true},
-		{mvcc.ErrDisk, false, true},
-		{mvcc.ErrPoisoned, false, true},
-		{mvcc.ErrCorrupt, false, true},
+		{primary.ErrStorageUnavailable, primary.BucketUnreachable, true},
+		{objectstore.ErrUnavailable, primary.BucketUnreachable, true},
+		{objectstore.ErrPermanent, primary.BucketUnreachable, true},
+		{objectlog.ErrOutcomeUnknown, primary.BucketUnreachable, true},
+		{&objectlog.ChainError{Kind: objectlog.ErrGap, Err: errors.New("x")}, primary.BucketUnusable, true},
+		{errors.New("a bug"), primary.Unexpected, true},
+		{primary.ErrDeposed, primary.Superseded, false},
+		{&primary.HigherEpochError{}, primary.Superseded, false},
+		{fmt.Errorf("%w: %w", primary.ErrDeposed, objectstore.ErrUnavailable), primary.Superseded, false},
+		{primary.ErrStopped, primary.Stopped, false},
+		{objectlog.ErrSlotFreed, primary.Superseded, false},
+		{&mvcc.PromisedError{}, primary.Superseded, false},
+		{&mvcc.ServedError{}, primary.Superseded, false},
+		{mvcc.ErrDisk, primary.DiskFailed, false},
+		{mvcc.ErrPoisoned, primary.DiskFailed, false},
+		{mvcc.ErrCorrupt, primary.DiskFailed, false},
 	} {
-		err := fmt.Errorf("wrapped: %w", c.err)
-		if blamesStorage(err) != c.storage || unreachable(err) == c.reachable {
-			t.Errorf("%v: blames storage: %v, unreachable: %v", err, blamesStorage(err), unreachable(err))
+		reason := primary.ReasonOf(fmt.Errorf("wrapped: %w", c.err))
+		if degrades := storageTrouble(reason) != ""; reason != c.reason || degrades != c.degrades {
+			t.Errorf("%v: reason %s, degrades: %t; want %s, %t", c.err, reason, degrades, c.reason, c.degrades)
 		}
 	}
 }

@@ -69,15 +69,10 @@ const diskRetry = time.Second
 func (n *Node) follow(ctx context.Context, l leadership, address string) error {
 	n.meters.replicaRole.Enter()
 	defer n.meters.replicaRole.Leave()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := n.until(ctx, func(cs *pb.ClusterState) bool {
+		return leadershipOf(cs) != l || n.mvcc.ElectionState().Promised > l.epoch || n.monitor.kind() != ""
+	})
 	defer cancel()
-	watched := make(chan struct{})
-	go func() { // this goroutine exits when follow returns
-		defer close(watched)
-		n.whileLeads(ctx, l)
-		cancel()
-	}()
-	defer func() { cancel(); <-watched }()
 
 	client, closer, err := n.o.Peers.Dial(ctx, l.primary, address)
 	if err != nil {
@@ -209,24 +204,4 @@ func (n *Node) followFailed(err error) error {
 		return nil
 	}
 	return n.storeFailed(err)
-}
-
-// whileLeads blocks until l is replaced, the node promises a later epoch, the bucket contradicts its history, or ctx
-// ends.
-func (n *Node) whileLeads(ctx context.Context, l leadership) {
-	for {
-		changed := n.state.Changed()
-		_, _, _, cs := n.state.view()
-		if leadershipOf(cs) != l || n.mvcc.ElectionState().Promised > l.epoch {
-			return
-		}
-		if n.monitor.kind() != "" {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-changed:
-		}
-	}
 }

@@ -254,3 +254,14 @@ func (m *members) release(ctx context.Context, nodeID string) error {
 func (m *members) log(change string, id uint64, args ...any) {
 	m.n.log.With(args...).Info("the members were changed", "event", logevent.MembersChanged, "change", change, "member_id", fmt.Sprintf("%x", id))
 }
+
+// removeVoter calls RemoveVoter on the node at address.
+func removeVoter(ctx context.Context, peers Dialer, at registry.NodeRef, address string, voter registry.NodeRef) error {
+	client, conn, err := peers.Dial(ctx, at, address)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = client.RemoveVoter(ctx, &pb.RemoveVoterRequest{Node: &pb.NodeRef{NodeId: voter.NodeID, Incarnation: voter.Incarnation}})
+	return err
+}

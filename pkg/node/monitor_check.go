@@ -62,10 +62,10 @@ func (b *bucketMonitor) watch(ctx context.Context) {
 		}
 		b.recheck(ctx, withLog)
 		if seen, _ := b.Seen(); term != nil && seen.Epoch > term.Epoch() {
-			term.End(fmt.Errorf("%w: %s is at epoch %d", primary.ErrDeposed, registry.ClusterKey, seen.Epoch))
+			term.EndFor(primary.Superseded, fmt.Errorf("%w: %s is at epoch %d", primary.ErrDeposed, registry.ClusterKey, seen.Epoch))
 		}
 		if term != nil && b.kind() == registry.MismatchShort { // the next Primary's preflight uploads the missing records
-			term.End(fmt.Errorf("%w: the newest chunks are missing from the bucket", primary.ErrDeposed))
+			term.EndFor(primary.ChunksMissing, fmt.Errorf("%w: the newest chunks are missing from the bucket", primary.ErrDeposed))
 		}
 	}
 }

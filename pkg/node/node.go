@@ -67,6 +67,7 @@ type Node struct {
 
 	unregistered chan struct{} // signals that the registration may be gone; capacity 1
 	diskFull     chan struct{} // wakes the healer; capacity 1
+	adoptions    chan adoption // received by runRoles while the node has no role
 
 	loadsAhead bool // see mayLoadAhead
 
@@ -89,7 +90,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
 	n.unregistered = make(chan struct{}, 1)
 	n.vitals.disk, n.vitals.bucket = fitness.NewGauge(fitness.Disk), fitness.NewGauge(fitness.Bucket)
-	n.diskFull = make(chan struct{}, 1)
+	n.diskFull, n.adoptions = make(chan struct{}, 1), make(chan adoption)
 	n.witnessed = n.registry.WithWitness(&n.monitor)
 	n.others = n.registry.NewNodeList()
 	n.members = newMembers(n)

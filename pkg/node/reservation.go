@@ -31,13 +31,13 @@ func (o clusterRecord) Reserve(ctx context.Context, logged record.Revision) (upT
 }
 
 // DeferSeal implements primary.ClusterRecord.
-func (o clusterRecord) DeferSeal(ctx context.Context) error {
+func (o clusterRecord) DeferSeal(ctx context.Context, starts []registry.EpochStart) error {
 	err := o.n.allNodes(ctx, "a new Primary can serve during its upload", protocol.DeferredSeals)
 	if err != nil {
 		return err
 	}
 	_, err = o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
-		c.DeferredSeal = o.epoch
+		c.DeferredSeal, c.DeferredStarts = o.epoch, starts
 		return nil
 	})
 	return asDeposed(err)

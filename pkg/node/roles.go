@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -83,6 +86,8 @@ func (n *Node) runRoles(serving, following context.Context) error {
 		case <-following.Done():
 			return nil
 		case <-changed:
+		case q := <-n.adoptions:
+			q.done <- n.adopt(following, q)
 		}
 	}
 }
@@ -120,24 +125,18 @@ func (n *Node) term(ctx context.Context, epoch record.Epoch) error {
 		n.shutdown.flushed = epoch
 	}
 	err = r.Err()
-	if errors.Is(err, primary.ErrStopped) {
-		log.Info("the Primary's term ended", "event", logevent.PrimaryEnded, "reason", err)
-		return nil
+	reason, level := primary.ReasonOf(err), hclog.Warn
+	if reason == primary.Stopped || reason == primary.HandedOver {
+		level = hclog.Info
 	}
-	log.Warn("the Primary's term ended", "event", logevent.PrimaryEnded, "reason", err)
+	log.Log(level, "the Primary's term ended", "event", logevent.PrimaryEnded, "kind", reason, "reason", err)
 	return n.termFailed(err)
 }
 
 // startTerm runs the preflight and returns the active term. It cancels the preflight if the epoch ends first.
 func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	watched := make(chan struct{})
-	go func() { // this goroutine exits when startTerm returns
-		defer close(watched)
-		n.untilOver(ctx, epoch)
-		cancel(fmt.Errorf("%w before it was active", primary.ErrDeposed))
-	}()
+	ctx, cancel := n.whilePrimary(ctx, epoch)
+	defer cancel()
 	cfg := primary.Config{
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, ClusterRecord: clusterRecord{n, epoch},
 		Epoch: epoch, Self: n.ref(), OfferFeed: n.startingFeed.Store, Loaded: n.preloaded, LeasePartKeys: n.o.LeasePartKeys,
@@ -154,59 +153,58 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
 		err = fmt.Errorf("%w: %w", cause, err) // the errors of cancelled requests don't name the cause
 	}
-	cancel(nil)
-	<-watched
 	return r, err
 }
 
-// untilOver blocks until the node is no longer named Primary of epoch, or has promised a later epoch, or ctx ends.
-func (n *Node) untilOver(ctx context.Context, epoch record.Epoch) {
-	for {
-		changed := n.state.Changed()
-		_, _, _, cs := n.state.view()
-		if n.named(cs) != epoch || n.mvcc.ElectionState().Promised > epoch {
-			return
+// until returns a context that ends as soon as over returns true. It checks over at each change of
+// the node's state. The returned function cancels the context, and waits for the checks to end.
+func (n *Node) until(ctx context.Context, over func(*pb.ClusterState) bool) (context.Context, func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for ctx.Err() == nil {
+			changed := n.state.Changed()
+			if _, _, _, cs := n.state.view(); over(cs) {
+				cancel(primary.ErrDeposed)
+			}
+			select {
+			case <-ctx.Done():
+			case <-changed:
+			}
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-changed:
-		}
-	}
+	})
+	return ctx, func() { cancel(nil); watching.Wait() }
 }
 
-// await blocks until the term is over. It drains the term when ctx ends, and stops it at once when the node is
-// deposed.
+// whilePrimary returns a context that ends with primary.ErrDeposed when the node is no longer named
+// Primary of epoch, or has promised a later epoch.
+func (n *Node) whilePrimary(ctx context.Context, epoch record.Epoch) (context.Context, func()) {
+	return n.until(ctx, func(cs *pb.ClusterState) bool {
+		return n.named(cs) != epoch || n.mvcc.ElectionState().Promised > epoch
+	})
+}
+
+// await blocks until the term is over. It drains the term when ctx ends, and stops it at once when
+// the node is deposed.
 func (n *Node) await(ctx context.Context, r *primary.Term) {
-	watch, stop := context.WithCancel(ctx)
-	defer stop()
-	deposed, watched := make(chan struct{}), make(chan struct{})
-	go func() { // this goroutine exits when await returns
-		defer close(watched)
-		n.untilOver(watch, r.Epoch())
-		if watch.Err() == nil {
-			close(deposed)
-		}
-	}()
+	named, cancel := n.whilePrimary(context.WithoutCancel(ctx), r.Epoch())
+	defer cancel()
+	defer context.AfterFunc(named, func() { r.EndFor(primary.Superseded, primary.ErrDeposed) })()
 	select {
 	case <-r.Over():
-	case <-deposed:
-		r.Stop(primary.ErrDeposed)
 	case <-ctx.Done():
 		n.api.EndContenders() // do this first, because a lone node can't delete the contenders' keys after its term has ended
 		n.state.setRole(pb.PrimaryState_PRIMARY_STATE_DRAINING, r)
 		n.shutdown.drain(r)
 	}
-	stop()
-	<-watched
 }
 
 // endTermBelow ends the active term if that term is older than the given epoch, which the node is asked to promise. It
 // leaves it to runRoles to wait for the term to finish.
 func (n *Node) endTermBelow(epoch record.Epoch) {
-	n.state.update(func(*state) {}) // wakes untilOver, which checks the promise
+	n.state.update(func(*state) {}) // wakes whilePrimary, which checks the promise
 	if r, _ := n.state.current(); r != nil && r.Epoch() < epoch {
-		r.End(primary.ErrDeposed)
+		r.EndFor(primary.Superseded, primary.ErrDeposed)
 	}
 }
 
@@ -238,7 +236,14 @@ func (o clusterRecord) StartState(ctx context.Context) (primary.StartState, erro
 	if err != nil {
 		return primary.StartState{}, asDeposed(err)
 	}
-	return primary.StartState{Durability: c.Durability, Compaction: c.CompactionRevision, Origin: c.Origin, Loss: c.Loss, Reserved: c.Reserved}, asDeposed(c.CheckPrimary(o.epoch, o.n.ref()))
+	return primary.StartState{
+		Durability: c.Durability,
+		Compaction: c.CompactionRevision,
+		Origin:     c.Origin,
+		Loss:       c.Loss,
+		Reserved:   c.Reserved,
+		Deferred:   quorum.DeferredSealOf(&c),
+	}, asDeposed(c.CheckPrimary(o.epoch, o.n.ref()))
 }
 
 // SetDurability records the durability rule in cluster.json.

@@ -15,9 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
-	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/watch"
-	"github.com/netsy-io/netsy/internal/quorum"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -26,10 +24,6 @@ import (
 var ErrDiskNeeded = errors.New("the cluster may still need this node's data directory")
 
 const (
-	// primaryDropTimeout is how long a stopping voter waits for a Primary to drop it, while the bucket is reachable. It
-	// is longer than a Primary normally takes to drop a silent voter, because resigning without the Primary ends its
-	// term. If the Primary is lost, this wait, an election and a change of the voters must fit into ten seconds.
-	primaryDropTimeout = 4 * time.Second
 	// releaseTimeout bounds one request to the Primary, and releaseRetry is the pause between attempts.
 	releaseTimeout = time.Second
 	releaseRetry   = 200 * time.Millisecond
@@ -46,8 +40,11 @@ type shutdown struct {
 	// flushed is the last epoch whose term on this node ended in mode object-storage. A node that has promised no later
 	// epoch has acknowledged nothing since.
 	flushed record.Epoch
-	// dropDeadline is when the node stops waiting for a Primary. It is zero while the bucket is unreachable.
-	dropDeadline time.Time
+	// endRoles makes the node stop following, and waits for that. It may be called again.
+	endRoles func()
+	// others tracks whether another process is doing what this node would have to do by itself.
+	others progress
+	leaver leaver
 	// resigned is set once no write and no election depends on the disk.
 	resigned bool
 	// checker is a new Checker without earlier results, so it reads every object that a successor needs. It reads each
@@ -55,25 +52,28 @@ type shutdown struct {
 	checker *scrub.Checker
 }
 
-// run waits until runRoles has drained the term, disconnects the clients, ends the node's roles and its vote, and stops
-// the peer server.
+// run waits until runRoles has drained the term, disconnects the clients, ends the node's vote and
+// its roles, and stops the peer server.
 func (d *shutdown) run(stopClients func(), peer *grpc.Server, endRoles func()) (err error) {
 	n := d.n
 	n.log.Info("stopping", "event", logevent.NodeStopping)
 	n.api.EndContenders()
 	n.state.stop()
 	d.awaitNoTerm()
-	d.startDropTimer()
+	// Time already spent without a Primary counts, because no election may be possible until this
+	// voter has left, and the next machine may fail ten seconds after the Primary.
+	d.others.answered = cmp.Or(n.state.leaderlessSince(), time.Now())
 	if n.alone() {
 		n.state.failWaiters()
 	}
 	n.hub.Close(watch.ErrClosed)
 	stopClients()
 	n.state.failWaiters()
-	endRoles()
+	d.endRoles = endRoles
 	if n.o.StopTimeout > 0 && (n.fatal() == nil || givesUpCopy(n.fatal())) {
 		err = d.release()
 	}
+	endRoles()
 	d.announce()
 	peer.Stop() // the elector's streams never end by themselves
 	return err
@@ -95,12 +95,6 @@ func (d *shutdown) awaitNoTerm() {
 	}
 }
 
-// startDropTimer starts the wait for a Primary. Time already spent without a Primary counts, because no election may be
-// possible until this voter has left, and the next machine may fail ten seconds after the Primary.
-func (d *shutdown) startDropTimer() {
-	d.dropDeadline = cmp.Or(d.n.state.leaderlessSince(), time.Now()).Add(primaryDropTimeout)
-}
-
 // awaitTimeout blocks until a shutdown that begins now times out, is abandoned, or finishes.
 func (d *shutdown) awaitTimeout() {
 	t := time.NewTimer(d.n.o.StopTimeout)
@@ -112,8 +106,9 @@ func (d *shutdown) awaitTimeout() {
 	}
 }
 
-// drain ends the term of a stopping Primary. A draining Primary rejects writes, so drain continues beyond drainTimeout
-// only while acknowledged writes depend on the disks and no other node could take over.
+// drain ends the term of a stopping Primary. A draining Primary rejects writes, so drain continues
+// beyond drainTimeout only while acknowledged writes depend on the disks, and either its upload
+// advances or no other node could take over.
 func (d *shutdown) drain(term *primary.Term) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -122,7 +117,7 @@ func (d *shutdown) drain(term *primary.Term) {
 	tick := time.NewTicker(drainTimeout)
 	defer tick.Stop()
 	var outOfTime <-chan struct{}
-	for {
+	for backlog := term.Unflushed().Revisions; ; {
 		select {
 		case err := <-drained:
 			if err != nil {
@@ -133,7 +128,9 @@ func (d *shutdown) drain(term *primary.Term) {
 			outOfTime = nil
 			cancel()
 		case <-tick.C:
-			if term.AllLogged() || d.n.fatal() != nil || d.n.recentContact() && !d.n.alone() {
+			before := backlog
+			backlog = term.Unflushed().Revisions
+			if term.AllLogged() || d.n.fatal() != nil || backlog >= before && d.n.recentContact() && !d.n.alone() {
 				cancel()
 			} else {
 				outOfTime = d.ctx.Done()
@@ -143,27 +140,48 @@ func (d *shutdown) drain(term *primary.Term) {
 	}
 }
 
-// release returns nil once the cluster no longer needs the node's disk. Otherwise its error wraps ErrDiskNeeded. The
-// node must have ended its roles.
+// release returns nil once the cluster no longer needs the node's disk. Otherwise its error wraps
+// ErrDiskNeeded. The node must have ended its term.
 func (d *shutdown) release() error {
 	n := d.n
 	if err := n.monitor.err(); err != nil {
 		return d.diskNeeded(err)
 	}
 	d.checker = n.monitor.newChecker()
-	if n.mvcc.ElectionState().Promised != d.flushed { // the two epochs are also equal on a node that has never had a role
-		voter := &stoppingVoter{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
-		if err := d.retry(releaseRetry, func() error { return d.resignVote(voter) }); err != nil {
-			return err
+	d.leaver = leaver{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
+	// The node follows until it is dropped, because writes may need its acks until then. It then
+	// asks again, because a Primary may give a follower its vote back.
+	for range 2 {
+		if n.mvcc.ElectionState().Promised != d.flushed { // also equal on a node that has never had a role
+			if err := d.retry(releaseRetry, d.resignVote); err != nil {
+				return err
+			}
 		}
+		d.endRoles()
 	}
 	d.resigned = true
 	if why := n.fatal(); damaged(why) && !errors.Is(why, resync.ErrDifferent) {
 		return nil // the file is of no use to any node, and is set aside in any case
 	}
-	return d.retry(releaseReports, func() error {
-		return n.healer.CheckRelease(d.ctx, resync.Release{Stopped: true, CheckBucket: d.makeLoadable})
-	})
+	return d.retry(releaseReports, d.checkRelease)
+}
+
+// checkRelease returns nil if the disk of a node without a vote may be deleted. It uploads records
+// that no other process is going to upload.
+func (d *shutdown) checkRelease() error {
+	check := resync.Release{Stopped: true, CheckBucket: d.makeLoadable}
+	err := d.n.healer.CheckRelease(d.ctx, check)
+	if !errors.Is(err, resync.ErrUnlogged) {
+		return err
+	}
+	// A Primary that is only cut off from this node gets the time in which it uploads anyway.
+	if waiting := d.awaitOthers(d.n.o.FlushAge + stallTimeout); waiting != nil {
+		return fmt.Errorf("%w: %w", err, waiting)
+	}
+	if err := d.leave(); err != nil {
+		return err
+	}
+	return d.n.healer.CheckRelease(d.ctx, check)
 }
 
 // retry repeats one step of d.release until the step succeeds or can no longer succeed. The pauses between attempts
@@ -208,71 +226,6 @@ func (d *shutdown) makeLoadable(ctx context.Context) error {
 	return h.loadable(ctx, d.checker)
 }
 
-// resignVote tries once to give up the node's vote: through the Primary if there is one, and otherwise through the
-// bucket.
-func (d *shutdown) resignVote(voter *stoppingVoter) error {
-	n := d.n
-	if l, address, ok := n.toFollow(); ok {
-		timeout := releaseTimeout
-		if left := time.Until(d.dropDeadline); left > 0 {
-			timeout = min(timeout, left)
-		}
-		ctx, cancel := context.WithTimeout(d.ctx, timeout)
-		defer cancel()
-		if removeVoter(ctx, n.o.Peers, l.primary, address, n.ref()) == nil {
-			return nil
-		}
-	}
-	c, err := n.healer.ReadCluster(d.ctx)
-	switch {
-	case err != nil:
-		d.dropDeadline = time.Time{}
-		return err
-	case !quorum.Needs(c.Durability, n.ref()):
-		return nil
-	case d.dropDeadline.IsZero():
-		d.dropDeadline = time.Now().Add(primaryDropTimeout)
-	}
-	if !c.Primary.IsZero() && c.Primary.NodeID != n.o.NodeID && time.Until(d.dropDeadline) > releaseRetry {
-		return fmt.Errorf("the Primary, %s, has not dropped this voter yet", c.Primary.NodeID)
-	}
-	if err := d.leaveVoters(voter); err != nil {
-		return err
-	}
-	n.log.Info("this node has uploaded its records and left the voters without a Primary", "event", logevent.VoterLeft,
-		"revision", n.mvcc.Tail().Revision)
-	return nil
-}
-
-// leaveVoters removes this node from the voters in cluster.json. It reads that document from the bucket and not through
-// a peer, because the conditional write needs the bucket's object version.
-func (d *shutdown) leaveVoters(voter *stoppingVoter) error {
-	ctx, cancel := context.WithTimeout(d.ctx, storageTimeout)
-	defer cancel()
-	c, err := d.n.witnessed.Cluster(ctx)
-	if err != nil {
-		return err
-	}
-	return voter.Leave(d.ctx, c)
-}
-
-func (d *shutdown) upload(ctx context.Context, epoch record.Epoch) error {
-	n := d.n
-	err := primary.Upload(ctx, primary.Config{
-		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Epoch: epoch, Self: n.ref(), Logger: n.log, LoadMetrics: n.meters.loading,
-	}, func(ctx context.Context) error {
-		c, err := n.witnessed.Cluster(ctx)
-		if err == nil && c.Epoch != epoch {
-			err = &primary.HigherEpochError{Own: epoch, Seen: c.Epoch, Where: registry.ClusterKey}
-		}
-		return err
-	})
-	if resync.MetDamage(err) { // the next attempt starts from the repaired bucket
-		return errors.Join(err, d.makeLoadable(ctx))
-	}
-	return err
-}
-
 func (d *shutdown) report(cause error) {
 	d.n.log.Warn("the shutdown waits until the cluster no longer needs this disk", "event", logevent.StopWaits, "at_risk", d.atRisk(), "reason", cause)
 }
@@ -292,17 +245,6 @@ func (d *shutdown) atRisk() string {
 		return fmt.Sprintf("revisions %d to %d", logged.Revision+1, tail)
 	}
 	return "no revision, but an election may need this node's vote"
-}
-
-// removeVoter calls RemoveVoter on the node at address.
-func removeVoter(ctx context.Context, peers Dialer, at registry.NodeRef, address string, voter registry.NodeRef) error {
-	client, conn, err := peers.Dial(ctx, at, address)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	_, err = client.RemoveVoter(ctx, &pb.RemoveVoterRequest{Node: &pb.NodeRef{NodeId: voter.NodeID, Incarnation: voter.Incarnation}})
-	return err
 }
 
 // leaveTimeout limits the wait for peers to learn that this node is stopping. Peers that miss the announcement detect
@@ -326,55 +268,4 @@ func (d *shutdown) announce() {
 	case <-d.n.forwards.none():
 	case <-t.C:
 	}
-}
-
-// stoppingVoter gives up a stopping node's vote when no Primary can drop it. Afterwards no acknowledged write and no
-// election depends on its disk; DESIGN.md explains why. The node must have ended its roles.
-type stoppingVoter struct {
-	Self     registry.NodeRef
-	Store    *mvcc.Store
-	Registry *registry.Registry
-	// Upload appends the local records that the object log lacks, in chunks of the given epoch.
-	Upload func(context.Context, record.Epoch) error
-
-	uploaded bool
-}
-
-// Leave makes one attempt to leave the voters of c, which is cluster.json as the caller has just read it. It returns nil
-// once the cluster no longer needs the voter's disk. After an error it may be called again.
-func (v *stoppingVoter) Leave(ctx context.Context, c registry.Cluster) (err error) {
-	if !quorum.Needs(c.Durability, v.Self) {
-		return nil
-	}
-	if v.Store.Tail().Epoch < c.DeferredSeal { // this node's last records may contradict writes that only the other voters have
-		return fmt.Errorf("only a Primary can drop this voter, because it has no record of epoch %d", c.DeferredSeal)
-	}
-	if !v.uploaded {
-		// Each epoch has only one writer of chunks, so the upload needs an epoch of its own.
-		if c, err = v.swap(ctx, c, c.Epoch+1, c.Durability); err != nil {
-			return err
-		}
-		if err := v.Upload(ctx, c.Epoch); err != nil {
-			return fmt.Errorf("uploading the local records: %w", err)
-		}
-		v.uploaded = true
-	}
-	epoch := c.Epoch
-	if !c.Primary.IsZero() {
-		epoch++
-	}
-	_, err = v.swap(ctx, c, epoch, quorum.Without(c.Durability, v.Self))
-	return err
-}
-
-// swap writes the given epoch and the rule d to cluster.json, and names no Primary. The voter promises that epoch
-// first. Otherwise it could, after a restart, send acks to an earlier Primary that still counts it as a voter.
-func (v *stoppingVoter) swap(ctx context.Context, from registry.Cluster, epoch record.Epoch, d registry.Durability) (registry.Cluster, error) {
-	if _, err := v.Store.Promise(ctx, epoch); err != nil && !errors.As(err, new(*mvcc.PromisedError)) {
-		return registry.Cluster{}, fmt.Errorf("promising epoch %d: %w", epoch, err)
-	}
-	return v.Registry.SwapCluster(ctx, from, func(c *registry.Cluster) error {
-		c.Epoch, c.Primary, c.Durability = epoch, registry.NodeRef{}, d
-		return nil
-	})
 }

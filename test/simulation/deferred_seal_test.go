@@ -40,8 +40,8 @@ func TestInheritedBacklog(t *testing.T) {
 			l.crashAll()
 			old.start()
 			time.Sleep(apart)
-			if old.terminate() == nil {
-				l.t.Error("fault: the old Primary uploaded a write that contradicts its successor")
+			if err := old.terminate(); err != nil { // it must upload all but the unacknowledged write
+				l.t.Errorf("fault: the old Primary did not exit with status 0: %v", err)
 			}
 		},
 	} {

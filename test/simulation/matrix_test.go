@@ -305,14 +305,16 @@ func TestUnfitVoterInAnElection(t *testing.T) {
 			g.kill(m)
 		})
 	}
-	play(t, "its-longer-history-is-awaited", 3, func(g *group) {
+	play(t, "its-longer-history-is-adopted", 3, func(g *group) {
 		p, unfit, behind := g.primary(), g.replicas()[0], g.replicas()[1]
-		g.excuse(2 * greyStall)
+		g.excuse(greyStall)
 		g.setDefect(unfit, defect{ofBucketWrites, isRefused})
 		g.net.sever(p.name, behind.name, true)
 		g.write(p)
 		g.kill(p)
-		g.wait(greyStall)
+		if g.wait(greyStall); g.primary() != behind {
+			_ = g.fail("%s has the bucket, and is not the Primary", behind.name)
+		}
 		g.setDefect(unfit, defect{})
 	})
 }

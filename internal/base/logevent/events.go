@@ -160,6 +160,8 @@ const (
 	FollowFailed = "follow_failed"
 	// FollowerJoined: A replica started following this Primary.
 	FollowerJoined = "follower_joined"
+	// HistoryAdopted: Before its election, this node copied the newest records from a node that can't lead.
+	HistoryAdopted = "history_adopted"
 	// FollowerLeft: A replica's stream to this Primary ended.
 	FollowerLeft = "follower_left"
 	// Truncated: Local records that the Primary doesn't have were removed.

@@ -29,7 +29,6 @@ const (
 	Users              Feature = "store users and roles"
 	Reservations       Feature = "skip the reserved revisions after an accepted loss"
 	DeferredSeals      Feature = "keep the writes of a Primary whose seal is deferred"
-	ListDeferredSeals  Feature = "list deferred seals"
 	CopyBeforeElection Feature = "copy records before an election"
 )
 
@@ -37,7 +36,7 @@ const (
 var added = map[Version][]Feature{
 	V2: {Leases, Users},
 	V3: {Reservations, DeferredSeals},
-	V4: {ListDeferredSeals, CopyBeforeElection},
+	V4: {CopyBeforeElection},
 }
 
 // Can reports whether processes of version v have the feature. Versions later than Current have

@@ -91,6 +91,12 @@ func (d Durability) validate() error {
 	return nil
 }
 
+// EpochStart is the position of an epoch's first record, its seal.
+type EpochStart struct {
+	Epoch    record.Epoch    `json:"epoch"`
+	Revision record.Revision `json:"revision"`
+}
+
 // Cluster is one version of cluster.json.
 type Cluster struct {
 	ClusterID   string
@@ -119,6 +125,10 @@ type Cluster struct {
 	// DeferredSeal is the last epoch whose Primary may have served before its seal was in the object log. Earlier
 	// versions keep this field too.
 	DeferredSeal record.Epoch
+	// DeferredStarts lists where the epochs of that Primary's history begin, from the end of the
+	// object log to its seal. Release 0.5.0 keeps the field, but doesn't update it when it defers a
+	// seal.
+	DeferredStarts []EpochStart
 
 	version objectstore.Version
 	raw     object
@@ -150,6 +160,7 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	f.optional("loss", &c.Loss)
 	f.optional("reserved_revision", &c.Reserved)
 	f.optional("deferred_seal_epoch", &c.DeferredSeal)
+	f.optional("deferred_epoch_starts", &c.DeferredStarts)
 	f.optional("move", &c.Move)
 	p := f.child("primary")
 	p.get("node_id", &c.Primary.NodeID)
@@ -196,6 +207,8 @@ func (c *Cluster) validate() error {
 		return bad("reserved_revision", "is negative: %d", c.Reserved)
 	case c.DeferredSeal < 0:
 		return bad("deferred_seal_epoch", "is negative: %d", c.DeferredSeal)
+	case !ascending(c.DeferredStarts):
+		return bad("deferred_epoch_starts", "is %v, expected positive epochs and revisions that ascend", c.DeferredStarts)
 	case c.Origin < 0:
 		return bad("origin", "is negative: %d", c.Origin)
 	case c.Loss.After < 0 || c.Loss.Until < c.Loss.After:
@@ -209,6 +222,17 @@ func (c *Cluster) validate() error {
 		return bad("durability", "%w", err)
 	}
 	return nil
+}
+
+func ascending(starts []EpochStart) bool {
+	var last EpochStart
+	for _, s := range starts {
+		if s.Epoch <= last.Epoch || s.Revision <= last.Revision {
+			return false
+		}
+		last = s
+	}
+	return true
 }
 
 // encode advances c to its next version, and returns the JSON. The caller updates the version token after the write.
@@ -237,6 +261,9 @@ func (c *Cluster) encode() []byte {
 	}
 	if c.DeferredSeal > 0 {
 		o.set("deferred_seal_epoch", c.DeferredSeal)
+	}
+	if len(c.DeferredStarts) > 0 {
+		o.set("deferred_epoch_starts", c.DeferredStarts)
 	}
 	if c.Loss.Until > 0 {
 		o.set("loss", c.Loss)

@@ -61,6 +61,10 @@ func (n *fakeNode) StepDown(_ context.Context, to string, e record.Epoch) (*pb.S
 }
 func (n *fakeNode) CopyRecords(pb.Peer_CopyRecordsServer) error { return nil }
 
+func (n *fakeNode) OfferHistory(record.Pos, pb.Peer_CopyRecordsServer) error { return nil }
+
+func (n *fakeNode) Adopt(context.Context, record.Epoch, string) error { return nil }
+
 func (n *fakeNode) CopyRecordsAfter(record.Pos, pb.Peer_CopyRecordsServer) error { return nil }
 
 func (n *fakeNode) SetQuota(_ context.Context, role string, q auth.Quota) error {

@@ -29,6 +29,9 @@ type Node interface {
 	// PrepareEpoch durably promises epoch, and reports the tail as of the same transaction. Its error wraps ErrPromised
 	// if a higher epoch was promised.
 	PrepareEpoch(ctx context.Context, epoch record.Epoch) (*pb.NodeState, error)
+	// Adopt copies the history of the node with the given id, if that is newer than this node's. The
+	// node must have promised epoch.
+	Adopt(ctx context.Context, epoch record.Epoch, source string) error
 	// ClusterState receives the state that an elector has pushed. It must not block.
 	ClusterState(*pb.ClusterState)
 	// ReadLease receives a read lease. The lease is valid for the duration d, measured from the time at which the
@@ -41,6 +44,8 @@ type Node interface {
 	CopyRecords(stream pb.Peer_CopyRecordsServer) error
 	// CopyRecordsAfter sends the committed records after a position.
 	CopyRecordsAfter(after record.Pos, stream pb.Peer_CopyRecordsServer) error
+	// OfferHistory serves another node's Adopt.
+	OfferHistory(held record.Pos, stream pb.Peer_CopyRecordsServer) error
 
 	// Only the Primary serves the remaining methods. Other nodes return primary.ErrNotPrimary.
 
@@ -91,13 +96,19 @@ func (s *Server) PushClusterState(_ context.Context, st *pb.ClusterState) (*pb.P
 	return &pb.PushClusterStateResponse{}, nil
 }
 
-// CopyRecords sends everything that the node's disk holds, or its committed records after a position.
+// CopyRecords sends everything that the node's disk holds, or its records after a position.
 func (s *Server) CopyRecords(req *pb.CopyRecordsRequest, stream pb.Peer_CopyRecordsServer) error {
-	if after := req.GetAfter(); after != nil {
-		pos := record.Pos{Epoch: record.Epoch(after.Epoch), Revision: record.Revision(after.Revision)}
-		return toStatus(s.node.CopyRecordsAfter(pos, stream))
+	switch {
+	case req.GetHeld() != nil:
+		return toStatus(s.node.OfferHistory(posOf(req.Held), stream))
+	case req.GetAfter() != nil:
+		return toStatus(s.node.CopyRecordsAfter(posOf(req.After), stream))
 	}
 	return toStatus(s.node.CopyRecords(stream))
+}
+
+func posOf(p *pb.Pos) record.Pos {
+	return record.Pos{Epoch: record.Epoch(p.Epoch), Revision: record.Revision(p.Revision)}
 }
 
 // SetQuota gives a role a quota.
@@ -114,7 +125,13 @@ func (s *Server) PrepareEpoch(ctx context.Context, req *pb.PrepareEpochRequest) 
 	if req.Epoch <= 0 {
 		return nil, status.Errorf(codes.InvalidArgument, "peerapi: epoch %d can't be prepared, epochs begin at 1", req.Epoch)
 	}
-	st, err := s.node.PrepareEpoch(ctx, record.Epoch(req.Epoch))
+	epoch := record.Epoch(req.Epoch)
+	if req.AdoptFrom != "" {
+		if err := s.node.Adopt(ctx, epoch, req.AdoptFrom); err != nil {
+			return nil, toStatus(err)
+		}
+	}
+	st, err := s.node.PrepareEpoch(ctx, epoch)
 	if err != nil {
 		return nil, toStatus(err)
 	}

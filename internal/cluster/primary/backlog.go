@@ -36,13 +36,24 @@ const (
 // errBacklog is returned to requests that would have to wait for an overdue backlog.
 var errBacklog = fmt.Errorf("%w: earlier writes are still waiting for their upload; try again later", objectstore.ErrUnavailable)
 
-// isLongBacklog reports whether a backlog is too long to be held in memory, or for writes to wait for its upload.
-func (c *Config) isLongBacklog(bytes int64, revisions record.Revision) bool {
-	return bytes > int64(c.FlushBytes)+heldBytes || revisions > flushRevisions+heldRevisions
+// backlogLong reports whether the backlog is too long to be held in memory.
+func (c *committer) backlogLong() bool {
+	return c.unloggedB > int64(c.r.cfg.FlushBytes)+heldBytes ||
+		c.ledger.assigned-c.ledger.logged > flushRevisions+heldRevisions
 }
 
-func (c *committer) backlogLong() bool {
-	return c.r.cfg.isLongBacklog(c.unloggedB, c.ledger.assigned-c.ledger.logged)
+// backlogTakesLong reports whether the backlog is too long for writes to wait for its upload: more
+// than a chunk, or more than a second's worth on a slow link.
+func (c *committer) backlogTakesLong() bool {
+	limit := int64(objectlog.ChunkThreshold)
+	if rate := int64(c.uploadRate.perSecond()); rate > 0 {
+		limit = min(limit, max(rate, objectlog.ChunkThreshold/16)) // below that, latency dominates
+	}
+	return c.backlogCost() > limit
+}
+
+func (c *committer) backlogCost() int64 {
+	return uploadCost(c.unloggedB, c.ledger.assigned-c.ledger.logged)
 }
 
 // revisionsLeft returns how many more revisions puts may take before the object log must advance.
@@ -120,6 +131,8 @@ func readChunk(ctx context.Context, st *mvcc.Store, from, to record.Revision) (c
 type backlogState struct {
 	revisions, bytes int64
 	since            time.Time // when the oldest batch was taken
+	loggedAt         time.Time // when the last upload succeeded
+	pace             pace
 	revisionsLeft    int64
 	byQuorum         bool // a quorum commits writes, so the backlog may grow
 }
@@ -132,8 +145,13 @@ func (c *committer) noteUnflushed() {
 		return
 	}
 	c.r.backlog.Store(&backlogState{
-		revisions: int64(c.ledger.assigned - c.ledger.logged), bytes: c.unloggedB, since: c.unlogged[0].taken,
-		revisionsLeft: int64(c.revisionsLeft()), byQuorum: c.mode.counts() && c.lossWindow() == 0,
+		revisions:     int64(c.ledger.assigned - c.ledger.logged),
+		bytes:         c.unloggedB,
+		since:         c.unlogged[0].taken,
+		loggedAt:      c.loggedAt,
+		pace:          c.pace(),
+		revisionsLeft: int64(c.revisionsLeft()),
+		byQuorum:      c.mode().counts() && c.lossWindow() == 0,
 	})
 }
 

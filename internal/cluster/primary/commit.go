@@ -45,6 +45,7 @@ type committer struct {
 	unproven  []*batch  // read-only batches that wait for a proof of term
 
 	uploadingTo record.Revision // the last revision of the newest upload; the upload job reads the batches up to this revision
+	uploadRate  uploadRate
 	reservation reservation
 
 	durability
@@ -71,12 +72,11 @@ func newCommitter(t *Term, log *objectlog.Writer, feed replicas, d registry.Dura
 	}
 }
 
-// run is the committer's goroutine. It returns the reason why the term must end. A batch that can't be committed is
+// run is the committer's goroutine. It returns the error with which the term must end. A batch that can't be committed is
 // never rolled back and retried in the same epoch, so that no (epoch, revision) is assigned twice.
 func (c *committer) run(ctx context.Context) error {
 	defer c.timer.Stop()
-	c.collectAcks()
-	err := c.loop(ctx)
+	err := c.loop(ctx, func() bool { return false })
 	for _, b := range slices.Concat(c.unproven, c.inFlight) {
 		b.fail(batchError(b, err))
 	}
@@ -104,11 +104,13 @@ func (c *committer) job(work func(context.Context) (apply func() error)) {
 	})
 }
 
-func (c *committer) loop(ctx context.Context) error {
+// loop commits batches until done returns true, or the term must end.
+func (c *committer) loop(ctx context.Context, done func() bool) error {
+	c.collectAcks()
 	livenessCheck := time.NewTicker(livenessCheckInterval)
 	defer livenessCheck.Stop()
 	for {
-		if err := c.advance(); err != nil {
+		if err := c.advance(); err != nil || done() {
 			return err
 		}
 		var ready chan struct{}
@@ -130,6 +132,7 @@ func (c *committer) loop(ctx context.Context) error {
 			c.collectAcks()
 		case <-c.timer.C:
 		case <-livenessCheck.C:
+			c.recent = [2]record.Revision{c.recent[1], c.ledger.acknowledged}
 			c.collectAcks() // detects silent followers
 		}
 	}
@@ -138,10 +141,10 @@ func (c *committer) loop(ctx context.Context) error {
 // canTake reports whether the committer can accept another batch. When the object log commits, one batch is in flight
 // at a time while the next fills. When acks commit, batches are pipelined as fast as the local disk accepts them.
 func (c *committer) canTake() bool {
-	if len(c.unproven) >= maxUnproven || c.mode == falling && c.swapWindow.isOpen(time.Now()) {
+	if len(c.unproven) >= maxUnproven || c.awaitsLog() {
 		return false
 	}
-	if c.mode.flushesImmediately() {
+	if c.mode().flushesImmediately() {
 		return len(c.inFlight) == 0
 	}
 	return !c.storing && len(c.unstored) == 0 && len(c.inFlight) < maxInFlight && c.bytes < maxInFlightBytes
@@ -174,15 +177,19 @@ func (c *committer) advance() error {
 	}
 	c.proveNext()
 	c.storeNext()
-	now := time.Now()
-	c.decide(now)
-	c.r.flushImmediately.Store(c.mode.flushesImmediately() || c.waitsForLog())
+	now, joint := time.Now(), c.ledger.next != nil
+	if c.decide(now); joint && c.ledger.next == nil { // writes may have waited only for that rule
+		if err := c.release(); err != nil {
+			return err
+		}
+	}
+	c.r.flushImmediately.Store(c.mode().flushesImmediately() || c.waitsForLog())
 	c.noteRoundTrip()
 	c.reserveNext(now)
 	c.logNext(now)
 	c.noteStall(now)
-	if err := c.finishLeaving(); err != nil {
-		return err
+	if c.mayLeave(now) {
+		return c.leaving.ending()
 	}
 	c.timer.Reset(time.Until(c.nextDue(now)))
 	return nil
@@ -318,7 +325,7 @@ func (c *committer) collectAcks() {
 		switch {
 		case !f.Connected || !f.Healthy || slices.Contains(c.liveness.silent, f.Ref):
 			delete(c.caught, f.Ref)
-		case f.Receipt >= max(c.ledger.logged, c.overdue):
+		case f.Receipt >= max(c.ledger.logged, c.overdue, c.recent[0]):
 			// The flag stays set until the follower is late or disconnects, because under load every follower is
 			// sometimes a batch behind.
 			c.caught[f.Ref] = true

@@ -19,11 +19,15 @@ import (
 type durability struct {
 	recorded  registry.Durability // the rule that cluster.json was last known to hold
 	known     bool                // the field recorded is known to be current; false after a failed swap
-	mode      mode
-	pause     time.Time // no swap is tried before this time, except to finish a fallback
+	swapping  bool                // a swap is in flight
+	pause     time.Time           // no swap is tried before this time, except to finish a fallback
 	followers []Follower
 	caught    map[registry.NodeRef]bool // followers that have caught up with the object log; see collectAcks
 	overdue   record.Revision           // the last revision whose acks were late; followers need it to count as caught up
+	// recent holds the committed revisions at the last two checks of liveness. A follower needs the
+	// older one to count as caught up, because the object log may be minutes behind.
+	recent      [2]record.Revision
+	fallingBack bool // see mode
 
 	liveness   followerLiveness
 	swapWindow swapWindow
@@ -52,10 +56,18 @@ type request struct {
 	done      chan error       // receives the answer; the sender must give it capacity 1
 }
 
+// ending returns the error with which a leave or handOver request ends the term.
+func (q *request) ending() error {
+	if q.kind == handOver {
+		return &endError{HandedOver, ErrStopped}
+	}
+	return ErrStopped
+}
+
 type requestKind int
 
 const (
-	leave        requestKind = iota // upload everything, remove this node from the voters, and end the term
+	leave        requestKind = iota // pass the writes on to the object log or a successor, and end the term
 	removeVoter                     // remove a voter; answered when cluster.json no longer lists it
 	askSuccessor                    // check that a successor could take over now
 	handOver                        // like leave, but stay a voter, and wait until a successor has every record
@@ -73,24 +85,26 @@ const swapRetry = 500 * time.Millisecond
 // swapSpacing is the pause after a successful swap. Some stores take only one write a second to an object.
 const swapSpacing = time.Second
 
-// decide compares the rule in cluster.json with the wanted rule, and takes the next step towards the wanted rule.
+// decide compares the rule in cluster.json with the wanted rule, and takes the next step towards
+// the wanted rule.
 func (c *committer) decide(now time.Time) {
 	w := c.wanted()
 	if !w.Equal(c.candidate) {
 		c.candidate, c.since = w, now
 	}
-	if c.mode == byVoters {
-		switch why := c.mustFallBack(w, now); {
-		case why == votersChange && !c.swapWindow.isOpen(now):
-			c.probeBucket(now)
-		case why != "":
+	if c.mode() == byVoters {
+		if why := c.mustFallBack(w, now); why != "" {
 			c.fallBack(why)
 		}
 	}
+	c.ledger.next = nil
 	switch {
-	case c.mode == falling:
+	case c.swapping:
+	case c.votersChange(w, now):
+		c.changeVoters(w, now)
+	case c.mode() == falling:
 		c.finishFallback(w, now)
-	case c.mode != byLog, now.Before(c.pause):
+	case c.mode() == byVoters, now.Before(c.pause):
 	case w.Mode == registry.ModeQuorum:
 		if c.debounced(w, now) {
 			c.swap(w)
@@ -100,24 +114,47 @@ func (c *committer) decide(now time.Time) {
 	}
 }
 
-// finishFallback sends the swap that ends a fallback, once every acknowledged write is in the object log. If the bucket
-// doesn't answer, and the voters do, it cancels the fallback instead. w is the wanted rule.
+// votersChange reports whether a joint step to the wanted rule w is due.
+func (c *committer) votersChange(w registry.Durability, now time.Time) bool {
+	rule := c.ledger.rule
+	return rule != nil && hasQuorum(*rule) && hasQuorum(w) && (!w.Equal(*rule) || !c.known) &&
+		c.debounced(w, now) && !now.Before(c.pause)
+}
+
+// changeVoters takes the joint step from one quorum to another, which needs no upload. New writes
+// wait for the acks of both rules, so that w catches up with the acknowledged writes.
+func (c *committer) changeVoters(w registry.Durability, now time.Time) {
+	switch {
+	case !c.swapWindow.isOpen(now):
+		c.probeBucket(now)
+	case c.ledger.mayRecord(w):
+		c.swap(w)
+	default:
+		c.ledger.next = &w
+	}
+}
+
+// finishFallback records mode object-storage once every acknowledged write is in the object log. If
+// the voters answer again before that, it cancels the fallback. w is the wanted rule.
 func (c *committer) finishFallback(w registry.Durability, now time.Time) {
 	due, waiting := c.oldestAcksDue()
-	acksWork := c.enoughVoters(w) && !now.Before(c.pause) && (!waiting || now.Before(due))
 	switch {
+	case c.enoughVoters(w) && !now.Before(c.pause) && (!waiting || now.Before(due)):
+		c.cancelFallback()
 	case c.leaving != nil || c.swapWindow.isOpen(now):
-		if !acksWork || !c.debounced(w, now) {
-			w = registry.Durability{Mode: registry.ModeObjectStorage, Quorum: w.Quorum, Voters: w.Voters}
-		}
-		if c.ledger.mayLeaveQuorum() {
+		w = registry.Durability{Mode: registry.ModeObjectStorage, Quorum: w.Quorum, Voters: w.Voters}
+		if c.ledger.mayRecord(w) {
 			c.swap(w)
 		}
-	case acksWork:
-		c.cancelFallback()
 	case len(c.unlogged) == 0: // if there is a backlog, its upload shows whether the bucket responds
 		c.probeBucket(now)
 	}
+}
+
+// awaitsLog reports whether a fallback takes no new batch, so that the log can catch up. Steady
+// acks would otherwise stay ahead of it for ever.
+func (c *committer) awaitsLog() bool {
+	return c.mode() == falling && !c.swapping && c.swapWindow.isOpen(time.Now()) && !c.backlogTakesLong()
 }
 
 func (c *committer) wanted() registry.Durability {
@@ -129,15 +166,14 @@ func (c *committer) wanted() registry.Durability {
 type fallbackReason string
 
 const (
-	leaving      fallbackReason = "the Primary is leaving"
-	tooFew       fallbackReason = "too few voters are healthy"
-	votersChange fallbackReason = "the voters change"
-	acksLate     fallbackReason = "receipts are late"
-	nodeJoins    fallbackReason = "another node joins" // a lone node may no longer commit on its own disk
+	leaving   fallbackReason = "the Primary is leaving"
+	tooFew    fallbackReason = "too few voters are healthy"
+	acksLate  fallbackReason = "receipts are late"
+	nodeJoins fallbackReason = "another node joins" // a lone node may no longer commit on its own disk
 )
 
 // fallbacks lists every fallbackReason.
-var fallbacks = []fallbackReason{leaving, tooFew, votersChange, acksLate, nodeJoins}
+var fallbacks = []fallbackReason{leaving, tooFew, acksLate, nodeJoins}
 
 // reason returns the label that metrics use for w.
 func (w fallbackReason) reason() string {
@@ -146,8 +182,6 @@ func (w fallbackReason) reason() string {
 		return "leaving"
 	case tooFew:
 		return "too_few_voters"
-	case votersChange:
-		return "voters_change"
 	case nodeJoins:
 		return "node_joins"
 	default:
@@ -158,7 +192,7 @@ func (w fallbackReason) reason() string {
 func (c *committer) ruleInputs() ruleInputs {
 	return ruleInputs{
 		self: c.r.cfg.Self, quorum: c.r.cfg.Quorum, voters: c.recorded.Voters, followers: c.followers, local: c.local(),
-		caught: c.caught, removed: c.removed, counting: c.mode.counts(),
+		caught: c.caught, removed: c.removed, counting: c.mode().counts(),
 		silent: c.liveness.silent, onProbation: c.liveness.onProbation, mostVoters: c.liveness.mostVoters,
 		leaving: c.leaving != nil && c.leaving.kind == leave, handingOver: c.leaving != nil && c.leaving.kind == handOver,
 		logOnly: c.logOnly(), unfit: c.r.cfg.Unfit,
@@ -172,6 +206,8 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 	switch {
 	case c.leaving != nil, c.logOnly():
 		return leaving
+	case c.ledger.acknowledged < c.ledger.seal && now.Before(c.pause): // the voters are still connecting
+		return ""
 	case c.lossWindow() > 0:
 		if !w.Equal(*c.ledger.rule) {
 			return nodeJoins
@@ -188,9 +224,6 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 		c.collectAcks()
 		return acksLate
 	}
-	if !w.Equal(*c.ledger.rule) && c.debounced(w, now) && !now.Before(c.pause) {
-		return votersChange
-	}
 	return ""
 }
 
@@ -198,7 +231,7 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 // w.
 func (c *committer) enoughVoters(w registry.Durability) bool {
 	s := c.ruleInputs()
-	return w.Mode == registry.ModeQuorum && s.canCommit(*c.ledger.rule)
+	return hasQuorum(w) && s.canCommit(*c.ledger.rule)
 }
 
 // debounced reports whether the wanted rule w may be recorded now. A rule that adds voters must have been stable for
@@ -206,13 +239,13 @@ func (c *committer) enoughVoters(w registry.Durability) bool {
 // voters may be about to connect.
 func (c *committer) debounced(w registry.Durability, now time.Time) bool {
 	adds := slices.ContainsFunc(w.Voters, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
-	return !adds && (c.mode.counts() || len(w.Voters) == len(c.recorded.Voters)) || now.Sub(c.since) >= voterDebounce
+	return !adds && (c.mode().counts() || len(w.Voters) == len(c.recorded.Voters)) || now.Sub(c.since) >= voterDebounce
 }
 
 // acksDue is like oldestAcksDue, but returns false unless acks are all that the batches wait for. If the batches wait
 // for the local disk, falling back to the object log would not commit them any sooner.
 func (c *committer) acksDue() (time.Time, bool) {
-	if c.mode != byVoters || c.lossWindow() > 0 || c.ledger.stored == c.ledger.acknowledged {
+	if c.mode() != byVoters || c.lossWindow() > 0 || c.ledger.stored == c.ledger.acknowledged {
 		return time.Time{}, false
 	}
 	return c.oldestAcksDue()
@@ -231,11 +264,11 @@ func (c *committer) oldestAcksDue() (time.Time, bool) {
 
 // fallBack starts the switch from committing by acks to committing in the object log.
 func (c *committer) fallBack(w fallbackReason) {
-	c.mode = c.mode.after(fellBack)
+	c.fallingBack = true
 	c.r.cfg.Metrics.switches.WithLabelValues(pathStorage).Inc()
 	c.r.cfg.Metrics.fallbacks.WithLabelValues(w.reason()).Inc()
 	level := hclog.Warn
-	if w == leaving || w == votersChange || w == nodeJoins { // these reasons are routine
+	if w == leaving || w == nodeJoins { // these reasons are routine
 		level = hclog.Info
 	}
 	c.r.cfg.Logger.Log(level, "falling back to object storage", "event", logevent.PathSwitch, "path", pathStorage, "reason", string(w),
@@ -246,8 +279,8 @@ func (c *committer) fallBack(w fallbackReason) {
 // is unchanged and acks have never stopped counting (see the swap method). If there is another reason to fall back, the
 // next call of decide starts a new fallback.
 func (c *committer) cancelFallback() {
-	if c.mode == falling {
-		c.mode = c.mode.after(stayed)
+	if c.mode() == falling {
+		c.fallingBack = false
 		c.r.cfg.Metrics.switches.WithLabelValues(pathQuorum).Inc()
 	}
 }
@@ -258,12 +291,12 @@ func (c *committer) listsDismissedVoter() bool {
 	return slices.ContainsFunc(c.recorded.Voters, func(v registry.NodeRef) bool { return v != s.self && s.dismissed(v) })
 }
 
-// swap starts a job that records d in cluster.json. From now on acks neither commit writes nor prove the term, until a
-// swap to mode quorum is known to have succeeded.
+// swap starts a job that records d in cluster.json. Until it is known to have succeeded, acks
+// commit writes and prove the term only if they do so under both the old rule and d.
 func (c *committer) swap(d registry.Durability) {
-	c.mode = c.mode.after(swap)
-	c.ledger.ignoreAcks()
-	c.r.rule.Store(nil)
+	c.swapping = true
+	c.ledger.sending(d)
+	c.publishRules()
 	c.swapWindow.until, c.swapWindow.retry = time.Time{}, time.Time{}
 	if d.Mode == registry.ModeQuorum {
 		c.r.allLogged.Store(false)
@@ -277,11 +310,7 @@ func (c *committer) swap(d registry.Durability) {
 // swapped handles the result of the swap to d. It returns an error only if the term must end.
 func (c *committer) swapped(d registry.Durability, err error) error {
 	now := time.Now()
-	if err == nil && d.Mode == registry.ModeQuorum {
-		c.mode = c.mode.after(quorumRecorded)
-	} else {
-		c.mode = c.mode.after(swapEnded)
-	}
+	c.swapping = false
 	switch {
 	case errors.Is(err, ErrDeposed):
 		return err
@@ -303,8 +332,10 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 			"event", logevent.LossWindow, "window", l.Window)
 	}
 	if d.Mode == registry.ModeQuorum {
+		if c.mode() != byVoters {
+			c.r.cfg.Metrics.switches.WithLabelValues(pathQuorum).Inc()
+		}
 		c.countAcks(d)
-		c.r.cfg.Metrics.switches.WithLabelValues(pathQuorum).Inc()
 	}
 	c.r.cfg.Metrics.quorum.Set(metric.Bool(d.Shown() == registry.ModeQuorum))
 	c.r.cfg.Metrics.lossWindow.Set(c.lossWindow().Seconds())
@@ -315,9 +346,12 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 
 // countAcks lets acks commit writes and prove the term under d, which cluster.json must be known to hold.
 func (c *committer) countAcks(d registry.Durability) {
+	c.fallingBack = false
 	c.ledger.countAcks(d)
-	c.r.rule.Store(&d)
+	c.publishRules()
 }
+
+func (c *committer) publishRules() { c.r.rules.Store(new(c.ledger.possible())) }
 
 // noteDrops records a drop for each voter that the new rule d omits, unless its removal was requested.
 func (c *committer) noteDrops(d registry.Durability, now time.Time) {
@@ -357,7 +391,7 @@ func (c *committer) request(q request) {
 
 // answerRemovals answers the removeVoter requests whose voter cluster.json no longer lists.
 func (c *committer) answerRemovals() {
-	if !c.known || c.mode == recording { // a swap may yet make the node a voter
+	if !c.known || c.swapping { // a swap may yet make the node a voter
 		return
 	}
 	c.asked = slices.DeleteFunc(c.asked, func(q request) bool {
@@ -383,19 +417,6 @@ func (c *committer) failRequests(err error) {
 	default:
 		c.leaving.done <- err
 	}
-}
-
-// finishLeaving returns ErrStopped when a leaving Primary may end its term: every write is in the object log,
-// cluster.json says mode object-storage, and in a hand-over a successor has every record. Otherwise it returns nil.
-func (c *committer) finishLeaving() error {
-	if c.leaving == nil || len(c.inFlight) > 0 || len(c.unlogged) > 0 || c.logging || c.mode != byLog ||
-		!c.known || c.recorded.Mode != registry.ModeObjectStorage {
-		return nil
-	}
-	if c.leaving.kind == handOver && !c.successorCaughtUp(c.leaving.successor) {
-		return nil
-	}
-	return ErrStopped
 }
 
 // nextDue returns when the committer's timer should fire: at the next deadline, and at the latest after voterDebounce.

@@ -26,20 +26,22 @@ func mayDeferSeal(s StartState, logged record.Pos, seal record.Revision) bool {
 	return byQuorum && jumpDone && logIntact && seal <= d.JumpEnd(logged.Revision, s.Reserved)-jumpMargin
 }
 
-// deferSeal stores the seal only on the local disk and sets p.inherited, if the backlog is long and deferring the seal
-// is safe. The argument won holds the chunk that this Primary has just appended. That chunk fences all older writers.
-func (p *preflight) deferSeal(ctx context.Context, won []record.Record) error {
-	last := &won[len(won)-1]
+// deferSeal stores the seal only on the local disk and sets p.inherited, if deferring the seal is
+// safe. The argument won is the last record of the chunk that this Primary has just appended. That
+// chunk fences all older writers.
+func (p *preflight) deferSeal(ctx context.Context, won *record.Record) error {
 	rest := &batch{inherited: true, last: p.cfg.Store.Tail().Revision + 1, taken: time.Now()}
-	rest.estimateAfter(won)
-	if !p.cfg.isLongBacklog(int64(rest.bytes), rest.last-last.Revision) {
-		return nil
-	}
+	rest.startsAfter(won)
 	s, err := p.startState()
-	if err != nil || !mayDeferSeal(s, last.Pos(), rest.last) {
+	if err != nil || !mayDeferSeal(s, won.Pos(), rest.last) {
 		return err
 	}
-	switch err := p.cfg.ClusterRecord.DeferSeal(ctx); {
+	starts, err := p.startsAfter(ctx, won.Revision)
+	if err != nil {
+		return err
+	}
+	starts = append(starts, registry.EpochStart{Epoch: p.cfg.Epoch, Revision: rest.last})
+	switch err := p.cfg.ClusterRecord.DeferSeal(ctx, starts); {
 	case errors.As(err, new(*OldNodesError)):
 		p.log.Warn("uploading the whole backlog before serving", "event", logevent.PreflightUpload, "reason", err)
 		return nil
@@ -51,51 +53,88 @@ func (p *preflight) deferSeal(ctx context.Context, won []record.Record) error {
 		return err
 	}
 	p.inherited = rest
-	p.log.Info("the backlog is long, and will be uploaded while serving", "event", logevent.PreflightDeferred, "revisions", rest.last-last.Revision)
+	p.log.Info("the backlog is long, and will be uploaded while serving",
+		"event", logevent.PreflightDeferred, "revisions", rest.last-won.Revision)
 	return p.cfg.Store.Append(ctx, []record.Record{seal})
 }
 
-// commitSeal waits until a deferred seal is committed. It keeps uploading the backlog while it waits, so the seal is
-// committed through the object log if too few voters acknowledge it.
-func (p *preflight) commitSeal(ctx context.Context, w *objectlog.Writer, feed replicas, d registry.Durability) error {
-	for seal := p.inherited.last; w.Next() <= seal; {
-		acks := map[registry.NodeRef]record.Revision{}
-		for _, f := range feed.Followers() {
-			acks[f.Ref] = f.Receipt
+// startsAfter returns the local epoch starts beyond the given revision.
+func (p *preflight) startsAfter(ctx context.Context, rev record.Revision) (starts []registry.EpochStart, _ error) {
+	all, err := p.cfg.Store.EpochStarts(ctx)
+	for _, s := range all {
+		if s.Revision > rev {
+			starts = append(starts, registry.EpochStart(s))
 		}
-		if quorum.Committed(d, p.cfg.Self, seal, acks) == seal {
-			return nil
-		}
-		uploaded, err := p.uploadChunk(ctx, w, seal)
-		if err != nil {
+	}
+	return starts, err
+}
+
+// dropSuperseded sets aside the local records that a deferred seal has superseded. Every uploader
+// calls it first, because the log would otherwise give their revisions a second meaning. The
+// argument logged is the end of the log.
+func (p *preflight) dropSuperseded(ctx context.Context, logged record.Revision) error {
+	st := p.cfg.Store
+	s, err := p.startState()
+	if err != nil {
+		return err
+	}
+	starts, err := p.startsAfter(ctx, logged)
+	if err != nil {
+		return err
+	}
+	tail := st.Tail()
+	keep, known := s.Deferred.Surviving(quorum.Backlog{Logged: logged, Starts: starts, Tail: tail})
+	switch {
+	case known:
+	case !p.elected:
+		return fmt.Errorf("only a Primary can take these records, because this node has none of epoch %d", s.Deferred.Epoch)
+	case s.Loss.Epoch > s.Deferred.Epoch:
+		keep = max(logged, st.KnownCommitted())
+	default:
+		return nil // the election would have found the seal if it had been committed
+	}
+	if keep >= tail.Revision {
+		return nil
+	}
+	p.log.Warn("removing local records that a later Primary has superseded", "event", logevent.LoadingTruncate,
+		"after", keep, "local_tail", tail.String(), "epoch", s.Deferred.Epoch)
+	return st.TruncateAfter(ctx, keep)
+}
+
+// startsAfter dates an inherited batch by the record that precedes it.
+func (b *batch) startsAfter(r *record.Record) {
+	if r.CreatedAt.Before(time.Now()) { // another node's clock may be ahead
+		b.taken = r.CreatedAt
+	}
+}
+
+// commitSeal takes the inherited batch b as the backlog, and runs the committer under the previous
+// Primary's rule until b's last record, the seal, is committed. The committer meanwhile uploads and
+// changes the voters as usual, so the log or new voters commit the seal if the old voters don't.
+func (c *committer) commitSeal(ctx context.Context, b *batch, s StartState) error {
+	b.bytes = objectlog.ChunkThreshold // at least, until it is measured
+	c.unlogged, c.unloggedB = []*batch{b}, int64(b.bytes)
+	c.measureInherited(b)
+	l := &c.ledger
+	l.assigned, l.stored, l.seal, l.reserved = b.last, b.last, b.last, s.Reserved
+	c.countAcks(s.Durability)
+	c.pause = time.Now().Add(max(swapSpacing, c.r.cfg.QuorumTimeout))
+	c.r.cfg.Metrics.quorum.Set(1)
+	return c.loop(ctx, func() bool { return l.acknowledged >= l.seal })
+}
+
+// measureInherited finds the size of the inherited batch b, which takes too long for the start of
+// the term. Uploads wait for it, because they subtract from that size.
+func (c *committer) measureInherited(b *batch) {
+	from := c.ledger.logged + 1
+	c.logging = true
+	c.job(func(ctx context.Context) func() error {
+		bytes, err := c.r.cfg.Store.StoredBytes(ctx, from, b.last)
+		return func() error {
+			c.logging, c.unloggedB, b.bytes = false, c.unloggedB+int64(bytes-b.bytes), bytes
 			return err
 		}
-		p.inherited.estimateAfter(uploaded)
-	}
-	p.inherited = nil
-	return nil
-}
-
-// estimateAfter estimates the size and age of an inherited batch from the chunk that precedes it. Measuring them would
-// mean reading gigabytes.
-func (b *batch) estimateAfter(chunk []record.Record) {
-	first, last, size := &chunk[0], &chunk[len(chunk)-1], 0
-	for i := range chunk {
-		size += chunk[i].Size()
-	}
-	b.bytes = size / int(last.Revision-first.Revision+1) * int(b.last-last.Revision)
-	if last.CreatedAt.Before(time.Now()) { // another node's clock may be ahead
-		b.taken = last.CreatedAt
-	}
-}
-
-// inherit makes the committer continue under the previous Primary's rule, with the committed batch b as its backlog.
-func (c *committer) inherit(b *batch, s StartState) {
-	c.unlogged, c.unloggedB = []*batch{b}, int64(b.bytes)
-	c.ledger.assigned, c.ledger.stored, c.ledger.acknowledged, c.ledger.reserved = b.last, b.last, b.last, s.Reserved
-	c.mode = byVoters
-	c.countAcks(s.Durability)
-	c.r.cfg.Metrics.quorum.Set(1)
+	})
 }
 
 // logInherited uploads the next chunk of the inherited batch b.
@@ -113,9 +152,17 @@ func (c *committer) logInherited(b *batch, now time.Time) {
 			if err != nil || info.Last.Revision == b.last {
 				return c.logged(1, b.bytes, info, err)
 			}
-			before := b.bytes
-			b.estimateAfter(recs)
-			return c.logged(0, before-b.bytes, info, nil)
+			uploaded := min(sizeOf(recs), b.bytes)
+			b.bytes -= uploaded
+			b.startsAfter(&recs[len(recs)-1])
+			return c.logged(0, uploaded, info, nil)
 		}
 	})
+}
+
+func sizeOf(recs []record.Record) (bytes int) {
+	for i := range recs {
+		bytes += recs[i].Size()
+	}
+	return bytes
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/cluster/replication"
+	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -52,7 +54,7 @@ func TestStartWithALongBacklog(t *testing.T) {
 		servesEarly bool
 	}{
 		"a voter follows":            {follower: ref(1), servesEarly: true},
-		"only a new node follows":    {follower: ref(3)},
+		"only a new node follows":    {follower: ref(3), servesEarly: true},
 		"a node of an older version": {follower: ref(1), oldNodes: &OldNodesError{}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -79,8 +81,13 @@ func TestStartWithALongBacklog(t *testing.T) {
 					t.Fatalf("the term began with the log at %v", log[len(log)-1].Pos())
 				}
 				m.mustCreate("meanwhile", "v")
-				if got := m.term.Unflushed().Bytes >> 20; tc.servesEarly && (got < 30 || got > 36) {
-					t.Errorf("after the first write, the backlog has %d MiB", got)
+				synctest.Wait()
+				want := 0
+				for _, r := range m.unlogged() {
+					want += r.Size()
+				}
+				if got := int(m.term.Unflushed().Bytes); got < want || got > want+want/100 {
+					t.Errorf("after the first write, the backlog has %d bytes, want %d", got, want)
 				}
 				time.Sleep(time.Minute)
 				m.agree()
@@ -111,9 +118,70 @@ func TestUploadAfterASnapshotChecksTheEpoch(t *testing.T) {
 		}
 		cfg.Epoch++
 		before := len(w.logged())
-		err = Upload(t.Context(), cfg, func(context.Context) error { return ErrDeposed })
+		err = Upload(t.Context(), cfg, w.deferred, func(context.Context) error { return ErrDeposed })
 		if added := len(w.logged()) - before; !errors.Is(err, ErrDeposed) || added > 0 {
 			t.Errorf("%d records were uploaded: %v", added, err)
 		}
 	})
+}
+
+// unlogged returns the local records beyond the object log.
+func (m *machine) unlogged() (recs []record.Record) {
+	log := m.w.logged()
+	err := m.st.Records(m.w.t.Context(), log[len(log)-1].Revision+1, m.st.Tail().Revision, func(r *record.Record) error {
+		recs = append(recs, *r)
+		return nil
+	})
+	if err != nil {
+		m.w.t.Fatal(err)
+	}
+	return recs
+}
+
+// A node has the revisions 2 to 5 beyond the log, and knows that 2 and 3 are committed. The Primary
+// of epoch 2 has deferred its seal, and is gone.
+func TestSupersededRecordsAreNotUploaded(t *testing.T) {
+	listed := quorum.DeferredSeal{Epoch: 2, Starts: []registry.EpochStart{{Epoch: 2, Revision: 5}}}
+	unlisted := quorum.DeferredSeal{Epoch: 2}
+	for name, c := range map[string]struct {
+		deferred      quorum.DeferredSeal
+		lost, elected bool
+		want          record.Revision // the last revision of epoch 1 in the log
+	}{
+		"a Primary":                       {listed, false, true, 4},
+		"a Primary after a loss":          {listed, true, true, 4},
+		"a stopping node":                 {listed, false, false, 4},
+		"0.5.0, a Primary":                {unlisted, false, true, 5},
+		"0.5.0, a Primary after a loss":   {unlisted, true, true, 3},
+		"0.5.0, a stopping node refrains": {unlisted, false, false, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w, m, a, b := inQuorum(t)
+			m.net.Inject(chunkPuts)
+			m.mustCreate("2", "v")
+			m.mustCreate("3", "v")
+			a.mute(true)
+			b.mute(true)
+			for _, key := range []string{"4", "5"} {
+				go create(t.Context(), m.term, key, "v")
+				synctest.Wait()
+			}
+			m.term.Stop(ErrStopped)
+			m.net.Heal()
+			w.set(func() {
+				if w.epoch, w.deferred = 2, c.deferred; c.lost {
+					w.loss.Epoch = 3
+				}
+			})
+			if cfg := m.term.cfg; c.elected {
+				m.mustStart()
+			} else if cfg.Epoch = 3; (Upload(t.Context(), cfg, c.deferred, nil) != nil) != (c.want == 1) {
+				t.Errorf("%s: the upload should fail only if it is refused", name)
+			}
+			log := slices.DeleteFunc(w.logged(), func(r record.Record) bool { return r.Epoch > 1 })
+			if got := log[len(log)-1].Revision; got != c.want {
+				t.Errorf("%s: the log has epoch 1 up to revision %d, want %d", name, got, c.want)
+			}
+		})
+	}
 }

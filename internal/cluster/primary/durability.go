@@ -33,8 +33,7 @@ type ruleInputs struct {
 // fit nodes that answer. A follower becomes a voter once it has caught up. A voter that doesn't answer keeps its vote for a
 // moment, but only while the other voters can commit without it.
 //
-// All of this is safe in any combination, because the rule changes only while
-// acks commit nothing and everything acknowledged is in the object log.
+// Any choice is safe, because the ledger decides when a rule may be recorded.
 func (s *ruleInputs) wanted() registry.Durability {
 	d := registry.Durability{Mode: registry.ModeObjectStorage, Quorum: s.quorum, Voters: s.nextVoters()}
 	if !s.counting || !s.canCommit(d) {

@@ -16,7 +16,7 @@ import (
 // commit, only committed batches are uploaded, once they are large or old enough. A lone node with a loss window also
 // includes its uncommitted batches.
 func (c *committer) logNext(now time.Time) {
-	if c.logging || len(c.unlogged) == 0 || !c.mode.flushesImmediately() && !c.flushDue(now) {
+	if c.logging || len(c.unlogged) == 0 || !c.mode().flushesImmediately() && !c.flushDue(now) {
 		return
 	}
 	if b := c.unlogged[0]; b.inherited {
@@ -24,7 +24,7 @@ func (c *committer) logNext(now time.Time) {
 		return
 	}
 	upTo := c.ledger.acknowledged
-	if c.mode.flushesImmediately() || c.lossWindow() > 0 {
+	if c.mode().flushesImmediately() || c.lossWindow() > 0 {
 		upTo = c.ledger.assigned
 	}
 	n, bytes := nextChunk(c.unlogged, upTo)
@@ -41,9 +41,6 @@ func (c *committer) logNext(now time.Time) {
 			info, err = c.log.Append(ctx, all)
 		}
 		return func() error {
-			if c.mode == falling && err == nil && !c.backlogLong() {
-				c.swapWindow.open(now)
-			}
 			return c.logged(n, bytes, info, err)
 		}
 	})
@@ -52,7 +49,7 @@ func (c *committer) logNext(now time.Time) {
 // noteRoundTrip publishes the bucket's latency to the sequencer, which uses it for batchDelay.
 func (c *committer) noteRoundTrip() {
 	switch {
-	case c.mode.counts():
+	case c.mode().counts():
 		c.r.roundTrip.Store(0)
 	case !c.logging: // during an upload, the job owns the writer
 		c.r.roundTrip.Store(int64(c.log.RoundTrip()))
@@ -78,8 +75,8 @@ func (c *committer) flushDue(now time.Time) bool {
 	if c.lossWindow() > 0 {
 		return c.windowDue(now)
 	}
-	return c.unlogged[0].last <= c.ledger.acknowledged &&
-		(c.unlogged[0].inherited || c.unloggedB >= int64(c.r.cfg.FlushBytes) || c.ledger.assigned-c.ledger.logged >= flushRevisions ||
+	return c.unlogged[0].inherited || c.unlogged[0].last <= c.ledger.acknowledged &&
+		(c.unloggedB >= int64(c.r.cfg.FlushBytes) || c.ledger.assigned-c.ledger.logged >= flushRevisions ||
 			now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0)
 }
 
@@ -101,9 +98,15 @@ func (c *committer) answerLogged() {
 
 func (c *committer) logged(n, bytes int, info objectlog.ChunkInfo, err error) error {
 	c.logging = false
-	c.r.uploading.Store(nil)
+	began := *c.r.uploading.Swap(nil)
 	if err != nil {
 		return c.slotError(err)
+	}
+	if c.mode() == falling {
+		c.swapWindow.open(began)
+	}
+	if c.backlogTakesLong() { // the time of a smaller chunk shows the latency rather than the rate
+		c.uploadRate.observe(uploadCost(int64(bytes), info.Last.Revision-c.ledger.logged), began, time.Now())
 	}
 	clear(c.unlogged[:n])
 	c.unlogged = c.unlogged[n:]

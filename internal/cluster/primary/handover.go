@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
 )
 
 // Reasons why a hand-over failed, leaving this node Primary.
@@ -41,7 +44,7 @@ func (t *Term) HandOver(ctx context.Context, successor string) error {
 	} else if err != nil {
 		return fmt.Errorf("primary: finding a successor: %w", err)
 	}
-	if t.overdueBacklog() != nil { // writes would be blocked until the whole backlog is uploaded
+	if b := t.overdueBacklog(); b != nil && time.Since(b.loggedAt) > overdueAfter { // an election needs the bucket
 		return fmt.Errorf("%w: %w", ErrNotFlushed, errBacklog)
 	}
 	t.draining.Store(true)
@@ -50,7 +53,7 @@ func (t *Term) HandOver(ctx context.Context, successor string) error {
 		_, err = t.request(ctx, request{kind: handOver, successor: successor})
 	}
 	if err == nil {
-		t.Stop(ErrStopped)
+		<-t.over
 		return t.handedOver()
 	}
 	return t.cancelHandOver(successor, err)
@@ -58,7 +61,7 @@ func (t *Term) HandOver(ctx context.Context, successor string) error {
 
 // handedOver returns nil if the hand-over ended the term, and an error if something else did.
 func (t *Term) handedOver() error {
-	if err := t.Err(); !errors.Is(err, ErrStopped) {
+	if err := t.Err(); ReasonOf(err) != HandedOver {
 		return fmt.Errorf("%w: %w", ErrNotPrimary, err)
 	}
 	return nil
@@ -82,6 +85,45 @@ func (t *Term) cancelHandOver(successor string, cause error) error {
 		return fmt.Errorf("%w: %w", ErrMayEnd, cause)
 	}
 	return fmt.Errorf("%w (%w)", why, cause)
+}
+
+// mayLeave reports whether a leaving Primary may end its term. Its writes must be in the object
+// log, with mode object-storage recorded, or else pass to a successor. In a hand-over, the
+// successor must have every record in either case.
+func (c *committer) mayLeave(now time.Time) bool {
+	switch q := c.leaving; {
+	case q == nil || len(c.inFlight) > 0 || c.swapping:
+		return false
+	case c.mode() != byLog:
+		return c.mayPassBacklog(now)
+	case len(c.unlogged) > 0 || c.logging || !c.known || c.recorded.Mode != registry.ModeObjectStorage:
+		return false
+	default:
+		return q.kind == leave || c.successorCaughtUp(q.successor)
+	}
+}
+
+// mayPassBacklog reports whether the backlog is too long for writes to wait for, and a successor
+// can be elected and upload it. An election needs the bucket, and a stopping node gives no promise.
+func (c *committer) mayPassBacklog(now time.Time) bool {
+	if !c.backlogTakesLong() || !c.successorCaughtUp(c.leaving.successor) {
+		return false
+	}
+	var promises []registry.NodeRef
+	for _, f := range c.successors("") {
+		promises = append(promises, f.Ref)
+	}
+	if c.leaving.kind == handOver {
+		promises = append(promises, c.r.cfg.Self)
+	}
+	if !quorum.EnoughPromises(c.recorded, promises) {
+		return false
+	}
+	if !c.swapWindow.isOpen(now) {
+		c.probeBucket(now)
+		return false
+	}
+	return true
 }
 
 // successors returns the followers that could take over now. If the argument named is not empty, only the node with

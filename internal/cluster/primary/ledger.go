@@ -1,6 +1,8 @@
 package primary
 
 import (
+	"slices"
+
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -17,9 +19,15 @@ type ledger struct {
 	reserved record.Revision // cluster.json is known to reserve the revisions up to this one
 	acks     map[registry.NodeRef]record.Revision
 
-	// rule is the quorum rule that cluster.json is known to hold. Acks commit writes under this rule. While it is nil,
-	// acks neither commit writes nor prove the term. See countAcks and ignoreAcks.
+	// seal is the revision of a deferred seal. As in Raft, acks for earlier revisions commit nothing.
+	seal record.Revision
+
+	// rule is the quorum rule that cluster.json was last known to hold. While it is nil, acks
+	// neither commit writes nor prove the term. See countAcks and ignoreAcks.
 	rule *registry.Durability
+	// In a joint step, acks commit a write only if they also do so under these rules.
+	next *registry.Durability  // the rule that the Primary is about to record
+	sent []registry.Durability // the rules of the swaps that may have taken effect since
 
 	// The fields proven and late are used only by a lone node with a loss window. See quorum.Own.
 	proven record.Revision
@@ -33,25 +41,65 @@ type ledger struct {
 // watch would not be cancelled as compacted.
 const jumpMargin = 2
 
-// countAcks makes acks commit writes under rule d. Call it only when a compare-and-swap of cluster.json to mode quorum
-// with d is known to have succeeded.
-func (l *ledger) countAcks(d registry.Durability) { l.rule = &d }
+// countAcks makes acks commit writes under rule d alone. Call it only when cluster.json is known to
+// hold d, and no earlier swap can still take effect.
+func (l *ledger) countAcks(d registry.Durability) { l.rule, l.next, l.sent = &d, nil, nil }
 
-// ignoreAcks stops acks from committing writes. Call it before sending a compare-and-swap that changes the rule. Once
-// the request is sent, it may take effect at any time, even if a later read still shows the old rule.
-func (l *ledger) ignoreAcks() { l.rule = nil }
+// ignoreAcks stops acks from committing writes.
+func (l *ledger) ignoreAcks() { l.rule, l.next, l.sent = nil, nil, nil }
 
-// mayLeaveQuorum reports whether every acknowledged write is in the object log. Only then may the Primary replace a rule
-// under which acks have counted.
-func (l *ledger) mayLeaveQuorum() bool { return l.acknowledged <= l.logged }
+// mayRecord reports whether an election under rule d would find every acknowledged write, and the
+// seal. Only then may the Primary send a swap to d. Mode object-storage needs them all in the log.
+func (l *ledger) mayRecord(d registry.Durability) bool {
+	return max(l.acknowledged, l.seal) <= max(l.logged, l.byQuorum(d))
+}
 
-// commit returns the newest committed revision, and remembers it. The result never exceeds the Primary's own durable
-// copy, because reads of the history need that copy.
+// sending must be called before a swap to d is sent. From then on the swap may take effect at any
+// time, even if a later read still shows the old rule.
+func (l *ledger) sending(d registry.Durability) {
+	switch {
+	case l.rule == nil || !hasQuorum(*l.rule) || !hasQuorum(d):
+		l.ignoreAcks()
+	case !slices.ContainsFunc(l.sent, d.Equal):
+		l.sent = append(l.sent, d)
+	}
+}
+
+// possible returns the rules that cluster.json may hold, or nil if acks don't count.
+func (l *ledger) possible() []registry.Durability {
+	if l.rule == nil {
+		return nil
+	}
+	return append([]registry.Durability{*l.rule}, l.sent...)
+}
+
+// hasQuorum reports whether the acks of other nodes can commit writes under d.
+func hasQuorum(d registry.Durability) bool {
+	return d.Mode == registry.ModeQuorum && d.Local == nil
+}
+
+// byQuorum returns the newest revision that the acks commit under d.
+func (l *ledger) byQuorum(d registry.Durability) record.Revision {
+	if rev := quorum.Committed(d, l.self, l.stored, l.acks); hasQuorum(d) && rev >= l.seal {
+		return rev
+	}
+	return 0
+}
+
+// commit returns the newest committed revision, and remembers it. The result never exceeds the
+// Primary's own durable copy, because reads of the history need that copy.
 func (l *ledger) commit() record.Revision {
 	c := l.logged
 	if l.rule != nil {
-		c = max(c, quorum.Committed(*l.rule, l.self, l.stored, l.acks),
-			quorum.CommittedAlone(*l.rule, l.self, quorum.Own{Proven: l.proven, Logged: l.logged, Late: l.late}))
+		byAcks := l.byQuorum(*l.rule)
+		for _, d := range l.sent {
+			byAcks = min(byAcks, l.byQuorum(d))
+		}
+		if l.next != nil {
+			byAcks = min(byAcks, l.byQuorum(*l.next))
+		}
+		own := quorum.Own{Proven: l.proven, Logged: l.logged, Late: l.late}
+		c = max(c, byAcks, quorum.CommittedAlone(*l.rule, l.self, own))
 		c = min(c, l.rule.JumpEnd(l.logged, l.reserved)-jumpMargin)
 	}
 	l.acknowledged = max(l.acknowledged, min(c, l.stored))

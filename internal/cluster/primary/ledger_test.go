@@ -1,9 +1,13 @@
 package primary
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -17,7 +21,7 @@ func TestLedgerOfALoneNode(t *testing.T) {
 	if l.late = true; l.commit() != 3 {
 		t.Error("committed although the upload is late")
 	}
-	if l.late = false; l.commit() != 7 || l.mayLeaveQuorum() {
+	if l.late = false; l.commit() != 7 || l.mayRecord(registry.Durability{Mode: registry.ModeObjectStorage}) {
 		t.Errorf("%+v", l)
 	}
 	l.ignoreAcks()
@@ -26,50 +30,107 @@ func TestLedgerOfALoneNode(t *testing.T) {
 	}
 }
 
-// Acks commit only from a confirmed swap to mode quorum until the next swap is sent. The committed revision never
-// decreases. The Primary doesn't leave mode quorum while the log lacks an acknowledged write.
+// Whatever the order of acks, uploads and swaps, an election under any rule that cluster.json may
+// hold finds the seal and every acknowledged write. And a write that all those rules allow is
+// committed.
 func TestLedgerExhaustively(t *testing.T) {
-	rule := registry.Durability{Mode: registry.ModeQuorum, Quorum: -1, Voters: refs(3)}
-	type step struct {
-		name string
-		do   func(*ledger)
+	rule := func(mode registry.Mode, voters ...int) registry.Durability {
+		d := registry.Durability{Mode: mode, Quorum: registry.QuorumMajority}
+		for _, v := range voters {
+			d.Voters = append(d.Voters, ref(v))
+		}
+		return d
 	}
-	steps := []step{
-		{"store", func(l *ledger) { l.stored = min(l.stored+1, l.assigned) }},
-		{"log", func(l *ledger) { l.logged = min(l.logged+1, l.assigned) }},
-		{"receipt", func(l *ledger) { l.acks[ref(1)] = min(l.acks[ref(1)]+1, l.assigned) }},
-		{"count", func(l *ledger) { l.countAcks(rule) }},
-		{"leave", func(l *ledger) {
-			if l.mayLeaveQuorum() {
-				l.ignoreAcks()
+	rules := []registry.Durability{
+		rule(registry.ModeQuorum, 0, 1, 2), rule(registry.ModeQuorum, 0, 1),
+		rule(registry.ModeQuorum, 0, 3), rule(registry.ModeObjectStorage, 0, 1),
+	}
+	type state struct {
+		l       ledger
+		mayHold [4]bool // by index in rules
+		swap    int     // the index of the last swap that was sent, or -1
+	}
+	// found returns the newest revision that every election under d finds, by trying them all.
+	found := func(l *ledger, d registry.Durability) record.Revision {
+		least := l.assigned
+		for set := range 1 << 4 {
+			best, promised := l.logged, []registry.NodeRef{}
+			for i, rev := range []record.Revision{l.stored, l.acks[ref(1)], l.acks[ref(2)], l.acks[ref(3)]} {
+				if set>>i&1 != 0 {
+					best, promised = max(best, rev), append(promised, ref(i))
+				}
 			}
-		}},
+			if d.Mode != registry.ModeQuorum { // a new node may be elected
+				best = l.logged
+			}
+			if quorum.EnoughPromises(d, promised) {
+				least = min(least, best)
+			}
+		}
+		return least
 	}
-	var walk func(l ledger, depth int, path string)
-	walk = func(l ledger, depth int, path string) {
-		before := l.acknowledged
-		got := l.commit()
-		byLog := min(l.logged, l.stored)
-		byAcks := min(l.acks[ref(1)], l.stored)
-		want := max(before, byLog)
-		if l.rule != nil {
-			want = max(want, byAcks)
-		}
-		if got != want {
-			t.Fatalf("after%s: committed %d, want %d (%+v)", path, got, want, l)
-		}
-		if l.rule == nil && got > l.logged {
-			t.Fatalf("after%s: receipts don't count, yet %d is acknowledged and %d logged", path, got, l.logged)
-		}
-		if depth == 0 {
+	steps := []func(*state){
+		func(s *state) { s.l.stored = min(s.l.stored+1, s.l.assigned) },
+		func(s *state) { s.l.logged = min(s.l.logged+1, s.l.assigned) },
+		func(s *state) { s.l.next = nil },
+		func(s *state) { // the last swap has succeeded
+			if s.swap >= 0 {
+				s.mayHold = [4]bool{}
+				if s.mayHold[s.swap] = true; hasQuorum(rules[s.swap]) {
+					s.l.countAcks(rules[s.swap])
+				}
+			}
+		},
+	}
+	for i := 1; i <= 3; i++ {
+		steps = append(steps, func(s *state) { s.l.acks[ref(i)] = min(s.l.acks[ref(i)]+1, s.l.assigned) })
+	}
+	for i, d := range rules {
+		steps = append(steps, func(s *state) {
+			if s.l.mayRecord(d) {
+				s.l.sending(d)
+				s.mayHold[i], s.swap = true, i
+			} else if s.l.rule != nil && hasQuorum(d) {
+				s.l.next = &d
+			}
+		})
+	}
+	seen := map[string]bool{}
+	var walk func(state)
+	walk = func(s state) {
+		l := &s.l
+		committed, allowed := l.commit(), l.stored
+		key := fmt.Sprint(l.stored, l.logged, committed, l.acks, l.rule, l.next, l.sent, s.mayHold, s.swap)
+		if seen[key] {
 			return
 		}
-		for _, s := range steps {
-			next := l
-			next.acks = map[registry.NodeRef]record.Revision{ref(1): l.acks[ref(1)]}
-			s.do(&next)
-			walk(next, depth-1, path+" "+s.name)
+		seen[key] = true
+		for i, d := range rules {
+			if !s.mayHold[i] {
+				continue
+			}
+			got := found(l, d)
+			if got < committed || s.swap >= 0 && i > 0 && got < l.seal {
+				t.Fatalf("%s: an election under %v may find only revision %d", key, d, got)
+			}
+			allowed = min(allowed, got)
+		}
+		if l.rule != nil && l.next == nil && allowed >= l.seal && committed < allowed {
+			t.Fatalf("%s: committed %d, want %d", key, committed, allowed)
+		}
+		if committed > l.logged && committed < l.seal {
+			t.Fatalf("%s: acks have committed revision %d without the seal", key, committed)
+		}
+		for _, step := range steps {
+			next := s
+			next.l.acks, next.l.sent = maps.Clone(l.acks), slices.Clone(l.sent)
+			step(&next)
+			walk(next)
 		}
 	}
-	walk(ledger{self: ref(0), assigned: 2, acks: map[registry.NodeRef]record.Revision{}}, 7, "")
+	start := state{mayHold: [4]bool{true}, swap: -1}
+	start.l = ledger{self: ref(0), assigned: 3, stored: 2, seal: 2, acks: map[registry.NodeRef]record.Revision{}}
+	start.l.countAcks(rules[0])
+	walk(start)
+	t.Logf("%d states", len(seen))
 }

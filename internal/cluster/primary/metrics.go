@@ -25,6 +25,7 @@ type Metrics struct {
 	refused       *prometheus.CounterVec
 	switches      *prometheus.CounterVec
 	fallbacks     *prometheus.CounterVec
+	slowedSeconds prometheus.Counter
 	quorum        prometheus.Gauge
 	voters        prometheus.Gauge
 	lossWindow    prometheus.Gauge
@@ -60,8 +61,12 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 			Name: "netsy_primary_refused_writes_total", Help: "Writes rejected, by reason: draining, no_space (the upload backlog is full), queue_full, quota (the quota is reached, or the disk is nearly full), tenant_quota, tenant_writes (a role has reached its quota).",
 		}, []string{"reason"}),
 		fallbacks: f.NewCounterVec(prometheus.CounterOpts{
-			Name: "netsy_primary_quorum_fallbacks_total", Help: "Fallbacks from quorum to object storage, by reason: leaving, too_few_voters, voters_change, receipts_late, node_joins.",
+			Name: "netsy_primary_quorum_fallbacks_total", Help: "Fallbacks from quorum to object storage, by reason: leaving, too_few_voters, receipts_late, node_joins.",
 		}, []string{"reason"}),
+		slowedSeconds: f.NewCounter(prometheus.CounterOpts{
+			Name: "netsy_primary_slowed_seconds_total",
+			Help: "Time for which writes were delayed because uploads were slower than the writers.",
+		}),
 		voters: f.NewGauge(prometheus.GaugeOpts{
 			Name: "netsy_primary_voters", Help: "Number of voters, including this node; 0 in mode object-storage.",
 		}),

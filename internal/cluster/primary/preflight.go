@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -12,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/catchup"
+	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -23,6 +25,7 @@ type preflight struct {
 	log        hclog.Logger
 	startState func() (StartState, error)  // blocks until cluster.json has been read
 	checkEpoch func(context.Context) error // reads cluster.json, and fails if a later epoch has begun
+	elected    bool                        // false for a stopping node, which uploads without an election
 	loss       registry.Loss               // the last accepted loss, as of the seal
 	noted      bool                        // this preflight has recorded loss in cluster.json
 	inherited  *batch                      // the records up to a deferred seal that the log lacks; nil unless the seal is deferred
@@ -70,12 +73,18 @@ func (p *preflight) run(ctx context.Context) (*objectlog.Writer, error) {
 	}
 }
 
-// Upload is the first half of a preflight, for a stopping voter. It appends the local records that the object log
-// lacks, and begins no term. No other node may write chunks in cfg.Epoch. checkEpoch must read cluster.json, and fail if
-// a later epoch has begun.
-func Upload(ctx context.Context, cfg Config, checkEpoch func(context.Context) error) error {
+// Upload is the first half of a preflight, for a stopping node. It appends the local records that
+// the object log lacks, and begins no term. No other node may write chunks in cfg.Epoch. The
+// argument deferred comes from the cluster.json that began that epoch. checkEpoch must read
+// cluster.json, and fail if a later epoch has begun.
+func Upload(ctx context.Context, cfg Config, deferred quorum.DeferredSeal, checkEpoch func(context.Context) error) error {
 	cfg.complete()
-	p := preflight{cfg: cfg, log: cfg.Logger, checkEpoch: checkEpoch}
+	p := preflight{
+		cfg:        cfg,
+		log:        cfg.Logger,
+		checkEpoch: checkEpoch,
+		startState: func() (StartState, error) { return StartState{Deferred: deferred}, nil },
+	}
 	end, err := p.catchUp(ctx)
 	if err != nil {
 		return err
@@ -84,6 +93,7 @@ func Upload(ctx context.Context, cfg Config, checkEpoch func(context.Context) er
 }
 
 // catchUp brings the local copy to the end of the object log, and returns that end. Where the two differ, the log wins.
+// The local records that remain beyond that end may be uploaded.
 func (p *preflight) catchUp(ctx context.Context) (objectlog.End, error) {
 	end, err := catchup.CatchUp(ctx, catchup.Config{
 		Store: p.cfg.Store, Log: p.cfg.Log, Snapshots: p.cfg.Snapshots, Limit: p.cfg.Epoch, Logger: p.log, Metrics: p.cfg.LoadMetrics,
@@ -95,6 +105,9 @@ func (p *preflight) catchUp(ctx context.Context) (objectlog.End, error) {
 	// A chunk names its writer's epoch, but a snapshot doesn't. It could hide a later Primary that has deferred its seal.
 	if err == nil && end.Chunk.Key == "" && end.Last.Revision > 0 {
 		err = p.checkEpoch(ctx)
+	}
+	if err == nil && p.cfg.Store.Tail().Revision > end.Last.Revision {
+		err = p.dropSuperseded(ctx, end.Last.Revision)
 	}
 	return end, err
 }
@@ -109,11 +122,7 @@ func (p *preflight) uploadAndSeal(ctx context.Context, w *objectlog.Writer, end 
 			return err
 		}
 		p.log.Info("uploading local records beyond the object log", "event", logevent.PreflightUpload, "from", end.Last.Revision+1, "to", tail.Revision)
-		won, err := p.uploadChunk(ctx, w, tail.Revision)
-		if err != nil {
-			return err
-		}
-		if err := p.deferSeal(ctx, won); err != nil || p.inherited != nil {
+		if err := p.uploadFirst(ctx, w, tail.Revision); err != nil || p.inherited != nil {
 			return err
 		}
 		if err := p.upload(ctx, w, tail.Revision); err != nil {
@@ -178,26 +187,43 @@ func (p *preflight) mayUpload(end objectlog.End) error {
 	return err
 }
 
+// uploadFirst wins the next slot with local records. If those up to revision to need more than one
+// chunk, it uploads only one revision, which takes least time, and tries to defer the seal.
+func (p *preflight) uploadFirst(ctx context.Context, w *objectlog.Writer, to record.Revision) error {
+	recs, err := readChunk(ctx, p.cfg.Store, w.Next(), to)
+	if err != nil {
+		return err
+	}
+	if recs[len(recs)-1].Revision == to {
+		return p.appendChunk(ctx, w, recs)
+	}
+	if i := slices.IndexFunc(recs, func(r record.Record) bool { return r.Revision > recs[0].Revision }); i > 0 {
+		recs = recs[:i]
+	}
+	if err := p.appendChunk(ctx, w, recs); err != nil {
+		return err
+	}
+	return p.deferSeal(ctx, &recs[len(recs)-1])
+}
+
 // upload appends the local records from the writer's next slot up to revision to.
 func (p *preflight) upload(ctx context.Context, w *objectlog.Writer, to record.Revision) error {
 	for w.Next() <= to {
-		if _, err := p.uploadChunk(ctx, w, to); err != nil {
+		recs, err := readChunk(ctx, p.cfg.Store, w.Next(), to)
+		if err == nil {
+			err = p.appendChunk(ctx, w, recs)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// uploadChunk appends the next chunk of those records, and returns it.
-func (p *preflight) uploadChunk(ctx context.Context, w *objectlog.Writer, to record.Revision) ([]record.Record, error) {
-	recs, err := readChunk(ctx, p.cfg.Store, w.Next(), to)
-	if err != nil {
-		return nil, err
-	}
+func (p *preflight) appendChunk(ctx context.Context, w *objectlog.Writer, recs []record.Record) error {
 	chunk, err := appendWithin(ctx, uploadTimeoutFactor*p.cfg.SlotTimeout, w, recs)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		p.cfg.Store.SetLogged(chunk.First, chunk.Last)
 	}
-	p.cfg.Store.SetLogged(chunk.First, chunk.Last)
-	return recs, nil
+	return err
 }

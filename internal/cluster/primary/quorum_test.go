@@ -444,7 +444,6 @@ func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
 	})
 }
 
-// fakeClusterRecord.SetDurability checks that every acknowledged write is in the object log at each change.
 func TestVotersChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, m, a, b := inQuorum(t)

@@ -40,7 +40,7 @@ func (c *committer) reserveNext(now time.Time) {
 
 	logged := c.ledger.logged
 	due := r.recheck || registry.NextReservation(c.ledger.reserved, logged) > c.ledger.reserved
-	if !due || r.busy || c.mode != byVoters || c.lossWindow() > 0 || now.Before(r.retry) || now.Before(c.pause) {
+	if !due || r.busy || c.mode() != byVoters || c.lossWindow() > 0 || now.Before(r.retry) || now.Before(c.pause) {
 		return
 	}
 	r.busy, r.recheck = true, false

@@ -21,11 +21,18 @@ func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte
 	if err := t.admitTenant(ctx, values); err != nil { // may wait for the tenant's write rate
 		return nil, t.cfg.Metrics.refuse(err)
 	}
+	var size int64
+	if values != nil {
+		size = int64(etcdmsg.Size(values))
+		if err := t.slowDown(ctx, size); err != nil {
+			return nil, err
+		}
+	}
 	if t.draining.Load() {
 		return nil, t.cfg.Metrics.refuse(ErrDraining)
 	}
 	if values != nil {
-		if err := t.admit(int64(etcdmsg.Size(values))); err != nil {
+		if err := t.admit(size); err != nil {
 			return nil, t.cfg.Metrics.refuse(err)
 		}
 	}

@@ -24,7 +24,7 @@ func (c *committer) slotDue() (at time.Time, ok bool) {
 		if len(b.records) == 0 {
 			continue
 		}
-		if !c.mode.flushesImmediately() || b.last <= c.ledger.logged {
+		if !c.mode().flushesImmediately() || b.last <= c.ledger.logged {
 			return time.Time{}, false // the batch waits for acks or for the local disk, not for the object log
 		}
 		at = b.taken

@@ -174,7 +174,10 @@ func TestSlotDue(t *testing.T) {
 		{"the local disk is waited for", []*batch{write(5, 3)}, byLog, 5, 4, 0},
 	} {
 		m := &committer{r: &Term{cfg: Config{SlotTimeout: 10 * time.Second}}, inFlight: c.inFlight, loggedAt: at(c.loggedAt)}
-		m.mode, m.ledger.logged = c.mode, c.logged
+		m.fallingBack, m.ledger.logged = c.mode == falling, c.logged
+		if c.mode.counts() {
+			m.ledger.rule = &registry.Durability{}
+		}
 		due, ok := m.slotDue()
 		if ok != (c.due != 0) || ok && !due.Equal(at(c.due)) {
 			t.Errorf("%s: %v, %v", c.name, due.Sub(began), ok)

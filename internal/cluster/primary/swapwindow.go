@@ -8,12 +8,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// swapWindow is the short time after the bucket has accepted a write. Only then does the Primary give up a rule under
-// which acks commit. Acks stop counting when a swap is sent, so a swap into an outage of the bucket would stop writes
-// that the voters could have committed.
-//
-// While the window is open, a Primary that falls back takes no new batch. Otherwise steady acks would stay ahead of the
-// slower object log for ever, and the swap could never be sent. So the window stays shut while the backlog is long.
+// swapWindow is the short time after the bucket has accepted a write. Only then does the Primary
+// give up a rule under which acks commit. After a swap into an outage of the bucket, writes would
+// have to satisfy the new rule too, for as long as the outage lasts.
 type swapWindow struct {
 	until   time.Time
 	probing bool
@@ -38,7 +35,7 @@ func (w *swapWindow) open(sent time.Time) {
 // probeBucket starts a job that writes a small object, and opens the window if that succeeds.
 func (c *committer) probeBucket(now time.Time) {
 	w := &c.swapWindow
-	if w.probing || now.Before(w.retry) || c.backlogLong() {
+	if w.probing || now.Before(w.retry) {
 		return
 	}
 	w.probing = true

@@ -3,9 +3,11 @@
 package primary
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,9 +49,9 @@ type ClusterRecord interface {
 	// Reserve raises the reserved revision according to registry.NextReservation, and returns it. It returns an
 	// *OldNodesError if a registered node would ignore the reservation.
 	Reserve(ctx context.Context, logged record.Revision) (record.Revision, error)
-	// DeferSeal records that this epoch's seal is deferred. It returns an *OldNodesError if a registered node would
-	// ignore that record.
-	DeferSeal(ctx context.Context) error
+	// DeferSeal records that this epoch's seal is deferred, and the epoch starts that the log lacks.
+	// It returns an *OldNodesError if a registered node would ignore that record.
+	DeferSeal(ctx context.Context, starts []registry.EpochStart) error
 }
 
 // StartState is the state that a term inherits from cluster.json.
@@ -59,6 +61,7 @@ type StartState struct {
 	Origin     record.Revision // revision of the cluster's initial snapshot, or 0
 	Loss       registry.Loss   // the last accepted loss
 	Reserved   record.Revision // see registry.Cluster
+	Deferred   quorum.DeferredSeal
 }
 
 // Config configures a term. See Config.complete for the defaults.
@@ -145,13 +148,14 @@ type Term struct {
 	wanted           atomic.Int64 // see quota.Use
 	unstored         atomic.Int64 // bytes of the records that have a revision and are not on the disk yet
 	tenants          quota.Tenants
-	flushImmediately atomic.Bool                         // everything goes to the object log at once
-	stalled          atomic.Bool                         // see Stalled
-	uploading        atomic.Pointer[time.Time]           // when the current upload began, or nil
-	allLogged        atomic.Bool                         // see AllLogged
-	rule             atomic.Pointer[registry.Durability] // the rule under which acks prove the term; nil while they don't
-	compacting       chan struct{}                       // semaphore that serializes compactions
-	handing          chan struct{}                       // semaphore that serializes Drain and HandOver
+	flushImmediately atomic.Bool                           // everything goes to the object log at once
+	stalled          atomic.Bool                           // see Stalled
+	uploading        atomic.Pointer[time.Time]             // when the current upload began, or nil
+	allLogged        atomic.Bool                           // see AllLogged
+	rules            atomic.Pointer[[]registry.Durability] // see ledger.possible
+	slowed           atomic.Int64                          // the number of writes in slowDown
+	compacting       chan struct{}                         // semaphore that serializes compactions
+	handing          chan struct{}                         // semaphore that serializes Drain and HandOver
 	backlog          atomic.Pointer[backlogState]
 	nodesCurrent     atomic.Bool                    // the last check for a reservation found no node of an earlier version
 	loggedKey        atomic.Pointer[datafile.KeyID] // data key of the last chunk that the term has appended
@@ -183,14 +187,15 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 		known      = make(chan struct{}) // closed once startState is set
 	)
 	g, gctx := errgroup.WithContext(ctx)
-	p := preflight{cfg: cfg, log: cfg.Logger.Named("preflight"), checkEpoch: cfg.ClusterRecord.StillPrimary, startState: func() (StartState, error) {
+	p := preflight{cfg: cfg, log: cfg.Logger.Named("preflight"), checkEpoch: cfg.ClusterRecord.StillPrimary, elected: true}
+	p.startState = func() (StartState, error) {
 		select {
 		case <-known:
 			return startState, nil
 		case <-gctx.Done():
 			return StartState{}, context.Cause(gctx)
 		}
-	}}
+	}
 	g.Go(func() (err error) {
 		writer, err = p.run(gctx)
 		return err
@@ -236,32 +241,33 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 		Store: cfg.Store, Self: cfg.Self, Epoch: cfg.Epoch, End: cfg.Store.Tail(),
 		HeartbeatInterval: cfg.HeartbeatInterval, DegradationCount: cfg.DegradationCount,
 		HigherEpoch: func(e record.Epoch) {
-			t.cancel(&HigherEpochError{Own: cfg.Epoch, Seen: e, Where: "a replica"})
+			t.EndFor(Superseded, &HigherEpochError{Own: cfg.Epoch, Seen: e, Where: "a replica"})
 		},
 		QuotaUse: t.QuotaUse,
 		Logger:   cfg.Logger.Named("feed"), Metrics: cfg.FeedMetrics,
 	}); err != nil {
 		return nil, err
 	}
+	cfg.Metrics.begin(cfg.Epoch, startState.Durability, cfg.Quota)
+	t.loggedKey.Store(new(writer.KeyID()))
+	c := newCommitter(t, writer, t.feed, startState.Durability)
 	if p.inherited != nil {
 		cfg.OfferFeed(t.feed)
-		err = p.commitSeal(ctx, writer, t.feed, startState.Durability)
+		stop := context.AfterFunc(ctx, func() { t.End(context.Cause(ctx)) })
+		err = c.commitSeal(t.ctx, p.inherited, startState)
+		stop()
 	}
 	if err == nil {
 		err = t.open(ctx, working, startState.Compaction)
 	}
 	if err != nil {
+		t.End(err)
 		t.feed.Close(err)
+		t.wg.Wait()
 		return nil, err
 	}
-	cfg.Metrics.begin(cfg.Epoch, startState.Durability, cfg.Quota)
 	if startState.Loss.Until > 0 && startState.Loss.Until == startState.Compaction {
 		t.announceJump()
-	}
-	t.loggedKey.Store(new(writer.KeyID()))
-	c := newCommitter(t, writer, t.feed, startState.Durability)
-	if p.inherited != nil {
-		c.inherit(p.inherited, startState)
 	}
 	t.run(working, c)
 	return t, nil
@@ -305,7 +311,7 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	t.countTenants(working)
 	t.cfg.Metrics.term.Store(t)
 	t.goFunc(func(ctx context.Context) { t.sequence(ctx, working) })
-	t.goFunc(func(ctx context.Context) { t.cancel(c.run(ctx)) })
+	t.goFunc(func(ctx context.Context) { t.End(c.run(ctx)) })
 	t.goFunc(t.proof.Run)
 	t.goFunc(func(ctx context.Context) { t.leases.Run(ctx) })
 	t.goFunc(t.autoCompact)
@@ -336,8 +342,8 @@ func (t *Term) Epoch() record.Epoch { return t.cfg.Epoch }
 // Status returns the durability mode, the voters if acks commit writes, and whether the read lease is valid.
 func (t *Term) Status() (mode registry.Mode, voters []registry.NodeRef, lease bool) {
 	lease = t.lease.holds(t.cfg.Epoch, time.Now())
-	if d := t.rule.Load(); d != nil {
-		return d.Shown(), d.Voters, lease
+	if rules := t.rules.Load(); rules != nil && len(*rules) > 0 {
+		return (*rules)[0].Shown(), (*rules)[0].Voters, lease
 	}
 	return registry.ModeObjectStorage, nil, lease
 }
@@ -359,7 +365,7 @@ func (t *Term) AllLogged() bool { return t.allLogged.Load() }
 // Over returns a channel that is closed when the term has ended and all its goroutines have exited.
 func (t *Term) Over() <-chan struct{} { return t.over }
 
-// Err returns the reason why the term ended, or nil while it is active.
+// Err returns the error with which the term ended, or nil while it is active. See ReasonOf.
 func (t *Term) Err() error { return context.Cause(t.ctx) }
 
 // Stop ends the term immediately and waits for its goroutines. Proposals that are being committed get
@@ -370,13 +376,17 @@ func (t *Term) Stop(cause error) {
 }
 
 // End is Stop without waiting.
-func (t *Term) End(cause error) {
+func (t *Term) End(cause error) { t.EndFor(ReasonOf(cause), cause) }
+
+// EndFor ends the term for the given reason, unless it has ended already. Every term ends here.
+func (t *Term) EndFor(reason Reason, cause error) {
 	t.lease.drop()
-	t.cancel(cause)
+	t.cancel(&endError{reason, cmp.Or(cause, context.Canceled)})
 }
 
-// Drain ends the term gracefully. It rejects new proposals, answers the accepted ones, uploads the backlog, and records
-// mode object-storage so that any node may be the next Primary. If ctx ends first, it stops the term immediately.
+// Drain ends the term gracefully. It rejects new proposals, and answers the accepted ones. It then
+// uploads the backlog and records mode object-storage, so that any node may be the next Primary,
+// unless a successor can take a long backlog over. If ctx ends first, it stops the term at once.
 func (t *Term) Drain(ctx context.Context) error {
 	select {
 	case t.handing <- struct{}{}: // wait for any hand-over in progress
@@ -480,22 +490,27 @@ func (t *Term) confirmTerm(ctx context.Context) error {
 	}
 	err := t.cfg.ClusterRecord.StillPrimary(ctx)
 	if errors.Is(err, ErrDeposed) {
-		t.cancel(err)
+		t.EndFor(Superseded, err)
 	}
 	return err
 }
 
-// provenByVoters reports whether enough voters confirm that they have promised no later epoch. The same rule must be in
-// force before and after the round.
+// provenByVoters reports whether enough voters confirm that they have promised no later epoch, by
+// every rule that an election may have used. The rules must not change during the round.
 func (t *Term) provenByVoters(ctx context.Context) bool {
-	d := t.rule.Load()
-	if d == nil || len(d.Voters) < 2 || t.cfg.Store.ElectionState().Promised != t.cfg.Epoch {
+	rules := t.rules.Load()
+	if rules == nil || len(*rules) == 0 || len((*rules)[0].Voters) < 2 ||
+		t.cfg.Store.ElectionState().Promised != t.cfg.Epoch {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.cfg.QuorumTimeout)
 	defer cancel()
-	err := t.feed.Round(ctx, func(answered []registry.NodeRef) bool { return quorum.Proven(*d, t.cfg.Self, answered) })
-	return err == nil && t.rule.Load() == d
+	err := t.feed.Round(ctx, func(answered []registry.NodeRef) bool {
+		return !slices.ContainsFunc(*rules, func(d registry.Durability) bool {
+			return !quorum.Proven(d, t.cfg.Self, answered)
+		})
+	})
+	return err == nil && t.rules.Load() == rules
 }
 
 // Snapshot returns a committed state that is current as of some moment after the call.

@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/watch"
+	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -37,6 +38,7 @@ type world struct {
 	durability registry.Durability
 	loss       registry.Loss
 	reserved   record.Revision
+	deferred   quorum.DeferredSeal
 	reserveErr error                           // returned by Reserve
 	history    []registry.Durability           // every rule that was recorded
 	onSwap     func(registry.Durability) error // an error fails the swap
@@ -155,7 +157,8 @@ func (d fakeClusterRecord) StillPrimary(ctx context.Context) error {
 func (d fakeClusterRecord) StartState(ctx context.Context) (t StartState, err error) {
 	err = d.StillPrimary(ctx)
 	d.m.w.set(func() {
-		t = StartState{d.m.w.durability.Clone(), d.m.w.compaction, d.m.w.origin, d.m.w.loss, d.m.w.reserved}
+		w := d.m.w
+		t = StartState{w.durability.Clone(), w.compaction, w.origin, w.loss, w.reserved, w.deferred}
 	})
 	return t, err
 }
@@ -174,7 +177,7 @@ func (d fakeClusterRecord) SetDurability(ctx context.Context, to registry.Durabi
 		}
 	}
 	acknowledged := d.m.st.Snapshot().Revision() // read this first, because the log may commit more meanwhile
-	if log := w.logged(); log[len(log)-1].Revision < acknowledged {
+	if log := w.logged(); log[len(log)-1].Revision < acknowledged && !hasQuorum(to) {
 		w.t.Errorf("mode %s is recorded with the log at revision %d, acknowledged is %d", to.Mode, log[len(log)-1].Revision, acknowledged)
 	}
 	w.mu.Lock()
@@ -203,9 +206,16 @@ func (d fakeClusterRecord) NoteLoss(ctx context.Context, l registry.Loss) error 
 	return nil
 }
 
-func (d fakeClusterRecord) DeferSeal(ctx context.Context) (err error) {
-	d.m.w.set(func() { err = d.m.w.reserveErr })
-	return errors.Join(err, d.StillPrimary(ctx))
+func (d fakeClusterRecord) DeferSeal(ctx context.Context, starts []registry.EpochStart) (err error) {
+	w := d.m.w
+	if err = d.StillPrimary(ctx); err == nil {
+		w.set(func() {
+			if err = w.reserveErr; err == nil {
+				w.deferred = quorum.DeferredSeal{Epoch: d.epoch, Starts: starts}
+			}
+		})
+	}
+	return err
 }
 
 func (d fakeClusterRecord) Reserve(_ context.Context, logged record.Revision) (record.Revision, error) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -95,38 +96,17 @@ var errGone = errors.New("replication: records are gone from the store")
 // epoch, so the replica can load it from the bucket.
 var errOversized = errors.New("replication: a revision is too large for a message")
 
-// fromStore sends the revisions in (after, upTo], which are no longer in the ring. It checks that none of their records
-// has been purged.
+// fromStore sends the revisions in (after, upTo], which are no longer in the ring. It checks that
+// none of their records has been purged.
 func (s *stream) fromStore(after, upTo record.Revision) error {
-	var out outgoing
-	seen := record.Place{Revision: after}
-	flush := func(recs [][]byte, last record.Revision) error {
+	err := readMessages(s.ctx, s.feed.cfg.Store, after, upTo, func(recs [][]byte, last record.Revision) error {
 		// Check after reading, to detect a purge that ran concurrently.
 		if s.feed.behind(s.sent()) {
 			return errGone
 		}
 		s.feed.cfg.Metrics.sentStore.Inc()
 		return s.append(recs, last)
-	}
-	err := s.feed.cfg.Store.Records(s.ctx, after+1, upTo, func(r *record.Record) error {
-		if !r.Place().Follows(seen) {
-			return errGone
-		}
-		seen = r.Place()
-		out.add(encodedAs(r.Revision, datafile.AppendRecord(make([]byte, 0, r.Size()+recordOverhead), r)))
-		if out.overfull(maxAppend) {
-			return flush(out.cut())
-		}
-		if out.size > limit.Revision {
-			return errOversized
-		}
-		return nil
 	})
-	if err == nil && seen.Revision == upTo {
-		err = flush(out.msgs, out.last)
-	} else if err == nil {
-		err = errGone
-	}
 	if errors.Is(err, errGone) || errors.Is(err, errOversized) {
 		return s.sendBehind()
 	}
@@ -134,6 +114,34 @@ func (s *stream) fromStore(after, upTo record.Revision) error {
 		return fmt.Errorf("replication: sending revisions %d to %d: %w", after+1, upTo, err)
 	}
 	return nil
+}
+
+// readMessages reads the revisions in (after, upTo], and calls send with the records of each message
+// and their last revision. It returns errGone at a gap.
+func readMessages(ctx context.Context, st *mvcc.Store, after, upTo record.Revision, send func([][]byte, record.Revision) error) error {
+	var out outgoing
+	seen := record.Place{Revision: after}
+	err := st.Records(ctx, after+1, upTo, func(r *record.Record) error {
+		if !r.Place().Follows(seen) {
+			return errGone
+		}
+		seen = r.Place()
+		out.add(encodedAs(r.Revision, datafile.AppendRecord(make([]byte, 0, r.Size()+recordOverhead), r)))
+		if out.overfull(maxAppend) {
+			return send(out.cut())
+		}
+		if out.size > limit.Revision {
+			return errOversized
+		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return err
+	case seen.Revision != upTo:
+		return errGone
+	}
+	return send(out.msgs, out.last)
 }
 
 func (s *stream) sent() record.Revision {

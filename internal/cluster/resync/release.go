@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -16,6 +17,7 @@ import (
 // These errors, and ErrDisputed, are the reasons why a disk must be kept.
 var (
 	ErrGivenUp        = errors.New("it may hold the only copy of writes whose loss was accepted")
+	ErrUnlogged       = errors.New("it has records that are neither in the object log nor on a live Primary")
 	errClusterUnknown = errors.New("neither this node nor a peer can read " + registry.ClusterKey)
 	errVoter          = errors.New("this node is still a voter")
 	errLastCopy       = errors.New("no other working node has the data")
@@ -30,6 +32,8 @@ type disk struct {
 
 	resigned bool              // the node has given up its vote, and sends no more acks
 	cluster  *registry.Cluster // cluster.json as it was just read; nil if it could not be read
+	primary  record.Epoch      // the epoch of a peer that is serving as Primary, or 0
+	logEnd   record.Pos        // the end of the object log, if it was just read
 	holders  []copySum         // the peers that have all records up to logged; their sums are not used
 	loadable bool              // a new node could load the bucket, at least up to logged
 	compared *comparison       // the comparison just made at the logged position; nil if none was made
@@ -65,6 +69,10 @@ func (d *disk) whyNeeded() error {
 	case unlogged && c.Durability.Local != nil && c.Durability.Local.Node == d.self,
 		unlogged && c.Loss.After < d.tail.Revision && d.tail.Revision <= c.Loss.Until:
 		return ErrGivenUp
+	case unlogged && c.Durability.Mode == registry.ModeQuorum && d.primary < d.tail.Epoch && d.logEnd.Less(d.tail):
+		// The voters may all be lost. A Primary of the same or a later epoch has the records, or
+		// has superseded them.
+		return ErrUnlogged
 	}
 	return nil
 }
@@ -106,14 +114,19 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 			return err
 		}
 	}
-	if err := d.whyNeeded(); err != nil || d.whyKeep() == nil {
+	if err := d.whyNeeded(); err != nil && !errors.Is(err, ErrUnlogged) || d.whyKeep() == nil {
 		return err
 	}
-	peers := h.cfg.peers(ctx)
-	for _, p := range peers {
-		if !posOf(p.Tail).Less(d.logged) && (r.Stopped || p == primaryAmong(peers)) {
-			d.holders = append(d.holders, sumIn(p))
+	d.notePeers(h.cfg.peers(ctx), r)
+	if d.whyNeeded() != nil && r.Stopped {
+		end, err := objectlog.FindEnd(ctx, h.cfg.Bucket)
+		if err != nil {
+			return fmt.Errorf("%w, as far as it knows: %w", ErrUnlogged, err)
 		}
+		d.logEnd = end.Last
+	}
+	if err := d.whyNeeded(); err != nil {
+		return err
 	}
 	if d.whyKeep() != nil && r.Stopped {
 		if c, err := h.compareAt(ctx, d.logged); err == nil { // an unreadable disk must still be releasable
@@ -126,6 +139,18 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 		}
 	}
 	return d.whyKeep()
+}
+
+// notePeers records the evidence in the peers' states.
+func (d *disk) notePeers(peers []*pb.NodeState, r Release) {
+	for _, p := range peers {
+		if p.PrimaryState == pb.PrimaryState_PRIMARY_STATE_ACTIVE || p.PrimaryState == pb.PrimaryState_PRIMARY_STATE_DRAINING {
+			d.primary = max(d.primary, record.Epoch(p.ServedEpoch))
+		}
+		if !posOf(p.Tail).Less(d.logged) && (r.Stopped || p == primaryAmong(peers)) {
+			d.holders = append(d.holders, sumIn(p))
+		}
+	}
 }
 
 // inspectBucket checks the bucket, and records the results in d.

@@ -91,8 +91,10 @@ func TestNoNeededWriteIsReleased(t *testing.T) {
 			self: self, tail: record.Pos{Epoch: 1, Revision: tail}, logged: record.Pos{Epoch: 1, Revision: tail - unlogged},
 			promised: pick[record.Epoch](c, 0, 1), resigned: pick(c, false, true), cluster: pick(c, cluster, nil), loadable: true,
 		}
+		d.primary, d.logEnd = pick[record.Epoch](c, 0, 1, 2), pick(c, record.Pos{}, d.logged, d.tail, record.Pos{Epoch: 2, Revision: 1})
+		elsewhere := d.primary > 0 || d.logEnd == d.tail || d.logEnd.Epoch == 2 || cluster.Durability.Mode != registry.ModeQuorum
 		mayVote := !d.resigned && (d.cluster == nil || voter == self && cluster.Durability.Mode == registry.ModeQuorum)
-		mayHoldLost := unlogged > 0 && (d.cluster == nil || lone == self || lost && (tail == 2 || tail == 3))
+		mayHoldLost := unlogged > 0 && (d.cluster == nil || !elsewhere || lone == self || lost && (tail == 2 || tail == 3))
 		if keep := d.promised > 0 && (mayVote || mayHoldLost); (d.whyKeep() != nil) != keep {
 			t.Fatalf("%+v in %+v: %v", d, d.cluster, d.whyKeep())
 		}

@@ -121,3 +121,11 @@ func (s *Store) NoteCommitted(ctx context.Context) {
 
 // CommittedSetAside returns how many committed revisions the store has set aside since Open: the cluster has lost them.
 func (s *Store) CommittedSetAside() int64 { return s.committedSetAside.Load() }
+
+// KnownCommitted returns the last revision that this copy is known to have published, also before a
+// restart. Later revisions may be committed too.
+func (s *Store) KnownCommitted() record.Revision {
+	s.watermark.mu.Lock()
+	defer s.watermark.mu.Unlock()
+	return max(s.watermark.mark.committed, s.Snapshot().rev)
+}

@@ -1233,7 +1233,10 @@ type CopyRecordsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// If set, the node sends only its committed records after this position: the writes that
 	// may not be in the bucket yet. Older nodes ignore the field, and send everything.
-	After         *Pos `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	After *Pos `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`
+	// If set, the node sends its records, committed or not, after the newest position that it can
+	// share with a copy that holds this one. Nodes up to 0.5.0 refuse the peers that ask for this.
+	Held          *Pos `protobuf:"bytes,2,opt,name=held,proto3" json:"held,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1275,13 +1278,23 @@ func (x *CopyRecordsRequest) GetAfter() *Pos {
 	return nil
 }
 
+func (x *CopyRecordsRequest) GetHeld() *Pos {
+	if x != nil {
+		return x.Held
+	}
+	return nil
+}
+
 type CopyRecordsResponse struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	PurgedRevision int64                  `protobuf:"varint,1,opt,name=purged_revision,json=purgedRevision,proto3" json:"purged_revision,omitempty"` // up to this revision, the records hold only the state, without history
 	Records        [][]byte               `protobuf:"bytes,2,rep,name=records,proto3" json:"records,omitempty"`                                      // netsy.Record with its crc, in order
 	Keyring        []byte                 `protobuf:"bytes,3,opt,name=keyring,proto3" json:"keyring,omitempty"`                                      // keyring.json, in the first message of a full copy; empty if the node has no master key
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// These are set in the first answer to a request with held, which has no records.
+	Agreed        *Pos `protobuf:"bytes,4,opt,name=agreed,proto3" json:"agreed,omitempty"` // the position that the records follow
+	Tail          *Pos `protobuf:"bytes,5,opt,name=tail,proto3" json:"tail,omitempty"`     // the last record that will be sent
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CopyRecordsResponse) Reset() {
@@ -1331,6 +1344,20 @@ func (x *CopyRecordsResponse) GetRecords() [][]byte {
 func (x *CopyRecordsResponse) GetKeyring() []byte {
 	if x != nil {
 		return x.Keyring
+	}
+	return nil
+}
+
+func (x *CopyRecordsResponse) GetAgreed() *Pos {
+	if x != nil {
+		return x.Agreed
+	}
+	return nil
+}
+
+func (x *CopyRecordsResponse) GetTail() *Pos {
+	if x != nil {
+		return x.Tail
 	}
 	return nil
 }
@@ -1911,8 +1938,11 @@ func (x *ReadLease) GetDurationNanos() int64 {
 }
 
 type PrepareEpochRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Epoch         int64                  `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Epoch int64                  `protobuf:"varint,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// If set, the node first copies the history of this member, if that is newer than its own. Nodes
+	// up to 0.5.0 ignore the field.
+	AdoptFrom     string `protobuf:"bytes,2,opt,name=adopt_from,json=adoptFrom,proto3" json:"adopt_from,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1952,6 +1982,13 @@ func (x *PrepareEpochRequest) GetEpoch() int64 {
 		return x.Epoch
 	}
 	return 0
+}
+
+func (x *PrepareEpochRequest) GetAdoptFrom() string {
+	if x != nil {
+		return x.AdoptFrom
+	}
+	return ""
 }
 
 type PrepareEpochResponse struct {
@@ -4310,13 +4347,16 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x03seq\x18\x04 \x01(\x03R\x03seq\x12\x18\n" +
 	"\amembers\x18\x05 \x03(\tR\amembers\x12\x1a\n" +
 	"\bmismatch\x18\x06 \x01(\tR\bmismatch\x12\x16\n" +
-	"\x06detail\x18\a \x01(\tR\x06detail\">\n" +
+	"\x06detail\x18\a \x01(\tR\x06detail\"f\n" +
 	"\x12CopyRecordsRequest\x12(\n" +
-	"\x05after\x18\x01 \x01(\v2\x12.netsy.peer.v1.PosR\x05after\"r\n" +
+	"\x05after\x18\x01 \x01(\v2\x12.netsy.peer.v1.PosR\x05after\x12&\n" +
+	"\x04held\x18\x02 \x01(\v2\x12.netsy.peer.v1.PosR\x04held\"\xc6\x01\n" +
 	"\x13CopyRecordsResponse\x12'\n" +
 	"\x0fpurged_revision\x18\x01 \x01(\x03R\x0epurgedRevision\x12\x18\n" +
 	"\arecords\x18\x02 \x03(\fR\arecords\x12\x18\n" +
-	"\akeyring\x18\x03 \x01(\fR\akeyring\"\x7f\n" +
+	"\akeyring\x18\x03 \x01(\fR\akeyring\x12*\n" +
+	"\x06agreed\x18\x04 \x01(\v2\x12.netsy.peer.v1.PosR\x06agreed\x12&\n" +
+	"\x04tail\x18\x05 \x01(\v2\x12.netsy.peer.v1.PosR\x04tail\"\x7f\n" +
 	"\x05Users\x12\x18\n" +
 	"\aenabled\x18\x01 \x01(\bR\aenabled\x12\x14\n" +
 	"\x05users\x18\x02 \x01(\x03R\x05users\x12\x14\n" +
@@ -4352,9 +4392,11 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\averdict\x18\x03 \x01(\v2\x16.netsy.peer.v1.VerdictR\averdict\"H\n" +
 	"\tReadLease\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12%\n" +
-	"\x0eduration_nanos\x18\x02 \x01(\x03R\rdurationNanos\"+\n" +
+	"\x0eduration_nanos\x18\x02 \x01(\x03R\rdurationNanos\"J\n" +
 	"\x13PrepareEpochRequest\x12\x14\n" +
-	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\"F\n" +
+	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x1d\n" +
+	"\n" +
+	"adopt_from\x18\x02 \x01(\tR\tadoptFrom\"F\n" +
 	"\x14PrepareEpochResponse\x12.\n" +
 	"\x05state\x18\x01 \x01(\v2\x18.netsy.peer.v1.NodeStateR\x05state\"D\n" +
 	"\aNodeRef\x12\x17\n" +
@@ -4659,71 +4701,74 @@ var file_netsy_peer_v1_peer_proto_depIdxs = []int32{
 	10, // 17: netsy.peer.v1.Verdict.unfit:type_name -> netsy.peer.v1.Unfit
 	4,  // 18: netsy.peer.v1.Copy.logged:type_name -> netsy.peer.v1.Pos
 	4,  // 19: netsy.peer.v1.CopyRecordsRequest.after:type_name -> netsy.peer.v1.Pos
-	17, // 20: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
-	17, // 21: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
-	5,  // 22: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
-	25, // 23: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
-	11, // 24: netsy.peer.v1.HeartbeatReply.verdict:type_name -> netsy.peer.v1.Verdict
-	5,  // 25: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
-	28, // 26: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
-	32, // 27: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
-	4,  // 28: netsy.peer.v1.GetNodeStateRequest.sum_at:type_name -> netsy.peer.v1.Pos
-	32, // 29: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
-	28, // 30: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 31: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
-	2,  // 32: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
-	28, // 33: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
-	41, // 34: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
-	4,  // 35: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
-	42, // 36: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
-	28, // 37: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 38: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
-	43, // 39: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
-	45, // 40: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
-	46, // 41: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
-	50, // 42: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
-	4,  // 43: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
-	49, // 44: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
-	48, // 45: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
-	47, // 46: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
-	4,  // 47: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
-	53, // 48: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
-	52, // 49: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
-	51, // 50: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
-	51, // 51: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
-	56, // 52: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
-	57, // 53: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
-	55, // 54: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
-	54, // 55: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
-	3,  // 56: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
-	9,  // 57: netsy.peer.v1.Vitals.LinksEntry.value:type_name -> netsy.peer.v1.Reading
-	24, // 58: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
-	26, // 59: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
-	29, // 60: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
-	31, // 61: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
-	35, // 62: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
-	37, // 63: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
-	18, // 64: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
-	14, // 65: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
-	40, // 66: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
-	51, // 67: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
-	33, // 68: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
-	23, // 69: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
-	27, // 70: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
-	30, // 71: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
-	5,  // 72: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
-	36, // 73: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
-	38, // 74: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
-	19, // 75: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
-	15, // 76: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
-	44, // 77: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
-	54, // 78: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
-	34, // 79: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
-	69, // [69:80] is the sub-list for method output_type
-	58, // [58:69] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	4,  // 20: netsy.peer.v1.CopyRecordsRequest.held:type_name -> netsy.peer.v1.Pos
+	4,  // 21: netsy.peer.v1.CopyRecordsResponse.agreed:type_name -> netsy.peer.v1.Pos
+	4,  // 22: netsy.peer.v1.CopyRecordsResponse.tail:type_name -> netsy.peer.v1.Pos
+	17, // 23: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
+	17, // 24: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
+	5,  // 25: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
+	25, // 26: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
+	11, // 27: netsy.peer.v1.HeartbeatReply.verdict:type_name -> netsy.peer.v1.Verdict
+	5,  // 28: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
+	28, // 29: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
+	32, // 30: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
+	4,  // 31: netsy.peer.v1.GetNodeStateRequest.sum_at:type_name -> netsy.peer.v1.Pos
+	32, // 32: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
+	28, // 33: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 34: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
+	2,  // 35: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
+	28, // 36: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
+	41, // 37: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
+	4,  // 38: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
+	42, // 39: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
+	28, // 40: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 41: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
+	43, // 42: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
+	45, // 43: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
+	46, // 44: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
+	50, // 45: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
+	4,  // 46: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
+	49, // 47: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
+	48, // 48: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
+	47, // 49: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
+	4,  // 50: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
+	53, // 51: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
+	52, // 52: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
+	51, // 53: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
+	51, // 54: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
+	56, // 55: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
+	57, // 56: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
+	55, // 57: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
+	54, // 58: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
+	3,  // 59: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
+	9,  // 60: netsy.peer.v1.Vitals.LinksEntry.value:type_name -> netsy.peer.v1.Reading
+	24, // 61: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
+	26, // 62: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
+	29, // 63: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
+	31, // 64: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
+	35, // 65: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
+	37, // 66: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
+	18, // 67: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
+	14, // 68: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
+	40, // 69: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
+	51, // 70: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
+	33, // 71: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
+	23, // 72: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
+	27, // 73: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
+	30, // 74: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
+	5,  // 75: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
+	36, // 76: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
+	38, // 77: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
+	19, // 78: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
+	15, // 79: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
+	44, // 80: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
+	54, // 81: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
+	34, // 82: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
+	72, // [72:83] is the sub-list for method output_type
+	61, // [61:72] is the sub-list for method input_type
+	61, // [61:61] is the sub-list for extension type_name
+	61, // [61:61] is the sub-list for extension extendee
+	0,  // [0:61] is the sub-list for field type_name
 }
 
 func init() { file_netsy_peer_v1_peer_proto_init() }

@@ -65,7 +65,7 @@ type PeerClient interface {
 	// not the active Primary. Role: admin.
 	SetQuota(ctx context.Context, in *SetQuotaRequest, opts ...grpc.CallOption) (*SetQuotaResponse, error)
 	// CopyRecords streams all records on this node's disk, in snapshot form, so that a bucket that has lost its
-	// history can be rebuilt. Role: admin.
+	// history can be rebuilt, or only the newest ones. Role: admin, peer.
 	CopyRecords(ctx context.Context, in *CopyRecordsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CopyRecordsResponse], error)
 	// Follow streams the active Primary's history to a replica, starting from a position that both share. The
 	// replica sends Hello. The Primary proposes agreement points until the replica accepts one by sending its first
@@ -235,7 +235,7 @@ type PeerServer interface {
 	// not the active Primary. Role: admin.
 	SetQuota(context.Context, *SetQuotaRequest) (*SetQuotaResponse, error)
 	// CopyRecords streams all records on this node's disk, in snapshot form, so that a bucket that has lost its
-	// history can be rebuilt. Role: admin.
+	// history can be rebuilt, or only the newest ones. Role: admin, peer.
 	CopyRecords(*CopyRecordsRequest, grpc.ServerStreamingServer[CopyRecordsResponse]) error
 	// Follow streams the active Primary's history to a replica, starting from a position that both share. The
 	// replica sends Hello. The Primary proposes agreement points until the replica accepts one by sending its first

@@ -39,8 +39,8 @@ func TestLeave(t *testing.T) {
 	elect()
 
 	errUpload := errors.New("the upload fails")
-	v := &stoppingVoter{Self: voters[0], Store: store, Registry: reg, Upload: func(_ context.Context, epoch record.Epoch) error {
-		if epoch == 2 {
+	v := &leaver{Self: voters[0], Store: store, Registry: reg, Upload: func(_ context.Context, c *registry.Cluster) error {
+		if c.Epoch == 2 {
 			return errUpload
 		}
 		elect()
