@@ -36,6 +36,8 @@ func TestKeepz(t *testing.T) {
 	})
 	play(t, "voter-in-an-outage", 3, func(g *group) {
 		g.excuse(time.Hour)
+		g.kill(g.replicas()[1]) // the last other voter can be dropped only after an upload
+		g.settle()
 		m := g.replicas()[0]
 		g.bucket.setOutage("", outChunks)
 		g.write(m)

@@ -1,6 +1,7 @@
 package resync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ type disk struct {
 	resigned bool              // the node has given up its vote, and sends no more acks
 	cluster  *registry.Cluster // cluster.json as it was just read; nil if it could not be read
 	primary  record.Epoch      // the epoch of a peer that is serving as Primary, or 0
-	logEnd   record.Pos        // the end of the object log, if it was just read
+	logEnd   record.Pos        // the object log reaches at least this far
 	holders  []copySum         // the peers that have all records up to logged; their sums are not used
 	loadable bool              // a new node could load the bucket, at least up to logged
 	compared *comparison       // the comparison just made at the logged position; nil if none was made
@@ -118,12 +119,10 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 		return err
 	}
 	d.notePeers(h.cfg.peers(ctx), r)
-	if d.whyNeeded() != nil && r.Stopped {
-		end, err := objectlog.FindEnd(ctx, h.cfg.Bucket)
-		if err != nil {
+	if d.whyNeeded() != nil {
+		if d.logEnd, err = h.logEnd(ctx, d.tail); err != nil {
 			return fmt.Errorf("%w, as far as it knows: %w", ErrUnlogged, err)
 		}
-		d.logEnd = end.Last
 	}
 	if err := d.whyNeeded(); err != nil {
 		return err
@@ -139,6 +138,19 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 		}
 	}
 	return d.whyKeep()
+}
+
+// logEnd returns the end of the object log, or an earlier end that is not before enough.
+func (h *Healer) logEnd(ctx context.Context, enough record.Pos) (record.Pos, error) {
+	known := cmp.Or(h.knownEnd.Load(), &objectlog.LogEnd{})
+	if !known.Last.Less(enough) {
+		return known.Last, nil
+	}
+	end, err := objectlog.FindEndAgain(ctx, h.cfg.Bucket, *known)
+	if err == nil {
+		h.knownEnd.Store(&end)
+	}
+	return end.Last, err
 }
 
 // notePeers records the evidence in the peers' states.

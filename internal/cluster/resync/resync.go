@@ -77,6 +77,7 @@ func (c *Config) peers(ctx context.Context) []*pb.NodeState {
 type Healer struct {
 	cfg        Config
 	loadFailed atomic.Bool
+	knownEnd   atomic.Pointer[objectlog.LogEnd] // see logEnd
 
 	mu     sync.Mutex
 	result result

@@ -28,6 +28,7 @@ const (
 	OverQuota   Fault = "over quota"   // every PUT gets Ceph's 403 QuotaExceeded
 	ReadOnly    Fault = "read-only"    // writes and deletions get 403 AccessDenied
 	Slow        Fault = "slow"         // each request takes up to a second
+	Narrow      Fault = "narrow"       // each upload gets 1 MiB a second
 	Hanging     Fault = "hanging"      // requests block until the fault ends; cancelled ones are dropped
 	Late        Fault = "late"         // like Hanging, but cancelled requests still take effect
 )
@@ -103,6 +104,10 @@ func (p *bucketProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	case fault == Slow:
 		proc.Rest(r.Context(), rand.N(time.Second))
+	case fault == Narrow:
+		if proc.Rest(r.Context(), time.Duration(len(body))*time.Second>>20); r.Context().Err() != nil {
+			return
+		}
 	case fault == Hanging:
 		select {
 		case <-changed:
