@@ -43,7 +43,7 @@ func (p peerNode) OfferHistory(held record.Pos, stream pb.Peer_CopyRecordsServer
 
 // adopt carries out q, unless the election ends first.
 func (n *Node) adopt(ctx context.Context, q adoption) error {
-	_, _, _, cs := n.state.view()
+	cs := n.ClusterState()
 	address, ok := peerAddress(cs, q.source)
 	switch {
 	case !ok:

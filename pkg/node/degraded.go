@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -9,22 +8,8 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/cluster/catchup"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-)
-
-// degradation is a reason why the node must not be elected: it would fail as Primary. It lasts until recoverLoop finds
-// that the dependency works again.
-type degradation struct {
-	with   dependency
-	reason string // a human-readable description of the fault
-}
-
-// dependency is a resource that a Primary needs.
-type dependency string
-
-const (
-	disk    dependency = "disk"
-	storage dependency = "storage"
 )
 
 // storeFailed handles an error that may come from the local store. A disk error degrades the node, which keeps it out
@@ -39,7 +24,7 @@ func (n *Node) storeFailed(err error) error {
 		return n.fatal()
 	case errors.Is(err, mvcc.ErrDisk):
 		n.log.Error("the local disk is failing; staying out of elections until it works", "event", logevent.StoreDegraded, "error", err)
-		n.state.degrade(degradation{disk, err.Error()})
+		n.health.Degrade(fitness.Disk, err.Error())
 		if mvcc.IsFull(err) {
 			signal(n.diskFull)
 		}
@@ -65,7 +50,7 @@ func (n *Node) termFailed(err error) error {
 	}
 	if what := storageTrouble(primary.ReasonOf(err)); what != "" {
 		n.log.Error(what+"; staying out of elections until it recovers", "event", logevent.StorageDegraded, "error", err)
-		n.state.degrade(degradation{storage, what + ": " + err.Error()})
+		n.health.Degrade(fitness.Bucket, what+": "+err.Error())
 	}
 	return nil
 }
@@ -85,55 +70,5 @@ func storageTrouble(reason primary.Reason) string {
 	return ""
 }
 
-// recovered returns the log event for the recovery of w.
-func (w dependency) recovered() string {
-	if w == disk {
-		return logevent.DiskRecovered
-	}
-	return logevent.StorageRecovered
-}
-
-const (
-	// recoverInterval is how often a degraded node checks whether it has recovered.
-	recoverInterval = 2 * time.Second
-	// storageTimeout bounds one check of object storage. With a slower bucket, no elector could keep its lock anyway.
-	storageTimeout = 5 * time.Second
-)
-
-// recoverLoop marks a degraded node healthy once the failed dependency works again.
-func (n *Node) recoverLoop(ctx context.Context) {
-	tick := time.NewTicker(recoverInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		t := n.state.currentDegradation()
-		if t == nil || n.vitals.disk.Running() >= recoverInterval {
-			continue
-		}
-		if err := n.check(ctx, t.with); err != nil {
-			if storeUnusable(err) { // the disk fault has made the store unusable
-				n.storeFailed(err)
-			}
-			if t.with == disk && mvcc.IsFull(err) {
-				signal(n.diskFull)
-			}
-			n.log.Debug("still degraded", "trouble", t.with, "error", err)
-			continue
-		}
-		if n.state.recovered(t) {
-			n.log.Info("healthy again", "event", t.with.recovered())
-		}
-	}
-}
-
-// check verifies that the disk or the bucket can be read and written.
-func (n *Node) check(ctx context.Context, what dependency) error {
-	if what == disk {
-		return n.mvcc.CheckDisk(ctx)
-	}
-	return n.probeBucket(ctx)
-}
+// storageTimeout bounds one check of object storage. With a slower bucket, no elector could keep its lock anyway.
+const storageTimeout = 5 * time.Second

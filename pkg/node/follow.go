@@ -38,7 +38,7 @@ func (n *Node) toFollow() (l leadership, address string, ok bool) {
 	if n.monitor.kind() != "" { // following could remove the only copy of records that the bucket has lost
 		return l, "", false
 	}
-	_, _, _, cs := n.state.view()
+	cs := n.ClusterState()
 	l = leadershipOf(cs)
 	if l.primary.IsZero() || l.primary.NodeID == n.o.NodeID || l.epoch < n.mvcc.ElectionState().Promised {
 		return l, "", false

@@ -22,7 +22,7 @@ var ErrReload = errors.New("the next start loads a new copy from the bucket")
 func newHealer(n *Node) *resync.Healer {
 	return resync.New(resync.Config{
 		ClusterID: n.o.ClusterID, Self: n.ref(), Store: n.mvcc, Bucket: n.o.Store, Snapshots: n.snapshots, Logger: n.log.Named("heal"),
-		DiskFull: n.diskFull, GiveUp: n.fail, Advise: n.state.setDiskAdvice,
+		DiskFull: n.diskFull, GiveUp: n.fail, Advise: n.health.SetDiskAdvice,
 		Mismatch: n.monitor.err, Cluster: n.ownCluster,
 		SuspectBucket: func() { signal(n.monitor.suspected) },
 		Members:       func() int { return len(n.ClusterState().Members) },

@@ -19,10 +19,9 @@ import (
 	"github.com/netsy-io/netsy/internal/cluster/forward"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/cluster/replication"
-	"github.com/netsy-io/netsy/internal/fitness"
+	"github.com/netsy-io/netsy/internal/health"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/watch"
-	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -37,29 +36,31 @@ import (
 // elector, if not nil, returns the status of the elector in the same process.
 func (n *Node) HealthHandler(elector func() any) http.Handler {
 	mux := http.NewServeMux()
-	answer := func(w http.ResponseWriter, ok bool) {
-		p := n.page(ok)
-		if elector != nil {
+	answer := func(w http.ResponseWriter, p page, ok bool) {
+		if p.OK = ok; elector != nil {
 			p.Elector = elector()
 		}
 		writeProbe(w, ok, p)
 	}
 	mux.HandleFunc("GET /keepz", func(w http.ResponseWriter, _ *http.Request) {
-		why := cmp.Or(n.replacement.replace.Load(), &Readied{Code: CodeOK})
+		why := cmp.Or(n.health.Published().Replace, Readied{Code: CodeOK})
 		keep := why.Code == CodeOK
 		writeProbe(w, keep, map[string]any{"ok": keep, "code": why.Code, "reason": why.Reason, "node_id": n.o.NodeID})
 	})
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, n.fatal() == nil) })
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		p, _ := n.page()
+		answer(w, p, n.fatal() == nil)
+	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		query := r.URL.Query()
-		ready := n.Readiness().Except(query["exclude"]...)
-		if u := n.unfitReplica(); ready && u != nil && query.Get("require") == "fit" {
-			p := n.page(false)
-			p.Code, p.Reason = unfitCodes[fitness.Resource(u.Resource)], u.Reason
+		p, a := n.page()
+		ready := a.Ready.Except(query["exclude"]...)
+		if ready && a.Avoid.Code != "" && query.Get("require") == "fit" {
+			p.Code, p.Reason = a.Avoid.Code, a.Avoid.Reason
 			writeProbe(w, false, p)
 			return
 		}
-		answer(w, ready)
+		answer(w, p, ready)
 	})
 	mux.Handle("GET /metrics", promhttp.HandlerFor(n.o.Metrics, promhttp.HandlerOpts{}))
 	return mux
@@ -99,16 +100,24 @@ type termPage struct {
 	ReadLease  bool          `json:"read_lease"`       // the read lease is valid
 }
 
-func (n *Node) page(ok bool) page {
-	r, s := n.Readiness(), n.situation()
-	r.Reason = text.CompleteCommands(r.Reason, text.FixedFlags(n.o.ClusterFlags...))
-	_, _, role, cs := n.state.view()
+// page returns the response body without OK, and the assessment that it shows.
+func (n *Node) page() (page, health.Assessment) {
+	f := n.health.Facts()
+	a := health.Assess(f)
 	p := page{
-		OK: ok, Code: r.Code, Reason: r.Reason, NodeID: n.o.NodeID, Health: s.Health.String(), PrimaryState: role.String(),
-		Primary: s.Primary, Epoch: record.Epoch(cs.Epoch), HasLeader: s.HasLeader, Revision: n.mvcc.Snapshot().Revision(), Draining: s.Stopping || s.HandsOver,
+		Code:         a.Ready.Code,
+		Reason:       text.CompleteCommands(a.Ready.Reason, text.FixedFlags(n.o.ClusterFlags...)),
+		NodeID:       n.o.NodeID,
+		Health:       a.Own.Health.String(),
+		PrimaryState: f.Role.String(),
+		Primary:      f.Primary,
+		Epoch:        record.Epoch(n.ClusterState().Epoch),
+		HasLeader:    f.HasLeader,
+		Revision:     n.mvcc.Snapshot().Revision(),
+		Draining:     f.Stopping || f.HandsOver,
 	}
-	if r.Warning.Code != "" {
-		p.Warning = &r.Warning
+	if a.Ready.Warning.Code != "" {
+		p.Warning = &a.Ready.Warning
 	}
 	if term, _ := n.state.current(); term != nil {
 		mode, voters, lease := term.Status()
@@ -117,7 +126,7 @@ func (n *Node) page(ok bool) page {
 			p.Term.Voters = append(p.Term.Voters, v.NodeID)
 		}
 	}
-	return p
+	return p, a
 }
 
 // meters holds the metrics of a node's components.
@@ -162,11 +171,10 @@ func (n *Node) registerMetrics() {
 		promauto.With(n.o.Metrics).NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, f)
 	}
 	gauge("netsy_node_healthy", "1 if the node is healthy.", func() float64 {
-		health, _, _, _ := n.state.view()
-		return metric.Bool(health == pb.Health_HEALTH_HEALTHY)
+		return metric.Bool(n.health.Assess().Own.Healthy())
 	})
 	gauge("netsy_node_unfit", "1 while the node's disk, network or bucket access performs much worse than another node's.", func() float64 {
-		return metric.Bool(n.vitals.unfit(n.o.NodeID) != nil)
+		return metric.Bool(n.health.Facts().Unfit != nil)
 	})
 	gauge("netsy_node_ready", "1 if the node serves reads and writes.", func() float64 {
 		return metric.Bool(n.Readiness().OK())
@@ -185,11 +193,11 @@ func (n *Node) registerMetrics() {
 	})
 	gauge("netsy_node_has_primary", "1 if the node is the Primary or follows it.", func() float64 { return metric.Bool(n.state.HasLeader()) })
 	gauge("netsy_node_epoch", "Latest epoch known to the node.", func() float64 {
-		_, _, _, cs := n.state.view()
+		cs := n.ClusterState()
 		return float64(cs.Epoch)
 	})
 	gauge("netsy_node_members", "Registered nodes.", func() float64 {
-		_, _, _, cs := n.state.view()
+		cs := n.ClusterState()
 		return float64(len(cs.Members))
 	})
 	gauge("netsy_node_primary", "1 if the node is the active Primary.", func() float64 {

@@ -77,7 +77,7 @@ func (m *members) read(ctx context.Context, whole bool) (registry.Membership, er
 	case <-ctx.Done():
 		return registry.Membership{}, ctx.Err()
 	}
-	_, _, _, state := m.n.state.view()
+	state := m.n.ClusterState()
 	var v registry.Membership
 	var err error
 	if v.Members, err = m.n.registry.Members(ctx); err != nil {

@@ -20,6 +20,9 @@ import (
 // These intervals control how often the bucket is checked. The checks cost an idle Primary three requests a minute. Its
 // replicas make no requests.
 const (
+	// watchEvery is the interval at which the monitor finds out whether a check is due.
+	watchEvery = time.Second
+
 	checkLeadingEvery    = 25 * time.Second // short enough that all nodes learn of a mismatch within 30 s
 	checkIdleLogEvery    = 100 * time.Second
 	checkLeaderlessEvery = 5 * time.Second

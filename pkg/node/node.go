@@ -20,7 +20,7 @@ import (
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/cluster/replication"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
-	"github.com/netsy-io/netsy/internal/fitness"
+	"github.com/netsy-io/netsy/internal/health"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/kv/watch"
@@ -45,9 +45,8 @@ type Node struct {
 	applier      *replication.Applier
 	state        *state
 	monitor      bucketMonitor
-	replacement  replacementProbe
 	healer       *resync.Healer
-	vitals       vitals
+	health       *health.Monitor
 	shutdown     shutdown
 	witnessed    *registry.Registry // the Primary's registry, which rejects a cluster.json that contradicts the history
 	api          *etcdapi.Server
@@ -63,7 +62,6 @@ type Node struct {
 	primaryQuota atomic.Pointer[quota.Use]        // as last reported by the Primary, or nil
 	startingFeed atomic.Pointer[replication.Feed] // see primary.Config.OfferFeed
 	termsSeen    atomic.Int64                     // number of terms observed, on any node
-	lastContact  atomic.Int64                     // when an elector last answered a heartbeat, in nanoseconds since Node.started
 
 	unregistered chan struct{} // signals that the registration may be gone; capacity 1
 	diskFull     chan struct{} // wakes the healer; capacity 1
@@ -89,7 +87,7 @@ func New(ctx context.Context, o Options) (*Node, error) {
 	n := &Node{o: o, log: o.Logger.With("node_id", o.NodeID), started: time.Now(), state: newState(), failedCh: make(chan struct{}), leaving: make(chan struct{}, 1), preloaded: make(chan struct{})}
 	n.registry = registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store))
 	n.unregistered = make(chan struct{}, 1)
-	n.vitals.disk, n.vitals.bucket = fitness.NewGauge(fitness.Disk), fitness.NewGauge(fitness.Bucket)
+	n.health = newHealth(n)
 	n.diskFull, n.adoptions = make(chan struct{}, 1), make(chan adoption)
 	n.witnessed = n.registry.WithWitness(&n.monitor)
 	n.others = n.registry.NewNodeList()
@@ -331,8 +329,20 @@ func (n *Node) Revision() record.Revision { return n.mvcc.Snapshot().Revision() 
 // backend implements etcdapi.Backend.
 type backend struct{ n *Node }
 
+// A route is the destination of the requests that need the Primary. With the zero value, they wait.
+type route struct {
+	primary  etcdapi.Primary
+	redirect bool // fail the request, so that the client retries it on another node
+}
+
+// route returns the current route, or the zero value and a channel that is closed at the next change.
+func (b backend) route() (route, <-chan struct{}) {
+	p, changed := b.n.state.leader()
+	return route{p, b.n.health.Redirects()}, changed
+}
+
 func (b backend) Primary(ctx context.Context) (etcdapi.Primary, error) {
-	r, err := awaitState(ctx, b.n, b.n.route)
+	r, err := awaitState(ctx, b.n, b.route)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", primary.ErrNotPrimary, err)
 	}
@@ -354,16 +364,17 @@ func (b backend) Hub() *watch.Hub {
 }
 
 func (b backend) MemberID() uint64 {
-	_, _, _, cs := b.n.state.view()
+	cs := b.n.ClusterState()
 	return memberID(cs, b.n.o.NodeID)
 }
 
 // Status translates the node's readiness into etcd's terms, for Maintenance.Status, Alarm and /health.
 func (b backend) Status() etcdapi.Status {
-	_, _, _, cs := b.n.state.view()
-	ready, use := b.n.Readiness(), b.n.quotaUse()
+	cs := b.n.ClusterState()
+	assessed, use := b.n.health.Assess(), b.n.quotaUse()
+	ready := assessed.Ready
 	st := etcdapi.Status{
-		MemberID: memberID(cs, b.n.o.NodeID), Epoch: record.Epoch(cs.Epoch), Corrupt: !b.n.state.serves(),
+		MemberID: memberID(cs, b.n.o.NodeID), Epoch: record.Epoch(cs.Epoch), Corrupt: !assessed.Serves,
 		NoSpace: ready.Code == CodeStorage || ready.Warning.Code == CodeDisk || use.Reached(), DBSizeQuota: use.Limit,
 	}
 	if cs.Primary != nil {

@@ -156,10 +156,6 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// leaderlessGrace is how long watch streams that require a leader survive without one. It matches etcd's three election
-// timeouts of 1 s.
-const leaderlessGrace = 3 * time.Second
-
 // defaultStopTimeout outlasts a short outage of the bucket, and ends before systemd's default limit of 90 s.
 const defaultStopTimeout = 80 * time.Second
 

@@ -63,8 +63,7 @@ func (p peerNode) ReadLease(epoch record.Epoch, sent time.Time, d time.Duration)
 
 // Answered records an elector's reply to a heartbeat: its verdict, and whether it knows that the node is stopping.
 func (p peerNode) Answered(leaving bool, verdict *pb.Verdict) {
-	p.n.vitals.verdict.Store(verdict)
-	p.n.lastContact.Store(int64(time.Since(p.n.started)))
+	p.n.health.Answered(verdict)
 	if !leaving {
 		return
 	}
@@ -75,18 +74,15 @@ func (p peerNode) Answered(leaving bool, verdict *pb.Verdict) {
 }
 
 func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
-	health, reason, role, _ := n.state.view()
-	if _, mismatch := n.monitor.view(); mismatch != nil && mismatch.Kind.StopsNode() {
-		health, reason = pb.Health_HEALTH_DEGRADED, mismatch.Error() // electors of every version skip a degraded node
-	}
-	ready, users := n.Readiness(), (*pb.Users)(nil)
+	role, assessed := n.state.currentRole(), n.health.Assess()
+	ready, users := assessed.Ready, (*pb.Users)(nil)
 	if a := n.mvcc.Snapshot().Auth(); a.Recorded() {
 		u, r := a.Count()
 		users = &pb.Users{Enabled: a.Enabled(), Users: int64(u), Roles: int64(r), Quotas: n.roleQuotas()}
 	}
 	return &pb.NodeState{
 		NodeId: n.o.NodeID, Incarnation: n.mvcc.Incarnation(),
-		Health: health, HealthReason: validText(reason), PrimaryState: role,
+		Health: assessed.Electable.Health, HealthReason: validText(assessed.Electable.Reason), PrimaryState: role,
 		StartTimeUnixNano: n.started.UnixNano(),
 		Tail:              &pb.Pos{Epoch: int64(es.Tail.Epoch), Revision: int64(es.Tail.Revision)},
 		CommittedRevision: int64(n.mvcc.Snapshot().Revision()),
@@ -99,7 +95,7 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 		Quota:   n.quotaOfTerm(),
 		Users:   users,
 		History: n.monitor.report(),
-		Vitals:  n.reportVitals(),
+		Vitals:  n.health.Vitals(),
 		Copy:    n.healer.Report(),
 	}
 }

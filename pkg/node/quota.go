@@ -7,7 +7,6 @@ import (
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/quota"
-	"github.com/netsy-io/netsy/internal/status/findings"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -55,25 +54,4 @@ func (p peerNode) SetQuota(ctx context.Context, role string, q auth.Quota) error
 	}
 	p.n.log.Info("a role's quota was changed", "event", logevent.RoleQuotaChanged, "role", role, "quota_bytes", q.Bytes, "writes_per_second", q.Writes)
 	return nil
-}
-
-// logQuota logs when the Primary reaches its quota or nearly fills its disk, and when it has space again. Its argument
-// is the result of the previous call. It also updates the tenants' quota metrics.
-func (n *Node) logQuota(was bool) (reached bool) {
-	r, _ := n.state.current()
-	if r == nil {
-		return false
-	}
-	r.TenantUse()
-	use := r.QuotaUse()
-	diskFull := r.DiskFull()
-	switch reached = use.Reached() || diskFull; {
-	case diskFull && !was:
-		n.log.Error(findings.DiskFullAdvice, "event", logevent.QuotaReached, "in_use", use.InUse, "quota", use.Limit)
-	case reached && !was:
-		n.log.Error("puts are refused: the data has reached the quota", "event", logevent.QuotaReached, "in_use", use.InUse, "quota", use.Limit)
-	case was && !reached:
-		n.log.Info("puts are accepted again: there is room", "event", logevent.QuotaRoom, "in_use", use.InUse, "quota", use.Limit)
-	}
-	return reached
 }

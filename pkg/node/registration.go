@@ -148,7 +148,7 @@ func (n *Node) stayRegistered(ctx context.Context) {
 
 // registered returns the start id that the elector last reported for this node's id, or "".
 func (n *Node) registered() string {
-	_, _, _, cs := n.state.view()
+	cs := n.ClusterState()
 	for _, m := range cs.Members {
 		if m.NodeId == n.o.NodeID {
 			return m.StartId

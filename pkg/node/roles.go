@@ -60,7 +60,7 @@ func (n *Node) named(cs *pb.ClusterState) record.Epoch {
 func (n *Node) runRoles(serving, following context.Context) error {
 	for {
 		changed := n.state.Changed()
-		health, _, _, cs := n.state.view()
+		healthy, cs := n.health.Assess().Own.Healthy(), n.ClusterState()
 		epoch := n.named(cs)
 		es := n.mvcc.ElectionState()
 		if n.fatal() != nil {
@@ -68,7 +68,7 @@ func (n *Node) runRoles(serving, following context.Context) error {
 		}
 		// If a start failed before it marked the epoch as served, the node tries again once it is healthy. Becoming
 		// healthy changes the state, and so wakes this loop.
-		if serving.Err() == nil && epoch > es.Served && epoch >= es.Promised && health == pb.Health_HEALTH_HEALTHY {
+		if serving.Err() == nil && epoch > es.Served && epoch >= es.Promised && healthy {
 			if err := n.term(serving, epoch); err != nil {
 				return err
 			}
@@ -141,7 +141,7 @@ func (n *Node) startTerm(ctx context.Context, epoch record.Epoch) (*primary.Term
 		Store: n.mvcc, Log: n.objectLog, Snapshots: n.snapshots, Hub: n.hub, ClusterRecord: clusterRecord{n, epoch},
 		Epoch: epoch, Self: n.ref(), OfferFeed: n.startingFeed.Store, Loaded: n.preloaded, LeasePartKeys: n.o.LeasePartKeys,
 		Settings: n.o.settings(), Live: n.o.settings,
-		Alone: n.alone, LogOnly: n.monitor.moving.Load, Unfit: n.vitals.losesVote,
+		Alone: n.alone, LogOnly: n.monitor.moving.Load, Unfit: n.health.LosesVote,
 		Logger: n.log.Named("primary"), Metrics: n.meters.primary, FeedMetrics: n.meters.replication,
 		LoadMetrics: n.meters.loading,
 	}
@@ -164,7 +164,7 @@ func (n *Node) until(ctx context.Context, over func(*pb.ClusterState) bool) (con
 	watching.Go(func() {
 		for ctx.Err() == nil {
 			changed := n.state.Changed()
-			if _, _, _, cs := n.state.view(); over(cs) {
+			if over(n.ClusterState()) {
 				cancel(primary.ErrDeposed)
 			}
 			select {

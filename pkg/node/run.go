@@ -25,7 +25,7 @@ import (
 func (n *Node) Run(ctx context.Context) error {
 	clientHealth := health.NewServer()
 	peer := n.peerServer()
-	n.state.setHealth(pb.Health_HEALTH_HEALTHY, "")
+	n.state.start()
 	n.log.Info("serving", "event", logevent.NodeServing, "client", addrOf(n.o.Client), "peer", addrOf(n.o.Peer),
 		"store", n.o.Store.String(), "incarnation", n.mvcc.Incarnation(), "tail", n.mvcc.Tail().String())
 
@@ -50,8 +50,8 @@ func (n *Node) Run(ctx context.Context) error {
 		essential(func() error { return ignoreStopped(peer.Serve(n.o.Peer)) })
 	}
 	stopClients := n.serveClients(serving, &g, clientHealth, stop)
-	stopProbe := n.startReplacementProbe() // the probe outlives the group g, so that it can report a shutdown that hangs
-	for _, l := range n.loops(serving, following, clientHealth) {
+	stopHealth := n.publishHealth(serving, clientHealth) // outlives g, to report a shutdown that hangs
+	for _, l := range n.loops(serving, following) {
 		g.Go(func() error {
 			pprof.Do(l.phase, pprof.Labels("loop", l.name), l.run)
 			return nil
@@ -80,7 +80,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.api.Wait()
 	stopReleasing()
 	err := g.Wait()
-	stopProbe()
+	stopHealth()
 
 	// Callers treat nil and ErrRemoved as a clean stop, so replace both if the disk is still needed.
 	if diskNeeded != nil && !givesUpCopy(n.fatal()) && (err == nil || errors.Is(err, ErrRemoved)) {
@@ -101,16 +101,12 @@ type loop struct {
 }
 
 // loops lists the node's background tasks. DESIGN.md describes each of them.
-func (n *Node) loops(serving, following context.Context, clientHealth *health.Server) []loop {
+func (n *Node) loops(serving, following context.Context) []loop {
 	return []loop{
-		{"recover", serving, n.recoverLoop},
-		{"vitals", serving, n.watchVitals},
+		{"health", serving, n.health.Probe},
 		{"scrub-disk", serving, n.mvcc.Scrub},
 		{"resync", serving, n.healer.Run},
-		{"report-waits", serving, n.reportWaits},
-		{"grpc-health", serving, func(ctx context.Context) { n.updateGRPCHealth(ctx, clientHealth) }},
 		{"registration", serving, n.stayRegistered},
-		{"elector-warning", serving, n.warnWithoutElector},
 		{"check-bucket", serving, n.monitor.watch},
 		{"scrub-bucket", serving, n.monitor.scrubBucket},
 		{"preload", serving, n.loadAhead},

@@ -84,7 +84,7 @@ func (d *shutdown) awaitNoTerm() {
 	defer cancel()
 	for {
 		changed := d.n.state.Changed()
-		if _, _, role, _ := d.n.state.view(); role == pb.PrimaryState_PRIMARY_STATE_REPLICA {
+		if d.n.state.currentRole() == pb.PrimaryState_PRIMARY_STATE_REPLICA {
 			return
 		}
 		select {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/health"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -15,15 +16,12 @@ type state struct {
 	mu      sync.Mutex
 	changed chan struct{}
 
-	health      pb.Health
-	reason      string       // why the node is not healthy
-	degradation *degradation // the failed dependency; nil if the node is healthy or stopping
-	diskAdvice  string       // how to fix a full disk, if known
-	role        pb.PrimaryState
-	term        *primary.Term // set only while the node is an active or draining Primary
-	remote      *remote       // set only while this node follows a Primary
-	waits       string        // why the Primary's writes are blocked, as reported to this replica; empty if they are not
-	cluster     *pb.ClusterState
+	serving bool // the node has begun to serve its ports
+	role    pb.PrimaryState
+	term    *primary.Term // set only while the node is an active or draining Primary
+	remote  *remote       // set only while this node follows a Primary
+	waits   string        // why the Primary's writes are blocked, as reported to this replica; empty if they are not
+	cluster *pb.ClusterState
 
 	steppedDown *pb.Resignation // the last resignation that was not withdrawn, or nil
 	handing     bool            // the term is draining for a step-down, not for a shutdown
@@ -32,14 +30,13 @@ type state struct {
 	waitersFailed chan struct{} // closed when requests can no longer reach any Primary through this node
 
 	leaderless time.Time     // when the node lost its leader; zero while it has one
-	lost       chan struct{} // closed after leaderlessGrace without a leader
+	lost       chan struct{} // closed after health.LeaderlessGrace without a leader
 	lostTimer  *time.Timer
 }
 
 func newState() *state {
 	s := &state{
 		changed: make(chan struct{}),
-		health:  pb.Health_HEALTH_LOADING, reason: "starting",
 		role:    pb.PrimaryState_PRIMARY_STATE_REPLICA,
 		cluster: &pb.ClusterState{}, stopping: make(chan struct{}), waitersFailed: make(chan struct{}),
 	}
@@ -110,60 +107,11 @@ func (s *state) writesWait() string {
 	return s.waits
 }
 
-// setHealth has no effect once the node is stopping.
-func (s *state) setHealth(h pb.Health, reason string) {
-	s.update(func(s *state) {
-		if !s.isStopping() {
-			s.health, s.reason, s.degradation = h, reason, nil
-		}
-	})
-}
-
-// degrade keeps the node from being elected until it recovers. It has no effect once the node is stopping. A disk fault
-// takes precedence over a storage fault.
-func (s *state) degrade(t degradation) {
-	s.update(func(s *state) {
-		if s.isStopping() || s.degradation != nil && s.degradation.with == disk && t.with != disk {
-			return
-		}
-		s.health, s.reason, s.degradation = pb.Health_HEALTH_DEGRADED, t.reason, &t
-	})
-}
-
-func (s *state) setDiskAdvice(advice string) { s.update(func(s *state) { s.diskAdvice = advice }) }
-
-// recovered makes the node healthy, unless another degradation has replaced t.
-func (s *state) recovered(t *degradation) (ok bool) {
-	s.update(func(s *state) {
-		if ok = s.degradation == t && !s.isStopping(); ok {
-			s.health, s.reason, s.degradation = pb.Health_HEALTH_HEALTHY, "", nil
-		}
-	})
-	return ok
-}
-
-// currentDegradation returns the node's recoverable fault, or nil.
-func (s *state) currentDegradation() *degradation {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.degradation
-}
-
-// serves reports whether the node can answer requests. A node that can't reach object storage can still answer requests
-// as a replica.
-func (s *state) serves() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.health == pb.Health_HEALTH_HEALTHY || s.degradation != nil && s.degradation.with == storage
-}
+// start marks the node as serving its ports.
+func (s *state) start() { s.update(func(s *state) { s.serving = true }) }
 
 // stop marks the node as stopping, so that it is never elected again. Call it only once.
-func (s *state) stop() {
-	s.update(func(s *state) {
-		s.health, s.reason, s.degradation = pb.Health_HEALTH_DEGRADED, "the node is stopping", nil
-		close(s.stopping)
-	})
-}
+func (s *state) stop() { s.update(func(s *state) { close(s.stopping) }) }
 
 // failWaiters fails all current and future waits for a Primary.
 func (s *state) failWaiters() {
@@ -207,7 +155,7 @@ func (s *state) loseLeader() {
 	}
 	s.leaderless, s.lost = time.Now(), lost
 	since := s.leaderless
-	s.lostTimer = time.AfterFunc(leaderlessGrace, func() {
+	s.lostTimer = time.AfterFunc(health.LeaderlessGrace, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.leaderless.Equal(since) {
@@ -223,7 +171,7 @@ func (s *state) HasLeader() bool {
 	return s.leaderless.IsZero()
 }
 
-// Lost returns a channel that is closed once there has been no Primary for leaderlessGrace.
+// Lost returns a channel that is closed once there has been no Primary for health.LeaderlessGrace.
 func (s *state) Lost() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -280,31 +228,28 @@ func (s *state) withMembers() (*pb.ClusterState, <-chan struct{}) {
 
 // started reports whether the node has begun to serve its ports.
 func (s *state) started() bool {
-	health, _, _, _ := s.view()
-	return health != pb.Health_HEALTH_LOADING
-}
-
-// view returns a consistent copy of the main fields.
-func (s *state) view() (health pb.Health, reason string, role pb.PrimaryState, cluster *pb.ClusterState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	reason = s.reason
-	if s.diskAdvice != "" && s.degradation != nil && s.degradation.with == disk {
-		reason += "; " + s.diskAdvice
-	}
-	return s.health, reason, s.role, s.cluster
+	return s.serving
+}
+
+func (s *state) currentRole() pb.PrimaryState {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.role
 }
 
 // ClusterState returns the last state received from an elector. Its Seq is 0 if there was none. The caller must not
 // modify it.
 func (n *Node) ClusterState() *pb.ClusterState {
-	_, _, _, cs := n.state.view()
-	return cs
+	n.state.mu.Lock()
+	defer n.state.mu.Unlock()
+	return n.state.cluster
 }
 
 // alone reports whether this is the only known node.
 func (n *Node) alone() bool {
-	_, _, _, cs := n.state.view()
+	cs := n.ClusterState()
 	for _, m := range cs.Members {
 		if m.NodeId != n.o.NodeID {
 			return false

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/health"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -31,25 +32,25 @@ func TestLeaderLostAfterTheGrace(t *testing.T) {
 
 		lead(term)
 		held := s.Lost()
-		time.Sleep(2 * leaderlessGrace)
+		time.Sleep(2 * health.LeaderlessGrace)
 		if !s.HasLeader() || isClosed(held) {
 			t.Fatal("a leader counts as lost")
 		}
 		lead(nil)
-		time.Sleep(leaderlessGrace - 1)
+		time.Sleep(health.LeaderlessGrace - 1)
 		synctest.Wait()
 		if s.HasLeader() || isClosed(held) {
 			t.Fatal("told before the grace was over")
 		}
 		lead(term)
-		time.Sleep(2 * leaderlessGrace)
+		time.Sleep(2 * health.LeaderlessGrace)
 		synctest.Wait()
 		if !s.HasLeader() || isClosed(held) || isClosed(s.Lost()) {
 			t.Fatal("told though a leader came in time")
 		}
 		lead(nil)
 		lead(nil) // doesn't restart the grace period
-		time.Sleep(leaderlessGrace)
+		time.Sleep(health.LeaderlessGrace)
 		synctest.Wait()
 		if !isClosed(held) || !isClosed(s.Lost()) {
 			t.Fatal("not told after the grace")
@@ -71,11 +72,11 @@ func TestOlderClusterStatesAreIgnored(t *testing.T) {
 	} {
 		n.learn(cs)
 	}
-	if _, _, _, cs := n.state.view(); cs.Seq != 5 || cs.Epoch != 2 {
+	if cs := n.ClusterState(); cs.Seq != 5 || cs.Epoch != 2 {
 		t.Fatal(cs)
 	}
 	n.learn(&pb.ClusterState{ClusterId: "c", Seq: 5, Epoch: 2, Members: []*pb.Member{{NodeId: "x"}}}) // the members may change without a new Seq
-	if _, _, _, cs := n.state.view(); len(cs.Members) != 1 {
+	if cs := n.ClusterState(); len(cs.Members) != 1 {
 		t.Fatal(cs)
 	}
 }

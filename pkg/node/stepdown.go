@@ -59,7 +59,7 @@ func (b backend) MoveLeader(ctx context.Context, member uint64) error {
 	if r == nil {
 		return rpctypes.ErrGRPCNotLeader
 	}
-	_, _, _, cs := n.state.view()
+	cs := n.ClusterState()
 	i := slices.IndexFunc(cs.Members, func(m *pb.Member) bool { return m.MemberId == member })
 	if i < 0 {
 		return rpctypes.ErrGRPCBadLeaderTransferee
@@ -98,7 +98,7 @@ func (s *state) primaryAfter(epoch record.Epoch) (nodeID string, changed <-chan 
 
 // mayStepDown rejects requests that can't succeed, before any write is blocked.
 func (n *Node) mayStepDown(successor string) error {
-	_, _, _, cs := n.state.view()
+	cs := n.ClusterState()
 	known := slices.ContainsFunc(cs.Members, func(m *pb.Member) bool { return m.NodeId == successor })
 	switch {
 	case successor == n.o.NodeID:
@@ -135,7 +135,7 @@ func (n *Node) handOverFailed(epoch record.Epoch, err error, now afterHandOver) 
 }
 
 func (n *Node) notPrimary(epoch record.Epoch) error {
-	_, _, _, cs := n.state.view()
+	cs := n.ClusterState()
 	e := refused(pb.StepDownRefusal_REASON_NOT_PRIMARY, fmt.Errorf("%w of epoch %d", primary.ErrNotPrimary, epoch))
 	if cs.Primary.GetNodeId() != n.o.NodeID {
 		e.Primary = cs.Primary

@@ -60,7 +60,7 @@ func TestStopOutlivesHandOver(t *testing.T) {
 			t.Errorf("%s: stopping %t, hands over %t", name, stopping, handsOver)
 		}
 		now := s.endHandOver(r)
-		if _, _, role, _ := s.view(); now != stops || role == pb.PrimaryState_PRIMARY_STATE_ACTIVE || s.resignation() != nil {
+		if role := s.currentRole(); now != stops || role == pb.PrimaryState_PRIMARY_STATE_ACTIVE || s.resignation() != nil {
 			t.Errorf("%s: %v, %v, wish %v", name, now, role, s.resignation())
 		}
 		s.close()

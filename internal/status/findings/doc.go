@@ -2,7 +2,7 @@
 // with a cause, the data at risk, and a complete command that fixes it. It makes no requests, and its callers differ
 // only in how much they observe:
 //
-//   - /readyz observes one node (Situation, ReadinessOf).
+//   - /readyz observes one node (Readiness, which package health derives).
 //   - The status page adds every node's readiness and the bucket's documents (Observation, Diagnose).
 //   - netsyctl status can add a stopped node's data directory and its own integrity check.
 //   - netsyctl bucket verify checks the objects without querying any node (DiagnoseObjects).

@@ -117,3 +117,11 @@ func noAnswerClause(n *clusterview.Node) string {
 	}
 	return sentence("doesn't answer this process: " + n.Error)
 }
+
+func colon(why string) string {
+	if why == "" {
+		return ""
+	}
+	return ": " + why
+}
+

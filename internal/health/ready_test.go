@@ -1,4 +1,4 @@
-package findings
+package health
 
 import (
 	"errors"
@@ -6,24 +6,27 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/internal/kv/quota"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
 // each calls f with every possible situation.
-func each(f func(Situation)) {
+func each(f func(Facts)) {
 	bools := []bool{false, true}
 	texts := []string{"", "the bucket is full"}
 	for _, failure := range []error{nil, errors.New("broken")} {
 		for i := range 4 {
 			for _, health := range []pb.Health{pb.Health_HEALTH_LOADING, pb.Health_HEALTH_HEALTHY, pb.Health_HEALTH_DEGRADED} {
-				for _, degradation := range []string{"", "disk", "storage"} {
+				for _, degradation := range []fitness.Resource{"", fitness.Disk, fitness.Bucket} {
 					for role := range pb.PrimaryState_name {
 						for _, leader := range bools {
 							for _, commits := range []Commits{NotHere, ByLog, ByVoters, ByDisk, Refuses} {
 								for j := range 32 {
-									s := Situation{
-										Failure: failure, Stopping: i&1 != 0, HandsOver: i&2 != 0, Health: health, Reason: "reason", ByStorage: degradation == "storage",
+									s := Facts{
+										Failure: failure, Stopping: i&1 != 0, HandsOver: i&2 != 0,
+										Starting: health == pb.Health_HEALTH_LOADING, Degraded: Degradation{degradation, "reason"},
 										Role: pb.PrimaryState(role), HasLeader: leader, Commits: commits, Unavailable: texts[j&1], Told: texts[j>>1&1], Loading: j&4 != 0,
 										Primary: []string{"", "node-2"}[j>>3&1], SinceContact: time.Duration(j>>4) * time.Minute, ContactTimeout: time.Second,
 									}
@@ -49,14 +52,14 @@ func each(f func(Situation)) {
 // A history mismatch is reported in preference to its effects. Another node's mismatch, relayed by the elector,
 // explains why there is no Primary, and is ignored while there is one.
 func TestReadinessOfHistory(t *testing.T) {
-	each(func(s Situation) {
-		runs := s.Failure == nil && !s.Stopping && s.Health != pb.Health_HEALTH_LOADING
+	each(func(s Facts) {
+		runs := s.Failure == nil && !s.Stopping && !s.Starting
 		own, told := s, s
 		own.Mismatch, told.Objection = "emptied", "emptied"
-		if r := ReadinessOf(own); (r.Code == CodeHistory && r.Reason == "emptied") != runs {
+		if r := readiness(&own); (r.Code == findings.CodeHistory && r.Reason == "emptied") != runs {
 			t.Fatalf("%+v: %+v", own, r)
 		}
-		if r := ReadinessOf(told); (r.Code == CodeHistory) != (runs && !s.HasLeader && ReadinessOf(s).Code != CodeDisk) {
+		if r := readiness(&told); (r.Code == findings.CodeHistory) != (runs && !s.HasLeader && readiness(&s).Code != findings.CodeDisk) {
 			t.Fatalf("%+v: %+v", told, r)
 		}
 	})
@@ -65,52 +68,52 @@ func TestReadinessOfHistory(t *testing.T) {
 // TestReadiness checks that, in every situation, a node is ready if and only if it serves reads and writes, and that
 // the reported code matches the situation.
 func TestReadiness(t *testing.T) {
-	count := map[Code]int{}
-	each(func(s Situation) {
-		r := ReadinessOf(s)
+	count := map[findings.Code]int{}
+	each(func(s Facts) {
+		r := readiness(&s)
 		count[r.Code]++
 		count[r.Warning.Code]++
-		works := s.Failure == nil && !s.Stopping && (s.Health == pb.Health_HEALTH_HEALTHY || s.ByStorage)
-		unavailable := s.Unavailable != "" || s.ByStorage
+		works := s.Failure == nil && !s.Stopping && !s.Starting && s.Degraded.Resource != fitness.Disk
+		unavailable := s.Unavailable != "" || s.Degraded.Resource == fitness.Bucket
 		writesWait := s.Told != "" || s.Commits == Refuses || s.Commits == ByLog && unavailable
 		if want := works && s.HasLeader && !writesWait; r.OK() != want {
 			t.Errorf("%+v: %+v", s, r)
 		}
-		// A failure caused only by object storage must have CodeStorage, because such a node still serves reads as well
+		// A failure caused only by object storage must have findings.CodeStorage, because such a node still serves reads as well
 		// as any other.
-		if want := works && (writesWait || !s.HasLeader && unavailable); (r.Code == CodeStorage) != want || r.Except(string(CodeStorage)) != (r.OK() || want) {
+		if want := works && (writesWait || !s.HasLeader && unavailable); (r.Code == findings.CodeStorage) != want || r.Except(string(findings.CodeStorage)) != (r.OK() || want) {
 			t.Errorf("%+v: %+v", s, r)
 		}
-		if s.Unavailable != "" && (r.Code == CodeStorage || r.Warning.Code == CodeStorage) && s.Told == "" && !strings.HasSuffix(r.Reason+r.Warning.Reason, ": "+s.Unavailable) {
+		if s.Unavailable != "" && (r.Code == findings.CodeStorage || r.Warning.Code == findings.CodeStorage) && s.Told == "" && !strings.HasSuffix(r.Reason+r.Warning.Reason, ": "+s.Unavailable) {
 			t.Errorf("%+v: the cause isn't named: %+v", s, r)
 		}
-		var warning Code
+		var warning findings.Code
 		switch {
 		case !r.OK():
 		case s.Quota.Reached():
-			warning = CodeQuota
+			warning = findings.CodeQuota
 		case unavailable:
-			warning = CodeStorage
+			warning = findings.CodeStorage
 		case s.HandsOver:
-			warning = CodeHandingOver
+			warning = findings.CodeHandingOver
 		case s.SinceContact > s.ContactTimeout:
-			warning = CodeNoElector
+			warning = findings.CodeNoElector
 		case s.Quota.Near():
-			warning = CodeQuota
+			warning = findings.CodeQuota
 		}
 		if r.OK() != (r.Reason == "") || r.Warning.Code != warning || (warning == "") != (r.Warning.Reason == "") {
 			t.Errorf("%+v: %+v", s, r)
 		}
 	})
-	each(func(s Situation) {
+	each(func(s Facts) {
 		s.Expired = errors.New("the certificate expired")
-		r := ReadinessOf(s)
-		if count[r.Code]++; r.OK() || s.Failure == nil && !s.Stopping && (r.Code != CodeExpired || r.Reason != s.Expired.Error()) {
+		r := readiness(&s)
+		if count[r.Code]++; r.OK() || s.Failure == nil && !s.Stopping && (r.Code != findings.CodeExpired || r.Reason != s.Expired.Error()) {
 			t.Errorf("%+v: %+v", s, r)
 		}
 	})
-	for _, c := range Codes {
-		if count[c] == 0 && c != CodeCertificate && c != CodeHistory { // each has a test of its own
+	for _, c := range findings.Codes {
+		if count[c] == 0 && c != findings.CodeCertificate && c != findings.CodeHistory { // each has a test of its own
 			t.Errorf("%s is never said", c)
 		}
 	}
@@ -119,8 +122,8 @@ func TestReadiness(t *testing.T) {
 // A node that cluster.json still names as Primary doesn't report that it is waiting to follow itself.
 func TestFormerPrimaryFollowsNobody(t *testing.T) {
 	for _, lost := range []bool{false, true} {
-		r := ReadinessOf(Situation{Health: pb.Health_HEALTH_HEALTHY, Primary: "node-1", Named: true, LostDisk: lost})
-		if r.Code != CodeNoPrimary || strings.Contains(r.Reason, "lost its data directory") != lost {
+		r := readiness(&Facts{Primary: "node-1", Named: true, LostDisk: lost})
+		if r.Code != findings.CodeNoPrimary || strings.Contains(r.Reason, "lost its data directory") != lost {
 			t.Errorf("lost its disk: %v: %+v", lost, r)
 		}
 	}
@@ -129,17 +132,17 @@ func TestFormerPrimaryFollowsNobody(t *testing.T) {
 // The certificate warning appears only if there is no more urgent problem.
 func TestReadyWarnsOfTheCertificate(t *testing.T) {
 	refused := errors.New("valid for localhost")
-	warned := Condition{Code: CodeCertificate, Reason: "valid for localhost"}
-	unavailable := Condition{Code: CodeStorage, Reason: "x"}
+	warned := findings.Condition{Code: findings.CodeCertificate, Reason: "valid for localhost"}
+	unavailable := findings.Condition{Code: findings.CodeStorage, Reason: "x"}
 	for _, tc := range []struct {
-		have Readiness
+		have findings.Readiness
 		err  error
-		want Readiness
+		want findings.Readiness
 	}{
-		{Readiness{Code: CodeOK}, nil, Readiness{Code: CodeOK}},
-		{Readiness{Code: CodeOK}, refused, Readiness{Code: CodeOK, Warning: warned}},
-		{Readiness{Code: CodeOK, Warning: unavailable}, refused, Readiness{Code: CodeOK, Warning: unavailable}},
-		{Readiness{Code: CodeDisk}, refused, Readiness{Code: CodeDisk}},
+		{findings.Readiness{Code: findings.CodeOK}, nil, findings.Readiness{Code: findings.CodeOK}},
+		{findings.Readiness{Code: findings.CodeOK}, refused, findings.Readiness{Code: findings.CodeOK, Warning: warned}},
+		{findings.Readiness{Code: findings.CodeOK, Warning: unavailable}, refused, findings.Readiness{Code: findings.CodeOK, Warning: unavailable}},
+		{findings.Readiness{Code: findings.CodeDisk}, refused, findings.Readiness{Code: findings.CodeDisk}},
 	} {
 		if got := tc.have.UnlessRefused(tc.err); got != tc.want {
 			t.Errorf("%+v with %v: %+v, want %+v", tc.have, tc.err, got, tc.want)
@@ -149,12 +152,12 @@ func TestReadyWarnsOfTheCertificate(t *testing.T) {
 
 // The elector's report of missing voters explains why there is no Primary, as long as the elector stays in contact.
 func TestReadinessOfShortage(t *testing.T) {
-	each(func(s Situation) {
-		want := ReadinessOf(s)
-		if s.Shortage = "netsyctl cluster recover"; s.SinceContact == 0 && (want.Code == CodeFollowing || want.Code == CodeNoPrimary) {
-			want = Readiness{Code: CodeNoPrimary, Reason: s.Shortage}
+	each(func(s Facts) {
+		want := readiness(&s)
+		if s.Shortage = "netsyctl cluster recover"; s.SinceContact == 0 && (want.Code == findings.CodeFollowing || want.Code == findings.CodeNoPrimary) {
+			want = findings.Readiness{Code: findings.CodeNoPrimary, Reason: s.Shortage}
 		}
-		if got := ReadinessOf(s); got != want {
+		if got := readiness(&s); got != want {
 			t.Fatalf("%+v: %+v", s, got)
 		}
 	})

@@ -1,0 +1,108 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/fitness"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+const (
+	// probeTimeout bounds each request of a probe of the bucket.
+	probeTimeout = 2 * time.Second
+	// uploadLateAfter is the duration after which an upload counts as late. No normal upload takes that long.
+	uploadLateAfter = 2 * time.Second
+	// giveWayAfter is how long a Primary that can't reach the bucket waits before it asks to be replaced. It applies
+	// only if the elector runs an earlier version. An elector that can't reach the bucket either has lost its lock by
+	// then.
+	giveWayAfter = 10 * time.Second
+)
+
+// probeReasons holds the reasons to probe the bucket. Probes cost money, so an idle, healthy cluster makes none.
+type probeReasons struct {
+	trouble   bool // a request has failed or is late, or the elector asks for probes
+	noElector bool
+	noPrimary bool
+	written   bool // the node has peers, and has stored records since the last probe
+}
+
+// probeDue reports whether to probe the bucket, given the time since the last probe.
+func (d probeReasons) probeDue(since time.Duration) bool {
+	switch {
+	case d.trouble && d.noElector: // probably a general outage, and no elector compares the readings
+		return since >= 2*time.Second
+	case d.trouble:
+		return true
+	case d.noElector, d.noPrimary:
+		return since >= 10*time.Second
+	}
+	// Probes are a replica's only writes to the bucket. Without them, it might not discover that it
+	// can't upload until it has been elected.
+	return d.written && since >= 20*time.Second
+}
+
+// probeBucket probes the bucket whenever that is due, until ctx ends.
+func (m *Monitor) probeBucket(ctx context.Context) {
+	tick := time.NewTicker(fitness.Bucket.ProbeEvery())
+	defer tick.Stop()
+	probed, worked, tail, bad := time.Now(), time.Now(), m.Facts().Tail, false
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if !bad {
+			worked = time.Now()
+		}
+		f := m.Facts()
+		late := m.cfg.Reach.Late() || f.UploadWait > uploadLateAfter
+		reasons := probeReasons{
+			trouble:   bad || late || m.cfg.Reach.Away().Err != nil || m.askedToProbe(fitness.Bucket),
+			noElector: !f.Heard,
+			noPrimary: !f.HasLeader,
+			written:   !f.Alone && f.Tail != tail,
+		}
+		if !reasons.probeDue(time.Since(probed).Round(time.Second)) {
+			continue
+		}
+		probed, tail = time.Now(), f.Tail
+		bad = m.bucket.Probe(func() error { return m.checkBucket(ctx) })
+		if bad && time.Since(worked) >= giveWayAfter {
+			m.giveWay()
+		}
+	}
+}
+
+// giveWay degrades a Primary without the bucket if its elector runs an earlier version. Such an
+// elector gives no verdict, but replaces a degraded Primary.
+func (m *Monitor) giveWay() {
+	if f := m.Facts(); f.leads() && f.Heard && !f.Alone && m.lastVerdict() == nil {
+		m.Degrade(fitness.Bucket, fitness.Bucket.Describe(m.bucket.Read()))
+	}
+}
+
+// checkBucket returns nil if this node can read and write the bucket.
+func (m *Monitor) checkBucket(ctx context.Context) error {
+	read, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	if object, err := m.cfg.Store.Get(read, registry.ClusterKey); err == nil {
+		_, _ = io.Copy(io.Discard, object.Body) // drain the body, so that the connection can be reused
+		_ = object.Body.Close()
+	} else if !errors.Is(err, objectstore.ErrNotFound) {
+		return err
+	}
+	write, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	if err := objectstore.Writable(write, m.cfg.Store); err != nil {
+		return err
+	}
+	if m.Facts().Stalled {
+		return errors.New("writes wait for an upload that doesn't finish")
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+package health
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/fitness"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+// link holds the results of probing another member.
+type link struct {
+	*fitness.Gauge
+	answer atomic.Pointer[pb.NodeState] // nil if the last probe failed
+}
+
+// answersAsPrimary reports whether a peer answered its last probe as the active Primary.
+func (m *Monitor) answersAsPrimary(nodeID string) bool {
+	l, ok := m.links.Load(nodeID)
+	return ok && l.(*link).answer.Load().GetPrimaryState() == pb.PrimaryState_PRIMARY_STATE_ACTIVE
+}
+
+// probeLinks probes the link to each other member, until ctx ends.
+func (m *Monitor) probeLinks(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for ctx.Err() == nil {
+		for id := range m.cfg.Node.Peers() {
+			if _, watched := m.links.Load(id); !watched {
+				l := &link{Gauge: fitness.NewGauge(fitness.Network)}
+				m.links.Store(id, l)
+				wg.Go(func() {
+					defer m.links.Delete(id)
+					for m.probeLink(ctx, id, l) {
+					}
+				})
+			}
+		}
+		if since, recent := m.Contact(); since >= fitness.SilenceLimit && !recent {
+			m.judgeWithoutElector()
+		}
+		_ = wait.For(ctx, fitness.Network.ProbeEvery()) // the loop checks ctx
+	}
+}
+
+// judgeWithoutElector computes a verdict from the peers' answers. A node that no elector reaches
+// must know that it is unfit: after the next failure there may be too few nodes to tell whose
+// network is at fault.
+func (m *Monitor) judgeWithoutElector() {
+	states := []*pb.NodeState{m.cfg.Node.State()}
+	for _, l := range m.links.Range {
+		if answer := l.(*link).answer.Load(); answer != nil {
+			states = append(states, answer)
+		}
+	}
+	verdict := fitness.Verdict(fitness.Judge(states, nil))
+	m.locked(func() { m.verdict = verdict })
+}
+
+// probesPerConnection is the number of probes after which the node opens a new connection. An
+// election needs new connections, and a firewall may block those while established ones work.
+const probesPerConnection = 10
+
+// probeLink probes a member over one connection. It reports whether to continue on a new one.
+func (m *Monitor) probeLink(ctx context.Context, nodeID string, l *link) bool {
+	address, ok := m.cfg.Node.Peers()[nodeID]
+	if !ok {
+		return false
+	}
+	client, conn, err := m.cfg.Dialer.Dial(ctx, registry.NodeRef{NodeID: nodeID}, address)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	probe := l.ProbeUntimed // the first call includes the handshakes, which take several round trips
+	for i := 0; i < probesPerConnection && err == nil && ctx.Err() == nil; i, probe = i+1, l.Probe {
+		turn, cancel := context.WithTimeout(ctx, fitness.Network.ProbeEvery())
+		probe(func() error {
+			var answer *pb.NodeState
+			answer, err = client.GetNodeState(turn, &pb.GetNodeStateRequest{})
+			if l.answer.Store(answer); err != nil {
+				return fmt.Errorf("%s gets no answer from %s", m.cfg.NodeID, address)
+			}
+			return nil
+		})
+		<-turn.Done()
+		cancel()
+	}
+	return ctx.Err() == nil
+}
