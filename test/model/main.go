@@ -3,6 +3,7 @@ package main
 import (
 	"flag"
 	"fmt"
+	"math"
 	"math/rand"
 	"os"
 	"reflect"
@@ -86,6 +87,13 @@ type found struct {
 	a, b, x int
 }
 
+// reduce returns the state that stands for t, and may use buf for it.
+func (c *Cfg) reduce(t, buf *State) *State {
+	*buf = *t
+	c.tidy(buf)
+	return canonical(buf, c.Nodes)
+}
+
 func bfs(c *Cfg, limit time.Duration, maxStates int64) result {
 	start := time.Now()
 	v := &visited{}
@@ -108,12 +116,12 @@ func bfs(c *Cfg, limit time.Duration, maxStates int64) result {
 			wg.Add(1)
 			go func() {
 				defer wg.Done()
-				var s State
+				var s, tidied State
 				out := make([]byte, 0, 1<<20)
 				var ns, nt int64
 				var kinds [nKinds]int64
 				for b := range work {
-					for len(b) > 0 && !stop.Load() {
+					for len(b) > 0 && !stop.Load() && res.states+ns <= maxStates {
 						b = unpack(b, &s)
 						ph := hashState(&s)
 						c.succ(&s, func(t *State, viol string, k kind, a, bb, x int) {
@@ -128,7 +136,7 @@ func bfs(c *Cfg, limit time.Duration, maxStates int64) result {
 								stop.Store(true)
 								return
 							}
-							t = canonical(t, c.Nodes)
+							t = c.reduce(t, &tidied)
 							h := hashState(t)
 							if v.add(h, ph) {
 								ns++
@@ -210,7 +218,9 @@ func rebuild(c *Cfg, v *visited, f *found) []string {
 			if ok || viol != "" {
 				return
 			}
-			if ct, p := canonicalPerm(t, c.Nodes); hashState(ct) == hs[i] {
+			u := *t
+			c.tidy(&u)
+			if ct, p := canonicalPerm(&u, c.Nodes); hashState(ct) == hs[i] {
 				ok = true
 				nx = *ct
 				for j := range p {
@@ -238,7 +248,7 @@ func rebuild(c *Cfg, v *visited, f *found) []string {
 
 // ---- random walks ----
 
-func walk(c *Cfg, limit time.Duration, depth int, seed int64) result {
+func walk(c *Cfg, limit time.Duration, most int64, depth int, seed int64) result {
 	start := time.Now()
 	var res result
 	var mu sync.Mutex
@@ -258,16 +268,16 @@ func walk(c *Cfg, limit time.Duration, depth int, seed int64) result {
 			opts := make([]opt, 0, 256)
 			var walks, steps int64
 			var kinds [nKinds]int64
-			for !stop.Load() && time.Since(start) < limit {
+			for !stop.Load() && time.Since(start) < limit && walks < most {
 				s := c.initial()
-				var tr []string
+				var taken [][4]int
 				walks++
 				// Each walk draws its own weights, so different transitions are rare in each.
 				wt := [nKinds]float64{}
 				for k := range wt {
 					wt[k] = 1
 				}
-				for _, k := range []kind{kTerm, kWait, kLeader, kCrash, kWipe, kSnapDel, kCasGiveUp, kRollback, kCasOS, kCasQ, kLoad, kShare, kFast, kNaSnap, kNaAfter, kNaLoad, kNaFail, kPurge, kBehind, kInPlace} {
+				for _, k := range []kind{kTerm, kWait, kLeader, kCrash, kWipe, kSnapDel, kCasGiveUp, kRollback, kCas, kAsk, kElect, kGiveUp, kAccept, kPartBegin, kPartEnd, kPartLeave, kDropList, kImage, kLoad, kShare, kFast, kNaSnap, kNaAfter, kNaLoad, kNaFail, kPurge, kBehind, kInPlace} {
 					wt[k] = []float64{0.02, 0.1, 0.4, 1}[r.Intn(4)]
 				}
 				for _, k := range []kind{kLand, kResolve, kAppend, kFsync, kOSPut, kFlush, kRead, kSeal, kUpload, kStart, kHandshake, kNaGet, kNaDel, kNaTomb, kNaList1, kNaAccept, kNaPage} {
@@ -303,12 +313,15 @@ func walk(c *Cfg, limit time.Duration, depth int, seed int64) result {
 					}
 					o := &opts[pick]
 					kinds[o.k]++
-					tr = append(tr, label(o.k, o.a, o.b, o.x))
+					taken = append(taken, [4]int{int(o.k), o.a, o.b, o.x})
 					if o.viol != "" {
 						mu.Lock()
 						if res.viol == "" {
 							res.viol = o.viol
-							res.trace = append(tr, "=> "+o.viol)
+							for _, t := range taken {
+								res.trace = append(res.trace, label(kind(t[0]), t[1], t[2], t[3]))
+							}
+							res.trace = append(res.trace, "=> "+o.viol)
 						}
 						mu.Unlock()
 						stop.Store(true)
@@ -335,9 +348,9 @@ var verbose bool
 
 func main() {
 	var (
-		prof  = flag.String("profile", "", "profile name, comma-separated, or 'all'")
+		prof  = flag.String("profile", "", "profile names or pairs such as joint+loss, comma-separated, or 'all'")
 		hole  = flag.String("break", "", "rules to break, comma-separated (see -list)")
-		suite = flag.String("suite", "", "'broken': every literal reading and mutation, each must be caught")
+		suite = flag.String("suite", "", "'broken': every literal reading and mutation, each must be caught; 'pairs': every two features")
 		mode  = flag.String("mode", "bfs", "bfs or walk")
 		limit = flag.Duration("limit", 280*time.Second, "time limit of one run")
 		maxS  = flag.Int64("states", 40_000_000, "state limit of one BFS")
@@ -357,7 +370,18 @@ func main() {
 	flag.Parse()
 	checkNoPadding(reflect.TypeOf(State{}))
 	debug.SetMemoryLimit(4 << 30)
+	ballast := make([]byte, 64<<20) // each step allocates a state, so a small heap is collected all the time
+	defer runtime.KeepAlive(ballast)
 	runtime.GOMAXPROCS(1)
+	if *suite == "pairs" {
+		if !checkPairs() {
+			os.Exit(1)
+		}
+		return
+	}
+	if strings.Contains(*prof, "+") {
+		eachPair(func(a, b feature) { profiles = append(profiles, pair(a, b)) })
+	}
 	if *list {
 		for _, p := range profiles {
 			fmt.Printf("profile %-12s %s\n", p.Name, p.describe())
@@ -402,7 +426,7 @@ func main() {
 			os.Exit(2)
 		}
 		if *mode == "walk" {
-			return walk(c, *limit, *depth, *seed)
+			return walk(c, *limit, math.MaxInt64, *depth, *seed)
 		}
 		return bfs(c, *limit, *maxS)
 	}

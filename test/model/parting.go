@@ -1,12 +1,9 @@
 package main
 
-import "math/bits"
-
-// succParting models a voter that stops while no Primary can release it. The voter starts an epoch without a Primary,
-// and uploads its records as a starting Primary would, but never seals. Once the log has all its records, it removes
-// itself from the voters, and elections need one promise fewer. The old Primary may still be running, and the voter may
-// be restarted at any step.
-
+// succParting models a node that stops while no Primary can release it. It starts an epoch without
+// a Primary, and uploads its records as a starting Primary would, but never seals. Once the log has
+// all its records, a voter removes itself, and elections need one promise fewer. The old Primary
+// may still be running, and the node may be restarted at any step.
 func (c *Cfg) succParting(s0 *State, emit emitFn) {
 	for n := range c.Nodes {
 		switch nd := &s0.Nd[n]; {
@@ -14,14 +11,15 @@ func (c *Cfg) succParting(s0 *State, emit emitFn) {
 			t := *s0
 			c.stepDown(&t, n)
 			emit(&t, "", kPartEnd, n, 0, 0)
-		case nd.Log.tailE() < s0.DDef && !c.h.deferanypart: // its records may contradict a deferred seal
-		case nd.Role == replica && s0.DMode == mQ && (s0.DVot>>s0.id(n)&1 != 0 || c.h.partanyone):
+		case nd.Role == replica:
 			chain, _ := s0.chain()
-			own := nd.Log
-			c.merge(s0, &own, &chain)
-			if own.N > chain.N && !c.h.partnoupload {
+			own := Node{Log: nd.Log, Prt: 1, Seals: s0.Seals}
+			c.merge(s0, &own.Log, &chain)
+			switch {
+			case !c.mayUpload(s0, &own, &chain):
+			case own.Log.N > chain.N && !c.h.partnoupload:
 				c.beginUpload(s0, n, emit)
-			} else {
+			case s0.Rule.Vot>>s0.id(n)&1 != 0 || c.h.partanyone && s0.Rule.Mode == mQ:
 				c.leaveVoters(s0, n, emit)
 			}
 		}
@@ -45,9 +43,11 @@ func (c *Cfg) beginUpload(s0 *State, n int, emit emitFn) {
 		return
 	}
 	t := *s0
-	c.endEpoch(&t, n, s0.DEp+1)
+	if !c.h.partnoepoch || s0.Rule.Vot>>s0.id(n)&1 != 0 {
+		c.endEpoch(&t, n, s0.DEp+1)
+	}
 	nd := &t.Nd[n]
-	nd.Role, nd.Ep, nd.Prt, nd.Fresh = starting, t.DEp, 1, 1
+	nd.Role, nd.Ep, nd.Prt, nd.Fresh, nd.Seals, nd.Rd = starting, t.DEp, 1, 1, t.Seals, Rdr{}
 	emit(&t, "", kPartBegin, n, int(t.DEp), 0)
 }
 
@@ -61,13 +61,10 @@ func (c *Cfg) leaveVoters(s0 *State, n int, emit emitFn) {
 	}
 	t := *s0
 	c.endEpoch(&t, n, epoch)
-	if t.DNeed == 0 {
-		v := uint8(bits.OnesCount16(t.DVot))
-		t.DNeed = v - v/2
+	promises := t.Rule.size() - c.copies(t.Rule) // one fewer than before
+	t.Rule = Rule{Vot: t.Rule.Vot &^ (1 << t.id(n)), Mode: mQ, Prom: uint8(promises)}
+	if promises <= 0 || c.h.partlast {
+		t.Rule = Rule{}
 	}
-	t.DVot &^= 1 << t.id(n)
-	if t.DNeed--; t.DNeed == 0 || c.h.partlast {
-		t.DMode, t.DNeed = mOS, 0
-	}
-	emit(&t, "", kPartLeave, n, int(epoch), int(t.DNeed))
+	emit(&t, "", kPartLeave, n, int(epoch), int(t.Rule.Prom))
 }

@@ -57,14 +57,14 @@ func (c *Cfg) ackGivenUp(s *State, p int, r uint8) string {
 
 // succRecover is the operator's swap: the next epoch without a Primary, in which any node may be elected.
 func (c *Cfg) succRecover(s0 *State, emit emitFn) {
-	if s0.W.NAcc >= c.Accepts || s0.DEp >= c.MaxE || s0.DMode != mQ {
+	if s0.W.NAcc >= c.Accepts || s0.DEp >= c.MaxE || s0.Rule.Mode != mQ {
 		return
 	}
 	t := *s0
 	log, _ := t.chain()
 	t.W.NAcc++
 	t.DEp++
-	t.DPri, t.DMode = 0, mOS
+	t.DPri, t.Rule = 0, Rule{}
 	t.W.Until, t.W.LossE = max(t.W.Until, log.N+c.Ahead), t.DEp
 	c.docChanged(&t)
 	t.W.Acc = t.DEp
