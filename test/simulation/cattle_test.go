@@ -20,11 +20,16 @@ func play(t *testing.T, name string, size int, story func(*group)) {
 }
 
 func playIn(t *testing.T, s swarm, name string, size int, story func(*group)) {
+	s.Clients, s.Watchers, s.API = 0, 0, etcdapi.ProfileKubernetes
+	playUnderLoad(t, s, name, size, story)
+}
+
+// playUnderLoad is playIn with the swarm's clients and watchers.
+func playUnderLoad(t *testing.T, s swarm, name string, size int, story func(*group)) {
 	t.Run(name, func(t *testing.T) {
 		if testing.Short() {
 			t.Skip("TestScalingGroup has faults of the same kinds")
 		}
-		s.Clients, s.Watchers, s.API = 0, 0, etcdapi.ProfileKubernetes
 		simulate(t, s, asGroup(func(g *group) {
 			g.launch(1) // so that one machine is both Primary and leading elector
 			g.settle()

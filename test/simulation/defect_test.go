@@ -45,7 +45,12 @@ const (
 	flapPeriod  = 2 * time.Second
 )
 
-func (d defect) String() string { return fmt.Sprintf("%s-%s", d.resource, d.failure) }
+func (d defect) String() string {
+	if d == (defect{}) {
+		return "intact"
+	}
+	return fmt.Sprintf("%s-%s", d.resource, d.failure)
+}
 
 func (d defect) ofBucket() bool { return d.resource == ofBucketReads || d.resource == ofBucketWrites }
 
@@ -61,7 +66,7 @@ func allDefects() (all []defect) {
 	return all
 }
 
-// inject gives m a defect for the rest of the story.
+// inject gives m a defect until it is cured.
 func (g *group) inject(m *machine, d defect) {
 	g.note("%s has the defect %v", m.name, d)
 	m.defective.Store(true)
@@ -71,11 +76,24 @@ func (g *group) inject(m *machine, d defect) {
 	}
 	rng := g.world.rng("flaps of " + m.name)
 	g.tasks.Go(func() {
-		for hung := true; g.ctx.Err() == nil; hung = !hung {
+		for hung := true; g.ctx.Err() == nil && m.defective.Load(); hung = !hung {
 			g.setDefect(m, map[bool]defect{true: {d.resource, isHung}}[hung])
 			g.wait(flapPeriod + time.Duration(rng.Int64N(int64(flapPeriod))))
 		}
 	})
+}
+
+// cure ends what inject began.
+func (g *group) cure(machines ...*machine) {
+	for _, m := range machines {
+		g.note("%s is well again", m.name)
+		g.setDefect(m, defect{})
+	}
+	g.wait(restartAfter) // a process that the defect has stopped may still exit
+	for _, m := range machines {
+		m.defective.Store(false)
+		g.setDefect(m, defect{})
+	}
 }
 
 // setDefect replaces the defect of m. The zero value repairs the machine.

@@ -65,6 +65,9 @@ func (g *group) diagnosis(r findings.Resource, machines ...*machine) error {
 
 // checkDiagnosis applies the oracle to a cell whose defect is on m, and lists the exceptions.
 func (c cell) checkDiagnosis(g *group, m *machine) {
+	if c.start == withBacklog || c.start == slowDisks || c.start == anotherUnfit || c.start == spreading {
+		return // status has more to report, in any order
+	}
 	isNew := c.role == asNewNode
 	// Nodes probe a bucket that seems to work only every 20 s. So it can take several probes to catch a flapping one,
 	// and a node that has just started has made none. Only cells without a sequel have the time to wait.

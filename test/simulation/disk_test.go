@@ -27,9 +27,9 @@ func (d *disk) setDelay(delay time.Duration) {
 }
 
 // write waits for as long as a write takes, or until the writing process is killed.
-func (d *disk) write(p *party) {
+func (d *disk) write(p *party, least time.Duration) {
 	d.mu.Lock()
-	delay, repaired := d.delay, d.changed
+	delay, repaired := max(d.delay, least), d.changed
 	d.mu.Unlock()
 	if delay == 0 {
 		return

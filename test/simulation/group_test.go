@@ -86,6 +86,10 @@ func asGroup(story func(*group)) func(*world, context.Context) {
 	}
 }
 
+// normalLatency is the longest that a write takes without a fault. It may wait for an earlier
+// commit, on the Primary and on a voter.
+func (g *group) normalLatency() time.Duration { return 500*time.Millisecond + 4*g.swarm.Fsync }
+
 func (g *group) wait(d time.Duration) { sleep(g.ctx, d) }
 
 // settle waits until every machine has accepted a write, and the voters are exactly these machines.
@@ -247,7 +251,7 @@ func (g *group) probe(c *client, m *machine) {
 	since := time.Now()
 	due := since.Add(startStall)
 	for g.ctx.Err() == nil && m.member.Load() {
-		stall, attempt := maxStall, 500*time.Millisecond
+		stall, attempt := maxStall, g.normalLatency()
 		if g.anyAils(func(a ailment) bool { return a == slowDisk }) {
 			stall, attempt = greyStall, apart
 		}

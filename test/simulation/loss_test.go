@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
+	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/check"
 )
 
@@ -84,8 +87,8 @@ type loss struct {
 }
 
 func (l *loss) end() {
-	for _, fault := range l.w.collect(0, nil).faults {
-		l.t.Error(fault)
+	for _, found := range l.w.collect(0, nil).faults {
+		l.t.Error(found)
 	}
 	l.w.bucket.close()
 	l.w.net.calls.Wait()
@@ -148,21 +151,52 @@ func (l *loss) put(m *machine, key string) int64 {
 	return rev
 }
 
-// accept is netsyctl cluster recover --accept-data-loss.
 func (l *loss) accept() {
 	time.Sleep(5 * time.Second) // let newly started nodes register
-	reg := registry.New(l.w.bucket.mem, clusterID)
-	f, err := recovery.Inspect(l.t.Context(), l.w.bucket.mem, reg, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
-		for _, m := range l.w.nodes {
-			if m.name == n.NodeID && m.up() {
-				return m.node.Load().PeerServer().GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+	l.must(l.w.acceptLoss(l.t.Context()))
+}
+
+// acceptLoss is netsyctl cluster recover --accept-data-loss.
+func (w *world) acceptLoss(ctx context.Context) error {
+	reg := registry.New(fault.New(w.bucket.mem, fault.After(w.bucket.watchCluster)), clusterID)
+	f, err := recovery.Inspect(ctx, w.bucket.view(), reg, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
+		for _, m := range w.nodes {
+			if running := m.node.Load(); m.name == n.NodeID && running != nil {
+				return running.PeerServer().GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 			}
 		}
 		return nil, errors.New("it is off")
 	})
-	l.must(err)
-	_, err = recovery.Recover(l.t.Context(), reg, f)
-	l.must(err)
+	if err == nil {
+		_, err = recovery.Recover(ctx, reg, f)
+	}
+	return err
+}
+
+// faultsOfLoss replaces the usual checks after an accepted loss. Each acknowledged put must be in
+// the log, or else in the range that the loss reports, with no other write at its revision.
+func (r result) faultsOfLoss() (faults []string) {
+	written := map[record.Revision][]record.Record{}
+	for _, chunk := range r.evidence.Chunks {
+		for _, rec := range chunk.Records {
+			if key := string(rec.Key); strings.HasPrefix(key, keyPrefix) || key == largeKey {
+				written[rec.Revision] = append(written[rec.Revision], rec)
+			}
+		}
+	}
+	for _, o := range r.evidence.Ops {
+		rev := record.Revision(o.Rev)
+		same := func(rec record.Record) bool { return string(rec.Key) == o.Key && string(rec.Value) == o.Value }
+		switch {
+		case o.Kind != check.Put, o.Outcome != check.Done, slices.ContainsFunc(written[rev], same):
+		case len(written[rev]) > 0:
+			faults = append(faults, fmt.Sprintf("revision %d was acknowledged for %s, and now writes %s",
+				rev, o.Key, written[rev][0].Key))
+		case rev <= r.loss.After || rev > r.loss.Until:
+			faults = append(faults, fmt.Sprintf("revision %d is lost, outside the reported %+v", rev, r.loss))
+		}
+	}
+	return faults[:min(len(faults), 10)]
 }
 
 // watch resumes a watch after the last lost write on each node, as soon as the node takes it.

@@ -2,24 +2,32 @@ package simulation
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/pkg/elector"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 var allCells = flag.Bool("all-cells", os.Getenv("NETSY_TEST_ALL") == "true", "run every cell of the fault and damage matrices instead of a sample")
 
-// cell is one case of the fault matrix: a machine in some role gets a defect, and 30 s later something else happens.
+// cell is one case of the fault matrix: in some starting condition, a machine in some role gets a
+// defect, and 30 s later something else happens.
 type cell struct {
-	defect defect
+	start  start
+	defect defect // zero if only the sequel happens
 	role   role
 	sequel sequel
 }
@@ -37,42 +45,114 @@ const (
 type sequel string
 
 const (
-	thenNothing sequel = "nothing"
-	thenDeath   sequel = "death"   // the Primary dies
-	thenSIGTERM sequel = "sigterm" // to the Primary
-	thenRolling sequel = "rolling" // replacement of all machines, in any order
+	thenNothing        sequel = "nothing"
+	thenDeath          sequel = "death"   // the Primary dies
+	thenSIGTERM        sequel = "sigterm" // to the Primary
+	thenReplicaDeath   sequel = "replica-death"
+	thenReplicaSIGTERM sequel = "replica-sigterm"
+	thenLoss           sequel = "loss"    // of a quorum's disks, which an operator accepts
+	thenRolling        sequel = "rolling" // replacement of all machines, in any order
 )
 
 const (
-	sequelAfter   = 30 * time.Second
-	normalLatency = 500 * time.Millisecond
-	uploadWithin  = 7 * time.Second
-	keepzGrace    = 30 * time.Second // how long /keepz must fail before the scaling group acts
+	sequelAfter  = 30 * time.Second
+	dropWithin   = 5 * time.Second // how long a dead voter may stay listed
+	uploadWithin = 7 * time.Second
+	keepzGrace   = 30 * time.Second // how long /keepz must fail before the scaling group acts
 )
 
-// TestFaultMatrix judges every cell by one oracle: no acknowledged write is lost, and 20 s after each event the intact
-// machines serve at normal latency and upload. The defect is never repaired. The sample has one cell for each defect.
-func TestFaultMatrix(t *testing.T) {
-	roles := []role{asBoth, asReplica, asPrimary, asElector, asNewNode}
-	sequels := []sequel{thenDeath, thenRolling, thenSIGTERM, thenNothing}
+var (
+	starts  = []start{caughtUp, withBacklog, farBucket, slowDisks, anotherUnfit, spreading}
+	roles   = []role{asBoth, asReplica, asPrimary, asElector, asNewNode}
+	sequels = []sequel{
+		thenDeath, thenRolling, thenSIGTERM, thenNothing, thenReplicaDeath, thenReplicaSIGTERM, thenLoss,
+	}
+)
+
+// cells returns cells in which every two values meet, and a sample with each value. The seed
+// decides which pairs share a cell. Without a defect, the sample has each sequel after a backlog.
+func cells(seed uint64) (all, sample []cell) {
+	shift := int(seed % 210)
 	for i, d := range allDefects() {
-		for j := range len(roles) * len(sequels) { // the lengths have no common divisor, so j yields every pair
-			if *allCells || j == (i+i/len(roles)+int(*seed%20))%20 {
-				c := cell{d, roles[j%len(roles)], sequels[j%len(sequels)]}
-				s := groupSwarm(*seed + uint64(i+j))
-				s.Paced = true
-				playIn(t, s, fmt.Sprintf("%v,%s,%s", c.defect, c.role, c.sequel), c.size(), c.play)
+		for j := range sequels { // the longest list
+			c := cell{
+				start:  starts[(j+shift)%len(starts)],
+				defect: d,
+				role:   roles[(2*i+j+shift)%len(roles)],
+				sequel: sequels[(i+j)%len(sequels)],
 			}
+			if all = append(all, c); j == (i+shift)%len(starts) {
+				sample = append(sample, c)
+			}
+		}
+	}
+	for _, st := range starts {
+		for _, then := range sequels {
+			c := cell{start: st, role: asBoth, sequel: then}
+			if all = append(all, c); st == withBacklog && then != thenNothing {
+				sample = append(sample, c)
+			}
+		}
+	}
+	return all, sample
+}
+
+func (c cell) values() []string {
+	return []string{string(c.start), c.defect.String(), string(c.role), string(c.sequel)}
+}
+
+func TestCellsCoverAllPairs(t *testing.T) {
+	sizes := []int{len(starts), len(allDefects()), len(roles), len(sequels)}
+	for seed := range uint64(210) {
+		all, sample := cells(seed)
+		count := func(cells []cell, a, b int) int {
+			seen := map[[2]string]bool{}
+			for _, c := range cells {
+				if c.defect != (defect{}) {
+					seen[[2]string{c.values()[a], c.values()[b]}] = true
+				}
+			}
+			return len(seen)
+		}
+		for a := range sizes {
+			if got := count(sample, a, a); got != sizes[a] {
+				t.Fatalf("seed %d: the sample has %d values of dimension %d, want %d", seed, got, a, sizes[a])
+			}
+			for b := range a {
+				if got, want := count(all, a, b), sizes[a]*sizes[b]; got != want {
+					t.Fatalf("seed %d: dimensions %d and %d meet in %d pairs, want %d", seed, a, b, got, want)
+				}
+			}
+		}
+	}
+}
+
+// TestFaultMatrix judges every cell by one oracle: no acknowledged write is lost unless an operator
+// accepts that, and soon after each event the intact machines serve at normal latency and upload.
+// The defect is never repaired. Clients use leases and transactions of several keys throughout.
+func TestFaultMatrix(t *testing.T) {
+	all, sample := cells(*seed)
+	for i, c := range all {
+		if *allCells || slices.Contains(sample, c) {
+			s := groupSwarm(*seed + uint64(i))
+			s.Paced, s.API, s.Loses = true, etcdapi.ProfileEtcd, c.sequel == thenLoss
+			c.start.configure(&s)
+			playUnderLoad(t, s, strings.Join(c.values(), ","), c.size(), c.play)
 		}
 	}
 }
 
 // size returns the number of machines before the defect.
 func (c cell) size() int {
+	size := 3
 	if c.role == asNewNode {
-		return 2
+		size--
 	}
-	return 3
+	// Two intact machines must outlast the sequel: a single one would first upload the backlog.
+	if c.start == anotherUnfit || c.start == withBacklog && c.defect != (defect{}) {
+		size++
+	}
+	return size
 }
 
 // stall returns how long the defect may disturb the intact machines.
@@ -90,33 +170,151 @@ func (c cell) makeExceptions(s *scaler) {
 	if c.defect.ofBucket() && c.defect.failure == isIntermittent {
 		s.uploadWithin = 30 * time.Second
 	}
+	if c.start == withBacklog {
+		s.uploadWithin += backlogUpload
+	}
 }
 
 func (c cell) play(g *group) {
 	s := newScaler(g)
 	c.makeExceptions(s)
+	if c.start == anotherUnfit {
+		g.excuse(greyStall)
+		g.inject(pick(g, g.replicas()...), defect{ofDisk, isSlow})
+		g.wait(greyStall)
+	}
 	m := g.machineAs(c.role)
+	if c.start == withBacklog {
+		g.buildBacklog(2 * time.Minute)
+	}
+	switch {
+	case c.defect != (defect{}):
+		c.playDefect(s, m)
+	case c.start == spreading: // as when the machines' credentials expire
+		g.inject(m, defect{ofBucketWrites, isRefused})
+		s.spread(m, defect{ofBucketWrites, isRefused})
+		g.cure(m)
+		s.expectService(greyStall)
+	}
+	if !g.failed() {
+		c.playSequel(s)
+	}
+	g.stops.Wait()
+	g.excuse(greyStall)
+	for _, m := range g.nodes {
+		if m.defective.Load() {
+			g.unplug(m)
+		}
+	}
+}
+
+func (c cell) playDefect(s *scaler, m *machine) {
 	next := time.Now().Add(sequelAfter)
-	g.inject(m, c.defect)
-	g.tasks.Go(func() { g.checkVerdictInStalls(m) })
+	s.inject(m, c.defect)
+	if c.start == spreading {
+		s.spread(m, c.defect)
+	}
+	s.tasks.Go(func() { s.checkVerdictInStalls(m) })
 	s.expectService(c.stall())
 	s.run(time.Until(next))
-	c.checkDiagnosis(g, m)
+	c.checkDiagnosis(s.group, m)
+	if c.start == withBacklog && c.sequel != thenNothing && !s.failed() {
+		s.buildBacklog(apart)
+	}
+}
+
+func (c cell) playSequel(s *scaler) {
+	primary := s.primary()
 	switch c.sequel {
 	case thenNothing:
 		s.expectService(keepzGrace)
 	case thenDeath:
-		g.unplug(g.primary())
+		s.unplug(primary)
 		s.expectService(greyStall)
 	case thenSIGTERM:
-		s.stop(g.primary())
+		stall := maxStall
+		if primary.defective.Load() {
+			stall = greyStall
+		}
+		s.stop(primary)
+		s.expectService(stall)
+	case thenReplicaDeath:
+		m := s.intactReplica()
+		s.unplug(m)
+		s.tasks.Go(func() { s.expectDropped(m) })
+		s.expectService(maxStall)
+	case thenReplicaSIGTERM:
+		s.stop(s.intactReplica())
+		s.expectService(0)
+	case thenLoss:
+		s.loseQuorum(primary)
 		s.expectService(greyStall)
 	case thenRolling:
 		s.replaceAll()
 	}
-	g.stops.Wait()
-	g.excuse(greyStall)
-	g.unplug(m)
+}
+
+func (g *group) intactReplica() *machine {
+	return pick(g, slices.DeleteFunc(g.replicas(), func(m *machine) bool { return m.defective.Load() })...)
+}
+
+// expectDropped checks that the cluster soon stops depending on a machine that has just died.
+func (g *group) expectDropped(m *machine) {
+	g.wait(dropWithin)
+	d := g.cluster().Durability
+	listed := func(v registry.NodeRef) bool { return v.NodeID == m.name }
+	if d.Mode == registry.ModeQuorum && slices.ContainsFunc(d.Voters, listed) {
+		_ = g.fail("%s is still a voter %v after its death: %v", m.name, dropWithin, d)
+	}
+}
+
+// loseQuorum crashes the Primary with writes that no other machine has. Its successor acknowledges
+// other writes, and is lost with all the rest. The old Primary returns, and the loss is accepted.
+func (g *group) loseQuorum(old *machine) {
+	allIntact := len(g.healthy()) == len(g.nodes)
+	g.excuse(2 * time.Minute)
+	g.setAilment(old, mute)
+	for i := range 20 {
+		c := g.newClient(200 + i)
+		o := c.write(keyPrefix + c.name)
+		o.Client, o.Node = c.name, old.name
+		g.tasks.Go(func() { c.do(g.ctx, o) })
+	}
+	g.wait(500 * time.Millisecond)
+	old.crash()
+	g.repair(old)
+	successor := g.intactReplica()
+	g.write(successor)
+	g.wait(3 * time.Second) // until a quorum commits, so that the log lacks the next writes
+	for range 5 {
+		g.write(successor)
+	}
+	for _, m := range g.present() {
+		if m != old {
+			g.kill(m)
+		}
+	}
+	old.start()
+	g.launch(2)
+	g.wait(apart)
+	// With a defective machine, there may have been no quorum to lose.
+	err := cmp.Or(g.shortenJump(), g.acceptLoss(g.ctx))
+	if err != nil && (allIntact || !errors.Is(err, recovery.ErrNotNeeded)) {
+		_ = g.fail("accepting the loss: %v", err)
+	}
+}
+
+// shortenJump withdraws the reservation, which no cell uses. Skipping it would take minutes.
+func (g *group) shortenJump() error {
+	reg := registry.New(g.bucket.of(g.client.party), clusterID)
+	c, err := reg.Cluster(g.ctx)
+	if err == nil {
+		_, err = reg.SwapCluster(g.ctx, c, func(c *registry.Cluster) error {
+			c.Reserved = 1 // 0 would leave the stored field as it is
+			return nil
+		})
+	}
+	return err
 }
 
 // machineAs returns a machine that has the given role, and no other.
@@ -133,7 +331,7 @@ func (g *group) machineAs(r role) *machine {
 	case asNewNode:
 		return g.launchWith("")
 	case asReplica:
-		return pick(g, g.replicas()...)
+		return g.intactReplica()
 	case asElector:
 		return g.leader()
 	}
@@ -152,6 +350,7 @@ func newScaler(g *group) *scaler { return &scaler{g, map[*machine]time.Duration{
 // run waits for d, and meanwhile replaces machines whose /keepz keeps failing.
 func (s *scaler) run(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end) && !s.failed(); s.wait(min(time.Second, time.Until(end))) {
+		s.checkSomeAreKept()
 		for _, m := range s.present() {
 			keep, why := m.keepz()
 			switch s.unwanted[m] += time.Second; {
@@ -165,6 +364,16 @@ func (s *scaler) run(d time.Duration) {
 				s.launch(1)
 			}
 		}
+	}
+}
+
+func (g *group) checkSomeAreKept() {
+	kept := func(m *machine) bool {
+		keep, _ := m.keepz()
+		return keep
+	}
+	if !slices.ContainsFunc(g.present(), kept) {
+		_ = g.fail("/keepz asks for all machines at once")
 	}
 }
 
@@ -213,15 +422,19 @@ func (s *scaler) replaceAll() {
 // expectService is the oracle for liveness. After the stall, each intact machine must answer every write at normal
 // latency, and the first of those writes must reach the bucket in the usual time.
 func (s *scaler) expectService(stall time.Duration) {
-	s.excuse(stall + normalLatency)
+	s.excuse(stall + s.normalLatency())
+	pause := time.Second
+	if stall == 0 {
+		pause = 100 * time.Millisecond // so that no stall fits between two writes
+	}
 	machines := s.healthy()
 	s.run(stall)
 	var first int64
-	for end := time.Now().Add(s.uploadWithin); time.Now().Before(end) && !s.failed(); s.wait(time.Second) {
+	for end := time.Now().Add(s.uploadWithin); time.Now().Before(end) && !s.failed(); s.wait(pause) {
 		for _, m := range machines {
 			began := time.Now()
 			first = cmp.Or(first, s.write(m))
-			if took := time.Since(began); took > normalLatency {
+			if took := time.Since(began); took > s.normalLatency() {
 				_ = s.fail("a write on %s took %v: %s", m.name, took, m.readiness())
 			}
 		}

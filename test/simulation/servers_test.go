@@ -77,7 +77,7 @@ func (m *machine) serverOptions(p *party) server.Options {
 func (m *machine) attach(o *node.Options, p *party) {
 	patience, abandon := context.WithCancel(p.ctx)
 	context.AfterFunc(m.w.existence, abandon)
-	o.Abandon, o.BeforeDiskWrite = patience.Done(), func() { m.disk.write(p) }
+	o.Abandon, o.BeforeDiskWrite = patience.Done(), func() { m.disk.write(p, m.w.swarm.Fsync) }
 	o.DiskWriteError = m.disk.writeError
 	o.LargeDeletion, o.LeasePartKeys = m.w.swarm.LargeDeletion, m.w.swarm.LeasePartKeys
 }

@@ -135,7 +135,11 @@ func simulate(t *testing.T, s swarm, happens func(*world, context.Context)) (r r
 	lived := time.Since(began)
 	r.evidence.Patience, r.evidence.PartKeys = searching, s.LeasePartKeys
 	found := append(r.faults, terms(r.clusters)...)
-	found = append(found, r.evidence.Faults()...)
+	if s.Loses {
+		found = append(found, r.faultsOfLoss()...)
+	} else {
+		found = append(found, r.evidence.Faults()...)
+	}
 	if !s.Damage && bytes.Contains(logs.buf.Bytes(), []byte("state=disputed")) {
 		found = append(found, "a copy was disputed, although nothing was damaged")
 	}

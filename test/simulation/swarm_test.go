@@ -17,6 +17,11 @@ type swarm struct {
 	Paced bool // processes retry slow bucket requests, as with the cloud providers
 
 	Damage bool // the story damages objects and copies
+	Loses  bool // the story loses acknowledged writes, and accepts that
+
+	Distance  time.Duration // added to every bucket request
+	Bandwidth int           // of each upload, in bytes a second; 0 for no limit
+	Fsync     time.Duration // the least that a write to any disk takes
 
 	Seed     uint64
 	Duration time.Duration // length of the fault injection phase
@@ -96,6 +101,9 @@ func newSwarm(seed uint64, duration time.Duration) swarm {
 
 // quirks returns how the world's store differs from S3.
 func (s swarm) quirks() (quirks []fault.Fault) {
+	if s.Distance > 0 || s.Bandwidth > 0 {
+		quirks = append(quirks, s.distant)
+	}
 	if s.OneWriteASecond {
 		quirks = append(quirks, fault.OneWriteASecond())
 	}

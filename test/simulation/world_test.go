@@ -60,6 +60,7 @@ type world struct {
 type result struct {
 	evidence check.Evidence
 	clusters []clusterDoc
+	loss     registry.Loss
 	faults   []string // violations found during the run
 	freed    int      // chunks that compactors removed
 	snapshot int64    // revision of the newest snapshot
@@ -385,7 +386,7 @@ func (w *world) collect(end int64, published map[string]int64) result {
 	for _, p := range w.net.parties {
 		p.cancel()
 	}
-	r := result{lived: w.tick(), clusters: w.bucket.clusters}
+	r := result{lived: w.tick(), clusters: w.bucket.clusters, loss: w.cluster().Loss}
 	r.evidence = check.Evidence{Ops: w.history.Ops(), Leases: w.history.Leases(), Began: w.began, End: end, State: w.state}
 	if _, err := w.logEnd(); err != nil {
 		_ = w.fail("the object log: %v", err)
