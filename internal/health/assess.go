@@ -36,6 +36,9 @@ type Assessment struct {
 	// whether it has a successor, so clients that require a leader should go to other nodes.
 	CutOff bool
 
+	// NoLeader means that requests that require a leader should fail, and such watches end.
+	NoLeader bool
+
 	// Advice explains why no elector is in contact, once that is certain.
 	Advice string
 }
@@ -61,6 +64,12 @@ const (
 	// LeaderlessGrace is how long requests that require a leader wait for one. It matches etcd's
 	// three election timeouts of 1 s.
 	LeaderlessGrace = 3 * time.Second
+	// longestFailover is how long they wait instead while a failover is under way. That is longer
+	// than a failover takes with the slowest bucket that electors can work with.
+	longestFailover = time.Minute
+	// followWithin is how long after its peers a node may begin to follow a new Primary. It exceeds
+	// the age of the peers' answers.
+	followWithin = 2 * time.Second
 	// replaceAfter is how long a fault must last before the machine is replaced. That leaves time for
 	// an elector to find a new node, and for the larger side of a partition to elect a Primary.
 	replaceAfter = 30 * time.Second
@@ -98,7 +107,22 @@ func Assess(f *Facts) Assessment {
 		a.Replace = a.Fault
 	}
 	a.Redirect = cannotServe(f) && peersAreBetter(f, fault)
+	a.NoLeader = f.LeaderlessFor >= LeaderlessGrace && !failingOver(f)
 	return a
+}
+
+// failingOver reports whether the whole cluster is waiting for its next Primary, so that no other
+// node would serve a client better.
+func failingOver(f *Facts) bool {
+	switch {
+	case f.LeaderlessFor >= longestFailover, f.leads(), f.Stopping, f.Mismatch+f.Objection+f.Shortage != "":
+		return false
+	case f.PeersServed >= followWithin, !f.Heard && f.Lock.Serving && f.Lock.Renewed:
+		return false // the cluster works without this node
+	}
+	// Without an elector, this node's side must be the one that can elect, or as large as the other.
+	side, rest := 1+f.PeersWaiting, f.Peers-f.PeersWaiting
+	return f.Heard || f.Peers > 0 && side >= rest && f.Unavailable == ""
 }
 
 func eligibility(f *Facts) Eligibility {

@@ -181,3 +181,30 @@ func TestEligibilityNamesTheReason(t *testing.T) {
 		}
 	}
 }
+
+func TestNoLeader(t *testing.T) {
+	peers := func(all, waiting int) change { return func(f *Facts) { f.Peers, f.PeersWaiting = all, waiting } }
+	for name, c := range map[string]struct {
+		facts *Facts
+		want  bool
+	}{
+		"with a Primary":           {replica(unheard), false},
+		"for a moment":             {replica(leaderless, unheard, func(f *Facts) { f.LeaderlessFor-- }), false},
+		"an elector is at work":    {replica(leaderless), false},
+		"the elector is lost too":  {replica(leaderless, unheard, peers(2, 1)), false},
+		"the last of two":          {replica(leaderless, unheard, peers(1, 0)), false},
+		"a peer is just ahead":     {replica(leaderless, func(f *Facts) { f.PeersServed = time.Second }), false},
+		"a peer stays ahead":       {replica(leaderless, func(f *Facts) { f.PeersServed = followWithin }), true},
+		"alone without an elector": {replica(leaderless, unheard), true},
+		"cut off":                  {replica(leaderless, unheard, peers(2, 0)), true},
+		"two of five":              {replica(leaderless, unheard, peers(4, 1)), true},
+		"the other of two works":   {replica(leaderless, unheard, peers(1, 0), clusterWorks), true},
+		"without the bucket":       {replica(leaderless, unheard, peers(2, 1), func(f *Facts) { f.Unavailable = "down" }), true},
+		"too few voters":           {replica(leaderless, func(f *Facts) { f.Shortage = "missing" }), true},
+		"for too long":             {replica(leaderless, func(f *Facts) { f.LeaderlessFor = longestFailover }), true},
+	} {
+		if got := Assess(c.facts).NoLeader; got != c.want {
+			t.Errorf("%s: NoLeader is %t, want %t", name, got, c.want)
+		}
+	}
+}

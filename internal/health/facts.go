@@ -67,6 +67,11 @@ type Facts struct {
 	PrimaryUnfit   bool      // the verdict lists the Primary, which includes a silent one
 	PrimaryAnswers bool      // another node has answered its last probe as the active Primary
 
+	// The other members, by the answers to their last probes.
+	Peers        int           // without those that fell silent while this node still had its Primary
+	PeersWaiting int           // those that answer, and have no Primary
+	PeersServed  time.Duration // how long one of them has had a Primary while this node has had none
+
 	// The past.
 	Joined     bool          // the node has taken part in the cluster with this disk
 	FaultFor   time.Duration // how long Assessment.Fault has been set without a break

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
+	"github.com/netsy-io/netsy/internal/status/findings"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -16,12 +18,32 @@ import (
 type link struct {
 	*fitness.Gauge
 	answer atomic.Pointer[pb.NodeState] // nil if the last probe failed
+	heard  atomic.Pointer[time.Time]    // when a probe last succeeded; nil if none has
 }
 
 // answersAsPrimary reports whether a peer answered its last probe as the active Primary.
 func (m *Monitor) answersAsPrimary(nodeID string) bool {
 	l, ok := m.links.Load(nodeID)
 	return ok && l.(*link).answer.Load().GetPrimaryState() == pb.PrimaryState_PRIMARY_STATE_ACTIVE
+}
+
+// observePeers fills in the facts about the other members. It reports whether one has a Primary.
+func (m *Monitor) observePeers(f *Facts) (served bool) {
+	for _, l := range m.links.Range {
+		if at := l.(*link).heard.Load(); at == nil || time.Since(*at) > f.LeaderlessFor+fitness.SilenceLimit {
+			continue
+		}
+		f.Peers++
+		switch s := l.(*link).answer.Load(); {
+		case s == nil:
+		case s.PrimaryState == pb.PrimaryState_PRIMARY_STATE_ACTIVE, s.GetFollowingEpoch() > 0,
+			s.FollowingEpoch == nil && s.GetReadiness().GetCode() == string(findings.CodeOK):
+			served = true
+		default:
+			f.PeersWaiting++
+		}
+	}
+	return served
 }
 
 // probeLinks probes the link to each other member, until ctx ends.
@@ -85,6 +107,7 @@ func (m *Monitor) probeLink(ctx context.Context, nodeID string, l *link) bool {
 			if l.answer.Store(answer); err != nil {
 				return fmt.Errorf("%s gets no answer from %s", m.cfg.NodeID, address)
 			}
+			l.heard.Store(new(time.Now()))
 			return nil
 		})
 		<-turn.Done()

@@ -73,6 +73,7 @@ type Monitor struct {
 	joined       bool
 	faultSince   time.Time // zero while the machine has no fault
 	releasable   bool
+	leftOutSince time.Time // zero unless a peer has a Primary, and this node has none
 }
 
 // New returns a monitor that has no facts yet. It doesn't call cfg.Node.
@@ -111,8 +112,17 @@ func (m *Monitor) Facts() *Facts {
 	if outage := m.cfg.Reach.Away(); outage.Lasts() {
 		f.Unavailable = outage.Describe()
 	}
+	leftOut := m.observePeers(f) && !f.HasLeader
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	switch {
+	case !leftOut:
+		m.leftOutSince = time.Time{}
+	case m.leftOutSince.IsZero():
+		m.leftOutSince = time.Now()
+	default:
+		f.PeersServed = time.Since(m.leftOutSince)
+	}
 	if m.degraded != nil {
 		f.Degraded = *m.degraded
 	}

@@ -40,6 +40,8 @@ type conn struct {
 	state       *peerpb.NodeState    // from the last heartbeat; nil while the stream is down
 	lastState   *peerpb.NodeState    // the state from the last heartbeat, kept even after the stream ends
 	missing     bool                 // a session has failed, and no heartbeat has come since
+	unreachable bool                 // the node has fallen silent, or a new connection to it has failed too
+	refused     record.Epoch         // the epoch in which the node, as Primary, last refused a connection
 	lastContact time.Time            // when the last heartbeat arrived, or when the registration was first seen
 	reconnected time.Time            // when a heartbeat last ended a silence; see endsSilence
 	leaves      bool                 // the last heartbeat under this registration announced a graceful shutdown
@@ -87,7 +89,7 @@ func (c *conn) listen(ctx context.Context) {
 			continue
 		}
 		err := c.session(ctx)
-		c.lost()
+		retryNow := c.lost(errors.Is(err, errSilent))
 		if ctx.Err() != nil {
 			return
 		}
@@ -96,7 +98,7 @@ func (c *conn) listen(ctx context.Context) {
 			last = s
 			c.leader.e.opt.Logger.Info("node is unreachable", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
 		}
-		if wait.For(ctx, c.leader.e.opt.RetryEvery) != nil {
+		if !retryNow && wait.For(ctx, c.leader.e.opt.RetryEvery) != nil {
 			return
 		}
 	}
@@ -107,16 +109,24 @@ func failureKind(err error) string { return localPort.ReplaceAllString(err.Error
 
 var localPort = regexp.MustCompile(`:\d+->`) // matches the format of net.OpError
 
-// lost marks the node as unreachable after a session has ended.
-func (c *conn) lost() {
-	c.leader.mu.Lock()
-	heard := c.state != nil
-	c.client, c.state, c.pushed, c.missing = nil, nil, nil, true
-	c.leader.pollNow = c.leader.pollNow || heard && c.leaves
-	c.leader.mu.Unlock()
-	if heard {
-		c.leader.nudge()
+// lost marks the node as missing after a session has ended. It reports whether to connect again at
+// once: only a second attempt tells a dead Primary from a reset connection.
+func (c *conn) lost(silent bool) (retryNow bool) {
+	l := c.leader
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	heard, primary := c.state != nil, c.id == l.cluster.Primary.NodeID
+	// A node that another elector takes over again and again must not make this loop spin.
+	retryNow = heard && primary && !silent && time.Since(c.reconnected) > l.e.opt.RetryEvery
+	if heard || primary && !c.unreachable {
+		l.nudge()
 	}
+	if c.unreachable = silent || !heard; c.unreachable && primary && !silent {
+		c.refused = l.cluster.Epoch
+	}
+	c.client, c.state, c.pushed, c.missing = nil, nil, nil, true
+	l.pollNow = l.pollNow || heard && c.leaves
+	return retryNow
 }
 
 // endsSilence reports whether s comes from a missing node that has not restarted meanwhile. The caller holds mu.
@@ -208,10 +218,14 @@ func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatRepl
 	}
 	old, now := c.state, time.Now()
 	if c.endsSilence(s) {
-		c.reconnected = now
+		if c.reconnected = now; c.refused > 0 && c.refused < l.cluster.Epoch {
+			l.hasty = now
+		}
 	}
+	c.unreachable, c.refused = false, 0
 	c.state, c.lastState, c.lastContact, c.leaves, c.missing = s, s, now, s.Leaving, false
-	if old == nil || old.Health != s.Health || old.PrimaryState != s.PrimaryState || old.Incarnation != s.Incarnation {
+	if old == nil || old.Health != s.Health || old.PrimaryState != s.PrimaryState || old.Incarnation != s.Incarnation ||
+		old.GetFollowingEpoch() != s.GetFollowingEpoch() {
 		l.nudge()
 	}
 	if seq := s.GetHistory().GetSeq(); c.id == l.cluster.Primary.NodeID && seq > l.cluster.Seq && seq != old.GetHistory().GetSeq() {

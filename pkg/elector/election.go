@@ -50,13 +50,19 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	}
 	l.closeLeases()
 	step := l.askPrior(ctx)
-	for left := l.leasesLeft(); step == Wait && left <= l.e.opt.RetryEvery; left = l.leasesLeft() {
-		// The leases expire soon, so wait here instead of reading the bucket again. Continue as soon as they have
-		// expired, and ask the previous Primary as soon as it is back.
+	for end := time.Now().Add(l.e.opt.RetryEvery); step == Wait; step = l.askPrior(ctx) {
+		// Wait here for a while, instead of reading the bucket again: the leases may expire, the
+		// Primary may return, or the voters may report that they have lost it.
+		left := l.leasesLeft()
+		if left == 0 || left > l.e.opt.RetryEvery {
+			left = time.Until(end)
+		}
+		if left <= 0 {
+			break
+		}
 		if err := l.awaitChange(ctx, left); err != nil {
 			return waiting, err
 		}
-		step = l.askPrior(ctx)
 	}
 	switch step {
 	case Wait:
@@ -105,6 +111,7 @@ type ballot struct {
 	rule     registry.Durability // the rule in the version of cluster.json that step 4 replaces
 	hint     TransferHint
 	conds    conditions
+	lost     *conn             // the previous Primary, if it is not worth waiting for
 	expected fitness.Grade     // the best grade that could be elected, according to the heartbeats
 	replaces fitness.Condition // the previous Primary's condition, if a fitter node is to take over
 }
@@ -119,6 +126,9 @@ func (l *leader) newBallot() *ballot {
 	}
 	b := &ballot{rule: l.cluster.Durability, hint: HintFor(reports, l.cluster.Epoch+1), conds: l.assess()}
 	b.replaces, b.expected = l.outranked(b.conds), b.gradeOf(b.prospects(l.heard()))
+	if c := l.nodes[l.cluster.Primary.NodeID]; l.lost(c) {
+		b.lost = c
+	}
 	if b.hint.Epoch > 0 { // an operator's choice of successor takes precedence over a suspected fault
 		maps.DeleteFunc(b.conds, func(_ string, c fitness.Condition) bool { return !c.Grade.Unfit() })
 	}
@@ -206,12 +216,28 @@ func (l *leader) askPrior(ctx context.Context) Step {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p.LeasesOver, p.PromisedNext = l.leases.over(time.Now()), l.promisedNext()
-	p.Unfit = l.outranked(l.assess()).Grade.Unfit()
+	p.Unfit, p.LeaseFree = l.outranked(l.assess()).Grade.Unfit(), l.cluster.LeaseFree()
+	p.Followed, p.Lost = followed(&l.cluster, l.heard()), l.lost(c)
 	step := Judge(p)
-	if step == Go {
+	// Leases that are only waived still count if the election fails, and the Primary resumes them.
+	if step == Go && (!p.LeaseFree || p.LeasesOver || steppedDown(p)) {
 		l.leases.clear()
 	}
 	return step
+}
+
+// hastePause is how long the leader gives refusing Primaries the leases' timeout, after one that it
+// had deposed turned out to be running.
+const hastePause = 10 * time.Minute
+
+// lost reports whether a lease-free Primary, whose connection is c, is lost to both the leader and
+// the voters. The caller holds mu.
+func (l *leader) lost(c *conn) bool {
+	if c == nil || !l.cluster.LeaseFree() {
+		return false
+	}
+	neverHeard := c.lastState == nil && time.Since(c.lastContact) >= lateGrace // a new leader
+	return (c.unreachable || neverHeard) && time.Since(l.hasty) >= hastePause && lostByVoters(&l.cluster, l.heard())
 }
 
 // priorAnswer returns the previous Primary's state, or nil if that node doesn't answer.
@@ -224,9 +250,16 @@ func (l *leader) priorAnswer(ctx context.Context, c *conn) *peerpb.NodeState {
 	heartbeat, heard := c.lastState, c.state != nil
 	last := Prior{Epoch: l.cluster.Epoch, Primary: l.cluster.Primary, Answer: heartbeat}
 	left := l.leases.left(time.Now())
+	if l.cluster.LeaseFree() {
+		left = 0
+	}
+	lost := l.lost(c)
 	l.mu.Unlock()
-	if steppedDown(last) {
+	switch {
+	case steppedDown(last):
 		return heartbeat
+	case lost:
+		return nil
 	}
 	if !heard {
 		var cancel context.CancelFunc
@@ -270,7 +303,8 @@ func (l *leader) tellPrior(ctx context.Context) error {
 func (l *leader) survey(ctx context.Context, b *ballot, reports *nodeReports) ([]*peerpb.NodeState, error) {
 	c := l.clusterNow()
 	next := c.Epoch + 1
-	answers, silent := l.askAll(ctx, l.all(), b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
+	nodes := slices.DeleteFunc(l.all(), func(n *conn) bool { return n == b.lost })
+	answers, silent := l.askAll(ctx, nodes, b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
 		ctx, cancel := context.WithTimeout(ctx, l.surveyTimeout(n))
 		defer cancel()
 		s, err := n.askState(ctx)

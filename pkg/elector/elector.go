@@ -50,7 +50,7 @@ func New(opt Options) (*Elector, error) {
 	e.reg = registry.ForServer(opt.Store, opt.ClusterID, keys).WithWitness(&e.lastSeen)
 	var ask func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error)
 	if opt.ElectorCredentials != nil || opt.DialElector != nil {
-		e.asker = &asker{creds: opt.ElectorCredentials, given: opt.DialElector}
+		e.asker = &asker{creds: opt.ElectorCredentials, given: opt.DialElector, gone: e.holderGone}
 		ask = e.asker.ask
 	}
 	lock, err := leaderlock.New(leaderlock.Options{
@@ -150,9 +150,16 @@ func (e *Elector) nodeHasData(ctx context.Context) bool {
 
 // lead is one term as the leading elector, begun while the lock is held.
 func (e *Elector) lead(ctx context.Context) error {
+	var known *roster
+	var reading sync.WaitGroup
+	reading.Go(func() { known = readRoster(ctx, e.reg, e.opt.RequestTimeout) })
+	began := time.Now()
 	c, err := e.becomeLeader(ctx)
-	if err != nil {
+	if reading.Wait(); err != nil {
 		return err
+	}
+	if time.Since(began) > e.opt.RequestTimeout {
+		known = nil
 	}
 	// The result of e.lock.Vacant is valid only while this elector still holds the lock. Otherwise another elector may
 	// have granted leases in the meantime.
@@ -172,7 +179,7 @@ func (e *Elector) lead(ctx context.Context) error {
 		e.opt.Metrics.leave()
 		e.opt.Logger.Info("leadership ended", "event", logevent.ElectorOfficeEnded, "office", c.ElectorTerm)
 	}()
-	return l.run(ctx)
+	return l.run(ctx, known)
 }
 
 // becomeLeader establishes the cluster's initial history if necessary, and then rewrites cluster.json, which fences any
@@ -184,9 +191,6 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 		c, err := e.origin.EnsureCluster(ctx)
 		if err == nil { // an elector with the other kind of trust may have created the cluster since this elector started
 			err = registry.CheckTrust(c.Trust, registry.TrustOf(e.opt.Dialer))
-		}
-		if err == nil {
-			err = e.reportLate(ctx, &c)
 		}
 		var id string
 		if err == nil {

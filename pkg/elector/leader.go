@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
@@ -37,6 +38,8 @@ type leader struct {
 	announced     announcement
 	absent        absence
 	asked         record.Epoch // the last epoch that nodes were asked to promise in this term
+	fresh         bool         // the nodes and cluster.json were read just now, while becoming leader
+	checkedLate   bool         // this term has looked for a late bootstrap.netsy
 	lastLoggedErr string       // the last error logged, so that a persistent error is logged only once
 
 	mu            sync.Mutex
@@ -52,6 +55,7 @@ type leader struct {
 	asking        bool      // a Primary is being asked to remove a voter
 
 	replacements replacements
+	hasty        time.Time // when a Primary that had refused connections came back deposed
 }
 
 // announcement remembers which Primary was told of its election, and when.
@@ -73,10 +77,15 @@ func newLeader(e *Elector, c registry.Cluster, vacant time.Time) *leader {
 }
 
 // run leads until ctx ends or a permanent error occurs. It waits for its goroutines before it returns.
-func (l *leader) run(ctx context.Context) error {
+// If the nodes are known, the first election needs no poll.
+func (l *leader) run(ctx context.Context, known *roster) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer l.wg.Wait()
 	defer cancel()
+	if known != nil {
+		l.list, l.fresh, l.lastPoll, l.pollInterval = known.list, true, time.Now(), l.e.opt.RetryEvery
+		l.syncConns(ctx, known.nodes, known.members)
+	}
 	for {
 		epoch := l.cluster.Epoch // no lock is needed, because only this goroutine changes l.cluster
 		err := l.tick(ctx)
@@ -115,7 +124,9 @@ func (l *leader) retryNow(err error, epochUsed bool) bool {
 // tick polls the bucket if that is due, and runs an election if one is needed.
 func (l *leader) tick(ctx context.Context) error {
 	l.countNodes()
-	if hasPrimary := l.hasPrimary(); !hasPrimary || l.pollDue() {
+	if l.fresh {
+		l.fresh = false
+	} else if hasPrimary := l.hasPrimary(); !hasPrimary || l.pollDue() {
 		if err := l.poll(ctx, hasPrimary); err != nil {
 			return err
 		}
@@ -158,7 +169,10 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 			return err
 		}
 	}
-	if l.hasPrimary() { // skip this step without a Primary, so that it can't delay an election or make it fail
+	if l.hasPrimary() { // skip these steps without a Primary, so that they can't delay an election or make it fail
+		if !l.checkedLate {
+			l.checkedLate = l.e.reportLate(ctx, &before) == nil
+		}
 		if err := l.tidyMembers(ctx); err != nil {
 			l.e.opt.Logger.Debug("could not clean up members.json, trying again at the next poll", "error", err)
 		}
@@ -222,6 +236,33 @@ func (l *leader) discover(ctx context.Context) (found discovery, err error) {
 	}
 	found.changed = l.syncConns(ctx, nodes, members)
 	return found, nil
+}
+
+// roster is the registered nodes and their member ids.
+type roster struct {
+	list    *registry.NodeList
+	nodes   []registry.Node
+	members registry.Members
+}
+
+// readRoster returns nil unless it finds every node with a member id within the given time. The
+// leader's first poll handles the other cases.
+func readRoster(ctx context.Context, reg *registry.Registry, within time.Duration) *roster {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	r := &roster{list: reg.NewNodeList()}
+	var members errgroup.Group
+	members.Go(func() (err error) {
+		r.members, err = reg.Members(ctx)
+		return err
+	})
+	nodes, problems, err := r.list.Refresh(ctx)
+	if errors.Join(members.Wait(), err) != nil || len(problems) > 0 ||
+		slices.ContainsFunc(nodes, func(n registry.Node) bool { return r.members.IDs[n.NodeID] == 0 }) {
+		return nil
+	}
+	r.nodes = nodes
+	return r
 }
 
 // discovery is the result of discover.

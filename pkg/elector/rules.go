@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -21,6 +22,9 @@ type Prior struct {
 	Patience  bool // the announcement is so recent that the term may still start
 
 	LeasesOver   bool // all read leases have expired
+	LeaseFree    bool // the Primary uses no read lease; see registry.Cluster.LeaseFree
+	Lost         bool // the leader has failed to reconnect to the Primary, and the voters have lost it too
+	Followed     bool // most nodes that the leader hears still follow the Primary
 	PromisedNext bool // a node has promised the next epoch, and no longer follows this Primary
 	Unfit        bool // the Primary is unfit, and a fitter node can take over
 }
@@ -46,7 +50,7 @@ func Judge(p Prior) Step {
 		return Go // there has never been a Primary
 	}
 	if p.Primary.IsZero() || !answered(p) {
-		return byLeases(p)
+		return withoutAnswer(p)
 	}
 	a := p.Answer
 	switch served := record.Epoch(a.ServedEpoch); {
@@ -69,12 +73,44 @@ func Judge(p Prior) Step {
 	}
 }
 
-// byLeases returns Go only once all leases have expired.
+// withoutAnswer decides about a Primary that the leader can't reach. That alone proves nothing, so
+// the nodes' view counts too. If they disagree, the leases' timeout gives the Primary time to return.
+func withoutAnswer(p Prior) Step {
+	if !p.PromisedNext && (p.Followed || !p.Lost && !p.LeasesOver) {
+		return Wait
+	}
+	return byLeases(p)
+}
+
+// byLeases returns Go only if no read lease can be in use.
 func byLeases(p Prior) Step {
-	if p.LeasesOver {
+	if p.LeasesOver || p.LeaseFree {
 		return Go
 	}
 	return Wait
+}
+
+// followed reports whether c's Primary and its followers outnumber the other nodes. A node with a
+// bad link to the Primary doesn't count as a follower, because it could not connect again.
+func followed(c *registry.Cluster, heard []*peerpb.NodeState) bool {
+	followers := 0
+	for _, s := range heard {
+		if record.Epoch(s.GetFollowingEpoch()) == c.Epoch && !s.GetVitals().GetLinks()[c.Primary.NodeID].GetBad() {
+			followers++
+		}
+	}
+	return followers > 0 && 1+followers > len(heard)-followers
+}
+
+// lostByVoters reports whether the voters that follow no Primary are enough for an election.
+func lostByVoters(c *registry.Cluster, heard []*peerpb.NodeState) bool {
+	var lost []registry.NodeRef
+	for _, s := range heard {
+		if s.FollowingEpoch != nil && *s.FollowingEpoch == 0 && refOf(s) != c.Primary {
+			lost = append(lost, refOf(s))
+		}
+	}
+	return quorum.EnoughPromises(c.Durability, lost)
 }
 
 // answered reports whether p.Answer is complete, and comes from the Primary's incarnation.

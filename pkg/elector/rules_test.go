@@ -373,3 +373,55 @@ func TestHintMet(t *testing.T) {
 		}
 	}
 }
+
+// Without an answer from the Primary, an election begins only if no lease can be in use, and never
+// against the view of the nodes.
+func TestJudgeWithoutAnAnswer(t *testing.T) {
+	for bits := range 1 << 5 {
+		p := Prior{
+			Epoch:        2,
+			Primary:      registry.NodeRef{NodeID: "p", Incarnation: "i"},
+			LeasesOver:   bits&1 != 0,
+			LeaseFree:    bits&2 != 0,
+			Lost:         bits&4 != 0,
+			Followed:     bits&8 != 0,
+			PromisedNext: bits&16 != 0,
+		}
+		safe := p.LeasesOver || p.LeaseFree
+		needed := p.PromisedNext || !p.Followed && (p.Lost || p.LeasesOver)
+		if got := Judge(p); (got == Go) != (safe && needed) || got != Go && got != Wait {
+			t.Errorf("%+v: %v, want go: %t", p, got, safe && needed)
+		}
+	}
+}
+
+func TestViewOfTheNodes(t *testing.T) {
+	const follows, lost, released, badLink = 'f', 'l', 'r', 'b'
+	for replicas, want := range map[string]struct{ followed, lost bool }{
+		"ff": {true, false}, "fl": {true, false}, "ll": {false, true}, "l": {false, false},
+		"rr": {false, false}, "lr": {false, false}, "bl": {false, false},
+		"flll": {false, true}, "ffll": {true, false},
+	} {
+		c := registry.Cluster{Epoch: 2, Primary: registry.NodeRef{NodeID: "p", Incarnation: "i"}}
+		c.Durability = registry.Durability{Mode: registry.ModeQuorum, Quorum: -1, Voters: []registry.NodeRef{c.Primary}}
+		var heard []*peerpb.NodeState
+		for i, kind := range replicas {
+			s := &peerpb.NodeState{NodeId: string(rune('a' + i)), Incarnation: "i"}
+			switch kind {
+			case follows, badLink:
+				s.FollowingEpoch = new(int64(2))
+				s.Vitals = &peerpb.Vitals{Links: map[string]*peerpb.Reading{"p": {Bad: kind == badLink}}}
+			case lost:
+				s.FollowingEpoch = new(int64(0))
+			case released:
+			}
+			heard, c.Durability.Voters = append(heard, s), append(c.Durability.Voters, refOf(s))
+		}
+		if len(replicas) == 1 { // a third voter is silent
+			c.Durability.Voters = append(c.Durability.Voters, registry.NodeRef{NodeID: "z", Incarnation: "i"})
+		}
+		if followed(&c, heard) != want.followed || lostByVoters(&c, heard) != want.lost {
+			t.Errorf("%s: followed: %t, lost: %t, want %+v", replicas, followed(&c, heard), lostByVoters(&c, heard), want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -50,7 +53,14 @@ func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembers
 			unheard = append(unheard, id)
 		}
 	}
-	return &peerpb.ListMembersResponse{Members: l.state.Members, Unheard: unheard, Seq: l.state.Seq, LockWriteId: a.Renewal, AnswerId: a.ID}, nil
+	return &peerpb.ListMembersResponse{
+		Members:      l.state.Members,
+		Unheard:      unheard,
+		Seq:          l.state.Seq,
+		LockWriteId:  a.Renewal,
+		AnswerId:     a.ID,
+		OtherStandby: a.OtherStandby,
+	}, nil
 }
 
 // asker asks the lock's holder whether it still leads, over a persistent connection. Only the field last is safe for
@@ -63,6 +73,9 @@ type asker struct {
 
 	given func(address string) peerpb.ElectionClient // see Options.DialElector
 
+	gone    func(context.Context, []*peerpb.Member) bool // see Elector.holderGone
+	members []*peerpb.Member                             // from the last answer
+
 	last atomic.Pointer[peerpb.ListMembersResponse] // nil if the last request failed
 }
 
@@ -72,15 +85,45 @@ func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe
 	if err != nil {
 		return leaderlock.Answer{}, err
 	}
-	r, err := client.ListMembers(ctx, &peerpb.ListMembersRequest{Standby: q.Standby, Answer: q.Shown})
+	request := &peerpb.ListMembersRequest{Standby: q.Standby, Answer: q.Shown}
+	r, err := client.ListMembers(ctx, request)
+	if peer.CauseOf(err) == peer.Broken { // only a new connection tells whether the holder runs
+		r, err = client.ListMembers(ctx, request)
+	}
 	a.last.Store(r)
 	if err == nil {
-		return leaderlock.Answer{Renewal: r.LockWriteId, ID: r.AnswerId}, nil
+		a.members = r.Members
+		return leaderlock.Answer{Renewal: r.LockWriteId, ID: r.AnswerId, OtherStandby: r.OtherStandby}, nil
+	}
+	if peer.CauseOf(err) == peer.NothingListens && a.gone != nil && a.gone(ctx, a.members) {
+		err = errors.Join(leaderlock.ErrHolderGone, err)
 	}
 	if status.Code(err) == codes.DeadlineExceeded { // the host may be gone, and its name may later resolve to another address
 		err = errors.Join(err, a.close())
 	}
 	return leaderlock.Answer{}, fmt.Errorf("elector: asking %s at %s: %w", h.LeaderID, h.Address, err)
+}
+
+// holderGone reports whether most of the members have lost the leading elector. A connection that
+// is refused proves nothing by itself, because a firewall can refuse too.
+func (e *Elector) holderGone(ctx context.Context, members []*peerpb.Member) bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var lost atomic.Int64
+	enough := func() bool { return 2*int(lost.Load()) > len(members) }
+	var asking sync.WaitGroup
+	for _, m := range members {
+		asking.Go(func() {
+			s := peer.State(ctx, e.opt.Dialer, registry.Node{NodeID: m.NodeId, PeerURLs: m.PeerUrls}, &peerpb.GetNodeStateRequest{})
+			if s != nil && s.ElectorConnected != nil && !*s.ElectorConnected {
+				if lost.Add(1); enough() {
+					cancel()
+				}
+			}
+		})
+	}
+	asking.Wait()
+	return enough()
 }
 
 func (a *asker) client(addr string) (peerpb.ElectionClient, error) {

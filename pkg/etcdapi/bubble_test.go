@@ -89,6 +89,8 @@ type bubbleNode struct {
 	*Server
 	b   *bubble
 	cut atomic.Bool
+	// refuses makes the node send its clients elsewhere.
+	refuses atomic.Bool
 	// txn, if set, intercepts the node's transactions. Calling do runs the transaction on the Primary.
 	txn func(ctx context.Context, do func() (*pb.TxnResponse, error)) (*pb.TxnResponse, error)
 }
@@ -106,6 +108,9 @@ func (n *bubbleNode) Leader() LeaderView { return nil }
 func (n *bubbleNode) MemberID() uint64   { return 1 }
 
 func (n *bubbleNode) Primary(ctx context.Context) (Primary, error) {
+	if n.refuses.Load() {
+		return nil, ErrUseOtherNode
+	}
 	if n.cut.Load() {
 		<-ctx.Done()
 		return nil, primary.ErrNotPrimary

@@ -3,6 +3,7 @@ package etcdapi
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -79,6 +80,9 @@ func (s *Server) contend(ctx context.Context, c *contender) (*pb.ResponseHeader,
 	}
 	if s.contenders.stopping.Err() != nil {
 		return nil, rpctypes.ErrGRPCStopped
+	}
+	if c.header != nil && errors.Is(err, ErrUseOtherNode) { // this node may be unable to delete the key
+		return nil, rpctypes.ErrGRPCTimeout
 	}
 	return nil, err
 }

@@ -1,6 +1,8 @@
 package etcdapi
 
 import (
+	"errors"
+
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -8,6 +10,11 @@ import (
 
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
+
+// errListElsewhere takes the place of ErrUseOtherNode for RangeStream, which etcd's client never
+// retries. On this code kube-apiserver repeats the list with Range, which the client does retry on
+// another endpoint.
+var errListElsewhere = status.Error(codes.Unimplemented, "netsy: this node can't serve now: use Range, or another node")
 
 // rangeStream answers a read in parts. A slow client blocks only its own stream. The method can't be named RangeStream,
 // because etcd 3.7's KVServer declares that method with a type that etcd 3.6 lacks.
@@ -17,6 +24,9 @@ func (s *kvServer) rangeStream(req *pb.RangeRequest, g grpc.ServerStream) error 
 	}
 	ctx := g.Context()
 	sn, err := s.snapshot(ctx, req.Serializable)
+	if errors.Is(err, ErrUseOtherNode) {
+		return errListElsewhere
+	}
 	if err != nil {
 		return toStatus(ctx, err)
 	}

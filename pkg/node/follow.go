@@ -145,7 +145,8 @@ func (n *Node) followOrLoad(ctx context.Context, l leadership, client pb.PeerCli
 // followOnce opens one stream to the Primary, and replicates until that stream ends.
 func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClient) error {
 	following, over := context.WithCancel(ctx)
-	fwd := forward.NewClient(client, n.log.Named("forward"), n.meters.forward)
+	asker := func() forward.Asker { return forward.Asker{Node: n.ref(), Promised: n.mvcc.ElectionState().Promised} }
+	fwd := forward.NewClient(client, asker, n.log.Named("forward"), n.meters.forward)
 	defer fwd.Close()
 	defer n.state.setRemote(nil)
 	defer n.primaryQuota.Store(nil)
@@ -157,7 +158,7 @@ func (n *Node) followOnce(ctx context.Context, l leadership, client pb.PeerClien
 		Agreed: func() { n.loading.Store(true) },
 		Following: func() {
 			n.loading.Store(false)
-			n.state.setRemote(&remote{Client: fwd, store: n.mvcc, following: following})
+			n.state.setRemote(&remote{Client: fwd, epoch: l.epoch, store: n.mvcc, following: following})
 			n.usage.Resume()
 		},
 		WritesWait: n.state.setWritesWait,

@@ -22,7 +22,6 @@ func TestMembersAreNeverEmpty(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			n := &Node{o: Options{Members: elector}, log: hclog.NewNullLogger(), state: newState()}
-			defer n.state.close()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			if got, err := (backend{n}).Members(ctx); !errors.Is(err, primary.ErrNotPrimary) {

@@ -92,11 +92,12 @@ func (n *Node) nodeState(es mvcc.ElectionState) *pb.NodeState {
 			Code: string(ready.Code), Reason: validText(ready.Reason),
 			Warning: validText(ready.Warning.Reason), WarningCode: string(ready.Warning.Code),
 		},
-		Quota:   n.quotaOfTerm(),
-		Users:   users,
-		History: n.monitor.report(),
-		Vitals:  n.health.Vitals(),
-		Copy:    n.healer.Report(),
+		Quota:          n.quotaOfTerm(),
+		FollowingEpoch: new(int64(n.state.following())),
+		Users:          users,
+		History:        n.monitor.report(),
+		Vitals:         n.health.Vitals(),
+		Copy:           n.healer.Report(),
 	}
 }
 
@@ -141,8 +142,8 @@ type local struct {
 
 // ReadIndex proves the term, and returns the committed and compaction revisions. The latter makes a completed
 // compaction visible to later reads on every node.
-func (l local) ReadIndex(ctx context.Context) (forward.ReadIndex, error) {
-	sn, err := l.Snapshot(ctx)
+func (l local) ReadIndex(ctx context.Context, asker forward.Asker) (forward.ReadIndex, error) {
+	sn, err := l.SnapshotFor(ctx, asker.Node, asker.Promised)
 	if err != nil {
 		return forward.ReadIndex{}, err
 	}

@@ -17,6 +17,7 @@ import (
 // caught up.
 type remote struct {
 	*forward.Client
+	epoch     record.Epoch
 	store     *mvcc.Store
 	following context.Context // cancelled when the follow stream ends
 }

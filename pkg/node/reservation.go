@@ -37,7 +37,7 @@ func (o clusterRecord) DeferSeal(ctx context.Context, starts []registry.EpochSta
 		return err
 	}
 	_, err = o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
-		c.DeferredSeal, c.DeferredStarts = o.epoch, starts
+		c.DeferredSeal, c.DeferredStarts, c.LeaseFreeEpoch = o.epoch, starts, o.epoch
 		return nil
 	})
 	return asDeposed(err)

@@ -249,7 +249,7 @@ func (o clusterRecord) StartState(ctx context.Context) (primary.StartState, erro
 // SetDurability records the durability rule in cluster.json.
 func (o clusterRecord) SetDurability(ctx context.Context, d registry.Durability) error {
 	_, err := o.n.witnessed.UpdateAsPrimary(ctx, o.epoch, o.n.ref(), func(c *registry.Cluster) error {
-		c.Durability = d.Clone()
+		c.Durability, c.LeaseFreeEpoch = d.Clone(), o.epoch
 		return nil
 	})
 	return asDeposed(err)

@@ -89,7 +89,6 @@ func (n *Node) Run(ctx context.Context) error {
 	if f := n.fatal(); f != nil && !errors.Is(err, f) { // runRoles may already have returned the fatal error
 		err = errors.Join(err, f)
 	}
-	n.state.close()
 	return n.closeStore(err, diskNeeded)
 }
 

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/cluster/primary"
-	"github.com/netsy-io/netsy/internal/health"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // state is the node's shared view of itself and of the cluster. The channel state.changed is closed and replaced on
@@ -30,13 +30,13 @@ type state struct {
 	waitersFailed chan struct{} // closed when requests can no longer reach any Primary through this node
 
 	leaderless time.Time     // when the node lost its leader; zero while it has one
-	lost       chan struct{} // closed after health.LeaderlessGrace without a leader
-	lostTimer  *time.Timer
+	lost       chan struct{} // see Lost
 }
 
 func newState() *state {
 	s := &state{
 		changed: make(chan struct{}),
+		lost:    make(chan struct{}),
 		role:    pb.PrimaryState_PRIMARY_STATE_REPLICA,
 		cluster: &pb.ClusterState{}, stopping: make(chan struct{}), waitersFailed: make(chan struct{}),
 	}
@@ -98,6 +98,16 @@ func (s *state) setRemote(r *remote) {
 	})
 }
 
+// following returns the epoch of the Primary that this node follows, or 0.
+func (s *state) following() record.Epoch {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.remote == nil || s.remote.over() {
+		return 0
+	}
+	return s.remote.epoch
+}
+
 // setWritesWait records why the followed Primary's writes are blocked, or "" if they are not.
 func (s *state) setWritesWait(why string) { s.update(func(s *state) { s.waits = why }) }
 
@@ -136,7 +146,6 @@ func (s *state) isStopping() bool {
 // gainLeader and loseLeader are called with the lock held (or before the state is shared).
 func (s *state) gainLeader() {
 	s.leaderless = time.Time{}
-	s.lostTimer.Stop()
 	select {
 	case <-s.lost:
 		s.lost = make(chan struct{})
@@ -144,24 +153,19 @@ func (s *state) gainLeader() {
 	}
 }
 
-func (s *state) loseLeader() {
-	lost := make(chan struct{})
-	if s.lost != nil {
-		select {
-		case <-s.lost:
-		default:
-			lost = s.lost // streams are still waiting on this channel
+func (s *state) loseLeader() { s.leaderless = time.Now() }
+
+// giveUpOnLeader closes the channel of Lost, unless the node has found a leader meanwhile.
+func (s *state) giveUpOnLeader() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	select {
+	case <-s.lost:
+	default:
+		if !s.leaderless.IsZero() {
+			close(s.lost)
 		}
 	}
-	s.leaderless, s.lost = time.Now(), lost
-	since := s.leaderless
-	s.lostTimer = time.AfterFunc(health.LeaderlessGrace, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.leaderless.Equal(since) {
-			close(lost)
-		}
-	})
 }
 
 // HasLeader reports whether there is a Primary.
@@ -171,18 +175,11 @@ func (s *state) HasLeader() bool {
 	return s.leaderless.IsZero()
 }
 
-// Lost returns a channel that is closed once there has been no Primary for health.LeaderlessGrace.
+// Lost returns a channel that is closed when requests that require a leader should stop waiting.
 func (s *state) Lost() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.lost
-}
-
-// close stops the timer, so that it doesn't outlive the node.
-func (s *state) close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.lostTimer.Stop()
 }
 
 // current returns the active term, or nil and a channel that is closed at the next change.

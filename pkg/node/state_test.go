@@ -8,7 +8,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/cluster/primary"
-	"github.com/netsy-io/netsy/internal/health"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -21,50 +20,32 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// Lost fires only after a full grace period without a leader. If a leader returns in time, channels obtained earlier
-// stay open too.
-func TestLeaderLostAfterTheGrace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newState()
-		defer s.close()
-		term := &primary.Term{}
-		lead := func(r *primary.Term) { s.setRole(pb.PrimaryState_PRIMARY_STATE_REPLICA, r) }
-
-		lead(term)
-		held := s.Lost()
-		time.Sleep(2 * health.LeaderlessGrace)
-		if !s.HasLeader() || isClosed(held) {
-			t.Fatal("a leader counts as lost")
-		}
-		lead(nil)
-		time.Sleep(health.LeaderlessGrace - 1)
-		synctest.Wait()
-		if s.HasLeader() || isClosed(held) {
-			t.Fatal("told before the grace was over")
-		}
-		lead(term)
-		time.Sleep(2 * health.LeaderlessGrace)
-		synctest.Wait()
-		if !s.HasLeader() || isClosed(held) || isClosed(s.Lost()) {
-			t.Fatal("told though a leader came in time")
-		}
-		lead(nil)
-		lead(nil) // doesn't restart the grace period
-		time.Sleep(health.LeaderlessGrace)
-		synctest.Wait()
-		if !isClosed(held) || !isClosed(s.Lost()) {
-			t.Fatal("not told after the grace")
-		}
-		lead(term)
-		if isClosed(s.Lost()) {
-			t.Fatal("the new leader counts as lost")
-		}
-	})
+// A stream that began under one Primary is told when the node gives up on a later one, and not before.
+func TestLeaderLost(t *testing.T) {
+	s := newState()
+	lead := func(r *primary.Term) { s.setRole(pb.PrimaryState_PRIMARY_STATE_REPLICA, r) }
+	lead(&primary.Term{})
+	held := s.Lost()
+	lead(nil)
+	lead(&primary.Term{})
+	if s.giveUpOnLeader(); !s.HasLeader() || isClosed(held) {
+		t.Fatal("a late assessment has ended the streams of a node with a leader")
+	}
+	lead(nil)
+	if s.HasLeader() || isClosed(held) {
+		t.Fatal("the streams ended before the node gave up")
+	}
+	s.giveUpOnLeader()
+	if s.giveUpOnLeader(); !isClosed(held) || !isClosed(s.Lost()) {
+		t.Fatal("the streams outlast the leader")
+	}
+	if lead(&primary.Term{}); isClosed(s.Lost()) {
+		t.Fatal("the new leader counts as lost")
+	}
 }
 
 func TestOlderClusterStatesAreIgnored(t *testing.T) {
 	n := &Node{o: Options{ClusterID: "c"}, state: newState(), log: hclog.NewNullLogger()}
-	defer n.state.close()
 	for _, cs := range []*pb.ClusterState{
 		{ClusterId: "c", Seq: 5, Epoch: 2},
 		{ClusterId: "c", Seq: 4, Epoch: 1},
@@ -107,7 +88,6 @@ func TestAwaitUse(t *testing.T) {
 			if took := time.Since(start); took < c.want-primaryDiscoveryTimeout/10 || took > c.want+primaryDiscoveryTimeout/10 {
 				t.Errorf("%s: after %s, want %s", c.name, took, c.want)
 			}
-			n.state.close()
 		}
 	})
 }

@@ -21,7 +21,6 @@ func TestHandOverFailed(t *testing.T) {
 		context.DeadlineExceeded: pb.StepDownRefusal_REASON_BUSY, // the hand-over never started
 	}
 	n := &Node{o: Options{NodeID: "n"}, state: newState()}
-	defer n.state.close()
 	for cause, reason := range reasons {
 		for now, want := range map[afterHandOver]pb.StepDownRefusal_Reason{
 			continues: reason, stops: pb.StepDownRefusal_REASON_BUSY, isOver: pb.StepDownRefusal_REASON_NOT_PRIMARY,
@@ -63,10 +62,8 @@ func TestStopOutlivesHandOver(t *testing.T) {
 		if role := s.currentRole(); now != stops || role == pb.PrimaryState_PRIMARY_STATE_ACTIVE || s.resignation() != nil {
 			t.Errorf("%s: %v, %v, wish %v", name, now, role, s.resignation())
 		}
-		s.close()
 	}
 	s, r := newState(), &primary.Term{}
-	defer s.close()
 	s.setRole(pb.PrimaryState_PRIMARY_STATE_ACTIVE, r)
 	s.beginHandOver(r, &pb.Resignation{Epoch: 1})
 	s.setRole(pb.PrimaryState_PRIMARY_STATE_REPLICA, nil)

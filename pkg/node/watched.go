@@ -127,6 +127,9 @@ func (n *Node) publishHealth(serving context.Context, service *grpchealth.Server
 			says = healthpb.HealthCheckResponse_SERVING
 		}
 		service.SetServingStatus("", says)
+		if a.NoLeader {
+			n.state.giveUpOnLeader()
+		}
 		if term, _ := n.state.current(); term != nil {
 			term.Feed().WritesWait(validText(a.WritesWait()))
 			n.state.setCutOff(term, a.CutOff)

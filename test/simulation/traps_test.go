@@ -83,7 +83,37 @@ func TestTraps(t *testing.T) {
 			x.w.bucket.setOutage(x.primary.name, outBlack)
 			x.isolate(x.primary, true)
 			x.client.writable(x.ctx, x.awaitSuccessor(x.primary).name)
-			x.client.do(x.ctx, check.Op{Client: x.client.name, Node: x.primary.name, Kind: check.Read, Key: keyPrefix, End: keyEnd})
+			x.read(x.primary)
+		},
+		// The same, after the Primary has lost its voters and has gone back to its read lease.
+		"read-lease-without-a-quorum": func(x *trap) {
+			x.a.crash()
+			x.b.crash()
+			x.wait(apart)
+			x.w.net.sever(x.a.name, x.primary.name, true)
+			x.a.start()
+			x.awaitHealthy(x.a)
+			x.wait(apart)
+			x.w.bucket.setOutage(x.primary.name, outBlack)
+			x.isolate(x.primary, true)
+			x.client.writable(x.ctx, x.awaitSuccessor(x.primary).name)
+			x.read(x.primary)
+		},
+		// Of five voters, one still follows the old Primary, and is asked for a key that the next one has written.
+		"read-through-a-minority": func(x *trap) {
+			for _, m := range x.w.nodes[3:] {
+				m.member.Store(true)
+				m.start()
+			}
+			x.must(x.w.awaitVoters(x.ctx))
+			for _, m := range []*machine{x.primary, x.a} {
+				x.w.bucket.setOutage(m.name, outBlack)
+				x.isolate(m, true)
+			}
+			x.w.net.sever(x.primary.name, x.a.name, false)
+			x.w.net.sever(x.a.name, x.primary.name, false)
+			x.client.writable(x.ctx, x.awaitSuccessor(x.primary).name)
+			x.read(x.a)
 		},
 		// The Primary wants to leave mode quorum, and can write cluster.json but not the object log.
 		"fallback-without-a-flush": func(x *trap) {
@@ -161,7 +191,7 @@ func TestTraps(t *testing.T) {
 		"read-on-a-slow-replica": func(x *trap) {
 			x.a.disk.setDelay(500 * time.Millisecond)
 			x.write(x.primary)
-			x.client.do(x.ctx, check.Op{Client: x.client.name, Node: x.a.name, Kind: check.Read, Key: keyPrefix, End: keyEnd})
+			x.read(x.a)
 			x.a.disk.setDelay(0)
 		},
 		// Of five voters, only the Primary and one more get a write.
@@ -376,6 +406,10 @@ func (x *trap) write(m *machine) {
 	if end, err := x.w.logEnd(); err != nil || int64(end) >= rev {
 		x.must(fmt.Errorf("the object log ends at %d, and the write is at %d: %v", end, rev, err))
 	}
+}
+
+func (x *trap) read(m *machine) {
+	x.client.do(x.ctx, check.Op{Client: x.client.name, Node: m.name, Kind: check.Read, Key: keyPrefix, End: keyEnd})
 }
 
 // writeInVain starts n writes at once that m should be unable to commit.

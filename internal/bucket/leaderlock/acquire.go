@@ -61,7 +61,7 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 		return wait.For(ctx, l.pollAfter(w))
 	}
 	if h != w.asked { // a new holder resets the backoff
-		w.asked, w.silent = h, 0
+		w.asked, w.silent, w.otherStandby = h, 0, false
 	}
 	if w.silent > 0 {
 		soon := askEvery / 8 << min(w.silent, 8)
@@ -80,7 +80,7 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 	}
 	for begun := time.Now(); time.Since(begun) < pollEvery; {
 		every := askEvery
-		if w.shown != "" {
+		if w.shown != "" && !w.otherStandby {
 			every = touchEvery
 		}
 		if err := wait.For(ctx, every-rand.N(every/10)); err != nil {
@@ -104,7 +104,7 @@ func (l *Lock) ask(ctx context.Context, h Holder, w *watch) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	a, err := l.o.Ask(ctx, h, Probe{Standby: w.name, Shown: w.shown})
-	if err == nil {
+	if w.gone = errors.Is(err, ErrHolderGone); err == nil {
 		w.recordAnswer(a, time.Now())
 	}
 	return err
@@ -130,7 +130,7 @@ func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bo
 	switch {
 	case absent || released || l.own(lock):
 		return now, true
-	case w.standsBy() && mayTakeOver(now, w.answered):
+	case w.standsBy() && !w.answered.IsZero() && (w.gone || mayTakeOver(now, w.answered)):
 		return w.answered.Add(touch), true
 	case stale(now, w.since, l.o.Timeout):
 		return w.since.Add(l.o.Timeout), true
@@ -279,6 +279,9 @@ type watch struct {
 	shown    string    // id of the last answer received under the current standby name, if any
 	answered time.Time // when the last answer arrived
 
+	otherStandby bool // see Answer.OtherStandby
+	gone         bool // the last probe failed with ErrHolderGone
+
 	asked  Holder
 	silent int // reads of the lock since the holder stopped answering
 }
@@ -291,6 +294,7 @@ func (w *watch) recordAnswer(a Answer, now time.Time) {
 	if a.ID != "" {
 		w.shown, w.answered = a.ID, now
 	}
+	w.otherStandby = a.OtherStandby
 }
 
 // resetName picks a new standby name before an attempt to take the lock. The attempt may take effect late, and further

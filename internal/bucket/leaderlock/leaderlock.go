@@ -28,8 +28,8 @@ const (
 	DefaultTimeout    = 6 * time.Second
 )
 
-// Waiters probe the holder every askEvery, or every touchEvery if it supports standbys. They still read the lock every
-// pollEvery, in case the holder answers but no longer renews.
+// Waiters probe the holder every askEvery, or every touchEvery if they are its standby or could become
+// that. They still read the lock every pollEvery, in case the holder answers but no longer renews.
 const (
 	askEvery   = time.Second
 	touchEvery = 100 * time.Millisecond
@@ -121,7 +121,7 @@ func New(o Options) (*Lock, error) {
 	return &Lock{o: o, session: newWriteID(), challenged: make(chan struct{}, 1)}, nil
 }
 
-// MayAct reports whether this process, and no other, may act as leader now. It checks the clock, because the leader's
+// MayAct reports whether this process may act as leader now. No other does after Vacant. It checks the clock, because the leader's
 // context is cancelled slightly too late if the process was paused. It can be false briefly while a silent standby is
 // being dropped.
 func (l *Lock) MayAct() bool {
@@ -139,7 +139,8 @@ func (l *Lock) Leads() bool {
 	return mayAct(time.Now(), l.lastSent, limitOf(l.o.Timeout))
 }
 
-// Vacant returns the time since which no other process has acted as leader. The result is valid while MayAct is true.
+// Vacant returns the time from which no other process acts as leader, which may be a moment in the
+// future. The result is valid while MayAct is true.
 func (l *Lock) Vacant() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -1,6 +1,10 @@
 package leaderlock
 
-import "time"
+import (
+	"errors"
+	"slices"
+	"time"
+)
 
 // The lock may name one waiter as standby. The standby doesn't wait for the full timeout: it takes the lock once the
 // holder has not answered its probes for standbyTimeout. In return, the holder acts only while it knows that the
@@ -14,6 +18,10 @@ const (
 	standbyTimeout = time.Second            // exceeds the constant touch, so that a briefly slow holder can drop its standby first
 )
 
+// ErrHolderGone is the error of a probe that has found the holder's process gone. The standby then
+// doesn't wait for standbyTimeout. If the holder is alive after all, it may act until Lock.Vacant.
+var ErrHolderGone = errors.New("leaderlock: the holder is gone")
+
 // Probe is a waiter's request to the holder.
 type Probe struct {
 	Standby string // the waiter's name as standby
@@ -24,6 +32,8 @@ type Probe struct {
 type Answer struct {
 	Renewal string // write id of the last successful renewal; may be empty
 	ID      string // empty from earlier releases, which don't support standbys
+
+	OtherStandby bool // another waiter is the standby, so this one need not stay in close contact
 }
 
 // waiter is the holder's view of one waiting process.
@@ -128,6 +138,7 @@ func (l *Lock) Answer(q Probe) Answer {
 	a := Answer{Renewal: l.renewal}
 	if q.Standby != "" {
 		a.ID = l.standbys.ask(q, time.Now())
+		a.OtherStandby = len(l.standbys.named) > 0 && !slices.Contains(l.standbys.named, q.Standby)
 	}
 	return a
 }

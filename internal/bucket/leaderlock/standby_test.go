@@ -129,6 +129,24 @@ func TestStandbyTakesOver(t *testing.T) {
 	}
 }
 
+// The holder may be alive although it seems gone. It then acts no longer than until the lock is vacant.
+func TestStandbyTakesOverAtOnce(t *testing.T) {
+	bubble(t, func(t *testing.T, s objectstore.Store) {
+		p := askedPair(t, s, true)
+		time.Sleep(time.Minute)
+		p.gone.Store(true)
+		at := time.Now()
+		if <-p.b.led; time.Since(at) > touchEvery {
+			t.Errorf("taken over after %v, want at most %v", time.Since(at), touchEvery)
+		}
+		if time.Sleep(time.Until(p.b.Vacant())); p.a.MayAct() {
+			t.Error("the old holder acts after the lock is vacant")
+		}
+		<-p.term.Done()
+		p.stop(t)
+	})
+}
+
 // A holder whose standby can't reach it drops the standby, and keeps leading.
 func TestHolderDropsStandby(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {

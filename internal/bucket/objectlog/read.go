@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -254,6 +256,28 @@ func (l *Log) Holds(ctx context.Context, first record.Revision, pos record.Pos) 
 		return false, err
 	}
 	return ch.Info.Last == pos, nil
+}
+
+// EndsAt reports whether the log ends with the chunk in the given slot, at pos. It proves the same
+// as Holds and Read together, in two round trips. If ok is false, Read must find the end.
+func (l *Log) EndsAt(ctx context.Context, first record.Revision, pos record.Pos) (end End, ok bool, err error) {
+	var later []slot
+	var listing errgroup.Group
+	listing.Go(func() (err error) {
+		later, _, err = l.listPage(ctx, ChunkPrefix, first, 0, readAttempts)
+		return err
+	})
+	ch, unread := l.getChunk(ctx, first)
+	if err := listing.Wait(); err != nil || unread != nil || ch.Info.Last != pos || len(later) > 0 {
+		return End{}, false, err
+	}
+	// The next slot was empty. Only a later listing can distinguish that from a freed slot.
+	snapshots, err := l.snapshots(ctx)
+	var c chain
+	if c.advance(ch.Info); err != nil || checkEnd(first-1, c.next, snapshots) != nil {
+		return End{}, false, err
+	}
+	return c.end, true, nil
 }
 
 // Splits reports whether one chunk contains both rev and rev+1. A snapshot must not end at such a revision, because

@@ -313,6 +313,40 @@ func TestHolds(t *testing.T) {
 	}
 }
 
+func TestEndsAt(t *testing.T) {
+	last := record.Pos{Epoch: 1, Revision: 6}
+	for name, c := range map[string]struct {
+		pos       record.Pos
+		next      bool              // the next slot is taken
+		snapshots []record.Revision // they appear just before the chunks are listed
+		want      bool
+	}{
+		"the end":                 {pos: last, want: true},
+		"with a snapshot":         {pos: last, snapshots: []record.Revision{3, 6}, want: true},
+		"another position":        {pos: record.Pos{Epoch: 2, Revision: 6}},
+		"a later chunk":           {pos: last, next: true},
+		"the next slot was freed": {pos: last, snapshots: []record.Revision{9}},
+		"this slot may be freed":  {pos: last, snapshots: []record.Revision{5, 6}},
+	} {
+		s := newSpy()
+		if plant(t, s.inner, 2, run(1, 4, 3)); c.next {
+			plant(t, s.inner, 2, run(1, 7, 3))
+		}
+		s.onList = func(_ context.Context, prefix string) (bool, error) {
+			for _, rev := range c.snapshots {
+				if prefix == ChunkPrefix {
+					plantSnapshot(t, s.inner, record.Pos{Epoch: 1, Revision: rev})
+				}
+			}
+			return false, nil
+		}
+		end, ok, err := New(s, Options{}).EndsAt(t.Context(), 4, c.pos)
+		if ok != c.want || err != nil || ok && (end.Last != last || end.HeaderEpoch != 2 || end.Chunk.First != 4) {
+			t.Errorf("%s: %+v, %t, %v; want %t", name, end, ok, err, c.want)
+		}
+	}
+}
+
 // While a reader is paused, two snapshots are written, and its next slot is freed and then refilled by a deposed
 // writer. Read must fail without delivering that writer's chunk.
 func TestNothingIsPassedOnBeforeItIsProven(t *testing.T) {

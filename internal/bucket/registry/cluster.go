@@ -60,6 +60,9 @@ func (d Durability) Clone() Durability {
 	return d
 }
 
+// HasQuorum reports whether writes under d commit by the acks of other nodes.
+func (d Durability) HasQuorum() bool { return d.Mode == ModeQuorum && d.Local == nil }
+
 // Equal reports whether d and o are the same rule.
 func (d Durability) Equal(o Durability) bool {
 	return d.Mode == o.Mode && d.Quorum == o.Quorum && slices.Equal(d.Voters, o.Voters) &&
@@ -129,9 +132,18 @@ type Cluster struct {
 	// object log to its seal. Release 0.5.0 keeps the field, but doesn't update it when it defers a
 	// seal.
 	DeferredStarts []EpochStart
+	// LeaseFreeEpoch is the last epoch whose Primary has promised to use no read lease under a rule
+	// with a quorum. See LeaseFree. Earlier versions keep this field.
+	LeaseFreeEpoch record.Epoch
 
 	version objectstore.Version
 	raw     object
+}
+
+// LeaseFree reports whether the Primary uses no read lease for as long as this version is current.
+// An election that replaces this very version need not wait for leases.
+func (c *Cluster) LeaseFree() bool {
+	return c.LeaseFreeEpoch == c.Epoch && !c.Primary.IsZero() && c.Durability.HasQuorum()
 }
 
 // Version returns the object store's token for this version of the document.
@@ -161,6 +173,7 @@ func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, e
 	f.optional("reserved_revision", &c.Reserved)
 	f.optional("deferred_seal_epoch", &c.DeferredSeal)
 	f.optional("deferred_epoch_starts", &c.DeferredStarts)
+	f.optional("lease_free_epoch", &c.LeaseFreeEpoch)
 	f.optional("move", &c.Move)
 	p := f.child("primary")
 	p.get("node_id", &c.Primary.NodeID)
@@ -264,6 +277,9 @@ func (c *Cluster) encode() []byte {
 	}
 	if len(c.DeferredStarts) > 0 {
 		o.set("deferred_epoch_starts", c.DeferredStarts)
+	}
+	if c.LeaseFreeEpoch > 0 {
+		o.set("lease_free_epoch", c.LeaseFreeEpoch)
 	}
 	if c.Loss.Until > 0 {
 		o.set("loss", c.Loss)

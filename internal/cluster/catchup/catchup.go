@@ -100,16 +100,16 @@ type loader struct {
 // once makes one attempt: it locates the copy in the log, loads a snapshot if necessary, and reads the later chunks.
 func (l *loader) once(ctx context.Context) (objectlog.End, error) {
 	began, tail := time.Now(), l.Store.Tail()
-	p, err := l.place(ctx)
-	if err != nil {
-		return objectlog.End{}, err
-	}
-	if p.load {
-		if err := l.load(ctx, p.after); err != nil {
-			return objectlog.End{}, err
+	end, ok, err := l.atEnd(ctx)
+	p, chunks := placement{after: end.Last.Revision}, 0
+	if err == nil && !ok {
+		if p, err = l.place(ctx); err == nil && p.load {
+			err = l.load(ctx, p.after)
+		}
+		if err == nil {
+			end, chunks, err = l.readLog(ctx, p.after)
 		}
 	}
-	end, chunks, err := l.readLog(ctx, p.after)
 	if err != nil {
 		return end, err
 	}

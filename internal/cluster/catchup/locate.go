@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -84,6 +85,19 @@ var (
 	errSnapshotGone    = errors.New("a snapshot was deleted while it was being read")
 	errSnapshotDamaged = errors.New("a snapshot is damaged")
 )
+
+// atEnd reports whether the log ends at the copy's logged position. That is the usual case in a
+// failover, and takes far fewer requests in sequence to prove.
+func (l *loader) atEnd(ctx context.Context) (end objectlog.End, ok bool, err error) {
+	first, pos, known := l.Store.Logged()
+	if !known || first == 0 {
+		return end, false, nil
+	}
+	if local, err := l.Store.PosAt(ctx, pos.Revision); err != nil || local != pos {
+		return end, false, err
+	}
+	return l.Log.EndsAt(ctx, first, pos)
+}
 
 // place gathers the facts about the copy and the bucket, and returns where to start reading the object log.
 func (l *loader) place(ctx context.Context) (placement, error) {

@@ -74,7 +74,7 @@ func answer(ctx context.Context, req *pb.ForwardRequest, primaryOf PrimaryFunc) 
 		}
 		return &pb.ForwardResponse{Id: req.Id, Answer: &pb.ForwardResponse_Lease{Lease: &pb.LeaseGranted{Id: id, Ttl: ttl}}}
 	case *pb.ForwardRequest_ReadIndex:
-		i, err := p.ReadIndex(ctx)
+		i, err := p.ReadIndex(ctx, askerOf(r.ReadIndex))
 		if err != nil {
 			return failure(req, err, false)
 		}

@@ -30,6 +30,7 @@ type Client struct {
 	metrics *Metrics
 	queue   chan *call
 	reads   *coalesce.Group[ReadIndex]
+	asker   func() Asker
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -41,9 +42,10 @@ var (
 	errTermOver = errors.New("forward: the Primary has ended its term")
 )
 
-// NewClient returns a client for peer. The caller must close it.
-func NewClient(peer pb.PeerClient, log hclog.Logger, metrics *Metrics) *Client {
-	c := &Client{peer: peer, log: log, metrics: metrics, queue: make(chan *call, maxWaiting), over: make(chan struct{})}
+// NewClient returns a client for peer. The caller must close it. The function asker must read the
+// node's promise anew at each call.
+func NewClient(peer pb.PeerClient, asker func() Asker, log hclog.Logger, metrics *Metrics) *Client {
+	c := &Client{peer: peer, asker: asker, log: log, metrics: metrics, queue: make(chan *call, maxWaiting), over: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancelCause(context.Background())
 	c.reads = coalesce.New(c.askReadIndex)
 	asked := make(chan struct{})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -21,6 +22,22 @@ type ReadIndex struct {
 	Compaction record.Revision // the compaction revision, or 0
 }
 
+// Asker describes the replica that asks for a read index, as of a moment after its reads began.
+type Asker struct {
+	Node     registry.NodeRef
+	Promised record.Epoch
+}
+
+func (a Asker) message() *pb.ReadIndexRequest {
+	node := &pb.NodeRef{NodeId: a.Node.NodeID, Incarnation: a.Node.Incarnation}
+	return &pb.ReadIndexRequest{Asker: node, PromisedEpoch: int64(a.Promised)}
+}
+
+func askerOf(r *pb.ReadIndexRequest) Asker {
+	node := registry.NodeRef{NodeID: r.GetAsker().GetNodeId(), Incarnation: r.GetAsker().GetIncarnation()}
+	return Asker{Node: node, Promised: record.Epoch(r.GetPromisedEpoch())}
+}
+
 // ReadIndex returns the Primary's read index as of some moment during the call. Concurrent callers share requests. It
 // returns primary.ErrNotPrimary if the Primary doesn't answer.
 func (c *Client) ReadIndex(ctx context.Context) (ReadIndex, error) {
@@ -32,7 +49,7 @@ func (c *Client) askReadIndex(ctx context.Context) (ReadIndex, error) {
 	ctx, cancel := context.WithTimeout(ctx, readIndexTimeout)
 	defer cancel()
 	ctx = auth.WithCaller(ctx, auth.Trusted) // one request serves the reads of many clients
-	resp, err := c.ask(ctx, false, &pb.ForwardRequest{Request: &pb.ForwardRequest_ReadIndex{ReadIndex: &pb.ReadIndexRequest{}}})
+	resp, err := c.ask(ctx, false, &pb.ForwardRequest{Request: &pb.ForwardRequest_ReadIndex{ReadIndex: c.asker().message()}})
 	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return ReadIndex{}, unanswered(false, true, err)
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 func newClient(peer pb.PeerClient) *Client {
-	return NewClient(peer, hclog.NewNullLogger(), NewMetrics(nil))
+	return NewClient(peer, func() Asker { return Asker{} }, hclog.NewNullLogger(), NewMetrics(nil))
 }
 
 // scriptedPeer hands out the streams it was given, one after the other.

@@ -30,7 +30,7 @@ type Primary interface {
 	Administer(context.Context, *etcdpb.InternalRaftRequest) (record.Revision, error)
 	Compact(context.Context, record.Revision) error
 	// ReadIndex returns the committed and compaction revisions as of some moment during the call.
-	ReadIndex(context.Context) (ReadIndex, error)
+	ReadIndex(context.Context, Asker) (ReadIndex, error)
 }
 
 // PrimaryFunc returns this node's own active term, or primary.ErrNotPrimary. A request is never forwarded twice.

@@ -87,7 +87,7 @@ func (p *fakePrimary) Compact(_ context.Context, rev record.Revision) error {
 	return nil
 }
 
-func (p *fakePrimary) ReadIndex(ctx context.Context) (ReadIndex, error) {
+func (p *fakePrimary) ReadIndex(ctx context.Context, _ Asker) (ReadIndex, error) {
 	if p.read != nil {
 		rev, err := p.read(ctx)
 		return ReadIndex{Revision: rev}, err
@@ -549,7 +549,7 @@ func (*timelessPrimary) LeaseGrant(context.Context, int64) (id, granted int64, e
 func (*timelessPrimary) Compact(context.Context, record.Revision) error {
 	return context.DeadlineExceeded
 }
-func (*timelessPrimary) ReadIndex(context.Context) (ReadIndex, error) {
+func (*timelessPrimary) ReadIndex(context.Context, Asker) (ReadIndex, error) {
 	return ReadIndex{}, context.DeadlineExceeded
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -74,6 +75,8 @@ type Server struct {
 	node     Node
 	interval time.Duration
 
+	streams atomic.Int64 // the number of open heartbeat streams
+
 	mu      sync.Mutex
 	current context.CancelCauseFunc // cancels the current heartbeat stream
 }
@@ -84,6 +87,7 @@ func New(n Node, interval time.Duration) *Server { return &Server{node: n, inter
 // GetNodeState reports the node's state.
 func (s *Server) GetNodeState(context.Context, *pb.GetNodeStateRequest) (*pb.NodeState, error) {
 	state := s.node.State()
+	state.ElectorConnected = new(s.streams.Load() > 0)
 	if s.Details != nil {
 		s.Details(state)
 	}
@@ -148,6 +152,8 @@ const unansweredLimit = 2 * time.Second
 func (s *Server) Heartbeats(stream grpc.BidiStreamingServer[pb.HeartbeatReply, pb.Heartbeat]) error {
 	ctx, cancel := context.WithCancelCause(stream.Context())
 	defer cancel(nil)
+	s.streams.Add(1)
+	defer s.streams.Add(-1)
 	s.mu.Lock()
 	if s.current != nil {
 		s.current(errReplaced)

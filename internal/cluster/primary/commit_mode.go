@@ -117,7 +117,7 @@ func (c *committer) decide(now time.Time) {
 // votersChange reports whether a joint step to the wanted rule w is due.
 func (c *committer) votersChange(w registry.Durability, now time.Time) bool {
 	rule := c.ledger.rule
-	return rule != nil && hasQuorum(*rule) && hasQuorum(w) && (!w.Equal(*rule) || !c.known) &&
+	return rule != nil && rule.HasQuorum() && w.HasQuorum() && (!w.Equal(*rule) || !c.known) &&
 		c.debounced(w, now) && !now.Before(c.pause)
 }
 
@@ -231,7 +231,7 @@ func (c *committer) mustFallBack(w registry.Durability, now time.Time) fallbackR
 // w.
 func (c *committer) enoughVoters(w registry.Durability) bool {
 	s := c.ruleInputs()
-	return hasQuorum(w) && s.canCommit(*c.ledger.rule)
+	return w.HasQuorum() && s.canCommit(*c.ledger.rule)
 }
 
 // debounced reports whether the wanted rule w may be recorded now. A rule that adds voters must have been stable for
@@ -295,6 +295,9 @@ func (c *committer) listsDismissedVoter() bool {
 // commit writes and prove the term only if they do so under both the old rule and d.
 func (c *committer) swap(d registry.Durability) {
 	c.swapping = true
+	if d.HasQuorum() {
+		c.r.lease.waived.Store(true)
+	}
 	c.ledger.sending(d)
 	c.publishRules()
 	c.swapWindow.until, c.swapWindow.retry = time.Time{}, time.Time{}
@@ -322,6 +325,7 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	}
 	c.noteDrops(d, now)
 	c.recorded, c.known = d, true
+	c.r.lease.waived.Store(d.HasQuorum())
 	c.r.allLogged.Store(d.Mode == registry.ModeObjectStorage)
 	if next := now.Add(swapSpacing); next.After(c.pause) {
 		c.pause = next

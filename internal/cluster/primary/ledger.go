@@ -58,7 +58,7 @@ func (l *ledger) mayRecord(d registry.Durability) bool {
 // time, even if a later read still shows the old rule.
 func (l *ledger) sending(d registry.Durability) {
 	switch {
-	case l.rule == nil || !hasQuorum(*l.rule) || !hasQuorum(d):
+	case l.rule == nil || !l.rule.HasQuorum() || !d.HasQuorum():
 		l.ignoreAcks()
 	case !slices.ContainsFunc(l.sent, d.Equal):
 		l.sent = append(l.sent, d)
@@ -73,14 +73,9 @@ func (l *ledger) possible() []registry.Durability {
 	return append([]registry.Durability{*l.rule}, l.sent...)
 }
 
-// hasQuorum reports whether the acks of other nodes can commit writes under d.
-func hasQuorum(d registry.Durability) bool {
-	return d.Mode == registry.ModeQuorum && d.Local == nil
-}
-
 // byQuorum returns the newest revision that the acks commit under d.
 func (l *ledger) byQuorum(d registry.Durability) record.Revision {
-	if rev := quorum.Committed(d, l.self, l.stored, l.acks); hasQuorum(d) && rev >= l.seal {
+	if rev := quorum.Committed(d, l.self, l.stored, l.acks); d.HasQuorum() && rev >= l.seal {
 		return rev
 	}
 	return 0

@@ -76,7 +76,7 @@ func TestLedgerExhaustively(t *testing.T) {
 		func(s *state) { // the last swap has succeeded
 			if s.swap >= 0 {
 				s.mayHold = [4]bool{}
-				if s.mayHold[s.swap] = true; hasQuorum(rules[s.swap]) {
+				if s.mayHold[s.swap] = true; rules[s.swap].HasQuorum() {
 					s.l.countAcks(rules[s.swap])
 				}
 			}
@@ -90,7 +90,7 @@ func TestLedgerExhaustively(t *testing.T) {
 			if s.l.mayRecord(d) {
 				s.l.sending(d)
 				s.mayHold[i], s.swap = true, i
-			} else if s.l.rule != nil && hasQuorum(d) {
+			} else if s.l.rule != nil && d.HasQuorum() {
 				s.l.next = &d
 			}
 		})

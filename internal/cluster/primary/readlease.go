@@ -30,7 +30,12 @@ func ages(sent, now time.Time) (monotonic, wall time.Duration) {
 }
 
 // leaseSlot holds the newest read lease. It is safe for concurrent use.
-type leaseSlot struct{ p atomic.Pointer[ReadLease] }
+type leaseSlot struct {
+	p atomic.Pointer[ReadLease]
+	// waived is true while cluster.json may tell electors not to wait for the lease. See
+	// registry.Cluster.LeaseFree.
+	waived atomic.Bool
+}
 
 func (s *leaseSlot) renew(l ReadLease) {
 	for {
@@ -44,7 +49,12 @@ func (s *leaseSlot) renew(l ReadLease) {
 	}
 }
 
+// holds reports whether the lease proves the term now.
 func (s *leaseSlot) holds(epoch record.Epoch, now time.Time) bool {
+	return !s.waived.Load() && s.valid(epoch, now)
+}
+
+func (s *leaseSlot) valid(epoch record.Epoch, now time.Time) bool {
 	l := s.p.Load()
 	if l == nil {
 		return false

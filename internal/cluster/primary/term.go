@@ -5,9 +5,7 @@ package primary
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,7 +39,7 @@ type ClusterRecord interface {
 	SetCompaction(ctx context.Context, rev record.Revision) error
 	// StartState reads the term's initial state.
 	StartState(ctx context.Context) (StartState, error)
-	// SetDurability records d. After an error wrapping registry.ErrUnknownOutcome, the write may have taken effect, or
+	// SetDurability records d, and that this epoch is lease-free under a quorum. After an error wrapping registry.ErrUnknownOutcome, the write may have taken effect, or
 	// may do so later.
 	SetDurability(ctx context.Context, d registry.Durability) error
 	// NoteLoss records which revisions are permanently lost. Elections then no longer wait for the lost disk.
@@ -49,8 +47,8 @@ type ClusterRecord interface {
 	// Reserve raises the reserved revision according to registry.NextReservation, and returns it. It returns an
 	// *OldNodesError if a registered node would ignore the reservation.
 	Reserve(ctx context.Context, logged record.Revision) (record.Revision, error)
-	// DeferSeal records that this epoch's seal is deferred, and the epoch starts that the log lacks.
-	// It returns an *OldNodesError if a registered node would ignore that record.
+	// DeferSeal records that this epoch's seal is deferred, the epoch starts that the log lacks, and
+	// that the epoch is lease-free. It returns an *OldNodesError if a registered node would ignore that record.
 	DeferSeal(ctx context.Context, starts []registry.EpochStart) error
 }
 
@@ -341,7 +339,7 @@ func (t *Term) Epoch() record.Epoch { return t.cfg.Epoch }
 
 // Status returns the durability mode, the voters if acks commit writes, and whether the read lease is valid.
 func (t *Term) Status() (mode registry.Mode, voters []registry.NodeRef, lease bool) {
-	lease = t.lease.holds(t.cfg.Epoch, time.Now())
+	lease = t.lease.valid(t.cfg.Epoch, time.Now())
 	if rules := t.rules.Load(); rules != nil && len(*rules) > 0 {
 		return (*rules)[0].Shown(), (*rules)[0].Voters, lease
 	}
@@ -459,70 +457,4 @@ func (t *Term) answerAll(ctx context.Context) error {
 	case <-t.over:
 		return nil
 	}
-}
-
-// RenewLease installs a read lease granted by the elector.
-func (t *Term) RenewLease(l ReadLease) {
-	if l.Epoch == t.cfg.Epoch && t.ctx.Err() == nil {
-		t.lease.renew(l)
-	}
-}
-
-// Confirm proves that the term was current at some moment during the call, using the read lease or confirmTerm. If the
-// Primary turns out to be deposed, the term ends.
-func (t *Term) Confirm(ctx context.Context) error {
-	if t.ctx.Err() == nil && t.lease.holds(t.cfg.Epoch, time.Now()) {
-		return nil
-	}
-	if t.ctx.Err() != nil {
-		return ErrNotPrimary
-	}
-	_, err := t.proof.Answer(ctx, t.over, ErrNotPrimary)
-	return err
-}
-
-// confirmTerm proves that the term is still current. It asks the voters if acks commit writes, and otherwise reads
-// cluster.json. ErrDeposed ends the term. An unreachable bucket doesn't end the term, because it is no evidence of a
-// later Primary.
-func (t *Term) confirmTerm(ctx context.Context) error {
-	if t.provenByVoters(ctx) {
-		return nil
-	}
-	err := t.cfg.ClusterRecord.StillPrimary(ctx)
-	if errors.Is(err, ErrDeposed) {
-		t.EndFor(Superseded, err)
-	}
-	return err
-}
-
-// provenByVoters reports whether enough voters confirm that they have promised no later epoch, by
-// every rule that an election may have used. The rules must not change during the round.
-func (t *Term) provenByVoters(ctx context.Context) bool {
-	rules := t.rules.Load()
-	if rules == nil || len(*rules) == 0 || len((*rules)[0].Voters) < 2 ||
-		t.cfg.Store.ElectionState().Promised != t.cfg.Epoch {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, t.cfg.QuorumTimeout)
-	defer cancel()
-	err := t.feed.Round(ctx, func(answered []registry.NodeRef) bool {
-		return !slices.ContainsFunc(*rules, func(d registry.Durability) bool {
-			return !quorum.Proven(d, t.cfg.Self, answered)
-		})
-	})
-	return err == nil && t.rules.Load() == rules
-}
-
-// Snapshot returns a committed state that is current as of some moment after the call.
-func (t *Term) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
-	// Load the snapshot first. If the lease still holds afterwards, no other Primary can have acknowledged a write that
-	// the snapshot lacks.
-	sn := t.cfg.Store.Snapshot()
-	if t.ctx.Err() == nil && t.lease.holds(t.cfg.Epoch, time.Now()) {
-		return sn, nil
-	}
-	if err := t.Confirm(ctx); err != nil {
-		return nil, err
-	}
-	return t.cfg.Store.Snapshot(), nil
 }

@@ -177,7 +177,7 @@ func (d fakeClusterRecord) SetDurability(ctx context.Context, to registry.Durabi
 		}
 	}
 	acknowledged := d.m.st.Snapshot().Revision() // read this first, because the log may commit more meanwhile
-	if log := w.logged(); log[len(log)-1].Revision < acknowledged && !hasQuorum(to) {
+	if log := w.logged(); log[len(log)-1].Revision < acknowledged && !to.HasQuorum() {
 		w.t.Errorf("mode %s is recorded with the log at revision %d, acknowledged is %d", to.Mode, log[len(log)-1].Revision, acknowledged)
 	}
 	w.mu.Lock()

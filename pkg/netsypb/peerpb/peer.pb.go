@@ -345,21 +345,24 @@ type NodeState struct {
 	CommittedRevision int64                  `protobuf:"varint,8,opt,name=committed_revision,json=committedRevision,proto3" json:"committed_revision,omitempty"`
 	PromisedEpoch     int64                  `protobuf:"varint,9,opt,name=promised_epoch,json=promisedEpoch,proto3" json:"promised_epoch,omitempty"`
 	ServedEpoch       int64                  `protobuf:"varint,10,opt,name=served_epoch,json=servedEpoch,proto3" json:"served_epoch,omitempty"`
-	Leaving           bool                   `protobuf:"varint,11,opt,name=leaving,proto3" json:"leaving,omitempty"`                           // the node is shutting down gracefully and need not remain a voter
-	Unflushed         *Unflushed             `protobuf:"bytes,12,opt,name=unflushed,proto3" json:"unflushed,omitempty"`                        // set by the active Primary
-	Resigned          *Resignation           `protobuf:"bytes,13,opt,name=resigned,proto3" json:"resigned,omitempty"`                          // the most recent resignation since the node started
-	Readiness         *Readiness             `protobuf:"bytes,14,opt,name=readiness,proto3" json:"readiness,omitempty"`                        // as reported by /readyz; older versions omit it
-	Quota             *QuotaUse              `protobuf:"bytes,15,opt,name=quota,proto3" json:"quota,omitempty"`                                // set by the active Primary if there is a quota
-	Users             *Users                 `protobuf:"bytes,16,opt,name=users,proto3" json:"users,omitempty"`                                // absent if no users have ever existed
-	ClusterJson       []byte                 `protobuf:"bytes,50,opt,name=cluster_json,json=clusterJson,proto3" json:"cluster_json,omitempty"` // a fresh read of cluster.json, sent only on request
-	History           *History               `protobuf:"bytes,20,opt,name=history,proto3" json:"history,omitempty"`                            // older versions omit it
-	Copy              *Copy                  `protobuf:"bytes,30,opt,name=copy,proto3" json:"copy,omitempty"`                                  // older versions omit it
-	Vitals            *Vitals                `protobuf:"bytes,40,opt,name=vitals,proto3" json:"vitals,omitempty"`                              // older versions omit it
+	Leaving           bool                   `protobuf:"varint,11,opt,name=leaving,proto3" json:"leaving,omitempty"`    // the node is shutting down gracefully and need not remain a voter
+	Unflushed         *Unflushed             `protobuf:"bytes,12,opt,name=unflushed,proto3" json:"unflushed,omitempty"` // set by the active Primary
+	Resigned          *Resignation           `protobuf:"bytes,13,opt,name=resigned,proto3" json:"resigned,omitempty"`   // the most recent resignation since the node started
+	Readiness         *Readiness             `protobuf:"bytes,14,opt,name=readiness,proto3" json:"readiness,omitempty"` // as reported by /readyz; older versions omit it
+	Quota             *QuotaUse              `protobuf:"bytes,15,opt,name=quota,proto3" json:"quota,omitempty"`         // set by the active Primary if there is a quota
+	Users             *Users                 `protobuf:"bytes,16,opt,name=users,proto3" json:"users,omitempty"`         // absent if no users have ever existed
+	// The epoch of the Primary that this node follows, or 0. Versions up to 0.5.0 omit it.
+	FollowingEpoch *int64   `protobuf:"varint,21,opt,name=following_epoch,json=followingEpoch,proto3,oneof" json:"following_epoch,omitempty"`
+	ClusterJson    []byte   `protobuf:"bytes,50,opt,name=cluster_json,json=clusterJson,proto3" json:"cluster_json,omitempty"` // a fresh read of cluster.json, sent only on request
+	History        *History `protobuf:"bytes,20,opt,name=history,proto3" json:"history,omitempty"`                            // older versions omit it
+	Copy           *Copy    `protobuf:"bytes,30,opt,name=copy,proto3" json:"copy,omitempty"`                                  // older versions omit it
+	Vitals         *Vitals  `protobuf:"bytes,40,opt,name=vitals,proto3" json:"vitals,omitempty"`                              // older versions omit it
 	// These fields are informational, and set only in responses to GetNodeState.
-	Clients       *Clients        `protobuf:"bytes,70,opt,name=clients,proto3" json:"clients,omitempty"`     // older versions omit it
-	Elections     []*SeenElection `protobuf:"bytes,71,rep,name=elections,proto3" json:"elections,omitempty"` // the last few since the node started, oldest first
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Clients          *Clients        `protobuf:"bytes,70,opt,name=clients,proto3" json:"clients,omitempty"`                                                  // older versions omit it
+	Elections        []*SeenElection `protobuf:"bytes,71,rep,name=elections,proto3" json:"elections,omitempty"`                                              // the last few since the node started, oldest first
+	ElectorConnected *bool           `protobuf:"varint,72,opt,name=elector_connected,json=electorConnected,proto3,oneof" json:"elector_connected,omitempty"` // an elector's heartbeat stream is open; versions up to 0.5.0 omit it
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *NodeState) Reset() {
@@ -504,6 +507,13 @@ func (x *NodeState) GetUsers() *Users {
 	return nil
 }
 
+func (x *NodeState) GetFollowingEpoch() int64 {
+	if x != nil && x.FollowingEpoch != nil {
+		return *x.FollowingEpoch
+	}
+	return 0
+}
+
 func (x *NodeState) GetClusterJson() []byte {
 	if x != nil {
 		return x.ClusterJson
@@ -544,6 +554,13 @@ func (x *NodeState) GetElections() []*SeenElection {
 		return x.Elections
 	}
 	return nil
+}
+
+func (x *NodeState) GetElectorConnected() bool {
+	if x != nil && x.ElectorConnected != nil {
+		return *x.ElectorConnected
+	}
+	return false
 }
 
 // Clients describes a node's client port and client listeners, without identifying any client.
@@ -2442,9 +2459,10 @@ type ListMembersResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Members       []*Member              `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
 	Seq           int64                  `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
-	LockWriteId   string                 `protobuf:"bytes,3,opt,name=lock_write_id,json=lockWriteId,proto3" json:"lock_write_id,omitempty"` // identifies the elector's last lock renewal that is known to have succeeded
-	AnswerId      string                 `protobuf:"bytes,4,opt,name=answer_id,json=answerId,proto3" json:"answer_id,omitempty"`            // identifies this response; set if the request named a standby
-	Unheard       []string               `protobuf:"bytes,5,rep,name=unheard,proto3" json:"unheard,omitempty"`                              // node ids of the members whose heartbeats the elector isn't receiving
+	LockWriteId   string                 `protobuf:"bytes,3,opt,name=lock_write_id,json=lockWriteId,proto3" json:"lock_write_id,omitempty"`   // identifies the elector's last lock renewal that is known to have succeeded
+	AnswerId      string                 `protobuf:"bytes,4,opt,name=answer_id,json=answerId,proto3" json:"answer_id,omitempty"`              // identifies this response; set if the request named a standby
+	Unheard       []string               `protobuf:"bytes,5,rep,name=unheard,proto3" json:"unheard,omitempty"`                                // node ids of the members whose heartbeats the elector isn't receiving
+	OtherStandby  bool                   `protobuf:"varint,6,opt,name=other_standby,json=otherStandby,proto3" json:"other_standby,omitempty"` // the lock names another elector as the standby
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2512,6 +2530,13 @@ func (x *ListMembersResponse) GetUnheard() []string {
 		return x.Unheard
 	}
 	return nil
+}
+
+func (x *ListMembersResponse) GetOtherStandby() bool {
+	if x != nil {
+		return x.OtherStandby
+	}
+	return false
 }
 
 type RemoveVoterRequest struct {
@@ -3902,8 +3927,11 @@ func (x *CallerRequest) GetRequest() *ForwardRequest {
 	return nil
 }
 
+// ReadIndexRequest is also the asker's answer to a round. Versions up to 0.5.0 omit the fields.
 type ReadIndexRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Asker         *NodeRef               `protobuf:"bytes,1,opt,name=asker,proto3" json:"asker,omitempty"`
+	PromisedEpoch int64                  `protobuf:"varint,2,opt,name=promised_epoch,json=promisedEpoch,proto3" json:"promised_epoch,omitempty"` // the asker's promise, read after the reads began
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3936,6 +3964,20 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
 	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *ReadIndexRequest) GetAsker() *NodeRef {
+	if x != nil {
+		return x.Asker
+	}
+	return nil
+}
+
+func (x *ReadIndexRequest) GetPromisedEpoch() int64 {
+	if x != nil {
+		return x.PromisedEpoch
+	}
+	return 0
 }
 
 type ForwardResponse struct {
@@ -4257,7 +4299,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x18netsy/peer/v1/peer.proto\x12\rnetsy.peer.v1\"7\n" +
 	"\x03Pos\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x1a\n" +
-	"\brevision\x18\x02 \x01(\x03R\brevision\"\xe5\a\n" +
+	"\brevision\x18\x02 \x01(\x03R\brevision\"\xef\b\n" +
 	"\tNodeState\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12-\n" +
@@ -4275,13 +4317,17 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\bresigned\x18\r \x01(\v2\x1a.netsy.peer.v1.ResignationR\bresigned\x126\n" +
 	"\treadiness\x18\x0e \x01(\v2\x18.netsy.peer.v1.ReadinessR\treadiness\x12-\n" +
 	"\x05quota\x18\x0f \x01(\v2\x17.netsy.peer.v1.QuotaUseR\x05quota\x12*\n" +
-	"\x05users\x18\x10 \x01(\v2\x14.netsy.peer.v1.UsersR\x05users\x12!\n" +
+	"\x05users\x18\x10 \x01(\v2\x14.netsy.peer.v1.UsersR\x05users\x12,\n" +
+	"\x0ffollowing_epoch\x18\x15 \x01(\x03H\x00R\x0efollowingEpoch\x88\x01\x01\x12!\n" +
 	"\fcluster_json\x182 \x01(\fR\vclusterJson\x120\n" +
 	"\ahistory\x18\x14 \x01(\v2\x16.netsy.peer.v1.HistoryR\ahistory\x12'\n" +
 	"\x04copy\x18\x1e \x01(\v2\x13.netsy.peer.v1.CopyR\x04copy\x12-\n" +
 	"\x06vitals\x18( \x01(\v2\x15.netsy.peer.v1.VitalsR\x06vitals\x120\n" +
 	"\aclients\x18F \x01(\v2\x16.netsy.peer.v1.ClientsR\aclients\x129\n" +
-	"\telections\x18G \x03(\v2\x1b.netsy.peer.v1.SeenElectionR\telections\"\xcc\x03\n" +
+	"\telections\x18G \x03(\v2\x1b.netsy.peer.v1.SeenElectionR\telections\x120\n" +
+	"\x11elector_connected\x18H \x01(\bH\x01R\x10electorConnected\x88\x01\x01B\x12\n" +
+	"\x10_following_epochB\x14\n" +
+	"\x12_elector_connected\"\xcc\x03\n" +
 	"\aClients\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x03R\vconnections\x121\n" +
 	"\x14listener_connections\x18\x02 \x01(\x03R\x13listenerConnections\x12%\n" +
@@ -4432,13 +4478,14 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\rlistener_urls\x18\x0f \x03(\tR\flistenerUrls\"F\n" +
 	"\x12ListMembersRequest\x12\x18\n" +
 	"\astandby\x18\x01 \x01(\tR\astandby\x12\x16\n" +
-	"\x06answer\x18\x02 \x01(\tR\x06answer\"\xb3\x01\n" +
+	"\x06answer\x18\x02 \x01(\tR\x06answer\"\xd8\x01\n" +
 	"\x13ListMembersResponse\x12/\n" +
 	"\amembers\x18\x01 \x03(\v2\x15.netsy.peer.v1.MemberR\amembers\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x03R\x03seq\x12\"\n" +
 	"\rlock_write_id\x18\x03 \x01(\tR\vlockWriteId\x12\x1b\n" +
 	"\tanswer_id\x18\x04 \x01(\tR\banswerId\x12\x18\n" +
-	"\aunheard\x18\x05 \x03(\tR\aunheard\"@\n" +
+	"\aunheard\x18\x05 \x03(\tR\aunheard\x12#\n" +
+	"\rother_standby\x18\x06 \x01(\bR\fotherStandby\"@\n" +
 	"\x12RemoveVoterRequest\x12*\n" +
 	"\x04node\x18\x01 \x01(\v2\x16.netsy.peer.v1.NodeRefR\x04node\"\x15\n" +
 	"\x13RemoveVoterResponse\"E\n" +
@@ -4542,8 +4589,10 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
 	"\x05right\x18\x03 \x01(\x05R\x05right\x127\n" +
-	"\arequest\x18\x04 \x01(\v2\x1d.netsy.peer.v1.ForwardRequestR\arequest\"\x12\n" +
-	"\x10ReadIndexRequest\"\xc0\x02\n" +
+	"\arequest\x18\x04 \x01(\v2\x1d.netsy.peer.v1.ForwardRequestR\arequest\"g\n" +
+	"\x10ReadIndexRequest\x12,\n" +
+	"\x05asker\x18\x01 \x01(\v2\x16.netsy.peer.v1.NodeRefR\x05asker\x12%\n" +
+	"\x0epromised_epoch\x18\x02 \x01(\x03R\rpromisedEpoch\"\xc0\x02\n" +
 	"\x0fForwardResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\bresponse\x18\x02 \x01(\fH\x00R\bresponse\x123\n" +
@@ -4736,39 +4785,40 @@ var file_netsy_peer_v1_peer_proto_depIdxs = []int32{
 	52, // 52: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
 	51, // 53: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
 	51, // 54: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
-	56, // 55: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
-	57, // 56: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
-	55, // 57: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
-	54, // 58: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
-	3,  // 59: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
-	9,  // 60: netsy.peer.v1.Vitals.LinksEntry.value:type_name -> netsy.peer.v1.Reading
-	24, // 61: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
-	26, // 62: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
-	29, // 63: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
-	31, // 64: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
-	35, // 65: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
-	37, // 66: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
-	18, // 67: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
-	14, // 68: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
-	40, // 69: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
-	51, // 70: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
-	33, // 71: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
-	23, // 72: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
-	27, // 73: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
-	30, // 74: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
-	5,  // 75: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
-	36, // 76: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
-	38, // 77: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
-	19, // 78: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
-	15, // 79: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
-	44, // 80: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
-	54, // 81: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
-	34, // 82: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
-	72, // [72:83] is the sub-list for method output_type
-	61, // [61:72] is the sub-list for method input_type
-	61, // [61:61] is the sub-list for extension type_name
-	61, // [61:61] is the sub-list for extension extendee
-	0,  // [0:61] is the sub-list for field type_name
+	28, // 55: netsy.peer.v1.ReadIndexRequest.asker:type_name -> netsy.peer.v1.NodeRef
+	56, // 56: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
+	57, // 57: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
+	55, // 58: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
+	54, // 59: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
+	3,  // 60: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
+	9,  // 61: netsy.peer.v1.Vitals.LinksEntry.value:type_name -> netsy.peer.v1.Reading
+	24, // 62: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
+	26, // 63: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
+	29, // 64: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
+	31, // 65: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
+	35, // 66: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
+	37, // 67: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
+	18, // 68: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
+	14, // 69: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
+	40, // 70: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
+	51, // 71: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
+	33, // 72: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
+	23, // 73: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
+	27, // 74: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
+	30, // 75: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
+	5,  // 76: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
+	36, // 77: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
+	38, // 78: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
+	19, // 79: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
+	15, // 80: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
+	44, // 81: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
+	54, // 82: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
+	34, // 83: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
+	73, // [73:84] is the sub-list for method output_type
+	62, // [62:73] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_netsy_peer_v1_peer_proto_init() }
@@ -4776,6 +4826,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 	if File_netsy_peer_v1_peer_proto != nil {
 		return
 	}
+	file_netsy_peer_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
 	file_netsy_peer_v1_peer_proto_msgTypes[27].OneofWrappers = []any{}
 	file_netsy_peer_v1_peer_proto_msgTypes[36].OneofWrappers = []any{
 		(*FollowRequest_Hello)(nil),
