@@ -33,7 +33,8 @@ const (
 type delayingProxy struct {
 	*httptest.Server
 	gateway  *gateway
-	near     atomic.Bool // requests pass without a delay
+	fixed    time.Duration // if not 0, the delay of every request
+	near     atomic.Bool   // requests pass without a delay
 	requests atomic.Int64
 }
 
@@ -63,6 +64,8 @@ func (p *delayingProxy) nextDelay() time.Duration {
 	switch n := p.requests.Add(1); {
 	case p.near.Load():
 		return 0
+	case p.fixed > 0:
+		return p.fixed
 	case n%tailEvery == 0:
 		return tailDelay
 	default:

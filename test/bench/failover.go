@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// electorsSettle lets a new cluster's electors find each other.
-	electorsSettle = 3 * time.Second
+	// electorsSettle lets a new cluster's electors find each other, and name a standby.
+	electorsSettle = 5 * time.Second
 
 	probeEvery   = 20 * time.Millisecond
 	probeTimeout = 500 * time.Millisecond
@@ -57,7 +57,21 @@ func delaySyncs(b *builds, p *process) (*process, error) {
 
 // measureFailover measures the time without writes after each fault of the leader, on a new cluster in each round.
 func measureFailover(ctx context.Context, b *builds, o options, r *results) error {
+	gw, err := b.s3(ctx)
+	if err != nil {
+		return err
+	}
 	kinds := o.installations(etcdName)
+	for i, delay := range []time.Duration{20 * time.Millisecond, 60 * time.Millisecond} {
+		proxy, err := newDelayingProxy(gw)
+		if err != nil {
+			return err
+		}
+		defer proxy.Close()
+		proxy.fixed = delay
+		what := fmt.Sprintf("netsy-node --bucket, %v from the bucket", delay)
+		kinds = slices.Insert(kinds, 1+i, kind{fmt.Sprint("netsy-", delay), what, bucketNodesVia("", ordinaryNodes, proxy.URL)})
+	}
 	columns := append([]string{"the leader"}, mapped(kinds, func(k kind) string { return k.name })...)
 	table := newTable(o.out, fmt.Sprintf("Time without writes, in %d rounds", o.rounds), columns...)
 	for _, f := range faults {

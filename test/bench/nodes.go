@@ -111,7 +111,10 @@ func nodesOf(bin string, n int, in newStorage) starter {
 
 // bucketNodes starts netsy-node --bucket with its defaults, and with TLS for clients. An empty bin means this checkout.
 // The first node starts alone, so it is both the Primary and the leading elector.
-func bucketNodes(bin string, n int) starter {
+func bucketNodes(bin string, n int) starter { return bucketNodesVia(bin, n, "") }
+
+// bucketNodesVia is like bucketNodes. If endpoint is not empty, the nodes reach the S3 server there.
+func bucketNodesVia(bin string, n int, endpoint string) starter {
 	return func(ctx context.Context, b *builds, t *target) error {
 		bin, err := filepath.Abs(cmp.Or(bin, b.programs["netsy-node"]))
 		if err != nil {
@@ -130,7 +133,7 @@ func bucketNodes(bin string, n int) starter {
 		if err != nil {
 			return err
 		}
-		url := fmt.Sprintf("s3://%s?endpoint=%s", filepath.Base(s.bucket), b.gateway.url)
+		url := fmt.Sprintf("s3://%s?endpoint=%s", filepath.Base(s.bucket), cmp.Or(endpoint, b.gateway.url))
 		for i, addr := range addrs {
 			cmd := exec.Command(bin, "--bucket", url, "--listen-client-urls", "https://"+addr, "--cert-file", cert, "--key-file", key)
 			if err := t.startNode(b, cmd, s.env, addr); err != nil {

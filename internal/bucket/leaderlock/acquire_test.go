@@ -18,6 +18,7 @@ type asked struct {
 	lie   atomic.Bool     // a always claims to lead
 	mute  atomic.Bool     // probes of a fail
 	hang  atomic.Bool     // probes of a hang, as if its host were down
+	gone  atomic.Bool     // probes of a find its process gone
 	names bool            // a names b as standby
 	looks atomic.Int64    // b's requests
 }
@@ -32,6 +33,9 @@ func askedPair(t *testing.T, s objectstore.Store, names bool) *asked {
 			}
 			if p.hang.Load() {
 				<-ctx.Done()
+			}
+			if p.gone.Load() {
+				return Answer{}, ErrHolderGone
 			}
 			if h.Address == "a:1" && !p.mute.Load() && !p.hang.Load() && (p.lie.Load() || p.a.Leads()) {
 				return p.a.Answer(q), nil
