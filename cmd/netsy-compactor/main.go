@@ -24,12 +24,12 @@ import (
 const description = `A compactor needs nothing but the bucket (--bucket, or the cluster file's), and some local
 disk for the snapshot being built. It can be killed at any time.
 
-   netsy-compactor --bucket s3://my-bucket/prod                     # no cluster file
-   NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor            # a service
-   NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor --once     # for timers and CronJobs
-   NETSY_CONFIG=/etc/netsy/cluster.jsonc netsy-compactor --dry-run  # only print the plan
+   netsy-compactor --bucket s3://my-bucket/prod --once     # for timers and CronJobs
+   netsy-compactor --bucket s3://my-bucket/prod            # a service
+   netsy-compactor --bucket s3://my-bucket/prod --dry-run  # only print the plan
 
-Each pass writes a snapshot if one of the thresholds in the cluster file's section
+It follows the settings that the bucket records (netsyctl config show), and never keeps less
+than their retention. Each pass writes a snapshot if one of the thresholds in the section
 "snapshot" is reached, and frees objects that two intact snapshots supersede and no restore within
 snapshot.restore_window needs. It also deletes expired pins. A service makes a pass each
 --interval; it remembers which snapshots it has read, so it reads each one once. With
@@ -41,7 +41,7 @@ second bucket. With --backup-only it does nothing else, and only reads the first
 
 Exit status of --once and --dry-run: 0 if the pass completed, even if there was nothing
 to do or another compactor has or took the lock; 1 after any failure, even one that the
-pass worked around, such as a corrupt snapshot. A service: 0 after SIGTERM
+pass worked around, such as a corrupt snapshot, and in a bucket without a cluster. A service: 0 after SIGTERM
 or Ctrl-C, 1 after a permanent failure. In any case 78 if a setting or the
 cluster file is wrong.`
 
@@ -52,7 +52,7 @@ func main() {
 		Description: description,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "once", Usage: "make one pass and exit"},
-			&cli.DurationFlag{Name: "interval", EnvVars: []string{"NETSY_COMPACTOR_INTERVAL"}, Value: compactor.DefaultInterval, Usage: "time between the passes of a service"},
+			&cli.DurationFlag{Name: "interval", EnvVars: []string{"NETSY_COMPACTOR_INTERVAL"}, Value: compactor.DefaultInterval, Usage: "time between the passes of a service; with --once, how often the timer runs it, so that status notices a missed run"},
 			&cli.BoolFlag{Name: "backup-only", EnvVars: []string{"NETSY_BACKUP_ONLY"}, Usage: "only keep the copy in the second bucket; the cluster's bucket is only read"},
 			&cli.BoolFlag{Name: "backup-report", EnvVars: []string{"NETSY_BACKUP_REPORT"}, Usage: "with --backup-only: still write backup.json to the cluster's bucket, so that status can show the lag"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "print what a pass would do, and change nothing"},
@@ -66,6 +66,9 @@ func main() {
 func run(c *cli.Context, o server.Options) error {
 	if err := check(c); err != nil {
 		return &server.Misconfigured{Err: err}
+	}
+	if c.IsSet("interval") {
+		o.Interval = c.Duration("interval")
 	}
 	switch {
 	case c.Bool("backup-only") && c.Bool("once"):

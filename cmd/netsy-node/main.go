@@ -42,10 +42,10 @@ func main() {
 		Description: description,
 		Flags: []cli.Flag{&cli.BoolFlag{
 			Name: "with-elector", EnvVars: []string{"NETSY_WITH_ELECTOR"},
-			Usage: "run an elector in this process too, for small deployments", DefaultText: "true with --bucket",
+			Usage: "run an elector in this process; set it to false if you run netsy-elector", DefaultText: "true with --bucket",
 		}, &cli.BoolFlag{
 			Name: "with-compactor", EnvVars: []string{"NETSY_WITH_COMPACTOR"},
-			Usage: "run a compactor in this process too, for small deployments", DefaultText: "true with --bucket",
+			Usage: "run a compactor in this process; set it to false if you run netsy-compactor", DefaultText: "true with --bucket",
 		}},
 		Run: func(c *cli.Context, o server.Options) error {
 			return daemon.RunNode(c.Context, o)

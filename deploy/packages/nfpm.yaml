@@ -37,6 +37,7 @@ contents:
   # An upgrade keeps these files. systemd reads the environment files as root, so they may hold credentials.
   # tmpfiles creates /etc/netsy/tls, because its group doesn't exist yet when the package is unpacked.
   - {src: docs/cluster.example.jsonc, dst: /etc/netsy/cluster.jsonc, type: config|noreplace, file_info: {mode: 0644}}
+  - {src: systemd/netsy.env, dst: /etc/netsy/netsy.env, type: config|noreplace, file_info: {mode: 0600}}
   - {src: systemd/node.env, dst: /etc/netsy/node.env, type: config|noreplace, file_info: {mode: 0600}}
   - {src: systemd/elector.env, dst: /etc/netsy/elector.env, type: config|noreplace, file_info: {mode: 0600}}
   - {src: systemd/compactor.env, dst: /etc/netsy/compactor.env, type: config|noreplace, file_info: {mode: 0600}}

@@ -159,6 +159,9 @@ func (b *clusterBucket) inspectBackup(ctx context.Context, c *cli.Context, v *cl
 			report = backup.Inspect(ctx, backup.Options{Source: b.store, Copy: st, ClusterID: b.clusterID})
 		}
 	}
+	if v.Backup != nil {
+		report.Every = v.Backup.EverySeconds
+	}
 	v.Backup, err = clusterview.BackupOf(ctx, b.store, report, v.ObjectLog.Revision)
 	return err
 }

@@ -1,9 +1,11 @@
 package ctl
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -31,12 +33,13 @@ func configValidateCommand() *cli.Command {
 			if err != nil {
 				return &inconclusiveError{err}
 			}
+			var cluster *config.Cluster
 			if bucket := c.String("bucket"); bucket != "" {
-				_, err = config.ForBucket(bucket, name)
-			} else {
-				_, err = config.Parse(name, b)
+				cluster, err = config.ForBucket(bucket, name)
+			} else if cluster, err = config.Parse(name, b); err != nil && !bytes.Contains(b, []byte(`"storage"`)) && !bytes.Contains(b, []byte(`"cluster_id"`)) {
+				cluster, err = config.ForBucket("/bucket", name) // such a file can only be meant for --bucket
 			}
-			return showValidation(c, name, err)
+			return showValidation(c, name, fileNotes(b, cluster), err)
 		},
 	}
 }
@@ -45,11 +48,31 @@ type validation struct {
 	File     string          `json:"file"`
 	Valid    bool            `json:"valid"`
 	Problems config.Problems `json:"problems"`
+	Notes    []string        `json:"notes,omitempty"`
+}
+
+// fileNotes returns the effects of a valid file that its author may not expect. cluster is nil for
+// an invalid one.
+func fileNotes(content []byte, cluster *config.Cluster) (notes []string) {
+	if cluster == nil {
+		return nil
+	}
+	var off []string
+	for _, name := range []string{"restore_window", "keep_daily"} {
+		if cluster.Get("snapshot."+name) == "0" && !bytes.Contains(content, []byte(`"`+name+`"`)) {
+			off = append(off, "snapshot."+name)
+		}
+	}
+	if len(off) > 0 {
+		notes = append(notes, "snapshot.keep and snapshot.retention turn off "+strings.Join(off, " and ")+
+			", so undo and restore reach back only about an hour: add what you need to the file")
+	}
+	return notes
 }
 
 // showValidation prints the validation result. If there are problems, it also returns a summary error.
-func showValidation(c *cli.Context, name string, err error) error {
-	v := validation{File: name, Valid: err == nil, Problems: config.Problems{}}
+func showValidation(c *cli.Context, name string, notes []string, err error) error {
+	v := validation{Notes: notes, File: name, Valid: err == nil, Problems: config.Problems{}}
 	if err != nil && !errors.As(err, &v.Problems) {
 		return &inconclusiveError{err}
 	}
@@ -59,6 +82,9 @@ func showValidation(c *cli.Context, name string, err error) error {
 		}
 		if v.Valid {
 			row(w, name+": valid")
+		}
+		for _, note := range v.Notes {
+			row(w, "note: "+note)
 		}
 	})
 	if shown == nil && !v.Valid {

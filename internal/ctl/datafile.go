@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -48,6 +49,9 @@ func openDataFile(c *cli.Context, name string) (*dataFile, error) {
 	f := &dataFile{name: name}
 	var body io.ReadCloser
 	var keys datafile.Keys
+	if scheme, _, isURL := strings.Cut(name, "://"); isURL {
+		return nil, wrongUse("%s is a URL: name the cluster with --bucket %s://BUCKET/PREFIX, and the object as bucket:KEY", name, scheme)
+	}
 	if key, ok := strings.CutPrefix(name, bucketPrefix); ok {
 		st, _, err := openSource(c)
 		if err != nil {
@@ -76,6 +80,9 @@ func openDataFile(c *cli.Context, name string) (*dataFile, error) {
 	head, err := buffered.Peek(datafile.MaxHeaderSize)
 	if err != nil && err != io.EOF {
 		return nil, errors.Join(fmt.Errorf("%s: %w", name, err), body.Close())
+	}
+	if strings.HasSuffix(name, ".json") && bytes.HasPrefix(head, []byte("{")) {
+		return nil, errors.Join(wrongUse("%s is a JSON document, not a chunk or a snapshot: see netsyctl cluster --help", name), body.Close())
 	}
 	header, _ := datafile.DecodeHeader(head) // the reader below reports a damaged header
 	if f.Reader, err = datafile.NewReaderWithKeys(buffered, keys); err != nil {

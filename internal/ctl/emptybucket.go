@@ -9,6 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -19,8 +20,8 @@ import (
 // errNotEmpty means that the bucket can't be seeded because it already contains objects.
 var errNotEmpty = errors.New("the bucket is not empty")
 
-// fill publishes a finished draft as the only snapshot of an empty bucket.
-func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, p *progress) error {
+// fill publishes a finished draft as the only snapshot of an empty bucket, whose cluster gets the given settings.
+func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKeys, settings policy.Record, p *progress) error {
 	claims, err := b.checkEmpty(ctx) // check again, because the bucket may have changed while the draft was built
 	if err != nil {
 		return err
@@ -30,6 +31,9 @@ func (b *clusterBucket) fill(ctx context.Context, d *snapshot.Draft, keys newKey
 	}
 	st, err := keys.install(ctx, b.store)
 	if err != nil {
+		return err
+	}
+	if err := policy.Seed(ctx, b.store, settings); err != nil {
 		return err
 	}
 	info := d.Info()

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/internal/kv/kube"
@@ -94,8 +96,9 @@ type etcdImport struct {
 	jump   jumpChoice
 	keys   newKeys
 
-	memberFile string // source path, if it may be a member's database file
-	kubernetes bool   // whether the convert method has seen a Kubernetes key
+	memberFile   string // source path, if it may be a member's database file
+	kubernetes   bool   // whether the convert method has seen a Kubernetes key
+	plainSecrets bool   // a Secret was seen that kube-apiserver has not encrypted
 }
 
 // Values of importResult.Result.
@@ -157,6 +160,10 @@ func (im *etcdImport) run(ctx context.Context, open opener) (result importResult
 		result.Encrypted = im.keys.String()
 	}
 	result.Store, result.Warnings = im.store.String(), slices.Concat(warnings(&result.Summary), f.LeftOut(), doubts)
+	if im.plainSecrets && there == 0 && result.Encrypted == "" {
+		result.Warnings = append(result.Warnings, "the bucket gets Kubernetes Secrets unencrypted, and keeps them so for days even if the nodes "+
+			"have a master key: for an encrypted cluster, import with --encryption-key, into an empty prefix")
+	}
 	return result, nil
 }
 
@@ -190,6 +197,9 @@ func (im *etcdImport) compare(ctx context.Context, f *etcdsnap.File, plan etcdsn
 func (im *etcdImport) convert(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, emit func(*record.Record) error) (importResult, error) {
 	im.step("converting %d entries", plan.Entries)
 	s, err := f.Convert(ctx, plan, im.options(), func(r *record.Record) error {
+		if !im.plainSecrets && bytes.Contains(r.Key, []byte("/secrets/")) && len(r.Value) > 0 {
+			im.plainSecrets = kube.Wrote(r.Key, r.Value) && kube.EncodingOf(r.Value) != kube.Encrypted
+		}
 		im.kubernetes = im.kubernetes || kube.Wrote(r.Key, r.Value)
 		return emit(r)
 	})
@@ -246,7 +256,7 @@ func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsn
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
 	info := d.Info()
-	if err := im.fill(ctx, d, im.keys, im.progress); err != nil {
+	if err := im.fill(ctx, d, im.keys, policy.Record{}, im.progress); err != nil {
 		return result, err
 	}
 	result.Result, result.Key, result.Size = imported, info.Key, info.Size

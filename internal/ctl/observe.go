@@ -47,12 +47,13 @@ func (b *clusterBucket) observe(c *cli.Context) (o observation, err error) {
 	case findings.NotBegun(err) || registry.Retired(err):
 		o.Observation = &findings.Observation{View: new(clusterview.Parts).View(b.clusterID, b.store.String()), Now: time.Now()}
 		o.Trouble, o.Copy = err, b.asCopy(c.Context)
-		o.Filled = b.onlySnapshots(c.Context)
+		o.Filled, o.Waiting = b.onlySnapshots(c.Context), b.newNodes(c.Context, ask)
 	case err != nil:
 		return o, err
 	default:
 		if ask != nil {
 			v.Certificates = clusterview.Certificates(c.Context, d.Source, v)
+			v.DropElectors(clusterview.StoppedElectors(c.Context, d.Source, v))
 		}
 		o.Observation = findings.Fresh(v, time.Now())
 		if ask != nil && d.Source.IsSelfSigned() && o.Unheard() != nil {
@@ -85,6 +86,22 @@ func (b *clusterBucket) compareClocks(ctx context.Context, o *findings.Observati
 func (b *clusterBucket) onlySnapshots(ctx context.Context) bool {
 	state := bucket.Inspect(ctx, b.store)
 	return state.FirstChunk() == "" && state.Has(objectlog.SnapshotPrefix) && state.Err() == nil
+}
+
+// newNodes returns the registered nodes of a bucket without a cluster, if all of them answer that
+// they have never had any data. Nothing is lost then.
+func (b *clusterBucket) newNodes(ctx context.Context, ask clusterview.Ask) (names []string) {
+	nodes, _, err := b.reg.NewNodeList().Refresh(ctx)
+	if err != nil || ask == nil || bucket.Inspect(ctx, b.store).Kind() != bucket.Empty {
+		return nil
+	}
+	for _, a := range clusterview.AskAll(ctx, nodes, ask) {
+		if a.Answer == nil || a.Answer.Tail.Revision > 0 || a.Answer.History.Mismatch != nil {
+			return nil
+		}
+		names = append(names, a.Registered.NodeID)
+	}
+	return names
 }
 
 // asCopy describes the bucket as a copy of another bucket. It returns nil if the bucket is not known to be a copy.

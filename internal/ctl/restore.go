@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/target"
@@ -89,6 +91,8 @@ type destination struct {
 	file   string
 	key    string // the master key in the new cluster's file
 	keys   newKeys
+
+	settings policy.Record // for a bucket; a file has none
 }
 
 type restoreResult struct {
@@ -108,7 +112,8 @@ type restoreResult struct {
 	JumpedTo record.Revision `json:"jumped_to,omitempty"` // the revision at which the new cluster continues; zero if revisions don't jump
 	Warnings []string        `json:"warnings,omitempty"`
 
-	Encrypted string `json:"encrypted,omitempty"` // describes the master keys; empty if unencrypted
+	Settings  []string `json:"settings,omitempty"`  // the recorded settings that the new cluster inherits
+	Encrypted string   `json:"encrypted,omitempty"` // describes the master keys; empty if unencrypted
 
 	file  bool // the destination is a file
 	later bool // the source has later revisions, even if Next isn't known
@@ -243,6 +248,12 @@ func (r *restoreJob) run(ctx context.Context) (result restoreResult, err error) 
 	if err != nil {
 		return result, err
 	}
+	doc, settingsErr := readSettings(ctx, r.source)
+	if objectstore.Retryable(settingsErr) {
+		return result, settingsErr
+	} else if settingsErr == nil {
+		r.into.settings = doc.Record
+	}
 	r.step("reading %s", r.source)
 	d, made, err := restore.Make(ctx, restore.Options{
 		Source: r.source, Tail: r.tail, Target: r.target, Dir: r.dir,
@@ -268,6 +279,14 @@ func (r *restoreJob) run(ctx context.Context) (result restoreResult, err error) 
 		result.Warnings = onNodesOnly(cluster, "restore")
 	}
 	result.Warnings = append(result.Warnings, made.Warnings...)
+	switch paths := slices.Sorted(maps.Keys(r.into.settings.Values)); {
+	case settingsErr != nil:
+		result.Warnings = append(result.Warnings, "the new cluster gets the default settings: "+objectstore.Message(settingsErr))
+	case result.file && len(paths) > 0:
+		result.Warnings = append(result.Warnings, "a file doesn't hold the cluster's settings: note them from netsyctl config show")
+	default:
+		result.Settings = paths
+	}
 	if result.Into = r.into.String(); result.Into != "" {
 		result.Result, result.Key = "restored", made.Key
 	}
@@ -296,7 +315,7 @@ func (p destination) put(ctx context.Context, d *snapshot.Draft, progress *progr
 	if err := objectstore.Probe(ctx, into.store); err != nil {
 		return err
 	}
-	return into.fill(ctx, d, p.keys, progress)
+	return into.fill(ctx, d, p.keys, p.settings, progress)
 }
 
 // records reports progress in reading a history.
@@ -376,6 +395,9 @@ func (r *restoreResult) table(w io.Writer) {
 	row(w, "snapshot", fmt.Sprintf("%d records, %s", r.Records, text.Size(r.Size)))
 	if r.Encrypted != "" {
 		row(w, "encrypted", r.Encrypted)
+	}
+	if len(r.Settings) > 0 {
+		row(w, "settings", text.Plural(len(r.Settings), "value")+" inherited from the source: see netsyctl config show")
 	}
 	if r.Key != "" {
 		row(w, "next", nextStep(r.Key, r.file, r.Encrypted != ""))

@@ -196,15 +196,21 @@ func statusTable(w io.Writer, s *statusOutput) {
 func detailsTable(w io.Writer, v *clusterview.View) {
 	row(w, "cluster", v.ClusterID+" in "+v.Store)
 	row(w, "elector", fmt.Sprintf("%s (elector term %d)", v.Elector, v.ElectorTerm))
+	if v.Roles != nil {
+		row(w, "waiting", v.Roles.Waiting())
+	}
 	row(w, "primary", fmt.Sprintf("%s, epoch %d", v.Primary, v.Epoch))
 	row(w, "durability", v.Durability.String())
 	row(w, "object log", v.ObjectLog.String())
-	row(w, "not in it", unflushed(v))
+	row(w, "backlog", unflushed(v))
 	row(w, "snapshot", v.Snapshot.String())
 	row(w, "restorable", restorable(v))
-	row(w, "read whole", readWhole(v.Checks.Bucket))
+	row(w, "full check", readWhole(v.Checks.Bucket))
 	row(w, "compacted", fmt.Sprintf("to revision %d", v.CompactionRevision))
-	if v.Compactor == nil { // it is normal for no compactor to be active between passes
+	if v.Roles != nil {
+		row(w, "compactor", v.Roles.Compaction())
+		row(w, "last pass", v.Roles.Pass(time.Now()))
+	} else if v.Compactor == nil { // it is normal for no compactor to be active between passes
 		row(w, "compactor", "none active")
 	} else {
 		row(w, "compactor", v.Compactor.String())
@@ -214,7 +220,7 @@ func detailsTable(w io.Writer, v *clusterview.View) {
 	}
 	if v.Backup != nil {
 		row(w, "second bucket", v.Backup.String())
-		row(w, "copy read", readWhole(v.Checks.Copy))
+		row(w, "copy check", readWhole(v.Checks.Copy))
 	}
 	if v.Loss != nil {
 		row(w, "lost", v.Loss.String())

@@ -17,7 +17,8 @@ var helpGroups = []struct{ title, patterns string }{
 	{"CLIENT LISTENERS", "*-urls enable-grpc-gateway cors host-whitelist"},
 	{"TLS ON CLIENT LISTENERS", "*-file auto-tls client-cert-* cipher-suites tls-*-version"},
 	{"THE CLUSTER'S OWN PORTS", "*-peer *-election *-client"},
-	{"YOUR OWN CA, AND SEPARATE ROLES", "tls-* with-*"},
+	{"SPLIT ROLES", "with-*"},
+	{"YOUR OWN CA", "tls-*"},
 	{"RESOURCES", "*-mb sleep-after"},
 	{"OTHER FLAGS", "*"},
 }

@@ -113,7 +113,9 @@ func (p Program) app(begins func()) *cli.App {
 				return strayArgument(p.Settings, c.Args().First())
 			}
 			begins()
+			moved := chooseDefaultPorts(p.Settings, c, portTaken)
 			proc, err := config.FromFlags(p.Settings, c)
+			proc.Warnings = append(proc.Warnings, moved...)
 			for flag, with := range map[string]*bool{"with-elector": &proc.WithElector, "with-compactor": &proc.WithCompactor} {
 				if c.IsSet(flag) {
 					*with = c.Bool(flag)

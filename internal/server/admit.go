@@ -12,9 +12,12 @@ import (
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -66,8 +69,39 @@ func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
 			return err
 		}
 	}
-	d.decision, err = admission.Decide(ctx, state, d.describe(role))
-	return err
+	if d.decision, err = admission.Decide(ctx, state, d.describe(role)); err != nil {
+		return err
+	}
+	doc, err := policy.Read(ctx, d.store)
+	if err != nil {
+		return err
+	}
+	if role == keyring.RoleElector && d.TrustsBucket() {
+		if err := d.checkElectorName(ctx, doc); err != nil {
+			return err
+		}
+	}
+	d.adoptSettings(policy.Role(role), doc.Record, state.Head() == nil)
+	return nil
+}
+
+// checkElectorName refuses an elector whose name a running one has. Its certificate would replace
+// the other's, which would then exit.
+func (d *process) checkElectorName(ctx context.Context, doc *policy.Document) error {
+	address := ""
+	if p := doc.Find(policy.Elector, d.NodeID); p != nil {
+		address = p.Address
+	} else if h, _ := leaderlock.Read(ctx, d.store, elector.LockKey, d.Cluster.ClusterID); h.LeaderID == "elector-"+d.NodeID {
+		address = h.Address // earlier versions don't report
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	want := identity.Expect{ClusterID: d.Cluster.ClusterID, Roles: []identity.Role{identity.RoleElector}, Name: d.NodeID}
+	if address == "" || d.network().Handshake(ctx, address, want) != nil {
+		return nil
+	}
+	return &Misconfigured{fmt.Errorf("the elector %s is already running, at %s: give this one another name with --node-id",
+		d.NodeID, address)}
 }
 
 // prepareNetwork chooses the advertised addresses. It runs after the bucket has responded, which shows that the network

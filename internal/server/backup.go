@@ -13,8 +13,11 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/settings"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -35,9 +38,18 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	log := d.log.Named("backup")
 	rules := d.compactorOptions(dir)
 	rules.Store, rules.Logger = keyring.WithKeysOf(d.store, second), log
+	var every time.Duration
+	if d.scheduled && report {
+		previous, _ := d.store.List(ctx, bucket.BackupReportKey, "", 1) // a copier may list its report, but not read it
+		var at time.Time
+		if len(previous.Objects) > 0 {
+			at = previous.Objects[0].Modified
+		}
+		every = settings.Schedule(d.options.Interval, at, time.Now())
+	}
 	return backup.New(backup.Options{
 		Source: d.store, Copy: second, ClusterID: d.Cluster.ClusterID, Report: report, Dir: dir, Logger: log, Metrics: metrics,
-		Tidy: compactor.New(rules).Tidy, Checks: checks,
+		Tidy: compactor.New(rules).Tidy, Checks: checks, Every: every,
 	}), nil
 }
 
@@ -93,6 +105,7 @@ func newCopyProcess(ctx context.Context, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.readRecord = policy.ReadMirror                             // the access policy of a copier covers cluster.json, but not the document
 	if _, err := d.masterKey(); errors.Is(err, fs.ErrNotExist) { // the key file may appear later
 		return nil, err
 	} else if err != nil {
@@ -109,6 +122,7 @@ func CopyOnce(ctx context.Context, o Options, dir string, report bool) (backup.R
 	if err != nil {
 		return backup.Result{}, err
 	}
+	d.scheduled = true
 	return d.copyOnce(ctx, dir, report)
 }
 

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/admission"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -22,10 +24,11 @@ import (
 // RunCompactor runs a compactor and its health port until ctx is done or a fatal error occurs. dir holds each snapshot
 // while it is built.
 func RunCompactor(ctx context.Context, o Options, interval time.Duration, dir string) error {
-	return restartWithKey(ctx, o, func() error { return runCompactor(ctx, o, interval, dir) })
+	o.Interval = interval
+	return restartWithKey(ctx, o, func() error { return runCompactor(ctx, o, dir) })
 }
 
-func runCompactor(ctx context.Context, o Options, interval time.Duration, dir string) error {
+func runCompactor(ctx context.Context, o Options, dir string) error {
 	d, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return unlessStopped(ctx, o.Logger, err)
@@ -43,20 +46,31 @@ func runCompactor(ctx context.Context, o Options, interval time.Duration, dir st
 	}
 	c := d.newCompactor(dir)
 	g, ctx := errgroup.WithContext(ctx)
+	defer d.withdrawReport(ctx)
+	g.Go(func() error { return d.followSettings(ctx, nil) })
 	g.Go(func() error { return d.followKeys(ctx) })
-	g.Go(func() error { return c.Run(ctx, interval) })
+	g.Go(func() error { return c.Run(ctx, o.Interval) })
 	g.Go(func() error { return d.keepCopy(ctx, dir, nil) })
 	g.Go(func() error { return d.notifyManager(ctx, func() (bool, string) { return true, compactorLine(c) }) })
 	g.Go(func() error { return health.serve(ctx, d.compactorHealth(c)) })
 	return g.Wait()
 }
 
+// errNoCluster makes a timer with a mistyped bucket fail, instead of succeeding for ever.
+func errNoCluster(store any) error {
+	return fmt.Errorf("no cluster has begun in %s: check the bucket and its prefix, or start the nodes first", store)
+}
+
 // CompactOnce runs a single compaction pass.
 func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, error) {
+	if cfg := o.Settings.Cluster.Storage.Open(); o.Store == nil && cfg.MissingDir() {
+		return compactor.Report{Outcome: compactor.NoCluster}, errNoCluster(cfg.Bucket)
+	}
 	d, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return compactor.Report{}, err
 	}
+	d.scheduled = true
 	err = retry.Request(ctx, func() error { return d.decide(ctx, keyring.RoleCompactor) })
 	if err == nil {
 		err = d.readKeys(ctx)
@@ -71,6 +85,9 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	}
 	report, err := d.newCompactor(dir).Once(ctx)
 	if report.Outcome == compactor.NoCluster {
+		if state := bucket.Inspect(ctx, d.store); err == nil && state.Kind() == bucket.Empty && !state.InUse() {
+			err = errNoCluster(d.store)
+		}
 		return report, err
 	}
 	_, copyErr := d.copyOnce(ctx, dir, true)
@@ -89,6 +106,7 @@ func PlanCompaction(ctx context.Context, o Options) (compactor.Plan, error) {
 	if err := d.readKeys(ctx); err != nil {
 		return compactor.Plan{}, err
 	}
+	d.readRecord = readDocument
 	return d.newCompactor("").Plan(ctx)
 }
 
@@ -108,15 +126,14 @@ func (d *process) newCompactor(dir string) *compactor.Compactor {
 }
 
 func (d *process) compactorOptions(dir string) compactor.Options {
-	s := d.Cluster.Snapshot
 	return compactor.Options{
-		Store: d.store, ClusterID: d.Cluster.ClusterID, ID: d.compactorID(),
-		Thresholds: compactor.Thresholds{
-			Records: int64(s.ThresholdRecords), Size: int64(s.ThresholdSizeMB) << 20, Age: time.Duration(s.ThresholdAgeMinutes) * time.Minute,
-		},
-		Retention: s.Retention, Keep: s.Keep, RestoreWindow: s.RestoreWindow, KeepDaily: s.KeepDaily,
-		Dir: dir, Logger: d.log,
-	}
+		Store:     d.store,
+		ClusterID: d.Cluster.ClusterID,
+		ID:        d.compactorID(),
+		Policy:    &retention{d: d},
+		Dir:       dir,
+		Logger:    d.log,
+	}.WithRules(d.cluster().Snapshot)
 }
 
 // compactorID returns a name for the process. It is only displayed, so it need not be unique.

@@ -52,6 +52,8 @@ func runElector(ctx context.Context, o Options) error {
 		o.Started(nil, e)
 	}
 	g.Go(func() error { return d.serveElector(ctx, e) })
+	defer d.withdrawReport(ctx)
+	g.Go(func() error { return d.followSettings(ctx, nil) })
 	g.Go(func() error { return d.followKeys(ctx) })
 	g.Go(func() error { return d.watchCertificates(ctx, e.ClusterState) })
 	g.Go(func() error {
@@ -65,7 +67,7 @@ func runElector(ctx context.Context, o Options) error {
 
 // newElector creates an elector. The argument own is the node in the same process, or nil for a standalone elector.
 func (d *process) newElector(leaderID string, own pb.PeerServer) (*elector.Elector, error) {
-	c, measures := d.Cluster, instrumented.NewMetrics(nil)
+	c, measures := d.cluster(), instrumented.NewMetrics(nil)
 	d.electorReach = &measures.Reach
 	o := elector.Options{
 		Store: instrumented.Wrap(d.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: own != nil,

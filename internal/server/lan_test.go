@@ -69,6 +69,8 @@ type command struct {
 	name, dir, key string
 	ca             string // empty for trust through the bucket
 	store          objectstore.Store
+	file           map[string]string // the settings in its cluster file; nil without one
+	compacts       bool              // a node with a compactor
 }
 
 // host is a running command, and its Network.
@@ -102,6 +104,10 @@ func (h *host) options() Options {
 		AdvertiseClient: h.name + ":1", AdvertisePeer: h.name + ":2", AdvertiseElection: h.name + ":2",
 	}
 	p.Cluster.ClusterID, p.Cluster.EtcdAPI, p.Cluster.Encryption.Key = config.DefaultClusterID, config.APIEtcd, h.key
+	p.FileSettings, p.WithCompactor = h.file, h.compacts
+	for path, value := range h.file {
+		h.lan.must(p.Cluster.Set(path, value))
+	}
 	o := silent(p)
 	o.Store, o.Network = h.store, func(*identity.Source) Network { return h }
 	if h.program() == config.NodeProgram {

@@ -90,6 +90,9 @@ func ranCompactor(t *testing.T, settings *config.Process) *prometheus.Registry {
 	own := *settings.Cluster
 	own.Snapshot.ThresholdRecords = 1
 	d, err := newStoreProcess(t.Context(), silent(&config.Process{Cluster: &own}))
+	if err == nil {
+		err = d.decide(t.Context(), keyring.RoleCompactor)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

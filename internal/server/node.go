@@ -155,6 +155,7 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 
 // startTasks starts the background tasks that end as soon as the node is asked to stop.
 func (d *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Node) {
+	g.Go(func() error { return d.followSettings(ctx, n) })
 	if d.Bucket != "" {
 		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
 	}
@@ -191,8 +192,8 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		AdvertiseClient:  []string{"https://" + d.AdvertiseClient},
 		AdvertisePeer:    []string{"https://" + d.AdvertisePeer},
 		Peers:            d.network(),
-		Profile:          etcdapi.Profile(d.Cluster.EtcdAPI),
-		Settings:         func() primary.Settings { return primary.SettingsOf(d.Cluster) },
+		Profile:          etcdapi.Profile(d.cluster().EtcdAPI),
+		Settings:         func() primary.Settings { return primary.SettingsOf(d.cluster()) },
 		ProgressInterval: progressInterval,
 		Logger:           d.log,
 		Metrics:          d.metrics,

@@ -3,6 +3,7 @@ package server
 import (
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -40,6 +41,10 @@ type Options struct {
 
 	// Started, if set, is called with the server's node and elector just before they run. Either may be nil.
 	Started func(*node.Node, *elector.Elector)
+
+	// Interval is the time between a compactor's passes. For a single pass, it is the interval at which
+	// a timer starts the process, or 0 if that is unknown.
+	Interval time.Duration
 
 	// ExitIfSuperseded stops a lone node with ErrSuperseded once a node that it can't reach has become Primary.
 	ExitIfSuperseded bool

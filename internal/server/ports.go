@@ -16,7 +16,7 @@ import (
 
 // addPorts adds the sockets, their TLS configuration and their access policies to a node's options.
 func (d *process) addPorts(o *node.Options) error {
-	policy := etcdapi.Policy(etcdapi.Profile(d.Cluster.EtcdAPI))
+	policy := etcdapi.Policy(etcdapi.Profile(d.cluster().EtcdAPI))
 	clientOpts, err := d.serverOptions(identity.ClientPort, policy)
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func (d *process) peerPolicy() identity.Policy {
 	if d.BindElection == "" {
 		maps.Copy(policy, electionPolicy)
 	}
-	for method := range etcdapi.Policy(etcdapi.Profile(d.Cluster.EtcdAPI)) {
+	for method := range etcdapi.Policy(etcdapi.Profile(d.cluster().EtcdAPI)) {
 		if d.BindClient == "" && !strings.HasPrefix(method, "/http/") {
 			policy[method] = []identity.Role{identity.RoleAdmin}
 		}

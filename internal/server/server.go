@@ -22,6 +22,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -56,6 +57,11 @@ type process struct {
 
 	keyAwaited atomic.Pointer[string] // why startup is waiting for the master key, or nil
 	status     atomic.Pointer[string] // the last line passed to setStatus
+
+	follower  follower
+	scheduled bool // the process makes one pass and exits
+	// readRecord is set for a compactor that must not write to the cluster's bucket.
+	readRecord func(context.Context, objectstore.Store) (policy.Record, error)
 
 	opened []objectstore.Store // the buckets to close
 
@@ -148,8 +154,8 @@ func (d *process) logStart() {
 }
 
 // serverOptions returns the options that add authorization and metrics to a gRPC server.
-func (d *process) serverOptions(port identity.Port, policy identity.Policy) ([]grpc.ServerOption, error) {
-	opts, err := d.source.ServerOptions(port, policy, d.log, d.tls)
+func (d *process) serverOptions(port identity.Port, allowed identity.Policy) ([]grpc.ServerOption, error) {
+	opts, err := d.source.ServerOptions(port, allowed, d.log, d.tls)
 	return append(d.measureCalls(), opts...), err // metrics come first, so that refused calls are counted
 }
 

@@ -45,6 +45,10 @@ type Options struct {
 	RestoreWindow time.Duration // how far back every moment can be restored
 	KeepDaily     int           // for how many days one snapshot a day is written and kept
 
+	// Policy, if set, replaces the thresholds and the retention before each pass.
+	Policy  Policy
+	keepAll bool // the Policy doesn't know the retention
+
 	// Node reports the cluster's revision without a request. If it is set, Run skips passes while there are few writes.
 	Node interface{ Revision() record.Revision }
 
@@ -148,7 +152,10 @@ func (c *Compactor) Run(ctx context.Context, interval time.Duration) error {
 	}
 	var idle idleSkip
 	for ctx.Err() == nil {
-		if !idle.skips(ctx, &c.o, c.Last()) {
+		c.pass.Lock()
+		o := c.o
+		c.pass.Unlock()
+		if !idle.skips(ctx, &o, c.Last()) {
 			if _, err := c.Once(ctx); isPermanent(err) {
 				return err
 			}
@@ -180,6 +187,9 @@ func (c *Compactor) Once(ctx context.Context) (Report, error) {
 	err := c.begin(ctx, p)
 	if ctx.Err() == nil || err == nil { // a cancelled pass does not count as failed
 		c.note(p.report, err, time.Since(began))
+		if c.o.Policy != nil && p.report.Outcome == Done && !isPermanent(err) {
+			c.o.Policy.Passed(ctx, *c.Last())
+		}
 	}
 	return p.report, err
 }
@@ -193,6 +203,9 @@ func (c *Compactor) begin(ctx context.Context, p *pass) error {
 		return nil
 	}
 	if err != nil {
+		return err
+	}
+	if err := c.refreshRules(ctx); err != nil {
 		return err
 	}
 	p.compaction = cluster.CompactionRevision

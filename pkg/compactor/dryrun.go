@@ -44,6 +44,9 @@ func (c *Compactor) Plan(ctx context.Context) (Plan, error) {
 	if errors.Is(err, registry.ErrNotFound) {
 		return Plan{NoCluster: true}, nil
 	}
+	if err == nil {
+		err = c.refreshRules(ctx)
+	}
 	if err != nil {
 		return Plan{}, err
 	}

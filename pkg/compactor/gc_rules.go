@@ -26,6 +26,9 @@ type limits struct {
 
 // limits returns the limits for a list of snapshots, at a time that the store's clock has reached.
 func (o *Options) limits(list []classified, now time.Time) limits {
+	if o.keepAll {
+		return limits{now: now} // without a second snapshot, nothing is superseded
+	}
 	var usable []datedSnapshot
 	for _, s := range list {
 		if s.state != corrupt {

@@ -37,6 +37,9 @@ func (p *pass) run(ctx context.Context) error {
 		}
 		p.logger.Info("another compactor was faster, starting over", "event", logevent.CompactorOvertaken, "reason", err)
 	}
+	if err == nil && p.report.Written > 0 { // the retention may have grown during a long merge
+		err = p.refreshRules(ctx)
+	}
 	if err == nil {
 		err = p.free(ctx)
 	}

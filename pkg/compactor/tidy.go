@@ -20,6 +20,9 @@ func (c *Compactor) Tidy(ctx context.Context) error {
 	if err := c.o.check(); err != nil {
 		return fmt.Errorf("%w: %w", errOptions, err)
 	}
+	if err := c.refreshRules(ctx); err != nil {
+		return err
+	}
 	c.ages = nil // reload the ages, because a copy of a bucket keeps receiving snapshots
 	p := &pass{Compactor: c}
 	list, err := p.list(ctx)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -51,3 +52,24 @@ func (r *resolver) checkBackup() {
 	}
 	p.Cluster.Backup.Bucket = p.BackupBucket
 }
+
+// checkDirectories warns about a bucket that is a directory, although it looks like a URL without
+// its scheme, or although the first bucket is remote.
+func (r *resolver) checkDirectories() {
+	const schemes = "a bucket in object storage begins with s3://, gs:// or azblob://"
+	p := r.process
+	if p.Cluster == nil {
+		return
+	}
+	first := p.Cluster.Storage
+	if first.Provider == ProviderFile && bareName.MatchString(p.Bucket) && first.Open().MissingDir() {
+		r.warn(settingOf("bucket").label(), "%s will be a new local directory, %s: %s", p.Bucket, first.BucketName, schemes)
+	}
+	if second, err := ParseBucket(p.Cluster.Backup.Bucket); err == nil && second.Provider == ProviderFile && first.Provider != ProviderFile {
+		r.warn(settingOf("backup-bucket").label(), "the second bucket is the local directory %s, which is lost with this machine: %s",
+			second.BucketName, schemes)
+	}
+}
+
+// bareName matches a relative path that doesn't begin with a dot or a tilde.
+var bareName = regexp.MustCompile(`^[A-Za-z0-9][^:]*$`)

@@ -30,6 +30,9 @@ var bucketOptions = []string{"endpoint", "region", "path_style", "profile", "cla
 // schemeForm matches a URL scheme, even if the slashes after it are mistyped.
 var schemeForm = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+]*)(:/*|//)`)
 
+// mangledURL matches a variable that was not expanded, and a URL that has something before its scheme.
+var mangledURL = regexp.MustCompile(`^[$“”„‘’]|://`)
+
 // ParseBucket converts a bucket URL to storage settings. It accepts s3://bucket/prefix, gs://bucket/prefix,
 // azblob://container/prefix, file:///directory, or the path of a directory. The query may set endpoint, region,
 // path_style, profile, class, encryption and kms_key_id, as in the cluster file.
@@ -56,19 +59,23 @@ func ParseBucket(bucketURL string) (Storage, error) {
 // profile. If file isn't empty, it names a cluster file that overrides them. That file has no required fields, and must
 // not name a different bucket. Any error has type Problems.
 func ForBucket(bucketURL, file string) (*Cluster, error) {
+	return forBucket(bucketURL, file, map[string]int{})
+}
+
+func forBucket(bucketURL, file string, named map[string]int) (*Cluster, error) {
 	storage, err := ParseBucket(bucketURL)
 	if err != nil {
 		return nil, Problems{{Path: settingOf("bucket").label(), Message: err.Error()}}
 	}
-	c := Defaults()
-	c.ClusterID, c.Storage, c.EtcdAPI = DefaultClusterID, storage, APIEtcd
+	c := BucketDefaults()
+	c.Storage = storage
 	if file == "" {
 		return c, nil
 	}
 	if slices.Contains(unitFiles, file) && c.takeEditsOfSample(file) {
 		return c, nil
 	}
-	if c, err = load(file, c); err != nil {
+	if c, err = load(file, c, named); err != nil {
 		return nil, err
 	}
 	if c.Storage.URL() != storage.URL() {
@@ -117,6 +124,9 @@ func (c *Cluster) setBucket(text string) error {
 	}
 	m := schemeForm.FindStringSubmatch(text)
 	if m == nil {
+		if _, err := os.Stat(text); err != nil && mangledURL.MatchString(text) {
+			return fmt.Errorf("is neither a URL nor an existing directory (got %q): check its quotes and variables", text)
+		}
 		return c.Storage.setDirectory(text)
 	}
 	scheme, rest := strings.ToLower(m[1]), strings.TrimPrefix(text[len(m[1]):], "://")

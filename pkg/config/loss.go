@@ -14,7 +14,9 @@ func (r *resolver) checkLoss() {
 	if p.AcceptQuorumLossAfter == "" || p.Cluster == nil {
 		return
 	}
-	if err := findField("durability.accept_quorum_loss_after").set(p.Cluster, hujson.String(p.AcceptQuorumLossAfter)); err != nil {
+	const path = "durability.accept_quorum_loss_after"
+	p.Overrides = append(p.Overrides, path)
+	if err := findField(path).set(p.Cluster, hujson.String(p.AcceptQuorumLossAfter)); err != nil {
 		r.add("accept-quorum-loss-after", "%v", err)
 	}
 }

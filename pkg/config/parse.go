@@ -22,22 +22,23 @@ import (
 const MaxFileSize = 64 << 10
 
 // Load reads a cluster file. Any error has type Problems, even if the file can't be read.
-func Load(name string) (*Cluster, error) { return load(name, nil) }
+func Load(name string) (*Cluster, error) { return load(name, nil, map[string]int{}) }
 
-// load reads a cluster file that overrides base. With a nil base the file stands alone, and must have the required fields.
-func load(name string, base *Cluster) (*Cluster, error) {
+// load reads a cluster file that overrides base. With a nil base the file stands alone, and must
+// have the required fields. It adds the paths that the file names to the last argument.
+func load(name string, base *Cluster, named map[string]int) (*Cluster, error) {
 	b, err := fsutil.ReadLimited(name, MaxFileSize)
 	if err != nil {
 		return nil, Problems{{File: name, Message: "can't be read: " + err.Error(), Delivered: true}}.redacted()
 	}
-	return parse(name, b, base)
+	return parse(name, b, base, named)
 }
 
 // Parse parses the content of a cluster file, using name in messages. Any error has type Problems, and lists every
 // mistake with its path, line and column.
-func Parse(name string, b []byte) (*Cluster, error) { return parse(name, b, nil) }
+func Parse(name string, b []byte) (*Cluster, error) { return parse(name, b, nil, map[string]int{}) }
 
-func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
+func parse(name string, b []byte, base *Cluster, named map[string]int) (*Cluster, error) {
 	if len(b) > MaxFileSize {
 		return nil, Problems{{File: name, Message: fmt.Sprintf("is too large: a cluster file has at most %d bytes", MaxFileSize)}}
 	}
@@ -48,7 +49,7 @@ func parse(name string, b []byte, base *Cluster) (*Cluster, error) {
 		p.Delivered = isTruncated(b, err)
 		return nil, Problems{p}.redacted()
 	}
-	p := &parser{name: name, src: b, cluster: cmp.Or(base, Defaults()), at: map[string]int{}, bad: map[string]bool{}}
+	p := &parser{name: name, src: b, cluster: cmp.Or(base, Defaults()), at: named, bad: map[string]bool{}}
 	p.value("", v)
 	p.keepChosenRetention()
 	if base == nil {

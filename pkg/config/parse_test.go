@@ -57,7 +57,7 @@ func TestChosenRetentionKeepsItsMeaning(t *testing.T) {
 		if err != nil || c.Snapshot.RestoreWindow != want.window || c.Snapshot.KeepDaily != want.days {
 			t.Errorf("%s: %+v, %v; want %v", members, c, err, want)
 		}
-		c, err = parse("f", []byte(with("snapshot", members)), Defaults()) // as with --bucket
+		c, err = parse("f", []byte(with("snapshot", members)), Defaults(), map[string]int{}) // as with --bucket
 		if err != nil || c.Snapshot.RestoreWindow != want.window || c.Snapshot.KeepDaily != want.days {
 			t.Errorf("%s, over a bucket's defaults: %+v, %v; want %v", members, c, err, want)
 		}

@@ -55,6 +55,13 @@ type Process struct {
 
 	Cluster *Cluster // the content of ConfigFile, applied over the defaults for Bucket
 
+	// FileSettings holds the SharedFields that ConfigFile sets, as Cluster.Get returns them. It is nil
+	// without a file.
+	FileSettings map[string]string
+	// Overrides lists the SharedFields that something other than the file has set in Cluster. Only
+	// those that have their default value need be listed.
+	Overrides []string
+
 	Warnings Problems // likely mistakes and unsafe settings that don't prevent startup
 
 	guessed []string // the advertised addresses whose host was detected automatically
@@ -114,6 +121,7 @@ func resolve(program Program, get func(flag string) string, environ []string) (*
 	r.checkIdentity()
 	r.checkEndpoint()
 	r.checkBackup()
+	r.checkDirectories()
 	r.checkLoss()
 	r.checkEncryption()
 	r.checkVariables(environ)
@@ -170,15 +178,23 @@ func (r *resolver) cluster() {
 	if r.bad["config"] {
 		return
 	}
-	read := Load
-	if bucket := r.process.Bucket; bucket != "" {
-		read = func(file string) (*Cluster, error) { return ForBucket(bucket, file) }
+	p, named := r.process, map[string]int{}
+	var c *Cluster
+	var err error
+	if p.Bucket == "" && slices.Contains(unitFiles, p.ConfigFile) && isSample(p.ConfigFile) {
+		r.add("bucket", "is not set, and %s is still the package's example: set it in /etc/netsy/netsy.env", p.ConfigFile)
 	}
-	c, err := read(r.process.ConfigFile)
+	if p.Bucket != "" {
+		c, err = forBucket(p.Bucket, p.ConfigFile, named)
+	} else {
+		c, err = load(p.ConfigFile, nil, named)
+	}
 	if ps, ok := err.(Problems); ok { //nolint:errorlint // Load returns nothing else
 		r.problems = append(r.problems, ps...)
 	}
-	r.process.Cluster = c
+	if p.Cluster = c; c != nil && p.ConfigFile != "" {
+		p.FileSettings = c.explicit(named)
+	}
 }
 
 // checkMemory checks a setting in MiB, and gives it its default if it is empty.

@@ -31,7 +31,7 @@ const referenceHead = `# Configuration
 <!-- Written from the tables in pkg/config by its test: go test ./pkg/config -update -->
 
 With [--bucket](guides/one-command.md) no other setting is required. A node's own settings are [flags or environment variables](#environment-variables-and-flags).
-Those of the whole cluster go into [a file](#the-cluster-file), which is the same on every machine, and needs only the fields that you change:
+Those of the whole cluster are [recorded in its bucket](guides/settings.md). They come from ` + "`netsyctl config set`" + `, or from [a file](#the-cluster-file) that is the same on every machine, and needs only the fields that you change:
 
 ` + "```sh" + `
 echo '{"compaction_retention": "1h", "quota_mb": 8192}' > cluster.jsonc
@@ -43,8 +43,6 @@ netsyctl config explain replication    # shows a part of this page
 
 The tables show the defaults of a process without --bucket, and **required** applies only to such a process. With --bucket,
 [some defaults differ](guides/one-command.md#defaults): above all, ` + "`etcd_api` is `\"etcd\"`" + `, and clients connect at 127.0.0.1:2379.
-
-To change settings of a running cluster, see [change a setting](guides/replace-machine.md#change-a-setting).
 
 ## The cluster file
 

@@ -98,7 +98,7 @@ func (c Config) serverOptions() (o server.Options, err error) {
 		o.Sockets.Close()
 		return o, err
 	}
-	c.override(o.Settings.Cluster)
+	c.override(o.Settings)
 	switch {
 	case c.Logger != nil:
 		o.Logger = logevent.ToSlog(c.Logger, "netsy", text.FixedFlags(o.Settings.ClusterFlags()...))
@@ -112,7 +112,8 @@ func (c Config) serverOptions() (o server.Options, err error) {
 }
 
 // override applies the fields that correspond to cluster file settings.
-func (c Config) override(cluster *config.Cluster) {
+func (c Config) override(p *config.Process) {
+	cluster := p.Cluster
 	switch c.Durability {
 	case DurabilityQuorum:
 		cluster.Replication.Quorum = config.QuorumMajority
@@ -121,10 +122,12 @@ func (c Config) override(cluster *config.Cluster) {
 	}
 	if c.Durability != "" { // a loss window would violate the guarantee of either Durability value
 		cluster.Durability.Window, cluster.Durability.AcceptLossAfter = 0, 0
+		p.Overrides = append(p.Overrides, "replication.quorum", "durability.window", "durability.accept_loss_after")
 	}
 	if c.HistoryRetention > 0 {
 		interval := cmp.Or(cluster.CompactionInterval, config.Defaults().CompactionInterval)
 		cluster.CompactionRetention, cluster.CompactionInterval = c.HistoryRetention, min(interval, c.HistoryRetention)
+		p.Overrides = append(p.Overrides, "compaction_interval")
 	}
 }
 

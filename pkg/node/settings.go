@@ -2,8 +2,13 @@ package node
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // settings returns the current Settings, with the overrides applied.
@@ -26,4 +31,28 @@ func (o *Options) settings() primary.Settings {
 	s.CompactionWindow = cmp.Or(o.CompactionWindow, s.CompactionWindow)
 	s.CompactionRevisions = cmp.Or(o.CompactionRevisions, s.CompactionRevisions)
 	return s
+}
+
+// ActiveEpoch returns the epoch of which the node is the active Primary, or 0.
+func (n *Node) ActiveEpoch() record.Epoch {
+	if term, _ := n.state.current(); term != nil {
+		return term.Epoch()
+	}
+	return 0
+}
+
+// MirrorSettings copies the cluster's recorded settings into cluster.json, provided that the node
+// is still the Primary of epoch.
+func (n *Node) MirrorSettings(ctx context.Context, epoch record.Epoch, settings json.RawMessage) error {
+	errUnchanged := errors.New("unchanged")
+	_, err := n.witnessed.UpdateAsPrimary(ctx, epoch, n.ref(), func(c *registry.Cluster) error {
+		if !c.SetSettings(settings) {
+			return errUnchanged
+		}
+		return nil
+	})
+	if errors.Is(err, errUnchanged) {
+		return nil
+	}
+	return err
 }

@@ -383,6 +383,13 @@ const (
 	SettingReplaced = "setting_replaced"
 	// SettingDoubtful: A setting is probably wrong or unsafe.
 	SettingDoubtful = "setting_doubtful"
+	// SettingFollowed: The process uses a value that the cluster's bucket records.
+	SettingFollowed = "setting_followed"
+	// SettingsUnreachable: The cluster's settings can't be read or recorded, so the last known ones stay in use.
+	SettingsUnreachable = "settings_unreachable"
+	// RetentionUnknown: The bucket doesn't record the retention yet, so a compactor without a cluster file deletes no
+	// history.
+	RetentionUnknown = "retention_unknown"
 	// BucketCreated: The bucket's directory was missing, so an empty cluster is created there.
 	BucketCreated = "bucket_created"
 	// ProcessFailed: A process is exiting because of a fatal error.

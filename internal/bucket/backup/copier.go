@@ -36,6 +36,8 @@ type Options struct {
 
 	// Report makes Run write its progress to the source bucket, for netsyctl status. Otherwise the source is only read.
 	Report bool
+	// Every is the interval at which a timer calls Pass, for the report. It is 0 for Run.
+	Every time.Duration
 	// Tidy applies the retention rules to the copy. Run calls it every hour. If it is nil, all data is kept.
 	Tidy func(context.Context) error
 	// Checks reports whether this Copier is currently responsible for verifying the copy. If Checks is nil, the Copier
@@ -55,6 +57,8 @@ type Copier struct {
 	registry *registry.Registry
 	probed   atomic.Bool
 	refill   atomic.Bool // a check has found that the copy can't be restored
+
+	settingsSeq atomic.Int64 // the newest version of the settings that the copy is known to have
 
 	mu       sync.Mutex
 	end      tip                            // last known end of the copy
@@ -94,6 +98,12 @@ func New(o Options) *Copier {
 // deletes nothing. The copy and the result are valid even after an error.
 func (c *Copier) Once(ctx context.Context) (Result, error) {
 	err := c.pass(ctx, true)
+	if err != nil {
+		return c.Result(), err
+	}
+	if r, unread := c.currentSettings(ctx); unread == nil { // otherwise the version in cluster.json will do
+		err = c.copySettings(ctx, r)
+	}
 	return c.Result(), err
 }
 

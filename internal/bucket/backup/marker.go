@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -75,6 +76,9 @@ func (c *Copier) begin(ctx context.Context) (*session, error) {
 		return nil, err
 	}
 	if err := c.probe(ctx); err != nil {
+		return nil, err
+	}
+	if err := c.copySettings(ctx, policy.Mirrored(&cluster)); err != nil {
 		return nil, err
 	}
 	return s, s.copyKeyring(ctx)

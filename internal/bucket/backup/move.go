@@ -245,7 +245,7 @@ func (m *Mover) handOver(ctx context.Context, old registry.Cluster) error {
 	if err := g.Wait(); err != nil {
 		return err
 	}
-	if err := errors.Join(m.copyMembers(ctx), m.moveKeyring(ctx)); err != nil {
+	if err := errors.Join(m.copyMembers(ctx), m.moveKeyring(ctx), m.moveSettings(ctx)); err != nil {
 		return err
 	}
 	if _, err := registry.New(m.o.Copy, m.o.ClusterID).ReplaceCluster(ctx, old.Continued()); err != nil {

@@ -21,6 +21,9 @@ type Report struct {
 	Revision record.Revision `json:"revision"`
 	Error    string          `json:"error,omitempty"` // why the last pass failed
 
+	// Every is the time between the runs of a scheduled copier, in seconds. It is 0 for one that keeps running.
+	Every int64 `json:"every_seconds,omitempty"`
+
 	// Keys lists the data keys that the copy needs. It is nil until encryption has begun.
 	Keys *keyring.CopyUse `json:"keys,omitempty"`
 }

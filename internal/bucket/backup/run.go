@@ -9,6 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -80,7 +81,7 @@ func (c *Copier) Err() error {
 // idle reports whether the source has a cluster, and no chunk after the copy's end.
 func (c *Copier) idle(ctx context.Context) bool {
 	began := time.Now()
-	if _, err := c.cluster(ctx); err != nil {
+	if cluster, err := c.cluster(ctx); err != nil || c.lacksSettings(policy.Mirrored(&cluster)) {
 		return false
 	}
 	if files, err := bucket.Slots(ctx, c.o.Source, c.lastEnd().Revision); err != nil || len(files) > 0 {
@@ -157,7 +158,7 @@ func (r *reporter) write(ctx context.Context, failure error) {
 		return
 	}
 	r.mu.Lock()
-	now := Report{Store: r.o.Copy.String(), Revision: r.end.Revision, Keys: r.keyUse}
+	now := Report{Store: r.o.Copy.String(), Revision: r.end.Revision, Keys: r.keyUse, Every: int64(r.o.Every.Seconds())}
 	r.mu.Unlock()
 	if failure != nil {
 		now.Error = objectstore.Message(failure)

@@ -39,12 +39,15 @@ type Target struct {
 var ErrUnnamed = errors.New("no cluster is named")
 
 // Resolve selects the cluster. The order of precedence is the command line, NETSY_CONTEXT, NETSY_BUCKET and
-// NETSY_CONFIG, and the current context. Errors are deferred until the Target is used, because some commands need no
+// NETSY_CONFIG, the current context, and the files of this machine's units. Errors are deferred until the Target is used, because some commands need no
 // cluster.
 func Resolve(in Input) *Target {
 	t := &Target{warn: in.Warn}
 	t.err = t.chooseCluster(in)
 	t.chooseCredentials(in)
+	if t.err == nil && !t.dir {
+		t.err = t.useMachine()
+	}
 	return t
 }
 

@@ -96,6 +96,9 @@ func Translate(args, environ []string) (*Config, error) {
 		c.CompactionRetention = retention
 		c.CompactionInterval = min(cmp.Or(c.CompactionInterval, retention), retention/2) // retains at most two periods, as in etcd
 	}
+	if t.Quota > 0 { // the node gets the exact number of bytes; this is what it reports
+		t.Process.Cluster.QuotaMB = int((t.Quota-1)>>20 + 1)
+	}
 	return &t.Config, nil
 }
 

@@ -15,10 +15,11 @@ import (
 // Backup describes the progress of the copy in the second bucket.
 type Backup struct {
 	Store        string          `json:"store"`
-	Revision     record.Revision `json:"revision"`        // the last revision in the copy
-	LagRevisions int64           `json:"lag_revisions"`   // revisions in the object log that are not copied yet
-	LagSeconds   float64         `json:"lag_seconds"`     // age of the oldest chunk not copied yet, or 0
-	Error        string          `json:"error,omitempty"` // why copying fails
+	Revision     record.Revision `json:"revision"`                // the last revision in the copy
+	LagRevisions int64           `json:"lag_revisions"`           // revisions in the object log that are not copied yet
+	LagSeconds   float64         `json:"lag_seconds"`             // age of the oldest chunk not copied yet, or 0
+	Error        string          `json:"error,omitempty"`         // why copying fails
+	EverySeconds int64           `json:"every_seconds,omitempty"` // time between the runs of a scheduled copier
 }
 
 func (b *Backup) String() string {
@@ -49,6 +50,7 @@ func (r *Reader) Backup(ctx context.Context) (*Backup, error) {
 // BackupOf measures how far a copy is behind the object log in st. The argument end is the log's last revision.
 func BackupOf(ctx context.Context, st objectstore.Store, report *backup.Report, end record.Revision) (*Backup, error) {
 	b := &Backup{Store: report.Store, Revision: report.Revision, LagRevisions: max(int64(end-report.Revision), 0), Error: report.Error}
+	b.EverySeconds = report.Every
 	if b.LagRevisions == 0 {
 		return b, nil
 	}

@@ -49,6 +49,8 @@ func Collect(ctx context.Context, st objectstore.Store, clusterID string, ask As
 	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // without encryption, an older IAM policy may deny access to this key
 		wrong = append(wrong, problems(err, nil)...)
 	}
+	p.Policy, err = r.Policy(ctx)
+	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...)
 	p.Checks, err = r.Checks(ctx, p.Backup != nil)
 	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...)
 	degraded := func(a Answer) bool { return a.Health == peerpb.Health_HEALTH_DEGRADED }

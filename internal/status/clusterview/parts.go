@@ -9,6 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -26,6 +27,7 @@ type Parts struct {
 	Backup     *Backup
 	Encryption *keyring.Status
 	Checks     *Checks
+	Policy     *policy.Document
 	Strays     []string
 	Asked      []Asked // nil if the nodes were not queried
 }
@@ -163,6 +165,9 @@ func (p *Parts) View(clusterID, store string) *View {
 	}
 	v.addStates(p.Asked)
 	v.addFaults()
+	if p.Registered != nil {
+		v.addRoles(p.Policy, p.Registered.Nodes)
+	}
 	v.Answers, v.Mismatch, v.Strays = p.Asked, mismatchOf(p.Asked), p.Strays
 	v.Elections, v.SharedAddresses = electionsOf(Answers(p.Asked)), sharedAddresses(v.Nodes)
 	if p.End != nil {

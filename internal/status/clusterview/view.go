@@ -51,6 +51,9 @@ type View struct {
 	Users           *Users   `json:"users"` // nil if never configured or the Primary doesn't respond
 	Problems        []string `json:"problems"`
 
+	Roles    *Roles    `json:"roles,omitempty"`    // nil if only earlier versions have run
+	Settings *Settings `json:"settings,omitempty"` // nil if Roles is
+
 	Certificates []Certificate `json:"certificates,omitempty"` // see Certificates; nil if the nodes were not queried
 
 	Backup   *Backup `json:"backup,omitempty"`    // nil if no copier has reported

@@ -24,6 +24,9 @@ func encryptionFindings(s *Observation) (out []Finding) {
 	if e.State != keyring.StateOn {
 		return out
 	}
+	if e.Plain != nil {
+		out = append(out, plainFinding(s, e.Plain))
+	}
 	if e.Plain == nil && !e.PlainRetired {
 		out = append(out, note("The last plain object is gone.", "Retire plain objects, so that a forged one is refused at any revision.").
 			withFix(s.Target.Netsyctl("encryption", "retire", "plain"), ""))
@@ -39,4 +42,29 @@ func encryptionFindings(s *Observation) (out []Finding) {
 		}
 	}
 	return out
+}
+
+// plainFinding reports the objects of an encrypted cluster that can be read without a key. Its
+// command removes the first kind of them.
+func plainFinding(s *Observation, plain *keyring.Use) Finding {
+	f := attention(sentence("The cluster is encrypted, but these can still be read without a key: "+plain.String()), "")
+	switch {
+	case plain.Snapshots > 0 || plain.Chunks:
+		f.Next = "They go when their retention ends. To delete them within the hour, shorten it; " +
+			"afterwards restore it with `netsyctl config unset` or `set`. Change any secret that they hold."
+		return f.withFix(
+			s.Target.Netsyctl("config", "set", "snapshot.restore_window=0", "snapshot.keep_daily=0", "snapshot.retention=10m"),
+			"The history for undo and restore, apart from pins. The command lists it, and asks.")
+	case len(plain.Pins) > 0:
+		f.Next = "Remove the pin, or wait until it expires."
+		return f.withFix(s.Target.Netsyctl("pin", "remove", plain.Pins[0].Name), "The moment that the pin keeps.")
+	case plain.Bootstrap:
+		f.Next = "Delete `bootstrap.netsy` from the bucket: the cluster no longer needs it."
+	case plain.Copy:
+		f.Next = "Wait until the copy's retention ends, or name an empty prefix as the second bucket and delete the old copy."
+	default:
+		f.Next = "Verify the whole bucket to find the fix."
+		return f.withFix(s.Target.Netsyctl("bucket", "verify"), "")
+	}
+	return f
 }

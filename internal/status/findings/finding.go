@@ -46,6 +46,8 @@ const (
 	OnKeyring     Resource = "keyring"
 	OnQuota       Resource = "quota"
 	OnElection    Resource = "election"
+	OnSettings    Resource = "settings"
+	OnCompactor   Resource = "compactor"
 )
 
 // blames sets the resource and the machines at fault.
@@ -134,6 +136,9 @@ var checks = []struct {
 	{lossFindings, OnDisk, false},
 	{backupFindings, OnBucket, false},
 	{encryptionFindings, OnKeyring, false},
+	{settingsFindings, OnSettings, false},
+	{standbyFindings, OnElection, false},
+	{compactorFindings, OnCompactor, false},
 	{listenerFindings, OnClients, false},
 	{problemFindings, OnBucket, false},
 }
@@ -154,7 +159,7 @@ func causes(s *Observation) []Finding {
 
 // quotaFindings reports the cluster's quota usage, as measured by the Primary.
 func quotaFindings(s *Observation) []Finding {
-	const next = "Delete unneeded keys; their space is freed once history is compacted. Or raise `quota_mb` in the cluster file, and restart the nodes one after the other."
+	const next = "Delete unneeded keys; their space is freed once history is compacted. Or raise `quota_mb` with `netsyctl config set`."
 	switch q := s.View.Quota; {
 	case q == nil:
 		return nil

@@ -30,9 +30,11 @@ type Observation struct {
 	ClockAhead    map[string]time.Duration
 	OwnClockAhead time.Duration
 
-	Filled bool  // the bucket has no cluster yet, and only the snapshot of a restore, a rescue or an import
-	Copy   *Copy // nil unless the bucket is known to be a copy
-	Disk   *Disk // nil unless a data directory was inspected
+	Filled bool // the bucket has no cluster yet, and only the snapshot of a restore, a rescue or an import
+	// Waiting names the nodes that are registered in a bucket without a cluster, and have no history.
+	Waiting []string
+	Copy    *Copy // nil unless the bucket is known to be a copy
+	Disk    *Disk // nil unless a data directory was inspected
 
 	Target text.CommandTarget // names the cluster in commands
 	URL    string             // the bucket's URL for --bucket; if empty, commands must not reveal buckets or addresses
@@ -88,7 +90,7 @@ func (s *Observation) recoverWith(flags ...string) string {
 
 // Seen records when each part of the bucket was last read, and with what result. A zero time means never.
 type Seen struct {
-	Leadership, Registered, End, Snapshots, Backup, Encryption, Reach, Checks time.Time
+	Leadership, Registered, End, Snapshots, Backup, Encryption, Reach, Checks, Policy time.Time
 
 	// Renewed is when the current version of the elector's lock was first seen. It is older than the lock's lifetime
 	// only if the lock is no longer being renewed.

@@ -43,6 +43,7 @@ func (p *Page) collect(ctx context.Context) pageData {
 	}
 	v := b.parts.View(p.o.ClusterID, p.o.Store.String())
 	v.Certificates = a.certificates
+	v.DropElectors(a.stopped)
 	s := pageData{findings.Observation{View: v, Now: time.Now(), Asked: a.at, Oldest: findings.Oldest(v), Seen: b.seen, Target: unnamed}, a.usage}
 	if s.Oldest == nil {
 		v.Unflushed = nil // the Primary didn't report its backlog, and an estimate from the cached end of the log would be stale

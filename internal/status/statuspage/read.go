@@ -42,6 +42,7 @@ const (
 type answers struct {
 	asked        []clusterview.Asked
 	certificates []clusterview.Certificate
+	stopped      []string  // see clusterview.StoppedElectors
 	usage        *usage    // nil if no node has reported its usage
 	at           time.Time // when the nodes were queried; zero if never
 }
@@ -53,7 +54,9 @@ func (p *Page) ask(ctx context.Context, last answers, keep func(answers)) {
 	a, parts := answers{at: time.Now(), usage: last.usage}, p.known().parts
 	var wg sync.WaitGroup
 	if p.o.Source != nil {
-		wg.Go(func() { a.certificates = clusterview.Certificates(bounded, p.o.Source, parts.View(p.o.ClusterID, "")) })
+		v := parts.View(p.o.ClusterID, "")
+		wg.Go(func() { a.certificates = clusterview.Certificates(bounded, p.o.Source, v) })
+		wg.Go(func() { a.stopped = clusterview.StoppedElectors(bounded, p.o.Source, v) })
 	}
 	a.asked = clusterview.AskAll(bounded, parts.Registered.Nodes, p.o.Ask)
 	wg.Wait()
@@ -118,6 +121,9 @@ func (p *Page) readParts(ctx context.Context, b *bucketReading, keep func(bucket
 	}
 	if err := part(ctx, &b.parts.Snapshots, &b.seen.Snapshots, listEvery, r.Snapshots); err != nil {
 		return err
+	}
+	if part(ctx, &b.parts.Policy, &b.seen.Policy, listEvery, r.Policy) != nil {
+		b.seen.Policy = time.Now() // the rest of the page is valid without the reports
 	}
 	if b.parts.UsesKeys() && part(ctx, &b.parts.Encryption, &b.seen.Encryption, listEvery, r.Encryption) != nil {
 		b.seen.Encryption = time.Now() // ignore the error until the next refresh, because the rest of the page is still valid

@@ -28,6 +28,10 @@ func public(v *clusterview.View) {
 	publicRestoreWindow(v)
 	v.Checks = clusterview.Checks{Bucket: publicCheck(v.Checks.Bucket), Copy: publicCheck(v.Checks.Copy)}
 	publicEncryption(v)
+	if r := v.Roles; r != nil && r.LastPass != nil && r.LastPass.Failures > 0 {
+		pass := *r.LastPass
+		pass.Result, r.LastPass = "the cause is in the compactor's log", &pass
+	}
 	v.Elector, v.Compactor = nameOnly(v.Elector), nameOnly(v.Compactor)
 	for i := range v.Nodes {
 		n := &v.Nodes[i]

@@ -181,6 +181,9 @@ func electorFact(s *pageData) fact {
 	if strings.Contains(e.LeaderID, "/") {
 		f.Detail += ", within the node"
 	}
+	if r := s.View.Roles; r != nil {
+		f.Detail += "; waiting: " + r.Waiting()
+	}
 	if silent := s.Leadership.Sub(s.Renewed); silent >= findings.Lapsed {
 		f.Detail, f.Level = fmt.Sprintf("not renewed for %s", text.Age(silent)), findings.Attention
 	}
@@ -282,6 +285,8 @@ func compactorFact(s *pageData) fact {
 	f := fact{Name: "Compactor", Value: unknown}
 	switch c := s.View.Compactor; {
 	case s.Registered.IsZero():
+	case s.View.Roles != nil:
+		f.Value, f.Detail = s.View.Roles.Compaction(), "last pass "+s.View.Roles.Pass(s.Now)
 	case c == nil:
 		f.Value, f.Detail = "none active", "it may run on a schedule"
 	default:

@@ -78,7 +78,7 @@ func TestEnvironmentFiles(t *testing.T) {
 			t.Fatalf("netsy-%s --help names %d variables only", program, len(known))
 		}
 		u := unit(t, "netsy-"+program+".service")
-		if got := u["Service"]["EnvironmentFile"]; !slices.Equal(got, []string{"/etc/netsy/" + program + ".env"}) {
+		if got := u["Service"]["EnvironmentFile"]; !slices.Equal(got, []string{"-/etc/netsy/netsy.env", "-/etc/netsy/" + program + ".env"}) {
 			t.Errorf("netsy-%s.service reads %v", program, got)
 		}
 		set := unitEnv(u)

@@ -34,6 +34,7 @@ var want = map[string]struct {
 	"/usr/lib/sysusers.d/netsy.conf":                  {0o644, false, "systemd/netsy.sysusers"},
 	"/usr/lib/tmpfiles.d/netsy.conf":                  {0o644, false, "systemd/netsy.tmpfiles"},
 	"/etc/netsy/cluster.jsonc":                        {0o644, true, "docs/cluster.example.jsonc"},
+	"/etc/netsy/netsy.env":                            {0o600, true, "systemd/netsy.env"},
 	"/etc/netsy/node.env":                             {0o600, true, "systemd/node.env"},
 	"/etc/netsy/elector.env":                          {0o600, true, "systemd/elector.env"},
 	"/etc/netsy/compactor.env":                        {0o600, true, "systemd/compactor.env"},

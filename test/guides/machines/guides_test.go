@@ -25,6 +25,10 @@ func TestOneCommand(t *testing.T) {
 
 func TestReplaceMachine(t *testing.T) { run(t, installed(t, "replace-machine.md")) }
 
+func TestSplitRoles(t *testing.T) { run(t, installed(t, "split-roles.md")) }
+
+func TestSettings(t *testing.T) { run(t, installed(t, "settings.md")) }
+
 func TestTroubleshooting(t *testing.T) { run(t, installed(t, "troubleshooting.md")) }
 
 func TestRestore(t *testing.T) { run(t, installed(t, "restore.md")) }

@@ -1,0 +1,261 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/settings"
+	"github.com/netsy-io/netsy/pkg/compactor"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+func configChangeFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.BoolFlag{Name: "yes", Usage: "don't ask before history is given up"},
+		&cli.BoolFlag{Name: "dry-run", Usage: "show the effect, and change nothing"},
+		clusterFileFlag(), outputFlag(),
+	}
+}
+
+func configSetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "set",
+		Usage:     "change settings of a cluster",
+		ArgsUsage: "SETTING=VALUE...",
+		Description: `Records the values in the bucket. Running processes follow quota_mb and compaction_… within 15 s, and
+snapshot.… at the next pass. They take other settings at their next start. A process whose own file or
+flag has the setting keeps its value, except that the longer retention always applies.
+
+If the change shortens the retention, the command says what will be deleted, and asks.
+
+  netsyctl config set --bucket s3://name/prefix snapshot.restore_window=30d snapshot.keep_daily=90
+  netsyctl config set --bucket s3://name/prefix quota_mb 8192`,
+		Flags: configChangeFlags(),
+		Action: func(c *cli.Context) error {
+			values, err := parseAssignments(c.Args().Slice())
+			if err != nil {
+				return wrongUse("%w (see %s --help)", err, c.Command.HelpName)
+			}
+			return changeSettings(c, values)
+		},
+	}
+}
+
+func configUnsetCommand() *cli.Command {
+	return &cli.Command{
+		Name:      "unset",
+		Usage:     "return settings of a cluster to their defaults",
+		ArgsUsage: "SETTING...",
+		Description: `Removes the values from the bucket, whether a command or a cluster file gave them. A value that is
+still in the cluster files is recorded again. Otherwise it works like netsyctl config set.
+
+  netsyctl config unset --bucket s3://name/prefix quota_mb`,
+		Flags: configChangeFlags(),
+		Action: func(c *cli.Context) error {
+			values := map[string]policy.Value{}
+			for _, path := range c.Args().Slice() {
+				if err := config.CheckShared(path); err != nil {
+					return wrongUse("%w", err)
+				}
+				values[path] = policy.Value{}
+			}
+			if len(values) == 0 {
+				return wrongUse("name a setting (see %s --help)", c.Command.HelpName)
+			}
+			return changeSettings(c, values)
+		},
+	}
+}
+
+// parseAssignments parses arguments of the form SETTING=VALUE, or SETTING VALUE.
+func parseAssignments(args []string) (map[string]policy.Value, error) {
+	values := map[string]policy.Value{}
+	for len(args) > 0 || len(values) == 0 {
+		if len(args) == 0 {
+			return nil, errors.New("name a setting and its value, such as quota_mb=8192")
+		}
+		path, value, joined := strings.Cut(args[0], "=")
+		if err := config.CheckShared(path); err != nil {
+			return nil, err
+		}
+		if args = args[1:]; !joined && len(args) == 0 {
+			return nil, fmt.Errorf("%s has no value: write %s=VALUE", path, path)
+		} else if !joined {
+			value, args = args[0], args[1:]
+		}
+		if _, twice := values[path]; twice {
+			return nil, fmt.Errorf("%s is given twice", path)
+		}
+		var c config.Cluster
+		if err := c.Set(path, flags.Clean(value)); err != nil {
+			return nil, err
+		}
+		values[path] = policy.Value{Value: c.Get(path), From: policy.Command}
+	}
+	return values, nil
+}
+
+// withValues returns the record of doc after a command has changed it, and the files of the
+// running processes have filled in what it removed.
+func withValues(doc *policy.Document, values map[string]policy.Value) policy.Record {
+	r := doc.Record
+	for path, v := range values {
+		r.Put(path, v)
+	}
+	running := slices.DeleteFunc(slices.Clone(doc.Processes), func(p policy.Process) bool { return p.Scheduled })
+	settled := settings.Settle(r, running, false)
+	for path := range values {
+		r.Put(path, settled.Values[path])
+	}
+	return r
+}
+
+// clusterOf returns the settings of a process that has none of its own.
+func clusterOf(r policy.Record) *config.Cluster {
+	c := config.BucketDefaults()
+	for path, v := range r.Values {
+		_ = c.Set(path, v.Value) // a later version may have recorded a setting that this one lacks
+	}
+	return c
+}
+
+type settingsChange struct {
+	Result string `json:"result"` // "dry run" or "done"
+	*shownSettings
+	Deletes []string `json:"deletes,omitempty"` // the history that the change gives up
+}
+
+func changeSettings(c *cli.Context, values map[string]policy.Value) error {
+	b, err := openBucket(c)
+	if err != nil {
+		return err
+	}
+	if bucket.Inspect(c.Context, b.store).Kind() != bucket.Seeded { // a restored cluster can be prepared before its start
+		if _, err := b.readCluster(c.Context); err != nil {
+			return err
+		}
+	}
+	doc, err := readSettings(c.Context, b.store)
+	if err != nil {
+		return err
+	}
+	before, after := doc.Record, withValues(doc, values)
+	if conflicts := clusterOf(after).Conflicts(); len(conflicts) > 0 {
+		return wrongUse("%s; nothing was changed", conflicts[0].Message)
+	}
+	change := settingsChange{Result: dryRun}
+	if change.Deletes, err = b.historyGivenUp(c.Context, before, after); err != nil {
+		return err
+	}
+	if doc.Record = after; !c.Bool("dry-run") {
+		if err := change.confirm(c, b.clusterID); err != nil {
+			return err
+		}
+		if doc, err = b.recordSettings(c.Context, before, after); err != nil {
+			return err
+		}
+		change.Result = "done"
+	}
+	if change.shownSettings, err = b.showSettings(c.Context, doc, slices.Sorted(maps.Keys(values))); err != nil {
+		return err
+	}
+	return showChange(c, change, change.table)
+}
+
+func (s *settingsChange) confirm(c *cli.Context, clusterID string) error {
+	if len(s.Deletes) == 0 {
+		return nil
+	}
+	for _, line := range s.Deletes {
+		fmt.Fprintln(c.App.ErrWriter, line)
+	}
+	if c.Bool("yes") {
+		return nil
+	}
+	if err := confirm(c, clusterID); err != nil {
+		return fmt.Errorf("%w (--yes doesn't ask)", err)
+	}
+	return nil
+}
+
+// recordSettings replaces the recorded values, unless they are no longer those that the operator saw.
+func (b *clusterBucket) recordSettings(ctx context.Context, before, after policy.Record) (doc *policy.Document, err error) {
+	err = retry.Request(ctx, func() error {
+		doc, err = policy.Update(ctx, b.store, func(doc *policy.Document) error {
+			if !maps.Equal(doc.Values, before.Values) && !maps.Equal(doc.Values, after.Values) {
+				return errors.New("the cluster's settings have changed meanwhile; nothing was done: run the command again")
+			}
+			doc.Seq, doc.Values = max(doc.Seq, after.Seq), after.Values
+			return nil
+		})
+		return err
+	})
+	return doc, err
+}
+
+// historyGivenUp describes what the cluster keeps under the first record, but not under the second.
+func (b *clusterBucket) historyGivenUp(ctx context.Context, before, after policy.Record) (lines []string, err error) {
+	for _, path := range config.SharedFields() {
+		if from, to := settings.Of(before, path), settings.Of(after, path); settings.Shortens(path, from, to) {
+			lines = append(lines, fmt.Sprintf("This shortens %s from %s to %s.", path, withDays(from), withDays(to)))
+		}
+	}
+	if len(lines) > 0 {
+		o := compactor.Options{Store: b.store, ClusterID: b.clusterID}.WithRules(clusterOf(after).Snapshot)
+		outlook, err := compactor.New(o).Outlook(ctx, time.Now())
+		if err != nil {
+			return nil, err
+		}
+		lines = append(lines, describeOutlook(outlook))
+	}
+	was, will := primary.SettingsOf(clusterOf(before)), primary.SettingsOf(clusterOf(after))
+	if will.CompactionInterval > 0 && (was.CompactionInterval == 0 || will.CompactionWindow < was.CompactionWindow) {
+		lines = append(lines, fmt.Sprintf("The nodes will compact revisions older than %s, so clients can no longer read or watch them. "+
+			"Undo and restore are not affected.", text.Age(will.CompactionWindow)))
+	}
+	return lines, nil
+}
+
+func describeOutlook(o compactor.Outlook) string {
+	var parts []string
+	if n := len(o.Snapshots); n > 0 {
+		var size int64
+		for _, s := range o.Snapshots {
+			size += s.Size
+		}
+		parts = append(parts, fmt.Sprintf("%s (%s)", text.Plural(n, "snapshot"), text.Size(size)))
+	}
+	if o.ChunksUpTo > 0 {
+		parts = append(parts, fmt.Sprintf("the log up to revision %d", o.ChunksUpTo))
+	}
+	if len(parts) == 0 {
+		return "Nothing is old enough yet, but history will be deleted sooner, also in a second bucket."
+	}
+	return fmt.Sprintf("The compactor will delete %s, also in a second bucket. Undo and restore can't reach that history afterwards; "+
+		"netsyctl pin add keeps a moment of it.", strings.Join(parts, " and "))
+}
+
+func (s *settingsChange) table(w io.Writer) {
+	s.shownSettings.table(w)
+	if s.Result == dryRun {
+		fmt.Fprintln(w)
+		for _, line := range s.Deletes {
+			fmt.Fprintln(w, line)
+		}
+		fmt.Fprintln(w, "Nothing was changed: dry run.")
+	}
+}

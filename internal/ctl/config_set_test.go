@@ -1,0 +1,83 @@
+package ctl
+
+import (
+	"maps"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/pkg/etcdapi"
+)
+
+// settingIn returns a setting's value and source, as config show reports them.
+func (l *pastLab) settingIn(path string) string {
+	var shown shownSettings
+	l.json(&shown, "config show", path)
+	return shown.Settings[0].Value + " " + shown.Settings[0].Source
+}
+
+func TestConfigSetAndUnset(t *testing.T) {
+	const window = "snapshot.restore_window"
+	l := newPastLab(t, 1, etcdapi.ProfileEtcd)
+	l.write("k", "v")
+	l.flags = l.flags[:2] // the commands need no certificate
+	is := func(want string) {
+		t.Helper()
+		if got := l.settingIn(window); got != want {
+			t.Errorf("%s is %q, want %q", window, got, want)
+		}
+	}
+	is("24h default")
+	l.says(l.run("config set", window+"=30d", "quota_mb", "64"), "720h (30d)", "netsyctl config set")
+	is("720h command")
+
+	for _, command := range [][]string{{"config set", window + "=2d"}, {"config unset", window}} {
+		_, asked, err := l.try(command[0], command[1])
+		if l.says(asked, "This shortens "+window+" from 720h (30d)", "deleted", "Type the cluster's id"); err == nil {
+			t.Errorf("%q succeeded, want it to need consent", command)
+		}
+		l.says(l.run(command[0], command[1], "--dry-run"), "This shortens", "Nothing was changed")
+		is("720h command")
+	}
+	l.fails("not confirmed", "config set", "compaction_retention=1h")
+
+	l.fails("must be at least", "config set", "heartbeat_interval=5s")
+	l.fails("stays on each machine", "config set", "backup.bucket=/tmp/x")
+	l.fails(`did you mean "snapshot.keep_daily"`, "config unset", "keep_daily")
+	l.fails("whole number", "config set", "quota_mb=8G")
+	l.says(l.run("config set", "replication.quorum_timeout=2s"), "2s")
+
+	into, second := filepath.Join(t.TempDir(), "restored"), filepath.Join(t.TempDir(), "copy")
+	l.says(l.run("restore", "--at", "now", "--into", into), "3 values inherited")
+	l.run("backup", "--into", second)
+	source := l.flags
+	l.flags = []string{"--bucket", second}
+	l.run("restore", "--into", into+"-2")
+	for _, restored := range []string{into, into + "-2"} {
+		l.flags = []string{"--bucket", restored}
+		is("720h command")
+	}
+
+	l.flags = source
+	l.run("config unset", window, "--yes")
+	is("24h default")
+}
+
+func FuzzAssignments(f *testing.F) {
+	for _, seed := range []string{"quota_mb=1", "snapshot.retention 1.5d", "etcd_api=ETCD quota_mb", "="} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, line string) {
+		values, err := parseAssignments(strings.Fields(line))
+		if err != nil {
+			return
+		}
+		var canonical []string
+		for path, v := range values {
+			canonical = append(canonical, path+"="+v.Value)
+		}
+		if again, err := parseAssignments(canonical); err != nil || !maps.Equal(again, values) {
+			t.Errorf("%q became %v (%v), want %v", canonical, again, err, values)
+		}
+	})
+}

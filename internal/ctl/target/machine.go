@@ -1,0 +1,115 @@
+package target
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/base/fsutil"
+	"github.com/netsy-io/netsy/pkg/config"
+)
+
+// unitDir holds the settings of the packaged units.
+var unitDir = "/etc/netsy"
+
+// useMachine selects the cluster of this machine's units if nothing else names one. If theirs is the
+// chosen cluster, it also supplies the master key and the credentials that the operator hasn't given.
+func (t *Target) useMachine() error {
+	values, origin, err := readUnitFiles()
+	machine := Names{Bucket: values["NETSY_BUCKET"], Config: values["NETSY_CONFIG"]}
+	if file := filepath.Join(unitDir, "cluster.jsonc"); machine.Config == "" && origin != "" && isEdited(file) {
+		machine.Config = file
+	}
+	switch {
+	case t.names.namesCluster() && !sameBucket(t.names, machine):
+		return nil
+	case t.names.namesCluster():
+	case err != nil:
+		return flags.WrongUse("which cluster? %w: run this as root, or name its bucket with --bucket", err)
+	case !machine.namesCluster():
+		return nil
+	default:
+		t.names.Bucket, t.names.Config, t.origin = machine.Bucket, machine.Config, origin
+	}
+	t.names.EncryptionKey = cmp.Or(t.names.EncryptionKey, values["NETSY_ENCRYPTION_KEY"])
+	return lendCredentials(values)
+}
+
+// readUnitFiles returns the variables of a node's unit, and the file that names its bucket, or else
+// the last one that exists.
+func readUnitFiles() (values map[string]string, origin string, err error) {
+	values = map[string]string{}
+	for _, name := range []string{"netsy.env", "node.env"} {
+		file, bucket := filepath.Join(unitDir, name), values["NETSY_BUCKET"]
+		content, err := fsutil.ReadLimited(file, config.MaxFileSize)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
+			return nil, "", err
+		}
+		if parseVariables(string(content), values); bucket == "" || bucket != values["NETSY_BUCKET"] {
+			origin = file
+		}
+	}
+	return values, origin, nil
+}
+
+// parseVariables adds the lines NAME=value of an environment file to values.
+func parseVariables(content string, values map[string]string) {
+	for line := range strings.Lines(content) {
+		name, value, ok := strings.Cut(strings.TrimSpace(line), "=")
+		if ok && name != "" && !strings.ContainsAny(name, "#;") {
+			values[strings.TrimSpace(name)] = flags.Clean(value)
+		}
+	}
+}
+
+// isEdited reports whether a cluster file exists, and differs from the one that the package installs.
+func isEdited(file string) bool {
+	c, err := config.Load(file)
+	if _, statErr := os.Stat(file); err != nil {
+		return statErr == nil
+	}
+	sample, _ := config.Parse("sample", []byte(config.Sample())) // the sample is valid
+	return *c != *sample
+}
+
+// sameBucket reports whether two selections name one bucket on one server.
+func sameBucket(a, b Names) bool {
+	if !b.namesCluster() {
+		return false
+	}
+	x, errX := Named(a).Settings()
+	y, errY := Named(b).Settings()
+	return errX == nil && errY == nil && x.Storage.URL() == y.Storage.URL() && x.Storage.Endpoint == y.Storage.Endpoint
+}
+
+// lendCredentials copies the providers' variables into the environment, where their libraries look.
+// It never mixes them with the operator's own keys.
+func lendCredentials(values map[string]string) error {
+	if dir := values["NETSY_CREDENTIALS_DIR"]; dir != "" {
+		entries, _ := os.ReadDir(dir) // without them, the provider's error names what is missing
+		for _, e := range entries {
+			if content, err := fsutil.ReadLimited(filepath.Join(dir, e.Name()), config.MaxFileSize); err == nil {
+				values[e.Name()] = strings.TrimSpace(string(content))
+			}
+		}
+	}
+	ownKeys := os.Getenv("AWS_ACCESS_KEY_ID")+os.Getenv("AWS_PROFILE") != ""
+	for name, value := range values {
+		provider, _, _ := strings.Cut(name, "_")
+		isKey := strings.Contains(name, "ACCESS_KEY") || name == "AWS_SESSION_TOKEN" || name == "AWS_PROFILE"
+		if provider != "AWS" && provider != "GOOGLE" && provider != "AZURE" || os.Getenv(name) != "" || isKey && ownKeys {
+			continue
+		}
+		if err := os.Setenv(name, value); err != nil {
+			return fmt.Errorf("%s in %s: %w", name, unitDir, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,56 @@
+package target
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/pkg/config"
+)
+
+func TestFilesOfTheMachine(t *testing.T) {
+	defer func(dir string) { unitDir = dir }(unitDir)
+	unitDir = t.TempDir()
+	t.Setenv("NETSY_CONTEXTS", filepath.Join(unitDir, "contexts.json"))
+	t.Setenv("AWS_PROFILE", "")
+	for name, content := range map[string]string{
+		"netsy.env":     "#NETSY_BUCKET=s3://old\nNETSY_BUCKET=\"s3://ours/prod\"\nAWS_ACCESS_KEY_ID=id\nAWS_SECRET_ACCESS_KEY=unit\n",
+		"node.env":      "NETSY_ENCRYPTION_KEY=/master.key\nNETSY_TLS_CERT=/node.crt\n",
+		"cluster.jsonc": config.Sample(),
+	} {
+		if err := os.WriteFile(filepath.Join(unitDir, name), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		typed, ownID string
+		want         Names
+		secret       string
+	}{
+		{"", "", Names{Bucket: "s3://ours/prod", EncryptionKey: "/master.key"}, "unit"},
+		{"s3://ours/prod/", "", Names{Bucket: "s3://ours/prod/", EncryptionKey: "/master.key"}, "unit"},
+		{"", "mine", Names{Bucket: "s3://ours/prod", EncryptionKey: "/master.key"}, ""},
+		{"s3://theirs/prod", "", Names{Bucket: "s3://theirs/prod"}, ""},
+	} {
+		t.Setenv("AWS_ACCESS_KEY_ID", c.ownID)
+		t.Setenv("AWS_SECRET_ACCESS_KEY", "")
+		got := Resolve(Input{Typed: map[string]string{"bucket": c.typed}})
+		if secret := os.Getenv("AWS_SECRET_ACCESS_KEY"); got.err != nil || got.names != c.want || secret != c.secret {
+			t.Errorf("got %+v and the secret %q (%v), want %+v", got.names, secret, got.err, c)
+		}
+	}
+}
+
+func FuzzVariables(f *testing.F) {
+	f.Add("A=1\n#B=2\n ; C=3\n=4\nD = '5'\r\n")
+	f.Fuzz(func(t *testing.T, content string) {
+		values := map[string]string{}
+		parseVariables(content, values)
+		for name := range values {
+			if name == "" || strings.ContainsAny(name, "#=\n") {
+				t.Errorf("got the variable %q, want only names outside comments", name)
+			}
+		}
+	})
+}

@@ -1,0 +1,95 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/settings"
+	"github.com/netsy-io/netsy/pkg/compactor"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+// retention is the compactor.Policy of a process. One compactor at a time may use it.
+type retention struct {
+	d        *process
+	reported *policy.Pass // the last pass that this compactor has reported
+	warned   bool
+}
+
+func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, err error) {
+	d, f := r.d, &r.d.follower
+	var record policy.Record
+	err = retry.Request(ctx, func() (err error) {
+		if d.readRecord == nil {
+			record, err = d.syncSettings(ctx, nil)
+		} else if record, err = d.readRecord(ctx, d.store); err == nil {
+			d.adoptSettings(policy.Compactor, record, false)
+		}
+		return err
+	})
+	if err != nil {
+		return config.Snapshot{}, false, err
+	}
+	f.mu.Lock()
+	self := f.self
+	f.mu.Unlock()
+	rules := settings.Follow(d.Cluster, self, record).Snapshot
+	if known = settings.KnowsRetention(self, record); !known && !r.warned {
+		r.warned = true
+		d.log.Warn("the bucket doesn't record the cluster's retention yet, so no history is deleted: "+
+			"upgrade all nodes, or give this process the cluster file", "event", logevent.RetentionUnknown)
+	}
+	return rules, known, nil
+}
+
+// readDocument returns the record in a cluster's document.
+func readDocument(ctx context.Context, st objectstore.Store) (policy.Record, error) {
+	doc, err := policy.Read(ctx, st)
+	if err != nil {
+		return policy.Record{}, err
+	}
+	return doc.Record, nil
+}
+
+// Passed reports a pass for netsyctl status. A compactor that keeps running reports only news, and
+// otherwise one pass in settings.ReportEvery.
+func (r *retention) Passed(ctx context.Context, result compactor.Result) {
+	d, last := r.d, r.reported
+	if last != nil && last.Failures == 0 && result.Err == nil && result.Report.Written == 0 &&
+		result.At.Sub(last.At) < settings.ReportEvery {
+		return
+	}
+	pass := policy.Pass{By: d.compactorID(), Kind: policy.Service, At: result.At.UTC(), Result: result.Report.String()}
+	if result.Err != nil {
+		pass.Result = objectstore.Message(result.Err)
+	}
+	_, err := d.syncSettings(ctx, func(doc *policy.Document) {
+		previous := cmp.Or(doc.LastPass, &policy.Pass{})
+		if previous.At.Equal(pass.At) { // an earlier attempt has succeeded
+			return
+		}
+		every := max(d.options.Interval, settings.ReportEvery)
+		switch {
+		case d.WithCompactor:
+			pass.Kind = policy.BuiltIn
+		case d.scheduled && previous.Kind == policy.Scheduled:
+			pass.Kind, every = policy.Scheduled, settings.Schedule(d.options.Interval, previous.At, pass.At)
+		case d.scheduled:
+			pass.Kind, every = policy.Scheduled, settings.Schedule(d.options.Interval, time.Time{}, pass.At)
+		}
+		if pass.Every = int64(every.Seconds()); result.Err != nil {
+			pass.Failures = previous.Failures + 1
+		}
+		doc.LastPass = &pass
+	})
+	if err != nil {
+		d.log.Debug("the pass is not reported", "error", err)
+		return
+	}
+	r.reported = &pass
+}

@@ -1,0 +1,223 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/settings"
+	"github.com/netsy-io/netsy/pkg/config"
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/node"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// settingsEvery is how often the Primary reads the recorded settings, which costs 0.07 USD a month
+	// on S3. Other processes read them before they need them, and every settings.ReportEvery.
+	settingsEvery = 15 * time.Second
+	// absentAfter is how long a node runs before it takes the nodes that aren't members for gone.
+	// After a restart of the whole cluster, the first node's file must not decide for all.
+	absentAfter = 2 * time.Minute
+)
+
+// follower holds a process's view of the settings that its cluster records.
+type follower struct {
+	current atomic.Pointer[config.Cluster] // nil until the record has been read
+
+	mu       sync.Mutex // serializes updates, and guards the fields below
+	self     policy.Process
+	record   policy.Record
+	founding bool // the process started before its cluster existed, and has not reported yet
+}
+
+// cluster returns the process's own settings, completed by those of its cluster.
+func (d *process) cluster() *config.Cluster {
+	if c := d.follower.current.Load(); c != nil {
+		return c
+	}
+	return d.Cluster
+}
+
+// adoptSettings takes the record with which the process starts.
+func (d *process) adoptSettings(role policy.Role, r policy.Record, founding bool) {
+	self, conflicts := settings.Start(d.Process, r)
+	for _, c := range conflicts {
+		d.log.Warn("the cluster's settings conflict with this process's own, so it keeps those: "+c.Message,
+			"event", logevent.SettingDoubtful, "setting", c.Fields[0])
+	}
+	self.Role, self.Name, self.Version = role, d.compactorID(), version.String()
+	if role == policy.Elector {
+		self.Address = d.AdvertiseElection
+	}
+	if d.WithElector {
+		self.BuiltIn = append(self.BuiltIn, policy.Elector)
+	}
+	if d.WithCompactor {
+		self.BuiltIn = append(self.BuiltIn, policy.Compactor)
+	}
+	if self.Scheduled = d.scheduled; d.scheduled { // one report stands for all runs, whose host names may differ
+		self.Name = "on a schedule"
+	}
+	f := &d.follower
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.self, f.founding = self, founding
+	d.follow(r)
+}
+
+// follow makes r the record in use. The caller must hold d.follower.mu.
+func (d *process) follow(r policy.Record) {
+	f := &d.follower
+	before, now := d.cluster(), settings.Follow(d.Cluster, f.self, r)
+	for _, path := range config.SharedFields() {
+		if before.Get(path) != now.Get(path) {
+			d.log.Info("following the cluster's setting", "event", logevent.SettingFollowed,
+				"setting", path, "value", now.Get(path), "instead_of", before.Get(path))
+		}
+	}
+	f.record = r
+	f.current.Store(now)
+}
+
+// syncSettings reports this process, lets the cluster files take effect, and follows the result.
+// The optional function makes further changes first.
+func (d *process) syncSettings(ctx context.Context, also func(*policy.Document)) (policy.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	f := &d.follower
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.self.Role != policy.Node && time.Since(f.self.Seen) >= settings.ReportEvery {
+		f.self.Seen = time.Now().UTC()
+	}
+	doc, err := policy.Update(ctx, d.store, func(doc *policy.Document) (err error) {
+		if doc.Seq < f.record.Seq { // the bucket has lost the record
+			doc.Seq, doc.Values, doc.Complete = f.record.Seq, f.record.Values, false
+		}
+		doc.Forget(func(p policy.Process) bool { return settings.Gone(p, time.Now()) })
+		if also != nil {
+			also(doc)
+		}
+		doc.Report(f.self)
+		running := slices.DeleteFunc(slices.Clone(doc.Processes), func(p policy.Process) bool {
+			return p.Scheduled && !f.self.Scheduled
+		})
+		doc.Record = settings.Settle(doc.Record, running, f.founding)
+		if !doc.Complete && f.self.Role == policy.Node {
+			doc.Complete, err = d.allNodesReport(ctx, doc)
+		}
+		return err
+	})
+	if err != nil {
+		return policy.Record{}, err
+	}
+	f.founding = false
+	d.follow(doc.Record)
+	return doc.Record, nil
+}
+
+// allNodesReport reports whether every registered node has reported its settings.
+func (d *process) allNodesReport(ctx context.Context, doc *policy.Document) (bool, error) {
+	nodes, _, err := registry.New(d.store, d.Cluster.ClusterID).NewNodeList().Refresh(ctx)
+	silent := func(n registry.Node) bool { return doc.Find(policy.Node, n.NodeID) == nil }
+	return err == nil && !slices.ContainsFunc(nodes, silent), err
+}
+
+// followSettings keeps the process's report and settings current until ctx is done. n is nil unless
+// the process is a node.
+func (d *process) followSettings(ctx context.Context, n *node.Node) error {
+	duties := primaryDuties{node: n, started: time.Now()}
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for synced, failing := record.Epoch(0), false; ; {
+		var changed <-chan struct{}
+		var epoch record.Epoch
+		if n != nil {
+			changed, epoch = n.Changed(), n.ActiveEpoch()
+		}
+		if epoch <= synced { // a new Primary doesn't wait
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-changed:
+				continue
+			case <-timer.C:
+			}
+		}
+		synced = max(synced, epoch)
+		r, err := d.syncSettings(ctx, func(doc *policy.Document) { duties.forgetAbsent(doc, epoch) })
+		if err == nil {
+			err = duties.mirror(ctx, r, epoch)
+		}
+		if err != nil && !failing && ctx.Err() == nil {
+			d.log.Info("the cluster's settings can't be read or recorded; keeping the last known ones",
+				"event", logevent.SettingsUnreachable, "error", err)
+		}
+		if failing = err != nil; failing || epoch > 0 {
+			timer.Reset(settingsEvery)
+		} else {
+			timer.Reset(settings.ReportEvery)
+		}
+	}
+}
+
+// primaryDuties holds what only the Primary does for the settings. Its methods do nothing in epoch 0.
+type primaryDuties struct {
+	node    *node.Node
+	started time.Time
+
+	mirroredIn record.Epoch
+	mirrored   policy.Record
+}
+
+// forgetAbsent removes the reports of nodes that have left the cluster.
+func (p *primaryDuties) forgetAbsent(doc *policy.Document, epoch record.Epoch) {
+	if epoch == 0 || time.Since(p.started) < absentAfter {
+		return
+	}
+	members := p.node.ClusterState().GetMembers()
+	doc.Forget(func(x policy.Process) bool {
+		isIt := func(m *pb.Member) bool { return m.NodeId == x.Name }
+		return x.Role == policy.Node && len(members) > 0 && !slices.ContainsFunc(members, isIt)
+	})
+}
+
+// mirror copies the record into cluster.json.
+func (p *primaryDuties) mirror(ctx context.Context, r policy.Record, epoch record.Epoch) error {
+	if epoch == 0 || epoch == p.mirroredIn && r.Equal(p.mirrored) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	defer cancel()
+	err := p.node.MirrorSettings(ctx, epoch, r.JSON())
+	if err == nil {
+		p.mirroredIn, p.mirrored = epoch, r
+	}
+	return err
+}
+
+// withdrawTimeout bounds the removal of a report, which would otherwise expire.
+const withdrawTimeout = 2 * time.Second
+
+// withdrawReport removes the report of an elector or a compactor that is stopping.
+func (d *process) withdrawReport(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
+	defer cancel()
+	f := &d.follower
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	_, err := policy.Update(ctx, d.store, func(doc *policy.Document) error {
+		doc.Forget(func(p policy.Process) bool { return p.String() == f.self.String() && p.Address == f.self.Address })
+		return nil
+	})
+	if err != nil {
+		d.log.Debug("this process's report stays until it expires", "error", err)
+	}
+}

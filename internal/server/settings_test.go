@@ -1,0 +1,240 @@
+package server
+
+import (
+	"bytes"
+	"errors"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/status/findings"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+)
+
+// month keeps 30 days, and writes a snapshot in each pass.
+var month = map[string]string{"snapshot.restore_window": "720h", "snapshot.threshold_age_minutes": "1"}
+
+func (l *lan) node(name string, st objectstore.Store, file map[string]string) command {
+	return command{role: "node", name: name, dir: fastDir(l.T), store: st, file: file}
+}
+
+func (l *lan) compactOnce(st objectstore.Store, file map[string]string) {
+	l.Helper()
+	h := l.start(command{role: "once", dir: fastDir(l.T), store: st, file: file})
+	<-h.done
+	l.must(h.err)
+}
+
+// pastOfWeeks returns the bucket of a stopped cluster that keeps a month, and has a snapshot of
+// every third day of the last 18.
+func (l *lan) pastOfWeeks() (*memstore.Store, command) {
+	st := memstore.New(time.Now)
+	c := l.node("a", st, month)
+	for range 6 {
+		h := l.start(c)
+		h.put("v")
+		time.Sleep(2 * time.Minute)
+		h.stop()
+		l.compactOnce(st, month)
+		time.Sleep(72 * time.Hour)
+	}
+	return st, c
+}
+
+// history returns the total size of the snapshots and the chunks up to the given bucket's end.
+func (l *lan) history(st, upTo objectstore.Store) (size int64) {
+	all, err := bucket.List(l.Context(), upTo)
+	l.must(err)
+	for _, f := range append(all.Chunks, all.Snapshots...) {
+		info, _ := st.Stat(l.Context(), f.Key)
+		size += info.Size
+	}
+	return size
+}
+
+func (l *lan) set(st objectstore.Store, path, value string) {
+	_, err := policy.Update(l.Context(), st, func(d *policy.Document) error {
+		d.Put(path, policy.Value{Value: value, From: policy.Command})
+		return nil
+	})
+	l.must(err)
+}
+
+func TestRecordedRetentionIsKept(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		past, first := l.pastOfWeeks()
+		short := map[string]string{"snapshot.restore_window": "1h"}
+		runs := func(name string, st objectstore.Store, file map[string]string) {
+			c := l.node(name, st, file)
+			c.compacts = true
+			if name == first.name {
+				c.dir = (&fleet{dirs: map[string]string{"": first.dir}}).dir(l, "")
+			}
+			h := l.start(c)
+			h.put("v")
+			time.Sleep(5 * time.Minute)
+			h.stop()
+		}
+		for _, c := range []struct {
+			name    string
+			deletes bool
+			run     func(st objectstore.Store)
+		}{
+			{"a compactor without the file", false, func(st objectstore.Store) { l.compactOnce(st, nil) }},
+			{"a compactor with another file", false, func(st objectstore.Store) { l.compactOnce(st, short) }},
+			{"a replacement without the file", false, func(st objectstore.Store) { runs("b", st, nil) }},
+			{"the same node without the file", false, func(st objectstore.Store) { runs("a", st, nil) }},
+			{"the document was deleted", false, func(st objectstore.Store) {
+				l.must(st.Delete(l.Context(), policy.Key, objectstore.Always()))
+				l.compactOnce(st, nil)
+			}},
+			{"only earlier versions have run", false, func(st objectstore.Store) {
+				l.must(st.Delete(l.Context(), policy.Key, objectstore.Always()))
+				_, err := registry.New(st, config.DefaultClusterID).UpdateCluster(l.Context(), func(c *registry.Cluster) error {
+					c.SetSettings(nil)
+					return nil
+				})
+				l.must(err)
+				l.compactOnce(st, nil)
+			}},
+			{"every file was shortened", true, func(st objectstore.Store) { runs("a", st, short) }},
+			{"the setting was removed from every file", true, func(st objectstore.Store) { runs("a", st, map[string]string{}) }},
+			{"a command shortened it", true, func(st objectstore.Store) {
+				l.set(st, "snapshot.restore_window", "1h")
+				l.compactOnce(st, nil)
+			}},
+		} {
+			st := past.Clone()
+			c.run(st)
+			if before, after := l.history(past, past), l.history(st, past); after < before != c.deletes {
+				l.Errorf("%s: %d of %d bytes are left; want a deletion: %v", c.name, after, before, c.deletes)
+			}
+		}
+	})
+}
+
+func TestCopiesAndMovesCarryTheSettings(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		ctx, st, second := l.Context(), memstore.New(time.Now), memstore.New(time.Now)
+		h := l.start(l.node("a", st, month))
+		h.put("v")
+		l.set(st, "quota_mb", "7")
+		time.Sleep(settingsEvery + time.Second)
+		h.stop()
+		want, err := policy.Read(ctx, st)
+		l.must(err)
+
+		copier := backup.New(backup.Options{Source: st, Copy: second, ClusterID: config.DefaultClusterID})
+		l.must(copier.Pass(ctx)) // it reads only cluster.json
+		if got, err := policy.ReadCopy(ctx, second); err != nil || len(got.Values) != 3 || !maps.Equal(got.Values, want.Values) {
+			l.Errorf("the copy has %v (%v), want %v", got.Values, err, want.Values)
+		}
+
+		l.set(st, "quota_mb", "8") // no Primary runs to mirror it
+		_, err = (&backup.Mover{Copier: copier, Step: func(string, ...any) {}}).Move(ctx)
+		l.must(err)
+		if got, err := policy.Read(ctx, second); err != nil || len(got.Values) != 3 || got.Values["quota_mb"].Value != "8" {
+			l.Errorf("the new bucket has %+v (%v), want the file's two settings and a quota of 8", got, err)
+		}
+	})
+}
+
+func TestQuotaAndCompactionChangeWithoutRestart(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		st := memstore.New(time.Now)
+		h := l.start(l.node("a", st, nil))
+		kv, first := h.node.API().KV(), h.put("v").Header.Revision
+		putLarge := func() error {
+			time.Sleep(settingsEvery + time.Second)
+			_, err := kv.Put(l.Context(), &pb.PutRequest{Key: []byte("large"), Value: bytes.Repeat([]byte("x"), 700<<10)})
+			return err
+		}
+		l.must(errors.Join(putLarge(), putLarge()))
+		l.set(st, "quota_mb", "1")
+		if err := putLarge(); err == nil || !strings.Contains(err.Error(), "space exceeded") {
+			l.Errorf("above the new quota: got %v, want a refusal", err)
+		}
+		l.set(st, "quota_mb", "0")
+		l.must(putLarge())
+
+		l.set(st, "compaction_retention", "1m")
+		l.set(st, "compaction_interval", "10s")
+		time.Sleep(2 * time.Minute)
+		_, err := kv.Range(l.Context(), &pb.RangeRequest{Key: []byte("owner"), Revision: first})
+		if !errors.Is(err, rpctypes.ErrGRPCCompacted) {
+			l.Errorf("reading an old revision: got %v, want it compacted", err)
+		}
+	})
+}
+
+// diagnosis returns the roles and the findings, as read from the bucket.
+func (l *lan) diagnosis(st objectstore.Store) string {
+	v, err := clusterview.Collect(l.Context(), st, config.DefaultClusterID, nil)
+	l.must(err)
+	lines := []string{"waiting: " + v.Roles.Waiting(), v.Roles.Compaction(), v.Roles.Pass(time.Now())}
+	for _, f := range findings.Fresh(v, time.Now()).Diagnose() {
+		lines = append(lines, string(f.Level)+": "+f.What)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// shows checks the diagnosis for some texts. One that begins with ! must be absent.
+func (l *lan) shows(st objectstore.Store, texts ...string) {
+	l.Helper()
+	got := l.diagnosis(st)
+	for _, text := range texts {
+		if part, absent := strings.CutPrefix(text, "!"); strings.Contains(got, part) == absent {
+			l.Errorf("want %q in:\n%s", text, got)
+		}
+	}
+}
+
+func TestStatusNamesAProcessThatDiffers(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		st := memstore.New(time.Now)
+		l.start(l.node("a", st, nil)).put("v")
+		c := l.node("b", st, map[string]string{"quota_mb": "1"})
+		h := l.start(c)
+		l.shows(st, "attention: The settings of node b differ from the cluster's: `quota_mb` is 1 instead of 0", "!node a")
+		h.stop()
+		c.file = nil
+		l.start(c)
+		l.shows(st, "!differ")
+		l.set(st, "replication.quorum_timeout", "2s")
+		l.shows(st, "node a differ", "node b differ")
+	})
+}
+
+func TestStatusShowsEveryRole(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		st := memstore.New(time.Now)
+		l.start(command{role: "elector", name: "e1", store: st})
+		c := l.node("a", st, nil)
+		c.role = "bare-node"
+		l.start(c).put("v")
+		l.shows(st, "waiting: none", "note: Only one elector is running, e1", "none is running or scheduled", "!attention")
+
+		second := l.start(command{role: "elector", name: "e2", store: st})
+		for range 3 {
+			l.compactOnce(st, nil)
+			time.Sleep(40 * time.Minute)
+			l.shows(st, "waiting: e2", "!Only one", "on a schedule", "nothing to do", "!attention")
+		}
+		second.stop()
+		time.Sleep(time.Hour)
+		l.shows(st, "Only one elector", "attention: The compactor has missed a run")
+		l.compactOnce(st, nil)
+		l.shows(st, "!attention")
+	})
+}

@@ -1,0 +1,189 @@
+package clusterview
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/settings"
+	"github.com/netsy-io/netsy/pkg/identity"
+)
+
+// Roles describes the electors and the compactors, from their own reports.
+type Roles struct {
+	// Complete is false if a node of an earlier version, which doesn't report, may run further roles.
+	Complete   bool         `json:"complete"`
+	Electors   []Holder     `json:"electors"`
+	Compactors []Holder     `json:"compactors"` // those that keep running
+	LastPass   *policy.Pass `json:"last_pass"`  // nil if none was reported
+}
+
+// Holder is a process that runs a role.
+type Holder struct {
+	Name    string `json:"name"`
+	BuiltIn bool   `json:"built_in"` // it runs inside the node of that name
+	Leads   bool   `json:"leads,omitempty"`
+
+	address string
+}
+
+// Settings holds the cluster's recorded settings, and the departures from them.
+type Settings struct {
+	Values      map[string]policy.Value `json:"values"`
+	Differences []settings.Difference   `json:"differences"`
+}
+
+// Policy reads the recorded settings and the processes' reports, which costs one request.
+func (r *Reader) Policy(ctx context.Context) (*policy.Document, error) {
+	return policy.Read(ctx, r.store)
+}
+
+// Reporting returns the reports of the processes that still belong to the cluster, and whether each
+// of the registered nodes is among them.
+func Reporting(doc *policy.Document, nodes []registry.Node, now time.Time) (all []policy.Process, complete bool) {
+	reports := 0
+	for _, p := range doc.Processes {
+		// After a downgrade, the report of the later version remains.
+		registered := func(n registry.Node) bool { return n.NodeID == p.Name && n.Version == p.Version }
+		switch {
+		case p.Role == policy.Node && slices.ContainsFunc(nodes, registered):
+			all, reports = append(all, p), reports+1
+		case p.Role != policy.Node && !settings.Gone(p, now):
+			all = append(all, p)
+		}
+	}
+	return all, reports == len(nodes)
+}
+
+// addRoles adds what the processes report, unless the cluster has never had one that does.
+func (v *View) addRoles(doc *policy.Document, nodes []registry.Node) {
+	if doc == nil || len(doc.Processes) == 0 && len(doc.Values) == 0 && doc.LastPass == nil {
+		return
+	}
+	running, complete := Reporting(doc, nodes, time.Now())
+	v.Settings = &Settings{doc.Values, settings.Differences(doc.Record, running)}
+	r := &Roles{Complete: complete, Electors: []Holder{}, Compactors: []Holder{}, LastPass: doc.LastPass}
+	for _, p := range running {
+		h := Holder{Name: p.Name, BuiltIn: p.Role == policy.Node, address: p.Address}
+		if p.Has(policy.Compactor) && !p.Scheduled {
+			r.Compactors = append(r.Compactors, h)
+		}
+		silent := func(n Node) bool { return h.BuiltIn && n.NodeID == p.Name && n.Error != "" }
+		if h.Leads = v.Elector.is(h); p.Has(policy.Elector) && !slices.ContainsFunc(v.Nodes, silent) {
+			r.Electors = append(r.Electors, h)
+		}
+	}
+	v.Roles = r
+}
+
+// is reports whether the leading elector, which may be nil, is the one in h.
+func (l *Leader) is(h Holder) bool {
+	if l != nil && h.BuiltIn {
+		return strings.HasPrefix(l.LeaderID, "node-"+h.Name+"/")
+	}
+	return l != nil && l.LeaderID == "elector-"+h.Name
+}
+
+// StoppedElectors returns the names of the separate electors at whose ports nothing listens. A killed
+// elector's report takes minutes to expire.
+func StoppedElectors(ctx context.Context, src *identity.Source, v *View) (names []string) {
+	if v.Roles == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	names = make([]string, len(v.Roles.Electors))
+	for i, e := range v.Roles.Electors {
+		if e.address == "" {
+			continue
+		}
+		wg.Go(func() {
+			_, _, err := src.ServerExpiry(ctx, e.address, identity.ExpectElector(v.ClusterID))
+			if errors.Is(err, syscall.ECONNREFUSED) {
+				names[i] = e.Name
+			}
+		})
+	}
+	wg.Wait()
+	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
+}
+
+// DropElectors removes the result of StoppedElectors from the view.
+func (v *View) DropElectors(names []string) {
+	if v.Roles == nil {
+		return
+	}
+	v.Roles.Electors = slices.DeleteFunc(v.Roles.Electors, func(h Holder) bool {
+		return !h.BuiltIn && slices.Contains(names, h.Name)
+	})
+	v.Settings.Differences = slices.DeleteFunc(v.Settings.Differences, func(d settings.Difference) bool {
+		return d.Role == policy.Elector && slices.Contains(names, d.Name)
+	})
+}
+
+// Waiting names the electors that could take over from the leader.
+func (r *Roles) Waiting() string {
+	var names []string
+	for _, e := range r.Electors {
+		if !e.Leads && e.BuiltIn {
+			names = append(names, e.Name+" (built in)")
+		} else if !e.Leads {
+			names = append(names, e.Name)
+		}
+	}
+	switch {
+	case len(names) > 0:
+		return strings.Join(names, ", ")
+	case r.Complete:
+		return "none"
+	}
+	return "unknown"
+}
+
+// Compaction tells how the cluster's compactors run.
+func (r *Roles) Compaction() string {
+	var builtIn int
+	var ways []string
+	for _, c := range r.Compactors {
+		if c.BuiltIn {
+			builtIn++
+		} else {
+			ways = append(ways, "the service "+c.Name)
+		}
+	}
+	if builtIn > 0 {
+		ways = append(ways, "built into "+text.Plural(builtIn, "node"))
+	}
+	if p := r.LastPass; p != nil && p.Kind == policy.Scheduled {
+		ways = append(ways, "on a schedule")
+	}
+	switch {
+	case len(ways) > 0:
+		return strings.Join(ways, ", ")
+	case r.Complete:
+		return "none is running or scheduled"
+	}
+	return "none has reported"
+}
+
+// Pass describes the last reported pass.
+func (r *Roles) Pass(now time.Time) string {
+	p := r.LastPass
+	if p == nil {
+		return "none yet"
+	}
+	result := text.Printable(p.Result)
+	if p.Failures > 0 {
+		result = "FAILED: " + result
+	}
+	return fmt.Sprintf("%s by %s: %s", text.Ago(now, p.At), text.Printable(p.By), result)
+}

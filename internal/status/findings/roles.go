@@ -1,0 +1,87 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/settings"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+// settingsFindings names each process whose settings differ from the cluster's.
+func settingsFindings(s *Observation) (out []Finding) {
+	if s.View.Settings == nil {
+		return nil
+	}
+	for rest := slices.Clone(s.View.Settings.Differences); len(rest) > 0; {
+		first := rest[0]
+		var parts []string
+		restartOnly := true
+		rest = slices.DeleteFunc(rest, func(d settings.Difference) bool {
+			if d.Role != first.Role || d.Name != first.Name {
+				return false
+			}
+			parts = append(parts, fmt.Sprintf("`%s` is %s instead of %s", d.Setting, d.Value, d.Cluster))
+			restartOnly = restartOnly && d.Cause == settings.ByStart
+			return true
+		})
+		f := attention(fmt.Sprintf("The settings of %s %s differ from the cluster's: %s.", first.Role, first.Name, strings.Join(parts, ", ")),
+			"Remove them from its cluster file or flags, and restart it; or adopt them with `netsyctl config set`. "+
+				"Meanwhile the longer retention applies.")
+		if restartOnly {
+			f.Next = "Restart it: it reads these settings only at its start."
+		}
+		if first.Role == policy.Node {
+			f.Nodes = []string{first.Name}
+		}
+		out = append(out, f.withFix(s.Target.Netsyctl("config", "show"), ""))
+	}
+	return out
+}
+
+// standbyFindings reports an elector that no other could replace. A lone node's own elector fails
+// only together with it.
+func standbyFindings(s *Observation) []Finding {
+	r := s.View.Roles
+	if r == nil || !r.Complete || len(r.Electors) != 1 || !r.Electors[0].Leads {
+		return nil
+	}
+	if r.Electors[0].BuiltIn && len(s.nodesWhere(func(n *clusterview.Node) bool { return n.Error == "" })) < 2 {
+		return nil
+	}
+	return []Finding{note(
+		fmt.Sprintf("Only one elector is running, %s. If it fails, no Primary can be elected when one is needed.", r.Electors[0].Name),
+		"Start `netsy-elector` on another machine.")}
+}
+
+// compactorFindings reports failed and missed passes.
+func compactorFindings(s *Observation) []Finding {
+	r := s.View.Roles
+	if r == nil || r.LastPass == nil {
+		return nil
+	}
+	p := r.LastPass
+	builtIn := slices.ContainsFunc(r.Compactors, func(h clusterview.Holder) bool { return h.BuiltIn })
+	switch since, every := s.Now.Sub(p.At), time.Duration(p.Every)*time.Second; {
+	// A compactor that keeps running tries again within a minute, so one failure means little.
+	case p.Failures > 1, p.Failures == 1 && p.Kind == policy.Scheduled:
+		return []Finding{attention(sentence(fmt.Sprintf("The compactor's last pass, %s on %s, failed: %s", text.Ago(s.Now, p.At), p.By, p.Result)),
+			"Until a pass succeeds, the log grows and old history stays. See its log.")}
+	case builtIn, !r.Complete: // a built-in compactor skips the passes of an idle cluster
+	case p.Kind == policy.BuiltIn && s.View.Primary == nil: // the cluster has been stopped
+	case p.Kind == policy.BuiltIn:
+		if since > time.Hour {
+			return []Finding{attention(fmt.Sprintf("No node runs a compactor any more, and no other has made a pass for %s.", text.Age(since)),
+				"Schedule `netsy-compactor --once`, as `netsy-compactor.timer` does.")}
+		}
+	case settings.Overdue(since, every):
+		return []Finding{attention(
+			fmt.Sprintf("The compactor has missed a run: its last pass was %s on %s, and one is expected every %s.", text.Ago(s.Now, p.At), p.By, text.Age(every)),
+			"Check its timer, CronJob or service, and its log.")}
+	}
+	return nil
+}

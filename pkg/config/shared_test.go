@@ -1,0 +1,64 @@
+package config
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestFileSettings(t *testing.T) {
+	for content, want := range map[string]map[string]string{
+		`{}`: {},
+		`{"quota_mb": 0, "backup": {"bucket": "/copy"}, "snapshot": {"restore_window": "30d"}}`: {
+			"quota_mb": "0", "snapshot.restore_window": "720h",
+		},
+		`{"snapshot": {"keep": 3}}`: {"snapshot.keep": "3", "snapshot.restore_window": "0", "snapshot.keep_daily": "0"},
+	} {
+		file := filepath.Join(t.TempDir(), "cluster.jsonc")
+		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p, err := Resolve(CompactorProgram, func(flag string) string {
+			return map[string]string{"bucket": "/bucket", "config": file}[flag]
+		})
+		if err != nil || p.FileSettings == nil || !maps.Equal(p.FileSettings, want) {
+			t.Errorf("%s sets %v (%v), want %v", content, p.FileSettings, err, want)
+		}
+	}
+}
+
+func TestSharedFieldsSurviveGetAndSet(t *testing.T) {
+	want := Defaults()
+	got := *want
+	for _, path := range SharedFields() {
+		if err := got.Set(path, want.Get(path)); err != nil || got != *want {
+			t.Errorf("%s: got %q (%v), want %q", path, got.Get(path), err, want.Get(path))
+		}
+	}
+}
+
+func TestBucketsThatAreDirectoriesByMistake(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, c := range []struct{ bucket, second, want string }{
+		{"$BUCKET", "", "refused"},
+		{"“s3://my-bucket/prod”", "", "refused"},
+		{"my-bucket/prod", "", "warned"},
+		{"s3://my-bucket/prod", "my-copy/prod", "warned"},
+		{"./bucket", "copy", "accepted"},
+		{"s3://my-bucket/prod", "gs://my-copy/prod", "accepted"},
+	} {
+		p, err := Resolve(CompactorProgram, func(flag string) string {
+			return map[string]string{"bucket": c.bucket, "backup-bucket": c.second}[flag]
+		})
+		got := "accepted"
+		if err != nil {
+			got = "refused"
+		} else if len(p.Warnings) > 0 {
+			got = "warned"
+		}
+		if got != c.want {
+			t.Errorf("%s (%v, %v), want %+v", got, err, p.Warnings, c)
+		}
+	}
+}
