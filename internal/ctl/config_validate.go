@@ -2,11 +2,13 @@ package ctl
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 
+	"github.com/tailscale/hujson"
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
@@ -34,12 +36,17 @@ func configValidateCommand() *cli.Command {
 				return &inconclusiveError{err}
 			}
 			var cluster *config.Cluster
-			if bucket := c.String("bucket"); bucket != "" {
+			var notes []string
+			switch bucket := c.String("bucket"); {
+			case bucket != "":
 				cluster, err = config.ForBucket(bucket, name)
-			} else if cluster, err = config.Parse(name, b); err != nil && !bytes.Contains(b, []byte(`"storage"`)) && !bytes.Contains(b, []byte(`"cluster_id"`)) {
-				cluster, err = config.ForBucket("/bucket", name) // such a file can only be meant for --bucket
+			case onlyOverrides(b):
+				cluster, err = config.ForBucket("/any", name)
+				notes = []string{"it has no cluster_id and no storage, so it works only together with --bucket"}
+			default:
+				cluster, err = config.Parse(name, b)
 			}
-			return showValidation(c, name, fileNotes(b, cluster), err)
+			return showValidation(c, name, append(notes, fileNotes(b, cluster)...), err)
 		},
 	}
 }
@@ -49,6 +56,13 @@ type validation struct {
 	Valid    bool            `json:"valid"`
 	Problems config.Problems `json:"problems"`
 	Notes    []string        `json:"notes,omitempty"`
+}
+
+// onlyOverrides reports whether a file has fields, but none of those that are required without --bucket.
+func onlyOverrides(content []byte) bool {
+	var fields map[string]any
+	plain, _ := hujson.Standardize(bytes.Clone(content)) // the parser reports a syntax error later
+	return json.Unmarshal(plain, &fields) == nil && len(fields) > 0 && fields["cluster_id"] == nil && fields["storage"] == nil
 }
 
 // fileNotes returns the effects of a valid file that its author may not expect. cluster is nil for

@@ -48,6 +48,8 @@ func (b *clusterBucket) observe(c *cli.Context) (o observation, err error) {
 		o.Observation = &findings.Observation{View: new(clusterview.Parts).View(b.clusterID, b.store.String()), Now: time.Now()}
 		o.Trouble, o.Copy = err, b.asCopy(c.Context)
 		o.Filled, o.Waiting = b.onlySnapshots(c.Context), b.newNodes(c.Context, ask)
+		state := bucket.Inspect(c.Context, b.store)
+		o.Unused = state.Kind() == bucket.Empty && !state.InUse() && state.Err() == nil
 	case err != nil:
 		return o, err
 	default:

@@ -208,7 +208,8 @@ func (b *bucketMonitor) setMismatch(now *registry.MismatchError) {
 	case now == nil:
 		b.log.Info("the bucket agrees with this node's history again", "event", logevent.HistoryAgrees)
 	default:
-		b.log.Error("the bucket contradicts this node's history; no requests are served", "event", logevent.HistoryMismatch,
+		b.log.Error("the bucket contradicts this node's history; no requests are served. "+
+			"If you meant to begin another cluster, give the node another --data-dir", "event", logevent.HistoryMismatch,
 			"kind", now.Kind, "error", now)
 		signal(b.unregistered) // the node's registration may be lost too, and a rescue needs the registration to find the node
 	}

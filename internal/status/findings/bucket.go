@@ -27,6 +27,10 @@ func bucketFindings(s *Observation) []Finding {
 		return []Finding{trouble(fmt.Sprintf("The cluster hasn't begun: no elector is running, and %s %s waiting for one.",
 			strings.Join(s.Waiting, ", "), text.IsAre(len(s.Waiting))), "Start an elector. If one is running, its `/readyz` reports why it is blocked.").
 			withFix(text.Command("netsy-elector", "--bucket", s.URL), "").blames(OnElection)}
+	case NotBegun(err) && s.Unused: // running nodes would have registered again, so there are none to rebuild it from
+		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json` and no node: no elector has initialized %s, or the bucket was emptied.", s.View.Store),
+			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+
+				"run the old nodes with their data directories, and then this command again.")}
 	case NotBegun(err) && s.URL != "": // unlike a node, netsyctl may be inspecting a bucket with no running cluster
 		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json`: no elector has initialized %s, or the bucket was emptied.", s.View.Store),
 			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+

@@ -33,6 +33,7 @@ type Observation struct {
 	Filled bool // the bucket has no cluster yet, and only the snapshot of a restore, a rescue or an import
 	// Waiting names the nodes that are registered in a bucket without a cluster, and have no history.
 	Waiting []string
+	Unused  bool  // the bucket has no history and no registration
 	Copy    *Copy // nil unless the bucket is known to be a copy
 	Disk    *Disk // nil unless a data directory was inspected
 

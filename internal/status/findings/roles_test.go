@@ -1,0 +1,63 @@
+package findings
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+func TestProtectionAndSchedules(t *testing.T) {
+	now := time.Now()
+	copied := func(store string, lag, every time.Duration) clusterview.View {
+		b := &clusterview.Backup{Store: store, LagSeconds: lag.Seconds(), EverySeconds: int64(every.Seconds())}
+		return clusterview.View{Store: "s3://first", Backup: b}
+	}
+	plain := func(use keyring.Use) clusterview.View {
+		keys := []keyring.DataKeyStatus{{State: keyring.KeyActive}}
+		return clusterview.View{Encryption: &keyring.Status{State: keyring.StateOn, Plain: &use, DataKeys: keys}}
+	}
+	passed := func(kind policy.PassKind, ago time.Duration, failures int) clusterview.View {
+		p := &policy.Pass{Kind: kind, At: now.Add(-ago), Every: 900, Failures: failures}
+		return clusterview.View{Roles: &clusterview.Roles{Complete: true, LastPass: p}, Primary: &clusterview.Ref{}}
+	}
+	for _, c := range []struct {
+		find func(*Observation) []Finding
+		view clusterview.View
+		want string // part of the only finding, or "" for none
+	}{
+		{backupFindings, copied("gs://copy", 14*time.Minute, 15*time.Minute), ""},
+		{backupFindings, copied("gs://copy", time.Hour, 15*time.Minute), "missed a run"},
+		{backupFindings, copied("gs://copy", 14*time.Minute, 0), "behind the object log"},
+		{backupFindings, copied("file:///copy", 0, 0), "Run: netsyctl backup"},
+		{encryptionFindings, plain(keyring.Use{Snapshots: 1}), "Run: netsyctl config set snapshot.restore_window=0"},
+		{encryptionFindings, plain(keyring.Use{Pins: []keyring.PinUse{{Name: "x"}}}), "Run: netsyctl pin remove x"},
+		{compactorFindings, passed(policy.Scheduled, 25*time.Minute, 0), ""},
+		{compactorFindings, passed(policy.Scheduled, time.Hour, 0), "missed a run"},
+		{compactorFindings, passed(policy.Scheduled, 0, 1), "failed"},
+		{compactorFindings, passed(policy.Service, 0, 1), ""},
+		{compactorFindings, passed(policy.Service, 0, 2), "failed"},
+		{compactorFindings, passed(policy.BuiltIn, 2*time.Hour, 0), "No node runs a compactor"},
+	} {
+		got := c.find(&Observation{View: &c.view, Now: now, Target: text.FixedFlags()})
+		if c.want == "" && len(got) > 0 ||
+			c.want != "" && (len(got) != 1 || got[0].Level != Attention || !strings.Contains(got[0].String(), c.want)) {
+			t.Errorf("got %v, want %q", got, c.want)
+		}
+	}
+}
+
+func TestNoRecoveryIsOfferedForANewCluster(t *testing.T) {
+	for _, s := range []Observation{{Waiting: []string{"a"}}, {Unused: true}, {}} {
+		s.View, s.URL, s.Trouble, s.Target = &clusterview.View{}, "s3://b", registry.ErrNotFound, text.FixedFlags()
+		got, mayBeLost := bucketFindings(&s)[0], s.Waiting == nil && !s.Unused
+		if strings.Contains(got.Command, "recover") != mayBeLost {
+			t.Errorf("got %v; want a recovery: %v", got, mayBeLost)
+		}
+	}
+}
