@@ -35,9 +35,9 @@ func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, e
 	if err != nil {
 		return config.Snapshot{}, false, err
 	}
-	f.mu.Lock()
+	unlock := f.lock()
 	self := f.self
-	f.mu.Unlock()
+	unlock()
 	rules := settings.Follow(d.Cluster, self, record).Snapshot
 	if known = settings.KnowsRetention(self, record); !known && !r.warned {
 		r.warned = true

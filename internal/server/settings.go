@@ -31,10 +31,20 @@ const (
 type follower struct {
 	current atomic.Pointer[config.Cluster] // nil until the record has been read
 
-	mu       sync.Mutex // serializes updates, and guards the fields below
+	// turn serializes updates, and guards the fields below. Unlike with a mutex, waiting for it doesn't
+	// stop the fake time of tests.
+	turn chan struct{}
+	init sync.Once
+
 	self     policy.Process
 	record   policy.Record
 	founding bool // the process started before its cluster existed, and has not reported yet
+}
+
+func (f *follower) lock() (unlock func()) {
+	f.init.Do(func() { f.turn = make(chan struct{}, 1) })
+	f.turn <- struct{}{}
+	return func() { <-f.turn }
 }
 
 // cluster returns the process's own settings, completed by those of its cluster.
@@ -66,13 +76,12 @@ func (d *process) adoptSettings(role policy.Role, r policy.Record, founding bool
 		self.Name = "on a schedule"
 	}
 	f := &d.follower
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	defer f.lock()()
 	f.self, f.founding = self, founding
 	d.follow(r)
 }
 
-// follow makes r the record in use. The caller must hold d.follower.mu.
+// follow makes r the record in use. The caller must hold the follower's lock.
 func (d *process) follow(r policy.Record) {
 	f := &d.follower
 	before, now := d.cluster(), settings.Follow(d.Cluster, f.self, r)
@@ -92,8 +101,7 @@ func (d *process) syncSettings(ctx context.Context, also func(*policy.Document))
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	f := &d.follower
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	defer f.lock()()
 	if f.self.Role != policy.Node && time.Since(f.self.Seen) >= settings.ReportEvery {
 		f.self.Seen = time.Now().UTC()
 	}
@@ -211,8 +219,7 @@ func (d *process) withdrawReport(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
 	defer cancel()
 	f := &d.follower
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	defer f.lock()()
 	_, err := policy.Update(ctx, d.store, func(doc *policy.Document) error {
 		doc.Forget(func(p policy.Process) bool { return p.String() == f.self.String() && p.Address == f.self.Address })
 		return nil
