@@ -18,7 +18,7 @@ import (
 type retention struct {
 	d        *process
 	reported *policy.Pass // the last pass that this compactor has reported
-	warned   bool
+	unknown  int          // how often the retention was unknown
 }
 
 func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, err error) {
@@ -39,12 +39,15 @@ func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, e
 	self := f.self
 	unlock()
 	rules := settings.Follow(d.Cluster, self, record).Snapshot
-	if known = settings.KnowsRetention(self, record); !known && !r.warned {
-		r.warned = true
+	if settings.KnowsRetention(self, record) {
+		return rules, true, nil
+	}
+	// A compactor that starts together with its cluster may be ahead of the nodes' reports.
+	if r.unknown++; r.unknown == 2 || d.scheduled || d.readRecord != nil {
 		d.log.Warn("the bucket doesn't record the cluster's retention yet, so no history is deleted: "+
 			"upgrade all nodes, or give this process the cluster file", "event", logevent.RetentionUnknown)
 	}
-	return rules, known, nil
+	return rules, false, nil
 }
 
 // readDocument returns the record in a cluster's document.

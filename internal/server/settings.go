@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -22,8 +23,8 @@ const (
 	// settingsEvery is how often the Primary reads the recorded settings, which costs 0.07 USD a month
 	// on S3. Other processes read them before they need them, and every settings.ReportEvery.
 	settingsEvery = 15 * time.Second
-	// absentAfter is how long a node runs before it takes the nodes that aren't members for gone.
-	// After a restart of the whole cluster, the first node's file must not decide for all.
+	// absentAfter is how long the Primary keeps the report of a node that is no member. After a
+	// restart of the whole cluster, the first node's file must not decide for all.
 	absentAfter = 2 * time.Minute
 )
 
@@ -141,7 +142,7 @@ func (d *process) allNodesReport(ctx context.Context, doc *policy.Document) (boo
 // followSettings keeps the process's report and settings current until ctx is done. n is nil unless
 // the process is a node.
 func (d *process) followSettings(ctx context.Context, n *node.Node) error {
-	duties := primaryDuties{node: n, started: time.Now()}
+	duties := primaryDuties{node: n}
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for synced, failing := record.Epoch(0), false; ; {
@@ -178,8 +179,8 @@ func (d *process) followSettings(ctx context.Context, n *node.Node) error {
 
 // primaryDuties holds what only the Primary does for the settings. Its methods do nothing in epoch 0.
 type primaryDuties struct {
-	node    *node.Node
-	started time.Time
+	node   *node.Node
+	absent map[string]time.Time // since when each node with a report has been no member
 
 	mirroredIn record.Epoch
 	mirrored   policy.Record
@@ -187,13 +188,17 @@ type primaryDuties struct {
 
 // forgetAbsent removes the reports of nodes that have left the cluster.
 func (p *primaryDuties) forgetAbsent(doc *policy.Document, epoch record.Epoch) {
-	if epoch == 0 || time.Since(p.started) < absentAfter {
+	before := p.absent
+	if p.absent = map[string]time.Time{}; epoch == 0 {
 		return
 	}
 	members := p.node.ClusterState().GetMembers()
 	doc.Forget(func(x policy.Process) bool {
-		isIt := func(m *pb.Member) bool { return m.NodeId == x.Name }
-		return x.Role == policy.Node && len(members) > 0 && !slices.ContainsFunc(members, isIt)
+		if x.Role != policy.Node || slices.ContainsFunc(members, func(m *pb.Member) bool { return m.NodeId == x.Name }) {
+			return false
+		}
+		p.absent[x.Name] = cmp.Or(before[x.Name], time.Now())
+		return time.Since(p.absent[x.Name]) >= absentAfter
 	})
 }
 

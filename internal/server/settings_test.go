@@ -238,3 +238,34 @@ func TestStatusShowsEveryRole(t *testing.T) {
 		l.shows(st, "!attention")
 	})
 }
+
+func TestAReplacedMachineLosesItsSay(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		st := memstore.New(time.Now)
+		old := l.start(l.node("old", st, map[string]string{"quota_mb": "5"}))
+		old.put("v")
+		old.stop()
+		l.start(l.node("new", st, map[string]string{})).put("v")
+		for _, want := range []string{"5", ""} {
+			if doc, err := policy.Read(l.Context(), st); err != nil || doc.Values["quota_mb"].Value != want {
+				l.Errorf("got %+v (%v), want a quota of %q", doc, err, want)
+			}
+			time.Sleep(absentAfter + 2*settingsEvery)
+		}
+	})
+}
+
+func TestASecondElectorOfOneNameIsRefused(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		c := command{role: "elector", name: "e", dir: fastDir(t), store: memstore.New(time.Now)}
+		first := l.start(c)
+		l.hosts.Store(c.name, first) // its port answers
+		if _, err := l.try(c); !errors.As(err, new(*Misconfigured)) || !strings.Contains(err.Error(), "--node-id") {
+			l.Errorf("the second elector returned %v, want a refusal that names --node-id", err)
+		}
+		time.Sleep(time.Minute)
+		l.must(first.failure())
+		l.hosts.Delete(c.name)
+		l.must(l.start(c).failure()) // the first seems to be dead
+	})
+}

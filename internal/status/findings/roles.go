@@ -72,7 +72,7 @@ func compactorFindings(s *Observation) []Finding {
 		return []Finding{attention(sentence(fmt.Sprintf("The compactor's last pass, %s on %s, failed: %s", text.Ago(s.Now, p.At), p.By, p.Result)),
 			"Until a pass succeeds, the log grows and old history stays. See its log.")}
 	case builtIn, !r.Complete: // a built-in compactor skips the passes of an idle cluster
-	case p.Kind == policy.BuiltIn && s.View.Primary == nil: // the cluster has been stopped
+	case p.Kind == policy.BuiltIn && len(s.nodesWhere(func(*clusterview.Node) bool { return true })) == 0: // the cluster has been stopped
 	case p.Kind == policy.BuiltIn:
 		if since > time.Hour {
 			return []Finding{attention(fmt.Sprintf("No node runs a compactor any more, and no other has made a pass for %s.", text.Age(since)),

@@ -24,7 +24,7 @@ func TestProtectionAndSchedules(t *testing.T) {
 	}
 	passed := func(kind policy.PassKind, ago time.Duration, failures int) clusterview.View {
 		p := &policy.Pass{Kind: kind, At: now.Add(-ago), Every: 900, Failures: failures}
-		return clusterview.View{Roles: &clusterview.Roles{Complete: true, LastPass: p}, Primary: &clusterview.Ref{}}
+		return clusterview.View{Roles: &clusterview.Roles{Complete: true, LastPass: p}, Nodes: []clusterview.Node{{Registered: true}}}
 	}
 	for _, c := range []struct {
 		find func(*Observation) []Finding

@@ -6,7 +6,7 @@ package iam
 type reason struct{ calls, when string }
 
 // prober applies to every role that writes.
-var prober = reason{"objectstore.Probe", "at each start: tries whether the store honours conditional writes"}
+var prober = reason{"objectstore.Probe, policy.Update", "at each start: tries whether the store honours conditional writes; reads and records the cluster's settings"}
 
 // Reasons related to trust through the bucket.
 var (
@@ -82,6 +82,6 @@ var reasons = map[string]map[string]reason{
 		"nodes/*":       {"registry.Deregister, registry.DeleteNode", "netsyctl cluster forget"},
 		"pins/*":        {"snapshot.PublishAs, bucket.ListPins", "netsyctl pin add and remove"},
 		"snapshots/*":   {"snapshot.Publish", "netsyctl bucket snapshot create, import, restore, rescue, and cluster recover --from-nodes"},
-		"probe/*":       {"objectstore.Probe", "netsyctl import and restore try the store first"},
+		"probe/*":       {"objectstore.Probe", "netsyctl config set and unset; import and restore try the store first"},
 	},
 }
