@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -47,14 +48,12 @@ func (d probeReasons) probeDue(since time.Duration) bool {
 
 // probeBucket probes the bucket whenever that is due, until ctx ends.
 func (m *Monitor) probeBucket(ctx context.Context) {
-	tick := time.NewTicker(fitness.Bucket.ProbeEvery())
-	defer tick.Stop()
 	probed, worked, tail, bad := time.Now(), time.Now(), m.Facts().Tail, false
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-wait.Tick(fitness.Bucket.ProbeEvery()):
 		}
 		if !bad {
 			worked = time.Now()

@@ -26,7 +26,7 @@ func (m *Monitor) probeDisk(ctx context.Context) {
 		return nil
 	}
 	probed, written, tail := time.Now(), time.Now(), m.Facts().Tail
-	for wait.For(ctx, fitness.Disk.ProbeEvery()) == nil {
+	for wait.ForTick(ctx, fitness.Disk.ProbeEvery()) == nil {
 		f := m.Facts()
 		if f.Tail != tail {
 			written, tail = time.Now(), f.Tail

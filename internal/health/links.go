@@ -65,7 +65,7 @@ func (m *Monitor) probeLinks(ctx context.Context) {
 		if since, recent := m.Contact(); since >= fitness.SilenceLimit && !recent {
 			m.judgeWithoutElector()
 		}
-		_ = wait.For(ctx, fitness.Network.ProbeEvery()) // the loop checks ctx
+		_ = wait.ForTick(ctx, fitness.Network.ProbeEvery()) // the loop checks ctx
 	}
 }
 
@@ -100,6 +100,7 @@ func (m *Monitor) probeLink(ctx context.Context, nodeID string, l *link) bool {
 	defer conn.Close()
 	probe := l.ProbeUntimed // the first call includes the handshakes, which take several round trips
 	for i := 0; i < probesPerConnection && err == nil && ctx.Err() == nil; i, probe = i+1, l.Probe {
+		next := wait.Tick(fitness.Network.ProbeEvery())
 		turn, cancel := context.WithTimeout(ctx, fitness.Network.ProbeEvery())
 		probe(func() error {
 			var answer *pb.NodeState
@@ -110,8 +111,11 @@ func (m *Monitor) probeLink(ctx context.Context, nodeID string, l *link) bool {
 			l.heard.Store(new(time.Now()))
 			return nil
 		})
-		<-turn.Done()
 		cancel()
+		select {
+		case <-next:
+		case <-ctx.Done():
+		}
 	}
 	return ctx.Err() == nil
 }

@@ -161,8 +161,6 @@ func (m *Monitor) Run(ctx context.Context, joined bool, publish func(*Assessment
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { every(ctx, checkEvery, m.checkRelease) })
-	tick := time.NewTicker(publishEvery)
-	defer tick.Stop()
 	for ctx.Err() == nil {
 		changed := m.cfg.Node.Changed()
 		publish(m.update())
@@ -170,7 +168,7 @@ func (m *Monitor) Run(ctx context.Context, joined bool, publish func(*Assessment
 		case <-ctx.Done():
 		case <-changed:
 		case <-m.refresh:
-		case <-tick.C:
+		case <-wait.Tick(publishEvery):
 		}
 	}
 }
@@ -234,9 +232,9 @@ func (m *Monitor) Probe(ctx context.Context) {
 	}
 }
 
-// every calls f after each pause, until ctx ends.
+// every calls f at each tick, until ctx ends.
 func every(ctx context.Context, pause time.Duration, f func(context.Context)) {
-	for wait.For(ctx, pause) == nil {
+	for wait.ForTick(ctx, pause) == nil {
 		f(ctx)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
 // pollInterval is how often the process's status is polled for the service manager.
@@ -19,8 +20,6 @@ var errReloading = fmt.Errorf("the node reloads its copy: %w", context.Canceled)
 // reports that the process is stopping. Only the readiness notification is retried until it succeeds, because the
 // manager waits for that notification.
 func (d *process) notifyManager(ctx context.Context, poll func() (ready bool, line string)) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	told, warned := false, false
 	for {
 		ready, line := poll()
@@ -44,7 +43,7 @@ func (d *process) notifyManager(ctx context.Context, poll func() (ready bool, li
 			d.logNotifyError(d.manager.Stopping())
 			d.setStatus("stopping")
 			return nil
-		case <-tick.C:
+		case <-wait.Tick(pollInterval):
 		}
 	}
 }

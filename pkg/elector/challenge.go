@@ -65,7 +65,7 @@ type advantage struct {
 func (e *Elector) watchLeader(ctx context.Context) {
 	list := &nodeCache{list: e.reg.NewNodeList(), maxTTL: e.opt.DiscoverEvery}
 	var ahead advantage
-	for wait.For(ctx, compareEvery) == nil {
+	for wait.ForTick(ctx, compareEvery) == nil {
 		if !e.doubtsLeader(ctx) {
 			ahead, list.ttl = advantage{}, 0
 			continue

@@ -178,7 +178,7 @@ func (e *Elector) whileFit(ctx context.Context, compete func(context.Context) er
 	ctx, cancel := context.WithCancelCause(ctx)
 	await := func(aside bool) *peerpb.Vitals {
 		for {
-			if v := e.ownState(ctx).GetVitals(); shouldStandAside(v) == aside || wait.For(ctx, e.opt.RetryEvery) != nil {
+			if v := e.ownState(ctx).GetVitals(); shouldStandAside(v) == aside || wait.ForTick(ctx, e.opt.RetryEvery) != nil {
 				return v
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -30,6 +31,10 @@ type electionService struct {
 // ListMembers returns the member list that the leader pushes to nodes. Other electors return FailedPrecondition, naming
 // the leader if they know it.
 func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembersRequest) (*peerpb.ListMembersResponse, error) {
+	var a leaderlock.Answer
+	if s.e.IsLeader() {
+		a = s.e.lock.Answer(ctx, leaderlock.Probe{Standby: r.GetStandby(), Shown: r.GetAnswer()})
+	}
 	l := s.e.leader.Load()
 	if l == nil || !s.e.lock.Leads() {
 		h := s.e.lock.Holder()
@@ -46,7 +51,6 @@ func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembers
 	if l.members.Seq == 0 {
 		return nil, status.Error(codes.Unavailable, "elector: leading, but the members are not known yet: try again")
 	}
-	a := s.e.lock.Answer(leaderlock.Probe{Standby: r.GetStandby(), Shown: r.GetAnswer()})
 	var unheard []string
 	for id, n := range l.nodes {
 		if n.state == nil {
@@ -59,6 +63,7 @@ func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembers
 		Seq:          l.state.Seq,
 		LockWriteId:  a.Renewal,
 		AnswerId:     a.ID,
+		IsStandby:    a.IsStandby,
 		OtherStandby: a.OtherStandby,
 	}, nil
 }
@@ -93,7 +98,7 @@ func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe
 	a.last.Store(r)
 	if err == nil {
 		a.members = r.Members
-		return leaderlock.Answer{Renewal: r.LockWriteId, ID: r.AnswerId, OtherStandby: r.OtherStandby}, nil
+		return leaderlock.Answer{Renewal: r.LockWriteId, ID: r.AnswerId, IsStandby: r.IsStandby, OtherStandby: r.OtherStandby}, nil
 	}
 	if peer.CauseOf(err) == peer.NothingListens && a.gone != nil && a.gone(ctx, a.members) {
 		err = errors.Join(leaderlock.ErrHolderGone, err)
@@ -114,8 +119,7 @@ func (e *Elector) holderGone(ctx context.Context, members []*peerpb.Member) bool
 	var asking sync.WaitGroup
 	for _, m := range members {
 		asking.Go(func() {
-			s := peer.State(ctx, e.opt.Dialer, registry.Node{NodeID: m.NodeId, PeerURLs: m.PeerUrls}, &peerpb.GetNodeStateRequest{})
-			if s != nil && s.ElectorConnected != nil && !*s.ElectorConnected {
+			if e.lostLeader(ctx, m) {
 				if lost.Add(1); enough() {
 					cancel()
 				}
@@ -124,6 +128,23 @@ func (e *Elector) holderGone(ctx context.Context, members []*peerpb.Member) bool
 	}
 	asking.Wait()
 	return enough()
+}
+
+// lostLeader reports whether a member has no connection from a leading elector. It asks a few
+// times, because the member may notice a broken connection slightly later than this process.
+func (e *Elector) lostLeader(ctx context.Context, m *peerpb.Member) bool {
+	node := registry.Node{NodeID: m.NodeId, PeerURLs: m.PeerUrls}
+	for pause := 5 * time.Millisecond; ; pause *= 2 {
+		s := peer.State(ctx, e.opt.Dialer, node, &peerpb.GetNodeStateRequest{})
+		switch {
+		case s == nil || s.ElectorConnected == nil:
+			return false
+		case !*s.ElectorConnected:
+			return true
+		case pause > 50*time.Millisecond || wait.For(ctx, pause) != nil:
+			return false
+		}
+	}
 }
 
 func (a *asker) client(addr string) (peerpb.ElectionClient, error) {

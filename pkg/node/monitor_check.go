@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -34,8 +35,6 @@ const (
 
 // watch checks the bucket whenever that is due, until ctx ends.
 func (b *bucketMonitor) watch(ctx context.Context) {
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
 	checked, logChecked := time.Now(), time.Now()
 	for wasWell, doubted := false, false; ; {
 		select {
@@ -43,7 +42,7 @@ func (b *bucketMonitor) watch(ctx context.Context) {
 			return
 		case <-b.checkNow:
 			doubted = true
-		case <-tick.C:
+		case <-wait.Tick(watchEvery):
 		}
 		term, _ := b.state.current()
 		leaderless := !b.state.HasLeader() || b.kind() != ""

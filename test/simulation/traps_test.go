@@ -29,9 +29,12 @@ func TestTraps(t *testing.T) {
 			next := x.awaitSuccessor(x.primary)
 			x.must(x.w.awaitVoterCount(x.ctx, 2))
 			x.write(next)
+			x.w.electors[0].crash() // the election must find both nodes
 			next.crash()
 			x.isolate(x.primary, false)
 			x.w.bucket.setOutage(x.primary.name, outNone)
+			x.wait(apart)
+			x.w.electors[0].start()
 			x.allowElection()
 		},
 		// No node can write the object log during an election, and the old Primary regains access first.
@@ -134,11 +137,13 @@ func TestTraps(t *testing.T) {
 			x.wait(2 * time.Second)
 			x.leaveAlone(x.a)
 		},
-		// An idle cluster loses a replica and the bucket. Nothing is left to upload, so only the probe holds the swap back.
+		// An idle cluster loses the bucket, and then each replica in turn. Only the probe holds the swap back.
 		"swap-into-an-outage": func(x *trap) {
 			x.w.bucket.setOutage("", outBlack)
-			x.a.crash()
+			x.isolate(x.a, true)
 			x.wait(15 * time.Second)
+			x.isolate(x.a, false)
+			x.b.crash()
 			x.write(x.primary)
 		},
 		// The voters that have a write stop when there is neither a Primary nor an elector, and all disks are deleted.

@@ -61,7 +61,7 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 		return wait.For(ctx, l.pollAfter(w))
 	}
 	if h != w.asked { // a new holder resets the backoff
-		w.asked, w.silent, w.otherStandby = h, 0, false
+		w.asked, w.silent, w.last = h, 0, Answer{}
 	}
 	if w.silent > 0 {
 		soon := askEvery / 8 << min(w.silent, 8)
@@ -79,11 +79,7 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 		return nil
 	}
 	for begun := time.Now(); time.Since(begun) < pollEvery; {
-		every := askEvery
-		if w.shown != "" && !w.otherStandby {
-			every = touchEvery
-		}
-		if err := wait.For(ctx, every-rand.N(every/10)); err != nil {
+		if err := wait.For(ctx, w.pause()); err != nil {
 			return err
 		}
 		if err := l.ask(ctx, h, w); err != nil {
@@ -279,8 +275,8 @@ type watch struct {
 	shown    string    // id of the last answer received under the current standby name, if any
 	answered time.Time // when the last answer arrived
 
-	otherStandby bool // see Answer.OtherStandby
-	gone         bool // the last probe failed with ErrHolderGone
+	last Answer // the current holder's last answer
+	gone bool   // the last probe failed with ErrHolderGone
 
 	asked  Holder
 	silent int // reads of the lock since the holder stopped answering
@@ -294,7 +290,18 @@ func (w *watch) recordAnswer(a Answer, now time.Time) {
 	if a.ID != "" {
 		w.shown, w.answered = a.ID, now
 	}
-	w.otherStandby = a.OtherStandby
+	w.last = a
+}
+
+// pause returns the time between an answer and the next probe.
+func (w *watch) pause() time.Duration {
+	switch {
+	case w.last.IsStandby:
+		return 0
+	case w.shown != "" && !w.last.OtherStandby:
+		return touchEvery - rand.N(touchEvery/10)
+	}
+	return wait.UntilTick(askEvery)
 }
 
 // resetName picks a new standby name before an attempt to take the lock. The attempt may take effect late, and further

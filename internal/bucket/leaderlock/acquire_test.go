@@ -34,11 +34,13 @@ func askedPair(t *testing.T, s objectstore.Store, names bool) *asked {
 			if p.hang.Load() {
 				<-ctx.Done()
 			}
+			if h.Address == "a:1" && !p.mute.Load() && !p.hang.Load() && (p.lie.Load() || p.a.Leads()) {
+				if a := p.a.Answer(ctx, q); !p.mute.Load() && !p.hang.Load() && !p.gone.Load() { // it may have died meanwhile
+					return a, nil
+				}
+			}
 			if p.gone.Load() {
 				return Answer{}, ErrHolderGone
-			}
-			if h.Address == "a:1" && !p.mute.Load() && !p.hang.Load() && (p.lie.Load() || p.a.Leads()) {
-				return p.a.Answer(q), nil
 			}
 			return Answer{}, errors.New("doesn't lead")
 		}
@@ -103,7 +105,7 @@ func TestHolderIsReplacedInTime(t *testing.T) {
 						t.Errorf("taken over after %v", d)
 					}
 					<-p.term.Done()
-					if got := p.a.Answer(Probe{}).Renewal; got != "" {
+					if got := p.a.Answer(t.Context(), Probe{}).Renewal; got != "" {
 						t.Errorf("what lost the lock says that it wrote %q", got)
 					}
 					p.stop(t)

@@ -28,8 +28,8 @@ const (
 	DefaultTimeout    = 6 * time.Second
 )
 
-// Waiters probe the holder every askEvery, or every touchEvery if they are its standby or could become
-// that. They still read the lock every pollEvery, in case the holder answers but no longer renews.
+// Waiters probe the holder every askEvery, or every touchEvery while they could become its
+// standby. They still read the lock every pollEvery, in case the holder answers but no longer renews.
 const (
 	askEvery   = time.Second
 	touchEvery = 100 * time.Millisecond

@@ -1,9 +1,12 @@
 package leaderlock
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
 // The lock may name one waiter as standby. The standby doesn't wait for the full timeout: it takes the lock once the
@@ -16,6 +19,7 @@ import (
 const (
 	touch          = 500 * time.Millisecond // allows four lost or late probes, or a round trip of 200 ms
 	standbyTimeout = time.Second            // exceeds the constant touch, so that a briefly slow holder can drop its standby first
+	holdEvery      = touch / 2              // see standbys.holdFor
 )
 
 // ErrHolderGone is the error of a probe that has found the holder's process gone. The standby then
@@ -33,6 +37,7 @@ type Answer struct {
 	Renewal string // write id of the last successful renewal; may be empty
 	ID      string // empty from earlier releases, which don't support standbys
 
+	IsStandby    bool // the waiter is the standby, and should probe again at once
 	OtherStandby bool // another waiter is the standby, so this one need not stay in close contact
 }
 
@@ -78,14 +83,21 @@ func (s *standbys) ask(q Probe, now time.Time) string {
 		w = &waiter{}
 		s.waiters[q.Standby] = w
 	}
-	if q.Shown != "" && q.Shown == w.id {
-		if inTouch(now, w.shown) == 0 {
-			w.steady, w.lapsed = now, !w.shown.IsZero()
-		}
-		w.shown = w.given
-	}
+	w.echo(q, now)
 	w.id, w.given = newWriteID(), now
 	return w.id
+}
+
+// echo reports whether q echoes the last answer, and then records that contact.
+func (w *waiter) echo(q Probe, now time.Time) bool {
+	if q.Shown == "" || q.Shown != w.id {
+		return false
+	}
+	if inTouch(now, w.shown) == 0 {
+		w.steady, w.lapsed = now, !w.shown.IsZero()
+	}
+	w.shown = w.given
+	return true
 }
 
 // sureFor returns for how long no standby can take the lock, capped at the given duration.
@@ -132,15 +144,34 @@ func (s *standbys) known(name string) {
 }
 
 // Answer handles a waiter's probe, which makes the waiter eligible as standby. Call it only while this process leads.
-func (l *Lock) Answer(q Probe) Answer {
+func (l *Lock) Answer(ctx context.Context, q Probe) Answer {
+	l.mu.Lock()
+	hold := l.standbys.holdFor(q, time.Now())
+	l.mu.Unlock()
+	if hold > 0 {
+		_ = wait.For(ctx, hold) // if ctx ends, nobody receives the answer
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	a := Answer{Renewal: l.renewal}
 	if q.Standby != "" {
 		a.ID = l.standbys.ask(q, time.Now())
-		a.OtherStandby = len(l.standbys.named) > 0 && !slices.Contains(l.standbys.named, q.Standby)
+		a.IsStandby = slices.Contains(l.standbys.named, q.Standby)
+		a.OtherStandby = len(l.standbys.named) > 0 && !a.IsStandby
 	}
 	return a
+}
+
+// holdFor records the echo in a probe, and returns how long to hold the probe before answering it.
+// Only the standby's probes are held. That keeps it in contact with few messages, and its probe
+// fails as soon as this process dies. The echo of each answer arrives within holdEvery of the last.
+func (s *standbys) holdFor(q Probe, now time.Time) time.Duration {
+	w := s.waiters[q.Standby]
+	if w == nil || !w.echo(q, now) || !slices.Contains(s.named, q.Standby) {
+		return 0
+	}
+	roundTrip := elapsed(w.given, now)
+	return min(wait.UntilTick(holdEvery), holdEvery-2*roundTrip)
 }
 
 func (l *Lock) nameStandby() string {

@@ -118,7 +118,7 @@ func TestStandbyTakesOver(t *testing.T) {
 					if d := time.Since(at); d > standbyTimeout {
 						t.Errorf("taken over after %v", d)
 					}
-					if d := p.b.Vacant().Sub(at); d < touch-touchEvery || d > touch {
+					if d := p.b.Vacant().Sub(at); d < touch-holdEvery || d > touch {
 						t.Errorf("vacant %v after the holder was gone", d)
 					}
 					<-p.term.Done()
@@ -136,8 +136,8 @@ func TestStandbyTakesOverAtOnce(t *testing.T) {
 		time.Sleep(time.Minute)
 		p.gone.Store(true)
 		at := time.Now()
-		if <-p.b.led; time.Since(at) > touchEvery {
-			t.Errorf("taken over after %v, want at most %v", time.Since(at), touchEvery)
+		if <-p.b.led; time.Since(at) > holdEvery {
+			t.Errorf("taken over after %v, want at most %v", time.Since(at), holdEvery)
 		}
 		if time.Sleep(time.Until(p.b.Vacant())); p.a.MayAct() {
 			t.Error("the old holder acts after the lock is vacant")
@@ -253,7 +253,7 @@ func compete(t *testing.T, s objectstore.Store, r *rand.Rand) (took int) {
 			time.Sleep(slow())
 			cut[strings.TrimSuffix(h.Address, ":1")].over()
 			if c, ok := all.Load(h.Address); ok && c.(*contender).Leads() {
-				a := c.(*contender).Answer(q)
+				a := c.(*contender).Answer(ctx, q)
 				time.Sleep(slow())
 				answer <- a
 			}

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/wait"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -32,8 +33,6 @@ type sender interface{ Send(*pb.Heartbeat) error }
 
 // send sends a heartbeat at once, at every interval, and when the state changes.
 func (h *heartbeats) send(ctx context.Context, to sender, interval time.Duration) error {
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
 	for {
 		changed := h.node.Changed()
 		if err := to.Send(h.next(time.Now())); err != nil {
@@ -42,7 +41,7 @@ func (h *heartbeats) send(ctx context.Context, to sender, interval time.Duration
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-tick.C:
+		case <-wait.Tick(interval):
 		case <-changed:
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
@@ -107,7 +108,7 @@ func (c *committer) job(work func(context.Context) (apply func() error)) {
 // loop commits batches until done returns true, or the term must end.
 func (c *committer) loop(ctx context.Context, done func() bool) error {
 	c.collectAcks()
-	livenessCheck := time.NewTicker(livenessCheckInterval)
+	livenessCheck := time.NewTimer(wait.UntilTick(livenessCheckInterval))
 	defer livenessCheck.Stop()
 	for {
 		if err := c.advance(); err != nil || done() {
@@ -132,6 +133,7 @@ func (c *committer) loop(ctx context.Context, done func() bool) error {
 			c.collectAcks()
 		case <-c.timer.C:
 		case <-livenessCheck.C:
+			livenessCheck.Reset(wait.UntilTick(livenessCheckInterval))
 			c.recent = [2]record.Revision{c.recent[1], c.ledger.acknowledged}
 			c.collectAcks() // detects silent followers
 		}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/quota"
@@ -369,7 +370,7 @@ func (r *replica) apply(ctx context.Context) error {
 
 // sendAcks sends an ack whenever the state changes, and at least every heartbeat interval.
 func (r *replica) sendAcks(ctx context.Context) error {
-	beat := time.NewTimer(r.cfg.HeartbeatInterval)
+	beat := time.NewTimer(wait.UntilTick(r.cfg.HeartbeatInterval))
 	defer beat.Stop()
 	for {
 		select {
@@ -392,7 +393,7 @@ func (r *replica) sendAcks(ctx context.Context) error {
 		}
 		r.cfg.Metrics.sentAcks.Inc()
 		r.cfg.Metrics.lastAck.SetToCurrentTime()
-		beat.Reset(r.cfg.HeartbeatInterval)
+		beat.Reset(wait.UntilTick(r.cfg.HeartbeatInterval))
 	}
 }
 

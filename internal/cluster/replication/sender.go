@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -17,7 +18,7 @@ import (
 // interval.
 func (s *stream) send() error {
 	interval := s.feed.cfg.HeartbeatInterval
-	beat := time.NewTimer(interval)
+	beat := time.NewTimer(wait.UntilTick(interval))
 	defer beat.Stop()
 	for {
 		w := s.nextWork()
@@ -42,7 +43,7 @@ func (s *stream) send() error {
 		if err != nil {
 			return err
 		}
-		beat.Reset(interval)
+		beat.Reset(wait.UntilTick(interval))
 	}
 }
 

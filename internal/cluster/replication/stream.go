@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -64,13 +65,11 @@ func (f *Feed) Serve(peer string, rpc peerpb.Peer_FollowServer) error {
 
 // watch waits until the stream ends or the follower has been silent for too long.
 func (s *stream) watch() error {
-	tick := time.NewTicker(s.feed.cfg.HeartbeatInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-s.ctx.Done():
 			return context.Cause(s.ctx)
-		case now := <-tick.C:
+		case now := <-wait.Tick(s.feed.cfg.HeartbeatInterval):
 			if s.feed.checkSilence(s, now) {
 				return fmt.Errorf("%w: more than %v", ErrSilent, s.feed.silence())
 			}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"math"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
 const (
@@ -44,9 +46,8 @@ func WithProof(prove func(context.Context) error) Option {
 // keepTime keeps the clock running until ctx is done. A proof may cost a request, so it skips the proof while there is
 // no renewable lease.
 func (e *Expirer) keepTime(ctx context.Context) {
-	tick := time.NewTicker(proofInterval)
-	defer tick.Stop()
 	for {
+		next := wait.Tick(proofInterval)
 		if !e.Recorded() || e.Len() == 0 || e.prove(ctx) == nil {
 			e.mu.Lock()
 			e.clock.prove(time.Now())
@@ -56,7 +57,7 @@ func (e *Expirer) keepTime(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-next:
 		}
 	}
 }

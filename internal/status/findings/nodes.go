@@ -124,4 +124,3 @@ func colon(why string) string {
 	}
 	return ": " + why
 }
-

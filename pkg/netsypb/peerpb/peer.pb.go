@@ -2463,6 +2463,7 @@ type ListMembersResponse struct {
 	AnswerId      string                 `protobuf:"bytes,4,opt,name=answer_id,json=answerId,proto3" json:"answer_id,omitempty"`              // identifies this response; set if the request named a standby
 	Unheard       []string               `protobuf:"bytes,5,rep,name=unheard,proto3" json:"unheard,omitempty"`                                // node ids of the members whose heartbeats the elector isn't receiving
 	OtherStandby  bool                   `protobuf:"varint,6,opt,name=other_standby,json=otherStandby,proto3" json:"other_standby,omitempty"` // the lock names another elector as the standby
+	IsStandby     bool                   `protobuf:"varint,7,opt,name=is_standby,json=isStandby,proto3" json:"is_standby,omitempty"`          // the lock names the caller, whose next request will be held for a moment
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2535,6 +2536,13 @@ func (x *ListMembersResponse) GetUnheard() []string {
 func (x *ListMembersResponse) GetOtherStandby() bool {
 	if x != nil {
 		return x.OtherStandby
+	}
+	return false
+}
+
+func (x *ListMembersResponse) GetIsStandby() bool {
+	if x != nil {
+		return x.IsStandby
 	}
 	return false
 }
@@ -4478,14 +4486,16 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\rlistener_urls\x18\x0f \x03(\tR\flistenerUrls\"F\n" +
 	"\x12ListMembersRequest\x12\x18\n" +
 	"\astandby\x18\x01 \x01(\tR\astandby\x12\x16\n" +
-	"\x06answer\x18\x02 \x01(\tR\x06answer\"\xd8\x01\n" +
+	"\x06answer\x18\x02 \x01(\tR\x06answer\"\xf7\x01\n" +
 	"\x13ListMembersResponse\x12/\n" +
 	"\amembers\x18\x01 \x03(\v2\x15.netsy.peer.v1.MemberR\amembers\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x03R\x03seq\x12\"\n" +
 	"\rlock_write_id\x18\x03 \x01(\tR\vlockWriteId\x12\x1b\n" +
 	"\tanswer_id\x18\x04 \x01(\tR\banswerId\x12\x18\n" +
 	"\aunheard\x18\x05 \x03(\tR\aunheard\x12#\n" +
-	"\rother_standby\x18\x06 \x01(\bR\fotherStandby\"@\n" +
+	"\rother_standby\x18\x06 \x01(\bR\fotherStandby\x12\x1d\n" +
+	"\n" +
+	"is_standby\x18\a \x01(\bR\tisStandby\"@\n" +
 	"\x12RemoveVoterRequest\x12*\n" +
 	"\x04node\x18\x01 \x01(\v2\x16.netsy.peer.v1.NodeRefR\x04node\"\x15\n" +
 	"\x13RemoveVoterResponse\"E\n" +
