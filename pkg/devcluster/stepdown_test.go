@@ -60,7 +60,7 @@ func noSuccessorYet(err error) bool {
 // every node remains a voter. Every write succeeds, although one that is in flight to the old Primary may need a retry.
 func TestStepDown(t *testing.T) {
 	if testing.Short() {
-		t.Skip("test/e2e/process has the same with processes")
+		t.Skip("test/e2e/faults has the same with processes")
 	}
 	c := start(t, devcluster.Options{Dir: t.TempDir(), Nodes: 3})
 	awaitMode(t, c, registry.ModeQuorum, 3)

@@ -66,7 +66,7 @@ func (ca *Cert) Revoke(t testing.TB, certs ...*Cert) []byte {
 			x509.RevocationListEntry{SerialNumber: c.SerialNumber, RevocationTime: time.Now()})
 	}
 	der, err := x509.CreateRevocationList(rand.Reader, list, ca.Certificate, privateKey(t))
-	must(t, err)
+	Must(t, err)
 	return der
 }
 
@@ -93,26 +93,19 @@ func sign(t testing.TB, base string, template *x509.Certificate, ca *Cert, chang
 		parent = ca.Certificate
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, key.Public(), key)
-	must(t, err)
+	Must(t, err)
 	dir := t.TempDir()
 	c := &Cert{CertFile: filepath.Join(dir, base+".crt"), KeyFile: filepath.Join(dir, base+".key")}
 	c.Certificate, err = x509.ParseCertificate(der)
-	must(t, err)
-	must(t, os.WriteFile(c.CertFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
-	must(t, os.WriteFile(c.KeyFile, pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}), 0o600))
+	Must(t, err)
+	Must(t, os.WriteFile(c.CertFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
+	Must(t, os.WriteFile(c.KeyFile, pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}), 0o600))
 	return c
 }
 
 func privateKey(t testing.TB) *rsa.PrivateKey {
 	t.Helper()
 	k, err := key()
-	must(t, err)
+	Must(t, err)
 	return k
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

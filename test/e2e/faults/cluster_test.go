@@ -5,53 +5,62 @@ package faults
 import (
 	"context"
 	"path/filepath"
-	"slices"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 )
 
-// site is a cluster on an S3 server whose members reach each other through proxies.
+// site is a cluster, and the test that it belongs to.
 type site struct {
 	*cluster.Cluster
-	t    testing.TB
-	ctx  context.Context
-	work []load.Job // in addition to the default jobs
+	t     testing.TB
+	ctx   context.Context
+	work  []load.Job // in addition to the default jobs
+	freed bool       // compactors have freed chunks, so the log begins with a snapshot
 }
 
-// The shapes of most clusters here.
-var (
-	threeNodes = []cluster.Option{cluster.Nodes(3), cluster.Electors(2)}
-	twoNodes   = []cluster.Option{cluster.Nodes(2), cluster.Electors(2)}
-	oneNode    = []cluster.Option{cluster.Nodes(1), cluster.Electors(2)}
-)
+// withCA replaces --bucket by a cluster file, a CA and separate electors, for the tests that need
+// these. Timeouts are short, and compaction is off, so that watches can begin at revision 1.
+func withCA(nodes, electors int, opts ...cluster.Option) []cluster.Option {
+	return append([]cluster.Option{
+		cluster.WithCA(), cluster.Nodes(nodes), cluster.Electors(electors),
+		cluster.FastFailover(), cluster.Set("compaction_interval", "0"),
+	}, opts...)
+}
 
 // defaultTimings undoes [cluster.FastFailover], for measurements.
 var defaultTimings = []cluster.Option{cluster.Set("heartbeat_interval", nil), cluster.Set("elector", nil)}
 
+// failoverTime is about how long the loss of a Primary stays unnoticed.
+const failoverTime = 2 * time.Second
+
 // bucketFaults are the ways in which the bucket fails here.
 var bucketFaults = []cluster.Fault{cluster.Throttling, cluster.LostReplies, cluster.Slow, cluster.Hanging, cluster.Late}
 
-// newCluster prepares a cluster of a shape, and starts nothing.
-func newCluster(t testing.TB, shape []cluster.Option, opts ...cluster.Option) *site {
+// newCluster prepares a cluster on an S3 server, and starts nothing. Its nodes run
+// netsy-node --bucket at the default settings, unless the options come from withCA.
+func newCluster(t testing.TB, opts ...cluster.Option) *site {
 	t.Helper()
-	return newClusterOn(t, cluster.S3(t), slices.Concat(shape, opts))
+	return newClusterOn(t, cluster.S3(t), opts...)
 }
 
-// newClusterOn is newCluster with a given bucket. Compaction is off, so that watches can begin at revision 1.
-func newClusterOn(t testing.TB, bucket *cluster.Bucket, opts []cluster.Option) *site {
+// newClusterOn is newCluster with a given bucket, or with a directory if that is nil.
+func newClusterOn(t testing.TB, bucket *cluster.Bucket, opts ...cluster.Option) *site {
 	t.Helper()
 	usual := []cluster.Option{
-		cluster.WithCA(), cluster.Store(bucket), cluster.Proxies(), cluster.FastFailover(),
-		cluster.Set("compaction_interval", "0"), cluster.Env("NETSY_LOG_LEVEL", "debug"),
+		cluster.Named("netsy"), cluster.Store(bucket), cluster.Proxies(),
+		cluster.Env("NETSY_LOG_LEVEL", "debug"),
 	}
 	c := &site{t: t, ctx: t.Context(), Cluster: cluster.New(t, append(usual, opts...)...)}
+	c.follow()
 	for _, m := range c.Members() {
 		if released(m) {
 			m.Binary = filepath.Join(*beside, m.Program)
@@ -65,16 +74,9 @@ func released(m *cluster.Member) bool {
 	return *beside != "" && (m.ID == "node-1" || m.ID == "elector-1")
 }
 
-func (c *site) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
 // useEtcdAPI has the clients use more of etcd's API than kube-apiserver does. Call it before the members start.
 func (c *site) useEtcdAPI() {
-	c.Set("etcd_api", "etcd")
+	c.Set("etcd_api", "etcd") // the default with --bucket
 	c.work = load.Etcd
 }
 
@@ -83,6 +85,19 @@ func (c *site) startAll() {
 	c.t.Helper()
 	c.StartAll()
 	c.AwaitPrimary()
+}
+
+// serve starts the cluster and the clients, which use more of etcd's API than kube-apiserver does.
+func (c *site) serve() *use {
+	c.t.Helper()
+	c.useEtcdAPI()
+	c.startAll()
+	if len(c.Nodes()) > 1 {
+		c.AwaitVoters()
+	}
+	u := c.use(c.t)
+	u.more(50)
+	return u
 }
 
 // otherNode returns any node but m.
@@ -101,7 +116,7 @@ func (c *site) roamingClient() *load.Client {
 		Endpoints: c.Endpoints(), TLS: c.TLS(c.ClientCerts), Logger: zap.NewNop(),
 		DialOptions: []grpc.DialOption{grpc.WithDefaultCallOptions(grpc.WaitForReady(true))},
 	})
-	c.must(err)
-	c.t.Cleanup(func() { c.must(cl.Close()) })
+	testutil.Must(c.t, err)
+	c.t.Cleanup(func() { testutil.Must(c.t, cl.Close()) })
 	return &load.Client{Node: "any", KV: clientv3.RetryKVClient(cl), Lease: pb.NewLeaseClient(cl.ActiveConnection())}
 }

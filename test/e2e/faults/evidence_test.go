@@ -5,12 +5,17 @@ package faults
 import (
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/cluster"
@@ -89,6 +94,13 @@ func (u *use) more(n int64) {
 	load.More(u.c.t, u.c.ctx, u.h, n)
 }
 
+// stop ends the writers and readers.
+func (u *use) stop() {
+	for _, l := range u.loads {
+		l.Stop()
+	}
+}
+
 // unanswered returns the ops that returned an error.
 func (u *use) unanswered() (ops []check.Op) {
 	for _, o := range u.h.Ops() {
@@ -105,9 +117,7 @@ func (u *use) conclude() check.Evidence {
 	t, c := u.c.t, u.c
 	t.Helper()
 	c.AwaitPrimary()
-	for _, l := range u.loads {
-		l.Stop()
-	}
+	u.stop()
 	load.EndLeases(t, c.ctx, u.h, u.clients[c.Nodes()[0]])
 	e := check.Evidence{Counters: []string{load.CounterKey}, Patience: time.Minute}
 	for _, m := range c.Nodes() { // write through each node, so that it has all earlier writes
@@ -131,7 +141,7 @@ func (u *use) conclude() check.Evidence {
 	}
 	c.AwaitPrimary()
 	c.StopAll()
-	e.Chunks = c.Chunks() // none is old enough to be freed, however many snapshots there are
+	e.Chunks = c.readLog()
 	e.Copies = c.readCopies(record.Revision(e.End))
 	e.Ops, e.Leases = u.h.Ops(), u.h.Leases()
 	for _, fault := range e.Faults() {
@@ -165,7 +175,7 @@ func (c *site) readCopies(rev record.Revision) (copies []check.Copy) {
 	c.t.Helper()
 	for _, m := range c.Nodes() {
 		cp := check.Copy{Name: m.ID, Through: rev}
-		c.must(c.readCopy(m, rev, &cp))
+		testutil.Must(c.t, c.readCopy(m, rev, &cp))
 		copies = append(copies, cp)
 	}
 	return copies
@@ -195,4 +205,44 @@ func (u *use) leave(m *cluster.Member) {
 	u.gone = append(u.gone, u.watches[m])
 	delete(u.watches, m)
 	delete(u.clients, m)
+}
+
+// readLog reads the object log directly from the bucket. It treats a snapshot as one chunk, which is complete because
+// revision compaction is off.
+func (c *site) readLog() (chunks []objectlog.Chunk) {
+	c.t.Helper()
+	if !c.freed {
+		return c.Chunks()
+	}
+	ctx, store := c.ctx, c.Bucket.Open()
+	list, err := snapshot.New(store, snapshot.Options{}).List(ctx)
+	testutil.Must(c.t, err)
+	after := record.Revision(0)
+	if n := len(list); n > 0 {
+		after = list[n-1].Revision
+		chunks = append(chunks, c.readSnapshot(ctx, store, after))
+	}
+	_, err = objectlog.New(store, objectlog.Options{}).Read(ctx, after, func(ch objectlog.Chunk) error {
+		chunks = append(chunks, ch)
+		return nil
+	})
+	testutil.Must(c.t, err)
+	return chunks
+}
+
+func (c *site) readSnapshot(ctx context.Context, store objectstore.Store, rev record.Revision) (ch objectlog.Chunk) {
+	c.t.Helper()
+	r, err := snapshot.New(store, snapshot.Options{}).Open(ctx, rev)
+	testutil.Must(c.t, err)
+	defer r.Close()
+	ch.Header = r.Header()
+	for {
+		rec, err := r.Next()
+		if err == io.EOF {
+			return ch
+		}
+		testutil.Must(c.t, err)
+		ch.Records = append(ch.Records, rec)
+		ch.Header.LeaderID = rec.LeaderID // the Primary of the snapshot's last term
+	}
 }

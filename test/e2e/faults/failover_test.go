@@ -25,22 +25,22 @@ type failover struct {
 
 func failovers() []failover {
 	ways := []failover{
-		{"kill -9 of the Primary", threeNodes, func(c *site, primary *cluster.Member) func() {
+		{"kill -9 of the Primary", withCA(3, 2), func(c *site, primary *cluster.Member) func() {
 			primary.Kill()
 			return c.StartAll
 		}},
-		{"SIGTERM of the Primary", threeNodes, func(c *site, primary *cluster.Member) func() {
+		{"SIGTERM of the Primary", withCA(3, 2), func(c *site, primary *cluster.Member) func() {
 			primary.Stop()
 			return c.StartAll
 		}},
-		{"kill -9 of the Primary and the leading elector", threeNodes, func(c *site, primary *cluster.Member) func() {
+		{"kill -9 of the Primary and the leading elector", withCA(3, 2), func(c *site, primary *cluster.Member) func() {
 			c.AwaitLeader().Kill()
 			primary.Kill()
 			return c.StartAll
 		}},
 	}
 	for _, loss := range losses {
-		ways = append(ways, failover{"two machines, the Primary's is " + loss.name, twoNodes, func(c *site, primary *cluster.Member) func() {
+		ways = append(ways, failover{"two machines, the Primary's is " + loss.name, withCA(2, 2), func(c *site, primary *cluster.Member) func() {
 			return loss.lose(c, c.machineOf(primary))
 		}})
 	}
@@ -55,7 +55,7 @@ func TestFailover(t *testing.T) {
 	}
 	for _, way := range failovers() {
 		t.Run(way.name, func(t *testing.T) {
-			c := newCluster(t, way.shape, defaultTimings...)
+			c := newCluster(t, append(way.shape, defaultTimings...)...)
 			c.startAll()
 			u := c.watch(t)
 			m := &meter{c: c, h: u.h}

@@ -141,7 +141,7 @@ func (g *group) victim() *cluster.Member {
 func (g *group) announce(m *cluster.Member, what string) {
 	g.t.Helper()
 	s, err := g.State()
-	g.must(err)
+	testutil.Must(g.t, err)
 	g.logf("%s %s (%d machines, %d voters, Primary %s, elector %v)",
 		m, what, len(g.Nodes()), len(s.Durability.Voters), s.Primary.NodeID, g.LeadingNode())
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// TestOneNode kills a single node and its two electors in turn, and applies each bucket fault.
+// TestOneNode kills a single node, and applies each bucket fault.
 func TestOneNode(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, oneNode)
+	c := newCluster(t, cluster.Nodes(1))
 	node := c.Node("node-1")
 	c.startAll()
 	u := c.use(t)
@@ -21,9 +21,6 @@ func TestOneNode(t *testing.T) {
 	node.Start()
 	c.AwaitPrimary()
 	u.more(50)
-	c.AwaitLeader().Kill()
-	u.more(50)
-	c.StartAll()
 	for _, fault := range bucketFaults {
 		t.Logf("the bucket's fault: %s", fault)
 		node.SetBucketFault(fault)

@@ -12,12 +12,8 @@ import (
 // TestSeaweedFS kills the Primary, and then everything, over a SeaweedFS bucket with versioning.
 func TestSeaweedFS(t *testing.T) {
 	t.Parallel()
-	c := newClusterOn(t, cluster.BucketOn(t, s3server.SeaweedFS(t, true)), threeNodes)
-	c.useEtcdAPI()
-	c.startAll()
-	c.AwaitVoters()
-	u := c.use(t)
-	u.more(50)
+	c := newClusterOn(t, cluster.BucketOn(t, s3server.SeaweedFS(t, true)), cluster.Nodes(3))
+	u := c.serve()
 	first := c.AwaitPrimary()
 	first.Kill()
 	c.AwaitNewPrimary(first)

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore/s3"
@@ -54,7 +55,7 @@ func planted(t *testing.T) *site {
 	if *keys == 0 {
 		t.Skip("nothing is measured without -keys")
 	}
-	c := newCluster(t, nil, defaultTimings...)
+	c := newCluster(t, withCA(0, 0, defaultTimings...)...)
 	c.Set("storage.endpoint", c.Bucket.Server.URL()) // without a proxy, so that none of the test's own work is measured
 	c.plant(*keys)
 	return c
@@ -99,9 +100,9 @@ func processorTime(pid int) time.Duration {
 func (c *site) plant(n int) {
 	c.t.Helper()
 	store, err := s3.Open(c.ctx, s3server.Config(c.Bucket.Server.URL()))
-	c.must(err)
+	testutil.Must(c.t, err)
 	d, err := snapshot.NewDraft(c.Dir)
-	c.must(err)
+	testutil.Must(c.t, err)
 	defer d.Close()
 	rng, half := rand.NewChaCha8([32]byte{}), make([]byte, 512)
 	for i := range n + 1 {
@@ -111,12 +112,12 @@ func (c *site) plant(n int) {
 		if i == n {
 			r = record.EpochStart(rev, 1, "planted", record.KeyState{}, time.Now())
 		}
-		c.must(d.Write(&r))
+		testutil.Must(c.t, d.Write(&r))
 	}
 	info, err := d.Finish(datafile.Header{CreatedAt: time.Now()})
-	c.must(err)
+	testutil.Must(c.t, err)
 	_, err = snapshot.New(store, snapshot.Options{Dir: c.Dir}).Publish(c.ctx, d, nil)
-	c.must(err)
+	testutil.Must(c.t, err)
 	c.t.Logf("a snapshot of %d records, %d MB", info.Records, info.Size>>20)
 }
 

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
@@ -40,10 +41,25 @@ const most = 3
 // TestStorm injects random faults into nodes, electors, links, disks and the bucket. Once all are repaired, the cluster
 // must serve again with a consistent history.
 func TestStorm(t *testing.T) {
-	rnd := random(t)
-	// Nodes that lost their disk load snapshots. The log is kept, because the checks read all of it.
-	c := newCluster(t, threeNodes, cluster.Compactors(2), cluster.Set("snapshot", map[string]any{"threshold_records": 100, "retention": "24h"}))
-	if rnd.IntN(2) == 0 {
+	t.Run("bucket", func(t *testing.T) { newCluster(t, cluster.Nodes(3)).storm(true) })
+	t.Run("separate roles", func(t *testing.T) {
+		// Nodes that lost their disk load snapshots. The log is kept, because the checks read all of it.
+		often := cluster.Set("snapshot", map[string]any{"threshold_records": 100, "retention": "24h"})
+		newCluster(t, withCA(3, 2, cluster.Compactors(2), often)...).storm(true)
+	})
+	t.Run("without a quorum", func(t *testing.T) { // so any disk can be deleted at any time
+		newCluster(t, withCA(2, 2, cluster.Set("replication.quorum", 0))...).storm(false)
+	})
+}
+
+func (c *site) storm(byQuorum bool) {
+	t, rnd := c.t, random(c.t)
+	awaitVoters := func() {
+		if byQuorum {
+			c.AwaitVoters()
+		}
+	}
+	if rnd.IntN(2) == 0 || !byQuorum {
 		c.useEtcdAPI()
 	}
 	s := &storm{site: c, rnd: rnd, small: map[*cluster.Member]bool{}, counted: map[string]int{}}
@@ -54,13 +70,13 @@ func TestStorm(t *testing.T) {
 		}
 	}
 	c.startAll()
-	c.AwaitVoters()
+	awaitVoters()
 	s.u = c.use(t)
 	s.u.more(50)
 	for end := time.Now().Add(*duration); time.Now().Before(end); {
 		s.event()
 		// Faults last from much less than a failover to more than one.
-		<-time.After(time.Duration(s.rnd.Int64N(int64(2 * cluster.FastPriorTimeout))))
+		<-time.After(time.Duration(s.rnd.Int64N(int64(2 * failoverTime))))
 	}
 	for len(s.ills) > 0 {
 		s.repair(0)
@@ -68,7 +84,7 @@ func TestStorm(t *testing.T) {
 	s.survivors()
 	c.AwaitPrimary()
 	s.u.more(50)
-	c.AwaitVoters()
+	awaitVoters()
 	s.u.more(50)
 	t.Log("what happened:", s.counted)
 	s.u.conclude()
@@ -231,7 +247,7 @@ func (s *storm) wipe() (ill, bool) {
 func (s *storm) spare(m *cluster.Member) bool {
 	s.t.Helper()
 	j, err := s.State()
-	s.must(err)
+	testutil.Must(s.t, err)
 	gone := 0
 	for _, v := range j.Durability.Voters {
 		if v.NodeID == m.ID || s.Lost(v) {
@@ -239,6 +255,9 @@ func (s *storm) spare(m *cluster.Member) bool {
 		}
 	}
 	_, err = m.Disk()
+	if len(j.Durability.Voters) == 0 {
+		return true
+	}
 	return err == nil && gone <= len(j.Durability.Voters)/2 && (gone > 0 || j.Durability.Mode != "quorum")
 }
 
@@ -252,7 +271,9 @@ func (s *storm) cutOff() (ill, bool) {
 	from, what := s.Members(), "all"
 	switch s.rnd.IntN(3) {
 	case 0:
-		from, what = s.Electors(), "electors"
+		if len(s.Electors()) > 0 {
+			from, what = s.Electors(), "electors"
+		}
 	case 1:
 		from, what = s.Nodes(), "nodes"
 	}
@@ -353,9 +374,9 @@ func (s *storm) fullDisk() (ill, bool) {
 		return ill{}, false
 	}
 	ballast, err := m.FillDisk()
-	s.must(err)
+	testutil.Must(s.t, err)
 	return ill{what: "full disk: " + m.ID, whose: []*cluster.Member{m}, repair: func() {
-		s.must(ballast())
+		testutil.Must(s.t, ballast())
 		if !m.Running() {
 			m.Start()
 		}

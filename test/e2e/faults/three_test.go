@@ -9,16 +9,11 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// three starts three voters, two electors, and a workload that uses more of etcd's API than kube-apiserver does.
-func three(t *testing.T) (*site, *use) {
+// three starts three voters and a workload.
+func three(t *testing.T, opts ...cluster.Option) (*site, *use) {
 	t.Helper()
-	c := newCluster(t, threeNodes)
-	c.useEtcdAPI()
-	c.startAll()
-	c.AwaitVoters()
-	u := c.use(t)
-	u.more(50)
-	return c, u
+	c := newCluster(t, append(opts, cluster.Nodes(3))...)
+	return c, c.serve()
 }
 
 // TestKills kills the Primary, a replica, and both at once.
@@ -57,34 +52,6 @@ func TestAllKilled(t *testing.T) {
 	u.conclude()
 }
 
-// TestElectorGone kills the leading elector, and then every elector, while clients
-// write and read everywhere: nothing fails. It doesn't run in parallel, because a starved cluster may
-// rightly let a write time out.
-func TestElectorGone(t *testing.T) {
-	c, u := three(t)
-	c.KeepsPrimary("the leading elector was killed", func() {
-		c.AwaitLeader().Kill()
-		u.more(200)
-		c.AwaitLeader() // the other
-		u.more(100)
-	})
-	c.KeepsPrimary("the other elector was killed", func() {
-		cluster.Up(c.Electors())[0].Kill()
-		u.more(300)
-	})
-	for _, o := range u.unanswered() {
-		c.ErrorUnlessStalled(u.h.When(o), "%v failed, though only electors were killed", o)
-	}
-	c.KeepsPrimary("the electors came back", func() {
-		for _, m := range c.Electors() {
-			m.Start()
-		}
-		c.AwaitLeader()
-		u.more(50)
-	})
-	u.conclude()
-}
-
 // TestWiped deletes the disk of a replica and then of the Primary.
 func TestWiped(t *testing.T) {
 	t.Parallel()
@@ -103,22 +70,6 @@ func TestWiped(t *testing.T) {
 	u.conclude()
 }
 
-// TestPaused pauses the Primary until it is replaced, and then resumes it.
-func TestPaused(t *testing.T) {
-	t.Parallel()
-	c, u := three(t)
-	for range 3 {
-		old := c.AwaitPrimary()
-		old.Pause()
-		c.AwaitNewPrimary(old)
-		u.more(50)
-		old.Resume()
-		u.more(50)
-		c.AwaitVoters()
-	}
-	u.conclude()
-}
-
 // TestPartitions cuts members off from each other in every way that matters.
 func TestPartitions(t *testing.T) {
 	t.Parallel()
@@ -126,24 +77,29 @@ func TestPartitions(t *testing.T) {
 	type links = []cluster.Link
 	isolated := func(c *site, p members) links { return c.isolating(p...) }
 	for name, s := range map[string]struct {
-		links   func(c *site, primary members) links
-		fault   cluster.Fault // applies to the Primary's bucket requests
-		deposes bool          // a failover is certain
+		links    func(c *site, primary members) links
+		fault    cluster.Fault // applies to the Primary's bucket requests
+		electors bool          // they are processes of their own
+		deposes  bool          // a failover is certain
 	}{
 		"the Primary from all":          {links: isolated, fault: cluster.Hanging, deposes: true},
 		"the Primary from members":      {links: isolated, deposes: true},
-		"the Primary from electors":     {links: func(c *site, p members) links { return cluster.Between(p, c.Electors()) }, deposes: true},
-		"the Primary from replicas":     {links: func(c *site, p members) links { return cluster.Between(p, c.Nodes()) }},
+		"the Primary from electors":     {links: func(c *site, p members) links { return cluster.Between(p, c.Electors()) }, electors: true, deposes: true},
+		"the Primary from replicas":     {links: func(c *site, p members) links { return cluster.Between(p, c.Nodes()) }, electors: true},
 		"the Primary from the bucket":   {fault: cluster.Late},
 		"what the Primary sends":        {links: func(c *site, p members) links { return cluster.Links(p, c.Members()) }, deposes: true},
 		"what is sent to the Primary":   {links: func(c *site, p members) links { return cluster.Links(c.Members(), p) }, deposes: true},
 		"a replica from all":            {links: func(c *site, p members) links { return c.isolating(c.otherNode(p[0])) }},
-		"an elector from all":           {links: func(c *site, _ members) links { return c.isolating(c.AwaitLeader()) }},
-		"the electors from the members": {links: func(c *site, _ members) links { return cluster.Between(c.Electors(), c.Nodes()) }},
+		"an elector from all":           {links: func(c *site, _ members) links { return c.isolating(c.AwaitLeader()) }, electors: true},
+		"the electors from the members": {links: func(c *site, _ members) links { return cluster.Between(c.Electors(), c.Nodes()) }, electors: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, u := three(t)
+			var opts []cluster.Option
+			if s.electors {
+				opts = withCA(3, 2)
+			}
+			c, u := three(t, opts...)
 			p := c.AwaitPrimary()
 			var cut links
 			if s.links != nil {
@@ -157,7 +113,7 @@ func TestPartitions(t *testing.T) {
 				c.AwaitNewPrimary(p)
 				u.more(50)
 			}
-			<-time.After(3 * cluster.FastPriorTimeout) // run the workload during the partition
+			<-time.After(3 * failoverTime) // run the workload during the partition
 			c.Network.Heal(cut...)
 			p.SetBucketFault(cluster.NoFault)
 			c.AwaitPrimary()
@@ -178,7 +134,7 @@ func TestBucketFaults(t *testing.T) {
 		t.Logf("the bucket's fault: %s", fault)
 		c.Bucket.SetFault(fault)
 		u.more(50)
-		<-time.After(2 * cluster.FastPriorTimeout) // longer than a Primary keeps a term that it can't confirm
+		<-time.After(2 * failoverTime) // longer than a Primary keeps a term that it can't confirm
 		c.Bucket.SetFault(cluster.NoFault)
 		c.AwaitPrimary()
 		u.more(50)

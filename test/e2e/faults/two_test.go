@@ -9,12 +9,21 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// machine is a node and an elector that fail together.
-type machine struct{ node, elector *cluster.Member }
+// machine is a node, and its elector if that is a process of its own. They fail together.
+type machine []*cluster.Member
 
 // machineOf returns the machine that a node runs on.
 func (c *site) machineOf(node *cluster.Member) machine {
+	if len(c.Electors()) == 0 {
+		return machine{node}
+	}
 	return machine{node, c.Electors()[slices.Index(c.Nodes(), node)]}
+}
+
+func (m machine) each(f func(*cluster.Member)) {
+	for _, p := range m {
+		f(p)
+	}
 }
 
 // losses are the ways in which one of two machines is lost. back brings it back.
@@ -23,20 +32,18 @@ var losses = []struct {
 	lose func(c *site, m machine) (back func())
 }{
 	{"killed", func(c *site, m machine) func() {
-		m.node.Kill()
-		m.elector.Kill()
+		m.each((*cluster.Member).Kill)
 		return c.StartAll
 	}},
 	{"wiped", func(c *site, m machine) func() {
-		m.elector.Kill()
-		m.node.Wipe()
+		m.each((*cluster.Member).Kill)
+		m[0].Wipe()
 		return c.StartAll
 	}},
 	{"cut off", func(c *site, m machine) func() {
-		links := c.isolating(m.node, m.elector)
+		links := c.isolating(m...)
 		c.Network.Cut(links...)
-		m.node.SetBucketFault(cluster.Hanging)
-		m.elector.SetBucketFault(cluster.Hanging)
+		m.each(func(p *cluster.Member) { p.SetBucketFault(cluster.Hanging) })
 		return func() {
 			c.Network.Heal(links...)
 			c.Bucket.SetFault(cluster.NoFault)
@@ -50,12 +57,8 @@ func TestTwo(t *testing.T) {
 	for _, loss := range losses {
 		t.Run(loss.name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, twoNodes)
-			c.useEtcdAPI()
-			c.startAll()
-			c.AwaitVoters()
-			u := c.use(t)
-			u.more(50)
+			c := newCluster(t, cluster.Nodes(2))
+			u := c.serve()
 			for range max(1, *runs) {
 				for _, node := range c.Nodes() {
 					back := loss.lose(c, c.machineOf(node))

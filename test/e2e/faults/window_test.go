@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
@@ -29,7 +30,7 @@ func (c *site) awaitLocal() {
 // faults and joining nodes.
 func TestLossWindow(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, oneNode, lossWindow(5*time.Second, 0))
+	c := newCluster(t, withCA(1, 2, lossWindow(5*time.Second, 0))...)
 	node := c.Node("node-1")
 	c.startAll()
 	c.awaitLocal()
@@ -71,7 +72,7 @@ func TestLostDiskOfALoneNode(t *testing.T) {
 	for _, name := range []string{"node-1", "node-2"} {
 		t.Run("go on with "+name, func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, nil, cluster.Nodes(1), cluster.Electors(1), lossWindow(window, 10*time.Second))
+			c := newCluster(t, withCA(1, 1, lossWindow(window, 10*time.Second))...)
 			node := c.Node("node-1")
 			c.startAll()
 			c.awaitLocal()
@@ -86,7 +87,7 @@ func TestLostDiskOfALoneNode(t *testing.T) {
 			l.Abort()
 
 			disk := node.DataDir
-			c.must(os.Rename(disk, disk+".lost"))
+			testutil.Must(c.t, os.Rename(disk, disk+".lost"))
 			successor := c.Node(name)
 			gone := time.Now()
 			successor.Start()
@@ -111,7 +112,7 @@ func TestLostDiskOfALoneNode(t *testing.T) {
 			if successor == node {
 				return
 			}
-			c.must(os.Rename(disk+".lost", disk))
+			testutil.Must(c.t, os.Rename(disk+".lost", disk))
 			node.Start()
 			c.AwaitVoters()
 			state = load.ReadAll(t, c.ctx, after, cl)

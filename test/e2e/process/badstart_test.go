@@ -41,7 +41,7 @@ var badStarts = []badStart{
 	{name: "no cluster file", say: []string{"none.jsonc", "can't be read", "no such file"}, spoil: func(t *testing.T, c *site, n *cluster.Member) { n.Env["NETSY_CONFIG"] = c.Path("none.jsonc") }},
 	{name: "cluster file cut short", say: []string{"cluster.jsonc", "unexpected EOF"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		n.Env["NETSY_CONFIG"] = c.Path("cut-cluster.jsonc")
-		c.must(os.WriteFile(n.Env["NETSY_CONFIG"], []byte(`{"cluster_id": "test-clu`), 0o644))
+		testutil.Must(c.t, os.WriteFile(n.Env["NETSY_CONFIG"], []byte(`{"cluster_id": "test-clu`), 0o644))
 	}},
 	{name: "no settings", config: true, say: []string{"NETSY_CONFIG (--config)", "NETSY_NODE_ID (--node-id)", "NETSY_TLS_CERT (--tls-cert)", "is required"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		n.Env["NETSY_CONFIG"], n.Env["NETSY_NODE_ID"], n.Env["NETSY_TLS_CERT"] = "", "", ""
@@ -56,14 +56,14 @@ var badStarts = []badStart{
 	{name: "no such flag", config: true, args: []string{"--typo"}, say: []string{"-typo"}, spoil: func(*testing.T, *site, *cluster.Member) {}},
 	{name: "bad cluster file, and a certificate yet to come", config: true, say: []string{"heartbeat_interval", "no such file"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		c.Set("heartbeat_interval", "never")
-		c.must(os.Remove(c.Path("node-1.crt")))
+		testutil.Must(c.t, os.Remove(c.Path("node-1.crt")))
 	}},
 	{name: "elector with a bad cluster file", elector: true, config: true, say: []string{"typo"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		c.Set("typo", 1)
 	}},
 	{name: "elector without cluster file", elector: true, say: []string{"none.jsonc", "can't be read", "no such file"}, spoil: func(t *testing.T, c *site, n *cluster.Member) { n.Env["NETSY_CONFIG"] = c.Path("none.jsonc") }},
 	{name: "no certificate", say: []string{"NETSY_TLS_CERT", "node-1.crt", "no such file"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
-		c.must(os.Remove(c.Path("node-1.crt")))
+		testutil.Must(c.t, os.Remove(c.Path("node-1.crt")))
 	}},
 	{name: "another node's certificate", say: []string{"NETSY_TLS_CERT", "netsy://test-cluster/peer/node-2", "netsy://test-cluster/peer/node-1"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		n.Certs = c.Issue(identity.RolePeer, "node-2")
@@ -73,8 +73,8 @@ var badStarts = []badStart{
 	}},
 	{name: "another CA's certificate", say: []string{"NETSY_TLS_CERT", "node-1.crt", "ca.crt"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		other, err := identity.NewCA(c.ID, time.Hour)
-		c.must(err)
-		c.must(other.WriteFiles(c.Path("ca.crt"), c.Path("ca.key"), true))
+		testutil.Must(c.t, err)
+		testutil.Must(c.t, other.WriteFiles(c.Path("ca.crt"), c.Path("ca.key"), true))
 	}},
 	{name: "a node's certificate for the elector", elector: true, say: []string{"NETSY_TLS_CERT", "netsy://test-cluster/peer/elector-1", "netsy://test-cluster/elector/elector-1"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		c.Issue(identity.RolePeer, "elector-1")
@@ -103,7 +103,7 @@ var badStarts = []badStart{
 	}},
 	{name: "port in use", say: []string{"NETSY_BIND_PEER", "is already in use"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		l, err := net.Listen("tcp", n.PeerAddr)
-		c.must(err)
+		testutil.Must(c.t, err)
 		n.PeerAddr = l.Addr().String()
 		t.Cleanup(func() { l.Close() })
 	}},
@@ -114,15 +114,15 @@ var badStarts = []badStart{
 		c.giveTo(t, n, c.Bucket.Dir)
 	}},
 	{name: "data directory that may not be written", say: []string{"NETSY_DATA_DIR", "not writable by user", "permission denied", "node-1"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
-		c.must(os.MkdirAll(n.DataDir, 0o755))
+		testutil.Must(c.t, os.MkdirAll(n.DataDir, 0o755))
 		c.giveTo(t, n, n.DataDir)
 	}},
 	{name: "another cluster's object store", ran: true, say: []string{"belongs to", "test-cluster", "other-test"}, spoil: func(t *testing.T, c *site, n *cluster.Member) {
 		c.Set("cluster_id", "other-test")
 		ca, err := identity.NewCA("other-test", 365*24*time.Hour)
-		c.must(err)
+		testutil.Must(c.t, err)
 		c.CA = ca
-		c.must(ca.WriteFiles(c.Path("ca.crt"), c.Path("ca.key"), true))
+		testutil.Must(c.t, ca.WriteFiles(c.Path("ca.crt"), c.Path("ca.key"), true))
 		c.Issue(identity.RolePeer, "node-1")
 		n.DataDir = c.Path("fresh")
 	}},
@@ -135,20 +135,20 @@ func (c *site) giveTo(t *testing.T, n *cluster.Member, forbidden string) {
 		n.Attr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
 		// That user may be unable to read the source tree, where the program was built.
 		bin, err := os.MkdirTemp("", "netsy-bin-")
-		c.must(err)
-		t.Cleanup(func() { c.must(os.RemoveAll(bin)) })
-		c.must(os.Chmod(bin, 0o755))
-		c.must(exec.Command("install", n.Binary, bin).Run())
+		testutil.Must(c.t, err)
+		t.Cleanup(func() { testutil.Must(c.t, os.RemoveAll(bin)) })
+		testutil.Must(c.t, os.Chmod(bin, 0o755))
+		testutil.Must(c.t, exec.Command("install", n.Binary, bin).Run())
 		n.Binary = filepath.Join(bin, n.Program)
-		c.must(filepath.WalkDir(c.Dir, func(path string, _ os.DirEntry, err error) error {
+		testutil.Must(c.t, filepath.WalkDir(c.Dir, func(path string, _ os.DirEntry, err error) error {
 			if err != nil {
 				return err
 			}
 			return os.Lchown(path, nobody, nobody)
 		}))
 	}
-	c.must(os.Chmod(forbidden, 0o555))
-	t.Cleanup(func() { c.must(os.Chmod(forbidden, 0o755)) })
+	testutil.Must(c.t, os.Chmod(forbidden, 0o555))
+	t.Cleanup(func() { testutil.Must(c.t, os.Chmod(forbidden, 0o755)) })
 }
 
 // TestBadStart checks that an invalid setup makes the process exit immediately, with one message that names the problem
@@ -196,7 +196,7 @@ func (b badStart) run(t *testing.T) {
 	if code != want {
 		t.Errorf("exit status %d, want %d", code, want)
 	}
-	message := lastParagraph(p.Out.String())
+	message := p.Out.LastParagraph()
 	for _, s := range b.say {
 		if !strings.Contains(message, s) {
 			t.Errorf("the message does not contain %q", s)
@@ -209,17 +209,6 @@ func (b badStart) run(t *testing.T) {
 		t.Error("the message is a stack trace")
 	}
 	t.Logf("the message:\n%s", message)
-}
-
-// lastParagraph returns the output after the last log line.
-func lastParagraph(out string) string {
-	lines := strings.SplitAfter(out, "\n")
-	for i := len(lines) - 1; i >= 0; i-- {
-		if strings.Contains(lines[i], "[INFO]") || strings.Contains(lines[i], "[DEBUG]") || strings.Contains(lines[i], "[WARN]") || strings.Contains(lines[i], "[ERROR]") {
-			return strings.Join(lines[i+1:], "")
-		}
-	}
-	return out
 }
 
 // tryEvery is the interval between a portWatch's connection attempts.

@@ -34,18 +34,18 @@ func TestEmbedPagePlain(t *testing.T) {
 
 func embedPage(t *testing.T) {
 	root, err := filepath.Abs("../../..")
-	must(t, err)
+	testutil.Must(t, err)
 	page, err := os.ReadFile(filepath.Join(root, "docs", "embed.md"))
-	must(t, err)
+	testutil.Must(t, err)
 	_, program, _ := strings.Cut(string(page), "```go\n")
 	program, _, _ = strings.Cut(program, "```")
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600))
+	testutil.Must(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600))
 	run := func(name string, args ...string) string {
 		cmd := exec.CommandContext(t.Context(), name, args...)
 		cmd.Dir, cmd.Stderr = dir, t.Output()
 		out, err := cmd.Output()
-		must(t, err)
+		testutil.Must(t, err)
 		return string(out)
 	}
 	const module = "github.com/netsy-io/netsy"
@@ -64,10 +64,10 @@ func TestEmbeddedMemberJoins(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	member, err := embed.Start(ctx, embed.Config{Bucket: c.Bucket.URL(), DataDir: t.TempDir(), Name: "embedded", Log: t.Output()})
-	must(t, err)
+	testutil.Must(t, err)
 	defer member.Close()
 	client, err := clientv3.New(member.ClientConfig())
-	must(t, err)
+	testutil.Must(t, err)
 	defer client.Close()
 	put := func(key string) {
 		c.Await("the member takes a write", func(ctx context.Context) error {
@@ -85,17 +85,10 @@ func TestEmbeddedMemberJoins(t *testing.T) {
 	n.Wipe()
 	put("as Primary")
 	n.Start().AwaitReady()
-	must(t, member.Close())
+	testutil.Must(t, member.Close())
 	got, err := n.Etcd().Get(ctx, "as ", clientv3.WithPrefix())
-	must(t, err)
+	testutil.Must(t, err)
 	if got.Count != 2 {
 		t.Errorf("the node has %v", got.Kvs)
-	}
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -23,7 +24,7 @@ func newManager(c *site, name string) *manager {
 	c.t.Helper()
 	m := &manager{t: c.t, path: c.Path(name)}
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: m.path, Net: "unixgram"})
-	c.must(err)
+	testutil.Must(c.t, err)
 	c.t.Cleanup(func() { conn.Close() })
 	m.conn = conn
 	return m

@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -39,13 +40,13 @@ func newSecrets(c *site) secrets {
 	c.t.Helper()
 	s := secrets{"AWS secret access key": accessSecret, "AWS session token": sessionToken, "value of a key": storedValue, "password in an endpoint": userInfo}
 	keys, err := filepath.Glob(c.Path("*.key"))
-	c.must(err)
+	testutil.Must(c.t, err)
 	if len(keys) < 2 {
 		c.t.Fatalf("only %q are there", keys)
 	}
 	for _, k := range keys {
 		b, err := os.ReadFile(k)
-		c.must(err)
+		testutil.Must(c.t, err)
 		s.addPEM(filepath.Base(k), string(b))
 	}
 	return s
@@ -118,7 +119,7 @@ func TestNoSecretIsLogged(t *testing.T) {
 	for _, id := range []string{"node-1", "node-2"} {
 		for _, page := range []string{"/healthz", "/readyz", "/metrics", "/status"} {
 			_, body, err := proc.Page(ctx, c.Node(id).HealthAddr, page)
-			c.must(err)
+			testutil.Must(c.t, err)
 			s.check(t, id+page, body)
 		}
 	}
@@ -206,17 +207,17 @@ func TestNoSecretInStorageErrors(t *testing.T) {
 func (c *site) googleKey(s secrets, tokenURL string) (file string) {
 	c.t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	c.must(err)
+	testutil.Must(c.t, err)
 	der, err := x509.MarshalPKCS8PrivateKey(key)
-	c.must(err)
+	testutil.Must(c.t, err)
 	text := string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}))
 	s.addPEM("Google key", text)
 	b, err := json.Marshal(map[string]string{
 		"type": "service_account", "project_id": "p", "private_key_id": "1", "private_key": text,
 		"client_email": "netsy@p.iam.gserviceaccount.com", "client_id": "1", "token_uri": tokenURL,
 	})
-	c.must(err)
+	testutil.Must(c.t, err)
 	file = c.Path("google.json")
-	c.must(os.WriteFile(file, b, 0o600))
+	testutil.Must(c.t, os.WriteFile(file, b, 0o600))
 	return file
 }

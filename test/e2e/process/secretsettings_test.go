@@ -45,7 +45,7 @@ func TestNoSecretInAnySetting(t *testing.T) {
 	m.Node("node-1")
 	m.secrets = newSecrets(m.site)
 	b, err := os.ReadFile(m.Path("node-1.key"))
-	m.must(err)
+	testutil.Must(m.t, err)
 	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
 	m.keys = []string{string(b), base64.StdEncoding.EncodeToString(b), strings.Join(lines[1:len(lines)-1], "")}
 	m.secrets["signature"], m.secrets["key in base64"] = sasSignature, m.keys[1][100:140]
@@ -153,15 +153,15 @@ func fieldPaths(schema map[string]any) (paths [][]string) {
 
 func (m *misplaced) files(t *testing.T) {
 	b, err := config.Schema()
-	m.must(err)
+	testutil.Must(m.t, err)
 	var schema map[string]any
-	m.must(json.Unmarshal(b, &schema))
+	testutil.Must(m.t, json.Unmarshal(b, &schema))
 	paths := fieldPaths(schema)
 	if len(paths) < 30 {
 		t.Fatalf("the schema has only the fields %q", paths)
 	}
 	validate := func(text string) {
-		m.must(os.WriteFile("file", []byte(text), 0o600))
+		testutil.Must(m.t, os.WriteFile("file", []byte(text), 0o600))
 		_ = m.ctl(t, "config", "validate", "-o", "json", "file")
 		_ = m.ctl(t, "verify", "--config", "file")
 	}
@@ -175,7 +175,7 @@ func (m *misplaced) files(t *testing.T) {
 		}
 		validate(secret)
 		validate(`{"cluster_id": "` + secret + `"}`)
-		m.must(os.WriteFile(m.Path("contexts.json"), fmt.Appendf(nil, `{"contexts": {"a": {"tls_cert": %q}}}`, m.keys[0]), 0o600))
+		testutil.Must(m.t, os.WriteFile(m.Path("contexts.json"), fmt.Appendf(nil, `{"contexts": {"a": {"tls_cert": %q}}}`, m.keys[0]), 0o600))
 		_ = m.ctl(t, "context", "list")
 	}
 	validate(`{"storage": {"password": ` + userInfo + `}}`)

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -32,11 +33,11 @@ func newSleeper(t *testing.T) *sleeper {
 	c := newCluster(t, cluster.EtcdAPI(), cluster.Set("heartbeat_interval", nil), cluster.Set("elector", nil))
 	s := &sleeper{c: c, node: c.Node("node-1")}
 	addr, err := net.ResolveTCPAddr("tcp4", s.node.ClientAddr)
-	c.must(err)
+	testutil.Must(c.t, err)
 	s.socket, err = net.ListenTCP("tcp4", addr)
-	c.must(err)
+	testutil.Must(c.t, err)
 	s.node.Socket, err = s.socket.File()
-	c.must(err)
+	testutil.Must(c.t, err)
 	t.Cleanup(func() { s.node.Socket.Close(); s.socket.Close() })
 	s.node.Env["NETSY_SLEEP_AFTER"] = "1s"
 	return s
@@ -61,7 +62,7 @@ func (s *sleeper) wake(t *testing.T, first func(context.Context, *grpc.ClientCon
 	defer cancel()
 	creds := credentials.NewTLS(s.c.TLS(s.c.ClientCerts))
 	conn, err := grpc.NewClient("passthrough:///"+s.node.ClientAddr, grpc.WithTransportCredentials(creds))
-	s.c.must(err)
+	testutil.Must(s.c.t, err)
 	answered := make(chan error, 1)
 	began := time.Now()
 	go func() { answered <- first(ctx, conn) }()
@@ -105,12 +106,12 @@ func TestSleep(t *testing.T) {
 	for i := range keys - 1 {
 		g.Go(func() error { return put(ctx, conn, fmt.Sprintf("k%d", i), 0) })
 	}
-	s.c.must(g.Wait())
+	testutil.Must(s.c.t, g.Wait())
 	granted := time.Now()
 	lease, err := pb.NewLeaseClient(conn).LeaseGrant(t.Context(), &pb.LeaseGrantRequest{TTL: 3})
-	s.c.must(err)
-	s.c.must(put(t.Context(), conn, "leased", lease.ID))
-	s.c.must(conn.Close())
+	testutil.Must(s.c.t, err)
+	testutil.Must(s.c.t, put(t.Context(), conn, "leased", lease.ID))
+	testutil.Must(s.c.t, conn.Close())
 	for p.Running() { // scrapes
 		_, _, _ = proc.Page(t.Context(), s.node.HealthAddr, "/metrics") // the node may be exiting
 		proc.Rest(t.Context(), 100*time.Millisecond)
@@ -124,16 +125,16 @@ func TestSleep(t *testing.T) {
 	if resp, err := pb.NewKVClient(conn).Range(t.Context(), &pb.RangeRequest{Key: []byte("leased")}); err != nil || resp.Count != 0 {
 		t.Errorf("the lease has not ended: %v, %v", resp, err)
 	}
-	s.c.must(conn.Close())
+	testutil.Must(s.c.t, conn.Close())
 	s.asleep(t, p)
 
-	s.c.must(os.RemoveAll(s.node.DataDir))
+	testutil.Must(s.c.t, os.RemoveAll(s.node.DataDir))
 	p, conn = s.wake(t, func(ctx context.Context, conn *grpc.ClientConn) error { return count(ctx, conn, keys) })
 	proc.Rest(t.Context(), 3*time.Second) // a client that is connected and silent
 	if !p.Running() {
 		t.Error("it went to sleep with a client")
 	}
-	s.c.must(conn.Close())
+	testutil.Must(s.c.t, conn.Close())
 	s.asleep(t, p)
 }
 

@@ -71,3 +71,15 @@ func (o *Output) Await(ctx context.Context, s string, ended <-chan struct{}) err
 		}
 	}
 }
+
+// LastParagraph returns the output after the last log line.
+func (o *Output) LastParagraph() string {
+	out := o.String()
+	lines := strings.SplitAfter(out, "\n")
+	for i := len(lines) - 1; i >= 0; i-- {
+		if strings.Contains(lines[i], "[INFO]") || strings.Contains(lines[i], "[DEBUG]") || strings.Contains(lines[i], "[WARN]") || strings.Contains(lines[i], "[ERROR]") {
+			return strings.Join(lines[i+1:], "")
+		}
+	}
+	return out
+}

@@ -1,6 +1,6 @@
 //go:build linux
 
-package process
+package faults
 
 import (
 	"context"
@@ -11,10 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/history/verify"
-	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/cluster"
-	"github.com/netsy-io/netsy/test/internal/load"
 )
 
 // compactorMoments lists the log events after which a compactor is killed. An empty string means after a few more
@@ -25,27 +24,27 @@ var compactorMoments = []string{"event=snapshot_written", "event=compactor_step"
 // bucket as they left it.
 func TestKilledCompactor(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, cluster.Set("snapshot", map[string]any{"threshold_records": 20, "retention": "10m", "keep": 2}))
-	ctx, rnd := t.Context(), random(t)
+	often := cluster.Set("snapshot", map[string]any{"threshold_records": 20, "retention": "10m", "keep": 2})
+	c := newClusterOn(t, nil, withCA(1, 0, often)...)
+	c.freed = true
+	rnd := random(t)
 	node := c.Node("node-1").Start("--with-elector")
 	node.AwaitActive()
-	h, cl := check.NewHistory(), node.Client()
-	w := load.Watch(t, cl, 1)
-	l := load.Start(t, h, cl, "w")
+	u := c.use(t)
 	for range 2 { // snapshots, so that there is something to free
-		l.More(t, ctx, 30)
+		u.more(30)
 		c.compactOnce()
 	}
-	for round := range rounds(t, 8) {
-		l.More(t, ctx, 30+rnd.Int64N(100))
+	for round := range rounds(8) {
+		u.more(30 + rnd.Int64N(100))
 		c.growOld()
 		moment := compactorMoments[round%len(compactorMoments)]
 		p := c.Compactor("compactor-1").Start("--interval", "1s")
 		awaitMoment(t, p, moment, rnd)
-		t.Logf("round %d: killed (moment %q) at revision %d", round, moment, h.Acked())
+		t.Logf("round %d: killed (moment %q) at revision %d", round, moment, u.h.Acked())
 		p.Kill()
 		if err := os.Remove(filepath.Join(c.Bucket.Dir, "leader", "compactor.json")); !errors.Is(err, fs.ErrNotExist) {
-			c.must(err) // the lock's holder is dead, so don't wait for it to expire
+			testutil.Must(c.t, err) // the lock's holder is dead, so don't wait for it to expire
 		}
 		if round%2 == 1 {
 			node.Kill()
@@ -55,12 +54,13 @@ func TestKilledCompactor(t *testing.T) {
 			node.Start("--with-elector").AwaitActive()
 		}
 	}
-	l.More(t, ctx, 30)
-	l.Stop()
+	u.more(30)
+	u.stop()
 	c.growOld()
 	c.compactOnce()
-	c.conclude(ctx, h, w, cl)
-	c.verify(ctx)
+	c.Remove(c.Compactor("compactor-1"))
+	u.conclude()
+	c.verify(c.ctx)
 }
 
 // compactOnce runs a compactor with --once, as a timer would.
@@ -77,9 +77,9 @@ func (c *site) growOld() {
 	old := time.Now().Add(-2 * time.Hour)
 	for _, dir := range []string{"chunks", "snapshots"} {
 		names, err := filepath.Glob(filepath.Join(c.Bucket.Dir, dir, "*.netsy"))
-		c.must(err)
+		testutil.Must(c.t, err)
 		for i, name := range names {
-			c.must(os.Chtimes(name, old, old.Add(time.Duration(i)))) // distinct times give distinct versions
+			testutil.Must(c.t, os.Chtimes(name, old, old.Add(time.Duration(i)))) // distinct times give distinct versions
 		}
 	}
 }
@@ -89,7 +89,7 @@ func (c *site) verify(ctx context.Context) {
 	c.t.Helper()
 	store := c.Bucket.Open()
 	r, err := verify.Run(ctx, verify.Options{Store: store, ClusterID: c.ID})
-	c.must(err)
+	testutil.Must(c.t, err)
 	for _, f := range r.Findings {
 		if f.Severity != verify.Note {
 			c.t.Errorf("verify: %v", f)

@@ -1,6 +1,6 @@
 //go:build linux
 
-package process
+package faults
 
 import (
 	"bytes"
@@ -12,9 +12,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/transfer"
-	"github.com/netsy-io/netsy/test/internal/check"
-	"github.com/netsy-io/netsy/test/internal/cluster"
-	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -23,33 +20,20 @@ import (
 // become Primary again.
 func TestStepDown(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
-	c.byQuorum = true
-	ctx := t.Context()
-	c.StartAll()
-	h := check.NewHistory()
-	var loads []*load.Load
-	for _, node := range c.Nodes() {
-		loads = append(loads, startEtcdLoad(t, h, node.Client(), node.ID))
-	}
-	cl := c.Node("node-1").Client()
-	w := load.Watch(t, cl, 1)
-	load.More(t, ctx, h, 50)
+	c := newClusterOn(t, nil, withCA(3, 1)...)
+	u := c.serve()
 	worst := 0.0
-	for i := range rounds(t, 4) {
+	for i := range rounds(4) {
 		to := fmt.Sprintf("node-%d", i%3+1)
 		if i%4 == 3 {
 			to = ""
 		}
-		r := c.handOver(ctx, to)
+		r := c.handOver(c.ctx, to)
 		t.Logf("from %s, epoch %d, to %s, epoch %d: %.3f s, %.3f s of it to drain", r.Before.Primary.NodeID, r.Before.Epoch, r.After.Primary.NodeID, r.After.Epoch, r.Seconds, r.DrainSeconds)
 		worst = max(worst, r.Seconds)
-		load.More(t, ctx, h, 50)
+		u.more(50)
 	}
-	for _, l := range loads {
-		l.Stop()
-	}
-	c.conclude(ctx, h, w, cl)
+	u.conclude()
 	t.Logf("at worst %.3f s", worst)
 }
 

@@ -1,6 +1,6 @@
 //go:build linux
 
-package process
+package faults
 
 import (
 	"context"
@@ -19,13 +19,11 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
-
-// manyLeases is the other test that go test -short runs, with fewer leases.
-const manyLeases = "TestManyLeases"
 
 const (
 	leaseTTL = 3600 // seconds; no lease runs out during the test
@@ -50,7 +48,7 @@ type keeper struct {
 // TestManyLeases checks that renewing ten thousand leases through three nodes writes to neither disks nor object
 // storage. No lease may be lost, shortened or revived by a failover or handover.
 func TestManyLeases(t *testing.T) {
-	c := newCluster(t, cluster.Nodes(3), cluster.Electors(1), cluster.EtcdAPI())
+	c := newClusterOn(t, nil, withCA(3, 1, cluster.EtcdAPI())...)
 	ctx := t.Context()
 	count := 10_000
 	if testing.Short() {
@@ -206,13 +204,13 @@ func (c *site) checkList(ctx context.Context, all []*keeper) {
 	}
 	cl := all[0].cl
 	leases, err := cl.Lease.LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
-	c.must(err)
+	testutil.Must(c.t, err)
 	got := map[int64]bool{}
 	for _, l := range leases.Leases {
 		got[l.ID] = true
 	}
 	keys, err := cl.KV.Range(ctx, &pb.RangeRequest{Key: []byte("leased/"), RangeEnd: []byte("leased0"), CountOnly: true})
-	c.must(err)
+	testutil.Must(c.t, err)
 	if !maps.Equal(got, want) || keys.Count != int64(len(want)) {
 		c.t.Fatalf("there are %d leases and %d keys, not %d of each", len(got), keys.Count, len(want))
 	}
@@ -227,7 +225,7 @@ func (c *site) written() map[string]string {
 	c.t.Helper()
 	out := map[string]string{}
 	for _, dir := range []string{"objects", "node-1", "node-2", "node-3"} {
-		c.must(filepath.WalkDir(c.Path(dir), func(path string, d fs.DirEntry, err error) error {
+		testutil.Must(c.t, filepath.WalkDir(c.Path(dir), func(path string, d fs.DirEntry, err error) error {
 			if errors.Is(err, fs.ErrNotExist) || err == nil && d.IsDir() {
 				return nil
 			}

@@ -1,15 +1,13 @@
 //go:build linux
 
-package process
+package faults
 
 import (
 	"math/rand/v2"
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/cluster"
-	"github.com/netsy-io/netsy/test/internal/load"
 )
 
 // moments lists the log events after which a node is killed. An empty string means after a few more acknowledged
@@ -23,23 +21,16 @@ var moments = []string{
 // restarts have an empty data directory.
 func TestKilledNode(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, cluster.EtcdAPI())
-	ctx, rnd := t.Context(), random(t)
-	c.Elector("elector-1").Start()
-	node := c.Node("node-1").Start()
-	node.AwaitActive()
-	h, cl := check.NewHistory(), node.Client()
-	w := load.Watch(t, cl, 1)
-	l := startEtcdLoad(t, h, cl, "w")
-	l.More(t, ctx, 20)
-	for round := range rounds(t, 16) {
+	c, rnd := newClusterOn(t, nil, cluster.Nodes(1)), random(t)
+	u, node := c.serve(), c.Node("node-1")
+	for round := range rounds(16) {
 		moment := moments[round%len(moments)]
 		wipe := rnd.IntN(3) == 0
 		if moment == "" {
-			l.More(t, ctx, 1+rnd.Int64N(100))
+			u.more(1 + rnd.Int64N(100))
 		}
 		awaitMoment(t, node, moment, rnd)
-		t.Logf("round %d: killed (moment %q, wiping %v) at revision %d", round, moment, wipe, h.Acked())
+		t.Logf("round %d: killed (moment %q, wiping %v) at revision %d", round, moment, wipe, u.h.Acked())
 		node.Kill()
 		if wipe {
 			node.Wipe()
@@ -47,9 +38,8 @@ func TestKilledNode(t *testing.T) {
 		node.Start()
 	}
 	node.AwaitActive()
-	l.More(t, ctx, 50)
-	l.Stop()
-	c.conclude(ctx, h, w, cl)
+	u.more(50)
+	u.conclude()
 }
 
 // awaitMoment waits until the starting node logs the given event.

@@ -1,6 +1,6 @@
 //go:build linux
 
-package process
+package faults
 
 import (
 	"context"
@@ -20,16 +20,15 @@ type follower struct { // owned by the polling goroutine until it exits
 	seen   int
 }
 
+// follow runs a follower until the test ends.
 func (c *site) follow() {
 	f := &follower{}
-	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() { // ends with the test
 		defer close(ended)
-		f.run(ctx, c)
+		f.run(c.ctx, c)
 	}()
 	c.t.Cleanup(func() {
-		cancel()
 		<-ended
 		for _, fault := range f.faults {
 			c.t.Error(fault)
@@ -41,7 +40,7 @@ func (c *site) follow() {
 func (f *follower) run(ctx context.Context, c *site) {
 	var last cluster.State
 	primaries := map[int64]cluster.State{}
-	tick := time.NewTicker(time.Millisecond)
+	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		select {
@@ -51,7 +50,7 @@ func (f *follower) run(ctx context.Context, c *site) {
 		}
 		now, err := c.State()
 		switch {
-		case errors.Is(err, objectstore.ErrNotFound):
+		case errors.Is(err, objectstore.ErrNotFound), ctx.Err() != nil:
 			continue
 		case err != nil:
 			f.faults = append(f.faults, fmt.Sprintf("cluster.json: %v", err))
