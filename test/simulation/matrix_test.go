@@ -55,10 +55,11 @@ const (
 )
 
 const (
-	sequelAfter  = 30 * time.Second
-	dropWithin   = 5 * time.Second // how long a dead voter may stay listed
-	uploadWithin = 7 * time.Second
-	keepzGrace   = 30 * time.Second // how long /keepz must fail before the scaling group acts
+	sequelAfter   = 30 * time.Second
+	failoverSyncs = 20              // writes to a disk, one after another, between a fault and normal service
+	dropWithin    = 5 * time.Second // how long a dead voter may stay listed
+	uploadWithin  = 7 * time.Second
+	keepzGrace    = 30 * time.Second // how long /keepz must fail before the scaling group acts
 )
 
 var (
@@ -148,8 +149,7 @@ func (c cell) size() int {
 	if c.role == asNewNode {
 		size--
 	}
-	// Two intact machines must outlast the sequel: a single one would first upload the backlog.
-	if c.start == anotherUnfit || c.start == withBacklog && c.defect != (defect{}) {
+	if c.start == anotherUnfit {
 		size++
 	}
 	return size
@@ -185,7 +185,7 @@ func (c cell) play(g *group) {
 	}
 	m := g.machineAs(c.role)
 	if c.start == withBacklog {
-		g.buildBacklog(2 * time.Minute)
+		g.buildBacklog()
 	}
 	switch {
 	case c.defect != (defect{}):
@@ -218,9 +218,6 @@ func (c cell) playDefect(s *scaler, m *machine) {
 	s.expectService(c.stall())
 	s.run(time.Until(next))
 	c.checkDiagnosis(s.group, m)
-	if c.start == withBacklog && c.sequel != thenNothing && !s.failed() {
-		s.buildBacklog(apart)
-	}
 }
 
 func (c cell) playSequel(s *scaler) {
@@ -422,11 +419,13 @@ func (s *scaler) replaceAll() {
 // expectService is the oracle for liveness. After the stall, each intact machine must answer every write at normal
 // latency, and the first of those writes must reach the bucket in the usual time.
 func (s *scaler) expectService(stall time.Duration) {
-	s.excuse(stall + s.normalLatency())
 	pause := time.Second
 	if stall == 0 {
 		pause = 100 * time.Millisecond // so that no stall fits between two writes
+	} else {
+		stall += failoverSyncs * s.swarm.Fsync
 	}
+	s.excuse(stall + s.normalLatency())
 	machines := s.healthy()
 	s.run(stall)
 	var first int64

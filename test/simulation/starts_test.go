@@ -16,7 +16,7 @@ type start string
 
 const (
 	caughtUp     start = "caught-up"
-	withBacklog  start = "backlog"       // an outage under load has just ended, before each event
+	withBacklog  start = "backlog"       // an outage under load has just ended
 	farBucket    start = "far-bucket"    // every request takes farLatency longer
 	slowDisks    start = "slow-disks"    // every write to any disk takes sharedFsync
 	anotherUnfit start = "another-unfit" // a further machine has a slow disk
@@ -58,10 +58,11 @@ func (s swarm) distant(ctx context.Context, r *fault.Request, next fault.Next) (
 	return next(ctx, r)
 }
 
-// buildBacklog writes backlogMiB during an outage of the object log that lasts for about d.
-func (g *group) buildBacklog(d time.Duration) {
+// buildBacklog writes backlogMiB during an outage of the object log that lasts for minutes.
+func (g *group) buildBacklog() {
+	const d = 2 * time.Minute
 	value, node := make([]byte, 1<<20), g.healthy()[0].name
-	noise := rand.NewChaCha8([32]byte{byte(d.Seconds())}) // so that chunks don't shrink
+	noise := rand.NewChaCha8([32]byte{}) // so that chunks don't shrink
 	g.outage(outChunks, d, func() {
 		for i := 0; i < backlogMiB && !g.failed(); i++ {
 			_, _ = noise.Read(value)
