@@ -10,6 +10,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
@@ -30,9 +31,9 @@ func TestThreeNodes(t *testing.T) {
 	w := newWitness(t, c.client, c.namespace(t, "witness"), 3)
 	w.awaitRecovery(t, "the start")
 	for range rounds(t) {
-		c.killLeader(t, w)
-		c.pauseLeader(t, w)
-		c.restartEach(t, w)
+		c.keepsWatches(t, "a kill of the Primary", func() { c.killLeader(t, w) })
+		c.keepsWatches(t, "a pause of the Primary", func() { c.pauseLeader(t, w) })
+		c.keepsWatches(t, "a rolling restart", func() { c.restartEach(t, w) })
 		c.killElector(t, w)
 		c.killEverything(t, w)
 	}
@@ -53,6 +54,22 @@ func (c *controlPlane) recovers(t *testing.T, w *witness, after string) {
 	t.Helper()
 	w.awaitRecovery(t, after)
 	c.api.AwaitReady()
+}
+
+// keepsWatches checks that kube-apiserver logs no error of a watch during a fault.
+func (c *controlPlane) keepsWatches(t *testing.T, name string, fault func()) {
+	t.Helper()
+	errors := func() int {
+		n, err := harness.Count(c.api.LogFile, "watch chan error")
+		check(t, err)
+		return n
+	}
+	before, began := errors(), time.Now()
+	fault()
+	if n := errors() - before; n > 0 && c.store.Netsy != nil {
+		c.store.Netsy.ErrorUnlessStalled(cluster.Since(began),
+			"%s: kube-apiserver logged %d watch errors, want none", name, n)
+	}
 }
 
 func (c *controlPlane) leader(t *testing.T) *harness.Member {
