@@ -115,3 +115,25 @@ func (g *group) expectUnfit(unfit ...*machine) {
 		}
 	}
 }
+
+// TestVoterDiesUnderAPrimaryWithoutTheBucket checks that the cluster doesn't stay on two disks. The
+// Primary can't drop the dead voter, so the last healthy node must take its place.
+func TestVoterDiesUnderAPrimaryWithoutTheBucket(t *testing.T) {
+	play(t, "at-once", 3, func(g *group) {
+		old, dead, healthy := g.primary(), g.replicas()[0], g.replicas()[1]
+		g.excuse(time.Minute)
+		g.setDefect(old, defect{ofBucketWrites, isRefused})
+		dead.member.Store(false)
+		dead.crash()
+		g.wait(30 * time.Second)
+		if got := g.cluster().Primary.NodeID; got != healthy.name {
+			_ = g.fail("the Primary is %s, want %s", got, healthy.name)
+		}
+		g.write(healthy)
+		g.setDefect(old, defect{})
+		dead.member.Store(true)
+		dead.start()
+		g.wait(sequelAfter)
+		g.expectVoters(3)
+	})
+}
