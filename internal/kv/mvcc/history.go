@@ -71,6 +71,22 @@ func (s *Store) BareEvents(ctx context.Context, from, to record.Revision, key, e
 	return s.events(ctx, from, to, newKeyRange(key, end), false, fn)
 }
 
+// ChangedKeys calls fn with the key of each record of the revisions from..to, and reads no values.
+// It fails as Events does. It holds a connection meanwhile, so fn must be quick.
+func (s *Store) ChangedKeys(ctx context.Context, from, to record.Revision, fn func(key []byte) error) error {
+	if to > s.Snapshot().Revision() {
+		return ErrFutureRev
+	}
+	return s.read(ctx, "read changed keys", func(tx *sql.Tx) error {
+		if err := s.checkCompacted(ctx, tx, from); err != nil {
+			return err
+		}
+		reader := newRecordReader(ctx, tx, liveTables)
+		defer reader.close()
+		return reader.eachWithoutGap(from, to, func(e *entry) error { return fn(e.key) })
+	})
+}
+
 func (s *Store) events(ctx context.Context, from, to record.Revision, keys keyRange, previous bool,
 	fn func(rev record.Revision, evs []*mvccpb.Event) error,
 ) error {

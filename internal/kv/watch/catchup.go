@@ -39,6 +39,7 @@ type step struct {
 	recent    []revision      // copied from the ring, if inRing
 	inRing    bool
 	compacted record.Revision // the compaction revision when the step was planned
+	published record.Revision // the hub's revision at that time
 	batch     batch
 	err       error
 }
@@ -82,7 +83,7 @@ func (h *Hub) plan(w *watcher) (st step, ok bool) {
 }
 
 func (h *Hub) stepLocked(from record.Revision) step {
-	st := step{from: from, to: h.rev, inRing: h.ring.covers(from), compacted: h.compacted}
+	st := step{from: from, to: h.rev, inRing: h.ring.covers(from), compacted: h.compacted, published: h.rev}
 	if !st.inRing {
 		st.to = min(h.rev, from+record.Revision(h.opts.ChunkRevisions)-1)
 		h.opts.Metrics.steps.WithLabelValues("history").Inc()
@@ -119,6 +120,9 @@ func (h *Hub) read(w *watcher, st *step) {
 }
 
 func (h *Hub) readHistory(w *watcher, st *step) {
+	if st.from, st.to = h.past.narrow(h.ctx, w.span, st.from, st.to, st.published); st.from > st.to {
+		return
+	}
 	key, end := w.span.request()
 	prev := st.from - 1
 	events := h.history.Events

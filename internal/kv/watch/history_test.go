@@ -24,6 +24,7 @@ type store struct {
 	fail        error             // if set, returned by Events
 	gate        func()            // called at the start of Events, if set
 	calls       []record.Revision // the from argument of each call to Events
+	outlined    int               // calls to ChangedKeys
 }
 
 func newStore() *store { return &store{live: map[string]*mvccpb.KeyValue{}} }
@@ -121,6 +122,26 @@ func (s *store) Events(ctx context.Context, from, to record.Revision, key, end [
 		}
 		if r := record.Revision(rev); len(evs) > 0 && from <= r && r <= to {
 			if err := fn(r, evs); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *store) ChangedKeys(_ context.Context, from, to record.Revision, fn func([]byte) error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.outlined++
+	switch {
+	case s.fail != nil:
+		return s.fail
+	case from < s.compact:
+		return errModelCompacted
+	}
+	for _, ev := range s.events {
+		if rev := record.Revision(ev.Kv.ModRevision); from <= rev && rev <= to {
+			if err := fn(ev.Kv.Key); err != nil {
 				return err
 			}
 		}

@@ -28,6 +28,7 @@ type Hub struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // the catch-up workers
 	work   workQueue
+	past   outlines
 
 	// mu is locked before Stream.mu. It is never held during I/O or while waiting.
 	mu        sync.Mutex
@@ -60,6 +61,11 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	h.floor = h.compacted
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.work.init()
+	h.past = outlines{
+		history: history,
+		block:   record.Revision(max(opts.ChunkRevisions/blocksPerChunk, 2)),
+		blocks:  map[record.Revision]outline{},
+	}
 	for range opts.CatchUpWorkers {
 		h.wg.Go(h.catchUp)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -111,12 +112,38 @@ func replay(t *testing.T, last, start record.Revision, prevKV bool, at record.Re
 	}
 }
 
+// BenchmarkResume resumes 3,000 watches that are 30,000 revisions behind, and have missed no event.
+func BenchmarkResume(b *testing.B) {
+	const watches, last = 3000, 30_500
+	st, err := mvcc.Open(b.Context(), mvcc.Options{Dir: b.TempDir(), ClusterID: "c", NodeID: "n"})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer st.Close()
+	write(b, st, last)
+	for b.Loop() {
+		hub := watch.NewHub(st, last, watch.Options{ControlQueue: watches})
+		s := hub.NewStream()
+		for i := range watches {
+			req := &pb.WatchCreateRequest{Key: fmt.Append(nil, "quiet-", i), StartRevision: 2}
+			if err := s.Create(b.Context(), req); err != nil {
+				b.Fatal(err)
+			}
+		}
+		for _, lagging := hub.MinNeeded(); lagging; _, lagging = hub.MinNeeded() {
+			time.Sleep(10 * time.Millisecond)
+		}
+		s.Close()
+		hub.Close(nil)
+	}
+}
+
 // changes lists the keys written from revision 2 onwards; upper case means a delete. It covers each kind of event, with
 // and without a previous value.
 const changes = "aabAaBb"
 
 // write makes revisions 2 to last; 1 is internal.
-func write(t *testing.T, st *mvcc.Store, last record.Revision) {
+func write(t testing.TB, st *mvcc.Store, last record.Revision) {
 	t.Helper()
 	w, err := st.NewWorking(t.Context())
 	if err != nil {
@@ -133,7 +160,7 @@ func write(t *testing.T, st *mvcc.Store, last record.Revision) {
 	recs := []record.Record{seal}
 	for w.Revision() < last {
 		var ch *mvcc.Change
-		c := changes[w.Revision()-1]
+		c := changes[int(w.Revision()-1)%len(changes)]
 		if key := []byte{c | 0x20}; c == key[0] {
 			_, ch, err = w.Put(&pb.PutRequest{Key: key, Value: fmt.Append(nil, w.Revision())}, stamp)
 		} else {
