@@ -71,7 +71,7 @@ var (
 )
 
 // cells returns cells in which every two values meet, and a sample with each value. The seed
-// decides which pairs share a cell. Without a defect, the sample has each sequel after a backlog.
+// decides which pairs share a cell. The sample also changes the voters under a backlog.
 func cells(seed uint64) (all, sample []cell) {
 	shift := int(seed % 210)
 	for i, d := range allDefects() {
@@ -87,10 +87,11 @@ func cells(seed uint64) (all, sample []cell) {
 			}
 		}
 	}
+	ofVotes := []sequel{thenSIGTERM, thenReplicaDeath, thenReplicaSIGTERM, thenLoss}
 	for _, st := range starts {
 		for _, then := range sequels {
 			c := cell{start: st, role: asBoth, sequel: then}
-			if all = append(all, c); st == withBacklog && then != thenNothing {
+			if all = append(all, c); st == withBacklog && slices.Contains(ofVotes, then) {
 				sample = append(sample, c)
 			}
 		}
@@ -279,7 +280,6 @@ func (g *group) loseQuorum(old *machine) {
 	}
 	g.wait(500 * time.Millisecond)
 	old.crash()
-	g.repair(old)
 	successor := g.intactReplica()
 	g.write(successor)
 	g.wait(3 * time.Second) // until a quorum commits, so that the log lacks the next writes
@@ -291,6 +291,7 @@ func (g *group) loseQuorum(old *machine) {
 			g.kill(m)
 		}
 	}
+	g.repair(old)
 	old.start()
 	g.launch(2)
 	g.wait(apart)
