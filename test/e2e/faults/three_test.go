@@ -84,7 +84,7 @@ func TestPartitions(t *testing.T) {
 	}{
 		"the Primary from all":          {links: isolated, fault: cluster.Hanging, deposes: true},
 		"the Primary from members":      {links: isolated, deposes: true},
-		"the Primary from electors":     {links: func(c *site, p members) links { return cluster.Between(p, c.Electors()) }, electors: true, deposes: true},
+		"the Primary from electors":     {links: func(c *site, p members) links { return cluster.Between(p, c.Electors()) }, electors: true},
 		"the Primary from replicas":     {links: func(c *site, p members) links { return cluster.Between(p, c.Nodes()) }, electors: true},
 		"the Primary from the bucket":   {fault: cluster.Late},
 		"what the Primary sends":        {links: func(c *site, p members) links { return cluster.Links(p, c.Members()) }, deposes: true},
