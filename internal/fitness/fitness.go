@@ -53,7 +53,11 @@ type Condition struct {
 	Resource Resource
 	Reason   string // a human-readable description of the fault
 	Lasting  bool   // the fault has persisted; true for unfit nodes, and for suspect nodes whose peers share such a fault
+
+	suspects [len(resources)]bool // which resources are suspect, whether or not that is the worst fault
 }
+
+var resources = [...]Resource{Disk, Bucket, Network}
 
 // costsVote reports whether a node in this condition should not vote.
 func (c Condition) costsVote() bool { return c.Grade.Unfit() && c.Resource.NeededToVote() }
@@ -86,8 +90,16 @@ const (
 func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]Condition {
 	conditions, badBucket := map[string]Condition{}, map[string]bool{}
 	note := func(id string, c Condition) {
-		if c.worse(conditions[id]) {
-			conditions[id] = c
+		worst := conditions[id]
+		suspects := worst.suspects
+		if c.Grade == Suspect {
+			suspects[slices.Index(resources[:], c.Resource)] = true
+		}
+		if c.worse(worst) {
+			worst = c
+		}
+		if worst.suspects = suspects; worst.Grade != Fit {
+			conditions[id] = worst
 		}
 		badBucket[id] = badBucket[id] || c.Resource == Bucket && c.Lasting
 	}
@@ -95,7 +107,7 @@ func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]C
 	for _, s := range states {
 		note(s.NodeId, degraded(s, states))
 	}
-	for _, r := range []Resource{Disk, Bucket, Network} {
+	for _, r := range resources {
 		readings := make([]*pb.Reading, len(states))
 		for i, s := range states {
 			readings[i] = r.readingOf(s, states)
@@ -106,13 +118,14 @@ func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]C
 			note(s.NodeId, r.judge(readings[i], peers, wasUnfit))
 			// Only peers can show that a network has recovered, and a new leader may not have all their heartbeats yet.
 			if wasUnfit && r == Network && !readings[i].GetCurrent() && len(s.Vitals.Links) > 0 {
-				note(s.NodeId, Condition{Slow, r, s.Vitals.Unfit.Reason, true})
+				note(s.NodeId, Condition{Grade: Slow, Resource: r, Reason: s.Vitals.Unfit.Reason, Lasting: true})
 			}
 		}
 	}
 	for id, d := range silent {
 		if d >= SilenceLimit {
-			note(id, Condition{Failing, Network, "the leading elector can't reach it", true})
+			const reason = "the leading elector can't reach it"
+			note(id, Condition{Grade: Failing, Resource: Network, Reason: reason, Lasting: true})
 		}
 	}
 	for id, c := range conditions {
@@ -263,8 +276,12 @@ func Verdict(conditions map[string]Condition) *pb.Verdict {
 	for id, c := range conditions {
 		if c.Grade.Unfit() {
 			v.Unfit = append(v.Unfit, &pb.Unfit{NodeId: id, Resource: string(c.Resource), Reason: c.Reason})
-		} else {
-			v.Probe = append(v.Probe, string(c.Resource))
+			continue
+		}
+		for i, r := range resources {
+			if c.suspects[i] || r == c.Resource {
+				v.Probe = append(v.Probe, string(r))
+			}
 		}
 	}
 	return v

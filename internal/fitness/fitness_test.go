@@ -241,3 +241,15 @@ func TestGauge(t *testing.T) {
 		}
 	})
 }
+
+func TestOneFaultHidesNoSuspicion(t *testing.T) {
+	states := nodes(3)
+	for _, s := range states {
+		s.Vitals.Disk, s.Vitals.Bucket = slow, stale
+	}
+	states[0].Vitals.Bucket = failing
+	probe := Verdict(Judge(states, nil)).Probe
+	if !slices.Contains(probe, string(Disk)) || !slices.Contains(probe, string(Bucket)) {
+		t.Errorf("the nodes are asked to probe %q, want the disk and the bucket", probe)
+	}
+}
