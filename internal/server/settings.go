@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/settings"
@@ -63,7 +62,7 @@ func (d *process) adoptSettings(role policy.Role, r policy.Record, founding bool
 		d.log.Warn("the cluster's settings conflict with this process's own, so it keeps those: "+c.Message,
 			"event", logevent.SettingDoubtful, "setting", c.Fields[0])
 	}
-	self.Role, self.Name, self.Version = role, d.compactorID(), version.String()
+	self.Role, self.Name = role, d.compactorID()
 	if role == policy.Elector {
 		self.Address = d.AdvertiseElection
 	}

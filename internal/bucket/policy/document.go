@@ -67,7 +67,6 @@ const (
 type Process struct {
 	Role    Role   `json:"role"`
 	Name    string `json:"name"`
-	Version string `json:"version"`
 	Address string `json:"address,omitempty"` // a separate elector's port
 
 	BuiltIn   []Role `json:"built_in,omitempty"`  // a node's further roles

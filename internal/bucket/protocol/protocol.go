@@ -30,13 +30,14 @@ const (
 	Reservations       Feature = "skip the reserved revisions after an accepted loss"
 	DeferredSeals      Feature = "keep the writes of a Primary whose seal is deferred"
 	CopyBeforeElection Feature = "copy records before an election"
+	RecordedSettings   Feature = "report its settings, and follow the recorded ones"
 )
 
 // added lists what each version can do in addition to the one before it.
 var added = map[Version][]Feature{
 	V2: {Leases, Users},
 	V3: {Reservations, DeferredSeals},
-	V4: {CopyBeforeElection},
+	V4: {RecordedSettings, CopyBeforeElection},
 }
 
 // Can reports whether processes of version v have the feature. Versions later than Current have

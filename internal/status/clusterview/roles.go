@@ -12,6 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/settings"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -52,7 +53,7 @@ func Reporting(doc *policy.Document, nodes []registry.Node, now time.Time) (all 
 	reports := 0
 	for _, p := range doc.Processes {
 		// After a downgrade, the report of the later version remains.
-		registered := func(n registry.Node) bool { return n.NodeID == p.Name && n.Version == p.Version }
+		registered := func(n registry.Node) bool { return n.NodeID == p.Name && n.Protocol.Can(protocol.RecordedSettings) }
 		switch {
 		case p.Role == policy.Node && slices.ContainsFunc(nodes, registered):
 			all, reports = append(all, p), reports+1
