@@ -188,3 +188,23 @@ func TestCombinedAnswer(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyChunksOfTheUsualSizeAreHedged(t *testing.T) {
+	for _, c := range []struct {
+		usual, size int
+		want        bool
+	}{
+		{100, smallChunk, true},
+		{100, 900 << 10, false},
+		{500 << 10, 900 << 10, true},
+		{maxHedgedBytes, maxHedgedBytes + 1, false},
+	} {
+		var l latencies
+		for range minLatencySamples {
+			l.add(sample{30 * ms, c.usual})
+		}
+		if got := l.predicts(c.size); got != c.want {
+			t.Errorf("%d bytes after chunks of %d: got %t, want %t", c.size, c.usual, got, c.want)
+		}
+	}
+}

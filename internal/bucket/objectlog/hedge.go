@@ -17,19 +17,39 @@ const (
 	// minLatencySamples.
 	latencySamples    = 32
 	minLatencySamples = 8
+	// smallChunk is the size that a new connection sends without waiting. Up to it, the size of a
+	// chunk doesn't affect its latency.
+	smallChunk = 14 << 10
 	// maxHedgedBytes is the size of the largest chunk that is hedged. The upload of a larger chunk is limited by
 	// bandwidth, so a second PUT would not help.
 	maxHedgedBytes = 1 << 20
 )
 
-// latencies holds the durations of a writer's last successful PUTs, oldest first.
-type latencies []time.Duration
+// latencies holds a writer's last successful PUTs, oldest first.
+type latencies []sample
 
-func (l *latencies) add(d time.Duration) {
+type sample struct {
+	took time.Duration
+	size int
+}
+
+func (l *latencies) add(s sample) {
 	if len(*l) == latencySamples {
 		*l = slices.Delete(*l, 0, 1)
 	}
-	*l = append(*l, d)
+	*l = append(*l, s)
+}
+
+// predicts reports whether the samples show how long a chunk of this size should take. A much
+// larger chunk may be late only because the link is slow, and a second PUT would halve its share.
+func (l latencies) predicts(size int) bool {
+	similar := 0
+	for _, s := range l {
+		if size <= 2*s.size {
+			similar++
+		}
+	}
+	return size <= smallChunk || size <= maxHedgedBytes && 2*similar > len(l)
 }
 
 // estimate returns the median PUT latency and the hedging delay. Both are zero unless the bucket is known to have a
@@ -42,7 +62,10 @@ func (l latencies) estimate() (usual, hedgeAfter time.Duration) {
 		return 0, 0
 	}
 	var buf [latencySamples]time.Duration
-	sorted := append(buf[:0], l...)
+	sorted := buf[:len(l)]
+	for i, s := range l {
+		sorted[i] = s.took
+	}
 	slices.Sort(sorted)
 	if usual = sorted[len(sorted)/2]; usual < distant {
 		return 0, 0
@@ -62,13 +85,13 @@ func (w *Writer) RoundTrip() time.Duration {
 // two PUTs look like a single PUT that a client library has retried.
 func (a *attempt) send(ctx context.Context) (err error) {
 	began := time.Now()
-	if _, after := a.latencies.estimate(); after > 0 && len(a.body) <= maxHedgedBytes {
+	if _, after := a.latencies.estimate(); after > 0 && a.latencies.predicts(len(a.body)) {
 		err = a.putHedged(ctx, after)
 	} else {
 		err = a.put(ctx)
 	}
 	if err == nil {
-		a.latencies.add(time.Since(began))
+		a.latencies.add(sample{time.Since(began), len(a.body)})
 	}
 	return err
 }

@@ -221,7 +221,7 @@ func (p *preflight) upload(ctx context.Context, w *objectlog.Writer, to record.R
 }
 
 func (p *preflight) appendChunk(ctx context.Context, w *objectlog.Writer, recs []record.Record) error {
-	chunk, err := appendWithin(ctx, uploadTimeoutFactor*p.cfg.SlotTimeout, w, recs)
+	chunk, err := appendWithin(ctx, p.cfg.SlotTimeout, w, recs)
 	if err == nil {
 		p.cfg.Store.SetLogged(chunk.First, chunk.Last)
 	}

@@ -6,15 +6,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
-
-// uploadTimeoutFactor multiplies SlotTimeout for each chunk that the preflight uploads. A chunk has up to 4 MB whereas
-// the seal is one record, and a slow link must not prevent a node from ever becoming Primary.
-const uploadTimeoutFactor = 6
 
 // slotDue returns when the oldest batch will have waited too long for the object log. Each successful upload restarts
 // the wait, because a long backlog may precede the batch. ok is false if no write is blocked on the log; writes that
@@ -54,9 +52,13 @@ func (t *Term) UploadWait() time.Duration {
 	return 0
 }
 
-// appendWithin calls w.Append with the timeout d. A starting Primary uses it.
+// appendWithin calls w.Append, and gives up after d without progress. A starting Primary uses it.
 func appendWithin(ctx context.Context, d time.Duration, w *objectlog.Writer, recs []record.Record) (objectlog.ChunkInfo, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, d, ErrStorageUnavailable)
+	var size int64
+	for i := range recs {
+		size += int64(recs[i].Size())
+	}
+	ctx, cancel := progress.WithTimeout(ctx, d+transport.Buffered(size), ErrStorageUnavailable)
 	defer cancel()
 	info, err := w.Append(ctx, recs)
 	if err != nil && errors.Is(context.Cause(ctx), ErrStorageUnavailable) && !errors.Is(err, ErrStorageUnavailable) {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
@@ -83,7 +82,7 @@ func TestReports(t *testing.T) {
 		{503, bloberror.ServerBusy, "put", "asks for fewer requests"},
 		{400, bloberror.InvalidHeaderValue, "put", "Azure Blob Storage answered put of b/prod/k: 400 InvalidHeaderValue"},
 	} {
-		a := provider.Begin(t.Context(), time.Hour)
+		a := provider.Begin(t.Context())
 		cause := &azcore.ResponseError{StatusCode: c.status, ErrorCode: string(c.code)}
 		err := s.failed(a, request{op: c.op, key: "k"}, cause)
 		a.Close()

@@ -15,6 +15,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
@@ -24,7 +25,7 @@ var errNoCredentials = errors.New("no Azure credentials: set AZURE_STORAGE_SAS_T
 
 // connector returns a function that makes clients with the credentials in dir or the environment: a shared access
 // signature, the account's key, or Microsoft Entra ID (workload identity, managed identity, a client secret).
-func connector(containerURL *url.URL, account, dir string) (func(*container.ClientOptions) (*container.Client, error), error) {
+func connector(containerURL *url.URL, account, dir string, t *transport.Transport) (func(*container.ClientOptions) (*container.Client, error), error) {
 	address := containerURL.String()
 	token, key := strings.TrimSpace(os.Getenv(provider.AzureSAS)), os.Getenv(provider.AzureKey)
 	if dir != "" {
@@ -56,7 +57,9 @@ func connector(containerURL *url.URL, account, dir string) (func(*container.Clie
 	if containerURL.Scheme != "https" {
 		return nil, fmt.Errorf("%w and use an endpoint with https", errNoCredentials)
 	}
-	chain, err := azidentity.NewDefaultAzureCredential(nil)
+	chain, err := azidentity.NewDefaultAzureCredential(&azidentity.DefaultAzureCredentialOptions{
+		ClientOptions: azcore.ClientOptions{Transport: &http.Client{Transport: t.Credentials()}},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -85,25 +88,17 @@ func (e *entraID) GetToken(ctx context.Context, o policy.TokenRequestOptions) (a
 }
 
 // clientOptions returns the options of a client that sends each request once.
-func clientOptions() *container.ClientOptions {
+func clientOptions(t http.RoundTripper) *container.ClientOptions {
 	return &container.ClientOptions{ClientOptions: azcore.ClientOptions{
 		Retry:            policy.RetryOptions{MaxRetries: -1},
-		Transport:        httpClient,
+		Transport:        &http.Client{Transport: t},
 		PerRetryPolicies: []policy.Policy{hideQuery{}},
 	}}
 }
 
-// httpClient keeps a connection for each request that a reader of the object log has in flight. The library's own
-// client keeps ten, and would make a TLS handshake for many of those requests.
-var httpClient = func() *http.Client {
-	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.MaxIdleConns, t.MaxIdleConnsPerHost = 192, 192
-	return &http.Client{Transport: t}
-}()
-
-// Close closes the idle connections, which all stores of the process share.
-func (*Store) Close() error {
-	httpClient.CloseIdleConnections()
+// Close closes the store's connections. The store can't be used afterwards.
+func (s *Store) Close() error {
+	s.transport.CloseIdleConnections()
 	return nil
 }
 

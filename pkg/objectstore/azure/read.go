@@ -56,7 +56,7 @@ func (s *Store) get(ctx context.Context, key string, part blob.HTTPRange) (*obje
 }
 
 func (s *Store) getOnce(ctx context.Context, key string, part blob.HTTPRange) (*objectstore.Object, error) {
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	r, err := s.client.NewBlobClient(s.prefix+key).DownloadStream(a.Context(), &blob.DownloadStreamOptions{Range: part})
 	if err != nil {
 		defer a.Close()
@@ -111,7 +111,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 }
 
 func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, error) {
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	defer a.Close()
 	p, err := s.client.NewBlobClient(s.prefix+key).GetProperties(a.Context(), nil)
 	if err != nil {
@@ -189,7 +189,7 @@ func (s *Store) blobs(ctx context.Context, prefix string, in *container.ListBlob
 
 func (s *Store) listPage(ctx context.Context, prefix string, in container.ListBlobsFlatOptions) (container.ListBlobsFlatResponse, error) {
 	return retry.Read(ctx, &s.pacer, "list", prefix, func(ctx context.Context) (container.ListBlobsFlatResponse, error) {
-		a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
+		a := provider.BeginList(ctx)
 		defer a.Close()
 		out, err := s.client.NewListBlobsFlatPager(&in).NextPage(a.Context())
 		if err != nil {

@@ -9,18 +9,16 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// transport serves requests without a network, so that tests can use fake time.
-type transport http.HandlerFunc
+// handler serves requests without a network, so that tests can use fake time.
+type handler http.HandlerFunc
 
-func (f transport) Do(r *http.Request) (*http.Response, error) {
+func (f handler) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	f(w, r)
 	resp := w.Result()
@@ -28,15 +26,13 @@ func (f transport) Do(r *http.Request) (*http.Response, error) {
 	return resp, r.Context().Err()
 }
 
-func storeAt(t *testing.T, server transport) *Store {
+func storeAt(t *testing.T, server handler) *Store {
 	t.Helper()
-	o := clientOptions()
-	o.Transport = server
-	c, err := container.NewClientWithNoCredential("https://account.invalid/b", o)
+	c, err := container.NewClientWithNoCredential("https://account.invalid/b", clientOptions(server))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &Store{cfg: Config{Container: "b", Timeout: defaultTimeout}, prefix: "p/", client: c}
+	return &Store{cfg: Config{Container: "b"}, prefix: "p/", client: c}
 }
 
 func blobXML(name, elements, properties string) string {
@@ -58,21 +54,16 @@ func TestListSkipsDirectories(t *testing.T) {
 	}
 }
 
-func TestListHasATimeoutForEachPage(t *testing.T) {
-	for each, want := range map[time.Duration]error{40 * time.Second: nil, 50 * time.Second: objectstore.ErrUnavailable} {
-		synctest.Test(t, func(t *testing.T) {
-			s := storeAt(t, func(w http.ResponseWriter, r *http.Request) {
-				time.Sleep(each)
-				if n, _ := strconv.Atoi(r.URL.Query().Get("marker")); n < 5 {
-					writeListing(w, strconv.Itoa(n+1))
-					return
-				}
-				writeListing(w, "", blobXML("k", "", ""))
-			})
-			if page, err := s.List(t.Context(), "", "", 0); !errors.Is(err, want) || err == nil && len(page.Objects) != 1 {
-				t.Errorf("pages of %v: %+v, %v", each, page, err)
-			}
-		})
+func TestListFollowsEmptyPages(t *testing.T) {
+	s := storeAt(t, func(w http.ResponseWriter, r *http.Request) {
+		if n, _ := strconv.Atoi(r.URL.Query().Get("marker")); n < 5 {
+			writeListing(w, strconv.Itoa(n+1))
+			return
+		}
+		writeListing(w, "", blobXML("k", "", ""))
+	})
+	if page, err := s.List(t.Context(), "", "", 0); err != nil || len(page.Objects) != 1 {
+		t.Errorf("got %+v, %v, want the object on the sixth page", page, err)
 	}
 }
 

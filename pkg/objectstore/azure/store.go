@@ -18,6 +18,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
@@ -41,8 +42,7 @@ type Config struct {
 	// EncryptionScope is the encryption scope of new objects. If empty, the container's default applies.
 	EncryptionScope string
 
-	// Timeout bounds each attempt's wait for a response. Uploads get one extra second per MiB. The default is 15 s,
-	// several times longer than a healthy store needs.
+	// Timeout is how long a request may go without progress. The default is 10 s.
 	Timeout time.Duration
 	// PartSize is the size above which a body is sent as several blocks. Default 256 MiB, the
 	// most that the library sends in one request.
@@ -51,18 +51,16 @@ type Config struct {
 
 // Store is an objectstore.Store backed by a container.
 type Store struct {
-	cfg    Config
-	prefix string
-	client *container.Client
-	pacer  retry.Pacer
+	cfg       Config
+	prefix    string
+	client    *container.Client
+	transport *transport.Transport
+	pacer     retry.Pacer
 }
 
 var _ objectstore.Store = (*Store)(nil)
 
-const (
-	defaultTimeout  = 15 * time.Second
-	defaultPartSize = 256 << 20
-)
+const defaultPartSize = 256 << 20
 
 var accountForm = regexp.MustCompile(`^[A-Za-z0-9]{3,24}$`)
 
@@ -76,9 +74,6 @@ func Open(cfg Config) (*Store, error) {
 }
 
 func open(cfg Config) (*Store, error) {
-	if cfg.Timeout == 0 {
-		cfg.Timeout = defaultTimeout
-	}
 	if cfg.PartSize == 0 {
 		cfg.PartSize = defaultPartSize
 	}
@@ -112,12 +107,12 @@ func open(cfg Config) (*Store, error) {
 	if account == "" {
 		account = accountOf(u)
 	}
-	s := &Store{cfg: cfg, prefix: prefix}
-	connect, err := connector(u.JoinPath(cfg.Container), account, cfg.CredentialsDir)
+	s := &Store{cfg: cfg, prefix: prefix, transport: &transport.Transport{Timeout: cfg.Timeout}}
+	connect, err := connector(u.JoinPath(cfg.Container), account, cfg.CredentialsDir, s.transport)
 	if err != nil {
 		return nil, err
 	}
-	s.client, err = connect(clientOptions())
+	s.client, err = connect(clientOptions(s.transport))
 	return s, err
 }
 

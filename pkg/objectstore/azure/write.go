@@ -46,7 +46,7 @@ func (s *Store) put(ctx context.Context, key string, body io.ReadSeeker, size in
 	if err := objectstore.CheckPut(ctx, key, cond); err != nil {
 		return "", err
 	}
-	a := provider.Begin(ctx, provider.Timeout(s.cfg.Timeout, size))
+	a := provider.Begin(ctx)
 	defer a.Close()
 	out, err := s.client.NewBlockBlobClient(s.prefix+key).Upload(a.Context(), streaming.NopCloser(body), &blockblob.UploadOptions{
 		AccessConditions: conditions(cond), TransactionalValidation: check, Tier: s.tier(), CPKScopeInfo: s.scope(),
@@ -72,7 +72,7 @@ func (s *Store) putBlocks(ctx context.Context, key string, body io.ReadSeeker, s
 		ids = append(ids, id)
 		n := min(part, size-off)
 		err := func() error {
-			a := provider.Begin(ctx, provider.Timeout(s.cfg.Timeout, n))
+			a := provider.Begin(ctx)
 			defer a.Close()
 			_, err := client.StageBlock(a.Context(), id, streaming.NopCloser(&window{body: body, from: off, size: n}), &blockblob.StageBlockOptions{CPKScopeInfo: s.scope()})
 			if err != nil {
@@ -84,7 +84,7 @@ func (s *Store) putBlocks(ctx context.Context, key string, body io.ReadSeeker, s
 			return "", err
 		}
 	}
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	defer a.Close()
 	out, err := client.CommitBlockList(a.Context(), ids, &blockblob.CommitBlockListOptions{AccessConditions: conditions(cond), Tier: s.tier(), CPKScopeInfo: s.scope()})
 	if err != nil {
@@ -135,7 +135,7 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 }
 
 func (s *Store) deleteOnce(ctx context.Context, key string, cond objectstore.Condition) error {
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	defer a.Close()
 	_, err := s.client.NewBlobClient(s.prefix+key).Delete(a.Context(), &blob.DeleteOptions{AccessConditions: conditions(cond)})
 	if err == nil {

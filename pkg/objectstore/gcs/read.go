@@ -51,7 +51,7 @@ func (s *Store) get(ctx context.Context, key string, offset, length int64) (*obj
 }
 
 func (s *Store) getOnce(ctx context.Context, key string, offset, length int64) (*objectstore.Object, error) {
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	r, err := s.object(key).NewRangeReader(a.Context(), offset, length)
 	if err != nil {
 		defer a.Close()
@@ -71,7 +71,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 }
 
 func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, error) {
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	defer a.Close()
 	attrs, err := s.object(key).Attrs(a.Context())
 	if err != nil {
@@ -108,7 +108,7 @@ func (s *Store) bucketExists(ctx context.Context, op, key string) error {
 	if s.seen.Load() {
 		return nil
 	}
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	defer a.Close()
 	_, err := s.objects(a.Context(), "", "", 1).Next()
 	if err != nil && !errors.Is(err, iterator.Done) {
@@ -145,12 +145,11 @@ func (s *Store) listOnce(ctx context.Context, prefix, startAfter string, limit i
 	// Leave room for two extra entries, so that one request suffices: startAfter itself, and one to determine
 	// Page.More.
 	limit = min(limit, objectstore.MaxPage-2)
-	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
+	a := provider.BeginList(ctx)
 	defer a.Close()
 	it := s.objects(a.Context(), prefix, startAfter, limit+2)
 	var page objectstore.Page
 	for {
-		a.Renew()
 		attrs, err := it.Next()
 		if errors.Is(err, iterator.Done) {
 			s.seen.Store(true)

@@ -72,9 +72,9 @@ func TestNoToken(t *testing.T) {
 		{&auth.Error{Response: bad, Body: []byte(`{"error":"invalid_grant","error_description":"Invalid JWT: Token must be a short-lived token (60 minutes) and in a reasonable timeframe. Check your iat and exp values in the JWT claim."}`)},
 			provider.WrongClock, objectstore.ErrPermanent},
 		{&auth.Error{Response: bad, Body: []byte(`{"error":"invalid_grant","error_description":"Invalid JWT Signature."}`)}, provider.WrongCredentials, objectstore.ErrPermanent},
-		{&auth.Error{Err: io.ErrUnexpectedEOF}, provider.NoAnswer, objectstore.ErrUnavailable},
+		{&auth.Error{Err: io.ErrUnexpectedEOF}, provider.NoCredentials, objectstore.ErrUnavailable},
 	} {
-		if got := reportAuth(provider.Begin(t.Context(), time.Hour), provider.Report{}, c.err); got.Cause != c.want || kindOfAuth(c.err) != c.kind {
+		if got := reportAuth(provider.Begin(t.Context()), provider.Report{}, c.err); got.Cause != c.want || kindOfAuth(c.err) != c.kind {
 			t.Errorf("%s: %v, %v", c.err.Body, got.Cause, kindOfAuth(c.err))
 		}
 	}

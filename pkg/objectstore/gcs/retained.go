@@ -15,12 +15,11 @@ var _ objectstore.Retainer = (*Store)(nil)
 
 // Retained lists old versions and soft-deleted objects.
 func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.Info)) error {
-	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
+	a := provider.BeginList(ctx)
 	defer a.Close()
 	for how, q := range map[string]*storage.Query{"old versions": {Versions: true}, "soft-deleted": {SoftDeleted: true}} {
 		q.Prefix, q.Projection = s.prefix, storage.ProjectionNoACL
 		for it := s.bucket.Retryer(retryReads...).Objects(a.Context(), q); ; {
-			a.Renew()
 			attrs, err := it.Next()
 			if errors.Is(err, iterator.Done) {
 				break

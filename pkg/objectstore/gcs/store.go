@@ -21,6 +21,7 @@ import (
 	"google.golang.org/api/option"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
@@ -39,27 +40,25 @@ type Config struct {
 	// applies.
 	KMSKeyName string
 
-	// Timeout bounds each attempt's wait for a response. Uploads get one extra second per MiB. The default is 15 s,
-	// several times longer than a healthy store needs.
+	// Timeout is how long a request may go without progress. The default is 10 s.
 	Timeout time.Duration
 }
 
 // Store is an objectstore.Store backed by a GCS bucket.
 type Store struct {
-	cfg    Config
-	prefix string
-	bucket *storage.BucketHandle
-	pacer  retry.Pacer
+	cfg       Config
+	prefix    string
+	bucket    *storage.BucketHandle
+	transport *transport.Transport
+	pacer     retry.Pacer
 	// seen is set once the bucket is known to exist. From then on, "not found" is taken to refer to the object.
 	seen atomic.Bool
 }
 
 var _ objectstore.Store = (*Store)(nil)
 
-const (
-	defaultTimeout = 15 * time.Second
-	readAttempts   = 3
-)
+// readAttempts limits the attempts of the requests that the library retries itself.
+const readAttempts = 3
 
 // Open returns a Store. It fails if there are no credentials, but doesn't contact the bucket. Use objectstore.Probe to
 // check it.
@@ -68,8 +67,9 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "open", Key: cfg.Bucket, Err: err, Hint: err.Error()}
 	}
+	t, plain := &transport.Transport{Timeout: cfg.Timeout}, strings.HasPrefix(strings.ToLower(cfg.Endpoint), "http:")
 	// The client lives as long as the process, so ctx must not cancel its background work.
-	client, err := storage.NewClient(context.WithoutCancel(ctx), options...)
+	client, err := newClient(context.WithoutCancel(ctx), t, plain, options)
 	if err != nil {
 		// Retrying helps only with a credentials file, because the library checks for a metadata server once per
 		// process.
@@ -79,13 +79,10 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		return nil, &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "open", Key: cfg.Bucket, Err: err,
 			Hint: "no Google credentials: set GOOGLE_APPLICATION_CREDENTIALS, run gcloud auth application-default login, or give the machine or pod a service account"}
 	}
-	return &Store{cfg: cfg, prefix: prefix, bucket: client.Bucket(cfg.Bucket)}, nil
+	return &Store{cfg: cfg, prefix: prefix, bucket: client.Bucket(cfg.Bucket), transport: t}, nil
 }
 
 func validate(cfg *Config) (prefix string, options []option.ClientOption, err error) {
-	if cfg.Timeout == 0 {
-		cfg.Timeout = defaultTimeout
-	}
 	options = []option.ClientOption{
 		storage.WithJSONReads(), // use a single API, so that all errors have the same format
 		option.WithScopes(storage.ScopeReadWrite),
@@ -107,9 +104,6 @@ func validate(cfg *Config) (prefix string, options []option.ClientOption, err er
 			u.Path = "/storage/v1/"
 		}
 		options = append(options, option.WithEndpoint(u.String()))
-		if u.Scheme == "http" {
-			options = append(options, option.WithoutAuthentication())
-		}
 	}
 	prefix, err = objectstore.CleanKeyPrefix(cfg.Prefix)
 	return prefix, options, err

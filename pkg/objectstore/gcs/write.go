@@ -2,6 +2,7 @@ package gcs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"cloud.google.com/go/storage"
 
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
@@ -61,7 +63,7 @@ func (s *Store) put(ctx context.Context, key string, cond objectstore.Condition,
 func (s *Store) retryThrottled(ctx context.Context, write func() error) error {
 	for began := time.Now(); ; {
 		err := write()
-		if !errors.Is(err, errThrottled) || time.Since(began) > s.cfg.Timeout || retry.Pause(ctx, 3) != nil { // the pause is 100 to 200 ms
+		if !errors.Is(err, errThrottled) || time.Since(began) > cmp.Or(s.cfg.Timeout, transport.DefaultTimeout) || retry.Pause(ctx, 3) != nil { // the pause is 100 to 200 ms
 			return err
 		}
 	}
@@ -72,7 +74,7 @@ func (s *Store) putOnce(ctx context.Context, key string, body io.Reader, size in
 	if err != nil {
 		return "", &objectstore.Error{Kind: objectstore.ErrPreconditionFailed, Op: "put", Key: key, Err: err}
 	}
-	a := provider.Begin(ctx, provider.Timeout(s.cfg.Timeout, size))
+	a := provider.Begin(ctx)
 	defer a.Close()
 	w := h.NewWriter(a.Context())
 	w.ChunkSize = 0 // upload in a single request, instead of a multi-request resumable upload
@@ -115,7 +117,7 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 	}
 	err = s.retryThrottled(ctx, func() error {
 		return retry.Delete(ctx, &s.pacer, key, func(ctx context.Context) error {
-			a := provider.Begin(ctx, s.cfg.Timeout)
+			a := provider.Begin(ctx)
 			defer a.Close()
 			if err := h.Delete(a.Context()); err != nil {
 				return s.failed(a, request{op: "delete", key: key, write: true, cond: cond}, err)

@@ -44,7 +44,7 @@ type Config struct {
 	Endpoint  string        // URL of a compatible server or an emulator; azure: the storage account's URL
 	PathStyle bool          // s3: put the bucket in the path instead of the host name
 	Profile   string        // s3: a profile in AWS's shared files; empty to use the environment's credentials
-	Timeout   time.Duration // how long each request waits for a response; 0 for the default
+	Timeout   time.Duration // how long a request may go without progress; 0 for the default
 
 	// CredentialsDir is an optional directory whose files override the environment variables of the same names:
 	// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY.

@@ -7,17 +7,17 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/pause"
 )
 
-// A request whose answer is late is hedged: it is sent again, and the earlier attempts stay open. So a hung request
-// costs one deadline, and a request that is only slow still succeeds.
+// A request that has stopped advancing is hedged: it is sent again on a new connection, and the
+// earlier attempts stay open. So a hung request costs one deadline, and a slow one keeps the link.
 const (
 	maxAttempts  = 5 // sent after 0, 1, 2, 4 and 8 deadlines
 	readFailures = 3 // a read starts no more attempts after this many failures
-	// slowUpload is the rate, in bytes a second, that a write's deadline allows for.
-	slowUpload = 1 << 20
 )
 
 // Read performs a request that has no side effects. It calls send again, concurrently, if the response is late or the
@@ -58,7 +58,7 @@ func (b cancelOnClose) Close() error {
 func Put(ctx context.Context, p *Pacer, key string, size int, cond objectstore.Condition,
 	send func(context.Context) (objectstore.Version, error)) (objectstore.Version, error) {
 	r := request[objectstore.Version]{pacer: p, latency: &p.writes, op: "put", key: key, send: send}
-	r.upload = time.Duration(size) * time.Second / slowUpload
+	r.upload = transport.Buffered(int64(size))
 	return r.write(ctx, cond != objectstore.Always())
 }
 
@@ -76,17 +76,20 @@ type request[T any] struct {
 	pacer   *Pacer
 	latency *latency
 	op, key string
-	upload  time.Duration // extra time allowed for sending the body
+	upload  time.Duration // extra time allowed for a body that a proxy has buffered
 	send    func(context.Context) (T, error)
 	discard func(T) // releases the response of a losing attempt; may be nil
 
 	attempts []*attempt[T]
 	open     int // the number of attempts whose results have not yet been received from r.ended
 	ended    chan *attempt[T]
+	patience time.Duration // how long all open attempts must be idle before the next one starts
 }
 
 type attempt[T any] struct {
 	cancel context.CancelFunc
+	meter  *progress.Meter
+	ended  bool
 	value  T
 	err    error
 }
@@ -96,20 +99,35 @@ func (r *request[T]) start(ctx context.Context) <-chan time.Time {
 	if r.ended == nil {
 		r.ended = make(chan *attempt[T])
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	a := &attempt[T]{cancel: cancel}
+	if r.open > 0 {
+		ctx = transport.Repeat(ctx)
+	}
+	a := &attempt[T]{}
+	ctx, a.meter = progress.Track(ctx)
+	ctx, a.cancel = context.WithCancel(ctx)
 	r.attempts, r.open = append(r.attempts, a), r.open+1
 	go func() { // r.finish waits for this goroutine
-		a.value, a.err = r.sendInTurn(ctx)
+		a.value, a.err = r.sendInTurn(ctx, a.meter)
 		r.ended <- a
 	}()
 	if len(r.attempts) == maxAttempts {
 		return nil
 	}
-	return time.After((r.latency.deadline() + r.upload) << max(r.open-2, 0))
+	r.patience = (r.latency.deadline() + r.upload) << max(r.open-2, 0)
+	return time.After(r.patience)
 }
 
-func (r *request[T]) sendInTurn(ctx context.Context) (v T, err error) {
+// hedge is like start, but does nothing yet if an open attempt is advancing.
+func (r *request[T]) hedge(ctx context.Context) <-chan time.Time {
+	for _, a := range r.attempts {
+		if left := r.patience - a.meter.Idle(); left > 0 && !a.ended && a.meter.Position() > 0 {
+			return time.After(left)
+		}
+	}
+	return r.start(ctx)
+}
+
+func (r *request[T]) sendInTurn(ctx context.Context, meter *progress.Meter) (v T, err error) {
 	if err := r.pacer.awaitTurn(ctx, r.op, r.key); err != nil {
 		return v, err
 	}
@@ -118,7 +136,7 @@ func (r *request[T]) sendInTurn(ctx context.Context) (v T, err error) {
 	if ctx.Err() != context.Canceled { // a caller's timeout counts as a failure
 		r.pacer.observe(r.op, err)
 		if answered(err) {
-			r.latency.observe(max(time.Since(began)-r.upload, 0))
+			r.latency.observe(max(min(time.Since(began), meter.Idle())-r.upload, 0))
 		}
 	}
 	return v, err
@@ -143,9 +161,9 @@ func (r *request[T]) read(ctx context.Context) *attempt[T] {
 	for next := r.start(ctx); ; {
 		select {
 		case <-next:
-			next = r.start(ctx)
+			next = r.hedge(ctx)
 		case a := <-r.ended:
-			r.open--
+			r.open, a.ended = r.open-1, true
 			next = nil
 			if failures := len(r.attempts) - r.open; failures < readFailures && len(r.attempts) < maxAttempts && ctx.Err() == nil && !r.pacer.isDown() {
 				next = time.After(pause.After(failures))
@@ -167,12 +185,12 @@ func (r *request[T]) write(ctx context.Context, hedge bool) (v T, err error) {
 		select {
 		case <-next:
 			if hedge && giveUp == nil {
-				next = r.start(ctx)
+				next = r.hedge(ctx)
 			}
 		case <-giveUp:
 			waiting = false
 		case a := <-r.ended:
-			r.open--
+			r.open, a.ended = r.open-1, true
 			if waiting = a.err != nil; waiting && giveUp == nil && !objectstore.Retryable(a.err) {
 				giveUp = time.After(r.latency.deadline())
 			}

@@ -33,6 +33,14 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	e := &objectstore.Error{Kind: a.Unanswered(r.write), Op: r.op, Key: r.key, Err: a.Explain(err)}
 	ans, answered := answerOf(err)
 	switch {
+	case answered && a.LacksCredentials(): // the answer is not the bucket's, so it says nothing about the object
+		e.Kind = objectstore.ErrUnavailable
+		if kindOf(request{op: "list"}, ans) == objectstore.ErrPermanent {
+			e.Kind = objectstore.ErrPermanent
+		}
+		p := s.baseReport(r)
+		p.Cause, p.Said = provider.NoCredentials, serverMessage(ans, err)
+		e.Hint = p.String()
 	case answered:
 		e.Kind = kindOf(r, ans)
 		if codes[ans.code] == expired && !s.renewed {

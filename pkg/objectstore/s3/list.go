@@ -72,9 +72,9 @@ func (s *Store) listObjects(ctx context.Context, l *listing) error {
 		in.StartAfter = s.key(l.startAfter)
 		in.MaxKeys = aws.Int32(int32(min(l.limit+1, objectstore.MaxPage))) // one extra key, because some servers include startAfter
 	}
-	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
+	a := provider.BeginList(ctx)
 	defer a.Close()
-	for ; ; a.Renew() {
+	for {
 		out, err := s.client.ListObjectsV2(a.Context(), in, once)
 		if err != nil {
 			return s.failed(a, request{op: "list", key: l.prefix}, err)

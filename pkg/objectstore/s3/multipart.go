@@ -11,6 +11,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
@@ -68,7 +69,7 @@ func (u *upload) invisible() request { return request{op: "put", key: u.key} }
 
 func (u *upload) begin(ctx context.Context) error {
 	put := u.store.putInput(u.key, nil, 0, objectstore.Always())
-	a := provider.Begin(ctx, u.store.readTimeout())
+	a := provider.Begin(ctx)
 	defer a.Close()
 	out, err := u.store.client.CreateMultipartUpload(a.Context(), &s3.CreateMultipartUploadInput{
 		Bucket: put.Bucket, Key: put.Key, StorageClass: put.StorageClass, ServerSideEncryption: put.ServerSideEncryption, SSEKMSKeyId: put.SSEKMSKeyId,
@@ -86,7 +87,7 @@ func (u *upload) part(ctx context.Context, body *window) error {
 	if err != nil {
 		return &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "put", Key: u.key, Err: err}
 	}
-	a := provider.Begin(ctx, readAttempts*provider.Timeout(u.store.cfg.Timeout, body.size))
+	a := provider.Begin(ctx)
 	defer a.Close()
 	out, err := u.store.client.UploadPart(a.Context(), &s3.UploadPartInput{
 		Bucket: &u.store.cfg.Bucket, Key: u.store.key(u.key), UploadId: u.id, PartNumber: &n, Body: body, ContentLength: &body.size, ContentMD5: sum,
@@ -98,8 +99,7 @@ func (u *upload) part(ctx context.Context, body *window) error {
 	return nil
 }
 
-// complete commits the upload, without retries. The timeout grows with size, because a server may be slow to assemble a
-// large object.
+// complete commits the upload, without retries. A server may be slow to assemble a large object.
 func (u *upload) complete(ctx context.Context, size int64) (objectstore.Version, error) {
 	in := &s3.CompleteMultipartUploadInput{
 		Bucket: &u.store.cfg.Bucket, Key: u.store.key(u.key), UploadId: u.id, MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts},
@@ -110,7 +110,7 @@ func (u *upload) complete(ctx context.Context, size int64) (objectstore.Version,
 	var version objectstore.Version
 	_, err := u.store.withIfMatch(ctx, u.key, u.cond, func(ifMatch *string) error {
 		in.IfMatch = ifMatch
-		a := provider.Begin(ctx, provider.Timeout(u.store.cfg.Timeout, size))
+		a := provider.BeginSlow(ctx, transport.Buffered(size))
 		defer a.Close()
 		out, err := u.store.client.CompleteMultipartUpload(a.Context(), in, once)
 		if err != nil {
@@ -125,7 +125,7 @@ func (u *upload) complete(ctx context.Context, size int64) (objectstore.Version,
 // abort frees the parts of an upload that failed with err, even if ctx is done. If that also fails, the returned error
 // mentions it, because the parts are billed until a lifecycle rule removes them.
 func (u *upload) abort(ctx context.Context, err error) error {
-	a := provider.Begin(context.WithoutCancel(ctx), u.store.readTimeout())
+	a := provider.Begin(context.WithoutCancel(ctx))
 	defer a.Close()
 	_, abortErr := u.store.client.AbortMultipartUpload(a.Context(), &s3.AbortMultipartUploadInput{Bucket: &u.store.cfg.Bucket, Key: u.store.key(u.key), UploadId: u.id})
 	var gone *types.NoSuchUpload

@@ -7,7 +7,6 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -64,7 +63,7 @@ func (s *Store) getOnce(ctx context.Context, op, key, rng string) (*objectstore.
 	if rng != "" {
 		in.Range = &rng
 	}
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	out, err := s.client.GetObject(a.Context(), in, once)
 	if err != nil {
 		defer a.Close()
@@ -82,9 +81,6 @@ func (s *Store) getOnce(ctx context.Context, op, key, rng string) (*objectstore.
 	info := objectstore.Info{Key: key, Size: size, Version: objectstore.Version(aws.ToString(out.ETag)), Modified: aws.ToTime(out.LastModified)}
 	return &objectstore.Object{Info: info, Body: body}, nil
 }
-
-// readTimeout covers all attempts that the SDK makes for a request that it retries itself.
-func (s *Store) readTimeout() time.Duration { return readAttempts * s.cfg.Timeout }
 
 // totalSize reads the object's size from "bytes 0-9/100".
 func totalSize(contentRange string) (int64, error) {
@@ -106,7 +102,7 @@ func (s *Store) Stat(ctx context.Context, key string) (objectstore.Info, error) 
 }
 
 func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, error) {
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	defer a.Close()
 	out, err := s.client.HeadObject(a.Context(), &s3.HeadObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key)}, once)
 	if err == nil {

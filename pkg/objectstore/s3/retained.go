@@ -16,7 +16,7 @@ var _ objectstore.Retainer = (*Store)(nil)
 func (s *Store) Retained(ctx context.Context, fn func(how string, o objectstore.Info)) error {
 	pages := s3.NewListObjectVersionsPaginator(s.client, &s3.ListObjectVersionsInput{Bucket: &s.cfg.Bucket, Prefix: &s.prefix})
 	for pages.HasMorePages() {
-		a := provider.Begin(ctx, s.readTimeout())
+		a := provider.BeginList(ctx)
 		page, err := pages.NextPage(a.Context())
 		if err != nil {
 			defer a.Close() // close the attempt after building the error, or its cancellation would be reported as the cause

@@ -29,7 +29,7 @@ func (s *Store) mayBeIncomplete(ctx context.Context, out *s3.ListObjectsV2Output
 	if !ok || !strings.HasPrefix(resp.Header.Get("Server"), "SeaweedFS") {
 		return false, nil
 	}
-	a := provider.Begin(ctx, s.cfg.Timeout)
+	a := provider.Begin(ctx)
 	defer a.Close()
 	versioning, err := s.client.GetBucketVersioning(a.Context(), &s3.GetBucketVersioningInput{Bucket: &s.cfg.Bucket}, once)
 	if err == nil {
@@ -48,9 +48,9 @@ func (s *Store) listVersions(ctx context.Context, l *listing) error {
 	if l.startAfter != "" {
 		in.KeyMarker = s.key(l.startAfter)
 	}
-	a := provider.Begin(ctx, provider.ListTimeout(s.cfg.Timeout))
+	a := provider.BeginList(ctx)
 	defer a.Close()
-	for ; ; a.Renew() {
+	for {
 		out, err := s.client.ListObjectVersions(a.Context(), in, once)
 		if err != nil {
 			return s.failed(a, request{op: "list versions", key: l.prefix}, err)

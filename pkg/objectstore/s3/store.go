@@ -11,7 +11,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -19,14 +18,15 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	awsretry "github.com/aws/aws-sdk-go-v2/aws/retry"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/feature/ec2/imds"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go/middleware"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
@@ -58,8 +58,7 @@ type Config struct {
 	// CredentialsDir is a directory containing the files AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and, optionally,
 	// AWS_SESSION_TOKEN. They take precedence over the SDK's chain, but not over Profile or Credentials.
 	CredentialsDir string
-	// Timeout bounds each attempt's wait for a response. Uploads get one extra second per MiB. The default is 15 s,
-	// several times longer than a healthy store needs.
+	// Timeout is how long a request may go without progress. The default is 10 s.
 	Timeout time.Duration
 	// PartSize is the part size for multipart uploads, from 5 MiB to 5 GiB. It limits the data resent after a failed
 	// request. The default is 256 MiB.
@@ -71,7 +70,7 @@ type Store struct {
 	cfg         Config
 	prefix      string
 	client      *s3.Client
-	connections *connections
+	transport   *transport.Transport
 	pacer       retry.Pacer
 	credentials string       // the source of the credentials, for error messages
 	renewed     bool         // the credentials are renewed automatically
@@ -82,16 +81,8 @@ type Store struct {
 
 var _ objectstore.Store = (*Store)(nil)
 
-const (
-	defaultTimeout = 15 * time.Second
-	readAttempts   = 3
-	// maxConns bounds the connections to the store. A reader of the object log has up to 128 requests in flight, and
-	// the renewal of a lock must not queue behind them.
-	maxConns = 192
-	// idleConn is how long an idle connection is kept. It is shorter than S3's idle timeout, because a write on a
-	// connection that the server is closing has an unknown outcome.
-	idleConn = 10 * time.Second
-)
+// readAttempts limits the attempts of the requests that the SDK retries itself.
+const readAttempts = 3
 
 // Open returns a Store. It checks that credentials are available, but doesn't contact the bucket. Use objectstore.Probe
 // to check it.
@@ -105,8 +96,8 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 			return nil, unusable(cfg, err.Error(), err)
 		}
 	}
-	conns := newConnections()
-	ac, err := loadAWS(ctx, cfg, conns)
+	t := &transport.Transport{Timeout: cfg.Timeout}
+	ac, err := loadAWS(ctx, cfg, t)
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +107,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	}
 	client := s3.NewFromConfig(ac, func(o *s3.Options) {
 		o.UsePathStyle = cfg.PathStyle
+		o.APIOptions = append(o.APIOptions, sendThrough(t))
 		if cfg.Endpoint != "" {
 			o.BaseEndpoint = &cfg.Endpoint
 		} else {
@@ -128,16 +120,16 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 		o.ResponseChecksumValidation = aws.ResponseChecksumValidationWhenRequired
 		o.DisableLogOutputChecksumValidationSkipped = true
 	})
-	return &Store{cfg: cfg, prefix: prefix, client: client, connections: &conns, credentials: found.Source, renewed: found.CanExpire}, nil
+	return &Store{cfg: cfg, prefix: prefix, client: client, transport: t, credentials: found.Source, renewed: found.CanExpire}, nil
 }
 
 func unusable(cfg Config, hint string, err error) error {
 	return &objectstore.Error{Kind: objectstore.ErrPermanent, Op: "open", Key: cfg.Bucket, Err: err, Hint: hint}
 }
 
-func loadAWS(ctx context.Context, cfg Config, conns connections) (aws.Config, error) {
+func loadAWS(ctx context.Context, cfg Config, t *transport.Transport) (aws.Config, error) {
 	options := []func(*config.LoadOptions) error{
-		config.WithHTTPClient(httpClient().WithTransportOptions(conns.track)),
+		config.WithAPIOptions([]func(*middleware.Stack) error{sendThrough(t.Credentials())}),
 		config.WithRetryer(func() aws.Retryer {
 			return awsretry.NewStandard(func(o *awsretry.StandardOptions) { o.MaxAttempts = readAttempts })
 		}),
@@ -159,6 +151,7 @@ func loadAWS(ctx context.Context, cfg Config, conns connections) (aws.Config, er
 		}
 		return ac, unusable(cfg, hint, err)
 	}
+	t.CABundle = caBundle(ac)
 	if ac.Region == "" {
 		if ac.Region, err = defaultRegion(ctx, ac, cfg.Endpoint); err != nil {
 			return ac, unusable(cfg, "the bucket's region is not known: set storage.region or AWS_REGION", err)
@@ -182,19 +175,7 @@ func defaultRegion(ctx context.Context, ac aws.Config, endpoint string) (string,
 	return out.Region, nil
 }
 
-func httpClient() *awshttp.BuildableClient {
-	return awshttp.NewBuildableClient().WithTransportOptions(func(t *http.Transport) {
-		t.MaxConnsPerHost = maxConns
-		t.MaxIdleConns = maxConns
-		t.MaxIdleConnsPerHost = maxConns
-		t.IdleConnTimeout = idleConn
-	})
-}
-
 func validate(cfg *Config) (prefix string, err error) {
-	if cfg.Timeout == 0 {
-		cfg.Timeout = defaultTimeout
-	}
 	if cfg.PartSize == 0 {
 		cfg.PartSize = defaultPartSize
 	}

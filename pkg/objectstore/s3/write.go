@@ -59,7 +59,7 @@ func (s *Store) put(ctx context.Context, key string, body io.ReadSeeker, size in
 		}
 		in := s.putInput(key, body, size, cond)
 		in.ContentMD5, in.IfMatch = sum, ifMatch
-		a := provider.Begin(ctx, provider.Timeout(s.cfg.Timeout, size))
+		a := provider.Begin(ctx)
 		defer a.Close()
 		out, err := s.client.PutObject(a.Context(), in, append(opts, once)...)
 		if err != nil {
@@ -129,7 +129,7 @@ func (s *Store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 	}
 	_, err := s.withIfMatch(ctx, key, cond, func(ifMatch *string) error {
 		return retry.Delete(ctx, &s.pacer, key, func(ctx context.Context) error {
-			a := provider.Begin(ctx, s.cfg.Timeout)
+			a := provider.Begin(ctx)
 			defer a.Close()
 			in := &s3.DeleteObjectInput{Bucket: &s.cfg.Bucket, Key: s.key(key), IfMatch: ifMatch}
 			if _, err := s.client.DeleteObject(a.Context(), in, once); err != nil {

@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -33,6 +34,9 @@ const (
 	Unreachable
 	NoAnswer
 	Throttled
+	NoCredentials // the service that issues them fails
+	NoNameServer
+	CertificateTime
 )
 
 // Report holds the information needed to describe a failed request.
@@ -50,7 +54,7 @@ type Report struct {
 	Ahead       time.Duration // for WrongClock, how far the server's clock is ahead; 0 if unknown
 	Region      string        // for WrongRegion, the correct region, if the server reported it
 	Advice      string        // for Forbidden, Throttled and UnknownHost, service-specific advice
-	Said        string        // for Other, Forbidden, Unreachable and NoAnswer, the server's or network's error text
+	Said        string        // the server's or network's error text
 }
 
 // String returns one line that states the problem and the next step.
@@ -92,8 +96,14 @@ func (r Report) String() string {
 		return endpoint + " speaks https, not http"
 	case UnknownAuthority:
 		return fmt.Sprintf("the certificate of %s is not from an authority that this machine trusts: install that authority's certificate", r.where())
+	case CertificateTime:
+		return fmt.Sprintf("the certificate of %s is not valid by this machine's clock (%s): set the clock, or renew the certificate", r.where(), r.Said)
 	case UnknownHost:
 		return fmt.Sprintf("the name of %s can't be resolved: check %s", r.where(), r.Advice)
+	case NoNameServer:
+		return fmt.Sprintf("the name of %s can't be resolved (%s): check the machine's DNS servers", r.where(), r.Said)
+	case NoCredentials:
+		return fmt.Sprintf("no credentials for %s can be fetched (%s): check the service that issues them", r.Service, r.Said)
 	case Unreachable:
 		return fmt.Sprintf("can't reach %s: %s", r.where(), r.Said)
 	case NoAnswer:
@@ -126,10 +136,19 @@ func (r Report) clock() string {
 func (r Report) Unanswered(a *Attempt, err error) Report {
 	var (
 		authority x509.UnknownAuthorityError
+		invalid   x509.CertificateInvalidError
 		dns       *net.DNSError
 		op        *net.OpError
 	)
+	if a.ctx.Err() != nil { // the SDK then reports only the context's error
+		err = cmp.Or(a.exchange.Failure(), err)
+	}
 	switch {
+	case a.LacksCredentials():
+		r.Cause, r.Said = NoCredentials, strings.TrimSpace(innermost(err).Error())
+		if a.ctx.Err() != nil {
+			r.Said = "no answer"
+		}
 	case errors.Is(err, http.ErrSchemeMismatch):
 		r.Cause = WrongScheme
 	case errors.As(err, &authority):
@@ -139,6 +158,10 @@ func (r Report) Unanswered(a *Attempt, err error) Report {
 		if r.Advice == "" {
 			r.Advice = "storage.endpoint and the machine's DNS"
 		}
+	case dns != nil:
+		r.Cause, r.Said = NoNameServer, dns.Err
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
+		r.Cause, r.Said = CertificateTime, invalid.Detail
 	case errors.As(err, &op) && op.Op == "dial":
 		r.Cause, r.Said = Unreachable, op.Err.Error()
 	case context.Cause(a.ctx) != nil:

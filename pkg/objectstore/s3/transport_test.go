@@ -1,0 +1,75 @@
+package s3
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+const expiredKey = `{"Code":"Success","AccessKeyId":"id","SecretAccessKey":"secret","Token":"t","Expiration":"2001-01-01T00:00:00Z"}`
+
+// serveCredentials makes h the only source of credentials, under the given variable.
+func serveCredentials(t *testing.T, variable string, h http.HandlerFunc) Config {
+	for _, e := range os.Environ() {
+		if name, _, _ := strings.Cut(e, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
+	server := httptest.NewServer(h)
+	t.Cleanup(server.Close)
+	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.URL)
+	t.Setenv(variable, server.URL)
+	return Config{Bucket: "b", Region: "us-east-1", Endpoint: server.URL, PathStyle: true}
+}
+
+// TestContainerCredentials checks the SDK's one client that ignores the option HTTPClient.
+func TestContainerCredentials(t *testing.T) {
+	var requests atomic.Int32
+	cfg := serveCredentials(t, "AWS_CONTAINER_CREDENTIALS_FULL_URI", func(w http.ResponseWriter, r *http.Request) {
+		switch requests.Add(1) {
+		case 1:
+			<-r.Context().Done()
+		case 2:
+			fmt.Fprint(w, expiredKey)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+	cfg.Timeout = time.Second
+	s, err := Open(t.Context(), cfg)
+	if err != nil {
+		t.Fatalf("got %v, want a second request after the first has hung", err)
+	}
+	defer s.Close()
+	_, err = s.Get(t.Context(), "k")
+	if err == nil || errors.Is(err, objectstore.ErrNotFound) || !strings.Contains(err.Error(), "no credentials") {
+		t.Errorf("got %v, want the credentials named as the cause", err)
+	}
+}
+
+// TestMetadataKeepsItsFallback simulates a container that gets no answer to its request for a token.
+func TestMetadataKeepsItsFallback(t *testing.T) {
+	cfg := serveCredentials(t, "AWS_EC2_METADATA_SERVICE_ENDPOINT", func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method == http.MethodPut:
+			<-r.Context().Done()
+		case strings.HasSuffix(r.URL.Path, "/"):
+			fmt.Fprint(w, "role")
+		default:
+			fmt.Fprint(w, strings.Replace(expiredKey, "2001", "2999", 1))
+		}
+	})
+	if _, err := Open(t.Context(), cfg); err != nil {
+		t.Errorf("got %v, want credentials by the older protocol", err)
+	}
+}

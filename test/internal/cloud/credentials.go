@@ -1,0 +1,80 @@
+package cloud
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// No bucket can have these names.
+const (
+	stsPath   = "/_sts"
+	tokenPath = "/_token"
+)
+
+// AWSRole returns the variables with which a process gets the given key through a web identity, as
+// on EKS, and must get it again whenever it expires. The S3 servers know no sessions, so they would
+// still accept an expired key.
+func (f *Front) AWSRole(t testing.TB, accessKey, secretKey string) []string {
+	t.Helper()
+	token := filepath.Join(filepath.Dir(f.Bundle), "token")
+	must(t, os.WriteFile(token, []byte(accessKey+" "+secretKey), 0o644))
+	return []string{
+		"AWS_ACCESS_KEY_ID=",
+		"AWS_SECRET_ACCESS_KEY=",
+		"AWS_EC2_METADATA_DISABLED=true",
+		"AWS_ROLE_ARN=arn:aws:iam::000000000000:role/netsy",
+		"AWS_WEB_IDENTITY_TOKEN_FILE=" + token,
+		"AWS_ENDPOINT_URL_STS=" + f.URL + stsPath,
+	}
+}
+
+// GoogleAccount returns the variables with which a process gets its tokens from the Front.
+func (f *Front) GoogleAccount(t testing.TB) []string {
+	t.Helper()
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	must(t, err)
+	account, err := json.Marshal(map[string]string{
+		"type":         "service_account",
+		"client_email": "netsy@project.invalid",
+		"token_uri":    f.URL + tokenPath,
+		"private_key":  string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})),
+	})
+	must(t, err)
+	file := filepath.Join(filepath.Dir(f.Bundle), "account.json")
+	must(t, os.WriteFile(file, account, 0o644))
+	return []string{"GOOGLE_APPLICATION_CREDENTIALS=" + file}
+}
+
+// IgnoreNextRenewal leaves the next request for credentials without an answer.
+func (f *Front) IgnoreNextRenewal() { f.ignoreRenewal.Store(true) }
+
+// WillIgnoreRenewal reports whether that request is still to come.
+func (f *Front) WillIgnoreRenewal() bool { return f.ignoreRenewal.Load() }
+
+func (f *Front) renew(w http.ResponseWriter, r *http.Request) {
+	switch {
+	case f.ignoreRenewal.Swap(false):
+		_, _ = io.Copy(io.Discard, r.Body) // only then does the server notice that the client has left
+		<-r.Context().Done()
+	case r.URL.Path == tokenPath:
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"access_token":"token","token_type":"Bearer","expires_in":%.0f}`, f.opts.CredentialsLast.Seconds())
+	default:
+		accessKey, secretKey, _ := strings.Cut(r.FormValue("WebIdentityToken"), " ")
+		fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
+<AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s</SecretAccessKey><SessionToken></SessionToken><Expiration>%s</Expiration>
+</Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`,
+			accessKey, secretKey, time.Now().Add(f.opts.CredentialsLast).UTC().Format(time.RFC3339Nano))
+	}
+}
