@@ -7,9 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -93,15 +95,21 @@ func (m *Monitor) probeLink(ctx context.Context, nodeID string, l *link) bool {
 	if !ok {
 		return false
 	}
-	client, conn, err := m.cfg.Dialer.Dial(ctx, registry.NodeRef{NodeID: nodeID}, address)
+	// The first call includes the handshakes. It isn't timed, and each step restarts its timeout.
+	every := fitness.Network.ProbeEvery()
+	turn, cancel := progress.WithTimeout(ctx, every, nil)
+	defer cancel()
+	client, conn, err := m.cfg.Dialer.Dial(turn, registry.NodeRef{NodeID: nodeID}, address)
 	if err != nil {
 		return false
 	}
 	defer conn.Close()
-	probe := l.ProbeUntimed // the first call includes the handshakes, which take several round trips
+	probe := l.ProbeUntimed
 	for i := 0; i < probesPerConnection && err == nil && ctx.Err() == nil; i, probe = i+1, l.Probe {
-		next := wait.Tick(fitness.Network.ProbeEvery())
-		turn, cancel := context.WithTimeout(ctx, fitness.Network.ProbeEvery())
+		next := wait.Tick(every)
+		if i > 0 {
+			turn, cancel = context.WithTimeout(ctx, every+peer.RoundTrip(conn))
+		}
 		probe(func() error {
 			var answer *pb.NodeState
 			answer, err = client.GetNodeState(turn, &pb.GetNodeStateRequest{})

@@ -5,13 +5,12 @@ import (
 	"errors"
 	"net"
 	"strings"
-	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/dial"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -31,6 +30,7 @@ const (
 	CutFromBucket // the node doesn't find the caller's certificate in the bucket
 	Denied        // the caller's role may not make the call
 	OtherNode     // another node, or another incarnation, answers at the address
+	NoNameServer  // the lookup of its name gets no answer
 )
 
 // IsExpiry reports whether either side's certificate has expired, which shows that the node runs.
@@ -97,43 +97,35 @@ func (e *handshakeError) Error() string              { return e.call.Error() }
 func (e *handshakeError) Unwrap() []error            { return []error{e.call, e.handshake} }
 func (e *handshakeError) GRPCStatus() *status.Status { return status.Convert(e.call) }
 
-// handshakes remembers the result of a client's last handshake.
-type handshakes struct {
-	credentials.TransportCredentials
-	last *atomic.Pointer[error] // shared with clones
-}
-
-func (h handshakes) Clone() credentials.TransportCredentials {
-	return handshakes{h.TransportCredentials.Clone(), h.last}
-}
-
-func (h handshakes) ClientHandshake(
-	ctx context.Context, authority string, raw net.Conn,
-) (net.Conn, credentials.AuthInfo, error) {
-	conn, info, err := h.TransportCredentials.ClientHandshake(ctx, authority, raw)
-	h.last.Store(&err)
-	return conn, info, err
-}
-
-// explain adds the last handshake's error, if any, to the error of a call without a connection.
-func (h handshakes) explain(err error) error {
-	if last := h.last.Load(); last != nil && *last != nil && status.Code(err) == codes.Unavailable {
-		return &handshakeError{err, *last}
+// explain adds what gRPC has dropped to the error of a call without a connection: the error of the
+// last handshake, or that the name server is silent.
+func (c *Conn) explain(err error) error {
+	if code := status.Code(err); code != codes.Unavailable && code != codes.DeadlineExceeded {
+		return err
+	}
+	host, _, _ := net.SplitHostPort(c.address) // an invalid address has no lookup
+	if unresolved := dial.Default.Unresolved(host); unresolved != nil {
+		return WithCause(NoNameServer, status.Error(status.Code(err), unresolved.Error()))
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failure != nil && status.Code(err) == codes.Unavailable {
+		return &handshakeError{err, c.failure}
 	}
 	return err
 }
 
-func (h handshakes) unary(
+func (c *Conn) unary(
 	ctx context.Context, method string, request, reply any,
 	conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
 ) error {
-	return h.explain(invoke(ctx, method, request, reply, conn, opts...))
+	return c.explain(invoke(ctx, method, request, reply, conn, opts...))
 }
 
-func (h handshakes) stream(
+func (c *Conn) stream(
 	ctx context.Context, desc *grpc.StreamDesc,
 	conn *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
 	s, err := open(ctx, desc, conn, method, opts...)
-	return s, h.explain(err)
+	return s, c.explain(err)
 }

@@ -13,16 +13,28 @@ type NodeDialer interface {
 	Dial(ctx context.Context, node registry.NodeRef, address string) (pb.PeerClient, io.Closer, error)
 }
 
-// State requests the state of n over a new connection. It returns nil if the request fails, or if another node answers.
+// State requests the state of n. It returns nil if the request fails, or if another node answers.
 func State(ctx context.Context, d NodeDialer, n registry.Node, request *pb.GetNodeStateRequest) *pb.NodeState {
+	ask := func(client pb.PeerClient) *pb.NodeState {
+		s, err := client.GetNodeState(ctx, request)
+		if err != nil || s.GetNodeId() != n.NodeID {
+			return nil
+		}
+		return s
+	}
+	if lender, ok := d.(interface {
+		borrow(nodeID, address string) pb.PeerClient
+	}); ok {
+		if client := lender.borrow(n.NodeID, n.PeerAddress()); client != nil {
+			if s := ask(client); s != nil || ctx.Err() != nil {
+				return s
+			}
+		}
+	}
 	client, conn, err := d.Dial(ctx, n.Ref(), n.PeerAddress())
 	if err != nil {
 		return nil
 	}
 	defer conn.Close()
-	s, err := client.GetNodeState(ctx, request)
-	if err != nil || s.GetNodeId() != n.NodeID {
-		return nil
-	}
-	return s
+	return ask(client)
 }

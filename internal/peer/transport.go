@@ -5,13 +5,12 @@ package peer
 import (
 	"context"
 	"io"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/keepalive"
 
+	"github.com/netsy-io/netsy/internal/base/dial"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -39,9 +38,9 @@ type Dialer struct {
 	ClusterID string
 }
 
-// Dial makes a client for the node at address. It doesn't wait for the connection.
-func (d Dialer) Dial(_ context.Context, n registry.NodeRef, address string) (pb.PeerClient, io.Closer, error) {
-	conn, err := d.Connect(n.NodeID, address)
+// Dial makes a client for the node at address. It doesn't wait for the connection. See Conn for the use of ctx.
+func (d Dialer) Dial(ctx context.Context, n registry.NodeRef, address string) (pb.PeerClient, io.Closer, error) {
+	conn, err := destination{d, n.NodeID, address}.connect(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -50,18 +49,25 @@ func (d Dialer) Dial(_ context.Context, n registry.NodeRef, address string) (pb.
 
 // Connect is Dial for the other services of the peer port.
 func (d Dialer) Connect(nodeID, address string) (*grpc.ClientConn, error) {
-	want := identity.ExpectNode(d.ClusterID, nodeID)
-	creds := handshakes{d.Source.ClientCredentials(want), new(atomic.Pointer[error])}
-	return identity.Dial(address, creds,
-		grpc.WithUnaryInterceptor(creds.unary), grpc.WithStreamInterceptor(creds.stream),
+	conn, err := destination{d, nodeID, address}.open(context.Background())
+	return conn.ClientConn, err
+}
+
+func (d destination) open(ctx context.Context) (*Conn, error) {
+	want := identity.ExpectNode(d.dialer.ClusterID, d.nodeID)
+	return Open(ctx, d.address, d.dialer.Source.ClientCredentials(want),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: keepaliveEvery, Timeout: keepaliveEvery / 2}),
 		grpc.WithInitialWindowSize(streamWindow), grpc.WithInitialConnWindowSize(connectionWindow),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)),
-		grpc.WithConnectParams(grpc.ConnectParams{
-			// Reconnect quickly to a restarted node. gRPC's default backoff grows to two minutes.
-			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
-			MinConnectTimeout: 2 * time.Second,
-		}))
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)))
+}
+
+// Learn looks up the members' names in advance, so that a later Dial needs no name server.
+func (Dialer) Learn(members []*pb.Member) {
+	for _, m := range members {
+		for _, u := range m.PeerUrls {
+			dial.Default.Learn(registry.Address(u))
+		}
+	}
 }
 
 // Probe checks whether a process is running at address, even if it has another CA.

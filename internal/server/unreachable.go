@@ -102,6 +102,9 @@ func (d *process) whyUnreachable(ctx context.Context, nodeID, address string) st
 		return ""
 	case errors.Is(err, identity.ErrWrongName):
 		return fmt.Sprintf("a node other than %s answers at %s, so the machines' addresses aren't unique: %s", nodeID, address, otherAddress)
+	case errors.As(err, new(*net.DNSError)):
+		return fmt.Sprintf("the name of node %s can't be resolved in time (%v): check this machine's DNS servers, or %s",
+			nodeID, err, otherAddress)
 	case dial != nil && dial.Op == "dial":
 		_, peer, _ := net.SplitHostPort(d.AdvertisePeer)
 		_, election, _ := net.SplitHostPort(d.AdvertiseElection)

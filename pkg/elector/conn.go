@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
@@ -139,6 +141,7 @@ func (c *conn) session(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer c.try.Do(func() { close(c.tried) })
+	ctx, connecting := progress.Track(ctx)
 	reg := c.registration()
 	addr := reg.PeerAddress()
 	client, closer, err := c.leader.e.opt.Dialer.Dial(ctx, reg.Ref(), addr)
@@ -154,7 +157,12 @@ func (c *conn) session(ctx context.Context) error {
 	c.leader.mu.Unlock()
 	c.try.Do(func() { close(c.tried) })
 
-	silence := time.AfterFunc(c.leader.e.opt.missedAfter(), func() { cancel(errSilent) })
+	// Each step of the connection restarts the wait for the first heartbeat. Later, a distant node
+	// gets the time to repeat a lost packet.
+	silent := func() { cancel(errSilent) }
+	connected := connecting.AfterIdle(c.leader.e.opt.missedAfter(), silent)
+	defer connected()
+	silence := time.AfterFunc(math.MaxInt64, silent)
 	defer silence.Stop()
 	stream, err := client.Heartbeats(ctx)
 	if err != nil {
@@ -168,7 +176,8 @@ func (c *conn) session(ctx context.Context) error {
 			}
 			return fmt.Errorf("elector: heartbeats from %s: %w", addr, err)
 		}
-		silence.Reset(c.leader.e.opt.missedAfter())
+		connected()
+		silence.Reset(c.leader.e.opt.missedAfter() + 2*peer.RoundTrip(closer))
 		if err := c.answer(stream, hb); err != nil {
 			return fmt.Errorf("elector: answering %s: %w", addr, err)
 		}

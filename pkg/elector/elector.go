@@ -49,14 +49,19 @@ func New(opt Options) (*Elector, error) {
 	e, keys := &Elector{opt: opt}, encryption.Of(opt.Store)
 	e.reg = registry.ForServer(opt.Store, opt.ClusterID, keys).WithWitness(&e.lastSeen)
 	var ask func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error)
+	var roundTrip func() time.Duration
 	if opt.ElectorCredentials != nil || opt.DialElector != nil {
 		e.asker = &asker{creds: opt.ElectorCredentials, given: opt.DialElector, gone: e.holderGone}
-		ask = e.asker.ask
+		if d, ok := opt.Dialer.(interface{ Learn([]*peerpb.Member) }); ok {
+			e.asker.learn = d.Learn
+		}
+		ask, roundTrip = e.asker.ask, e.asker.roundTrip
 	}
 	lock, err := leaderlock.New(leaderlock.Options{
 		Store: opt.Store, Keys: keys, Key: LockKey, ClusterID: opt.ClusterID,
 		LeaderID: opt.LeaderID, Address: opt.AdvertiseAddr, Sole: opt.SoleLeaderID,
-		Ask: ask, Connectivity: e.connectivity, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
+		Ask: ask, RoundTrip: roundTrip,
+		Connectivity: e.connectivity, RenewEvery: opt.LockRenewEvery, Timeout: opt.LockTimeout, Logger: opt.Logger,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("elector: %w", err)

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/dial"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -101,6 +103,9 @@ func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 	if i := slices.IndexFunc(missing, l.certificateExpired); i >= 0 { // the node is running, so its disk is not lost
 		return fmt.Errorf("%w; %s can't be reached because a certificate has expired: renew it (docs/guides/tls.md#an-expired-certificate)", cause, missing[i])
 	}
+	if i := slices.IndexFunc(missing, l.unresolved); i >= 0 { // nothing is known about the node yet
+		return fmt.Errorf("%w; the name of %s can't be resolved, because the name server doesn't answer", cause, missing[i])
+	}
 	if contradicted(cause) { // the bucket has lost writes too, which is more than the operator has accepted
 		return cause
 	}
@@ -121,6 +126,18 @@ func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 		return cause
 	}
 	return l.giveUp(ctx, heard, missing, end.Last)
+}
+
+// unresolved reports whether the leader can't dial a node for lack of an answer from the name server.
+func (l *leader) unresolved(ref registry.NodeRef) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c := l.nodes[ref.NodeID]
+	if c == nil {
+		return false
+	}
+	host, _, _ := net.SplitHostPort(c.reg.PeerAddress()) // an invalid address has no lookup
+	return dial.Default.Unresolved(host) != nil
 }
 
 // giveUp begins the next epoch without a Primary and without the missing disks, as netsyctl cluster recover does.

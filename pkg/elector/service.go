@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
@@ -74,11 +73,12 @@ type asker struct {
 	creds credentials.TransportCredentials
 	dial  []grpc.DialOption // additional options, for tests
 	addr  string
-	conn  *grpc.ClientConn // the connection to addr, or nil
+	conn  *peer.Conn // the connection to addr, or nil
 
 	given func(address string) peerpb.ElectionClient // see Options.DialElector
 
 	gone    func(context.Context, []*peerpb.Member) bool // see Elector.holderGone
+	learn   func([]*peerpb.Member)                       // see peer.Dialer.Learn; may be nil
 	members []*peerpb.Member                             // from the last answer
 
 	last atomic.Pointer[peerpb.ListMembersResponse] // nil if the last request failed
@@ -98,12 +98,16 @@ func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe
 	a.last.Store(r)
 	if err == nil {
 		a.members = r.Members
+		if a.learn != nil {
+			a.learn(r.Members)
+		}
 		return leaderlock.Answer{Renewal: r.LockWriteId, ID: r.AnswerId, IsStandby: r.IsStandby, OtherStandby: r.OtherStandby}, nil
 	}
 	if peer.CauseOf(err) == peer.NothingListens && a.gone != nil && a.gone(ctx, a.members) {
 		err = errors.Join(leaderlock.ErrHolderGone, err)
 	}
-	if status.Code(err) == codes.DeadlineExceeded { // the host may be gone, and its name may later resolve to another address
+	// The host may be gone, and its name may later resolve to another address.
+	if status.Code(err) == codes.DeadlineExceeded && a.conn != nil && !a.conn.Advancing() {
 		err = errors.Join(err, a.close())
 	}
 	return leaderlock.Answer{}, fmt.Errorf("elector: asking %s at %s: %w", h.LeaderID, h.Address, err)
@@ -147,6 +151,8 @@ func (e *Elector) lostLeader(ctx context.Context, m *peerpb.Member) bool {
 	}
 }
 
+func (a *asker) roundTrip() time.Duration { return peer.RoundTrip(a.conn) }
+
 func (a *asker) client(addr string) (peerpb.ElectionClient, error) {
 	if a.given != nil {
 		return a.given(addr), nil
@@ -163,13 +169,8 @@ func (a *asker) connect(addr string) error {
 	if err := a.close(); err != nil {
 		return err
 	}
-	conn, err := identity.Dial(addr, a.creds, append([]grpc.DialOption{
+	conn, err := peer.Open(context.Background(), addr, a.creds, append([]grpc.DialOption{
 		grpc.WithInitialWindowSize(identity.StreamWindow), // with a dynamic window, gRPC follows each answer with a ping
-		grpc.WithConnectParams(grpc.ConnectParams{
-			// Reconnect quickly to a restarted elector. gRPC's default backoff grows to two minutes.
-			Backoff:           backoff.Config{BaseDelay: 100 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
-			MinConnectTimeout: time.Second,
-		}),
 	}, a.dial...)...)
 	if err != nil {
 		return fmt.Errorf("elector: connecting to the elector at %s: %w", addr, err)

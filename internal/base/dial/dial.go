@@ -84,11 +84,15 @@ func (d *Dialer) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return nil, &net.OpError{Op: "dial", Net: "tcp", Err: l.err}
 }
 
-// Learn looks up the host of address in the background unless it is known, for a later Dial.
-func (d *Dialer) Learn(address string) {
-	if name, _, ok := split(address); ok && len(d.state(name).known) == 0 {
-		d.resolve(name)
+// Learn starts a lookup of the host of address, and returns a channel that is closed at its end. It
+// returns nil if a Dial would not have to wait for one.
+func (d *Dialer) Learn(address string) <-chan struct{} {
+	name, _, ok := split(address)
+	if !ok || len(d.state(name).known) > 0 {
+		return nil
 	}
+	l, _ := d.resolve(name)
+	return l.done
 }
 
 // Unresolved returns an error if a dial of the named host is waiting for the name server, or has

@@ -94,6 +94,9 @@ func (l *Lock) await(ctx context.Context, w *watch) error {
 // ask probes the holder. If the holder is already silent, the probe times out no later than when the lock can be taken.
 func (l *Lock) ask(ctx context.Context, h Holder, w *watch) error {
 	timeout := time.Duration(askTimeout)
+	if l.o.RoundTrip != nil {
+		timeout += l.o.RoundTrip()
+	}
 	if w.silent > 0 {
 		timeout = min(timeout, l.untilFree(w))
 	}

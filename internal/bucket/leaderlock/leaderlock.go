@@ -57,6 +57,9 @@ type Options struct {
 	// unreachable or does not lead. Probes replace most reads of the lock, and let this process become the standby.
 	Ask func(context.Context, Holder, Probe) (Answer, error)
 
+	// RoundTrip, if set, returns the distance to the holder, which extends the timeout of Ask.
+	RoundTrip func() time.Duration
+
 	// Connectivity returns the value to record with each renewal. If it is nil, or returns nil, the holder is never
 	// challenged.
 	Connectivity func() *Connectivity

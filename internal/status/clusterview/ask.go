@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -132,13 +133,13 @@ type Unflushed struct {
 	TimeLeft         time.Duration // time until puts are refused, or 0 unless uploads are overdue
 }
 
-// AskAll queries all nodes concurrently and returns the results sorted by node id. It returns within about AskTimeout.
+// AskAll queries all nodes concurrently and returns the results sorted by node id. A silent node takes AskTimeout.
 func AskAll(ctx context.Context, nodes []registry.Node, ask Ask) []Asked {
 	out := make([]Asked, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
 		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, AskTimeout)
+			ctx, cancel := progress.WithTimeout(ctx, AskTimeout, nil)
 			defer cancel()
 			out[i] = Asked{Registered: n}
 			s, err := ask(ctx, n)

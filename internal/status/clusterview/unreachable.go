@@ -22,6 +22,7 @@ var reasons = map[peer.Cause]struct {
 	peer.Unknown:        {NoAnswer, false},
 	peer.NothingListens: {"connection refused: nothing listens at its address", true},
 	peer.NoSuchHost:     {"its address is a name that can't be resolved here", true},
+	peer.NoNameServer:   {"the name server doesn't answer here, so its name can't be resolved", true},
 	peer.NoRoute:        {"there is no route to its address", true},
 	peer.Timeout:        {"no answer in time", true},
 	peer.Broken:         {"the connection broke", true},
