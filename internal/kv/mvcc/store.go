@@ -182,7 +182,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 	s.watermark.file = s.lock
 	useSpareRoom(s.lock)
 	if err := s.openFile(ctx, o); err != nil {
-		return nil, err
+		return nil, explainOpen(o.Dir, err)
 	}
 	keepSpareRoom(s.lock)
 	s.readMarks()
@@ -190,6 +190,18 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 	s.purger = newPurger(s)
 	s.purger.start()
 	return s, nil
+}
+
+// explainOpen adds the cause if dir takes no new file. SQLite reports that as a missing file.
+func explainOpen(dir string, err error) error {
+	if !errors.Is(err, ErrDisk) {
+		return err
+	}
+	f, cause := os.CreateTemp(dir, "probe")
+	if cause != nil {
+		return fmt.Errorf("no file can be created (%w): check free space, free inodes and permissions: %w", cause, err)
+	}
+	return errors.Join(err, f.Close(), os.Remove(f.Name()))
 }
 
 func (s *Store) openFile(ctx context.Context, o Options) (err error) {
