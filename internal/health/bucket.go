@@ -13,10 +13,12 @@ import (
 )
 
 const (
-	// probeTimeout bounds each request of a probe of the bucket.
+	// probeTimeout bounds each request of a probe of the bucket. They are too small to show progress.
 	probeTimeout = 2 * time.Second
 	// uploadLateAfter is the duration after which an upload counts as late. No normal upload takes that long.
 	uploadLateAfter = 2 * time.Second
+	// slowUploadAfter is the duration after which an advancing upload shows an uplink that is too slow.
+	slowUploadAfter = 5 * time.Second
 	// giveWayAfter is how long a Primary that can't reach the bucket waits before it asks to be replaced. It applies
 	// only if the elector runs an earlier version. An elector that can't reach the bucket either has lost its lock by
 	// then.
@@ -59,7 +61,8 @@ func (m *Monitor) probeBucket(ctx context.Context) {
 			worked = time.Now()
 		}
 		f := m.Facts()
-		late := m.cfg.Reach.Late() || f.UploadWait > uploadLateAfter
+		late := m.cfg.Reach.Late() || f.UploadWait > uploadLateAfter ||
+			stallOf(m.cfg.Reach.Uploads(), stallCountsAfter) != nil
 		reasons := probeReasons{
 			trouble:   bad || late || m.cfg.Reach.Away().Err != nil || m.askedToProbe(fitness.Bucket),
 			noElector: !f.Heard,
@@ -87,6 +90,9 @@ func (m *Monitor) giveWay() {
 
 // checkBucket returns nil if this node can read and write the bucket.
 func (m *Monitor) checkBucket(ctx context.Context) error {
+	if m.cfg.Reach.Uploads().Rate > 0 {
+		return nil // the bucket works, and a probe would only measure the queue of a full link
+	}
 	read, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if object, err := m.cfg.Store.Get(read, registry.ClusterKey); err == nil {
@@ -98,6 +104,9 @@ func (m *Monitor) checkBucket(ctx context.Context) error {
 	write, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if err := objectstore.Writable(write, m.cfg.Store); err != nil {
+		return err
+	}
+	if err := stallOf(m.cfg.Reach.Uploads(), stallCountsAfter); err != nil {
 		return err
 	}
 	if m.Facts().Stalled {

@@ -62,7 +62,7 @@ func (m *Monitor) Vitals() *pb.Vitals {
 	unheard, _ := m.Contact()
 	v := &pb.Vitals{
 		Disk:         m.disk.Read(),
-		Bucket:       m.bucket.Read(),
+		Bucket:       m.bucketReading(),
 		Links:        map[string]*pb.Reading{},
 		UnheardNanos: int64(unheard),
 		Unfit:        m.unfit(m.cfg.NodeID),

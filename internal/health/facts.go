@@ -48,6 +48,7 @@ type Facts struct {
 	Busy       bool          // records are waiting for the disk
 	Stalled    bool          // writes have waited for the object log for a long time
 	UploadWait time.Duration // how long the current upload has been running
+	SlowUplink float64       // bytes a second that the bucket takes, if that holds writers back; otherwise 0
 	BacklogAge time.Duration // the age of the oldest write overdue for upload, or 0
 	TimeLeft   time.Duration // time until puts are refused; set along with BacklogAge
 

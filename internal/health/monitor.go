@@ -73,6 +73,7 @@ type Monitor struct {
 	joined       bool
 	faultSince   time.Time // zero while the machine has no fault
 	releasable   bool
+	proof        proof
 	leftOutSince time.Time // zero unless a peer has a Primary, and this node has none
 }
 
@@ -109,8 +110,14 @@ func (m *Monitor) Facts() *Facts {
 	m.cfg.Node.Observe(f)
 	f.SinceContact, f.Heard = m.Contact()
 	f.PrimaryUnfit, f.PrimaryAnswers = m.unfit(f.Primary) != nil, m.answersAsPrimary(f.Primary)
+	uploads := m.cfg.Reach.Uploads()
+	if f.UploadWait >= slowUploadAfter && f.SlowUplink == 0 {
+		f.SlowUplink = uploads.Rate
+	}
 	if outage := m.cfg.Reach.Away(); outage.Lasts() {
 		f.Unavailable = outage.Describe()
+	} else if err := stallOf(uploads, stallReportedAfter); err != nil && outage.Err == nil {
+		f.Unavailable = err.Error()
 	}
 	leftOut := m.observePeers(f) && !f.HasLeader
 	m.mu.Lock()
@@ -224,7 +231,7 @@ func (m *Monitor) Probe(ctx context.Context) {
 	m.locked(func() { m.servingSince = time.Now() })
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for _, probe := range []func(context.Context){m.probeDisk, m.probeBucket, m.probeLinks, m.logChanges} {
+	for _, probe := range []func(context.Context){m.probeDisk, m.probeBucket, m.tryUploads, m.probeLinks, m.logChanges} {
 		wg.Go(func() { probe(ctx) })
 	}
 	for _, check := range []func(context.Context){m.awaitTransaction, m.readLock, m.checkRecovery} {

@@ -63,6 +63,10 @@ func readiness(f *Facts) findings.Readiness {
 			"writes continue until the loss window is over%s", colon(unavailable))
 	case f.HasLeader && unavailable != "":
 		return but(findings.CodeStorage, "this node can't be elected%s", colon(unavailable))
+	case f.HasLeader && f.SlowUplink > 0:
+		return but(findings.CodeSlowUplink,
+			"its uplink to object storage is too slow for the write rate: it carries about %.1f Mbit/s",
+			f.SlowUplink*8/1e6)
 	case f.HasLeader && f.HandsOver:
 		return but(findings.CodeHandingOver,
 			"this node is Primary and is handing over on request: writes wait")

@@ -112,6 +112,10 @@ func TestReadiness(t *testing.T) {
 			t.Errorf("%+v: %+v", s, r)
 		}
 	})
+	slow := readiness(&Facts{HasLeader: true, Commits: ByVoters, SlowUplink: 250_000})
+	if count[slow.Warning.Code]++; !slow.OK() || !strings.HasSuffix(slow.Warning.Reason, "2.0 Mbit/s") {
+		t.Errorf("got %+v, want a warning that names the rate", slow)
+	}
 	for _, c := range findings.Codes {
 		if count[c] == 0 && c != findings.CodeCertificate && c != findings.CodeHistory { // each has a test of its own
 			t.Errorf("%s is never said", c)

@@ -26,6 +26,7 @@ const (
 	CodeExpired     = findings.CodeExpired
 	CodeHandingOver = findings.CodeHandingOver
 	CodeCertificate = findings.CodeCertificate
+	CodeSlowUplink  = findings.CodeSlowUplink
 	CodeQuota       = findings.CodeQuota
 )
 

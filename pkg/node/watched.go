@@ -79,7 +79,7 @@ func observeTerm(f *health.Facts, term *primary.Term) {
 		f.Commits = health.ByVoters
 	}
 	f.DiskFull, f.Busy = term.DiskFull(), term.Busy()
-	f.Stalled, f.UploadWait = term.Stalled(), term.UploadWait()
+	f.Stalled, f.UploadWait, f.SlowUplink = term.Stalled(), term.UploadWait(), term.PacedRate()
 	if left, ok := term.TimeLeft(); ok {
 		f.BacklogAge, f.TimeLeft = term.Unflushed().Age, left
 	}

@@ -316,10 +316,15 @@ func withRetries[T any](ctx context.Context, request func() (T, error)) (T, erro
 }
 
 // Writable checks that an object can be created now. Unlike Probe, it doesn't verify the store's guarantees.
-func Writable(ctx context.Context, s Store) error {
+func Writable(ctx context.Context, s Store) error { return Accepts(ctx, s, 0) }
+
+// Accepts is like Writable, for an object of at least size bytes.
+func Accepts(ctx context.Context, s Store, size int) error {
+	body := content("write", 0)
+	body = append(body, make([]byte, max(size-len(body), 0))...)
 	p := newProbe(ctx, s, 1)
 	defer p.cleanUp()
-	_, err := s.Put(ctx, p.key(0), content("write", 0), IfAbsent())
+	_, err := s.Put(ctx, p.key(0), body, IfAbsent())
 	p.created.Store(err == nil)
 	if errors.Is(err, ErrUnknownOutcome) { // delete without retries: the store is failing, and the object is probably absent
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanUpTimeout)

@@ -69,6 +69,15 @@ func (p pace) delay(bytes, waiting int64) time.Duration {
 	return time.Duration(min(seconds, longestDelay.Seconds()) * float64(time.Second))
 }
 
+// PacedRate returns the bytes a second that the bucket takes if writers are being slowed to match
+// it, and otherwise 0.
+func (t *Term) PacedRate() float64 {
+	if b := t.backlog.Load(); b != nil && time.Now().Before(b.pace.until) {
+		return b.pace.perSecond / writersShare
+	}
+	return 0
+}
+
 // slowDown delays a write of the given size while a working bucket is behind the writers.
 func (t *Term) slowDown(ctx context.Context, bytes int64) error {
 	b := t.backlog.Load()

@@ -102,6 +102,9 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 	case st.SetAside > 0:
 		return attention(fmt.Sprintf("%s has set aside %s that the cluster's history lacks.", n.NodeID, text.Plural(st.SetAside, "committed record")),
 			"Rewrite the records that you need: see docs/guides/something-is-lost.md#records-that-were-set-aside."), true
+	case Code(st.WarningCode) == CodeSlowUplink:
+		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning),
+			"Write less, or give it more bandwidth: see docs/guides/sizing.md#network."), true
 	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "See its log and the elector's for details."), true
 	case st.Lag > maxLag && !n.Primary:

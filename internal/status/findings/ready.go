@@ -26,13 +26,14 @@ const (
 
 	CodeHandingOver Code = "handing_over" // a warning: the Primary is stepping down on request, and writes wait
 	CodeCertificate Code = "certificate"  // a warning: etcd clients will refuse the node's certificate
+	CodeSlowUplink  Code = "slow_uplink"  // a warning: uploads advance, but hold writers back
 	CodeQuota       Code = "quota"        // a warning: the quota is nearly reached, or reached so that puts are refused
 )
 
 // Codes lists all codes.
 var Codes = []Code{
 	CodeOK, CodeFailed, CodeStopping, CodeStarting, CodeDisk, CodeHistory, CodeTakingOver, CodeLoading, CodeFollowing, CodeNoElector, CodeNoPrimary, CodeStorage,
-	CodeHandingOver, CodeCertificate, CodeQuota, CodeExpired,
+	CodeHandingOver, CodeCertificate, CodeQuota, CodeSlowUplink, CodeExpired,
 }
 
 // Readiness describes whether a node serves requests, and if not, why.

@@ -846,8 +846,11 @@ type Reading struct {
 	// The latency that the probes have reached for some seconds in total. A failed probe counts as
 	// hung. It is positive if there is a recent probe; older versions omit it.
 	SustainedNanos int64 `protobuf:"varint,6,opt,name=sustained_nanos,json=sustainedNanos,proto3" json:"sustained_nanos,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// For the bucket: the size of the uploads that stall or fail, if any. If the node is the Primary,
+	// its peers try an upload of that size.
+	StalledBytes  int64 `protobuf:"varint,7,opt,name=stalled_bytes,json=stalledBytes,proto3" json:"stalled_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Reading) Reset() {
@@ -918,6 +921,13 @@ func (x *Reading) GetCurrent() bool {
 func (x *Reading) GetSustainedNanos() int64 {
 	if x != nil {
 		return x.SustainedNanos
+	}
+	return 0
+}
+
+func (x *Reading) GetStalledBytes() int64 {
+	if x != nil {
+		return x.StalledBytes
 	}
 	return 0
 }
@@ -4363,7 +4373,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"LinksEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
-	"\x05value\x18\x02 \x01(\v2\x16.netsy.peer.v1.ReadingR\x05value:\x028\x01\"\xb4\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x16.netsy.peer.v1.ReadingR\x05value:\x028\x01\"\xd9\x01\n" +
 	"\aReading\x12\x10\n" +
 	"\x03bad\x18\x01 \x01(\bR\x03bad\x12\x1d\n" +
 	"\n" +
@@ -4372,7 +4382,8 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"worstNanos\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05error\x12\x18\n" +
 	"\acurrent\x18\x05 \x01(\bR\acurrent\x12'\n" +
-	"\x0fsustained_nanos\x18\x06 \x01(\x03R\x0esustainedNanos\"T\n" +
+	"\x0fsustained_nanos\x18\x06 \x01(\x03R\x0esustainedNanos\x12#\n" +
+	"\rstalled_bytes\x18\a \x01(\x03R\fstalledBytes\"T\n" +
 	"\x05Unfit\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1a\n" +
 	"\bresource\x18\x02 \x01(\tR\bresource\x12\x16\n" +

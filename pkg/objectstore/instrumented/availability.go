@@ -20,6 +20,8 @@ type Availability struct {
 	createFailed  bool   // a create failed in the write outage, so an overwrite doesn't prove recovery
 
 	late atomic.Int32 // the number of reads that have been waiting for at least lateAfter
+
+	uploads uploads
 }
 
 // Reach is the former name of [Availability].

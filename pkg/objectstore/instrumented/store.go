@@ -54,7 +54,9 @@ func (s *store) opened(start time.Time, o *objectstore.Object, err error) (*obje
 
 func (s *store) Put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {
 	start := time.Now()
+	ctx, done := s.m.Reach.uploads.watch(ctx, int64(len(body)))
 	v, err := s.inner.Put(ctx, key, body, cond)
+	done(err)
 	if err != nil && context.Cause(ctx) == objectstore.ErrAbandoned {
 		s.m.Operations.WithLabelValues("put", "abandoned").Inc()
 		return v, err
@@ -65,7 +67,9 @@ func (s *store) Put(ctx context.Context, key string, body []byte, cond objectsto
 
 func (s *store) PutStream(ctx context.Context, key string, body io.ReadSeeker, size int64, cond objectstore.Condition) (objectstore.Version, error) {
 	start := time.Now()
+	ctx, done := s.m.Reach.uploads.watch(ctx, size)
 	v, err := s.inner.PutStream(ctx, key, body, size, cond)
+	done(err)
 	s.written(start, cond, size, err)
 	return v, err
 }

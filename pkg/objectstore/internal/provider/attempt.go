@@ -51,7 +51,8 @@ func (a *Attempt) Close() { a.cancel() }
 // LacksCredentials reports whether a failed request never got beyond fetching its credentials. A
 // request that its caller ended at once shows nothing about them.
 func (a *Attempt) LacksCredentials() bool {
-	return !a.exchange.Begun() && (a.ctx.Err() == nil || time.Since(a.began) >= time.Second)
+	const atOnce = 250 * time.Millisecond
+	return !a.exchange.Begun() && (a.ctx.Err() == nil || time.Since(a.began) >= atOnce)
 }
 
 // Unanswered returns the error kind for a request that got no complete response.
