@@ -51,12 +51,14 @@ func (d probeReasons) probeDue(since time.Duration) bool {
 // probeBucket probes the bucket whenever that is due, until ctx ends.
 func (m *Monitor) probeBucket(ctx context.Context) {
 	probed, worked, tail, bad := time.Now(), time.Now(), m.Facts().Tail, false
-	for {
+	for tick := wait.Tick(fitness.Bucket.ProbeEvery()); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-wait.Tick(fitness.Bucket.ProbeEvery()):
+		case <-tick:
 		}
+		// A probe that outlasts a tick is followed at once, or a slow bucket's reading is never current.
+		tick = wait.Tick(fitness.Bucket.ProbeEvery())
 		if !bad {
 			worked = time.Now()
 		}

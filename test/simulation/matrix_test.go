@@ -166,13 +166,14 @@ func (c cell) stall() time.Duration {
 
 // makeExceptions relaxes the oracle for some cells.
 func (c cell) makeExceptions(s *scaler) {
+	attempts := time.Duration(1)
 	// A node whose requests succeed every few seconds isn't unfit, because a high error rate of the bucket itself looks
 	// the same. As Primary it serves at normal latency, but an upload may need several attempts.
 	if c.defect.ofBucket() && c.defect.failure == isIntermittent {
-		s.uploadWithin = 30 * time.Second
+		s.uploadWithin, attempts = 30*time.Second, 6
 	}
 	if c.start == withBacklog {
-		s.uploadWithin += backlogUpload
+		s.uploadWithin += attempts * backlogUpload
 	}
 }
 
@@ -492,6 +493,19 @@ func TestPrimaryStaysWithoutSuccessor(t *testing.T) {
 			g.eachMember(func(m *machine) { g.setDefect(m, defect{}) })
 		})
 	}
+}
+
+// TestPrimaryLosesAThrottledBucket uses a store on which the peers' probes take over a second.
+func TestPrimaryLosesAThrottledBucket(t *testing.T) {
+	s := groupSwarm(*seed)
+	s.OneWriteASecond = true
+	playIn(t, s, "writes-hang", 3, func(g *group) {
+		m := g.primary()
+		g.inject(m, defect{ofBucketWrites, isHung})
+		newScaler(g).expectService(greyStall)
+		g.excuse(greyStall)
+		g.unplug(m)
+	})
 }
 
 // TestKeyringRefused checks that a term outlasts an upload that must first read the keyring again.
