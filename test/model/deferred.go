@@ -64,6 +64,8 @@ func (c *Cfg) succDeferred(s0 *State, n int, emit emitFn) {
 	td := &t.Nd[n]
 	td.Log.add(mk(nd.Ep, 0))
 	t.Seals = c.listSeals(t.Seals, td)
+	c.waive(td, t.Rule)
+	c.markLeaseFree(&t)
 	c.docChanged(&t)
 	td.Role, td.Def, td.Com, td.Fst, td.Seals = active, td.Log.N, td.Tip, 0, Seals{}
 	emit(&t, c.logMatch(&t), kDefer, n, int(td.Def), 0)

@@ -164,6 +164,7 @@ func (c *Cfg) succJoint(s0 *State, p int, emit emitFn) {
 			}
 			td := &t.Nd[p]
 			td.Cas, td.Want = 1, x
+			c.waive(td, x)
 			if c.h.jointforget {
 				td.know(td.May[0])
 			}
@@ -191,6 +192,7 @@ func (c *Cfg) succJoint(s0 *State, p int, emit emitFn) {
 	if nd.Cas == 2 {
 		learned := t
 		learned.Nd[p].know(nd.Want)
+		c.settleWaiver(&learned.Nd[p], nd.Want)
 		emit(&learned, "", kCasLearn, p, 0, 0)
 	}
 	if c.h.unknowncas && t.DEp == nd.Ep { // reads cluster.json back and believes it

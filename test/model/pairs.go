@@ -48,8 +48,8 @@ var features = []feature{
 		c.Reads = true
 		c.beginByQuorum()
 	}},
-	{"lease", "reads under a lease, with two electors", kGrant, func(c *Cfg) {
-		c.Lease, c.AtOnce = true, false
+	{"lease", "reads under a lease, its waiver, and two electors", kGrant, func(c *Cfg) {
+		c.Lease, c.Waiver, c.AtOnce = true, true, false
 	}},
 	{"static", "a quorum of all voters", kQAck, func(c *Cfg) {
 		c.Static = 2

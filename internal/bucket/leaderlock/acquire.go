@@ -14,18 +14,18 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// acquire waits until this process holds the lock. It returns the version that it wrote, the time at which it sent
-// that write, and the time since which no other process can have acted as leader.
-func (l *Lock) acquire(ctx context.Context) (s seen, sent, vacant time.Time, err error) {
+// acquire waits until this process holds the lock. It returns the version that it wrote, and the time at which it
+// sent that write.
+func (l *Lock) acquire(ctx context.Context) (s seen, sent time.Time, err error) {
 	var w watch
 	w.resetName()
 	for {
 		now, err := l.read(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return seen{}, time.Time{}, time.Time{}, context.Cause(ctx)
+			return seen{}, time.Time{}, context.Cause(ctx)
 		case isPermanent(err):
-			return seen{}, time.Time{}, time.Time{}, err
+			return seen{}, time.Time{}, err
 		case err != nil:
 			l.o.Logger.Warn("can't read the leader lock, trying again", "event", logevent.LeaderLockUnreadable, "key", l.o.Key, "error", err)
 		case l.own(now) && now.Challenger.Session != "":
@@ -34,16 +34,17 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent, vacant time.Time, err
 			w.recordRead(now, time.Now())
 			if vacant, ok := l.free(now, &w, time.Now()); ok {
 				w.resetName()
+				l.noteVacant(vacant)
 				s, sent, err := l.changeHolder(ctx, now, l.o.LeaderID)
 				if err == nil || ctx.Err() != nil || isPermanent(err) {
-					return s, sent, vacant, err
+					return s, sent, err
 				}
 				w.recordRead(s, time.Now()) // the winner has no standby yet, so its timeout must count from now
 				l.o.Logger.Info("did not get the leader lock", "event", logevent.LeaderLockMissed, "key", l.o.Key, "reason", err)
 			}
 		}
 		if err := l.await(ctx, &w); err != nil {
-			return seen{}, time.Time{}, time.Time{}, err
+			return seen{}, time.Time{}, err
 		}
 	}
 }
@@ -127,8 +128,10 @@ func (l *Lock) untilFree(w *watch) time.Duration {
 func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bool) {
 	absent, released := lock.version == "", lock.LeaderID == ""
 	switch {
-	case absent || released || l.own(lock):
+	case absent || released || lock.Session == l.session:
 		return now, true
+	case l.own(lock): // the predecessor may have taken the lock early, just before it died
+		return now.Add(touch), true
 	case w.standsBy() && !w.answered.IsZero() && (w.gone || mayTakeOver(now, w.answered)):
 		return w.answered.Add(touch), true
 	case stale(now, w.since, l.o.Timeout):
@@ -136,6 +139,18 @@ func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bo
 	}
 	return time.Time{}, false
 }
+
+// noteVacant records the result of free. An earlier attempt may have taken effect, so its time holds too.
+func (l *Lock) noteVacant(vacant time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if vacant.After(l.vacant) {
+		l.vacant = vacant
+	}
+}
+
+// awaitVacant must precede giving the lock up, because the next holder assumes that nobody acts.
+func (l *Lock) awaitVacant() { time.Sleep(time.Until(l.Vacant())) }
 
 // own reports whether only this process, or a dead predecessor on its data directory, can have acted under the lock.
 func (l *Lock) own(lock seen) bool {

@@ -53,6 +53,7 @@ func (l *Lock) Challenge(ctx context.Context, s Status) error {
 // handOver transfers a challenged lock to the challenger. This process must have stopped acting as leader. A failure is
 // retried after the next read of the lock.
 func (l *Lock) handOver(ctx context.Context, from seen) {
+	l.awaitVacant()
 	to := from.Challenger
 	if _, _, err := l.write(ctx, from, body{LeaderID: to.LeaderID, Address: to.Address, Session: to.Session, HasKey: from.HasKey}); err != nil {
 		l.o.Logger.Info("leader lock not handed over", "event", logevent.LeaderLockNotReleased, "key", l.o.Key, "reason", err)

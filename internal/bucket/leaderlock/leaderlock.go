@@ -170,13 +170,10 @@ func (l *Lock) note(h Holder) {
 // the callback's error. Run also returns permanent errors, such as denied access or a damaged lock.
 func (l *Lock) Run(ctx context.Context, lead func(context.Context) error) error {
 	for {
-		s, sent, vacant, err := l.acquire(ctx)
+		s, sent, err := l.acquire(ctx)
 		if err != nil {
 			return err
 		}
-		l.mu.Lock()
-		l.vacant = vacant
-		l.mu.Unlock()
 		lost, err := l.lead(ctx, s, sent, lead)
 		if !lost {
 			return err

@@ -147,6 +147,21 @@ func TestStandbyTakesOverAtOnce(t *testing.T) {
 	})
 }
 
+// Whoever takes a released lock assumes that nobody acts.
+func TestEarlyTakeoverIsNotPassedOn(t *testing.T) {
+	bubble(t, func(t *testing.T, s objectstore.Store) {
+		p := askedPair(t, s, true)
+		time.Sleep(time.Minute)
+		p.gone.Store(true)
+		<-p.b.led
+		if p.b.stop(t); p.a.MayAct() {
+			t.Error("the old holder acts after its successor has released the lock")
+		}
+		p.a.cancel()
+		<-p.a.done
+	})
+}
+
 // A holder whose standby can't reach it drops the standby, and keeps leading.
 func TestHolderDropsStandby(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {

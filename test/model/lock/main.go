@@ -2,6 +2,9 @@
 // as leader, and when its read leases must have expired. Each rule can be disabled to show the shortest schedule that
 // fails without it.
 //
+// The standby may take the lock at any time. The old holder may then act for a moment longer, which
+// the new one allows for.
+//
 // There are two electors. Messages are implicit: requests and responses may be delayed arbitrarily, and a write may
 // take effect at any time or never. Any process may pause, because it acts only when the search selects it.
 package main
@@ -37,10 +40,11 @@ type elector struct {
 	named   [3]bool  // standbys that the newest version may name
 	shown   [3]uint8 // by name: age of the newest response that the standby has echoed
 	granted uint8    // age of its last read lease
-	vacant  uint8    // how long it has known that no other elector is acting
+	vacant  uint8    // touch, plus how long no other elector has been acting; less while one may still act
 
 	answer       [3]uint8 // by name: age of the newest response, which it echoes in its requests
 	sinceContact uint8    // time since it last received a response
+	early        uint8    // sinceContact as of its last attempt to take the lock, while that is below touch
 	seen         uint8    // how long it has known the lock's current version, or never if it knows only an older one
 }
 
@@ -87,7 +91,9 @@ var breakages = []struct{ name, what string }{
 	{"identity", "two processes stand by under one name"},
 	{"again", "a standby that has tried to take the lock asks on under the same name"},
 	{"version", "a standby takes the lock though the newest version doesn't name it"},
-	{"contactTimeout", "a standby takes the lock as soon as an answer is missing"},
+	{"early", "a standby that takes the lock early assumes that the holder has stopped"},
+	{"passon", "a standby that has taken the lock early gives it up before it is vacant"},
+	{"unbegun", "a holder accepts a waiter's request before it has begun its term"},
 	{"sure", "an elector that began its term doesn't look whether it is still sure of the lock"},
 	{"challenge", "a challenger takes the lock without waiting for the holder to hand it over"},
 }
@@ -100,11 +106,11 @@ func (e *elector) mayAct() bool {
 type emit func(t state, what, wrong string)
 
 func (r rules) successors(w world, s *state, emit emit) {
-	if s.e[0].mayAct() && s.e[1].mayAct() {
+	if a, b := &s.e[0], &s.e[1]; a.mayAct() && b.mayAct() && min(a.vacant, b.vacant) >= touch {
 		emit(*s, "", "both act")
 		return
 	}
-	emit(tick(*s), "time passes", "")
+	emit(tick(w, *s), "time passes", "")
 	if s.leader != released { // any elector's challenge, however late it lands; a holder of an earlier version ignores it
 		t := *s
 		if t.standby = nobody; r["challenge"] {
@@ -129,7 +135,11 @@ func (r rules) successors(w world, s *state, emit emit) {
 	}
 }
 
-func tick(s state) state {
+func tick(w world, s state) state {
+	longVacant := uint8(touch)
+	if w.leases {
+		longVacant += lease
+	}
 	older := func(age *uint8, limit uint8) {
 		if *age++; *age >= limit {
 			*age = never
@@ -144,7 +154,8 @@ func tick(s state) state {
 			e.sinceContact = min(e.sinceContact+1, touch+lease)
 		}
 		older(&e.sent, timeout)
-		older(&e.vacant, lease)
+		older(&e.early, touch)
+		older(&e.vacant, longVacant)
 		older(&e.granted, lease)
 		for n := range e.shown {
 			older(&e.shown[n], touch)
@@ -153,7 +164,7 @@ func tick(s state) state {
 		for k := range e.writes {
 			if w := &e.writes[k]; w.state != none {
 				older(&w.sent, timeout)
-				older(&w.vacant, lease)
+				older(&w.vacant, longVacant)
 			}
 		}
 	}
@@ -183,7 +194,7 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 		if ago != never && r["mark"] || name == other && r["identity"] {
 			ago = 0
 		}
-		if ago < e.shown[name] {
+		if ago < e.shown[name] && (e.inTerm || !w.leases || r["unbegun"]) {
 			t := *s
 			t.e[i].shown[name] = ago
 			emit(t, fmt.Sprintf("%s is asked by one who shows its answer of %d ago (name %d)", nm(i), ago, name), "")
@@ -192,7 +203,7 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 	t := *s
 	t.e[i].end()
 	emit(t, nm(i)+" ends its term", "")
-	if e.seen != never {
+	if e.seen != never && (e.early == never || r["passon"]) {
 		t.leader, t.standby = released, nobody
 		t.changed(-1, -1)
 		emit(t, nm(i)+" ends its term and releases the lock", "")
@@ -218,7 +229,7 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 		}
 		emit(t, nm(i)+" grants a lease", wrong)
 	}
-	if s.recorded == uint8(i) && e.vacant >= lease && e.granted >= lease {
+	if s.recorded == uint8(i) && e.vacant >= touch+lease && e.granted >= lease {
 		t, wrong := *s, ""
 		t.e[1-i].behind = true
 		if o.granted < lease {
@@ -246,7 +257,7 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 		emit(t, nm(i)+" reads the lock", "")
 		return
 	}
-	if s.leader == uint8(i) { // a hand-over is a release that only the challenger may use
+	if s.leader == uint8(i) && (e.early == never || r["passon"]) { // a hand-over is a release that only the challenger may use
 		t := *s
 		t.e[i].end()
 		t.leader, t.standby = released, nobody
@@ -262,23 +273,26 @@ func (r rules) waiting(w world, s *state, i int, emit emit) {
 		if !r["again"] {
 			t.rename(i)
 		}
-		if !w.leases {
+		if vacant < touch {
+			t.e[i].early = vacant
+		}
+		if !w.leases && vacant >= touch {
 			vacant = never
 		}
 		t.e[i].writes[k] = write{state: flying, standby: nobody, vacant: vacant}
 		emit(t, nm(i)+" sends a write that takes the lock: "+why, "")
 	}
-	contactTimeout := uint8(touch)
-	if r["contactTimeout"] {
-		contactTimeout = 1
+	silence := e.sinceContact
+	if r["early"] {
+		silence = max(silence, touch)
 	}
 	switch {
 	case s.leader == released:
-		take(0, "it is free")
+		take(touch, "it is free")
 	case e.seen >= timeout:
-		take(0, "it is stale")
-	case s.leader != uint8(i) && (s.standby == other || r["version"]) && e.sinceContact >= contactTimeout && e.sinceContact != never:
-		take(e.sinceContact-min(touch, e.sinceContact), "it stands by, and hears nothing")
+		take(touch, "it is stale")
+	case s.leader != uint8(i) && (s.standby == other || r["version"]) && silence != never:
+		take(silence, "it stands by, and believes that the holder is gone")
 	}
 }
 
@@ -370,7 +384,7 @@ func initial() (s state) {
 	for i := range s.e {
 		e := &s.e[i]
 		e.end()
-		e.sinceContact, e.seen, e.granted, e.answer = never, never, never, e.shown
+		e.sinceContact, e.seen, e.granted, e.early, e.answer = never, never, never, never, e.shown
 	}
 	a := &s.e[0]
 	a.leads, a.inTerm, a.sent, a.seen = true, true, 0, 0
