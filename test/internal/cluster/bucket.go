@@ -61,18 +61,18 @@ func BucketOn(t testing.TB, server *s3server.Server) *Bucket {
 	t.Helper()
 	b := &Bucket{t: t, Dir: server.Dir, Server: server}
 	var err error
-	b.store, err = s3.Open(t.Context(), s3server.Config(newBucketProxy(b).url))
+	b.store, err = s3.Open(t.Context(), s3server.Config(newBucketProxy(b, false).url))
 	must(t, err)
-	b.proxy = b.newProxy()
+	b.proxy = b.newProxy(false)
 	return b
 }
 
 // newProxy returns a new fault-injecting proxy for the server, or nil for a directory.
-func (b *Bucket) newProxy() *bucketProxy {
+func (b *Bucket) newProxy(inCloud bool) *bucketProxy {
 	if b.Server == nil {
 		return nil
 	}
-	p := newBucketProxy(b)
+	p := newBucketProxy(b, inCloud)
 	b.proxies = append(b.proxies, p)
 	return p
 }

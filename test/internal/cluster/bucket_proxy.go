@@ -10,10 +10,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/test/internal/cloud"
 	"github.com/netsy-io/netsy/test/internal/proc"
+	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
 // A Fault is a way in which object storage fails.
@@ -33,9 +36,16 @@ const (
 	Late        Fault = "late"         // like Hanging, but cancelled requests still take effect
 )
 
+// A member's view of an S3 server, unless the cluster is [Local]. Like S3, it offers no HTTP/2.
+const (
+	cloudLatency     = 30 * time.Millisecond
+	cloudCredentials = 10 * time.Second // so that every test sees them expire
+)
+
 // bucketProxy injects faults between one client and an S3 server.
 type bucketProxy struct {
 	url    string
+	env    map[string]string // what its client needs besides the URL
 	bucket *Bucket
 	next   *httputil.ReverseProxy
 
@@ -44,7 +54,8 @@ type bucketProxy struct {
 	changed chan struct{} // closed and replaced when fault is set
 }
 
-func newBucketProxy(b *Bucket) *bucketProxy {
+// newBucketProxy returns a proxy that is either plain and near, or as in a cloud.
+func newBucketProxy(b *Bucket, inCloud bool) *bucketProxy {
 	p := &bucketProxy{bucket: b, fault: NoFault, changed: make(chan struct{})}
 	p.next = &httputil.ReverseProxy{
 		Transport: b.Server.Transport,
@@ -53,6 +64,16 @@ func newBucketProxy(b *Bucket) *bucketProxy {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", b.Server.Addr, r.In.Host
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { hangUp(w) },
+	}
+	if inCloud {
+		front := cloud.Serve(b.t, p, cloud.Options{Latency: cloudLatency, CredentialsLast: cloudCredentials})
+		b.t.Cleanup(func() { p.set(NoFault) })
+		p.url, p.env = front.URL, map[string]string{"AWS_CA_BUNDLE": front.Bundle}
+		for _, e := range front.AWSRole(b.t, s3server.AccessKey, s3server.SecretKey) {
+			name, value, _ := strings.Cut(e, "=")
+			p.env[name] = value
+		}
+		return p
 	}
 	server := httptest.NewServer(p)
 	p.url = server.URL

@@ -75,7 +75,7 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 // New prepares a cluster and starts nothing, so that the test can first change its members.
 func New(t testing.TB, opts ...Option) *Cluster {
 	t.Helper()
-	o := options{id: DefaultID, env: map[string]string{}}
+	o := options{id: DefaultID, env: map[string]string{}, local: os.Getenv("NETSY_TEST_LOCAL") == "true"}
 	for _, opt := range opts {
 		opt(&o)
 	}
@@ -137,7 +137,7 @@ func (c *Cluster) UseBucket(b *Bucket) {
 	c.verifyAtEnd(b)
 	c.Set("storage", b.Storage())
 	for _, m := range c.members {
-		m.bucketProxy = b.newProxy()
+		m.bucketProxy = b.newProxy(!c.opts.local)
 	}
 }
 
@@ -161,11 +161,15 @@ func (c *Cluster) UseKey(key string) {
 // Path returns the path of a file in the cluster's directory.
 func (c *Cluster) Path(name string) string { return filepath.Join(c.Dir, name) }
 
-// Issue makes a certificate for 127.0.0.1, and writes it to NAME.crt and NAME.key in the cluster's directory.
+// Issue makes a certificate for loopback, and writes it to NAME.crt and NAME.key in the cluster's directory.
 func (c *Cluster) Issue(role identity.Role, name string) identity.Files {
 	c.t.Helper()
 	pair, err := c.CA.Issue(identity.IssueRequest{
-		Role: role, Name: name, IPs: []net.IP{net.IPv4(127, 0, 0, 1)}, Validity: cmp.Or(c.opts.certValidity, certValidity),
+		Role:     role,
+		Name:     name,
+		IPs:      []net.IP{net.IPv4(127, 0, 0, 1)},
+		DNS:      []string{"localhost"},
+		Validity: cmp.Or(c.opts.certValidity, certValidity),
 	})
 	must(c.t, err)
 	files := identity.Files{CA: c.Path("ca.crt"), Cert: c.Path(name + ".crt"), Key: c.Path(name + ".key")}

@@ -5,6 +5,7 @@ package cluster
 import (
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
@@ -62,7 +63,7 @@ func (c *Cluster) member(id, program string) *Member {
 	}
 	m := &Member{
 		ID: id, Program: program, Binary: tools.Path(c.t, program), HealthAddr: testutil.FreeAddr(c.t),
-		Env: merge(c.opts.env), c: c, bucketProxy: c.Bucket.newProxy(),
+		Env: merge(c.opts.env), c: c, bucketProxy: c.Bucket.newProxy(!c.opts.local),
 	}
 	switch program {
 	case nodeProgram:
@@ -147,7 +148,15 @@ func (m *Member) launch(extra []string) *proc.Proc {
 		command = append(command, "--bucket", m.c.Bucket.urlVia(m.bucketProxy))
 	}
 	command = slices.Concat(command, m.Args, extra)
-	return m.c.start(m.ID, merge(env, m.Env), proc.Config{
+	if m.bucketProxy != nil {
+		env = merge(env, m.bucketProxy.env)
+	}
+	if env = merge(env, m.Env); m.bucketProxy != nil && !m.c.opts.local {
+		for _, name := range []string{"NETSY_ADVERTISE_PEER", "NETSY_ADVERTISE_ELECTION"} {
+			env[name] = strings.Replace(env[name], "127.0.0.1:", "localhost:", 1)
+		}
+	}
+	return m.c.start(m.ID, env, proc.Config{
 		Binary: command[0], Args: command[1:], Attr: m.Attr, Socket: m.Socket,
 	})
 }

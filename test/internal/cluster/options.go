@@ -17,6 +17,7 @@ type options struct {
 	proxies                     bool
 	withCA                      bool
 	encrypted                   bool
+	local                       bool
 	unverified                  bool
 	certValidity                time.Duration
 }
@@ -37,6 +38,10 @@ func Compactors(n int) Option { return func(o *options) { o.compactors = n } }
 
 // Store puts the cluster into b. The default is a directory of its own.
 func Store(b *Bucket) Option { return func(o *options) { o.bucket = b } }
+
+// Local turns off the conditions of a cloud, as NETSY_TEST_LOCAL=true does for all clusters. Without
+// it, members on an S3 server know each other by name, and reach the server as package cloud describes.
+func Local() Option { return func(o *options) { o.local = true } }
 
 // Proxies makes the members reach each other through [Cluster.Network], which can cut and delay each link.
 func Proxies() Option { return func(o *options) { o.proxies = true } }
