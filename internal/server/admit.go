@@ -94,7 +94,9 @@ func (d *process) checkElectorName(ctx context.Context, doc *policy.Document) er
 	} else if h, _ := leaderlock.Read(ctx, d.store, elector.LockKey, d.Cluster.ClusterID); h.LeaderID == "elector-"+d.NodeID {
 		address = h.Address // earlier versions don't report
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	// twinTimeout keeps a machine that is down from delaying the start of its replacement.
+	const twinTimeout = time.Second
+	ctx, cancel := context.WithTimeout(ctx, twinTimeout)
 	defer cancel()
 	want := identity.Expect{ClusterID: d.Cluster.ClusterID, Roles: []identity.Role{identity.RoleElector}, Name: d.NodeID}
 	if address == "" || d.network().Handshake(ctx, address, want) != nil {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -126,7 +127,7 @@ func (e *Elector) askRegistered(ctx context.Context) ([]registry.HistoryReport, 
 
 // askEach asks the nodes in parallel, each over a new connection, and returns the states of those that answer.
 func (e *Elector) askEach(ctx context.Context, nodes []registry.Node) []*peerpb.NodeState {
-	ctx, cancel := context.WithTimeout(ctx, askRegisteredTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, askRegisteredTimeout, nil)
 	defer cancel()
 	states := make([]*peerpb.NodeState, len(nodes))
 	var wg sync.WaitGroup

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -27,7 +28,7 @@ func newHealer(n *Node) *resync.Healer {
 		SuspectBucket: func() { signal(n.monitor.suspected) },
 		Members:       func() int { return len(n.ClusterState().Members) },
 		Ask: func(ctx context.Context, request *pb.GetNodeStateRequest, timeout time.Duration) []*pb.NodeState {
-			ctx, cancel := context.WithTimeout(ctx, timeout)
+			ctx, cancel := progress.WithTimeout(ctx, timeout, nil)
 			defer cancel()
 			return askOthers(ctx, n.ClusterState().Members, n.o.NodeID, func(ctx context.Context, r registry.Node) *pb.NodeState {
 				return peer.State(ctx, n.o.Peers, r, request)

@@ -4,14 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/quorum"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -29,8 +32,8 @@ const stallTimeout = 4 * time.Second
 // longestChunkWait limits how long a stopping node waits for another writer's next chunk.
 const longestChunkWait = 30 * time.Second
 
-// progress holds the signs that another process is at work.
-type progress struct {
+// othersProgress holds the signs that another process is at work.
+type othersProgress struct {
 	answered time.Time // when a Primary last answered, or the bucket was last unreachable
 
 	slot, logged record.Revision // the first and last revision of the log's last chunk
@@ -40,7 +43,7 @@ type progress struct {
 
 // sawChunk records the log's last chunk. A link may need many seconds for one chunk, so the log
 // counts as growing for twice the time that the last one took.
-func (p *progress) sawChunk(slot, logged record.Revision, now time.Time) {
+func (p *othersProgress) sawChunk(slot, logged record.Revision, now time.Time) {
 	if !p.since.IsZero() {
 		p.nextChunk = now.Add(min(max(stallTimeout, 2*now.Sub(p.since)), longestChunkWait))
 	}
@@ -88,7 +91,7 @@ func (d *shutdown) askPrimary() error {
 	if left := stallTimeout - time.Since(d.others.answered); left > 0 {
 		timeout = min(timeout, left)
 	}
-	ctx, cancel := context.WithTimeout(d.ctx, timeout)
+	ctx, cancel := progress.WithTimeout(d.ctx, timeout, nil)
 	defer cancel()
 	client, conn, err := n.o.Peers.Dial(ctx, l.primary, address)
 	if err != nil {
@@ -98,6 +101,9 @@ func (d *shutdown) askPrimary() error {
 	s, err := client.GetNodeState(ctx, &pb.GetNodeStateRequest{})
 	if err != nil {
 		return err
+	}
+	if peer.RoundTrip(conn) > 0 { // two calls to a distant Primary don't fit into one timeout
+		progress.Report(ctx, math.MaxInt64)
 	}
 	if s.PrimaryState != pb.PrimaryState_PRIMARY_STATE_REPLICA && s.GetVitals().GetBucket().GetError() == "" {
 		d.others.answered = time.Now()

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
@@ -188,7 +189,7 @@ func (m *members) Remove(ctx context.Context, id uint64) error {
 	}
 	told := make(chan error, 1) // notify the removed node concurrently, so that a dead machine doesn't delay the release
 	go func() {
-		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		ctx, cancel := progress.WithTimeout(ctx, answerTimeout, nil)
 		defer cancel()
 		if target == nil {
 			told <- nil

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -250,7 +251,7 @@ func (n *Node) whoIsAt(ctx context.Context, r registry.Node) occupant {
 
 // peerState returns the state of node r, or nil if r doesn't answer within answerTimeout.
 func (n *Node) peerState(ctx context.Context, r registry.Node) *pb.NodeState {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, answerTimeout, nil)
 	defer cancel()
 	return peer.State(ctx, n.o.Peers, r, &pb.GetNodeStateRequest{})
 }

@@ -43,7 +43,7 @@ type shutdown struct {
 	// endRoles makes the node stop following, and waits for that. It may be called again.
 	endRoles func()
 	// others tracks whether another process is doing what this node would have to do by itself.
-	others progress
+	others othersProgress
 	leaver leaver
 	// resigned is set once no write and no election depends on the disk.
 	resigned bool

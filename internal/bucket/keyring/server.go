@@ -124,9 +124,16 @@ func (r *Ring) report(ctx context.Context, fault error) error {
 	return nil
 }
 
+const (
+	// leaveTimeout keeps an unresponsive bucket from delaying shutdown.
+	leaveTimeout = 2 * time.Second
+	// advanceTimeout bounds one step, which reads a few small objects and may call the KMS.
+	advanceTimeout = time.Minute
+)
+
 // Leave deletes the process's Holder. Call it after Run has returned; ctx may already be cancelled.
 func (r *Ring) Leave(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
 	if err := r.store.Delete(ctx, r.server.reported.key(), objectstore.Always()); err != nil {
 		r.log.Debug("this process's entry stays until it expires", "error", err)
@@ -136,7 +143,7 @@ func (r *Ring) Leave(ctx context.Context) {
 // advance takes the next step towards enabling encryption or rotating the data key, if a step is due. Every node calls
 // it, and each step is one conditional write, so any process may safely die at any point.
 func (r *Ring) advance(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, advanceTimeout)
 	defer cancel()
 	d := r.Document()
 	if !d.Encrypting() {

@@ -25,7 +25,7 @@ import (
 // other waiter after 6 s. The holder survives one failed or hanging renewal.
 const (
 	DefaultRenewEvery = 2500 * time.Millisecond
-	DefaultTimeout    = 6 * time.Second
+	DefaultTimeout    = 6 * time.Second // outlasts one failed or hanging renewal
 )
 
 // Waiters probe the holder every askEvery, or every touchEvery while they could become its
@@ -33,7 +33,7 @@ const (
 const (
 	askEvery   = time.Second
 	touchEvery = 100 * time.Millisecond
-	askTimeout = 500 * time.Millisecond
+	askTimeout = 500 * time.Millisecond // plus the round trip; a standby needs two probes within standbyTimeout
 	pollEvery  = 2 * time.Minute
 )
 

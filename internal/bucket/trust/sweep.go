@@ -20,7 +20,7 @@ const (
 	// sweepAfter is the grace period for the certificate of an unregistered node. A live node that can reach the bucket
 	// registers sooner.
 	sweepAfter = time.Minute
-	sweepEvery = 30 * time.Second
+	sweepEvery = 30 * time.Second // also ends a sweep, which the next one continues
 
 	peerPrefix = Prefix + string(identity.RolePeer) + "/"
 )

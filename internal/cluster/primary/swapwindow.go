@@ -19,7 +19,7 @@ type swapWindow struct {
 
 const (
 	shortestSwapWindow = time.Second
-	probeTimeout       = 5 * time.Second
+	probeTimeout       = 5 * time.Second // for a tiny object; with a slower bucket, no elector could keep its lock
 	probeRetry         = time.Second
 )
 

@@ -61,9 +61,12 @@ func (t *translator) peers() {
 	}
 }
 
+// lookupTimeout allows for one dead name server, which costs 5 s.
+const lookupTimeout = 7 * time.Second
+
 // resolves reports whether host resolves. It is a variable so that tests can avoid DNS.
 var resolves = func(host string) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
 	_, err := net.DefaultResolver.LookupHost(ctx, host)
 	return err == nil

@@ -17,9 +17,10 @@ import (
 )
 
 const (
-	// Attempts is the default limit on attempts, and retryTimeout limits their total duration when failures are slow.
-	// After that, the caller decides whether to try again.
-	Attempts     = 10
+	// Attempts is the default limit on attempts.
+	Attempts = 10
+	// retryTimeout is the time after which no further attempt begins, so that the caller can decide
+	// whether to go on. It cuts no attempt short.
 	retryTimeout = 10 * time.Second
 )
 
