@@ -50,6 +50,9 @@ func AskBy(d peer.Dialer) Ask {
 		}
 		defer conn.Close() // fails only if already closed
 		s, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+		if peer.CauseOf(err) == peer.NoNameServer { // a probe would only wait for it again
+			return nil, err
+		}
 		if status.Code(err) == codes.DeadlineExceeded && d.Trust() == registry.TrustBucket && d.Source.Identity().Role == identity.RoleAdmin {
 			// The node has to look up every admin key in the bucket, so the handshake hangs if that request hangs.
 			var cancel context.CancelFunc
