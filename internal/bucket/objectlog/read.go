@@ -271,12 +271,14 @@ func (l *Log) EndsAt(ctx context.Context, first record.Revision, pos record.Pos)
 	if err := listing.Wait(); err != nil || unread != nil || ch.Info.Last != pos || len(later) > 0 {
 		return End{}, false, err
 	}
-	// The next slot was empty. Only a later listing can distinguish that from a freed slot.
+	// A slot that a snapshot covers may have been freed, so it proves nothing, whether it is empty
+	// or not. The compactor writes the snapshot first, so this listing must come last.
 	snapshots, err := l.snapshots(ctx)
-	var c chain
-	if c.advance(ch.Info); err != nil || checkEnd(first-1, c.next, snapshots) != nil {
+	if n := len(snapshots); err != nil || n > 0 && snapshots[n-1] >= first {
 		return End{}, false, err
 	}
+	var c chain
+	c.advance(ch.Info)
 	return c.end, true, nil
 }
 

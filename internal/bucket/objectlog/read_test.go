@@ -322,11 +322,11 @@ func TestEndsAt(t *testing.T) {
 		want      bool
 	}{
 		"the end":                 {pos: last, want: true},
-		"with a snapshot":         {pos: last, snapshots: []record.Revision{3, 6}, want: true},
+		"after a snapshot":        {pos: last, snapshots: []record.Revision{3}, want: true},
+		"in a snapshot":           {pos: last, snapshots: []record.Revision{3, 6}},
 		"another position":        {pos: record.Pos{Epoch: 2, Revision: 6}},
 		"a later chunk":           {pos: last, next: true},
 		"the next slot was freed": {pos: last, snapshots: []record.Revision{9}},
-		"this slot may be freed":  {pos: last, snapshots: []record.Revision{5, 6}},
 	} {
 		s := newSpy()
 		if plant(t, s.inner, 2, run(1, 4, 3)); c.next {
