@@ -2,9 +2,11 @@ package elector
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -177,6 +179,27 @@ func TestAskerOverGRPC(t *testing.T) {
 		e2.stop(t)
 		for _, stop := range stops {
 			stop()
+		}
+	})
+}
+
+// The kernel closes a killed process's sockets one by one, so its listener may outlive its connections.
+func TestAskerOutwaitsADyingHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dead := time.Now().Add(10 * time.Millisecond)
+		a := &asker{
+			creds: insecure.NewCredentials(),
+			gone:  func(context.Context, []*peerpb.Member) bool { return true },
+			dial: []grpc.DialOption{grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
+				if time.Now().Before(dead) {
+					return nil, syscall.ECONNRESET
+				}
+				return nil, syscall.ECONNREFUSED
+			})},
+		}
+		_, err := a.ask(t.Context(), leaderlock.Holder{Address: "e:8443"}, leaderlock.Probe{})
+		if err = errors.Join(err, a.close()); !errors.Is(err, leaderlock.ErrHolderGone) {
+			t.Errorf("got %v, want %v", err, leaderlock.ErrHolderGone)
 		}
 	})
 }

@@ -86,15 +86,7 @@ type asker struct {
 
 // ask probes the holder h, and fails unless it leads.
 func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe) (leaderlock.Answer, error) {
-	client, err := a.client(h.Address)
-	if err != nil {
-		return leaderlock.Answer{}, err
-	}
-	request := &peerpb.ListMembersRequest{Standby: q.Standby, Answer: q.Shown}
-	r, err := client.ListMembers(ctx, request)
-	if peer.CauseOf(err) == peer.Broken { // only a new connection tells whether the holder runs
-		r, err = client.ListMembers(ctx, request)
-	}
+	r, err := a.probe(ctx, h.Address, &peerpb.ListMembersRequest{Standby: q.Standby, Answer: q.Shown})
 	a.last.Store(r)
 	if err == nil {
 		a.members = r.Members
@@ -112,6 +104,32 @@ func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe
 	}
 	return leaderlock.Answer{}, fmt.Errorf("elector: asking %s at %s: %w", h.LeaderID, h.Address, err)
 }
+
+// probe repeats a request whose connection breaks, because only a refusal shows that the holder is
+// gone. A process that is being killed may accept new connections for a few more milliseconds.
+func (a *asker) probe(
+	ctx context.Context, address string, q *peerpb.ListMembersRequest,
+) (*peerpb.ListMembersResponse, error) {
+	for pause := firstRecheck; ; pause *= 2 {
+		client, err := a.client(address)
+		if err != nil {
+			return nil, err
+		}
+		r, err := client.ListMembers(ctx, q)
+		if peer.CauseOf(err) != peer.Broken || pause > lastRecheck || wait.For(ctx, pause) != nil {
+			return r, err
+		}
+		if err := a.close(); err != nil { // gRPC would wait before it connects again
+			return nil, err
+		}
+	}
+}
+
+// The pauses between questions about a process that has just died double from firstRecheck to lastRecheck.
+const (
+	firstRecheck = 4 * time.Millisecond
+	lastRecheck  = 64 * time.Millisecond
+)
 
 // holderGone reports whether most of the members have lost the leading elector. A connection that
 // is refused proves nothing by itself, because a firewall can refuse too.
@@ -138,14 +156,14 @@ func (e *Elector) holderGone(ctx context.Context, members []*peerpb.Member) bool
 // times, because the member may notice a broken connection slightly later than this process.
 func (e *Elector) lostLeader(ctx context.Context, m *peerpb.Member) bool {
 	node := registry.Node{NodeID: m.NodeId, PeerURLs: m.PeerUrls}
-	for pause := 5 * time.Millisecond; ; pause *= 2 {
+	for pause := firstRecheck; ; pause *= 2 {
 		s := peer.State(ctx, e.opt.Dialer, node, &peerpb.GetNodeStateRequest{})
 		switch {
 		case s == nil || s.ElectorConnected == nil:
 			return false
 		case !*s.ElectorConnected:
 			return true
-		case pause > 50*time.Millisecond || wait.For(ctx, pause) != nil:
+		case pause > lastRecheck || wait.For(ctx, pause) != nil:
 			return false
 		}
 	}
