@@ -20,7 +20,7 @@ func (s *Store) Close() error {
 // can't do that: the SDK rejects it together with a CA bundle, and ignores it for a container's
 // credentials.
 func sendThrough(t http.RoundTripper) func(*middleware.Stack) error {
-	client := smithyhttp.NewClientHandler(&http.Client{Transport: t, CheckRedirect: sameMethod})
+	client := smithyhttp.NewClientHandlerWithOptions(&http.Client{Transport: t, CheckRedirect: sameMethod})
 	send := middleware.DeserializeMiddlewareFunc("Send", func(
 		ctx context.Context, in middleware.DeserializeInput, _ middleware.DeserializeHandler,
 	) (out middleware.DeserializeOutput, metadata middleware.Metadata, err error) {
