@@ -73,6 +73,6 @@ func (n *Node) adopt(ctx context.Context, q adoption) error {
 		return errors.Join(fmt.Errorf("node: copying the records of %s: %w", q.source, err), n.followFailed(err))
 	}
 	n.log.Info("copied the records of a node that can't lead", "event", logevent.HistoryAdopted,
-		"node", q.source, "from", before.String(), "to", n.mvcc.Tail().String())
+		"node", q.source, "local_tail", before.String(), "tail", n.mvcc.Tail())
 	return nil
 }
