@@ -13,7 +13,7 @@ import (
 // and that they outlast a downgrade.
 func TestSettingsAreRecorded(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, cluster.WithCA(), cluster.Nodes(3), cluster.Set("snapshot.restore_window", "720h"))
+	c := newClusterWithCA(t, cluster.Nodes(3), cluster.Electors(1), cluster.Set("snapshot.restore_window", "720h"))
 	c.startAll(latest)
 	for _, v := range []version{now, latest} {
 		for _, m := range c.Nodes() {
