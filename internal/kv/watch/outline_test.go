@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 func TestResumedWatchesShareTheirRead(t *testing.T) {
@@ -24,6 +25,7 @@ func TestResumedWatchesShareTheirRead(t *testing.T) {
 			}
 			r.expect(s, want...)
 		}
+		synctest.Wait()
 		if r.store.outlined != 30 || len(r.store.calls) > 51 {
 			t.Errorf("read %d outlines and made %d reads of events, want 30 and at most 51",
 				r.store.outlined, len(r.store.calls))
@@ -41,6 +43,7 @@ func TestOutlinesAreBounded(t *testing.T) {
 		s := r.stream()
 		r.create(s, on("a", "", 2))
 		r.expect(s, "0@66 created", "0@2 PUT a=1@2")
+		synctest.Wait()
 		if got := r.hub.past.bytes; got > allOutlineBytes || got < allOutlineBytes/2 {
 			t.Errorf("the outlines take %d bytes, want a little under %d", got, allOutlineBytes)
 		}
