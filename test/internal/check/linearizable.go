@@ -24,7 +24,7 @@ func (v *verdict) linearizable(ops []Op, log []Event, patience time.Duration) {
 	deadline := time.Now().Add(patience)
 	for _, key := range slices.Sorted(maps.Keys(byKey)) {
 		left := max(time.Until(deadline), time.Millisecond)
-		switch porcupine.CheckOperationsTimeout(oneKey, byKey[key], left) {
+		switch porcupine.CheckOperationsTimeout(oneKey(byKey[key]), byKey[key], left) {
 		case porcupine.Illegal:
 			v.add("no order of the %d ops on %s explains what they saw", len(byKey[key]), key)
 		case porcupine.Unknown:
@@ -82,24 +82,36 @@ type version struct {
 
 // oneKey models one key with etcd's conditional writes. A write in doubt whose condition is false has no effect, which
 // represents a write that failed or is ordered last.
-var oneKey = porcupine.Model{
-	Init: func() any { return version{} },
-	Step: func(s, input, _ any) (bool, any) {
-		o, now := input.(Op), s.(version)
+//
+// A value is replaced only after all ops that saw it. That follows from the rest, because no value
+// returns. But it spares the search from trying every subset of the reads that waited at a paused node.
+func oneKey(ops []porcupine.Operation) porcupine.Model {
+	type state struct {
+		version
+		unseen int // ops that saw this value, and are not ordered yet
+	}
+	seenBy := map[int64]int{}
+	for _, op := range ops {
+		if o := op.Input.(Op); (o.Kind == Read || o.Outcome == Refused) && o.Shown && len(o.Saw) > 0 {
+			seenBy[o.Saw[0].Rev]++
+		}
+	}
+	step := func(s, input, _ any) (bool, any) {
+		o, now := input.(Op), s.(state)
 		switch {
-		case o.Kind == Read:
-			return shows(o, now), now
-		case o.Outcome == Refused:
-			return !o.refutedBy(now.mod) && shows(o, now), now
+		case o.Kind == Read, o.Outcome == Refused:
+			if o.Shown && len(o.Saw) > 0 {
+				now.unseen--
+			}
+			return shows(o, now.version) && (o.Kind == Read || !o.refutedBy(now.mod)), now
 		case !o.refutedBy(now.mod):
 			return o.Outcome == Unknown, now
 		case o.Kind == Delete:
-			return true, version{}
-		default:
-			return true, version{mod: o.Rev, value: o.Value}
+			return now.unseen == 0, state{}
 		}
-	},
-	Equal: func(a, b any) bool { return a == b },
+		return now.unseen == 0, state{version{mod: o.Rev, value: o.Value}, seenBy[o.Rev]}
+	}
+	return porcupine.Model{Init: func() any { return state{} }, Step: step}
 }
 
 // shows reports whether the value that o observed, if any, is the key's current value.
