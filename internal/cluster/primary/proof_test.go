@@ -16,13 +16,7 @@ func TestLeaseIsWaivedUnderAQuorum(t *testing.T) {
 		w := newWorld(t)
 		m := w.machine("p")
 		m.quorum = -1
-		sent, answer := make(chan struct{}), make(chan error)
-		w.set(func() {
-			w.onSwap = func(registry.Durability) error {
-				sent <- struct{}{}
-				return <-answer
-			}
-		})
+		sent, answer := w.holdSwaps()
 		m.mustStart()
 		m.term.RenewLease(ReadLease{Epoch: m.term.Epoch(), Sent: time.Now(), Duration: time.Hour})
 		wantLease := func(when string, want bool) {

@@ -299,6 +299,18 @@ func TestAcksCountForNothingOnceTheSwapIsSent(t *testing.T) {
 	})
 }
 
+// holdSwaps makes each swap of the rule report on sent, and wait for its result on answer.
+func (w *world) holdSwaps() (sent chan struct{}, answer chan error) {
+	sent, answer = make(chan struct{}), make(chan error)
+	w.set(func() {
+		w.onSwap = func(registry.Durability) error {
+			sent <- struct{}{}
+			return <-answer
+		}
+	})
+	return sent, answer
+}
+
 // Nothing is committed by acks before the swap to quorum is known to have
 // succeeded.
 func TestAcksCountOnlyOnceTheSwapIsKnown(t *testing.T) {
@@ -306,13 +318,7 @@ func TestAcksCountOnlyOnceTheSwapIsKnown(t *testing.T) {
 		w := newWorld(t)
 		m := w.machine("p")
 		m.quorum = -1
-		sent, answer := make(chan struct{}), make(chan error)
-		w.set(func() {
-			w.onSwap = func(registry.Durability) error {
-				sent <- struct{}{}
-				return <-answer
-			}
-		})
+		sent, answer := w.holdSwaps()
 		m.mustStart()
 		m.follow(ref(1))
 		<-sent
