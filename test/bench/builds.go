@@ -21,8 +21,9 @@ type builds struct {
 	dir      string            // holds everything
 	programs map[string]string // paths by name
 	gateway  *gateway
-	started  int  // targets so far
-	profiled bool // Netsy's nodes serve profiles
+	started  int    // targets so far
+	profiled bool   // Netsy's nodes serve profiles
+	logs     string // the directory that keeps the logs; empty: none
 }
 
 // newBuilds builds the node at once, so that a run that can't work fails before it prints anything.
@@ -31,7 +32,12 @@ func newBuilds(ctx context.Context, dir string, o options) (*builds, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &builds{dir: dir, profiled: o.profiles != "", programs: map[string]string{}}
+	b := &builds{dir: dir, logs: o.logs, profiled: o.profiles != "", programs: map[string]string{}}
+	if o.logs != "" {
+		if err := os.MkdirAll(o.logs, 0o755); err != nil {
+			return nil, err
+		}
+	}
 	if o.programs != "" {
 		if err := b.adopt(o.programs); err != nil {
 			return nil, fmt.Errorf("-programs: %w", err)

@@ -63,14 +63,20 @@ func measureFailover(ctx context.Context, b *builds, o options, r *results) erro
 	}
 	kinds := o.installations(etcdName)
 	for i, delay := range []time.Duration{20 * time.Millisecond, 60 * time.Millisecond} {
+		if !contains(o.stores, "netsy") {
+			break
+		}
 		proxy, err := newDelayingProxy(gw)
 		if err != nil {
 			return err
 		}
 		defer proxy.Close()
 		proxy.fixed = delay
+		in := func(_ context.Context, _ *builds, dir string) (storage, error) {
+			return gw.storage(filepath.Base(dir), proxy.URL)
+		}
 		what := fmt.Sprintf("netsy-node --bucket, %v from the bucket", delay)
-		kinds = slices.Insert(kinds, 1+i, kind{fmt.Sprint("netsy-", delay), what, bucketNodesVia("", ordinaryNodes, proxy.URL)})
+		kinds = slices.Insert(kinds, 1+i, kind{fmt.Sprint("netsy-", delay), what, bucketNodes("", clusterNodes, in)})
 	}
 	columns := append([]string{"the leader"}, mapped(kinds, func(k kind) string { return k.name })...)
 	table := newTable(o.out, fmt.Sprintf("Time without writes, in %d rounds", o.rounds), columns...)

@@ -2,57 +2,106 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// join is the run in which new machines join a lone node.
-func (o options) join() *largeRun {
-	return &largeRun{nodes: 1, keys: max(1, o.largeKeys/10), size: o.largeSize, distinct: true}
-}
-
-// measureJoin times how long a node with a new name and an empty disk takes to load a snapshot and become a voter.
-func measureJoin(ctx context.Context, b *builds, o options, r *results) error {
-	l := o.join()
-	return l.run(ctx, b, o, r, []step{
-		l.fillTo(l.keys),
-		{"a snapshot is made", func(ctx context.Context) (string, error) { return l.snapshot(ctx, b) }},
-		{"a new machine starts", l.addVoter},
+// joinEtcd does what etcd's operator must: it removes the dead member, adds a learner with the peer
+// URL, starts it, and promotes it.
+func (t *target) joinEtcd(ctx context.Context, peer string, start func() error) error {
+	var learner uint64
+	alive := mapped(t.members(), nodeName)
+	err := t.askLeader(ctx, func(ctx context.Context, c pb.ClusterClient) error {
+		list, err := c.MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
+		if err != nil {
+			return err
+		}
+		for _, m := range list.Members {
+			if m.IsLearner { // from an attempt that timed out
+				learner = m.ID
+				return nil
+			}
+			if !slices.Contains(alive, m.Name) {
+				if _, err := c.MemberRemove(ctx, &pb.MemberRemoveRequest{ID: m.ID}); err != nil {
+					return err
+				}
+			}
+		}
+		added, err := c.MemberAdd(ctx, &pb.MemberAddRequest{PeerURLs: []string{peer}, IsLearner: true})
+		learner = added.GetMember().GetID()
+		return err
 	})
+	if err != nil {
+		return err
+	}
+	// The new member exits if it asks one that hasn't yet applied the change.
+	for _, i := range t.members() {
+		if err := t.await(ctx, time.Minute, func(ctx context.Context) error { return t.reads(ctx, i) }); err != nil {
+			return err
+		}
+	}
+	if err := start(); err != nil {
+		return err
+	}
+	err = t.askLeader(ctx, func(ctx context.Context, c pb.ClusterClient) error {
+		_, err := c.MemberPromote(ctx, &pb.MemberPromoteRequest{ID: learner})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return t.await(ctx, startTimeout, t.newestReads)
 }
 
-func (l *largeRun) snapshot(ctx context.Context, b *builds) (string, error) {
-	before, begun := sizeOf(l.t.bucket), time.Now()
-	err := l.t.netsyctl(ctx, b, "bucket", "snapshot", "create", "--config", "cluster.json", "--temp-dir", ".")
-	return fmt.Sprintf("%s, %s in the bucket", seconds(time.Since(begun)), gb(sizeOf(l.t.bucket)-before)), err
+// askLeader repeats a request to the leader until it succeeds.
+func (t *target) askLeader(ctx context.Context, ask func(context.Context, pb.ClusterClient) error) error {
+	leader, err := t.leader(ctx)
+	if err != nil {
+		return err
+	}
+	c, err := t.connect(leader)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return t.await(ctx, startTimeout, func(ctx context.Context) error { return ask(ctx, pb.NewClusterClient(c)) })
 }
 
-func (l *largeRun) addVoter(ctx context.Context) (string, error) {
-	node := len(l.t.procs)
-	if err := l.t.grow(ctx); err != nil {
-		return "", err
-	}
-	begun := time.Now()
-	// Readiness first: asking all nodes for their metrics meanwhile would take processor time from the load.
-	if err := l.t.awaitReady(ctx, node); err != nil {
-		return "", err
-	}
-	ready := time.Since(begun)
-	if err := l.t.await(ctx, startTimeout, l.t.votersReady); err != nil {
-		return "", err
-	}
-	votes := time.Since(begun)
-	u, err := l.t.used()
+// reads returns an error unless a member answers a linearizable read.
+func (t *target) reads(ctx context.Context, member int) error {
+	c, err := t.connect(member)
 	if err != nil {
-		return "", err
+		return err
 	}
-	metrics, err := scrape(ctx, l.t.health[node])
+	defer c.Close()
+	_, err = pb.NewKVClient(c).Range(ctx, &pb.RangeRequest{Key: []byte("/")})
+	return err
+}
+
+func (t *target) newestReads(ctx context.Context) error { return t.reads(ctx, len(t.procs)-1) }
+
+// newestVotes returns an error unless Netsy's newest node is a voter, and has caught up.
+func (t *target) newestVotes(ctx context.Context) error {
+	file, err := os.ReadFile(filepath.Join(t.bucket, registry.ClusterKey))
 	if err != nil {
-		return "", err
+		return err
 	}
-	if loaded := metrics["netsy_mvcc_load_records_total"]; loaded < float64(l.keys) {
-		return "", fmt.Errorf("only %s of %s keys came from a snapshot", grouped(loaded), grouped(l.keys))
+	var cluster struct{ Durability registry.Durability }
+	if err := json.Unmarshal(file, &cluster); err != nil {
+		return err
 	}
-	return fmt.Sprintf("ready after %s, **votes after %s**; it takes %s of processor time",
-		seconds(ready), seconds(votes), seconds(u.members[node])), l.count(ctx, node)
+	for _, v := range cluster.Durability.Voters {
+		if v.NodeID == nodeName(len(t.procs)-1) {
+			return t.newestReads(ctx)
+		}
+	}
+	return fmt.Errorf("the voters are %v", cluster.Durability.Voters)
 }

@@ -4,254 +4,202 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"sync/atomic"
+	"os"
+	"path/filepath"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// largeRun fills Netsy with a large dataset, and then runs a series of steps. Each step is a row of its table.
+// largeRun takes one node with far more data than memory through a series of steps.
 type largeRun struct {
-	nodes, keys, size int
-	renewals          renewals
-	window            bool // the lone node has a loss window
-	distinct          bool // the values don't repeat, so the bucket is about as large as the data
-
-	t    *target
-	have int // keys written so far
+	*controlPlane
+	o       options
+	t       *target
+	history int // superseded versions of pods that the fill writes
 }
 
-// step is one row of a large run. Its function returns the figures.
-type step struct {
-	what string
-	do   func(context.Context) (string, error)
+type largeStep struct {
+	name, what string
+	do         func(*largeRun, context.Context) (string, error)
 }
 
-const largePrefix = "/registry/large/"
-
-// largeKey returns the i-th key. Keys that are written one after another lie far apart in a list.
-func largeKey(i int) []byte { return fmt.Appendf(nil, "%s%08x", largePrefix, scatter(i)) }
-
-func (o options) large() *largeRun {
-	return &largeRun{
-		nodes: o.largeNodes, keys: o.largeKeys, size: o.largeSize, window: o.largeNodes == 1,
-		renewals: renewals{o.leases, o.renewFor, o.profiles},
-	}
+var largeSteps = []largeStep{
+	{"list", "a cold list of everything", (*largeRun).listCold},
+	{"compact", "a compaction of the history", (*largeRun).compact},
+	{"sweep", "a thorough sweep", (*largeRun).sweep},
+	{"snapshot", "kill -9, then the first snapshot", (*largeRun).snapshot},
+	{"restart", "SIGTERM, and a start", (*largeRun).restart},
+	{"join", "a second node joins, until it votes", (*largeRun).join},
 }
 
-// cluster is the run with three nodes, which has less data because each node holds a copy.
-func (o options) cluster() *largeRun {
-	l := o.large()
-	l.nodes, l.window, l.keys, l.renewals.duration = 3, false, max(1, l.keys/10), l.renewals.duration/5
-	return l
-}
+func largeStepNames() []string { return mapped(largeSteps, func(s largeStep) string { return s.name }) }
 
-// room estimates the bytes of disk that the run needs. The bucket stays small, because the values repeat.
-func (l *largeRun) room() int64 {
-	node := int64(l.keys)*int64(l.size+100)*11/10 + l.renewals.room()
-	return node*int64(l.nodes) + int64(l.keys)*100 + l.renewals.room()/4
-}
+// largeSettings keep the bucket small. The compactor is off until the step that measures it.
+const largeSettings = `{"snapshot": {"threshold_records": 1, "retention": "10m", "keep": 2}}`
 
-func measureCluster(ctx context.Context, b *builds, o options, r *results) error {
-	l := o.cluster()
-	return l.run(ctx, b, o, r, append(l.growTo(l.keys), l.renew()))
-}
+// largeTimeout limits each step.
+const largeTimeout = 30 * time.Minute
 
 func measureLarge(ctx context.Context, b *builds, o options, r *results) error {
-	l := o.large()
-	steps := append(l.growTo(max(1, l.keys/10)), l.growTo(l.keys)...)
-	return l.run(ctx, b, o, r, append(steps,
-		step{"work in the background after that", l.awaitIdle},
-		step{"cold list of everything", l.listCold},
-		step{fmt.Sprintf("%d clients list at once", listers), l.listAtOnce},
-		l.renew(),
-		step{"start on an empty disk", l.restart(emptyDisk)},
-	))
-}
-
-// growTo returns the steps that are done at each size. The kill comes first, while the node is still busy with the fill.
-func (l *largeRun) growTo(keys int) []step {
-	return []step{
-		l.fillTo(keys),
-		{"memory and disk of a node", l.footprint},
-		{"start after kill -9", l.restart(killed)},
-		{"start after a clean stop", l.restart(cleanStop)},
-	}
-}
-
-func (l *largeRun) fillTo(keys int) step {
-	what := fmt.Sprintf("**fill to %s keys**, %s", grouped(keys), gb(int64(keys*l.size)))
-	return step{what, func(ctx context.Context) (string, error) { return l.fill(ctx, keys) }}
-}
-
-func (l *largeRun) renew() step {
-	return step{l.renewals.String(), func(ctx context.Context) (string, error) { return l.renewals.run(ctx, l.t) }}
-}
-
-func (l *largeRun) run(ctx context.Context, b *builds, o options, r *results, steps []step) (err error) {
-	if err := checkRoom(b.dir, l.room()); err != nil {
+	pod, err := b.podMaker(ctx, o.largePod)
+	if err != nil {
 		return err
 	}
-	title, in := nodesText(l.nodes), withGCTrace(inDirectory)
-	if l.window {
-		title, in = title+" with a loss window", withWindow(in, "0")
-	}
-	if l.t, err = b.fresh(ctx, kind{"netsy", "Netsy on a directory", netsyNodes(l.nodes, in)}); err != nil {
+	versions := max(1, o.largeMB*1e6/len(pod.stored))
+	l := &largeRun{o: o, history: versions * o.largeHistory / 100}
+	if l.t, err = b.fresh(ctx, kind{"netsy", "netsy-node --bucket on a directory", l.start}); err != nil {
 		return err
 	}
 	defer l.t.end()
-	table := newTable(o.out, fmt.Sprintf("%s, values of %s bytes", title, grouped(l.size)), "step", "result")
-	for _, s := range steps {
-		logf("%s: %s", title, s.what)
-		figures, err := l.attempt(ctx, s)
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if err != nil {
-			figures = r.fail(title+": "+s.what, err)
-		}
-		table.row(s.what, figures)
-	}
-	return nil
-}
-
-// attempt does a step. It first starts the nodes that an earlier step has left dead.
-func (l *largeRun) attempt(ctx context.Context, s step) (string, error) {
-	for i, p := range l.t.procs {
-		if !p.running() {
-			again, err := p.again()
-			if err != nil {
-				return "", err
-			}
-			l.t.procs[i] = again
-		}
-	}
-	if err := l.t.await(ctx, startTimeout, l.t.votersReady); err != nil {
-		return "", fmt.Errorf("before the step: %w", err)
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	var guard sync.WaitGroup
-	defer guard.Wait()
-	defer cancel(nil)
-	guard.Go(func() { cancel(awaitShortage(ctx, l.t.dir)) })
-	return s.do(ctx)
-}
-
-// awaitShortage returns once the machine is about to run out of memory or disk, so that a step fails and not the machine.
-func awaitShortage(ctx context.Context, dir string) error {
-	const reserve = 1 << 30
-	for pause(ctx, 100*time.Millisecond) == nil {
-		if free, err := freeBytes(dir); err == nil && free < reserve/2 {
-			return errors.New("the disk is nearly full")
-		}
-		if memoryOfMachine("MemAvailable:") < reserve {
-			return errors.New("the machine is nearly out of memory")
-		}
-	}
-	return nil
-}
-
-// fill writes keys in transactions until there are as many as asked for. It compacts now and then, as kube-apiserver does.
-func (l *largeRun) fill(ctx context.Context, keys int) (string, error) {
-	const clients, puts, compactEvery = 16, 100, 100_000
-	ws, done, err := l.t.workers(load{clients: clients, size: l.size})
-	if err != nil {
-		return "", err
-	}
-	defer done()
-	var next atomic.Int64
-	next.Store(int64(l.have))
-	write := func(ctx context.Context, w *worker) error {
-		for {
-			first := int(next.Add(puts)) - puts
-			if first >= keys {
-				return nil
-			}
-			txn := &pb.TxnRequest{}
-			for i := first; i < min(first+puts, keys); i++ {
-				if l.distinct {
-					w.value = valueOf(i, l.size)
-				}
-				txn.Success = append(txn.Success, put(largeKey(i), w.value))
-			}
-			var resp *pb.TxnResponse
-			err := retry(ctx, func() (err error) { resp, err = w.kv.Txn(ctx, txn); return err })
-			if err == nil && (first+puts)%compactEvery == 0 {
-				logf("%s keys", grouped(first+puts))
-				err = compact(ctx, w.kv, resp.Header.Revision)
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	begun, added := time.Now(), keys-l.have
-	timeout := time.Minute + time.Duration(added)*time.Millisecond/2
-	if err := l.t.within(ctx, timeout, func(ctx context.Context) error { return each(ctx, ws, write) }); err != nil {
-		return "", err
-	}
-	l.have = keys
-	took := time.Since(begun)
-	return fmt.Sprintf("%s, %s keys a second", seconds(took), grouped(float64(added)/took.Seconds())), nil
-}
-
-// errNotFilled is the result of the steps that need to know the number of keys, after a fill that failed.
-var errNotFilled = errors.New("no fill has succeeded")
-
-func (l *largeRun) footprint(context.Context) (string, error) {
-	if l.have == 0 {
-		return "", errNotFilled
-	}
-	disk := l.t.disk()
-	return fmt.Sprintf("%s of memory; %s of disk, %.2f × the values", mib(l.t.largest().RSS), gb(disk), float64(disk)/float64(l.have*l.size)), nil
-}
-
-// restart returns the step that restarts a replica, or the only node, and then makes it the Primary.
-func (l *largeRun) restart(how stopKind) func(context.Context) (string, error) {
-	return func(ctx context.Context) (string, error) {
-		node, err := l.t.replica(ctx)
-		if err != nil {
-			return "", err
-		}
-		ready, err := l.t.restart(ctx, node, how)
-		if err != nil {
-			return "", err
-		}
-		memory := residenceOf(l.t.procs[node].cmd.Process.Pid).RSS
-		write, err := l.t.firstWrite(ctx, node)
-		if err != nil {
-			return "", fmt.Errorf("ready after %s, but its first write: %w", seconds(ready), err)
-		}
-		return fmt.Sprintf("ready after %s with %s; its first write as Primary takes %s", seconds(ready), mib(memory), seconds(write)), l.count(ctx, node)
-	}
-}
-
-// count checks that a node has all keys.
-func (l *largeRun) count(ctx context.Context, node int) error {
-	c, err := l.t.connect(node)
+	l.controlPlane, err = newControlPlane(l.t, []*resource{
+		{name: "pods", keys: versions - l.history, size: len(pod.stored), maker: pod},
+		{name: "leases", keys: 5000, size: leaseSize, maker: pod},
+	})
 	if err != nil {
 		return err
 	}
-	defer c.Close()
-	return l.t.within(ctx, time.Minute, func(ctx context.Context) error {
-		n, err := (&worker{kv: pb.NewKVClient(c)}).count(ctx, []byte(largePrefix), end(largePrefix))
-		if err == nil && n < int64(l.have) { // a fill that failed leaves more
-			err = fmt.Errorf("%d keys were written, and %d are there", l.have, n)
+	defer l.close()
+	steps := []step{{fmt.Sprintf("fill with %s, %d %% of it history", gb(int64(o.largeMB)*1e6), o.largeHistory), l.fillAll}}
+	for _, s := range largeSteps {
+		if contains(o.steps, s.name) {
+			steps = append(steps, step{s.what, func(ctx context.Context) (string, error) { return s.do(l, ctx) }})
+		}
+	}
+	title := fmt.Sprintf("One node, %s pods of %s bytes", grouped(l.pods().keys), grouped(l.pods().size))
+	if l.t.memoryLimit > 0 {
+		title += ", in " + mib(l.t.memoryLimit)
+	}
+	return r.runSteps(ctx, o, l.t, title, steps)
+}
+
+func (l *largeRun) start(ctx context.Context, b *builds, t *target) error {
+	if err := os.WriteFile(filepath.Join(t.dir, "settings.json"), []byte(largeSettings), 0o644); err != nil {
+		return err
+	}
+	t.memoryLimit = int64(l.o.largeMemory) << 20
+	return bucketNodes("", 1, withEnv(inDirectory, "NETSY_CONFIG=settings.json", "NETSY_WITH_COMPACTOR=false"))(ctx, b, t)
+}
+
+// measure returns the cost of do as text.
+func (l *largeRun) measure(ctx context.Context, do func(context.Context) error) (string, error) {
+	s, err := l.t.spend(ctx, func() error { return l.t.within(ctx, largeTimeout, do) })
+	return fmt.Sprintf("**%s**, %s of CPU, at most %s of anonymous memory, %s written; then %s on disk and %s in the bucket",
+		seconds(s.Took), seconds(s.CPU), mib(s.Memory.Anon), gb(s.Written), gb(s.Disk), gb(sizeOf(l.t.bucket))), err
+}
+
+// underWrites is measure during 200 writes a second, of which a tenth are pods.
+func (l *largeRun) underWrites(ctx context.Context, name string, do func(context.Context) error) (string, error) {
+	var s service
+	profiled := l.t.profile(ctx, l.o.profiles, name, l.o.period)
+	cost, err := l.measure(ctx, func(ctx context.Context) (err error) {
+		s, err = l.during(ctx, traffic{map[string]float64{"leases": 180, "pods": 20}, 10, 1}, do)
+		return err
+	})
+	return fmt.Sprintf("%s; %s writes, %d failed, p99 %s ms, **slowest %s ms**; longest watch lag %s ms, %d watches cancelled",
+		cost, grouped(s.Writes), s.Failed, millis(s.P99), millis(s.Slowest), millis(s.LongestLag), s.Cancelled), errors.Join(err, profiled())
+}
+
+// fillAll writes the history in rounds, each of a random tenth of the pods, so that live and dead
+// values are mixed throughout the file.
+func (l *largeRun) fillAll(ctx context.Context) (string, error) {
+	return l.measure(ctx, func(ctx context.Context) error {
+		_, err := l.create(ctx)
+		for left, pods := l.history, l.pods(); left > 0 && err == nil; {
+			logf("%s of history are left to write", gb(int64(left*pods.size)))
+			round := shuffled(pods.keys, left)[:min(left, max(1, pods.keys/10))]
+			left, err = left-len(round), l.fill(ctx, pods, round)
 		}
 		return err
 	})
 }
 
-// awaitIdle waits until the nodes have finished their startup work, which would slow the next steps.
-func (l *largeRun) awaitIdle(ctx context.Context) (string, error) {
-	const timeout = 3 * time.Minute
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	begun := time.Now()
-	idle, err := l.t.awaitIdle(ctx, time.Second)
-	if errors.Is(err, context.DeadlineExceeded) {
-		return "continues after " + seconds(timeout), nil
+func (l *largeRun) listCold(ctx context.Context) (string, error) {
+	sequential, err := sequentialRate(l.t.dataDir(0))
+	if err != nil {
+		return "", err
 	}
-	return "ends after " + seconds(idle.at.Sub(begun)), err
+	pid := l.t.procs[0].cmd.Process.Pid
+	before, size := bytesFromDisk(pid), int64(0)
+	figures, err := l.underWrites(ctx, "list", func(ctx context.Context) error {
+		revision, err := l.revision(ctx)
+		if err == nil {
+			size, err = l.list(ctx, 0, revision)
+		}
+		return err
+	})
+	if err != nil {
+		return figures, err
+	}
+	return fmt.Sprintf("%s; %s listed, **%.2f bytes read for each**; the disk reads %s MB/s in sequence",
+		figures, gb(size), float64(bytesFromDisk(pid)-before)/float64(size), grouped(sequential/1e6)), nil
+}
+
+func (l *largeRun) compact(ctx context.Context) (string, error) {
+	revision, err := l.revision(ctx)
+	if err != nil {
+		return "", err
+	}
+	return l.underWrites(ctx, "compact", func(ctx context.Context) error {
+		if _, err := l.pods().kv(0).Compact(ctx, &pb.CompactionRequest{Revision: revision, Physical: true}); err != nil {
+			return err
+		}
+		return l.awaitMetric(ctx, "netsy_mvcc_purged_records_total", l.history)
+	})
+}
+
+// sweep asks for a sweep, because none begins by itself until over half of the file is dead.
+func (l *largeRun) sweep(ctx context.Context) (string, error) {
+	if l.history == 0 || !contains(l.o.steps, "compact") {
+		return "skipped: no history was compacted", nil
+	}
+	return l.underWrites(ctx, "sweep", func(ctx context.Context) error {
+		if _, err := pb.NewMaintenanceClient(l.pods().conns[0]).Defragment(ctx, &pb.DefragmentRequest{}); err != nil {
+			return err
+		}
+		return l.awaitMetric(ctx, sweepsMetric, 1)
+	})
+}
+
+// snapshot restarts the node with its compactor, which begins at once.
+func (l *largeRun) snapshot(ctx context.Context) (string, error) {
+	cmd := l.t.procs[0].cmd
+	cmd.Env = append(cmd.Env, "NETSY_WITH_COMPACTOR=true")
+	ready, err := l.t.restart(ctx, 0, killed)
+	if err != nil {
+		return "", err
+	}
+	figures, err := l.underWrites(ctx, "snapshot", func(ctx context.Context) error {
+		return l.awaitMetric(ctx, snapshotsMetric, 1)
+	})
+	return fmt.Sprintf("ready after %s; %s", seconds(ready), figures), err
+}
+
+func (l *largeRun) restart(ctx context.Context) (string, error) {
+	begun, p := time.Now(), l.t.procs[0]
+	stopErr := p.stop()
+	figures := fmt.Sprintf("**%v** after %s", p.cmd.ProcessState, seconds(time.Since(begun)))
+	ready, err := l.t.restart(ctx, 0, killed)
+	if err != nil {
+		return figures, errors.Join(stopErr, err)
+	}
+	write, err := l.t.firstWrite(ctx, 0)
+	return fmt.Sprintf("%s; ready after **%s**, and the first write takes %s", figures, seconds(ready), seconds(write)),
+		errors.Join(stopErr, err)
+}
+
+func (l *largeRun) join(ctx context.Context) (string, error) {
+	return l.underWrites(ctx, "join", l.t.join)
+}
+
+// awaitMetric waits until a counter of the first node has reached a value.
+func (l *largeRun) awaitMetric(ctx context.Context, name string, value int) error {
+	for {
+		if err := pause(ctx, 500*time.Millisecond); err != nil {
+			return fmt.Errorf("%s stays below %d: %w", name, value, err)
+		}
+		if l.t.metrics(ctx)[0][name] >= float64(value) {
+			return nil
+		}
+	}
 }

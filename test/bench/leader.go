@@ -20,7 +20,7 @@ func (t *target) leader(ctx context.Context) (int, error) {
 	defer cancel()
 	for {
 		var failed error
-		for i := range t.procs {
+		for _, i := range t.members() {
 			yes, err := t.leads(ctx, t, i)
 			if yes {
 				return i, nil

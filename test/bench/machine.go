@@ -103,3 +103,32 @@ func syncTimes(dir string) (p50, p99 time.Duration, err error) {
 	slices.Sort(took)
 	return percentile(took, 50), percentile(took, 99), nil
 }
+
+// sequentialRate returns the bytes a second at which the disk reads the largest file below dir from its beginning. It
+// leaves none of the files in the page cache.
+func sequentialRate(dir string) (float64, error) {
+	const enough = 4 << 30
+	largest, size := "", int64(0)
+	for path, info := range filesIn(dir) {
+		if info.Size() > size {
+			largest, size = path, info.Size()
+		}
+	}
+	if err := uncacheAll(dir); err != nil {
+		return 0, err
+	}
+	f, err := os.Open(largest)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	begun, read, buf := time.Now(), 0, make([]byte, 1<<20)
+	for read < enough && err != io.EOF {
+		var n int
+		if n, err = f.Read(buf); err != nil && err != io.EOF {
+			return 0, err
+		}
+		read += n
+	}
+	return float64(read) / time.Since(begun).Seconds(), uncacheAll(dir)
+}

@@ -41,6 +41,7 @@ func main() {
 // options are the flags. Their usage texts explain them.
 type options struct {
 	studies, shapes, peers []string
+	stores, phases, steps  []string
 	nodes, clients         []int
 	quick                  bool
 
@@ -50,18 +51,21 @@ type options struct {
 	rounds     int
 	updates    int
 
-	rate   int
-	period time.Duration
+	pods, rate       int
+	period, patience time.Duration
 
-	largeKeys, largeSize, largeNodes int
-	leases                           int
-	renewFor                         time.Duration
+	largeMB, largePod         int
+	largeHistory, largeMemory int
+
+	clusterKeys, clusterNodes int
+	leases                    int
+	renewFor                  time.Duration
 
 	wearDir string
 	wearFor time.Duration
 
-	dir, json, profiles, programs, beside string
-	out                                   io.Writer // receives the tables
+	dir, json, logs, profiles, programs, beside string
+	out                                         io.Writer // receives the tables
 }
 
 func parse(args []string) (o options, err error) {
@@ -97,29 +101,39 @@ func parse(args []string) (o options, err error) {
 	f.BoolVar(&o.quick, "quick", false, "run everything at a small size, to see that it works")
 	f.StringVar(&o.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
 	f.StringVar(&o.json, "json", "", "`file` for the samples of every round")
+	f.StringVar(&o.logs, "logs", "", "`directory` that keeps the members' logs, Netsy's at level info")
 	f.StringVar(&o.profiles, "profiles", "", "`directory` for profiles of Netsy's nodes; don't quote the figures of such a run")
-	f.StringVar(&o.programs, "programs", "", "`directory` of programs that need no building: netsy-node, netsyctl, etcd@3.7, t4, kine, versitygw")
+	f.StringVar(&o.programs, "programs", "", "`directory` of programs that need no building: netsy-node, netsyctl, etcd@3.7, t4, kine, versitygw, exemplar")
 
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
 	names("peers", "stores to compare with (default etcd, and in most studies T4)", []string{etcdName, t4Name, kineName}, &o.peers)
-	f.StringVar(&o.beside, "beside", "", "ordinary, failover, steady, speed, distant: `path` of another netsy-node to compare with")
+	f.StringVar(&o.beside, "beside", "", "kubernetes, failover, steady, speed, distant: `path` of another netsy-node to compare with")
 	numbers("nodes", "steady, speed, encryption, distant: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
-	number("keys", "ordinary, steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
-	number("value", "ordinary, steady, speed, encryption, distant: bytes of a value (default 2048)", &o.size)
+	number("keys", "steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
+	number("value", "steady, speed, encryption, distant, cluster: bytes of a value (default 2048)", &o.size)
 	number("cache", "steady, speed, encryption: MiB of Netsy's small value cache (default: a sixteenth of the values)", &o.cache)
 	number("updates", "steady: updates between two compactions (default: a fifth of the keys)", &o.updates)
 	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
 	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
 
-	number("rate", "ordinary: operations a second (default 200)", &o.rate)
-	f.DurationVar(&o.period, "period", 0, "ordinary: time between two compactions (default 1m)")
+	names("stores", "kubernetes, failover: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
+	names("phases", "kubernetes: phases (default all)", phaseNames(), &o.phases)
+	number("pods", "kubernetes: pods, with other objects in proportion (default 150000)", &o.pods)
+	number("rate", "kubernetes: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
+	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a profile in large (default 45s)")
+	f.DurationVar(&o.patience, "patience", 3*time.Minute, "kubernetes: by how much a phase may exceed the period; the fill may take twice this")
 
-	number("large-keys", "large: keys at the end; cluster and join have a tenth of them (default 10000000)", &o.largeKeys)
-	number("large-value", "large, cluster, join: bytes of a value (default 2000)", &o.largeSize)
-	number("large-nodes", "large: nodes, each with a copy of the data (default 1)", &o.largeNodes)
-	number("leases", "large, cluster: Lease objects, each renewed every 10 s (default 130000)", &o.leases)
-	f.DurationVar(&o.renewFor, "renew-for", 0, "large: how long the leases are renewed; cluster takes a fifth of that (default 10m)")
+	names("steps", "large: steps after the fill (default all)", largeStepNames(), &o.steps)
+	number("large-mb", "large: MB of pods, history included (default 30000)", &o.largeMB)
+	f.IntVar(&o.largeHistory, "large-history", 50, "large: `percent` of that which is history")
+	f.IntVar(&o.largePod, "large-pod", 100_000, "large: least `bytes` of a pod; the smallest has about 10,000")
+	f.IntVar(&o.largeMemory, "large-memory", 4096, "large: `MiB` for each node, page cache included, which needs root; 0 means no limit")
+
+	number("cluster-keys", "cluster: keys (default 1000000)", &o.clusterKeys)
+	number("cluster-nodes", "cluster: nodes, each with a copy of the data (default 3)", &o.clusterNodes)
+	number("leases", "cluster: Lease objects, each renewed every 10 s (default 130000)", &o.leases)
+	f.DurationVar(&o.renewFor, "renew-for", 0, "cluster: how long the leases are renewed (default 2m)")
 
 	f.StringVar(&o.wearDir, "wear-dir", "", "wear: `directory` on a disk that nothing else uses")
 	f.DurationVar(&o.wearFor, "wear-for", 0, "wear: how long each store is written to (default 1m)")
@@ -128,6 +142,9 @@ func parse(args []string) (o options, err error) {
 	}
 	if f.NArg() > 0 {
 		return o, fmt.Errorf("%q is not a flag: name studies with -run, separated by commas", f.Arg(0))
+	}
+	if o.largeHistory < 0 || o.largeHistory > 99 {
+		return o, fmt.Errorf("-large-history is %d, and must be from 0 to 99", o.largeHistory)
 	}
 	o.setDefaults()
 	return o, nil
@@ -143,20 +160,21 @@ func positive(s string) (int, error) {
 
 func (o *options) setDefaults() {
 	d := options{
-		keys: 100_000, duration: 1500 * time.Millisecond, rounds: 5, period: time.Minute,
-		largeKeys: 10_000_000, leases: 130_000, renewFor: 10 * time.Minute, wearFor: time.Minute,
+		keys: 100_000, duration: 1500 * time.Millisecond, rounds: 5, pods: fullPods, period: 45 * time.Second,
+		largeMB: 30_000, clusterKeys: 1_000_000, leases: 130_000, renewFor: 2 * time.Minute, wearFor: time.Minute,
 	}
 	if o.quick {
 		d = options{
-			keys: 2000, duration: 200 * time.Millisecond, rounds: 2, period: 2 * time.Second,
-			largeKeys: 100_000, leases: 1300, renewFor: 6 * time.Second, wearFor: 3 * time.Second,
+			keys: 2000, duration: 200 * time.Millisecond, rounds: 2, pods: 1500, period: 2 * time.Second,
+			largeMB: 100, clusterKeys: 10_000, leases: 1300, renewFor: 2 * time.Second, wearFor: 3 * time.Second,
 		}
 	}
 	o.keys, o.size = cmp.Or(o.keys, d.keys), cmp.Or(o.size, 2048)
-	o.rate, o.period = cmp.Or(o.rate, 200), cmp.Or(o.period, d.period)
+	o.rate, o.period = cmp.Or(o.rate, defaultRate), cmp.Or(o.period, d.period)
 	o.updates = cmp.Or(o.updates, o.keys/5)
 	o.duration, o.rounds = cmp.Or(o.duration, d.duration), cmp.Or(o.rounds, d.rounds)
-	o.largeKeys, o.largeSize, o.largeNodes = cmp.Or(o.largeKeys, d.largeKeys), cmp.Or(o.largeSize, 2000), cmp.Or(o.largeNodes, 1)
+	o.pods, o.largeMB = cmp.Or(o.pods, d.pods), cmp.Or(o.largeMB, d.largeMB)
+	o.clusterKeys, o.clusterNodes = cmp.Or(o.clusterKeys, d.clusterKeys), cmp.Or(o.clusterNodes, clusterNodes)
 	o.leases, o.renewFor, o.wearFor = cmp.Or(o.leases, d.leases), cmp.Or(o.renewFor, d.renewFor), cmp.Or(o.wearFor, d.wearFor)
 	if len(o.nodes) == 0 {
 		o.nodes = []int{3, 1}

@@ -16,9 +16,10 @@ func TestRun(t *testing.T) {
 	}
 	dir, samples := t.TempDir(), filepath.Join(t.TempDir(), "json")
 	o, err := parse([]string{
-		"-run", "ordinary,steady,speed,encryption,join,cluster,large", "-peers", "etcd", "-nodes", "3",
+		"-run", "kubernetes,steady,speed,encryption,cluster,large", "-peers", "etcd", "-nodes", "3",
 		"-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2", "-period", "300ms",
-		"-large-keys", "1000", "-leases", "1000", "-renew-for", "3s", "-dir", dir, "-json", samples,
+		"-pods", "300", "-rate", "100", "-large-mb", "10", "-large-memory", "0",
+		"-cluster-keys", "100", "-leases", "1000", "-renew-for", "1s", "-dir", dir, "-json", samples,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -29,11 +30,14 @@ func TestRun(t *testing.T) {
 		t.Error(err)
 	}
 	wants := []string{
-		"| netsy ÷ etcd |", "| idle: CPU, % of a core |",
-		"| netsy × etcd | small-cache × etcd |", "compaction: µs for a record", "**votes after",
+		"| p99 of watch lag, ms |", "| result | ok | ok |",
+		"| netsy × etcd | small-cache × etcd |", "compaction: µs for a record", "until it votes | **",
 		"etcd v3.7", "| × etcd |", "× the values", "3 nodes: creates a second",
 		"start after kill -9 | ready after", "start after a clean stop | ready after",
-		"in sequence", "the node's memory goes from", "cores** for 100 a second", "start on an empty disk | ready after", "The run took",
+		"in sequence", "the node's memory goes from", "cores** for 100 a second", "**exit status 0**", "The run took",
+	}
+	for _, p := range phases {
+		wants = append(wants, "| "+p.name+" | netsy | etcd |")
 	}
 	for _, s := range shapes {
 		wants = append(wants, "\n| "+s.name+", 2 ")
@@ -56,11 +60,11 @@ func TestRun(t *testing.T) {
 
 func TestRunChecksForRoomFirst(t *testing.T) {
 	dir := t.TempDir()
-	o, err := parse([]string{"-large-keys", "1000000000000", "-dir", dir})
+	o, err := parse([]string{"-large-mb", "1000000000", "-dir", dir})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "-large-keys") {
+	if err := run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "-large-mb") {
 		t.Errorf("got %v", err)
 	}
 	if left, _ := os.ReadDir(dir); len(left) > 0 {
@@ -101,13 +105,14 @@ func TestFailedLoadStopsNoOther(t *testing.T) {
 func TestParse(t *testing.T) {
 	for _, args := range [][]string{
 		{"-shapes", "creat"}, {"-run", "speed,larg"}, {"-peers", "etc"}, {"-clients", "0"}, {"-value", "x"}, {"-keys", "-1"}, {"large"},
+		{"-phases", "bussy"}, {"-large-history", "100"},
 	} {
 		if _, err := parse(args); err == nil {
 			t.Errorf("%v is accepted", args)
 		}
 	}
 	o, err := parse([]string{"-quick", "-shapes", "get,create", "-rounds", "7"})
-	if err != nil || o.rounds != 7 || o.largeKeys != 100_000 || len(o.jobs()) != 3 || o.runs("wear") || !o.runs("large") {
+	if err != nil || o.rounds != 7 || o.largeMB != 100 || len(o.jobs()) != 3 || o.runs("wear") || !o.runs("large") {
 		t.Errorf("%+v, %v", o, err)
 	}
 }

@@ -41,7 +41,7 @@ func TestSmallMachine(t *testing.T) {
 	defer node.end()
 	step := func(what string, do func(context.Context) error) {
 		t.Helper()
-		peak := watchMemory(ctx, node.procs[0].cmd.Process.Pid)
+		peak := watchMemory(ctx, 20*time.Millisecond, node.procs[0])
 		err := node.within(ctx, 30*time.Minute, do)
 		most := peak().Anon
 		t.Logf("%s: at most %s", what, mib(most))

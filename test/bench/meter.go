@@ -43,6 +43,11 @@ func (u used) servers() (sum time.Duration) {
 func (t *target) used() (u used, err error) {
 	u.at = time.Now()
 	for _, p := range t.procs {
+		if p.retired.Load() {
+			state := p.cmd.ProcessState
+			u.members, u.written = append(u.members, state.UserTime()+state.SystemTime()), append(u.written, 0)
+			continue
+		}
 		d, err := processorTime(p.cmd.Process.Pid)
 		if err != nil {
 			return u, err

@@ -28,6 +28,14 @@ type storage struct {
 	durability, encryption map[string]any // those sections of the cluster file; nil: none
 }
 
+// url returns the value of --bucket.
+func (s storage) url() string {
+	if s.server == 0 {
+		return s.bucket
+	}
+	return fmt.Sprintf("s3://%s?endpoint=%s", s.section["bucket_name"], s.section["endpoint"])
+}
+
 // newStorage makes the storage of the target whose directory is dir.
 type newStorage = func(ctx context.Context, b *builds, dir string) (storage, error)
 
@@ -99,9 +107,8 @@ func nodesOf(bin string, n int, in newStorage) starter {
 		if err := errors.Join(s.writeClusterFile(t.dir), t.issueCertificates(ctx, b)); err != nil {
 			return err
 		}
-		t.grow = func(ctx context.Context) error { return t.addNode(ctx, b, bin, s.env) }
 		for range n {
-			if err := t.grow(ctx); err != nil {
+			if err := t.addNode(ctx, b, bin, s.env); err != nil {
 				return err
 			}
 		}
@@ -111,16 +118,13 @@ func nodesOf(bin string, n int, in newStorage) starter {
 
 // bucketNodes starts netsy-node --bucket with its defaults, and with TLS for clients. An empty bin means this checkout.
 // The first node starts alone, so it is both the Primary and the leading elector.
-func bucketNodes(bin string, n int) starter { return bucketNodesVia(bin, n, "") }
-
-// bucketNodesVia is like bucketNodes. If endpoint is not empty, the nodes reach the S3 server there.
-func bucketNodesVia(bin string, n int, endpoint string) starter {
+func bucketNodes(bin string, n int, in newStorage) starter {
 	return func(ctx context.Context, b *builds, t *target) error {
 		bin, err := filepath.Abs(cmp.Or(bin, b.programs["netsy-node"]))
 		if err != nil {
 			return err
 		}
-		s, err := onS3(ctx, b, t.dir)
+		s, err := in(ctx, b, t.dir)
 		if err != nil {
 			return err
 		}
@@ -129,17 +133,25 @@ func bucketNodesVia(bin string, n int, endpoint string) starter {
 		if err != nil {
 			return err
 		}
-		addrs, err := freeAddrs(n)
-		if err != nil {
-			return err
-		}
-		url := fmt.Sprintf("s3://%s?endpoint=%s", filepath.Base(s.bucket), cmp.Or(endpoint, b.gateway.url))
-		for i, addr := range addrs {
-			cmd := exec.Command(bin, "--bucket", url, "--listen-client-urls", "https://"+addr, "--cert-file", cert, "--key-file", key)
-			if err := t.startNode(b, cmd, s.env, addr); err != nil {
+		add := func(ctx context.Context) error {
+			addrs, err := freeAddrs(1)
+			if err != nil {
 				return err
 			}
-			if err := t.awaitReady(ctx, i); err != nil {
+			cmd := exec.Command(bin, "--bucket", s.url(), "--listen-client-urls", "https://"+addrs[0], "--cert-file", cert, "--key-file", key)
+			if err := t.startNode(b, cmd, s.env, addrs[0]); err != nil {
+				return err
+			}
+			return t.awaitReady(ctx, len(t.procs)-1)
+		}
+		t.join = func(ctx context.Context) error {
+			if err := add(ctx); err != nil {
+				return err
+			}
+			return t.await(ctx, startTimeout, t.newestVotes)
+		}
+		for range n {
+			if err := add(ctx); err != nil {
 				return err
 			}
 		}
@@ -169,6 +181,9 @@ func (t *target) startNode(b *builds, cmd *exec.Cmd, env []string, listener stri
 		"NETSY_NODE_ID="+nodeName(i), "NETSY_DATA_DIR="+t.dataDir(i), "NETSY_LOG_LEVEL=warn",
 		"NETSY_BIND_CLIENT="+addrs[0], "NETSY_BIND_PEER="+addrs[1], "NETSY_BIND_ELECTION="+addrs[2], "NETSY_BIND_HEALTH="+addrs[3],
 		"NETSY_ADVERTISE_CLIENT="+addrs[0], "NETSY_ADVERTISE_PEER="+addrs[1], "NETSY_ADVERTISE_ELECTION="+addrs[2])
+	if b.logs != "" {
+		cmd.Env = append(cmd.Env, "NETSY_LOG_LEVEL=info")
+	}
 	t.health = append(t.health, "http://"+addrs[3])
 	if b.profiled && cmd.Path == b.programs["netsy-node"] { // another version may lack the flag
 		cmd.Args = append(cmd.Args, "--enable-pprof")
@@ -239,8 +254,9 @@ func (t *target) votersReady(ctx context.Context) error {
 // ready returns all members' metrics if all are ready.
 func (t *target) ready(ctx context.Context) ([]map[string]float64, error) {
 	var g errgroup.Group
-	pages := make([]map[string]float64, len(t.health))
-	for i, h := range t.health {
+	pages := make([]map[string]float64, len(t.members()))
+	for i, member := range t.members() {
+		h := t.health[member]
 		g.Go(func() (err error) {
 			if _, err := fetchPage(ctx, h+"/readyz"); err != nil {
 				return err

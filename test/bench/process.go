@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -14,6 +15,8 @@ type process struct {
 	cmd   *exec.Cmd
 	log   string        // the file with its output
 	ended chan struct{} // closed once it has exited
+
+	retired atomic.Bool // it was killed on purpose, and is no longer a member
 }
 
 // launch starts cmd, and appends its output to the file log.
@@ -55,6 +58,11 @@ func (p *process) running() bool {
 func (p *process) kill() {
 	_ = p.cmd.Process.Kill() // it fails if the process has exited already
 	<-p.ended
+}
+
+func (p *process) retire() {
+	p.retired.Store(true)
+	p.kill()
 }
 
 // stop sends SIGTERM, and waits for the process to end.

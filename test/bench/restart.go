@@ -21,7 +21,7 @@ const (
 )
 
 // startTimeout is how long a node may take to become ready.
-const startTimeout = 10 * time.Minute
+const startTimeout = 20 * time.Minute
 
 // restart is startAgain, and returns the time from the start until the node is ready.
 func (t *target) restart(ctx context.Context, i int, how stopKind) (time.Duration, error) {

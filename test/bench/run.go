@@ -12,11 +12,11 @@ import (
 
 // results are the data that -json saves.
 type results struct {
-	Machine  machine          `json:"machine"`
-	Ordinary []*ordinaryStore `json:"ordinary,omitempty"`
-	Steady   []*steadyStore   `json:"steady,omitempty"`
-	Loads    []*result        `json:"loads,omitempty"`
-	Failures []string         `json:"failures,omitempty"`
+	Machine    machine        `json:"machine"`
+	Kubernetes []phaseResult  `json:"kubernetes,omitempty"`
+	Steady     []*steadyStore `json:"steady,omitempty"`
+	Loads      []*result      `json:"loads,omitempty"`
+	Failures   []string       `json:"failures,omitempty"`
 }
 
 // run runs the studies that are asked for. One that fails doesn't stop the others, but is an error at the end.
@@ -94,14 +94,14 @@ func (o options) room() int64 {
 	if o.runs("steady") { // twelve members, and three buckets that keep every update
 		need = max(need, int64(o.size)*int64(36*o.keys+12*o.updates*o.rounds))
 	}
-	if o.runs("join") {
-		need = max(need, 4*o.join().room()) // two nodes, the object log and a snapshot
+	if o.runs("kubernetes") { // four members with their logs, and a bucket
+		need = max(need, int64(o.pods)*150_000)
 	}
 	if o.runs("cluster") {
 		need = max(need, o.cluster().room())
 	}
 	if o.runs("large") {
-		need = max(need, o.large().room())
+		need = max(need, int64(o.largeMB)*1e6*4/3)
 	}
 	return need
 }
@@ -109,7 +109,7 @@ func (o options) room() int64 {
 func checkRoom(dir string, need int64) error {
 	free, err := freeBytes(dir)
 	if err == nil && free < need {
-		err = fmt.Errorf("the run needs about %s of disk, and %s has %s: choose another -dir, fewer -large-keys, or other studies with -run",
+		err = fmt.Errorf("the run needs about %s of disk, and %s has %s: choose another -dir, a smaller -large-mb, or other studies with -run",
 			gb(need), dir, gb(free))
 	}
 	return err

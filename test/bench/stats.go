@@ -27,13 +27,6 @@ func median[T number](vs []T) T {
 	return (vs[(len(vs)-1)/2] + vs[len(vs)/2]) / 2
 }
 
-func mean(vs []float64) (m float64) {
-	for _, v := range vs {
-		m += v / float64(len(vs))
-	}
-	return m
-}
-
 func mapped[T, U any](vs []T, f func(T) U) (us []U) {
 	for _, v := range vs {
 		us = append(us, f(v))

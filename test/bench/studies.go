@@ -10,14 +10,13 @@ type study struct {
 
 // studies run in this order. The longest is last, so that whoever interrupts it has all the other tables.
 var studies = []study{
-	{"ordinary", measureOrdinary},
+	{"kubernetes", measureKubernetes},
 	{"failover", measureFailover},
 	{"steady", measureSteady},
 	{"speed", measureSpeed},
 	{"encryption", measureEncryption},
 	{"distant", measureDistant},
 	{"wear", measureWear},
-	{"join", measureJoin},
 	{"cluster", measureCluster},
 	{"large", measureLarge},
 }

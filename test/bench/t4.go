@@ -35,7 +35,8 @@ func t4Via(n int, url string) starter {
 		if err != nil {
 			return err
 		}
-		for i := range n {
+		add := func() error {
+			i := len(t.procs)
 			addrs, err := freeAddrs(3)
 			if err != nil {
 				return err
@@ -48,10 +49,24 @@ func t4Via(n int, url string) starter {
 					"--peer-tls-ca", cert, "--peer-tls-cert", cert, "--peer-tls-key", key)
 			}
 			cmd.Env = append(os.Environ(), "T4_S3_ACCESS_KEY_ID="+gatewayAccess, "T4_S3_SECRET_ACCESS_KEY="+gatewaySecret, noMetadata)
-			if err := t.add(addrs[0], cmd); err != nil {
+			t.health = append(t.health, "http://"+addrs[1])
+			return t.add(addrs[0], cmd)
+		}
+		for range n {
+			if err := add(); err != nil {
 				return err
 			}
-			t.health = append(t.health, "http://"+addrs[1])
+		}
+		t.join = func(ctx context.Context) error {
+			if err := add(); err != nil {
+				return err
+			}
+			return t.await(ctx, startTimeout, func(ctx context.Context) error {
+				if err := t.followersReady(ctx); err != nil {
+					return err
+				}
+				return t.newestReads(ctx)
+			})
 		}
 		t.s3 = gw.proc.cmd.Process.Pid
 		if n > 1 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -45,7 +46,12 @@ type target struct {
 	s3         int         // the S3 server's process id; 0: it uses none
 	bucket     string      // the directory of its bucket
 
-	grow func(context.Context) error // starts one more member; only of Netsy
+	logs        string   // the prefix of the paths of the members' logs
+	memoryLimit int64    // bytes for each member; 0: none
+	cgroups     []string // directories to remove at the end
+
+	// join starts a new member, in the place of a retired one if there is any, and waits until it votes.
+	join func(context.Context) error
 }
 
 // fresh starts a target with nothing in it. The caller must call its end.
@@ -58,6 +64,7 @@ func (b *builds) freshIn(ctx context.Context, k kind, parent string) (*target, e
 	if err := os.Mkdir(t.dir, 0o755); err != nil {
 		return nil, err
 	}
+	t.logs = filepath.Join(cmp.Or(b.logs, t.dir), filepath.Base(t.dir))
 	if err := k.start(ctx, b, t); err != nil {
 		t.end()
 		return nil, fmt.Errorf("starting %s: %w", k.name, err)
@@ -71,10 +78,15 @@ func nodeName(i int) string { return fmt.Sprintf("node-%d", i+1) }
 func (t *target) dataDir(i int) string { return filepath.Join(t.dir, nodeName(i)) }
 
 // add starts the next member, which serves clients at the endpoint.
-func (t *target) add(endpoint string, cmd *exec.Cmd) error {
+func (t *target) add(endpoint string, cmd *exec.Cmd) (err error) {
+	if t.memoryLimit > 0 {
+		if cmd, err = t.confine(cmd); err != nil {
+			return err
+		}
+	}
 	name := nodeName(len(t.procs))
 	cmd.Dir = t.dir
-	p, err := launch(cmd, filepath.Join(t.dir, name+".log"))
+	p, err := launch(cmd, t.logs+"."+name+".log")
 	if err != nil {
 		return err
 	}
@@ -87,7 +99,8 @@ func (t *target) end() {
 	for _, p := range t.procs {
 		p.kill()
 	}
-	if err := errors.Join(os.RemoveAll(t.dir), os.RemoveAll(t.bucket)); err != nil {
+	err := errors.Join(os.RemoveAll(t.dir), os.RemoveAll(t.bucket), errors.Join(mapped(t.cgroups, os.Remove)...))
+	if err != nil {
 		logf("removing the data of %s: %v", t.name, err)
 	}
 }
@@ -98,10 +111,20 @@ func endAll(ts []*target) {
 	}
 }
 
+// members returns the indexes of the members that are not retired.
+func (t *target) members() (is []int) {
+	for i, p := range t.procs {
+		if !p.retired.Load() {
+			is = append(is, i)
+		}
+	}
+	return is
+}
+
 // ended returns an error if a member's process has exited.
 func (t *target) ended() error {
 	for i, p := range t.procs {
-		if !p.running() {
+		if !p.running() && !p.retired.Load() {
 			return fmt.Errorf("%s of %s has exited (%v)\n%s", nodeName(i), t.name, p.cmd.ProcessState, p.lastLines())
 		}
 	}
@@ -118,7 +141,9 @@ func (t *target) within(ctx context.Context, timeout time.Duration, do func(cont
 		go func() { // ends with the context
 			select {
 			case <-p.ended:
-				cancel(errors.New("a member has exited"))
+				if !p.retired.Load() {
+					cancel(errors.New("a member has exited"))
+				}
 			case <-ctx.Done():
 			}
 		}()
@@ -129,10 +154,11 @@ func (t *target) within(ctx context.Context, timeout time.Duration, do func(cont
 	return nil
 }
 
-// await polls until ready returns nil.
+// await polls until ready returns nil. It slows down, so that a long wait costs the members little.
 func (t *target) await(ctx context.Context, timeout time.Duration, ready func(context.Context) error) error {
 	return t.within(ctx, timeout, func(ctx context.Context) error {
 		var last error
+		begun := time.Now()
 		for {
 			err := ready(ctx)
 			if err == nil {
@@ -141,7 +167,7 @@ func (t *target) await(ctx context.Context, timeout time.Duration, ready func(co
 			if ctx.Err() == nil || last == nil {
 				last = err
 			}
-			if pause(ctx, 20*time.Millisecond) != nil {
+			if pause(ctx, max(20*time.Millisecond, time.Since(begun)/50)) != nil {
 				return last
 			}
 		}
@@ -167,15 +193,6 @@ func (t *target) largest() (most residence) {
 		}
 	}
 	return most
-}
-
-// memory returns the memory of all members together.
-func (t *target) memory() (sum residence) {
-	for _, p := range t.procs {
-		r := residenceOf(p.cmd.Process.Pid)
-		sum.RSS, sum.Anon = sum.RSS+r.RSS, sum.Anon+r.Anon
-	}
-	return sum
 }
 
 // disk returns the size of the largest data directory.
@@ -230,9 +247,9 @@ func (t *target) connect(member int) (*grpc.ClientConn, error) {
 	return connect(t.endpoints[member], t.tls)
 }
 
-func connect(endpoint string, c *tls.Config) (*grpc.ClientConn, error) {
-	return grpc.NewClient(endpoint, grpc.WithTransportCredentials(credentials.NewTLS(c)),
-		grpc.WithDefaultCallOptions(grpc.WaitForReady(true), grpc.MaxCallRecvMsgSize(1<<30)))
+func connect(endpoint string, c *tls.Config, opts ...grpc.DialOption) (*grpc.ClientConn, error) {
+	return grpc.NewClient(endpoint, append(opts, grpc.WithTransportCredentials(credentials.NewTLS(c)),
+		grpc.WithDefaultCallOptions(grpc.WaitForReady(true), grpc.MaxCallRecvMsgSize(1<<30)))...)
 }
 
 func closeAll(conns []*grpc.ClientConn) {

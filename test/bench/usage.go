@@ -2,9 +2,11 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"strconv"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -30,6 +32,14 @@ func bytesWritten(pid int) (n int64, err error) {
 		_, err = fmt.Sscanf(string(page), "rchar: %d\nwchar: %d", new(int64), &n)
 	}
 	return n, err
+}
+
+// bytesFromDisk returns the bytes that a process has caused the disk to read, or 0 if it has exited.
+func bytesFromDisk(pid int) (n int64) {
+	page, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
+	_, rest, _ := bytes.Cut(page, []byte("read_bytes:"))
+	_, _ = fmt.Sscan(string(rest), &n)
+	return n
 }
 
 // ticks adds up numbers of ticks.
@@ -106,4 +116,25 @@ func parseMachineTime(stat []byte) (m machineTime, err error) {
 	}
 	m.stolen, err = ticks(f[8:9])
 	return m, err
+}
+
+// watchMemory samples the resident memory of processes until the returned function is called, which returns the highest.
+func watchMemory(ctx context.Context, every time.Duration, procs ...*process) (peak func() residence) {
+	ctx, stop := context.WithCancel(ctx)
+	var sampler sync.WaitGroup
+	var most residence
+	sampler.Go(func() {
+		for last := false; !last; {
+			last = pause(ctx, every) != nil
+			for _, p := range procs {
+				now := residenceOf(p.cmd.Process.Pid)
+				most = residence{max(most.RSS, now.RSS), max(most.Anon, now.Anon)}
+			}
+		}
+	})
+	return func() residence {
+		stop()
+		sampler.Wait()
+		return most
+	}
 }

@@ -35,6 +35,7 @@ var programs = map[string]source{
 	"cert-manager-issue":           compiled{"test/kubernetes", "./standin/certmanager"},
 	"kms-plugin":                   compiled{"test/kubernetes", "./standin/kms"},
 	"kwok":                         compiled{"test/tools/kwok", "sigs.k8s.io/kwok/cmd/kwok"},
+	"exemplar":                     compiled{"test/kubernetes", "./exemplar"},
 
 	"versitygw":    compiled{"test", "github.com/versity/versitygw/cmd/versitygw"},
 	"weed":         conda("seaweedfs=4.18"),
