@@ -32,6 +32,19 @@ func TestDueForALargeBase(t *testing.T) {
 	}
 }
 
+func TestLargeSnapshotsRest(t *testing.T) {
+	for b, want := range map[Beyond]bool{
+		{Base: largeBase, Size: largeBase / 4}:             true,
+		{Base: 1 << 30, Size: 1<<30 - 1, Age: restAge - 1}: false,
+		{Base: 1 << 30, Size: 1 << 30}:                     true,
+		{Base: 1 << 30, Size: 1 << 28, Age: restAge}:       true,
+	} {
+		if got := b.worthIt(); got != want {
+			t.Errorf("%+v: worth a snapshot: %v, want %v", b, got, want)
+		}
+	}
+}
+
 func TestDue(t *testing.T) {
 	values := []int64{0, 1, 5}
 	for _, tr := range values {

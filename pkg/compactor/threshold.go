@@ -33,7 +33,19 @@ type Beyond struct {
 // two snapshots are written meanwhile, so two snapshots must take longer than one load.
 const share = 4
 
-func (b *Beyond) worthIt() bool { return b.Size >= b.Base/share }
+// A snapshot above largeBase takes seconds of CPU time. Until it is restAge old, it is replaced only
+// once the log is as large, so snapshots write no more bytes than the clients do.
+const (
+	largeBase = 32 << 20
+	restAge   = 30 * time.Minute
+)
+
+func (b *Beyond) worthIt() bool {
+	if b.Base > largeBase && b.Age < restAge {
+		return b.Size >= b.Base
+	}
+	return b.Size >= b.Base/share
+}
 
 // due returns the reason to write a snapshot, or "" if there is none. No snapshot is due without new revisions.
 func (t Thresholds) due(b Beyond) string {

@@ -26,7 +26,7 @@ type MergeOptions struct {
 
 // Merge builds the snapshot at o.To from the snapshot at o.Base and the chunks after it. The caller must close the
 // returned Draft. Memory use is proportional to the number of keys. The disk must hold the draft, and a lightly
-// compressed copy of the records that are being reduced.
+// compressed copy of the records that are being reduced, except those of a large base.
 //
 // A result that ends inside a chunk can be published only in another bucket. To may be below Base if it is above the
 // base's purged revision; no chunks are read in that case.
@@ -80,7 +80,7 @@ func (m *merge) run(ctx context.Context) (Info, error) {
 
 func (m *merge) read(ctx context.Context) error {
 	if m.o.Base == 0 {
-		m.begin(0, 0)
+		m.begin(0, 0, m.spool)
 	} else if err := m.readBase(ctx); err != nil {
 		return err
 	}
@@ -92,9 +92,9 @@ func (m *merge) read(ctx context.Context) error {
 
 // begin sets up the reducer. Its arguments are the purged revision of the base snapshot, and the result of sparseUpTo
 // for that snapshot.
-func (m *merge) begin(purged, sparse record.Revision) {
+func (m *merge) begin(purged, sparse record.Revision, s spool) {
 	m.spool.seen = func(n int64) { report(m.o.Progress, Progress{Phase: PhaseReduce, Records: n, OfRecords: m.spool.n}) }
-	m.reducer = newReducer(purged, m.o.Compaction, m.o.To, m.spool, m.draft.Write)
+	m.reducer = newReducer(purged, m.o.Compaction, m.o.To, s, m.draft.Write)
 	m.reducer.keys.sparse = sparse
 }
 
@@ -109,10 +109,18 @@ func (m *merge) readBase(ctx context.Context) error {
 	if m.o.To > 0 && m.o.To <= m.base.Purged {
 		err = &UnreachableError{To: m.o.To, Above: m.base.Purged + 1, Err: fmt.Errorf("the snapshot at %d holds the state at %d and all later changes", m.o.Base, m.base.Purged)}
 	} else {
-		m.begin(m.base.Purged, sparseUpTo(m.o.Base, m.base.Purged))
+		m.begin(m.base.Purged, sparseUpTo(m.o.Base, m.base.Purged), m.spoolFor(ctx, r))
 		err = m.takeBase(r)
 	}
 	return errors.Join(err, r.Close())
+}
+
+func (m *merge) spoolFor(ctx context.Context, base *Reader) spool {
+	if base.ranges.info.Size <= m.store.rereadAbove {
+		return m.spool
+	}
+	reopen := func() (*Reader, error) { return m.store.Open(ctx, base.rev) }
+	return &rereadSpool{first: base, reopen: reopen, rest: m.spool, report: m.o.Progress}
 }
 
 func (m *merge) takeBase(r *Reader) error {

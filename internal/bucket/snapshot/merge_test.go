@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -20,7 +21,12 @@ import (
 // merged runs a merge, and returns the result as read back from a bucket.
 func merged(t testing.TB, st objectstore.Store, o MergeOptions) (snap, Info, error) {
 	t.Helper()
-	s := smallRanges(t, st, 1000)
+	return mergedBy(t, smallRanges(t, st, 1000), o)
+}
+
+func mergedBy(t testing.TB, s *Store, o MergeOptions) (snap, Info, error) {
+	t.Helper()
+	st := s.store
 	d, info, err := s.Merge(t.Context(), objectlog.New(st, objectlog.Options{}), o)
 	if err != nil {
 		return snap{}, info, err
@@ -356,6 +362,30 @@ func TestMergeEndsWithItsContext(t *testing.T) {
 		}
 		if !hit {
 			return
+		}
+	}
+}
+
+// A large base is downloaded twice instead of being spooled, wherever the reduction ends.
+func TestMergeRereadsALargeBase(t *testing.T) {
+	h, st := randomHistory(rand.New(rand.NewPCG(1, 7)), 1200), memstore.New(nil)
+	h.chunks(t, st, 0, 100)
+	plantSnapshot(t, st, 0, h.recs[:len(h.recs)-len(since(h.recs, 1000))])
+	for _, compaction := range []record.Revision{2, 500, 1000, 1001, 1002, 1100, 1300} {
+		var opened atomic.Int64
+		counted := fault.New(st, fault.Hook(func(r *fault.Request) {
+			if r.Key == objectlog.SnapshotKey(1000) && r.Offset == 1000 {
+				opened.Add(1)
+			}
+		}))
+		store := smallRanges(t, counted, 1000)
+		store.rereadAbove = 0
+		s, _, err := mergedBy(t, store, MergeOptions{Base: 1000, Compaction: compaction})
+		if err == nil {
+			err = checkReduced(s, h.recs, 1200, wantPurged(0, compaction, 1200))
+		}
+		if err != nil || opened.Load() != 2 {
+			t.Errorf("compaction %d: %d downloads and error %v, want 2 and none", compaction, opened.Load(), err)
 		}
 	}
 }

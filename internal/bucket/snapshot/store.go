@@ -27,6 +27,7 @@ type Store struct {
 
 	rangesAhead int
 	rangeSize   int64 // size of one range request; tests set a smaller size
+	rereadAbove int64 // likewise
 }
 
 // Options configures a Store. The zero value is valid.
@@ -41,7 +42,10 @@ type Options struct {
 
 // New returns a Store backed by st.
 func New(st objectstore.Store, o Options) *Store {
-	s := &Store{store: st, logger: o.Logger, metrics: o.Metrics, dir: o.Dir, key: objectlog.SnapshotKey, rangeSize: rangeSize, rangesAhead: rangesAhead}
+	s := &Store{
+		store: st, logger: o.Logger, metrics: o.Metrics, dir: o.Dir, key: objectlog.SnapshotKey,
+		rangeSize: rangeSize, rangesAhead: rangesAhead, rereadAbove: rereadAbove,
+	}
 	if o.ReadAhead > 0 {
 		s.rangesAhead = max(2, int(o.ReadAhead/rangeSize))
 	}
