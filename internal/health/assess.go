@@ -73,6 +73,8 @@ const (
 	// replaceAfter is how long a fault must last before the machine is replaced. That leaves time for
 	// an elector to find a new node, and for the larger side of a partition to elect a Primary.
 	replaceAfter = 30 * time.Second
+	// loadStalledAfter is how long the first load may stand still. It has no other time limit.
+	loadStalledAfter = 2 * time.Minute
 	// diskHungAfter is how long a write may take before the disk counts as failed, even if the peers'
 	// disks are just as slow.
 	diskHungAfter = 10 * time.Second
@@ -170,7 +172,7 @@ func machineFault(f *Facts, ready findings.Readiness) (found fault) {
 	case !f.Heard && f.Lock.Serving && f.Lock.Renewed: // the elector can't deliver its verdict
 		found.Code, found.after = codeCutOff, replaceAfter
 		found.Reason = "the cluster works without this node, which the leading elector can't reach"
-	case !f.Joined && (!f.Loading || f.LoadFailed): // the first load has no time limit
+	case !f.Joined && !f.loadAdvances():
 		found.Code, found.after = codeNeverJoined, replaceAfter
 		found.Reason = "this node has never joined the cluster: " + ready.Reason
 	}

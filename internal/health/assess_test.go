@@ -87,6 +87,7 @@ func TestAssess(t *testing.T) {
 		lockStands   = func(f *Facts) { f.Lock.Renewed = false }
 		nobodyServes = func(f *Facts) { f.Lock.Serving = false }
 		justNow      = func(f *Facts) { f.LeaderlessFor-- }
+		loadStalls   = func(f *Facts) { f.LoadIdle = loadStalledAfter }
 		loadFailed   = func(f *Facts) { f.LoadFailed = true }
 		othersServe  = func(f *Facts) { f.PrimaryAnswers = true }
 	)
@@ -136,6 +137,7 @@ func TestAssess(t *testing.T) {
 		{"new", []change{isNew, leaderless}, "connecting"},
 		{"never joined", []change{isNew, leaderless, lasting}, "connecting replace:never_joined"},
 		{"first load", []change{isNew, leaderless, loading, lasting}, "loading"},
+		{"first load stalls", []change{isNew, leaderless, loading, loadStalls, lasting}, "loading replace:never_joined"},
 		{"first load fails", []change{isNew, leaderless, loading, loadFailed, lasting}, "loading replace:never_joined"},
 		{"loading beside a Primary", []change{leaderless, loading, othersServe}, "loading redirect"},
 	} {

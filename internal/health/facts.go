@@ -24,9 +24,11 @@ type Facts struct {
 	// The local copy.
 	Tail          record.Pos
 	Loading       bool
-	LoadFailed    bool   // the last load met a missing or damaged object
-	Mismatch      string // the conflict between the bucket and this node's history, if any
-	MismatchStops bool   // that conflict rules out a term on this node
+	Loaded        string        // how much of the load is done, if known
+	LoadIdle      time.Duration // how long the load has not advanced
+	LoadFailed    bool          // the last load met a missing or damaged object
+	Mismatch      string        // the conflict between the bucket and this node's history, if any
+	MismatchStops bool          // that conflict rules out a term on this node
 
 	// The cluster.
 	Alone         bool
@@ -69,9 +71,10 @@ type Facts struct {
 	PrimaryAnswers bool      // another node has answered its last probe as the active Primary
 
 	// The other members, by the answers to their last probes.
-	Peers        int           // without those that fell silent while this node still had its Primary
-	PeersWaiting int           // those that answer, and have no Primary
-	PeersServed  time.Duration // how long one of them has had a Primary while this node has had none
+	Peers         int             // without those that fell silent while this node still had its Primary
+	PeersWaiting  int             // those that answer, and have no Primary
+	PeersRevision record.Revision // the highest that one of them has
+	PeersServed   time.Duration   // how long one of them has had a Primary while this node has had none
 
 	// The past.
 	Joined     bool          // the node has taken part in the cluster with this disk
@@ -111,6 +114,11 @@ func (f *Facts) leads() bool { return f.Commits != NotHere }
 // degradedBy reports whether the node is degraded because of r. Stopping supersedes that.
 func (f *Facts) degradedBy(r fitness.Resource) bool {
 	return f.Degraded.Resource == r && !f.Stopping
+}
+
+// loadAdvances reports whether a replica, or a starting Primary, is on its way to a full copy.
+func (f *Facts) loadAdvances() bool {
+	return (f.Loading || f.Loaded != "" && f.Tail.Revision == 0) && !f.LoadFailed && f.LoadIdle < loadStalledAfter
 }
 
 // diskHangs reports whether a write has been waiting for so long that the disk counts as failed.

@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // link holds the results of probing another member.
@@ -36,7 +37,9 @@ func (m *Monitor) observePeers(f *Facts) (served bool) {
 			continue
 		}
 		f.Peers++
-		switch s := l.(*link).answer.Load(); {
+		s := l.(*link).answer.Load()
+		f.PeersRevision = max(f.PeersRevision, record.Revision(s.GetTail().GetRevision()))
+		switch {
 		case s == nil:
 		case s.PrimaryState == pb.PrimaryState_PRIMARY_STATE_ACTIVE, s.GetFollowingEpoch() > 0,
 			s.FollowingEpoch == nil && s.GetReadiness().GetCode() == string(findings.CodeOK):

@@ -84,9 +84,10 @@ func readiness(f *Facts) findings.Readiness {
 		return not(findings.CodeStorage,
 			"there is no Primary, and this node can't become one%s", colon(unavailable))
 	case f.Role == pb.PrimaryState_PRIMARY_STATE_STARTING:
-		return not(findings.CodeTakingOver, "this node was elected and is taking over the object log")
+		return not(findings.CodeTakingOver,
+			"this node was elected and is taking over the object log%s", loadProgress(f))
 	case f.Loading:
-		return not(findings.CodeLoading, "the local copy is catching up with the history")
+		return not(findings.CodeLoading, "the local copy is catching up with the history%s", loadProgress(f))
 	case f.Shortage != "" && f.SinceContact <= f.ContactTimeout && f.LostDisk:
 		return not(findings.CodeNoPrimary,
 			"this node was the Primary and has lost its data directory; %s", f.Shortage)
@@ -105,6 +106,17 @@ func readiness(f *Facts) findings.Readiness {
 	}
 	return not(findings.CodeNoPrimary,
 		"no Primary is known; an elector is active: see its log or /readyz for the reason")
+}
+
+func loadProgress(f *Facts) string {
+	detail := colon(f.Loaded)
+	if f.Loaded != "" && f.PeersRevision > f.Tail.Revision && f.Tail.Revision > 0 {
+		detail += fmt.Sprintf("; the cluster is at revision %d", f.PeersRevision)
+	}
+	if f.LoadIdle >= loadStalledAfter {
+		detail += "; no progress for " + text.Age(f.LoadIdle)
+	}
+	return detail
 }
 
 func colon(why string) string {

@@ -197,6 +197,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		ProgressInterval: progressInterval,
 		Logger:           d.log,
 		Metrics:          d.metrics,
+		StopExtended:     func(more time.Duration) { d.logNotifyError(d.manager.Extend(more)) },
 		ClusterFlags:     d.ClusterFlags(),
 		Membership:       d.membership(),
 	}

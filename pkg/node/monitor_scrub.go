@@ -55,6 +55,14 @@ func (b *bucketMonitor) repair(ctx context.Context, c *scrub.Checker) error {
 // loadable returns nil if a successor could start from the bucket, and load every revision that this node knows to be
 // uploaded.
 func (b *bucketMonitor) loadable(ctx context.Context, c *scrub.Checker) error {
+	if err := b.checkDocuments(ctx); err != nil {
+		return err
+	}
+	return c.Loadable(ctx, b.logEnd().Pos.Revision)
+}
+
+// checkDocuments returns nil if a successor could read cluster.json and the keyring.
+func (b *bucketMonitor) checkDocuments(ctx context.Context) error {
 	read, cancel := context.WithTimeout(ctx, storageTimeout)
 	defer cancel()
 	if _, err := b.registry.WithWitness(b).Cluster(read); err != nil {
@@ -65,7 +73,7 @@ func (b *bucketMonitor) loadable(ctx context.Context, c *scrub.Checker) error {
 			return err
 		}
 	}
-	return c.Loadable(ctx, b.logEnd().Pos.Revision)
+	return nil
 }
 
 // vouch returns why the node's copy must not be written into a bucket with this cluster.json, or nil.

@@ -79,8 +79,11 @@ type Options struct {
 	Logins           etcdapi.Logins
 
 	// StopTimeout bounds how long a stopping node tries to make its disk safe to delete. The default is 80 s. If it is
-	// negative, the node doesn't try, and Run never returns ErrDiskNeeded.
+	// negative, the node doesn't try, and Run never returns ErrDiskNeeded. The last node's check of the bucket may take
+	// longer, while it advances.
 	StopTimeout time.Duration
+	// StopExtended, if set, is called whenever that check gets more time.
+	StopExtended func(more time.Duration)
 	// Abandon, when closed, cuts StopTimeout short. It may be nil.
 	Abandon <-chan struct{}
 	// BeforeDiskWrite, if set, is called before the node writes records, a promise or a probe. A simulated disk blocks in it.
@@ -90,6 +93,8 @@ type Options struct {
 	// LargeDeletion and LeasePartKeys let a simulation reach the code for large deletions and leases with a few keys.
 	// See mvcc.Options and lease.WithPartKeys.
 	LargeDeletion, LeasePartKeys int
+	// LargeCopy does the same for the stop of a large node. See resync.Config.
+	LargeCopy int64
 
 	// Membership, if set, lets clients add, promote and remove members.
 	Membership *Membership
@@ -125,6 +130,9 @@ func (o *Options) complete() error {
 	o.HeartbeatInterval, o.DegradationCount, o.Quorum = s.HeartbeatInterval, s.DegradationCount, s.Quorum
 	if o.StopTimeout == 0 {
 		o.StopTimeout = defaultStopTimeout
+	}
+	if o.StopExtended == nil {
+		o.StopExtended = func(time.Duration) {}
 	}
 	if o.BeforeDiskWrite == nil {
 		o.BeforeDiskWrite = func() {}

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -50,6 +52,8 @@ type shutdown struct {
 	// checker is a new Checker without earlier results, so it reads every object that a successor needs. It reads each
 	// object only once during the shutdown.
 	checker *scrub.Checker
+	// checking is the running attempt of checkRelease, or nil. awaitTimeout reads it.
+	checking atomic.Pointer[progress.Meter]
 }
 
 // run waits until runRoles has drained the term, disconnects the clients, ends the node's vote and
@@ -95,15 +99,34 @@ func (d *shutdown) awaitNoTerm() {
 	}
 }
 
-// awaitTimeout blocks until a shutdown that begins now times out, is abandoned, or finishes.
+// awaitTimeout blocks until a shutdown that begins now times out, is abandoned, or finishes. The
+// time of a check grows with the data, so the attempt that is running at the timeout may continue
+// while it advances.
 func (d *shutdown) awaitTimeout() {
-	t := time.NewTimer(d.n.o.StopTimeout)
-	defer t.Stop()
+	o := &d.n.o
+	if !d.sleep(o.StopTimeout) {
+		return
+	}
+	attempt, patience := d.checking.Load(), o.StopTimeout/4
+	for attempt != nil && attempt == d.checking.Load() && attempt.Advanced(patience) {
+		o.StopExtended(o.StopTimeout)
+		d.n.log.Info("the shutdown takes longer, because the check of the bucket is still advancing",
+			"event", logevent.StopWaits)
+		if !d.sleep(patience / 4) {
+			return
+		}
+	}
+}
+
+// sleep returns false if the shutdown is abandoned or finishes first.
+func (d *shutdown) sleep(pause time.Duration) bool {
 	select {
-	case <-t.C:
+	case <-time.After(pause):
+		return true
 	case <-d.n.o.Abandon:
 	case <-d.ctx.Done():
 	}
+	return false
 }
 
 // drain ends the term of a stopping Primary. A draining Primary rejects writes, so drain continues
@@ -169,8 +192,11 @@ func (d *shutdown) release() error {
 // checkRelease returns nil if the disk of a node without a vote may be deleted. It uploads records
 // that no other process is going to upload.
 func (d *shutdown) checkRelease() error {
-	check := resync.Release{Stopped: true, CheckBucket: d.makeLoadable}
-	err := d.n.healer.CheckRelease(d.ctx, check)
+	ctx, attempt := progress.Track(d.ctx)
+	d.checking.Store(attempt)
+	defer d.checking.Store(nil)
+	check := resync.Release{Stopped: true, CheckBucket: d.makeLoadable, CheckDocuments: d.n.monitor.checkDocuments}
+	err := d.n.healer.CheckRelease(ctx, check)
 	if !errors.Is(err, resync.ErrUnlogged) {
 		return err
 	}
@@ -181,7 +207,7 @@ func (d *shutdown) checkRelease() error {
 	if err := d.leave(); err != nil {
 		return err
 	}
-	return d.n.healer.CheckRelease(d.ctx, check)
+	return d.n.healer.CheckRelease(ctx, check)
 }
 
 // retry repeats one step of d.release until the step succeeds or can no longer succeed. The pauses between attempts

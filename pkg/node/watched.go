@@ -44,7 +44,9 @@ func (w watchedNode) Observe(f *health.Facts) {
 	f.Starting, f.Addresses = !n.state.started(), n.o.AdvertisePeer
 	f.Stopping, f.HandsOver = n.state.ending()
 
-	f.Tail, f.Loading, f.LoadFailed = n.mvcc.Tail(), n.loading.Load(), n.healer.LoadFailed()
+	load := n.meters.loading.Status()
+	f.Tail, f.LoadFailed = n.mvcc.Tail(), n.healer.LoadFailed()
+	f.Loading, f.Loaded, f.LoadIdle = n.loading.Load(), load.Detail, load.Idle
 	if _, mismatch := n.monitor.view(); mismatch != nil {
 		f.Mismatch, f.MismatchStops = mismatch.Error(), mismatch.Kind.StopsNode()
 	}

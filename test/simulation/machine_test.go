@@ -30,7 +30,8 @@ type machine struct {
 	dir  string                                    // data directory; empty for an elector
 	disk disk
 
-	defective atomic.Bool // see inject
+	defective atomic.Bool  // see inject
+	extended  atomic.Int64 // until when the process has asked not to be killed, as under systemd
 
 	member atomic.Bool     // the machine should be running, barring faults
 	lost   map[string]bool // incarnations whose disk is gone
@@ -135,15 +136,18 @@ func (m *machine) crash() {
 func (m *machine) terminate() error {
 	l := m.life
 	l.stop()
-	select {
-	case <-l.done:
-		m.life = nil
-		m.node.Store(nil)
-		return l.exit
-	case <-time.After(stopWithin):
-		m.crash()
-		return fmt.Errorf("killed after %v", stopWithin)
+	began := time.Now()
+	for left := stopWithin; left > 0; left = time.Until(time.Unix(0, m.extended.Load())) {
+		select {
+		case <-l.done:
+			m.life = nil
+			m.node.Store(nil)
+			return l.exit
+		case <-time.After(left):
+		}
 	}
+	m.crash()
+	return fmt.Errorf("killed after %v", time.Since(began))
 }
 
 // halt stops the process gracefully and waits for it to exit.

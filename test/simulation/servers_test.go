@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"maps"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/server"
@@ -80,6 +81,8 @@ func (m *machine) attach(o *node.Options, p *party) {
 	o.Abandon, o.BeforeDiskWrite = patience.Done(), func() { m.disk.write(p, m.w.swarm.Fsync) }
 	o.DiskWriteError = m.disk.writeError
 	o.LargeDeletion, o.LeasePartKeys = m.w.swarm.LargeDeletion, m.w.swarm.LeasePartKeys
+	o.LargeCopy = m.w.swarm.LargeCopy
+	o.StopExtended = func(more time.Duration) { m.extended.Store(time.Now().Add(more).UnixNano()) }
 }
 
 // serve opens the ports of a process. It has a node, an elector, or both.

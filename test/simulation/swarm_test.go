@@ -43,6 +43,7 @@ type swarm struct {
 	Snapshots compaction
 
 	LargeDeletion, LeasePartKeys int // see node.Options
+	LargeCopy                    int64
 
 	Kinds  []faultKind
 	Calm   time.Duration // mean pause between faults

@@ -252,7 +252,7 @@ const (
 	ClusterOriginProgress = "cluster_origin_progress"
 	// ClusterOriginPromoted: bootstrap.netsy became the first snapshot.
 	ClusterOriginPromoted = "cluster_origin_promoted"
-	// SnapshotLoading: A snapshot is being loaded.
+	// SnapshotLoading: A snapshot or a long log is being loaded.
 	SnapshotLoading = "snapshot_loading"
 	// SnapshotLoaded: A snapshot replaced the local copy.
 	SnapshotLoaded = "snapshot_loaded"

@@ -4,6 +4,7 @@ package progress
 
 import (
 	"context"
+	"io"
 	"sync"
 	"time"
 )
@@ -16,6 +17,7 @@ type Meter struct {
 	mu       sync.Mutex
 	position int64
 	moved    time.Time
+	advanced bool // Advance has been called
 }
 
 type meterKey struct{}
@@ -42,6 +44,32 @@ func Report(ctx context.Context, position int64) {
 	}
 }
 
+// Advance records that a task of many transfers has got further. It also counts repeated work, so
+// the task must limit its attempts.
+func Advance(ctx context.Context) {
+	for m := meterOf(ctx); m != nil; m = m.outer {
+		m.mu.Lock()
+		m.moved, m.advanced = time.Now(), true
+		m.mu.Unlock()
+	}
+}
+
+// Reader returns a reader that calls Advance whenever r yields data.
+func Reader(ctx context.Context, r io.Reader) io.Reader { return reader{ctx, r} }
+
+type reader struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+func (r reader) Read(p []byte) (int, error) {
+	n, err := r.r.Read(p)
+	if n > 0 {
+		Advance(r.ctx)
+	}
+	return n, err
+}
+
 // Position returns the furthest position that was reported.
 func (m *Meter) Position() int64 {
 	m.mu.Lock()
@@ -54,6 +82,13 @@ func (m *Meter) Idle() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return time.Since(m.moved)
+}
+
+// Advanced reports whether the task has called Advance, and has made progress within d.
+func (m *Meter) Advanced(d time.Duration) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.advanced && time.Since(m.moved) < d
 }
 
 // AfterIdle calls f once, as soon as there has been no progress for d. f must be brief. After stop

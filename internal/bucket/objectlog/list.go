@@ -3,6 +3,7 @@ package objectlog
 import (
 	"context"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -77,5 +78,6 @@ func EachPage(ctx context.Context, st objectstore.Store, after record.Revision, 
 		if more, err := fn(files); err != nil || !more || !page.More {
 			return err
 		}
+		progress.Advance(ctx)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/netsy-io/netsy/internal/base/progress"
 )
 
 // If requests take 30 ms, and one in fifty takes 200 ms, these limits let Log.Read deliver about 3,000 small chunks a
@@ -83,7 +85,9 @@ func (q *Prefetcher[T]) add(ctx context.Context, object T, size int64) error {
 		defer close(d.done)
 		if d.err = q.requests.Acquire(ctx, 1); d.err == nil {
 			defer q.requests.Release(1)
-			d.body, d.err = q.source.Get(ctx, object)
+			if d.body, d.err = q.source.Get(ctx, object); d.err == nil {
+				progress.Advance(ctx)
+			}
 		}
 	})
 	return nil

@@ -38,5 +38,8 @@ func (b *BatchReader) Next() (recs []record.Record, err error) {
 	return recs, err
 }
 
+// Progress is Reader.Progress, without the number of records returned.
+func (b *BatchReader) Progress() Progress { return b.r.Progress() }
+
 // Close is Reader.Close.
 func (b *BatchReader) Close() error { return b.r.Close() }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -45,6 +46,7 @@ func (d *Draft) copyDisk(ctx context.Context, nodeID string, records DiskRecords
 			return errBeyondEnd
 		}
 		last = r.Pos()
+		progress.Advance(ctx)
 		trimmed = trimmed || r.Revision == purged+1 && !r.Created && keys.newest(r.Key) == record.Place{}
 		if err := keys.follow(r); err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -41,7 +42,7 @@ func (s *Store) PublishAs(ctx context.Context, d *Draft, key string, progress fu
 	if err != nil {
 		return false, err
 	}
-	won, err := s.upload(ctx, key, &uploading{SectionReader: body, progress: progress})
+	won, err := s.upload(ctx, key, &uploading{ctx: ctx, SectionReader: body, progress: progress})
 	if err != nil {
 		return false, err
 	}
@@ -166,6 +167,7 @@ func sameHeader(a, b *datafile.Header) bool {
 // uploading reports how much of a body was sent.
 type uploading struct {
 	*io.SectionReader
+	ctx      context.Context
 	sent     int64
 	reported int64
 	progress func(Progress)
@@ -177,6 +179,7 @@ const uploadStep = 4 << 20
 func (u *uploading) Read(p []byte) (int, error) {
 	n, err := u.SectionReader.Read(p)
 	u.sent += int64(n)
+	progress.Advance(u.ctx)
 	if u.sent >= u.reported+uploadStep || err == io.EOF {
 		u.reported = u.sent
 		report(u.progress, Progress{Phase: PhaseUpload, Bytes: u.sent, OfBytes: u.Size()})

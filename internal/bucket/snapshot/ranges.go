@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -90,7 +91,7 @@ func (r *ranges) download(p *part) error {
 	if p.body == nil {
 		p.body = r.buffer(want)
 	}
-	n, err := io.ReadFull(o.Body, p.body)
+	n, err := io.ReadFull(progress.Reader(r.ctx, o.Body), p.body)
 	r.store.metrics.readBytes.Add(float64(n))
 	if err != nil {
 		return objectstore.Errorf(objectstore.ErrUnavailable, "get", r.key, "%d bytes of %d from %d on: %w", n, want, p.offset, err)
@@ -119,6 +120,7 @@ func (r *ranges) Read(b []byte) (int, error) {
 	n := copy(b, r.rest)
 	r.rest = r.rest[n:]
 	r.read.Add(int64(n))
+	progress.Advance(r.ctx)
 	return n, nil
 }
 

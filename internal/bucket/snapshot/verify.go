@@ -40,6 +40,26 @@ func (s *Store) verify(ctx context.Context, rev record.Revision, progress func(P
 	return infoOf(&r.header, rev, r.ranges.info.Size), sum, nil
 }
 
+// Scan is like Verify, and passes each record to fn. The record is valid only during the call.
+func (s *Store) Scan(ctx context.Context, rev record.Revision, fn func(*record.Record)) error {
+	r, err := s.OpenBatches(ctx, rev, batchRecords, batchBytes)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for {
+		recs, err := r.Next()
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		for i := range recs {
+			fn(&recs[i])
+		}
+	}
+}
+
 // sum identifies a snapshot's contents.
 type sum struct {
 	header datafile.Header

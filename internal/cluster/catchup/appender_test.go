@@ -50,6 +50,7 @@ func TestAStoreThatFailsEndsTheRead(t *testing.T) {
 	w.largeChunks(1, queuedBytes/appendBytes+2)
 	w.must(w.local.Close())
 	l := &loader{Config: w.config()}
+	l.Logger = hclog.NewNullLogger()
 	if _, _, err := l.readLog(t.Context(), 0); !errors.Is(err, mvcc.ErrClosed) {
 		t.Errorf("got %v, want the store's error", err)
 	}

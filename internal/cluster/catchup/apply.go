@@ -3,9 +3,11 @@ package catchup
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -16,6 +18,8 @@ func (l *loader) readLog(ctx context.Context, after record.Revision) (end object
 	beyond := l.startAppender(ctx)
 	end, err = l.Log.Read(ctx, after, func(c objectlog.Chunk) error {
 		chunks++
+		progress.Advance(ctx)
+		l.report(fmt.Sprintf("at revision %d of the object log", c.Info.First))
 		switch {
 		case c.Header.Epoch > l.Limit:
 			return &HigherEpochError{Limit: l.Limit, Seen: c.Header.Epoch, Key: c.Info.Key}

@@ -56,14 +56,16 @@ const maxAttempts = 5
 //
 // It may return *HigherEpochError, ErrUnplaced, *objectlog.ChainError, datafile.ErrCorrupt, or an error from either
 // store. It is safe to call again after any error.
-func CatchUp(ctx context.Context, cfg Config) (objectlog.End, error) {
+func CatchUp(ctx context.Context, cfg Config) (_ objectlog.End, err error) {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
 	if cfg.Metrics == nil {
 		cfg.Metrics = NewMetrics(nil)
 	}
-	l := &loader{Config: cfg, damaged: map[record.Revision]bool{}}
+	l := &loader{Config: cfg, damaged: map[record.Revision]bool{}, reported: time.Now()}
+	ctx, untrack := cfg.Metrics.track(ctx)
+	defer func() { untrack(err) }()
 	defer cfg.Metrics.began()()
 	for attempt := 1; ; attempt++ {
 		end, err := l.once(ctx)
@@ -90,7 +92,8 @@ func retryable(err error) bool {
 // loader holds the state of one call of CatchUp.
 type loader struct {
 	Config
-	damaged map[record.Revision]bool // snapshots that can't be read
+	damaged  map[record.Revision]bool // snapshots that can't be read
+	reported time.Time                // when progress was last logged
 
 	// metGap is set once reading from the logged position has hit a gap. In a bucket that was rebuilt or repaired from
 	// a node, only the newest snapshot bridges that gap.

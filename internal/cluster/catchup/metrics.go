@@ -7,8 +7,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// Metrics holds the metrics of CatchUp.
+// Metrics holds the metrics of one node's calls of CatchUp, and their Status.
 type Metrics struct {
+	tracker
+
 	active    prometheus.Gauge
 	records   prometheus.Counter
 	snapshots prometheus.Counter

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -20,8 +21,6 @@ const (
 	// separately.
 	loadBatch      = 16384
 	loadBatchBytes = 14 << 20
-	// progressEvery is how often a long load logs its progress.
-	progressEvery = 5 * time.Second
 )
 
 // load replaces the local copy with the snapshot at rev. If the snapshot is damaged, CatchUp retries without it.
@@ -62,12 +61,13 @@ func (l *loader) copySnapshot(ctx context.Context, rev record.Revision) (n int64
 		return n, err
 	}
 	h := r.Header()
-	return n, into.Commit(ctx, last, h.ReducedTo(last.Revision))
+	return n, l.locally(ctx, "storing the downloaded snapshot", func() error {
+		return into.Commit(ctx, last, h.ReducedTo(last.Revision))
+	})
 }
 
 // stage copies all records of the snapshot into an mvcc.Load. The records stay invisible until that Load is committed.
 func (l *loader) stage(ctx context.Context, r *snapshot.BatchReader, into *mvcc.Load) (last record.Pos, n int64, err error) {
-	reported := time.Now()
 	for {
 		recs, err := r.Next()
 		if err == io.EOF {
@@ -81,9 +81,8 @@ func (l *loader) stage(ctx context.Context, r *snapshot.BatchReader, into *mvcc.
 		}
 		last, n = recs[len(recs)-1].Pos(), n+int64(len(recs))
 		l.Metrics.records.Add(float64(len(recs)))
-		if time.Since(reported) >= progressEvery {
-			reported = time.Now()
-			l.Logger.Info("loading a snapshot", "event", logevent.SnapshotLoading, "records", n, "of", r.Header().RecordsCount)
-		}
+		p := r.Progress()
+		l.report(fmt.Sprintf("%s of the snapshot's %s", text.Size(p.Bytes), text.Size(p.OfBytes)),
+			"records", n, "of", p.OfRecords)
 	}
 }

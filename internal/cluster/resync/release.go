@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -96,6 +97,9 @@ type Release struct {
 	Stopped bool
 	// CheckBucket returns nil if a new node could load the bucket. If the field is nil, the bucket doesn't count as a copy.
 	CheckBucket func(context.Context) error
+	// CheckDocuments is the part of CheckBucket that reads no snapshot and no chunk. If it is set, an
+	// audit may replace the rest.
+	CheckDocuments func(context.Context) error
 	// Fit, if set, allows the release of a voter that the fit voters can do without: see spareVoter.
 	Fit func(nodeID string) bool
 }
@@ -127,6 +131,16 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 	if err := d.whyNeeded(); err != nil {
 		return err
 	}
+	if d.whyKeep() != nil && r.CheckDocuments != nil && h.audits() {
+		documents := r.CheckDocuments(ctx)
+		if err = documents; err == nil {
+			err = h.finishAudit(ctx)
+		}
+		if (documents != nil || objectstore.Retryable(err)) && len(d.holders) == 0 {
+			return notLoadable(err) // the full check would read the whole disk, and then fail too
+		}
+		d.loadable = err == nil
+	}
 	if d.whyKeep() != nil && r.Stopped {
 		if c, err := h.compareAt(ctx, d.logged); err == nil { // an unreadable disk must still be releasable
 			d.compared, d.disputed = &c, c.own.disputed
@@ -134,10 +148,14 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 	}
 	if d.whyKeep() != nil && r.CheckBucket != nil {
 		if err := h.inspectBucket(ctx, &d, r); err != nil {
-			return fmt.Errorf("%v, and a new node could not load the bucket: %w", errLastCopy, err)
+			return notLoadable(err)
 		}
 	}
 	return d.whyKeep()
+}
+
+func notLoadable(cause error) error {
+	return fmt.Errorf("%v, and a new node could not load the bucket: %w", errLastCopy, cause)
 }
 
 // logEnd returns the end of the object log, or an earlier end that is not before enough.

@@ -45,6 +45,7 @@ type Config struct {
 	Bucket    objectstore.Store
 	Snapshots *snapshot.Store
 	Logger    hclog.Logger
+	Large     int64 // a copy of more bytes is audited; 0 selects the default
 
 	// Mismatch returns how the bucket contradicts the node's history, or nil.
 	Mismatch func() error
@@ -78,6 +79,7 @@ type Healer struct {
 	cfg        Config
 	loadFailed atomic.Bool
 	knownEnd   atomic.Pointer[objectlog.LogEnd] // see logEnd
+	audit      atomic.Pointer[audit]
 
 	mu     sync.Mutex
 	result result
@@ -92,6 +94,7 @@ func (h *Healer) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	wg.Go(func() { h.keepComparing(ctx) })
 	wg.Go(func() { h.keepRoom(ctx) })
+	wg.Go(func() { h.keepAuditing(ctx) })
 	wg.Wait()
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -56,30 +57,54 @@ func sumOfCopy(ctx context.Context, store *mvcc.Store, rev record.Revision) (uin
 
 // sumOfStored is sumOfCopy for a position that need not be published, as on a node that has no Primary.
 func sumOfStored(ctx context.Context, store *mvcc.Store, at record.Pos) (uint64, error) {
-	c, err := store.CopyStored(ctx)
+	c, err := copyWith(ctx, store, at)
 	if err != nil {
 		return 0, err
 	}
 	defer c.Close()
-	switch has, err := store.PosAt(ctx, at.Revision); {
-	case err != nil:
-		return 0, err
-	case has != at || at.Revision < max(c.Compacted, 1) || at.Revision > c.Revision:
-		return 0, fmt.Errorf("the copy doesn't have position %v", at)
-	}
 	return sumUpTo(ctx, c, at.Revision)
 }
 
+// copyWith begins a copy that has the state at the given position.
+func copyWith(ctx context.Context, store *mvcc.Store, at record.Pos) (*mvcc.Copy, error) {
+	c, err := store.CopyStored(ctx)
+	if err != nil {
+		return nil, err
+	}
+	has, err := store.PosAt(ctx, at.Revision)
+	if err == nil && (has != at || at.Revision < max(c.Compacted, 1) || at.Revision > c.Revision) {
+		err = fmt.Errorf("the copy doesn't have position %v", at)
+	}
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
 func sumUpTo(ctx context.Context, c *mvcc.Copy, rev record.Revision) (uint64, error) {
-	for d := (digest{}); ; {
+	d := digest{}
+	if err := eachUpTo(ctx, c, rev, d.add); err != nil {
+		return 0, err
+	}
+	return d.sum(), nil
+}
+
+// advanceEvery is the number of records between reports of progress.
+const advanceEvery = 128
+
+func eachUpTo(ctx context.Context, c *mvcc.Copy, rev record.Revision, fn func(*record.Record)) error {
+	for n := 1; ; n++ {
 		r, err := c.Next(ctx)
 		if err == io.EOF || err == nil && r.Revision > rev {
-			return d.sum(), nil
+			return nil
 		}
 		if err != nil {
-			return 0, err
+			return err
 		}
-		d.add(r)
+		if fn(r); n%advanceEvery == 0 {
+			progress.Advance(ctx)
+		}
 	}
 }
 

@@ -12,13 +12,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// sumTimeout bounds the time for a node to checksum all its data.
+// sumTimeout bounds the time for a node to checksum its data, beyond what slowestSum allows for.
 const sumTimeout = 2 * time.Minute
+
+// slowestSum is the rate of a checksum on a slow disk, in bytes a second.
+const slowestSum = 20 << 20
 
 // trustedAt asks the nodes to checksum their data at a position, and returns the nodes from which the bucket may be
 // repaired.
 func trustedAt(ctx context.Context, dialer clusterview.Dialer, nodes []clusterview.Asked, at record.Pos) (trusted []clusterview.Asked) {
-	ctx, cancel := context.WithTimeout(ctx, sumTimeout)
+	var largest int64
+	for _, n := range nodes {
+		if n.Answer != nil {
+			largest = max(largest, n.Answer.Copy.GetBytesInUse())
+		}
+	}
+	reading := time.Duration(largest/slowestSum) * time.Second
+	ctx, cancel := context.WithTimeout(ctx, sumTimeout+reading)
 	defer cancel()
 	request := &peerpb.GetNodeStateRequest{SumAt: &peerpb.Pos{Epoch: int64(at.Epoch), Revision: int64(at.Revision)}}
 	states := make([]*peerpb.NodeState, len(nodes))

@@ -74,6 +74,9 @@ func (s *Store) copyUpTo(ctx context.Context, rev record.Revision) (*Copy, error
 // events of the oldest readable revision.
 func (c *Copy) Base() record.Revision { return max(0, c.Compacted-1) }
 
+// SkipTo omits the records below rev. It must be called before Next.
+func (c *Copy) SkipTo(rev record.Revision) { c.next = rev }
+
 // Next returns the next record, including internal ones, or io.EOF after the last. It returns ErrOvertaken if a load
 // has replaced the history with one that begins later.
 func (c *Copy) Next(ctx context.Context) (*record.Record, error) {

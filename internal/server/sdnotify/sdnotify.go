@@ -41,6 +41,11 @@ func (n *Notifier) Ready() error { return n.send("READY=1") }
 // Stopping reports that the service is shutting down.
 func (n *Notifier) Stopping() error { return n.send("STOPPING=1") }
 
+// Extend asks the manager not to time the current start or stop out within d.
+func (n *Notifier) Extend(d time.Duration) error {
+	return n.send(fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", d.Microseconds()))
+}
+
 // Status sets the line that systemctl status shows. It skips a line that equals the last one sent successfully.
 func (n *Notifier) Status(line string) error {
 	line = strings.ReplaceAll(line, "\n", " ") // the protocol uses newlines to separate its variables

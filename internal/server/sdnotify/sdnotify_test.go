@@ -57,6 +57,7 @@ func TestNotify(t *testing.T) {
 			}, "STATUS=loaded"},
 			{n.Ready, "READY=1"},
 			{n.Stopping, "STOPPING=1"},
+			{func() error { return n.Extend(time.Minute) }, "EXTEND_TIMEOUT_USEC=60000000"},
 		} {
 			if err := step.say(); err != nil {
 				t.Fatal(err)
