@@ -1,7 +1,6 @@
 package server
 
 import (
-	"bytes"
 	"errors"
 	"maps"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
@@ -157,7 +157,7 @@ func TestQuotaAndCompactionChangeWithoutRestart(t *testing.T) {
 		kv, first := h.node.API().KV(), h.put("v").Header.Revision
 		putLarge := func() error {
 			time.Sleep(settingsEvery + time.Second)
-			_, err := kv.Put(l.Context(), &pb.PutRequest{Key: []byte("large"), Value: bytes.Repeat([]byte("x"), 700<<10)})
+			_, err := kv.Put(l.Context(), &pb.PutRequest{Key: []byte("large"), Value: []byte(testutil.Incompressible(700 << 10))})
 			return err
 		}
 		l.must(errors.Join(putLarge(), putLarge()))

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
@@ -27,7 +28,7 @@ func TestQuota(t *testing.T) {
 		kvs, nodes = append(kvs, pb.NewKVClient(conn)), append(nodes, pb.NewMaintenanceClient(conn))
 	}
 	put := func(i, size int) error {
-		_, err := kvs[i].Put(t.Context(), &pb.PutRequest{Key: []byte("k"), Value: make([]byte, size)})
+		_, err := kvs[i].Put(t.Context(), &pb.PutRequest{Key: []byte("k"), Value: []byte(testutil.Incompressible(size))})
 		return err
 	}
 	alarms := func(want int) {

@@ -48,7 +48,7 @@ func (s *maintenanceServer) spool(ctx context.Context) (_ *os.File, size int64, 
 		return nil, 0, nil, ctx.Err()
 	}
 	store := s.o.Backend.Store()
-	if err := roomFor(store); err != nil {
+	if err := roomFor(ctx, store); err != nil {
 		return nil, 0, nil, err
 	}
 	c, err := store.Copy(ctx, 0)
@@ -60,13 +60,17 @@ func (s *maintenanceServer) spool(ctx context.Context) (_ *os.File, size int64, 
 	return f, sum.Size, s.header(c.Revision), err
 }
 
-func roomFor(store *mvcc.Store) error {
+func roomFor(ctx context.Context, store *mvcc.Store) error {
 	var fs unix.Statfs_t
 	if err := unix.Statfs(store.Dir(), &fs); err != nil {
 		return err
 	}
+	uncompressed, err := store.RecordBytes(ctx, 1, store.Tail().Revision)
+	if err != nil {
+		return err
+	}
 	_, used := store.Size()
-	return enoughRoom(int64(fs.Bavail)*int64(fs.Bsize), used)
+	return enoughRoom(int64(fs.Bavail)*int64(fs.Bsize), max(used, int64(uncompressed)))
 }
 
 // enoughRoom checks that a snapshot leaves enough disk space for the store. etcd's format leaves up to half of each

@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 )
 
@@ -19,7 +20,7 @@ func TestQuota(t *testing.T) {
 	m.mustStart()
 	r, ctx := m.term, t.Context()
 	put := func(size int) error {
-		_, err := r.Put(ctx, &pb.PutRequest{Key: []byte("k"), Value: make([]byte, size)})
+		_, err := r.Put(ctx, &pb.PutRequest{Key: []byte("k"), Value: []byte(testutil.Incompressible(size))})
 		return err
 	}
 	puts := 0
@@ -49,7 +50,7 @@ func TestQuota(t *testing.T) {
 			t.Errorf("write %d: %v", i, err)
 		}
 	}
-	if resp, err := r.Txn(ctx, &pb.TxnRequest{Success: []*pb.RequestOp{get}}); err != nil || !bytes.Equal(resp.Responses[0].GetResponseRange().Kvs[0].Value, make([]byte, value)) {
+	if resp, err := r.Txn(ctx, &pb.TxnRequest{Success: []*pb.RequestOp{get}}); err != nil || !bytes.Equal(resp.Responses[0].GetResponseRange().Kvs[0].Value, []byte(testutil.Incompressible(value))) {
 		t.Errorf("a read: %v", err)
 	}
 	if resp, err := r.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte("k"), PrevKv: true}); err != nil || resp.Deleted != 1 {

@@ -130,7 +130,7 @@ func (c *committer) measureInherited(b *batch) {
 	from := c.ledger.logged + 1
 	c.logging = true
 	c.job(func(ctx context.Context) func() error {
-		bytes, err := c.r.cfg.Store.StoredBytes(ctx, from, b.last)
+		bytes, err := c.r.cfg.Store.RecordBytes(ctx, from, b.last)
 		return func() error {
 			c.logging, c.unloggedB, b.bytes = false, c.unloggedB+int64(bytes-b.bytes), bytes
 			return err

@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/limit"
@@ -156,7 +157,7 @@ func TestQuotaCountsTheRevision(t *testing.T) {
 	m := newWorld(t).machine("a")
 	m.tune = func(c *Config) { c.Quota = 1_100_000 }
 	m.mustStart()
-	m.mustCreate("k", strings.Repeat("v", 100_000))
+	m.mustCreate("k", testutil.Incompressible(100_000))
 	if done := atOnce(t, m.term, 60, ErrQuota, func(int) error {
 		_, err := m.term.Put(t.Context(), &pb.PutRequest{Key: []byte("k"), IgnoreValue: true})
 		return err

@@ -51,21 +51,19 @@ func (s *Store) append(ctx context.Context, recs []record.Record, allowed func(*
 			return err
 		}
 		next.tail = recs[len(recs)-1].Pos()
-		if err := w.insert(&next.blockCounts, s.Pack(recs)); err != nil {
-			return err
-		}
-		s.grow(recs)
-		return nil
+		bytes, err := w.insert(&next.blockCounts, s.Pack(recs))
+		s.grow(bytes)
+		return err
 	})
 	s.metrics.observeAppend(recs, time.Since(start), err)
 	return err
 }
 
-// insert stores recs after the tail.
-func (w *writer) insert(counts *blockCounts, recs []record.Record) (err error) {
+// insert stores recs after the tail, and returns about how many bytes they take.
+func (w *writer) insert(counts *blockCounts, recs []record.Record) (bytes int, err error) {
 	if w.blocks == nil {
 		if w.blocks, err = newBlockWriter(w.conn, liveTables); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	return w.blocks.append(w.conn, counts, recs)

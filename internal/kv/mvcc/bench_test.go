@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"bytes"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -15,11 +14,12 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 func BenchmarkAppend(b *testing.B) {
-	value := bytes.Repeat([]byte("v"), 1024)
+	value := []byte(testutil.Incompressible(1024))
 	for _, n := range []int{1, 11, 64, 512} {
 		b.Run(fmt.Sprintf("%dx1KiB", n), func(b *testing.B) {
 			s := openDir(b, b.TempDir())
@@ -45,7 +45,7 @@ func BenchmarkAppend(b *testing.B) {
 // filled returns a store with the keys /k/0000000 and up, each with a 1 KiB value, plus one key that sorts after them.
 func filled(b *testing.B, keys int) *begun {
 	s := begin(b)
-	value := bytes.Repeat([]byte("v"), 1024)
+	value := []byte(testutil.Incompressible(1024))
 	var recs []record.Record
 	for i := range keys {
 		_, ch, err := s.w.Put(&etcdserverpb.PutRequest{Key: fmt.Appendf(nil, "/k/%07d", i), Value: value}, s.stamp)
@@ -191,7 +191,7 @@ func BenchmarkAppendWhileReclaiming(b *testing.B) {
 	const keys, versions = 2000, 40
 	for b.Loop() {
 		s := begin(b)
-		value := make([]byte, 2048)
+		value := []byte(testutil.Incompressible(2048))
 		for j := range value {
 			value[j] = byte(rand.Uint32())
 		}
@@ -265,7 +265,7 @@ func snapshotRecords(from, to, n int, buf []record.Record) []record.Record {
 	recs := buf[:0]
 	for i := from; i < to; i++ {
 		at := i * 7919 % n // 7919 is prime, so this is a permutation
-		value := make([]byte, 1024)
+		value := []byte(testutil.Incompressible(1024))
 		for j := 0; j < len(value); j += 8 {
 			value[j] = byte(rand.Uint32())
 		}
@@ -380,7 +380,7 @@ func BenchmarkMicroValue(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	order, value := rand.New(rand.NewPCG(1, 2)).Perm(keys), make([]byte, 2048)
+	order, value := rand.New(rand.NewPCG(1, 2)).Perm(keys), []byte(testutil.Incompressible(2048))
 	for len(order) > 0 {
 		var recs []record.Record
 		for _, i := range order[:1000] {
@@ -422,7 +422,7 @@ type forest struct {
 	next  int
 }
 
-var benchValue = make([]byte, 1024)
+var benchValue = []byte(testutil.Incompressible(1024))
 
 func benchKey(i int) []byte {
 	return fmt.Appendf(nil, "/registry/pods/namespace-%05d/pod-%03d", i/200, i%200)

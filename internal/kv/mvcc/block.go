@@ -30,6 +30,10 @@ const (
 	blockSize = 4061 - 33
 	// overflowSize is the amount of data that fits in each overflow page of a row.
 	overflowSize = 4092
+	// minLocalSize is the least that SQLite keeps in the first page of a row with overflow pages.
+	minLocalSize = 489
+	// secondRowSize is how much less data fills a page that has two rows.
+	secondRowSize = 40
 )
 
 // blockID returns the id of a block that begins with the record at pos. The result is always even. The next odd number
@@ -201,6 +205,8 @@ type blockCursor struct {
 	block    block
 	checksum int64 // the stored checksum of block
 	valid    bool  // true while the cursor is positioned on a block
+
+	joined []byte // reused to reassemble split values
 }
 
 // blockRows are the rows of a query that begins with table.selectAll.

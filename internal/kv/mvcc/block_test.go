@@ -57,7 +57,7 @@ func TestBlocksKeepTheirRecords(t *testing.T) {
 	for seed := range uint64(testutil.Effort(20)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		size := func() int {
-			around := []int{0, 300, 2000, blockSize, blockSize + overflowSize, 9000, largeValue}[random.IntN(7)]
+			around := []int{0, 300, 2000, blockSize, blockSize + overflowSize, 9000, 32 << 10}[random.IntN(7)]
 			return max(0, around-20+random.IntN(90))
 		}
 		s := withoutPurger(openDir(t, t.TempDir()))
@@ -72,7 +72,7 @@ func TestBlocksKeepTheirRecords(t *testing.T) {
 					for sub := range int32(1 + random.IntN(3)) {
 						recs = append(recs, record.Record{
 							Revision: s.Tail().Revision + 1 + rev, Sub: sub, Epoch: 1,
-							Key: randomBytes(random, 1+size()/(1+random.IntN(30))), Value: randomBytes(random, size()),
+							Key: randomBytes(random, 1+size()/(1+random.IntN(30))), Value: append(randomBytes(random, size()), make([]byte, random.IntN(2)*size())...),
 						})
 					}
 				}

@@ -4,25 +4,32 @@ import (
 	"context"
 	"slices"
 
+	"github.com/netsy-io/netsy/internal/base/compress"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // recordPacker packs records into blocks of both kinds.
 type recordPacker struct {
-	keys   keyPacker
-	values valuePacker
+	keys    keyPacker
+	values  valuePacker
+	scratch []byte // reused to compress values
 }
 
-func (p *recordPacker) add(r *record.Record) error {
+// add packs r, and returns the size of its key and its stored value.
+func (p *recordPacker) add(r *record.Record) (bytes int, err error) {
 	e, err := entryOf(r)
 	if err != nil {
-		return err
+		return 0, err
+	}
+	if e.hasValue() {
+		f := fragment{pos: e.pos, bytes: r.Value}
+		if p.scratch, f.compressed = compress.Append(p.scratch[:0], r.Value); f.compressed {
+			f.bytes, e.saved = p.scratch, e.size-len(p.scratch)
+		}
+		p.values.add(f)
 	}
 	p.keys.add(&e)
-	if e.hasValue() {
-		p.values.add(e.pos, r.Value)
-	}
-	return nil
+	return r.Size() - e.saved, nil
 }
 
 // blockWriter appends records to a history. It keeps the last block of each table in memory, so it must be discarded
@@ -59,22 +66,25 @@ func openBlock(q querier, t *blockTable) ([]block, error) {
 }
 
 // append stores recs, which follow the stored records, and adds the new blocks to counts.
-func (w *blockWriter) append(c execer, counts *blockCounts, recs []record.Record) error {
+// It returns the size of their keys and stored values.
+func (w *blockWriter) append(c execer, counts *blockCounts, recs []record.Record) (bytes int, _ error) {
 	for i := range recs {
-		if err := w.add(&recs[i]); err != nil {
-			return err
+		n, err := w.add(&recs[i])
+		if err != nil {
+			return 0, err
 		}
+		bytes += n
 	}
 	keys, values := w.keys.take(), w.values.take()
 	if err := w.tables.keys.replace(c, w.storedKeys, keys); err != nil {
-		return err
+		return 0, err
 	}
 	if err := w.tables.values.replace(c, w.storedValues, values); err != nil {
-		return err
+		return 0, err
 	}
 	counts.replacedKeys(w.storedKeys, keys)
 	w.storedKeys, w.storedValues = w.keys.opened(), w.values.opened()
-	return nil
+	return bytes, nil
 }
 
 // blockCounts are kept in the table meta, and change in the same transaction as the blocks.
@@ -125,7 +135,7 @@ func removeKeys(c execer, counts *blockCounts, gone []rowPos, purged record.Revi
 			}
 			drop := len(gone) > 0 && gone[0] == e.pos
 			if drop && e.hasValue() {
-				counts.slack += valueSpace(e.size)
+				counts.slack += valueSpace(e.size - e.saved)
 			}
 			return drop
 		})

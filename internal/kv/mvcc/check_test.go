@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -20,9 +20,9 @@ import (
 func flipped(t *testing.T, in string) (dir string) {
 	t.Helper()
 	b := begin(t)
-	b.put(t, "before", strings.Repeat("v", 3*blockSize))
+	b.put(t, "before", testutil.Incompressible(3*blockSize))
 	b.put(t, "the key", "the value")
-	b.put(t, "after", strings.Repeat("v", 3*blockSize))
+	b.put(t, "after", testutil.Incompressible(3*blockSize))
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -16,8 +16,8 @@ import (
 // again for a downgrade.
 //
 // Both directions move the oldest records first, in transactions that delete the rows they copy. So the disk needs no
-// room for two copies, and a crash loses nothing. The database has schema 3 as long as it has blocks, so earlier
-// versions refuse it. An unfinished conversion is recognized by its leftover table: records for an upgrade, and
+// room for two copies, and a crash loses nothing. The database has the current schema as long as it has blocks, so
+// earlier versions refuse it. An unfinished conversion is recognized by its leftover table: records for an upgrade, and
 // restoredTable for a downgrade.
 
 const (
@@ -37,7 +37,12 @@ type converter struct {
 
 // upgrade converts a database from the given schema to the current one, and finishes any interrupted conversion.
 func (c converter) upgrade(ctx context.Context, version int) error {
-	if version == schemaVersion {
+	if version >= blockSchema && version < schemaVersion { // its blocks are valid as they are
+		if err := transaction(c.conn, "convert the file", setSchemaVersion); err != nil {
+			return err
+		}
+	}
+	if version >= blockSchema {
 		switch interrupted, err := hasTable(ctx, c.conn, restoredTable); {
 		case err != nil:
 			return err
@@ -92,7 +97,7 @@ func upgradeStep(tx *sql.Tx) (record.Revision, error) {
 		return 0, err
 	}
 	var added blockCounts
-	if err := w.append(tx, &added, recs); err != nil {
+	if _, err := w.append(tx, &added, recs); err != nil {
 		return 0, err
 	}
 	_, err = tx.Exec("UPDATE meta SET key_block_count = key_block_count + ?", added.keyBlocks)
@@ -133,7 +138,7 @@ func readRows(tx *sql.Tx) (recs []record.Record, _ error) {
 
 // Downgrade converts the data directory of a stopped node to schema 1, which all earlier versions read. It preserves
 // the records, the promises and the incarnation. If it is interrupted, the next call resumes the conversion. It returns
-// false if the directory already has an earlier schema.
+// false if the directory already has a schema without blocks.
 func Downgrade(ctx context.Context, dir string, progress func(reached, end record.Revision)) (converted bool, err error) {
 	if !Exists(dir) {
 		return false, errNoDatabase
@@ -160,7 +165,7 @@ func Downgrade(ctx context.Context, dir string, progress func(reached, end recor
 		return false, sqlError("open", err)
 	}
 	defer conn.Close()
-	if version, err := readSchemaVersion(ctx, conn); err != nil || version < schemaVersion {
+	if version, err := readSchemaVersion(ctx, conn); err != nil || version < blockSchema {
 		return false, err
 	}
 	if err := removeChecksum(ctx, conn); err != nil {
@@ -206,12 +211,12 @@ func (c converter) beginDowngrade(ctx context.Context) error {
 // spaceOfRow estimates the disk space of a schema 1 record with n bytes of strings, assuming neighbours of the same
 // size. It follows SQLite's rule for splitting a row between its leaf page and overflow pages.
 func spaceOfRow(n int) int64 {
-	const numbers, cell, page, minLocal, maxLocal = 48, 16, 4096, 489, 4061
+	const numbers, cell, page, maxLocal = 48, 16, 4096, 4061
 	n += numbers
 	local := n
 	if n > maxLocal {
-		if local = minLocal + (n-minLocal)%overflowSize; local > maxLocal {
-			local = minLocal
+		if local = minLocalSize + (n-minLocalSize)%overflowSize; local > maxLocal {
+			local = minLocalSize
 		}
 	}
 	return int64(page/(page/(local+cell)) + (n-local+overflowSize-1)/overflowSize*page)

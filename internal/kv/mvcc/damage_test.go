@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // A database that was marked corrupt is refused from then on, and is set aside together with its marker. Its
@@ -118,7 +120,7 @@ func TestMayMarkCorrupt(t *testing.T) {
 // An unreadable file is a disk error, not corruption.
 func TestDamageIsToldFromADiskThatFails(t *testing.T) {
 	b := begin(t)
-	b.put(t, "k", strings.Repeat("v", 100_000))
+	b.put(t, "k", testutil.Incompressible(100_000))
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
 	}

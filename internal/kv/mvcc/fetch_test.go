@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"bytes"
 	"context"
 	"flag"
 	"fmt"
@@ -155,7 +154,7 @@ var (
 // cache. It compares that with a sequential read of the file.
 func BenchmarkColdList(b *testing.B) {
 	s := beginBounded(b, noValues)
-	value := bytes.Repeat([]byte("v"), *coldValue)
+	value := randomBytes(rand.New(rand.NewPCG(1, 2)), *coldValue)
 	var recs []record.Record
 	for n, i := range rand.New(rand.NewPCG(1, 2)).Perm(*coldKeys) {
 		_, ch, err := s.w.Put(&etcdserverpb.PutRequest{Key: benchKey(i), Value: value}, s.stamp)

@@ -290,7 +290,7 @@ func TestDamagedWALAfterAPowerCut(t *testing.T) {
 	synced := len(imageOf(t, b.dir)[walName])
 	b.put(t, "next to last", "write")
 	torn := len(imageOf(t, b.dir)[walName])
-	b.put(t, "torn", strings.Repeat("v", 50_000))
+	b.put(t, "torn", testutil.Incompressible(50_000))
 	im := imageOf(t, b.dir)
 	delete(im, lockName)
 	for at := 0; at < synced; at += 3 + at/4 {

@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.uber.org/goleak"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -219,7 +219,7 @@ func publishAt(t testing.TB, s *Store, rev record.Revision) {
 func next(s *Store, n int) []record.Record {
 	tail := s.Tail()
 	return []record.Record{{
-		Revision: tail.Revision + 1, Epoch: max(1, tail.Epoch), Key: fmt.Appendf(nil, "k%d", tail.Revision), Value: []byte(strings.Repeat("v", n)),
+		Revision: tail.Revision + 1, Epoch: max(1, tail.Epoch), Key: fmt.Appendf(nil, "k%d", tail.Revision), Value: []byte(testutil.Incompressible(n)),
 		Created: true, CreateRevision: tail.Revision + 1, Version: 1,
 	}}
 }

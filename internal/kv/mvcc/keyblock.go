@@ -15,6 +15,7 @@ type entry struct {
 	pos                          rowPos
 	key                          []byte
 	size                         int // length of the value
+	saved                        int // by how much compression has shortened the stored value
 	created, deleted             bool
 	createRevision, prevRevision record.Revision
 	version, lease               int64
@@ -124,6 +125,7 @@ const (
 	flagSub
 	flagTerm // the epoch or the leader differs from the previous entry's
 	flagRare
+	flagSaved
 )
 
 func (e *entry) flags(prev *entry) (flags uint64) {
@@ -136,6 +138,7 @@ func (e *entry) flags(prev *entry) (flags uint64) {
 		e.pos.sub() != 0,
 		e.epoch != prev.epoch || e.leaderID != prev.leaderID,
 		e.rare != rareFields{},
+		e.saved != 0,
 	} {
 		if set {
 			flags |= 1 << i
@@ -179,6 +182,9 @@ func appendEntry(b []byte, prev, e *entry) []byte {
 		b = binary.AppendVarint(b, int64(e.rare.compactedAt))
 		b = binary.AppendVarint(b, int64(e.rare.replicatedAt))
 	}
+	if flags&flagSaved != 0 {
+		b = binary.AppendUvarint(b, uint64(e.saved))
+	}
 	return b
 }
 
@@ -219,6 +225,9 @@ func (d *decoder) nextEntry(e *entry) bool {
 	}
 	if flags&flagRare != 0 {
 		e.rare = rareFields{d.varint(), timestamp(d.varint()), timestamp(d.varint())}
+	}
+	if e.saved = 0; flags&flagSaved != 0 {
+		e.saved = int(d.uvarint())
 	}
 	return !d.failed
 }

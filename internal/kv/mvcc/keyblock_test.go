@@ -146,7 +146,7 @@ func FuzzBlock(f *testing.F) {
 	for _, r := range term(1, 1, 5) {
 		e, _ := entryOf(&r)
 		keys.add(&e)
-		values.add(e.pos, r.Value)
+		values.add(fragment{pos: e.pos, compressed: r.Revision == 2, bytes: r.Value})
 	}
 	f.Add(keys.take()[0].data)
 	f.Add(values.take()[0].data)

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -482,7 +482,7 @@ func TestBeginLoadDropsWhatIsLeft(t *testing.T) {
 // tables until it ends.
 func TestStatementsSurviveALoad(t *testing.T) {
 	b := begin(t)
-	b.put(t, "a", strings.Repeat("v", blockSize)) // the value spans two blocks
+	b.put(t, "a", testutil.Incompressible(blockSize)) // the value spans two blocks
 	stmt, err := b.readDB.PrepareContext(t.Context(), "SELECT max(last) FROM key_blocks")
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -237,7 +238,7 @@ func TestDiscardedRecordsGo(t *testing.T) {
 	for range 3 {
 		var recs []record.Record
 		for range discardRows - 1 {
-			ch, err := putChange(b, "k", strings.Repeat("v", blockSize))
+			ch, err := putChange(b, "k", testutil.Incompressible(blockSize))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -292,7 +293,7 @@ func TestWorthVacuum(t *testing.T) {
 // After a large purge the file shrinks, and the remaining data is intact.
 func TestPurgeGivesSpaceBack(t *testing.T) {
 	b := begin(t)
-	value := strings.Repeat("v", 64<<10)
+	value := testutil.Incompressible(64 << 10)
 	for range 20 {
 		var recs []record.Record
 		for range 32 {
@@ -332,7 +333,7 @@ func TestPurgeGivesSpaceBack(t *testing.T) {
 // The space of a replaced history is eventually freed, but no vacuum runs during a load.
 func TestLoadGivesSpaceBack(t *testing.T) {
 	s := openDir(t, t.TempDir())
-	value := []byte(strings.Repeat("v", 64<<10))
+	value := []byte(testutil.Incompressible(64 << 10))
 	for rev := record.Revision(1); rev <= 640; rev += 32 {
 		var recs []record.Record
 		for i := range record.Revision(32) {
@@ -452,7 +453,7 @@ func TestHistorySize(t *testing.T) {
 	s := openDir(t, t.TempDir())
 	var recs []record.Record
 	for rev := record.Revision(1); rev <= values; rev++ {
-		r := rec(1, rev, "k", strings.Repeat("v", size))
+		r := rec(1, rev, "k", testutil.Incompressible(size))
 		if rev > 1 {
 			r.PrevRevision, r.CreateRevision, r.Version, r.Created = rev-1, 1, int64(rev), false
 		}

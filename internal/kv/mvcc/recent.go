@@ -35,18 +35,17 @@ func (s *Store) RecordsAfter(ctx context.Context, after record.Pos, fn func(*rec
 	})
 }
 
-// StoredBytes returns the size of the blocks that hold the revisions from..to, which is about the
-// size of their keys and values. It reads one page of each block, and decodes none.
-func (s *Store) StoredBytes(ctx context.Context, from, to record.Revision) (total int, err error) {
+// RecordBytes returns the size of the keys and the uncompressed values that are stored for the
+// revisions from..to. It reads no values.
+func (s *Store) RecordBytes(ctx context.Context, from, to record.Revision) (total int, err error) {
 	err = s.read(ctx, "measure the history", func(tx *sql.Tx) error {
-		for _, t := range liveTables.both() {
-			var bytes int
-			query := "SELECT coalesce(sum(length(data)), 0) FROM " + t.name + " WHERE id > ? AND id <= ?"
-			row := tx.QueryRowContext(ctx, query, blockID(lastOf(from-1))+1, blockID(lastOf(to))+1)
-			if err := row.Scan(&bytes); err != nil {
-				return sqlError("measure the history", err)
+		reader := newRecordReader(ctx, tx, liveTables)
+		defer reader.close()
+		for e, err := range reader.revisions(from, to) {
+			if err != nil {
+				return err
 			}
-			total += bytes
+			total += len(e.key) + e.size
 		}
 		return nil
 	})

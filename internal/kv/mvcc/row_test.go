@@ -61,11 +61,11 @@ func TestPosBoundsClamp(t *testing.T) {
 }
 
 // In small and large deletions alike, a tombstone takes little more space than the part of its key that differs from
-// the previous key.
+// the previous key. A large deletion is also compressed.
 func TestDeletedKeysAreStoredOnce(t *testing.T) {
 	const length = 200
 	b := begin(t)
-	for _, c := range []struct{ keys, least, most int64 }{{int64(rangedel.Large) - 1, 1, 20}, {10_000, 1, 20}} {
+	for _, c := range []struct{ keys, least, most int64 }{{int64(rangedel.Large) - 1, 1, 20}, {10_000, 0, 20}} {
 		recs := make([]record.Record, c.keys)
 		for i := range recs {
 			recs[i] = record.Record{

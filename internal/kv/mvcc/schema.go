@@ -17,7 +17,11 @@ const (
 
 // schemaVersion is the user_version of the files that this version writes. Schema 1 is schemaV1. Schema 2 has the same
 // tables, but its records may include large deletions. Schema 3 has blocks in place of the table records.
-const schemaVersion = 3
+// In schema 4 their values may be compressed.
+const schemaVersion = 4
+
+// blockSchema is the first schema with blocks.
+const blockSchema = 3
 
 // recordsV1 defines the table records of schema 1. Timestamps are Unix nanoseconds, or NULL if they are not set.
 const recordsV1 = ` (
@@ -140,12 +144,20 @@ func createSchema(c *sql.Conn) error {
 // addBlocks adds the columns and tables that are new in schema 3.
 func addBlocks(tx *sql.Tx) error {
 	_, err := tx.Exec(`ALTER TABLE meta ADD COLUMN key_block_count INTEGER NOT NULL DEFAULT 0;
-		ALTER TABLE meta ADD COLUMN slack INTEGER NOT NULL DEFAULT 0;
-		PRAGMA user_version = 3`)
+		ALTER TABLE meta ADD COLUMN slack INTEGER NOT NULL DEFAULT 0`)
+	if err == nil {
+		err = setSchemaVersion(tx)
+	}
 	if err != nil {
 		return err
 	}
 	return liveTables.create(tx)
+}
+
+// setSchemaVersion makes earlier versions refuse the file.
+func setSchemaVersion(tx *sql.Tx) error {
+	_, err := tx.Exec(fmt.Sprint("PRAGMA user_version = ", schemaVersion))
+	return err
 }
 
 // create creates the tables and their indexes. Each index gets a unique name, because indexes can't be renamed along

@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -37,7 +38,7 @@ func (b *begun) putKeys(t testing.TB, from, to, valueSize int) {
 	t.Helper()
 	var recs []record.Record
 	for i := from; i < to; i++ {
-		_, ch, err := b.w.Put(&pb.PutRequest{Key: numberedKey(i), Value: make([]byte, valueSize), Lease: 7}, b.stamp)
+		_, ch, err := b.w.Put(&pb.PutRequest{Key: numberedKey(i), Value: []byte(testutil.Incompressible(valueSize)), Lease: 7}, b.stamp)
 		if err != nil {
 			t.Fatal(err)
 		}

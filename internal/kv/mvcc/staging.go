@@ -143,7 +143,7 @@ func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error 
 // insert packs recs, and stores each block as soon as it is full.
 func (st *staging) insert(recs []record.Record) error {
 	for i := range recs {
-		if err := st.packer.add(&recs[i]); err != nil {
+		if _, err := st.packer.add(&recs[i]); err != nil {
 			return err
 		}
 		if err := st.store(st.packer.keys.drain(), st.packer.values.drain()); err != nil {

@@ -241,7 +241,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	}
 	s.readDB.SetMaxOpenConns(readers) // the limit is set late because the integrity check uses more connections
 	verified, err := verifyMeta(ctx, conn)
-	if verified && version == schemaVersion {
+	if verified && version >= blockSchema {
 		err = s.watermark.check(ctx, conn, hadWAL)
 	}
 	if err != nil {
@@ -310,7 +310,7 @@ func (s *Store) check(ctx context.Context, conn *sql.Conn, path string) (version
 		return 0, err
 	case version == 0:
 		return schemaVersion, createSchema(conn)
-	case version == schemaVersion:
+	case version >= blockSchema:
 		return version, checkFile(path, func() error { return s.checkKeys(ctx) })
 	}
 	// Earlier schemas have no checksums, so SQLite checks the whole file before it is converted.
@@ -546,12 +546,10 @@ func (s *Store) HistorySize() int64 {
 	return size.live(s.state.Load())
 }
 
-// grow adds an estimate for recs to the size, until the next measurement.
-func (s *Store) grow(recs []record.Record) {
+// grow adds the bytes of an append to the size, until the next measurement.
+func (s *Store) grow(bytes int) {
 	size := *s.size.Load()
-	for i := range recs {
-		size.inUse += int64(recs[i].Size())
-	}
+	size.inUse += int64(bytes)
 	size.disk.free -= max(0, size.inUse-size.total)
 	size.total = max(size.total, size.inUse)
 	s.size.Store(&size)

@@ -93,7 +93,7 @@ func TestThoroughSweep(t *testing.T) {
 			s.size.Store(&size)
 		},
 	} {
-		for _, size := range []int{2048, 2 * stretchPages * blockSize} {
+		for _, size := range []int{2048, 4500, 6200, 10_000, 2 * stretchPages * blockSize} {
 			p := newPods(t, withoutPurger(openDir(t, t.TempDir())), max(4, 2<<20/size), size)
 			p.update(t, len(p.last)/2)
 			p.compact(t)

@@ -3,14 +3,18 @@ package mvcc
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
+
+	"github.com/netsy-io/netsy/internal/base/compress"
 )
 
 // fragment is a value, or one of the two parts of a value that was split at the end of a block. A value block is a
 // sequence of fragments. Each is encoded as the delta of its position, its length and part, and its bytes.
 type fragment struct {
-	pos   rowPos
-	part  valuePart
-	bytes []byte
+	pos        rowPos
+	part       valuePart
+	compressed bool // the value was compressed before it was split
+	bytes      []byte
 }
 
 type valuePart uint8
@@ -21,10 +25,15 @@ const (
 	restOfValue           // the first fragment of the next block
 
 	partBits = 2
+	// compressedMark precedes the length and part of a compressed fragment. No part has this number.
+	compressedMark = 3
 )
 
 func appendFragmentHeader(b []byte, prev rowPos, f fragment) []byte {
 	b = binary.AppendUvarint(b, uint64(f.pos-prev))
+	if f.compressed {
+		b = append(b, compressedMark)
+	}
 	return binary.AppendUvarint(b, uint64(len(f.bytes))<<partBits|uint64(f.part))
 }
 
@@ -36,41 +45,79 @@ func (d *decoder) nextFragment(f *fragment) bool {
 	}
 	f.pos += rowPos(d.uvarint())
 	n := d.uvarint()
+	if f.compressed = n == compressedMark; f.compressed {
+		n = d.uvarint()
+	}
 	f.part, f.bytes = valuePart(n&(1<<partBits-1)), d.bytes(n>>partBits)
 	return !d.failed
 }
 
-// largeValue is the minimum size of a value that starts a new block. Otherwise reading a small value in the same block
-// would also read the large value. The unused space is less than an eighth of the large value's size.
-const largeValue = 32 << 10
+// split cuts the last n bytes off the whole value f.
+func (f fragment) split(n int) (head, rest fragment) {
+	at := len(f.bytes) - n
+	return fragment{f.pos, headOfValue, f.compressed, f.bytes[:at]},
+		fragment{f.pos, restOfValue, f.compressed, f.bytes[at:]}
+}
+
+// value returns the whole value f as its client wrote it, in new memory.
+func (f fragment) value() ([]byte, error) {
+	if !f.compressed {
+		return bytes.Clone(f.bytes), nil
+	}
+	value, err := compress.Decode(f.bytes)
+	if err != nil {
+		return nil, &damageError{f.pos, "a value can't be decompressed: " + err.Error()}
+	}
+	return value, nil
+}
 
 // valuePacker packs values into blocks. A value that doesn't fit into the open block is cut where it fills the block's
 // last page, and its rest begins the next block.
 type valuePacker struct{ packer }
 
-func (p *valuePacker) add(pos rowPos, value []byte) {
-	if len(value) >= largeValue {
-		p.flush()
-	}
-	p.begin(blockID(pos))
-	whole := fragment{pos, wholeValue, value}
-	var header [2 * binary.MaxVarintLen64]byte
-	beyond := len(p.open.data) + len(appendFragmentHeader(header[:0], p.open.last, whole)) + len(value) - blockSize
-	switch rest := beyond % overflowSize; {
+// add packs the whole value f.
+func (p *valuePacker) add(f fragment) {
+	room := p.isolate(f)
+	beyond := p.sizeWith(f) - room
+	switch n := beyond % overflowSize; {
 	case beyond < 0:
-		p.put(whole)
-	case rest == 0:
-		p.put(whole)
+		p.put(f)
+	case n == 0:
+		p.put(f)
 		p.flush()
-	case rest >= len(value): // the block has no space for even the first byte of the value
+	case n >= len(f.bytes): // the block has no space for even the first byte of the value
 		p.flush()
-		p.add(pos, value)
+		p.add(f)
 	default:
-		p.put(fragment{pos, headOfValue, value[:len(value)-rest]})
+		head, rest := f.split(n)
+		p.put(head)
 		p.flush()
-		p.begin(blockID(pos) + 1)
-		p.put(fragment{pos, restOfValue, value[len(value)-rest:]})
+		p.begin(blockID(f.pos) + 1)
+		p.put(rest)
 	}
+}
+
+// isolate gives f a block of its own if it needs overflow pages. A block is read whole, so the
+// readers of f's neighbours would otherwise read those pages too. The new block shares its first
+// page with the previous block if it can. isolate returns the room for f's block in that page.
+func (p *valuePacker) isolate(f fragment) (room int) {
+	p.begin(blockID(f.pos))
+	if len(p.open.data) == 0 || p.sizeWith(f) < blockSize+overflowSize {
+		return blockSize
+	}
+	room = blockSize - len(p.open.data) - secondRowSize
+	p.flush()
+	p.begin(blockID(f.pos))
+	if room < minLocalSize {
+		return blockSize
+	}
+	return room
+}
+
+// sizeWith returns the size that the open block would have with f.
+func (p *valuePacker) sizeWith(f fragment) int {
+	var header [2*binary.MaxVarintLen64 + 1]byte
+	return len(p.open.data) + len(appendFragmentHeader(header[:0], p.open.last, f)) + len(f.bytes)
 }
 
 // put appends f to the open block, whether it fits or not.
@@ -94,18 +141,18 @@ func packValues(blocks []block, drop func(rowPos) bool) ([]block, error) {
 			switch {
 			case drop(f.pos):
 			case head.part == headOfValue:
-				value, err := join(head, f)
+				whole, err := join(head, f)
 				if err != nil {
 					return nil, err
 				}
-				p.add(f.pos, value)
+				p.add(whole)
 				head = fragment{}
 			case f.part == headOfValue:
 				head = f
 			case f.part == restOfValue:
 				p.put(f)
 			default:
-				p.add(f.pos, f.bytes)
+				p.add(f)
 			}
 		}
 		if err := d.err(&b); err != nil {
@@ -113,12 +160,13 @@ func packValues(blocks []block, drop func(rowPos) bool) ([]block, error) {
 		}
 	}
 	if head.part == headOfValue {
+		p.isolate(head)
 		p.put(head)
 	}
 	return p.take(), nil
 }
 
-// valueSpace returns the fewest bytes that a value of the given length takes in blocks.
+// valueSpace returns the fewest bytes that a value of the given stored length takes in blocks.
 func valueSpace(length int) int64 { return int64(length) + 2 }
 
 // eachValue calls fn with the position and the length of each value that is entirely within the consecutive blocks.
@@ -143,12 +191,12 @@ func eachValue(blocks []block, fn func(pos rowPos, length int)) error {
 	return nil
 }
 
-// join reassembles a split value from its two consecutive fragments.
-func join(head, next fragment) ([]byte, error) {
+// join reassembles a split value from its two consecutive fragments. It appends to head.bytes.
+func join(head, next fragment) (fragment, error) {
 	if next.pos != head.pos || next.part != restOfValue {
-		return nil, &damageError{head.pos, "the rest of a value is missing"}
+		return fragment{}, &damageError{head.pos, "the rest of a value is missing"}
 	}
-	return bytes.Join([][]byte{head.bytes, next.bytes}, nil), nil
+	return fragment{head.pos, wholeValue, head.compressed, append(head.bytes, next.bytes...)}, nil
 }
 
 // value returns a copy of the value of the record at pos, or nil if the value is empty. c must be a cursor on a value
@@ -166,16 +214,21 @@ func (c *blockCursor) value(pos rowPos) (value []byte, found bool, err error) {
 	case len(f.bytes) == 0:
 		return nil, true, nil
 	case f.part == wholeValue:
-		return bytes.Clone(f.bytes), true, nil
+		value, err = f.value()
+		return value, err == nil, err
 	}
-	var head [blockSize]byte
-	f.bytes = append(head[:0], f.bytes...) // copy the bytes, because moving the cursor may invalidate the block's data
+	// Copy the head, because moving the cursor may invalidate the block's data.
+	c.joined = append(slices.Grow(c.joined[:0], len(f.bytes)+overflowSize), f.bytes...)
+	f.bytes = c.joined
 	var rest fragment
 	if err = c.next(); err == nil && c.valid {
 		rest, err = c.fragment(pos)
 	}
 	if err == nil {
-		value, err = join(f, rest)
+		f, err = join(f, rest)
+	}
+	if err == nil {
+		value, err = f.value()
 	}
 	return value, err == nil, err
 }

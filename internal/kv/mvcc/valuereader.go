@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/kv/mvcc/inplace"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -14,6 +15,9 @@ import (
 type valueReader struct {
 	conn             *inplace.Conn
 	begin, from, end *inplace.Stmt
+
+	fd    int // the connection's file descriptor, if hasFD
+	hasFD bool
 }
 
 func newValueReader(path string) (r *valueReader, err error) {
@@ -29,10 +33,19 @@ func newValueReader(path string) (r *valueReader, err error) {
 			return nil, errors.Join(err, r.close())
 		}
 	}
+	r.fd, r.hasFD = r.conn.Descriptor(path)
 	return r, nil
 }
 
 func (r *valueReader) close() error { return r.conn.Close() }
+
+// scattered reports whether many other records lie between the sorted positions. The kernel takes
+// the two or three pages of a value for the start of a sequential read, and would read those records too.
+func scattered(positions []rowPos) bool {
+	const spread = 4
+	n := len(positions)
+	return n > 1 && int(positions[n-1].revision()-positions[0].revision()) > spread*n
+}
 
 // read calls fn with the value at each of the given positions, and skips values that are not stored. If the positions
 // are sorted, values in the same block need only one read of that block.
@@ -46,6 +59,10 @@ func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) (err err
 				err = sqlError("read values", failed)
 			}
 		}()
+	}
+	if r.hasFD && scattered(positions) {
+		fsutil.SetReadAhead(r.fd, false)
+		defer fsutil.SetReadAhead(r.fd, true)
 	}
 	c := blockCursor{ctx: context.Background(), table: liveTables.values, from: r.blocksFrom}
 	defer c.close()

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -225,7 +226,7 @@ func TestLongListsShareReaders(t *testing.T) {
 // The pool limits concurrent readers, replaces a reader that failed, and refuses reads after close.
 func TestValueReaders(t *testing.T) {
 	b := begin(t)
-	big := bytes.Repeat([]byte("v"), 10_000)
+	big := []byte(testutil.Incompressible(10_000))
 	b.put(t, "a", string(big))
 	v := newValueReaders(filepath.Join(b.dir, dbName), 2)
 	read := func(r *valueReader) error {

@@ -118,7 +118,7 @@ var incidents = []incident{
 		name: "the quota fills", nodes: 1, options: []cluster.Option{cluster.Set("quota_mb", 16)},
 		fires: []string{"etcdDatabaseQuotaLowSpace/critical", "etcdExcessiveDatabaseGrowth/warning"},
 		happen: func(t *testing.T, c *cluster.Cluster) {
-			client, value := c.Etcd(), strings.Repeat("x", 200_000)
+			client, value := c.Etcd(), testutil.Incompressible(200_000)
 			for i := range 200 {
 				if _, err := client.Put(t.Context(), fmt.Sprint(i), value); err != nil {
 					return

@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/codes"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/load"
 	"github.com/netsy-io/netsy/test/internal/proc"
@@ -44,7 +45,7 @@ func large(ctx context.Context, r load.Recorded, n int) {
 		if len(resp.Kvs) == 1 {
 			mod = resp.Kvs[0].ModRevision
 		}
-		_, _ = r.PutIf(ctx, key, strings.Repeat("x", 50_000), mod)
+		_, _ = r.PutIf(ctx, key, testutil.Incompressible(50_000), mod)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
@@ -94,7 +95,7 @@ func TestUsageAndRecovery(t *testing.T) {
 
 	client := node.Etcd()
 	for i := 0; ; i++ {
-		if _, err := client.Put(t.Context(), fmt.Sprint("/registry/events/private-namespace/", i), strings.Repeat("x", 500_000)); err != nil {
+		if _, err := client.Put(t.Context(), fmt.Sprint("/registry/events/private-namespace/", i), testutil.Incompressible(500_000)); err != nil {
 			break
 		}
 	}
@@ -139,7 +140,7 @@ func TestPicture(t *testing.T) {
 	defer cancel()
 	for i, start := 0, time.Now(); ctx.Err() == nil; i++ {
 		kind, seconds := kinds[i%len(kinds)], time.Since(start).Seconds()
-		_, _ = client.Put(ctx, fmt.Sprintf("/registry/%s/%d", kind.path, i), strings.Repeat("x", kind.size))
+		_, _ = client.Put(ctx, fmt.Sprintf("/registry/%s/%d", kind.path, i), testutil.Incompressible(kind.size))
 		perSecond := 9 + 3*math.Sin(seconds/14) + 40*math.Exp(-math.Pow((seconds-150)/16, 2)) // with one rollout
 		proc.Rest(ctx, time.Duration(float64(time.Second)/perSecond))
 	}

@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
@@ -30,7 +31,7 @@ func TestRaisedLimits(t *testing.T) {
 	ctx, bucket, limits := within(t), cluster.Directory(t), []string{"--max-request-bytes=33554432", fmt.Sprint("--max-txn-ops=", ops)}
 	a := newMember(t, "a", bucket.URL(), limits...).start().ready()
 	b := newMember(t, "b", bucket.URL(), limits...).start().ready()
-	client, value := b.client(), strings.Repeat("v", bytes-100)
+	client, value := b.client(), testutil.Incompressible(bytes-100)
 	_, err := client.Put(ctx, "large", value)
 	must(t, err)
 	if _, err := client.Put(ctx, "larger", value+value[:200]); !errors.Is(err, rpctypes.ErrRequestTooLarge) {

@@ -57,7 +57,7 @@ func (c *healingSite) put(key, value string) (revision int64) {
 
 func (c *healingSite) putMegabytes(n int) {
 	for i := range n {
-		c.put(fmt.Sprint("big/", i), strings.Repeat("v", 1<<20))
+		c.put(fmt.Sprint("big/", i), testutil.Incompressible(1<<20))
 	}
 }
 

@@ -49,11 +49,11 @@ func (c *mixed) must(err error) {
 	}
 }
 
-// as sets the version for a member's next start. Before a downgrade to an earlier layout, it converts the node's data
+// as sets the version for a member's next start. Before a downgrade, it converts the node's data
 // directory, as the guide describes.
 func (c *mixed) as(v version, m *cluster.Member) *cluster.Member {
 	c.t.Helper()
-	if m.Program == "netsy-node" && c.versions[m] == now && slices.Contains([]version{first, beforeUsers, second}, v) && mvcc.Exists(m.DataDir) {
+	if m.Program == "netsy-node" && c.versions[m] == now && v != now && mvcc.Exists(m.DataDir) {
 		c.Ctl("data-dir", "downgrade", m.DataDir)
 	}
 	c.versions[m], m.Binary = v, v.binary(c.t, m.Program)

@@ -29,7 +29,9 @@ int sqlite3_finalize(sqlite3_stmt *);
 long long sqlite3_column_int64(sqlite3_stmt *, int);
 const void *sqlite3_column_blob(sqlite3_stmt *, int);
 int sqlite3_column_bytes(sqlite3_stmt *, int);
+int sqlite3_file_control(sqlite3 *, const char *, int, void *);
 
+enum { FILE_POINTER = 7 };
 enum { OK = 0, ROW = 100, DONE = 101, OPEN_READWRITE = 0x2, OPEN_URI = 0x40, OPEN_NOMUTEX = 0x8000, INTS = 5 };
 
 typedef struct {
@@ -59,6 +61,12 @@ static int put(sqlite3_stmt *s, row r) {
 	}
 	sqlite3_clear_bindings(s);
 	return status;
+}
+
+// descriptor reads the file descriptor from the head of unixFile in SQLite's os_unix.c.
+static int descriptor(sqlite3 *db) {
+	struct { void *methods, *vfs, *inode; int fd; } *file = NULL;
+	return sqlite3_file_control(db, "main", FILE_POINTER, &file) == OK && file ? file->fd : -1;
 }
 */
 import "C"
@@ -94,6 +102,17 @@ func Open(uri string, pragmas ...string) (*Conn, error) {
 		}
 	}
 	return c, nil
+}
+
+// Descriptor returns the connection's file descriptor for the database at path, for advice to the
+// kernel. SQLite has no stable interface for it, so ok is false unless it really refers to that file.
+func (c *Conn) Descriptor(path string) (fd int, ok bool) {
+	var got, want syscall.Stat_t
+	fd = int(C.descriptor(c.db))
+	if syscall.Fstat(fd, &got) != nil || syscall.Stat(path, &want) != nil {
+		return 0, false
+	}
+	return fd, got.Dev == want.Dev && got.Ino == want.Ino
 }
 
 // Exec runs statements that have no parameters, and ignores their rows.

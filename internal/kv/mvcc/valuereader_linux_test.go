@@ -1,0 +1,33 @@
+package mvcc
+
+import (
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// A page of a list needs values from all over the file. The disk reads about one page more than each value.
+func TestScatteredValuesAreReadAlone(t *testing.T) {
+	const keys, every = 500, 10
+	for _, size := range []int{4000, 10_000, 40_000} {
+		p := newPods(t, withoutPurger(openDir(t, t.TempDir())), keys, size)
+		testutil.Must(t, p.checkpoint(ctx))
+		var positions []rowPos
+		for rev := record.Revision(1); rev <= keys; rev += every {
+			positions = append(positions, firstOf(rev))
+		}
+		read := func() { testutil.Must(t, p.values.read(ctx, positions, func(rowPos, []byte) {})) }
+		read() // so that the test's own code is in memory
+		evict(t, p.file.Name())
+		before := bytesFromDisk()
+		read()
+		each := int(bytesFromDisk()-before) / len(positions)
+		if each == 0 {
+			t.Skip("the temporary directory is not on a disk")
+		}
+		if want := size + 6000; each > want {
+			t.Errorf("the disk read %d bytes for each value of %d, want at most %d", each, size, want)
+		}
+	}
+}
