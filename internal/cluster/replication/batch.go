@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"slices"
 	"sync"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -27,16 +26,17 @@ type batch struct {
 	encoded []encoded
 }
 
-// encoded is the wire form of one record (a netsy.Record with its CRC) or of a large deletion. It is shared between
-// followers and never modified.
+// encoded is an element of a message. It is shared between followers and never modified.
 type encoded struct {
 	rev  record.Revision
 	msg  []byte
-	size int // size in a message; for a large deletion, the unpacked size
+	size int // its size in a message as plain records, which is what an earlier version gets
 }
 
-func encodedAs(rev record.Revision, msg []byte) encoded {
-	return encoded{rev: rev, msg: msg, size: 1 + protowire.SizeBytes(len(msg))} // the field's tag takes 1 byte
+// encode returns the element for a netsy.Record with its CRC. It may overwrite msg.
+func (c *compressor) encode(rev record.Revision, msg []byte) encoded {
+	size := 1 + protowire.SizeBytes(len(msg)) // the field's tag takes 1 byte
+	return encoded{rev: rev, msg: c.compress(msg), size: size}
 }
 
 func newBatch(recs []record.Record) *batch {
@@ -50,6 +50,7 @@ func newBatch(recs []record.Record) *batch {
 // messages returns the encoded records.
 func (b *batch) messages() []encoded {
 	b.once.Do(func() {
+		var c compressor
 		buf := make([]byte, 0, b.size) // recordOverhead covers the other encoded fields
 		b.encoded = make([]encoded, len(b.recs))
 		for i := range b.recs {
@@ -60,37 +61,11 @@ func (b *batch) messages() []encoded {
 			}
 			from := len(buf)
 			buf = datafile.AppendRecord(buf, r)
-			b.encoded[i] = encodedAs(r.Revision, buf[from:len(buf):len(buf)])
+			b.encoded[i] = c.encode(r.Revision, buf[from:len(buf):len(buf)])
 		}
 		b.recs = nil
 	})
 	return b.encoded
-}
-
-// plain unpacks large deletions into individual records, for followers of earlier versions.
-func plain(msgs [][]byte) ([][]byte, error) {
-	if !slices.ContainsFunc(msgs, rangedel.Is) {
-		return msgs, nil
-	}
-	var out [][]byte
-	for _, msg := range msgs {
-		if !rangedel.Is(msg) {
-			out = append(out, msg)
-			continue
-		}
-		d, err := rangedel.Open(msg)
-		if err != nil {
-			return nil, err
-		}
-		recs, err := rangedel.Unpack([]record.Record{d.Record()})
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range newBatch(recs).messages() {
-			out = append(out, e.msg)
-		}
-	}
-	return out, nil
 }
 
 // gather collects the records that follow the given revision from consecutive batches. It takes as many whole revisions

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -18,7 +19,7 @@ import (
 
 func benchRecords(first record.Revision, n int) []record.Record {
 	recs := make([]record.Record, n)
-	value := make([]byte, 1024)
+	value := []byte(testutil.Incompressible(1024))
 	for i := range recs {
 		rev := first + record.Revision(i)
 		recs[i] = record.Record{

@@ -14,13 +14,14 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 func TestCatchUp(t *testing.T) {
-	large := strings.Repeat("v", 150<<10)
+	large := testutil.Incompressible(150 << 10)
 	for name, c := range map[string]struct {
 		limit int // size of the ring
 		value string

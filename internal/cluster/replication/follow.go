@@ -257,6 +257,10 @@ func decode(msgs [][]byte) (entry, error) {
 }
 
 func (e *entry) add(msg []byte) error {
+	msg, err := decompress(msg)
+	if err != nil {
+		return err
+	}
 	e.size += len(msg)
 	if !rangedel.Is(msg) {
 		r, err := datafile.DecodeRecord(msg)

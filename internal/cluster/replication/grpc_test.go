@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -61,7 +62,7 @@ func TestOverGRPC(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
 	p.write(2000)
-	big := p.make(1, strings.Repeat("v", 6<<20))
+	big := p.make(1, testutil.Incompressible(6<<20))
 	f.Send(big)
 	p.store(big)
 	f.Stored(p.w.Revision())

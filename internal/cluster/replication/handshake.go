@@ -15,7 +15,7 @@ import (
 func (r *replica) agree(ctx context.Context, tail record.Pos) (record.Pos, error) {
 	hello := &peerpb.Hello{
 		Node:  &peerpb.NodeRef{NodeId: r.cfg.Self.NodeID, Incarnation: r.cfg.Self.Incarnation},
-		Epoch: int64(r.cfg.Epoch), Tail: message(tail), Deletions: true,
+		Epoch: int64(r.cfg.Epoch), Tail: message(tail), Deletions: true, Compressed: true,
 	}
 	if err := r.send(&peerpb.FollowRequest{Message: &peerpb.FollowRequest_Hello{Hello: hello}}); err != nil {
 		return record.Pos{}, err

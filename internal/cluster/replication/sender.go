@@ -80,14 +80,7 @@ func (f *Feed) noteLocked() note {
 
 func (s *stream) fromRing(w work) error {
 	s.feed.cfg.Metrics.sentRing.Inc()
-	recs, last := gather(w.batches, w.after, maxAppend)
-	if !s.deletions {
-		var err error
-		if recs, err = plain(recs); err != nil {
-			return err
-		}
-	}
-	return s.append(recs, last)
+	return s.append(gather(w.batches, w.after, maxAppend))
 }
 
 // errGone means that some of the records to send have been purged.
@@ -121,13 +114,14 @@ func (s *stream) fromStore(after, upTo record.Revision) error {
 // and their last revision. It returns errGone at a gap.
 func readMessages(ctx context.Context, st *mvcc.Store, after, upTo record.Revision, send func([][]byte, record.Revision) error) error {
 	var out outgoing
+	var c compressor
 	seen := record.Place{Revision: after}
 	err := st.Records(ctx, after+1, upTo, func(r *record.Record) error {
 		if !r.Place().Follows(seen) {
 			return errGone
 		}
 		seen = r.Place()
-		out.add(encodedAs(r.Revision, datafile.AppendRecord(make([]byte, 0, r.Size()+recordOverhead), r)))
+		out.add(c.encode(r.Revision, datafile.AppendRecord(make([]byte, 0, r.Size()+recordOverhead), r)))
 		if out.overfull(maxAppend) {
 			return send(out.cut())
 		}
@@ -154,6 +148,10 @@ func (s *stream) sent() record.Revision {
 // append sends recs with the current metadata. The argument last is the final revision in recs. It updates the stream
 // state before it sends, so that an ack that arrives immediately passes validation.
 func (s *stream) append(recs [][]byte, last record.Revision) error {
+	recs, err := s.accepts.adapt(recs)
+	if err != nil {
+		return err
+	}
 	f := s.feed
 	f.mu.Lock()
 	n := f.noteLocked()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -111,7 +111,7 @@ func TestSlowLink(t *testing.T) {
 		following := r.follow(1, nil, withDefaultTimes, func(c *FollowConfig) { c.Primary = peerpb.NewPeerClient(cc) })
 		following.mustAgree()
 
-		large := p.make(1, strings.Repeat("v", 6<<20))
+		large := p.make(1, testutil.Incompressible(6<<20))
 		f.Send(large)
 		p.store(large)
 		p.commit()

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -41,7 +42,7 @@ func TestMessagesAreCutBeforeARevision(t *testing.T) {
 	}
 	for after := record.Revision(0); after < revisions; {
 		msgs, last := gather(batches, after, most)
-		msgs, err := plain(msgs)
+		msgs, err := encodings{}.adapt(msgs)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -65,7 +66,7 @@ func TestLargeRevisionsFromTheStore(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)
 	f.ring.limit = 1
-	value := make([]byte, 1<<20)
+	value := []byte(testutil.Incompressible(1 << 20))
 	for i, sizes := range [][2]int{{1, 900_000}, {20, limit.Revision/20 - 200}, {21, len(value)}} {
 		var recs []record.Record
 		rev := record.Revision(2 + i)

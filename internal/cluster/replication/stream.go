@@ -30,7 +30,7 @@ type stream struct {
 	cancel context.CancelCauseFunc
 	wake   chan struct{} // signals that there may be something to send; capacity 1
 
-	deletions bool // the follower supports packed deletions; set before anything is sent
+	accepts encodings // set before anything is sent
 
 	// Guarded by feed.mu.
 	lastContact time.Time
@@ -179,7 +179,7 @@ func (s *stream) greet(h *peerpb.Hello) (tail record.Pos, err error) {
 		return tail, fmt.Errorf("%w: a stream begins with a hello that names the node and its incarnation", ErrProtocol)
 	}
 	ref := registry.NodeRef{NodeID: h.Node.NodeId, Incarnation: h.Node.Incarnation}
-	tail, s.deletions = position(h.Tail), h.Deletions
+	tail, s.accepts = position(h.Tail), encodings{deletions: h.Deletions, compressed: h.Compressed}
 	if ref.NodeID != s.peer {
 		return tail, status.Errorf(codes.PermissionDenied, "replication: hello of node %q with the certificate of node %q", ref.NodeID, s.peer)
 	}

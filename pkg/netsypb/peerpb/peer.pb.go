@@ -2895,9 +2895,10 @@ func (*FollowRequest_Receipt) isFollowRequest_Message() {}
 type Hello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          *NodeRef               `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	Epoch         int64                  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`         // the term to follow
-	Tail          *Pos                   `protobuf:"bytes,3,opt,name=tail,proto3" json:"tail,omitempty"`            // the replica's last durable record
-	Deletions     bool                   `protobuf:"varint,4,opt,name=deletions,proto3" json:"deletions,omitempty"` // the replica accepts a large deletion as a single element; see Append
+	Epoch         int64                  `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`           // the term to follow
+	Tail          *Pos                   `protobuf:"bytes,3,opt,name=tail,proto3" json:"tail,omitempty"`              // the replica's last durable record
+	Deletions     bool                   `protobuf:"varint,4,opt,name=deletions,proto3" json:"deletions,omitempty"`   // the replica accepts a large deletion as a single element; see Append
+	Compressed    bool                   `protobuf:"varint,5,opt,name=compressed,proto3" json:"compressed,omitempty"` // the replica accepts compressed records; see Append
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2956,6 +2957,13 @@ func (x *Hello) GetTail() *Pos {
 func (x *Hello) GetDeletions() bool {
 	if x != nil {
 		return x.Deletions
+	}
+	return false
+}
+
+func (x *Hello) GetCompressed() bool {
+	if x != nil {
+		return x.Compressed
 	}
 	return false
 }
@@ -3281,7 +3289,8 @@ type Append struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Encoded netsy.Record messages, including their crc. They form whole revisions and directly follow the
 	// previous batch. If the replica set Hello.deletions, the tombstones of a large deletion are sent as one
-	// element that begins with a zero byte, which no protobuf message does.
+	// element that begins with a zero byte, which no protobuf message does. If it set Hello.compressed, an
+	// element may also be the byte 1, followed by a record that is compressed as an S2 block.
 	Records            [][]byte            `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
 	CommittedRevision  int64               `protobuf:"varint,2,opt,name=committed_revision,json=committedRevision,proto3" json:"committed_revision,omitempty"`
 	CompactionRevision int64               `protobuf:"varint,3,opt,name=compaction_revision,json=compactionRevision,proto3" json:"compaction_revision,omitempty"`
@@ -4534,12 +4543,15 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x05hello\x18\x01 \x01(\v2\x14.netsy.peer.v1.HelloH\x00R\x05hello\x12(\n" +
 	"\x04held\x18\x02 \x01(\v2\x12.netsy.peer.v1.PosH\x00R\x04held\x122\n" +
 	"\areceipt\x18\x03 \x01(\v2\x16.netsy.peer.v1.ReceiptH\x00R\areceiptB\t\n" +
-	"\amessage\"\x8f\x01\n" +
+	"\amessage\"\xaf\x01\n" +
 	"\x05Hello\x12*\n" +
 	"\x04node\x18\x01 \x01(\v2\x16.netsy.peer.v1.NodeRefR\x04node\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12&\n" +
 	"\x04tail\x18\x03 \x01(\v2\x12.netsy.peer.v1.PosR\x04tail\x12\x1c\n" +
-	"\tdeletions\x18\x04 \x01(\bR\tdeletions\"\xa4\x02\n" +
+	"\tdeletions\x18\x04 \x01(\bR\tdeletions\x12\x1e\n" +
+	"\n" +
+	"compressed\x18\x05 \x01(\bR\n" +
+	"compressed\"\xa4\x02\n" +
 	"\aReceipt\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\tR\vincarnation\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12\x16\n" +
