@@ -34,7 +34,7 @@ func put(t *testing.T, m *cluster.Member, sizes map[string]int) {
 	t.Helper()
 	client := m.Etcd()
 	for key, n := range sizes {
-		if _, err := client.Put(t.Context(), key, strings.Repeat("private", n/len("private"))); err != nil {
+		if _, err := client.Put(t.Context(), key, ("private" + testutil.Incompressible(n))[:n-n%len("private")]); err != nil {
 			t.Fatal(err)
 		}
 	}

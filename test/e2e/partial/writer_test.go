@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
@@ -71,7 +72,7 @@ func (w *writer) create(size int) {
 	defer cancel()
 	var object configMap
 	name := strings.ToLower(rand.Text())
-	object.Metadata.Name, object.Data.Value = name, strings.Repeat(name, size/len(name))
+	object.Metadata.Name, object.Data.Value = name, testutil.Incompressible(size)
 	began := time.Now()
 	err := w.api.call(ctx, http.MethodPost, configMaps, object, &object)
 
