@@ -2,7 +2,8 @@
 # User data of an AWS launch template, for an auto-scaling group of Netsy nodes: min = max = desired = 3, with a subnet
 # in each of three zones. docs/vms.md explains it. Replace my-*, eu-central-1, and the group's name netsy-prod.
 # The image needs curl and the AWS CLI. The instance profile needs the bucket (docs/iam.md), and
-# autoscaling:CompleteLifecycleAction on the group. Open TCP ports 2381 and 8443 among the machines.
+# autoscaling:CompleteLifecycleAction and RecordLifecycleActionHeartbeat on the group.
+# Open TCP ports 2381 and 8443 among the machines.
 #
 # The group checks /keepz through a target group. AWS checks a target group only while a listener uses it, so give it a
 # listener on an internal Network Load Balancer, and open port 8080 to that load balancer:
@@ -14,12 +15,15 @@
 #   aws autoscaling update-auto-scaling-group --auto-scaling-group-name netsy-prod \
 #     --health-check-type ELB --health-check-grace-period 600
 #
-# This hook keeps a machine until its node has stopped with status 0, for an hour at most:
+# With these hooks, a new machine counts once its node is ready, and an old one stays until the cluster no longer needs
+# its disk. The script below extends their hour, up to AWS's limit of 48 hours.
 #
+#   aws autoscaling put-lifecycle-hook --auto-scaling-group-name netsy-prod --lifecycle-hook-name netsy-join \
+#     --lifecycle-transition autoscaling:EC2_INSTANCE_LAUNCHING --heartbeat-timeout 3600 --default-result ABANDON
 #   aws autoscaling put-lifecycle-hook --auto-scaling-group-name netsy-prod --lifecycle-hook-name netsy-leave \
 #     --lifecycle-transition autoscaling:EC2_INSTANCE_TERMINATING --heartbeat-timeout 3600 --default-result ABANDON
 #
-# Once the cluster works, let the group retain such a machine after that hour, instead of deleting its disk:
+# Once the cluster works, let the group retain an old machine after that time, instead of deleting its disk:
 #
 #   aws autoscaling update-auto-scaling-group --auto-scaling-group-name netsy-prod \
 #     --instance-lifecycle-policy 'RetentionTriggers={TerminateHookAbandon=retain}'
@@ -29,30 +33,109 @@ write_files:
     content: |
       NETSY_BUCKET=s3://my-netsy-bucket/prod?region=eu-central-1
       NETSY_LOG_FORMAT=json
-  - path: /usr/local/lib/netsy/leave
+  - path: /usr/local/lib/netsy/lifecycle
     permissions: "0755"
     content: |
       #!/bin/sh
-      # Waits until the group wants to terminate this machine, and releases it once the cluster no longer needs the disk.
+      # "lifecycle join" and "lifecycle leave" complete the group's hooks.
       set -eu
+      hook="--region eu-central-1 --auto-scaling-group-name netsy-prod --lifecycle-hook-name netsy-$1"
+      hook="$hook --instance-id $(cat /var/lib/cloud/data/instance-id)"
       imds=${AWS_EC2_METADATA_SERVICE_ENDPOINT:-http://169.254.169.254}
+
       metadata() {
           token=$(curl -sSf -m 5 -X PUT -H "X-aws-ec2-metadata-token-ttl-seconds: 60" "$imds/latest/api/token")
           curl -sSf -m 5 -H "X-aws-ec2-metadata-token: $token" "$imds/latest/meta-data/$1"
       }
-      until [ "$(metadata autoscaling/target-lifecycle-state)" = Terminated ]; do sleep 5; done
+      probe() { curl -sf -m 5 -o /dev/null "http://127.0.0.1:8080/$1"; }
+      node() { systemctl show --value --property "$1" netsy-node.service; }
+
+      # systemd ends this loop when the script exits.
+      extend_hook() {
+          while :; do aws autoscaling record-lifecycle-action-heartbeat $hook || :; sleep 300; done
+      }
+
+      # Gives up after an hour, because the group may have no such hook.
+      complete_hook() {
+          for _ in $(seq 360); do
+              aws autoscaling complete-lifecycle-action $hook --lifecycle-action-result "$1" && return
+              sleep 10
+          done
+          return 1
+      }
 
       # "Not failed" is not enough: a unit that is stopped between two restarts is inactive. systemd also reports
       # success for a process that never ran, or that SIGTERM killed. ExecMainCode is 1 only after an exit.
-      node() { systemctl show --value --property "$1" netsy-node.service; }
-      systemctl stop netsy-node.service
-      until [ "$(node Result) $(node ExecMainCode) $(node ExecMainStatus)" = "success 1 0" ]; do
-          echo "The node did not exit with status 0. Keeping the machine until it has rejoined and stopped cleanly."
-          until systemctl start netsy-node.service; do sleep 5; done
-          systemctl stop netsy-node.service
-      done
-      aws autoscaling complete-lifecycle-action --region eu-central-1 --auto-scaling-group-name netsy-prod \
-          --lifecycle-hook-name netsy-leave --instance-id "$(metadata instance-id)" --lifecycle-action-result CONTINUE
+      exited_cleanly() { [ "$(node Result) $(node ExecMainCode) $(node ExecMainStatus)" = "success 1 0" ]; }
+
+      # A data directory that is elsewhere, or can't be read, counts as having data.
+      has_no_data() {
+          ! grep -rqsiE '^[^#]*data[-_]dir' /etc/netsy/*.env /etc/systemd/system/netsy-node.service* &&
+              mkdir -p /var/lib/netsy &&
+              data=$(find /var/lib/netsy/ -name 'netsy.db*' -o -name '*.netsy') && [ -z "$data" ]
+      }
+
+      # Returns once the disk may be deleted. $1 is the hook's result that deletes it.
+      stop_node() {
+          while :; do
+              systemctl stop netsy-node.service || : # the package may be missing
+              if exited_cleanly; then return; fi
+              if has_no_data; then
+                  systemctl mask --runtime --now netsy-node.service # cloud-init may be about to start it
+                  return
+              fi
+              echo "The node did not exit with status 0. Keeping the machine until it has rejoined and stopped cleanly."
+              echo "To delete its disk, which may hold the only copy of writes, run:"
+              echo "aws autoscaling complete-lifecycle-action $hook --lifecycle-action-result $1"
+              until systemctl start netsy-node.service; do sleep 5; done
+          done
+      }
+
+      # /keepz succeeds while the node loads, so only a boot that has failed runs out of time.
+      await_ready() {
+          failing=0
+          until probe readyz; do
+              if probe keepz; then failing=0; else failing=$((failing + 5)); fi
+              [ "$failing" -le "$BOOT_SECONDS" ] || return 1
+              sleep 5
+          done
+      }
+
+      result=CONTINUE
+      case $1 in
+      join)
+          extend_hook &
+          if ! await_ready; then
+              echo "The node has not joined within $BOOT_SECONDS s. Giving up this machine. The node's last log lines:"
+              journalctl --unit netsy-node.service --lines 10 --output cat || :
+              result=ABANDON
+              stop_node $result
+          fi
+          systemctl disable --no-reload netsy-join.service # a reboot is no launch
+          ;;
+      leave)
+          until [ "$(metadata autoscaling/target-lifecycle-state)" = Terminated ]; do sleep 5; done
+          extend_hook &
+          systemctl stop netsy-join.service
+          stop_node $result
+          ;;
+      esac
+      complete_hook $result
+  - path: /etc/systemd/system/netsy-join.service
+    permissions: "0644"
+    content: |
+      [Unit]
+      Description=Tell the auto-scaling group whether the Netsy node has joined
+      Wants=network-online.target
+      After=network-online.target
+
+      [Service]
+      Environment=BOOT_SECONDS=600
+      ExecStart=/usr/local/lib/netsy/lifecycle join
+      StandardOutput=journal+console
+
+      [Install]
+      WantedBy=multi-user.target
   - path: /etc/systemd/system/netsy-leave.service
     permissions: "0644"
     content: |
@@ -62,14 +145,19 @@ write_files:
       After=network-online.target
 
       [Service]
-      ExecStart=/usr/local/lib/netsy/leave
+      ExecStart=/usr/local/lib/netsy/lifecycle leave
+      StandardOutput=journal+console
       Restart=on-failure
       RestartSec=5
 
       [Install]
       WantedBy=multi-user.target
+# cloud-init joins these lines into one shell script.
 runcmd:
+  # These units start first, so that they give up the machine if a later command never succeeds.
+  - systemctl enable --now --no-block netsy-join.service netsy-leave.service
+  - retry() { until "$@"; do sleep 5; done; }
   # Better: bake the package into the image. --force-confold keeps the settings written above.
-  - [aws, s3, cp, "s3://my-packages/netsy_1.0.0-1_amd64.deb", /run/netsy.deb]
-  - [apt-get, install, -y, -o, "Dpkg::Options::=--force-confold", /run/netsy.deb]
-  - [systemctl, enable, --now, --no-block, netsy-node.service, netsy-leave.service]
+  - retry aws s3 cp "s3://my-packages/netsy_1.0.0-1_amd64.deb" /run/netsy.deb
+  - retry apt-get install -y -o DPkg::Lock::Timeout=60 -o Dpkg::Options::=--force-confold /run/netsy.deb
+  - systemctl enable --now --no-block netsy-node.service

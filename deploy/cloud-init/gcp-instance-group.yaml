@@ -17,8 +17,10 @@ write_files:
     content: |
       NETSY_BUCKET=gs://my-netsy-bucket/prod
       NETSY_LOG_FORMAT=json
+# cloud-init joins these lines into one shell script. The health check bounds the retries.
 runcmd:
+  - retry() { until "$@"; do sleep 5; done; }
   # Better: bake the package into the image. --force-confold keeps the settings written above.
-  - [gcloud, storage, cp, "gs://my-packages/netsy_1.0.0-1_amd64.deb", /run/netsy.deb]
-  - [apt-get, install, -y, -o, "Dpkg::Options::=--force-confold", /run/netsy.deb]
-  - [systemctl, enable, --now, --no-block, netsy-node.service]
+  - retry gcloud storage cp "gs://my-packages/netsy_1.0.0-1_amd64.deb" /run/netsy.deb
+  - retry apt-get install -y -o DPkg::Lock::Timeout=60 -o Dpkg::Options::=--force-confold /run/netsy.deb
+  - systemctl enable --now --no-block netsy-node.service

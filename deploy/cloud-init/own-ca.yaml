@@ -25,4 +25,4 @@ write_files:
       NETSY_ADVERTISE_ELECTION={{ dns_name }}:8443
       NETSY_LOG_FORMAT=json
 runcmd:
-  - [systemctl, enable, --now, --no-block, netsy-node.service, netsy-compactor.timer]
+  - systemctl enable --now --no-block netsy-node.service netsy-compactor.timer

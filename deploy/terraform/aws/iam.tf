@@ -21,10 +21,11 @@ resource "aws_iam_role_policy" "user_data" {
   policy = jsonencode({
     Version = "2012-10-17"
     Statement = [for action, resources in {
-      "s3:GetObject"                         = ["${aws_s3_bucket.this["main"].arn}/netsy-*.deb"]
-      "ssm:GetParameter"                     = [for key in aws_ssm_parameter.key : key.arn]
-      "elasticloadbalancing:RegisterTargets" = [aws_lb_target_group.clients.arn]
-      "autoscaling:CompleteLifecycleAction"  = [local.group_arn]
+      "s3:GetObject"                               = ["${aws_s3_bucket.this["main"].arn}/netsy-*.deb"]
+      "ssm:GetParameter"                           = [for key in aws_ssm_parameter.key : key.arn]
+      "elasticloadbalancing:RegisterTargets"       = [aws_lb_target_group.clients.arn]
+      "autoscaling:CompleteLifecycleAction"        = [local.group_arn]
+      "autoscaling:RecordLifecycleActionHeartbeat" = [local.group_arn]
     } : { Effect = "Allow", Action = action, Resource = resources }]
   })
 }

@@ -41,16 +41,20 @@ resource "aws_autoscaling_group" "nodes" {
   desired_capacity    = var.machines
   vpc_zone_identifier = var.subnet_ids
 
+  # A wait that times out, as during a long load, taints the group, and the next apply replaces all machines.
+  wait_for_capacity_timeout = "0"
+
   target_group_arns         = [aws_lb_target_group.keepz.arn]
   health_check_type         = "ELB"
-  health_check_grace_period = 600
+  health_check_grace_period = 600 # it begins after the join hook
 
   launch_template {
     id      = aws_launch_template.node.id
     version = aws_launch_template.node.latest_version
   }
 
-  # A new machine counts only once its node is ready, and an old one stays until its node has exited with status 0.
+  # The user data completes these hooks. Editing them replaces the group. They are no resources of their own,
+  # because a destroy would delete those first, and so release machines that hold the only copy of writes.
   dynamic "initial_lifecycle_hook" {
     for_each = { netsy-join = "LAUNCHING", netsy-leave = "TERMINATING" }
     content {

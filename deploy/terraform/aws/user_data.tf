@@ -30,23 +30,15 @@ locals {
       [for name, source in local.public_files : { path = "/etc/netsy/${name}", permissions = "0644", content = file(source) } if source != null],
     )
 
-    # cloud-init joins these into one shell script. The join hook's timeout bounds the retries.
     runcmd = concat(
-      [
-        "export AWS_DEFAULT_REGION=${local.region}",
-        "retry() { until \"$@\"; do sleep 5; done; }",
-        "instance=$(cat /var/lib/cloud/data/instance-id)",
-      ],
+      slice(local.example.runcmd, 0, 2), # they start the hooks' units, and define retry
+      ["export AWS_DEFAULT_REGION=${local.region}"],
       # Installing the package then gives the keys their owner.
       [for name, key in aws_ssm_parameter.key :
         "(umask 077; retry aws ssm get-parameter --name ${key.name} --with-decryption --query Parameter.Value --output text | base64 -d > /etc/netsy/${name})"
       ],
-      local.example.runcmd,
-      [
-        "retry aws elbv2 register-targets --target-group-arn ${aws_lb_target_group.clients.arn} --targets Id=$instance",
-        "retry curl -fs -o /dev/null http://127.0.0.1:8080/readyz",
-        "retry aws autoscaling complete-lifecycle-action --auto-scaling-group-name ${local.group} --lifecycle-hook-name netsy-join --instance-id $instance --lifecycle-action-result CONTINUE",
-      ],
+      ["retry aws elbv2 register-targets --target-group-arn ${aws_lb_target_group.clients.arn} --targets Id=$(cat /var/lib/cloud/data/instance-id)"],
+      slice(local.example.runcmd, 2, length(local.example.runcmd)),
     )
   })
 }

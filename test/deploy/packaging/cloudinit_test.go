@@ -22,7 +22,7 @@ type cloudConfig struct {
 		Permissions string `yaml:"permissions"`
 		Content     string `yaml:"content"`
 	} `yaml:"write_files"`
-	RunCmd [][]string `yaml:"runcmd"`
+	RunCmd []string `yaml:"runcmd"`
 }
 
 func (c *cloudConfig) file(t *testing.T, path string) string {
@@ -66,9 +66,10 @@ func examples(t *testing.T) map[string]*cloudConfig {
 // The scripts and units are correct, and the last command starts the node.
 func TestCloudConfigContent(t *testing.T) {
 	for name, c := range examples(t) {
-		if last := strings.Join(c.RunCmd[len(c.RunCmd)-1], " "); !strings.HasPrefix(last, "systemctl enable --now --no-block netsy-node.service") {
+		if last := c.RunCmd[len(c.RunCmd)-1]; !strings.HasPrefix(last, "systemctl enable --now --no-block netsy-node.service") {
 			t.Errorf("%s ends with %s", name, last)
 		}
+		output(t, "sh", "-nc", strings.Join(c.RunCmd, "\n"))
 		for _, f := range c.WriteFiles {
 			if strings.HasPrefix(f.Content, "#!") != (f.Permissions == "0755") {
 				t.Errorf("%s: %s has mode %s", name, f.Path, f.Permissions)
@@ -82,18 +83,20 @@ func TestCloudConfigContent(t *testing.T) {
 	}
 	tools.Path(t, "systemd-analyze")
 	root, c := machine(t), examples(t)[awsGroup]
-	write(t, root+leaveScript, c.file(t, leaveScript), 0o755)
-	write(t, root+leaveUnit, c.file(t, leaveUnit), 0o644)
-	if out := output(t, "systemd-analyze", "--root="+root, "verify", "--man=no", filepath.Base(leaveUnit)); strings.Contains(out, "netsy-") {
-		t.Errorf("%s: %s", leaveUnit, out)
+	const script, units = "/usr/local/lib/netsy/lifecycle", "/etc/systemd/system/"
+	write(t, root+script, c.file(t, script), 0o755)
+	for _, unit := range []string{"netsy-join.service", "netsy-leave.service"} {
+		write(t, root+units+unit, c.file(t, units+unit), 0o644)
+		out := output(t, "systemd-analyze", "--root="+root, "verify", "--man=no", unit)
+		if strings.Contains(out, "netsy-") {
+			t.Errorf("%s: %s", unit, out)
+		}
 	}
 }
 
 const (
-	awsGroup    = "aws-auto-scaling-group.yaml"
-	gcpGroup    = "gcp-instance-group.yaml"
-	leaveScript = "/usr/local/lib/netsy/leave"
-	leaveUnit   = "/etc/systemd/system/netsy-leave.service"
+	awsGroup = "aws-auto-scaling-group.yaml"
+	gcpGroup = "gcp-instance-group.yaml"
 )
 
 // The clouds' groups need no cluster file and no certificate, and ask the probe that is made for them.

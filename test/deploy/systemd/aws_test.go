@@ -20,18 +20,25 @@ import (
 
 const instanceID = "i-0123456789abcdef0"
 
-// mockAWS serves EC2's instance metadata (version 2) and Auto Scaling's CompleteLifecycleAction.
+// mockAWS serves EC2's instance metadata (version 2) and Auto Scaling's lifecycle actions.
 type mockAWS struct {
 	terminating atomic.Bool
-	polls       atomic.Int64               // requests for the lifecycle state
-	completed   atomic.Pointer[url.Values] // the call that released the machine
+	polls       atomic.Int64 // requests for the lifecycle state
+	join, leave hook
+}
+
+// hook records the calls for one lifecycle hook.
+type hook struct {
+	name      string
+	extended  atomic.Bool // a heartbeat has arrived
+	completed atomic.Pointer[url.Values]
 }
 
 // mockAddr is on the machine's own loopback interface.
 const mockAddr = "127.0.0.1:1338"
 
 func startMockAWS(t *testing.T, m *machine) *mockAWS {
-	a := &mockAWS{}
+	a := &mockAWS{join: hook{name: "netsy-join"}, leave: hook{name: "netsy-leave"}}
 	server := &httptest.Server{Listener: m.listen(t, mockAddr), Config: &http.Server{Handler: a}}
 	server.Start()
 	t.Cleanup(server.Close)
@@ -41,16 +48,15 @@ func startMockAWS(t *testing.T, m *machine) *mockAWS {
 func (a *mockAWS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	const ttl, token, get = "X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "session-token", "GET /latest/meta-data/"
 	switch request := r.Method + " " + r.URL.Path; {
-	case r.PostFormValue("Action") == "CompleteLifecycleAction":
-		a.completed.Store(&r.PostForm)
-		fmt.Fprint(w, "<CompleteLifecycleActionResponse><CompleteLifecycleActionResult/></CompleteLifecycleActionResponse>")
+	case r.PostFormValue("LifecycleHookName") == a.join.name:
+		a.join.ServeHTTP(w, r)
+	case r.PostFormValue("LifecycleHookName") == a.leave.name:
+		a.leave.ServeHTTP(w, r)
 	case request == "PUT /latest/api/token" && r.Header.Get(ttl) != "":
 		w.Header().Set(ttl, r.Header.Get(ttl))
 		fmt.Fprint(w, token)
 	case r.Header.Get("X-Aws-Ec2-Metadata-Token") != token:
 		w.WriteHeader(http.StatusUnauthorized)
-	case request == get+"instance-id":
-		fmt.Fprint(w, instanceID)
 	case request == get+"placement/availability-zone/":
 		fmt.Fprint(w, region+"a")
 	case request == get+"iam/security-credentials/":
@@ -67,6 +73,16 @@ func (a *mockAWS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		http.NotFound(w, r)
 	}
+}
+
+func (h *hook) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	action := r.PostFormValue("Action")
+	if action == "RecordLifecycleActionHeartbeat" {
+		h.extended.Store(true)
+	} else {
+		h.completed.Store(&r.PostForm)
+	}
+	fmt.Fprintf(w, "<%[1]sResponse><%[1]sResult/></%[1]sResponse>", action)
 }
 
 // listen opens a port in the machine's network namespace.

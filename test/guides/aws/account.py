@@ -4,7 +4,7 @@ import base64
 import gzip
 import json
 import os
-import shlex
+import re
 import sys
 from pathlib import Path
 
@@ -12,7 +12,7 @@ import boto3
 import yaml
 
 # Both differ from the example user data's, so that a missed replacement shows.
-REGION, GROUP = "eu-north-1", "store-prod"
+REGION, GROUP = "eu-north-1", "store-" + os.environ.get("PREFIX", "prod")
 
 
 def client(service):
@@ -74,6 +74,10 @@ def check():
         s3.delete_bucket_policy(Bucket=bucket)  # it requires TLS, which this moto doesn't serve
 
     text = user_data()
+    allowed = [s["Action"] for s in iam.get_role_policy(RoleName="store-node", PolicyName="user-data")["PolicyDocument"]["Statement"]]
+    script = next(f["content"] for f in yaml.safe_load(text)["write_files"] if f["path"].endswith("/lifecycle"))
+    used = {"autoscaling:" + c.title().replace("-", "") for c in re.findall(r"aws autoscaling ([a-z-]+)", script)}
+    expect({a for a in allowed if a.startswith("autoscaling:")}, used)
     assert text.startswith("#cloud-config\n")
     for example in "eu-central-1", "netsy-prod", "my-packages", "my-netsy-bucket":
         assert example not in text, f"the user data still has the example {example}"
@@ -85,7 +89,7 @@ def check():
 
 def render(policy, bucket):
     text = Path(f"deploy/iam/s3/{policy}.json").read_text()
-    return json.loads(text.replace("${BUCKET}", bucket).replace("${PREFIX}", "prod/"))
+    return json.loads(text.replace("${BUCKET}", bucket).replace("${PREFIX}", GROUP.removeprefix("store-") + "/"))
 
 
 def write_user_data():
@@ -93,7 +97,7 @@ def write_user_data():
     config = yaml.safe_load(user_data())
     files = {f["path"]: f["content"] for f in config["write_files"]}
     files["/var/lib/cloud/data/instance-id"] = group()["Instances"][0]["InstanceId"]
-    files["runcmd"] = "\n".join(c if isinstance(c, str) else shlex.join(c) for c in config["runcmd"])
+    files["runcmd"] = "\n".join(config["runcmd"])
     for path, content in files.items():
         Path(path).parent.mkdir(parents=True, exist_ok=True)
         Path(path).write_text(content)
@@ -102,9 +106,21 @@ def write_user_data():
 def check_boot():
     instance = Path("/var/lib/cloud/data/instance-id").read_text()
     targets = client("elbv2").describe_target_health(TargetGroupArn=target_group("/readyz"))
-    expect([t["Target"]["Id"] for t in targets["TargetHealthDescriptions"]], [instance])
-    assert f"{GROUP} --lifecycle-hook-name netsy-join --instance-id {instance} " in Path("lifecycle.log").read_text()
+    assert instance in [t["Target"]["Id"] for t in targets["TargetHealthDescriptions"]], f"{instance} is not in {targets}"
+    hook = f"--region {REGION} --auto-scaling-group-name {GROUP} --lifecycle-hook-name netsy-join --instance-id {instance}"
+    expect(Path("complete-lifecycle-action.log").read_text(), hook + " --lifecycle-action-result CONTINUE\n")
     expect(Path("/etc/netsy/master.key").stat().st_mode & 0o777, 0o600)
 
 
-{"prepare": prepare, "check": check, "write-user-data": write_user_data, "check-boot": check_boot}[sys.argv[1]]()
+def check_released():
+    expect(client("autoscaling").describe_lifecycle_hooks(AutoScalingGroupName=GROUP)["LifecycleHooks"], [])
+
+
+def check_destroyed():
+    expect(client("autoscaling").describe_auto_scaling_groups()["AutoScalingGroups"], [])
+    machines = [i for r in client("ec2").describe_instances()["Reservations"] for i in r["Instances"]]
+    expect({i["State"]["Name"] for i in machines}, {"terminated"})
+    client("s3").head_object(Bucket="my-bucket", Key="prod-2/cluster.json")
+
+
+globals()[sys.argv[1].replace("-", "_")]()

@@ -19,7 +19,7 @@ func TestModule(t *testing.T) {
 		t.Fatal(err)
 	}
 	guide.Run(t, guide.Options{
-		Page: filepath.Join(root, "docs/guides/aws.md"), Hidden: "hidden.md", Timeout: 15 * time.Minute,
+		Page: filepath.Join(root, "docs/guides/aws.md"), Hidden: "hidden.md", Timeout: 25 * time.Minute,
 		Path:  guide.Programs(t, "tofu", "moto_server", "aws", "etcdctl"),
 		Hosts: []guide.Host{{Name: "netsy.example.com", IP: "10.0.0.11"}}, Own: []string{"/var", "/run", "/usr/local"},
 		Env: []string{
