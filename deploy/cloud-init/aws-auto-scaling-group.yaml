@@ -70,9 +70,9 @@ write_files:
 
       # A data directory that is elsewhere, or can't be read, counts as having data.
       has_no_data() {
-          ! grep -rqsiE '^[^#]*data[-_]dir' /etc/netsy/*.env /etc/systemd/system/netsy-node.service* &&
-              mkdir -p /var/lib/netsy &&
-              data=$(find /var/lib/netsy/ -name 'netsy.db*' -o -name '*.netsy') && [ -z "$data" ]
+          if grep -rqsiE '^[^#]*data[-_]dir' /etc/netsy/*.env /etc/systemd/system/netsy-node.service*; then return 1; fi
+          mkdir -p /var/lib/netsy && files=$(ls -A /var/lib/netsy) || return 1
+          [ -z "$files" ] || netsyctl data-dir unused /var/lib/netsy
       }
 
       # Returns once the disk may be deleted. $1 is the hook's result that deletes it.

@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -33,8 +36,32 @@ interrupted, run it again, or start this version of the node.
   netsyctl data-dir downgrade /var/lib/netsy`,
 			Flags:  []cli.Flag{outputFlag()},
 			Action: runDowngrade,
+		}, {
+			Name:      "unused",
+			Usage:     "check that a node has never stored data in its directory",
+			ArgsUsage: "DIRECTORY",
+			Description: `It exits with 0 after a failed first start, and with 1 if the directory may hold data.
+
+  netsyctl data-dir unused /var/lib/netsy`,
+			Action: runUnused,
 		}},
 	}
+}
+
+func runUnused(c *cli.Context) error {
+	if c.NArg() != 1 {
+		return wrongUse("name one data directory (see %s --help)", c.Command.HelpName)
+	}
+	dir := c.Args().First()
+	if _, err := os.ReadDir(dir); err != nil {
+		return err
+	}
+	_, err := os.Stat(filepath.Join(dir, mvcc.SetAsideDir))
+	if !errors.Is(err, os.ErrNotExist) || server.MayHoldData(c.Context, dir) {
+		return fmt.Errorf("%s may hold data: keep it unless its node has exited with status 0", dir)
+	}
+	fmt.Fprintln(c.App.Writer, dir, "is unused")
+	return nil
 }
 
 type downgradeResult struct {

@@ -27,7 +27,7 @@ type nodeStart struct {
 // refuses it.
 func RunNode(ctx context.Context, o Options) error {
 	defer o.Sockets.Close()
-	s := &nodeStart{hadData: mayHoldData(ctx, o.Settings.DataDir)}
+	s := &nodeStart{hadData: MayHoldData(ctx, o.Settings.DataDir)}
 	err := s.run(ctx, o)
 	for backoff := (wait.Backoff{First: time.Second, Longest: 10 * time.Second}); s.hadData && !s.started && bucket.IsFault(err); {
 		o.Logger.Error("waiting for object storage, because the data directory may hold writes that it lacks", "event", logevent.StorageAwaited,
@@ -44,8 +44,8 @@ func RunNode(ctx context.Context, o Options) error {
 	return err
 }
 
-// mayHoldData reports false for an empty directory, and for the unused database that a failed first start leaves.
-func mayHoldData(ctx context.Context, dir string) bool {
+// MayHoldData reports false for an empty directory, and for the unused database that a failed first start leaves.
+func MayHoldData(ctx context.Context, dir string) bool {
 	peeked, err := mvcc.Peek(ctx, dir)
 	space, _ := mvcc.SpaceOf(dir) // the directory need not exist
 	return err != nil || peeked.Used || len(space.Aside) > 0

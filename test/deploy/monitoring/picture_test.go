@@ -144,6 +144,7 @@ func screenshot(t *testing.T, page string, height int, into string) {
 	t.Helper()
 	raw := filepath.Join(t.TempDir(), "raw.png")
 	cmd := exec.Command(tools.Path(t, "chromium"), "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--virtual-time-budget=10000",
+		"--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic", "--no-first-run",
 		fmt.Sprintf("--window-size=1500,%d", height+6), "--user-data-dir="+t.TempDir(), "--screenshot="+raw, "file://"+page)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v\n%s", cmd.Args, err, out)

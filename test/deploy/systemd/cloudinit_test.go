@@ -175,6 +175,10 @@ func TestAWSFailedBoot(t *testing.T) {
 		launch(t, "AWS_ENDPOINT_URL=http://127.0.0.1:1")
 		givesUp(t)
 	})
+	step("refused credentials", func(t *testing.T) {
+		launch(t, "AWS_ACCESS_KEY_ID=netsy AWS_SECRET_ACCESS_KEY=wrong")
+		givesUp(t)
+	})
 	step("slow load", func(t *testing.T) {
 		// This node becomes ready after twice the time that a failing one gets.
 		var probes atomic.Int64
