@@ -8,9 +8,11 @@ import (
 	"go/token"
 	"go/types"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -21,21 +23,19 @@ const timeoutsHead = `# Fixed timeouts
 
 Work that can be large or far away [fails when it stops advancing](bucket-outages.md#slow-and-failing-requests). This page lists the
 timeouts that are constants, with the reason that the code gives for each. The others are [settings](configuration.md).
-Run ` + "`go test ./docs -run TestTimeouts -update`" + ` to regenerate it.
 
-| package | value | reason |
-|---|---|---|
+<!-- Written by go test ./docs -run TestTimeouts -update -->
 `
 
 var (
 	timeoutName = regexp.MustCompile(`[tT]imeout$`)
 	durationOf  = strings.NewReplacer(" * time.Second", " s", " * time.Millisecond", " ms", " * time.Minute", " min",
-		"time.Second", "1 s", "time.Minute", "1 min", "|", `\|`)
+		"time.Second", "1 s", "time.Minute", "1 min")
 )
 
 // TestTimeouts checks that each fixed timeout is a constant with a comment, and is in timeouts.md.
 func TestTimeouts(t *testing.T) {
-	page := timeoutsHead
+	lists := map[string]string{} // by package
 	for _, root := range []string{"../internal", "../pkg"} {
 		err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 			dir := strings.TrimPrefix(filepath.Dir(path), "../")
@@ -44,12 +44,18 @@ func TestTimeouts(t *testing.T) {
 			}
 			file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments)
 			if err == nil {
-				page += timeoutsIn(t, dir, path, file)
+				lists[dir] += timeoutsIn(t, path, file)
 			}
 			return err
 		})
 		if err != nil {
 			t.Fatal(err)
+		}
+	}
+	page := timeoutsHead
+	for _, dir := range slices.Sorted(maps.Keys(lists)) {
+		if lists[dir] != "" {
+			page += "\n`" + dir + "`\n\n" + lists[dir]
 		}
 	}
 	if *updateTimeouts {
@@ -62,8 +68,8 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// timeoutsIn returns a row for each constant that is named like a timeout, or used as one in its file.
-func timeoutsIn(t *testing.T, dir, path string, file *ast.File) (rows string) {
+// timeoutsIn returns a line for each constant that is named like a timeout, or used as one in its file.
+func timeoutsIn(t *testing.T, path string, file *ast.File) (rows string) {
 	used := map[string]bool{}
 	for n := range ast.Preorder(file) {
 		if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 1 && strings.Contains(types.ExprString(call.Fun), ".WithTimeout") {
@@ -98,7 +104,7 @@ func timeoutsIn(t *testing.T, dir, path string, file *ast.File) (rows string) {
 				reason = name + ": " + reason
 			}
 			reason = strings.Replace(reason, name, "`"+name+"`", 1)
-			rows += fmt.Sprintf("| `%s` | %s | %s |\n", dir, durationOf.Replace(value), reason)
+			rows += fmt.Sprintf("- %s: %s\n", durationOf.Replace(value), reason)
 		}
 	}
 	return rows

@@ -70,7 +70,15 @@ func reference(app *cli.App) string {
 			fmt.Fprintf(&b, "\n[Also](#common-flags) %s\n", strings.Join(shared, ", "))
 		}
 	})
-	return b.String()
+	// Each command's help repeats what the page explains once.
+	return strings.NewReplacer(
+		" --bucket s3://prod/netsy ", " ",
+		" --bucket s3://name/prefix ", " ",
+		`: "10m ago", "3d ago", 2026-03-01T12:00:00Z, "now", a revision, or a pin's name`,
+		" ([forms](guides/retention.md#specifying-a-moment))",
+		"Reads the bucket, so it works even after a compaction or when all nodes are down.",
+		"Reads the bucket.",
+	).Replace(b.String())
 }
 
 // markdown converts a help text to Markdown, with indented text as code blocks. It omits examples that show only the

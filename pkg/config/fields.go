@@ -115,7 +115,7 @@ var fields = []field{
 	optional("elector.deregistration_timeout", func(c *Cluster) *time.Duration { return &c.Elector.DeregistrationTimeout }, 3*time.Minute, duration(time.Second, 24*time.Hour, false),
 		"How long a node must be gone to be deregistered. It must exceed primary_prior_timeout."),
 	optional("elector.primary_prior_timeout", func(c *Cluster) *time.Duration { return &c.Elector.PrimaryPriorTimeout }, 2*time.Second, duration(100*time.Millisecond, 5*time.Minute, false),
-		"How long after a Primary's last heartbeat the elector replaces it. This accounts for most of the write outage when a Primary dies. It must exceed heartbeat_interval x (elector.degradation_count + 1) x 10/9."),
+		"How long after a Primary's last heartbeat its read lease has certainly expired. A failover waits for this, except in quorum mode. It must exceed heartbeat_interval x (elector.degradation_count + 1) x 10/9."),
 
 	optional("replication.quorum", func(c *Cluster) *int { return &c.Replication.Quorum }, QuorumMajority, integer(-1, 63),
 		"How many other voters must store a write before it is acknowledged: -1 for a majority, 0 to wait for object storage instead."),

@@ -41,8 +41,7 @@ netsy-node --check                     # also tries the bucket, the ports and th
 netsyctl config explain replication    # shows a part of this page
 ` + "```" + `
 
-The tables show the defaults of a process without --bucket, and **required** applies only to such a process. With --bucket,
-[some defaults differ](guides/one-command.md#defaults): above all, ` + "`etcd_api` is `\"etcd\"`" + `, and clients connect at 127.0.0.1:2379.
+The tables show the defaults with --bucket. Those [without it](guides/own-ca.md) are in parentheses.
 
 ## The cluster file
 
@@ -63,6 +62,33 @@ const settingsTail = `
 has ` + "`--interval` (`NETSY_COMPACTOR_INTERVAL`), `--dir` (`NETSY_COMPACTOR_DIR`), `--backup-only` (`NETSY_BACKUP_ONLY`), `--backup-report` (`NETSY_BACKUP_REPORT`), `--once` and `--dry-run`" + `: see [the compactor](compactor.md#the-compactor).
 `
 
+// defaultsWithBucket describes the defaults that --bucket changes.
+var defaultsWithBucket = map[string]string{
+	"cluster_id":               "the bucket's, or `\"" + DefaultClusterID + "\"`",
+	"etcd_api":                 "`\"etcd\"`",
+	"storage.provider":         "the URL's",
+	"storage.bucket_name":      "the URL's",
+	"storage.path_style":       "`true` with a non-Amazon endpoint",
+	"NETSY_CONFIG":             "none",
+	"NETSY_NODE_ID":            "[automatic](guides/one-command.md#defaults)",
+	"NETSY_DATA_DIR":           "[automatic](guides/one-command.md#defaults)",
+	"NETSY_ADVERTISE_CLIENT":   "this machine's address",
+	"NETSY_ADVERTISE_PEER":     "this machine's address",
+	"NETSY_ADVERTISE_ELECTION": "this machine's address",
+	"NETSY_TLS_CA":             "none",
+	"NETSY_TLS_CERT":           "none",
+	"NETSY_TLS_KEY":            "none",
+	"NETSY_LISTEN_CLIENT_URLS": "`http://127.0.0.1:2379`",
+}
+
+// withBucket puts a setting's default with --bucket before def, its default without.
+func withBucket(name, def string) string {
+	if other, ok := defaultsWithBucket[name]; ok {
+		return other + " (" + def + ")"
+	}
+	return def
+}
+
 // writeFields writes a table of the fields whose paths begin with prefix. An empty prefix selects the top-level fields.
 func writeFields(b *strings.Builder, prefix string) {
 	b.WriteString("| setting | default | values | |\n|---|---|---|---|\n")
@@ -70,11 +96,11 @@ func writeFields(b *strings.Builder, prefix string) {
 		if !strings.HasPrefix(f.path, prefix) || prefix == "" && sectionOf(f.path) != "" {
 			continue
 		}
-		def := "**required**"
+		def := "required"
 		if !f.required {
 			def = "`" + f.def + "`"
 		}
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", f.path, def, f.limits, f.doc)
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", f.path, withBucket(f.path, def), f.limits, f.doc)
 	}
 }
 
@@ -85,13 +111,13 @@ func writeSettings(b *strings.Builder) {
 		def := s.defText
 		switch {
 		case s.required != 0 && s.required != s.programs:
-			def = "**required** (" + namesOf(s.programs&^s.required) + ": " + s.defText + ")"
+			def = "required for " + namesOf(s.required)
 		case s.required != 0:
-			def = "**required**"
+			def = "required"
 		case s.def != "":
 			def = "`" + s.def + "`"
 		}
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", s.env, def, s.users(), s.doc)
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", s.env, withBucket(s.env, def), s.users(), s.doc)
 	}
 }
 
