@@ -196,6 +196,7 @@ func writeInBudget[Req, Resp any](
 		share.release()
 		return nil, err
 	}
+	store.ObserveWrite(time.Since(start))
 	share.keepUntilSent(ctx, resp)
 	return resp, nil
 }

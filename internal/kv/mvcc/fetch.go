@@ -28,11 +28,26 @@ const (
 	worthAReader     = 128
 )
 
-// readValues reads the values of distinct records, in file order.
-func (s *Store) readValues(ctx context.Context, from *valueReaders, values []*cached) error {
+// fetch reads the uncached values of one request.
+type fetch struct {
+	store  *Store
+	from   *valueReaders
+	yields bool // the request is a long list, for which no write waits
+}
+
+func sizeOfValues(values []*cached) (bytes int64) {
+	for _, c := range values {
+		bytes += c.item.createRevAndSize.size()
+	}
+	return bytes
+}
+
+// read reads the values of distinct records, in file order.
+func (f fetch) read(ctx context.Context, values []*cached) error {
+	s := f.store
 	slices.SortFunc(values, func(a, b *cached) int { return cmp.Compare(a.item.pos, b.item.pos) })
 	if len(values) < 2*worthAColdReader {
-		return s.readBatch(ctx, from, values)
+		return f.readBatches(ctx, values)
 	}
 	for round := range slices.Chunk(values, valuesInRound) {
 		n := min(len(round)/worthAReader, runtime.GOMAXPROCS(0))
@@ -40,7 +55,7 @@ func (s *Store) readValues(ctx context.Context, from *valueReaders, values []*ca
 			n = len(round) / worthAColdReader
 		}
 		before := bytesFromDisk()
-		if err := s.readParallel(ctx, from, round, min(n, cap(from.lists))); err != nil {
+		if err := f.readParallel(ctx, round, min(n, cap(f.from.lists))); err != nil {
 			return err
 		}
 		missed := bytesFromDisk() - before
@@ -61,21 +76,26 @@ func bytesFromDisk() int64 {
 }
 
 // readParallel divides values among n readers.
-func (s *Store) readParallel(ctx context.Context, from *valueReaders, values []*cached, n int) error {
+func (f fetch) readParallel(ctx context.Context, values []*cached, n int) error {
 	if n < 2 {
-		return s.readBatches(ctx, from, values)
+		return f.readBatches(ctx, values)
 	}
 	var g errgroup.Group
 	for share := range slices.Chunk(values, (len(values)+n-1)/n) {
-		g.Go(func() error { return s.readBatches(ctx, from, share) })
+		g.Go(func() error { return f.readBatches(ctx, share) })
 	}
 	return g.Wait()
 }
 
 // readBatches reads values in batches, so that other requests don't wait long for a reader.
-func (s *Store) readBatches(ctx context.Context, from *valueReaders, values []*cached) error {
+func (f fetch) readBatches(ctx context.Context, values []*cached) error {
 	for some := range slices.Chunk(values, valuesPerBatch) {
-		if err := s.readBatch(ctx, from, some); err != nil {
+		if f.yields {
+			if err := f.store.yielder.yield(ctx, sizeOfValues(some)); err != nil {
+				return err
+			}
+		}
+		if err := f.store.readBatch(ctx, f.from, some); err != nil {
 			return err
 		}
 	}

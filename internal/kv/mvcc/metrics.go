@@ -22,6 +22,7 @@ type Metrics struct {
 	valueBytes      prometheus.Gauge
 	valueReads      prometheus.Counter
 	valueEvictions  prometheus.Counter
+	listsYielded    prometheus.Counter
 	compacted       prometheus.Gauge
 	purgedRecords   prometheus.Counter
 	purgeErrors     prometheus.Counter
@@ -61,6 +62,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		valueBytes:      gauge("value_cache_bytes", "Memory used by cached values of live keys."),
 		valueReads:      counter("value_reads_total", "Values of live keys read from SQLite."),
 		valueEvictions:  counter("value_evictions_total", "Values of live keys evicted from memory."),
+		listsYielded:    counter("lists_yielded_seconds_total", "Time that long lists waited because writes were late."),
 		compacted:       gauge("compaction_revision", "Compaction revision; earlier revisions can't be read."),
 		purgedRecords:   counter("purged_records_total", "Superseded records removed from SQLite."),
 		purgeErrors:     counter("purge_errors_total", "Failed attempts to remove superseded records."),
@@ -73,7 +75,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	if r != nil {
 		r.MustRegister(m.fsyncSeconds, m.commitSeconds, m.appendSeconds, m.appendRecords, m.appendErrors, m.oldRangeSeconds, m.tailRevision, m.published,
-			m.keys, m.valueBytes, m.valueReads, m.valueEvictions, m.compacted, m.purgedRecords, m.purgeErrors, m.sweeps, m.vacuumed, m.loadedRecords, m.loads, m.loadSeconds, m.stateSeconds)
+			m.keys, m.valueBytes, m.valueReads, m.valueEvictions, m.listsYielded, m.compacted, m.purgedRecords, m.purgeErrors, m.sweeps, m.vacuumed, m.loadedRecords, m.loads, m.loadSeconds, m.stateSeconds)
 	}
 	return m
 }

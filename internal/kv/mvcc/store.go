@@ -115,6 +115,7 @@ type Store struct {
 	sequenced *valueReaders // readers reserved for Working, so that writes never wait behind lists
 	cold      atomic.Bool   // true if the last list read its values from disk rather than the page cache
 	readAhead readAhead
+	yielder   *yielder
 
 	beforeWrite func()
 	writeError  func() error
@@ -167,6 +168,7 @@ func Open(ctx context.Context, o Options) (_ *Store, err error) {
 	}
 	s := &Store{log: o.Logger, metrics: o.Metrics, dir: o.Dir, cache: &valueCache{bound: o.ValueCache, metrics: o.Metrics}, readFailed: o.ReadFailed}
 	s.limits, s.largeDeletion, s.beforeWrite, s.writeError = defaultLimits(), o.LargeDeletion, o.BeforeWrite, o.WriteError
+	s.yielder = newYielder(o.Metrics.listsYielded)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	defer func() {
 		if err != nil {

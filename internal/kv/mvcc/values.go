@@ -82,7 +82,9 @@ func (s *Store) fillFrom(ctx context.Context, from *valueReaders, f found, kvs [
 	if len(lacking) == 0 {
 		return nil
 	}
-	if err := s.readValues(ctx, from, lacking); err != nil {
+	list := from != s.sequenced && !f.keep
+	values := fetch{store: s, from: from, yields: list && sizeOfValues(lacking) >= longList}
+	if err := values.read(ctx, lacking); err != nil {
 		return err
 	}
 	if f.keep {
