@@ -214,6 +214,9 @@ func (p *purger) step(ctx context.Context) (more bool, err error) {
 	if more, err = p.s.trimStep(ctx); more || err != nil {
 		return more, err
 	}
+	if p.sweeper.sweep != nil && p.s.vacuumDue() {
+		return true, p.s.vacuum()
+	}
 	if more, err = p.sweeper.step(ctx); more || err != nil {
 		return more, err
 	}

@@ -217,3 +217,24 @@ func TestInterruptedPurge(t *testing.T) {
 	}
 	p.deadBytes(t)
 }
+
+// The pages that a thorough sweep frees are returned as it goes, so SQLite's list of them stays short.
+func TestSweepKeepsTheFreeListShort(t *testing.T) {
+	const size = 100_000
+	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 20, size)
+	p.update(t, 2*keepFree/size)
+	p.beginCompaction(t)
+	p.Shrink()
+	for more := true; more; {
+		var err error
+		if more, err = p.purger.step(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if file := p.Store.size.Load(); file.total-file.inUse > keepFree+1<<20 {
+			t.Fatalf("%d bytes are free, want at most about %d", file.total-file.inUse, keepFree)
+		}
+	}
+	if total, _ := p.Size(); p.ratio(total) > 1.3 {
+		t.Errorf("the file takes %.2f times the values, want at most 1.3", p.ratio(total))
+	}
+}

@@ -3,11 +3,14 @@ package mvcc
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 const (
 	// vacuumPages is the number of free pages that one step returns to the file system. Each may require moving a page.
 	vacuumPages = 128
+	// vacuumTime ends a step early. For each page, SQLite may search its whole list of free pages.
+	vacuumTime = 20 * time.Millisecond
 	// keepFree is the amount of free space that is not worth vacuuming, because appends will reuse it.
 	keepFree = 16 << 20
 )
@@ -17,6 +20,14 @@ const (
 func worthVacuum(s fileSize, slack int64) bool {
 	free := s.total - s.inUse
 	return free > keepFree && (free+slack > s.total/2 || s.tight())
+}
+
+// vacuumDue reports whether to vacuum before the next step of a sweep. If the sweep ended first, the
+// list of free pages would be long, and the vacuum's time would grow with the square of its length.
+func (s *Store) vacuumDue() bool {
+	size := *s.size.Load()
+	asked := s.shrink.Load() && size.total-size.inUse > keepFree
+	return s.load.Load() == nil && (asked || worthVacuum(size, s.state.Load().slack))
 }
 
 // Shrink asks the purger to run one thorough sweep and to return all free pages to the file system.
@@ -52,25 +63,34 @@ func (s *Store) vacuumStep() (more bool, err error) {
 	if !all && !worthVacuum(before, slack) {
 		return false, nil
 	}
-	if err := s.write("vacuum", freePages); err != nil {
+	if err := s.vacuum(); err != nil {
 		return false, err
 	}
 	after := *s.size.Load()
-	s.metrics.vacuumed.Add(float64(max(0, before.total-after.total)))
 	if all && after.inUse == after.total {
 		s.shrink.Store(false)
 	}
 	return after.inUse < after.total && (all || worthVacuum(after, slack)), nil
 }
 
-// freePages runs an incremental vacuum. All rows must be read, because the pragma frees one page per row.
+// vacuum returns some free pages to the file system, in one transaction.
+func (s *Store) vacuum() error {
+	before := s.size.Load().total
+	if err := s.write("vacuum", freePages); err != nil {
+		return err
+	}
+	s.metrics.vacuumed.Add(float64(max(0, before-s.size.Load().total)))
+	return nil
+}
+
+// freePages runs an incremental vacuum. The pragma frees one page for each row that is read.
 func freePages(w *writer, _ *durable) error {
 	rows, err := w.conn.QueryContext(context.Background(), fmt.Sprintf("PRAGMA incremental_vacuum(%d)", vacuumPages))
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
-	for rows.Next() {
+	for began := time.Now(); rows.Next() && time.Since(began) < vacuumTime; {
 	}
 	return rows.Err()
 }
