@@ -30,7 +30,7 @@ by a newer version"). To roll back, stop the node, run this command on its machi
 version.
 
 The node remains a voter and keeps all its records, including those not yet in the bucket. The file is
-converted in place and may double in size, so the command checks for free disk space first. If it is
+converted in place and may grow severalfold, so the command checks for free disk space first. If it is
 interrupted, run it again, or start this version of the node.
 
   netsyctl data-dir downgrade /var/lib/netsy`,
