@@ -17,6 +17,10 @@ const (
 	LeasesKey   = "_netsy/leases"
 	leasePrefix = LeasesKey + "/"
 
+	// LeaseAgesKey holds the last checkpoint of the ages of long leases. It doesn't begin with LeasesKey, because
+	// earlier versions reject unknown records there.
+	LeaseAgesKey = "_netsy/lease-ages"
+
 	// skippedPrefix, followed by an epoch, is the key of the placeholder records for lost revisions.
 	skippedPrefix = "_netsy/skipped/"
 

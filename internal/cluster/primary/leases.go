@@ -141,8 +141,8 @@ func (t *Term) endPart(ctx context.Context, id int64, expired bool) (*endedPart,
 	return evaluated[endedPart](t.propose(ctx, nil, written(nil), authorize(ctx, allowed, end)))
 }
 
-// KeepLease resets a lease to its full TTL. It needs no write: a new Primary gives every lease its full TTL, and can
-// start only after the moment at which this call proved the term.
+// KeepLease resets a lease to its full TTL. It needs a write only if a checkpoint lists the lease: a new Primary gives
+// every other lease its full TTL, and can start only after the moment at which this call proved the term.
 func (t *Term) KeepLease(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*pb.LeaseKeepAliveResponse, error) {
 	if err := t.recordLeases(ctx); err != nil {
 		return nil, err
@@ -168,7 +168,7 @@ func (t *Term) renew(ctx context.Context, id int64) (ttl int64, err error) {
 	}
 	prove := t.Confirm
 	if at > t.cfg.Store.Snapshot().Revision() {
-		prove = t.barrier // the grant is not committed yet
+		prove = t.unlisting(id) // the committed history lacks the grant, or has an age of the lease
 	}
 	if err := prove(ctx); err != nil {
 		return 0, err

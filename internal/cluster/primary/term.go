@@ -256,6 +256,9 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 		stop()
 	}
 	if err == nil {
+		err = t.inheritLeaseAges(ctx, working, startState)
+	}
+	if err == nil {
 		err = t.open(ctx, working, startState.Compaction)
 	}
 	if err != nil {
@@ -312,6 +315,7 @@ func (t *Term) run(working *mvcc.Working, c *committer) {
 	t.goFunc(func(ctx context.Context) { t.End(c.run(ctx)) })
 	t.goFunc(t.proof.Run)
 	t.goFunc(func(ctx context.Context) { t.leases.Run(ctx) })
+	t.goFunc(t.checkpointLeases)
 	t.goFunc(t.autoCompact)
 	if encryption.Of(t.cfg.Log.Store()) != nil {
 		t.goFunc(t.serveRekeying)

@@ -97,7 +97,7 @@ var table = []row{
 	{treatment: ignored, note: "Checksums are always checked, and the nodes always compare their copies.",
 		names: "experimental-initial-corrupt-check? corrupt-check-time experimental-corrupt-check-time compact-hash-check-time " +
 			"experimental-compact-hash-check-time experimental-compact-hash-check-enabled?"},
-	{treatment: ignored, note: "Netsy has none of etcd's feature gates, lease checkpoints and downgrades.",
+	{treatment: ignored, note: "Netsy has none of etcd's feature gates and downgrades, and always checkpoints long leases.",
 		names: "feature-gates experimental-enable-lease-checkpoint? experimental-enable-lease-checkpoint-persist? " +
 			"downgrade-check-time experimental-downgrade-check-time"},
 	{treatment: ignored, names: "unsafe-no-fsync?", note: "Every write is made durable."},

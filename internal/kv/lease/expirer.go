@@ -74,6 +74,10 @@ type Expirer struct {
 	recorded   bool                // see Record
 	serial     int64               // serial number of the last id issued
 	unreadable map[string]struct{} // keys whose lease id is unknown and not in Netsy's format
+
+	inheritedAt record.Revision // of the checkpoint that the term has inherited
+	listed      []*entry        // the leases in this term's last checkpoint, oldest first
+	listRoom    int             // how many that checkpoint could have listed
 }
 
 // Option configures an Expirer.
@@ -166,11 +170,14 @@ func (e *Expirer) Disown(owner string) {
 	}
 }
 
-// Restore adds a recorded lease at the start of the term, with its full TTL. A TTL of 0 means that an earlier Primary
-// has begun to end it.
+// Restore adds a recorded lease at the start of the term. A TTL of 0 means that an earlier Primary has begun
+// to end it.
 func (e *Expirer) Restore(l record.Lease) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if l.At > e.inheritedAt { // the checkpoint describes an earlier lease with this id
+		delete(e.table.inherited, l.ID)
+	}
 	e.table.add(l.ID, seconds(l.TTL), l.At, false, 0).created = l.Created
 	e.changed()
 }
@@ -189,8 +196,9 @@ func (e *Expirer) Recorded() bool {
 	return e.recorded
 }
 
-// Renew resets a lease to its full TTL, in memory only, and returns the TTL and the revision of the lease's record. An
-// expired lease can still be renewed until End is called for it.
+// Renew resets a lease to its full TTL, in memory only, and returns the TTL and a revision. Unless that revision is
+// committed, the caller must call Unlist, and wait for all writes so far, before it answers. An expired lease can still
+// be renewed until End is called for it.
 func (e *Expirer) Renew(id int64) (ttl int64, at record.Revision, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -199,7 +207,7 @@ func (e *Expirer) Renew(id int64) (ttl int64, at record.Revision, err error) {
 		return 0, 0, ErrLeaseNotFound
 	}
 	e.table.renew(l, e.now())
-	return int64(l.ttl / time.Second), l.at, nil
+	return int64(l.ttl / time.Second), max(l.at, l.unlisted), nil
 }
 
 // Held yields the keys of a lease, in unspecified order. The loop body must not call e's methods.
@@ -335,7 +343,7 @@ func (e *Expirer) Valid(id int64) error {
 	}
 	// The lease is either from an earlier term, or from this term but already expired and forgotten. This expiry check
 	// handles both cases.
-	if end := endsAt(false, 0, old.TTL()); over(end, e.now()) {
+	if end := endsAt(false, 0, e.table.inherited[id], old.TTL()); over(end, e.now()) {
 		return fmt.Errorf("%w: %s ran out", ErrLeaseNotFound, old)
 	}
 	return nil

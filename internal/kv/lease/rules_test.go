@@ -17,7 +17,7 @@ func TestNoChangeOfPrimaryShortensALease(t *testing.T) {
 				if !here {
 					at = 0 // unknown
 				}
-				end := term + endsAt(here, at, ttl) // real time
+				end := term + endsAt(here, at, 0, ttl) // real time
 				if end < granted+ttl {
 					t.Errorf("granted %d for %d, term from %d: ends at %d", granted, ttl, term, end)
 				}
@@ -37,7 +37,7 @@ func TestForgettingIsConsistent(t *testing.T) {
 	for granted := time.Duration(0); granted < 6; granted++ {
 		for ttl := time.Duration(1); ttl < 6; ttl++ {
 			for now := time.Duration(0); now < 12; now++ {
-				if over(endsAt(true, granted, ttl), now) && !over(endsAt(false, 0, ttl), now) {
+				if over(endsAt(true, granted, 0, ttl), now) && !over(endsAt(false, 0, 0, ttl), now) {
 					t.Errorf("granted %d for %d is over at %d, and comes to life when forgotten", granted, ttl, now)
 				}
 			}

@@ -18,6 +18,8 @@ type table struct {
 	due    schedule          // every entry, by its next deadline
 	idle   int               // number of entries without keys
 	shares *limit.Pool       // entries without keys, counted by owner
+
+	inherited ages // at the start of the term; kept after a lease expires, so that its id stays invalid
 }
 
 // entry is a lease that has a record or keys, or was granted in this term and may still get keys.
@@ -34,6 +36,9 @@ type entry struct {
 	created     record.Revision // create revision of the record
 	owner       string          // the user who was granted the lease in this term; may be empty
 	first, last string          // bounds of all keys attached since the lease was last empty
+
+	renewed  bool            // in this term
+	unlisted record.Revision // from which on this term's checkpoints omit the lease; 0 if all do
 }
 
 // ending reports whether the lease has been partly deleted, which is irreversible.
@@ -63,7 +68,7 @@ func (t *table) setOwner(e *entry, owner string) {
 // add inserts a lease. The argument here is true if the lease is being granted now, and false if it was granted before
 // this term.
 func (t *table) add(id int64, ttl time.Duration, at record.Revision, here bool, now time.Duration) *entry {
-	end := endsAt(here, now, ttl)
+	end := endsAt(here, now, t.inherited[id], ttl)
 	e := &entry{id: id, ttl: ttl, created: at, at: at, here: here, end: end, due: end}
 	t.leases[id] = e
 	t.countIdle(e, 1)
@@ -73,7 +78,7 @@ func (t *table) add(id int64, ttl time.Duration, at record.Revision, here bool, 
 
 // renew resets e to its full TTL.
 func (t *table) renew(e *entry, now time.Duration) {
-	e.here, e.end, e.due = true, now+e.ttl, now+e.ttl
+	e.here, e.renewed, e.end, e.due = true, true, now+e.ttl, now+e.ttl
 	heap.Fix(&t.due, e.pos)
 }
 
@@ -117,7 +122,8 @@ func (t *table) detach(key string, now time.Duration) {
 	}
 	e.keys = nil // free the map, because an empty map keeps its memory
 	t.countIdle(e, 1)
-	if e.at == 0 && (!e.here || over(e.end, now)) {
+	// A lease that a checkpoint has listed stays, or it could return with a key and be renewed without a correction.
+	if e.at == 0 && (!e.here && e.unlisted == 0 || over(e.end, now)) {
 		t.drop(e)
 	}
 }

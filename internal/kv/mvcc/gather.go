@@ -11,6 +11,7 @@ type gathering struct {
 	keys []*item // includes internal keys, so that they are validated like client keys
 	gone []*item
 	auth *auth.State
+	ages leaseAges
 }
 
 func (g *gathering) add(recs []record.Record) error {
@@ -25,6 +26,7 @@ func (g *gathering) add(recs []record.Record) error {
 		if err != nil {
 			return err
 		}
+		g.ages.observe(e.key, e.createRevision, e.pos.revision(), e.version)
 		if e.deleted {
 			g.gone = append(g.gone, e.item(nil))
 		} else {

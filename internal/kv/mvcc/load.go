@@ -144,7 +144,7 @@ func (l *Load) finish(ctx context.Context, purged record.Revision) (*loadedState
 	if err != nil {
 		return nil, err
 	}
-	return &loadedState{Snapshot{tree: t, rev: l.order.pos.Revision, auth: l.state.auth}, l.order.pos}, l.s.checkpoint(ctx)
+	return &loadedState{Snapshot{tree: t, rev: l.order.pos.Revision, auth: l.state.auth, ages: l.state.ages}, l.order.pos}, l.s.checkpoint(ctx)
 }
 
 // loadedState is the state built by a load or a preload. The first published state is derived from it.

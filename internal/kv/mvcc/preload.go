@@ -31,7 +31,7 @@ func (s *Store) Preload() {
 			return
 		}
 		if w, err := s.workingFrom(ctx, s.Snapshot(), rev); err == nil {
-			s.loaded.Store(&loadedState{Snapshot{tree: w.tree, rev: w.rev, auth: w.auth}, end})
+			s.loaded.Store(&loadedState{Snapshot{tree: w.tree, rev: w.rev, auth: w.auth, ages: w.ages}, end})
 		}
 	}()
 }

@@ -17,7 +17,8 @@ import (
 type Snapshot struct {
 	tree    *tree
 	rev     record.Revision
-	auth    *auth.State        // nil if there are no users
+	auth    *auth.State // nil if there are no users
+	ages    leaseAges
 	written *unpublishedWrites // writes that the value cache has not seen yet; may be nil
 }
 

@@ -44,7 +44,7 @@ func (w *Working) load(ctx context.Context, to record.Revision) error {
 // than the purged revision, and the tombstones in between have been purged.
 func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) error {
 	w.store.cache.clear()
-	w.auth, w.ownAuth, w.rev = nil, false, purged
+	w.auth, w.ownAuth, w.ages, w.rev = nil, false, leaseAges{}, purged
 	state := stateBuilder{purged: purged, refuse: func(rev record.Revision) error {
 		return fmt.Errorf("%w: revision %d has a tombstone or a key's second record, purged up to %d", ErrCorrupt, rev, purged)
 	}}
@@ -93,6 +93,7 @@ func (w *Working) scan(reader *recordReader, from, to record.Revision, fn func(*
 			}
 			return fn(e)
 		case !auth.Concerns(e.key):
+			w.ages.observe(e.key, e.createRevision, rev, e.version)
 			return nil
 		}
 		r, err := reader.record(e)

@@ -89,6 +89,7 @@ type Working struct {
 	rev     record.Revision
 	auth    *auth.State // nil if there are no users
 	ownAuth bool        // auth is not shared with a snapshot
+	ages    leaseAges
 	undo    undoLog
 	written *unpublishedWrites
 
@@ -125,7 +126,7 @@ func (s *Store) newWorking(ctx context.Context, to record.Revision) (*Working, e
 // workingFrom builds the state at the given revision, starting from the earlier snapshot base.
 func (s *Store) workingFrom(ctx context.Context, base *Snapshot, to record.Revision) (*Working, error) {
 	s.publishMu.Lock() // Copy modifies the source tree too
-	w := &Working{store: s, tree: base.tree.Copy(), rev: base.rev, auth: base.auth, undo: undoLog{floor: base.rev}, written: new(unpublishedWrites)}
+	w := &Working{store: s, tree: base.tree.Copy(), rev: base.rev, auth: base.auth, ages: base.ages, undo: undoLog{floor: base.rev}, written: new(unpublishedWrites)}
 	s.publishMu.Unlock()
 	start := time.Now()
 	if err := w.load(ctx, to); err != nil {
@@ -155,7 +156,7 @@ func (w *Working) Revision() record.Revision { return w.rev }
 // Snapshot returns the current tentative state, in constant time.
 func (w *Working) Snapshot() *Snapshot {
 	w.ownAuth = false
-	return &Snapshot{tree: w.tree.Copy(), rev: w.rev, auth: w.auth, written: w.written}
+	return &Snapshot{tree: w.tree.Copy(), rev: w.rev, auth: w.auth, ages: w.ages, written: w.written}
 }
 
 // Put writes a key. It can fail with ErrKeyNotFound, ErrUnsupported, a *limit.Error, or an error from stamp.LeaseValid
@@ -467,6 +468,7 @@ func (w *Working) apply(r *record.Record, needsPrevious bool) (*mvccpb.Event, er
 	}
 	if r.Internal() {
 		w.advance(r.Revision)
+		w.ages.observe(r.Key, r.CreateRevision, r.Revision, r.Version)
 		return nil, w.applyAuth(r)
 	}
 	prev := w.find(r.Key)

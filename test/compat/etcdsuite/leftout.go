@@ -23,7 +23,7 @@ var leftOut = []group{
 		TestTLSReloadAtomicReplace TestTLSReloadCopy TestTLSReloadCopyIPOnly`},
 	{"integration", crashes + "the quota is the cluster's, and this sets one member's", `TestV3StorageQuotaAPI`},
 	{"integration", crashes + settings, `TestV3LargeRequests`},
-	{"integration", "a change of Primary lets each lease begin again, after which this would wait for minutes", `TestV3LeaseCheckpoint`},
+	{"integration", "it sets etcd's interval of lease checkpoints, or disables them; Netsy has neither setting", `TestV3LeaseCheckpoint`},
 	{"integration", "would wait forever: " + servesAlone, `TestGRPCStreamRequireLeader`},
 
 	{"integration/clientv3", membership, `cluster_test.go TestKVForLearner TestBalancerSupportLearner`},
