@@ -45,7 +45,7 @@ func TestMachineTime(t *testing.T) {
 // The first poll finds no leader.
 func TestLeaderIsAwaited(t *testing.T) {
 	asked := 0
-	c := &target{procs: make([]*process, 3), leads: func(_ context.Context, _ *target, member int) (bool, error) {
+	c := &target{procs: []*process{{}, {}, {}}, leads: func(_ context.Context, _ *target, member int) (bool, error) {
 		asked++
 		return asked > 3 && member == 2, nil
 	}}
