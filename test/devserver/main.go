@@ -33,7 +33,11 @@ func main() {
 	flag.IntVar(&o.Nodes, "nodes", 1, "number of nodes; they acknowledge by quorum from the start")
 	flag.BoolVar(&o.LikeEtcd, "like-etcd", false, "once Auth is on, let certificates count for nothing")
 	replica := flag.Bool("replica", false, "name the endpoint of one node that isn't the Primary, alone")
+	plain := flag.Bool("plain", false, "serve one node without TLS, and ignore all flags but --dir")
 	flag.Parse()
+	if *plain {
+		exit(runPlain(o.Dir))
+	}
 	o.Profile = etcdapi.Profile(*profile)
 	o.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.LevelFromString(*level), Output: os.Stderr})
 	exit(run(o, *replica))

@@ -1,11 +1,12 @@
 // Package kubernetes_test runs an unmodified kube-apiserver on Netsy, and exercises it through Kubernetes' own clients
 // while processes are stopped and killed.
 //
-// NETSY_TEST_TARGET=etcd runs it on etcd, to validate the tests themselves. NETSY_TEST_KUBERNETES=1.34 selects the
-// older release of Kubernetes.
+// NETSY_TEST_TARGET=etcd runs it on etcd, to validate the tests themselves. NETSY_TEST_KUBERNETES=1.34 selects an
+// older release of Kubernetes, and 1.38 a newer one, with storage compression.
 package kubernetes_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"os"
@@ -72,6 +73,21 @@ func (c *controlPlane) startAPI(t *testing.T) {
 	var err error
 	c.client, err = kubernetes.NewForConfig(c.api.Config)
 	check(t, err)
+}
+
+// checkCompression checks that the object at key is compressed, if and only if the release under
+// test compresses.
+func (c *controlPlane) checkCompression(t *testing.T, key string) {
+	t.Helper()
+	resp, err := c.store.Client(c.store.Endpoints[0]).Get(t.Context(), c.api.Prefix+key)
+	check(t, err)
+	if len(resp.Kvs) != 1 {
+		t.Fatalf("%s has %d values, want one", key, len(resp.Kvs))
+	}
+	got := bytes.HasPrefix(resp.Kvs[0].Value, []byte("\x00k8s\x01"))
+	if want := harness.Release == harness.Compressing; got != want {
+		t.Errorf("%s is compressed: %t, want %t", key, got, want)
+	}
 }
 
 // judgeLog reports unexpected errors in kube-apiserver's log.

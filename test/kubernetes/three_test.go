@@ -22,6 +22,7 @@ const pausedFor = 10 * time.Second
 // recover unaided each time, and no watcher may have to list again.
 func TestThreeNodes(t *testing.T) {
 	c := startCluster(t, threeNodes, "etcd", harness.Options{EventTTL: eventTTL, CompactionInterval: compactionInterval}, explainedOutage...)
+	c.checkCompression(t, "/clusterroles/system:node")
 	t.Run("pages", c.testPages)
 	t.Run("watch", c.testWatch)
 	t.Run("events expire", c.testEventsExpire)

@@ -58,6 +58,7 @@ const robotManifests = `---
 // TestUndoDeletion deletes a namespace under a real controller-manager, and undoes that without giving a time.
 func TestUndoDeletion(t *testing.T) {
 	s := openShop(t)
+	s.checkCompression(t, "/persistentvolumeclaims/shop/data")
 	s.undoNamespace(0)
 	s.badApply()
 }

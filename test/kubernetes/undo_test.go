@@ -1,6 +1,7 @@
 package kubernetes_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -179,10 +180,12 @@ func (c *controlPlane) defineLamps(t *testing.T) func() {
 	}
 }
 
-// startWithControllers starts Kubernetes 1.34 with its controllers, and with an encryption configuration unless that is empty.
+// startWithControllers starts kube-apiserver, by default 1.34, and the controllers of 1.34. It uses
+// an encryption configuration unless that is empty.
 func startWithControllers(t *testing.T, encryption string, store ...cluster.Option) (_ *controlPlane, _ *harness.Process, kubeconfig string) {
 	last, dir := harness.CleanUpLast(t), proc.Dir(t)
-	c := prepare(t, harness.On(last, cluster.New(last, store...)), harness.Options{Release: "1.34", EventTTL: time.Hour},
+	options := harness.Options{Release: cmp.Or(harness.Release, "1.34"), EventTTL: time.Hour}
+	c := prepare(t, harness.On(last, cluster.New(last, store...)), options,
 		harness.Explained{Pattern: regexp.MustCompile(`is not allocated; repairing`), Reason: "that is how a Service gets its address back"},
 		harness.Explained{Pattern: regexp.MustCompile(`node port \d+ may have leaked: flagging`), Reason: "undo reserves a port before it writes the Service"},
 		harness.Explained{Pattern: regexp.MustCompile(`(?i)context canceled|client disconnected|http: Handler timeout|post-timeout activity|Timeout or abort while handling`),

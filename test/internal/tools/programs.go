@@ -1,6 +1,6 @@
 package tools
 
-// Kubernetes 1.34 comes from conda-forge. Only kube-apiserver is also compiled, in the latest release.
+// Kubernetes 1.34 comes from conda-forge. Only kube-apiserver is also compiled, in later releases.
 const (
 	kubernetesServer conda = "kubernetes-server=1.34.3"
 	kubernetesNode   conda = "kubernetes-node=1.34.3"
@@ -25,6 +25,7 @@ var programs = map[string]source{
 	"t4":             compiled{"test/tools/t4", "github.com/t4db/t4/cmd/t4"},
 
 	"kube-apiserver":               compiled{"test/kubernetes", "k8s.io/kubernetes/cmd/kube-apiserver"},
+	"kube-apiserver@1.38":          compiled{"test/tools/kubernetes-1.38", "k8s.io/kubernetes/cmd/kube-apiserver"},
 	"kube-apiserver@1.34":          kubernetesServer,
 	"kube-controller-manager@1.34": kubernetesServer,
 	"kube-scheduler@1.34":          kubernetesServer,

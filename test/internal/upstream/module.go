@@ -13,11 +13,19 @@ import (
 // module is the output of `go mod download -json`.
 type module struct{ Path, Version, Dir string }
 
+// goCommand prepares a go command in dir, with a newer Go if dir's module needs one.
+func goCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "GOTOOLCHAIN=auto")
+	return cmd
+}
+
 // copyModule copies the version of a module that go.mod requires into the user's cache directory, if necessary, and
 // returns its path. The go command doesn't allow overlays in the module cache. The path is stable so that the build
 // cache stays valid.
-func copyModule(ctx context.Context, name string) (string, error) {
-	m, err := download(ctx, name)
+func copyModule(ctx context.Context, from, name string) (string, error) {
+	m, err := download(ctx, from, name)
 	if err != nil {
 		return "", err
 	}
@@ -49,14 +57,14 @@ func copyModule(ctx context.Context, name string) (string, error) {
 
 // ModuleDir returns the directory of a module, at the version in go.mod, in the module cache.
 func ModuleDir(ctx context.Context, name string) (string, error) {
-	m, err := download(ctx, name)
+	m, err := download(ctx, "", name)
 	return m.Dir, err
 }
 
 // download finds a module in the module cache, verified against go.sum.
-func download(ctx context.Context, name string) (module, error) {
+func download(ctx context.Context, from, name string) (module, error) {
 	var m module
-	cmd := exec.CommandContext(ctx, "go", "mod", "download", "-json", name)
+	cmd := goCommand(ctx, from, "mod", "download", "-json", name)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil {
@@ -68,11 +76,11 @@ func download(ctx context.Context, name string) (module, error) {
 	return m, nil
 }
 
-// writeModfile copies the current go.mod and go.sum into dir, and replaces the named module with tree. It returns the
+// writeModfile copies from's go.mod and go.sum into dir, and replaces the named module with tree. It returns the
 // path of the new go.mod.
-func writeModfile(ctx context.Context, name, tree, dir string) (string, error) {
+func writeModfile(ctx context.Context, from, name, tree, dir string) (string, error) {
 	path := filepath.Join(dir, "go.mod")
-	original, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
+	original, err := goCommand(ctx, from, "env", "GOMOD").Output()
 	if err != nil {
 		return "", fmt.Errorf("go env GOMOD: %w", err)
 	}
@@ -85,7 +93,7 @@ func writeModfile(ctx context.Context, name, tree, dir string) (string, error) {
 			return "", err
 		}
 	}
-	cmd := exec.CommandContext(ctx, "go", "mod", "edit", "-replace", name+"="+tree, path)
+	cmd := goCommand(ctx, from, "mod", "edit", "-replace", name+"="+tree, path)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("replace %s in a copy of go.mod: %w: %s", name, err, out)
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"time"
@@ -19,6 +18,7 @@ const maxLine = 16 << 20
 
 // Options configures Run.
 type Options struct {
+	Dir             string                                 // of the module that requires Module; by default the current one
 	Module          string                                 // the module under test
 	Overlay         func(tree, dir string) (string, error) // calls WriteOverlay for the files to replace in tree
 	Packages        []string                               // of the module
@@ -34,11 +34,11 @@ type Options struct {
 
 // Run runs the tests, with its own files in dir, and judges the results. It fails if it can't run them.
 func Run(ctx context.Context, dir string, o Options) (Verdict, error) {
-	tree, err := copyModule(ctx, o.Module)
+	tree, err := copyModule(ctx, o.Dir, o.Module)
 	if err != nil {
 		return Verdict{}, err
 	}
-	modfile, err := writeModfile(ctx, o.Module, tree, dir)
+	modfile, err := writeModfile(ctx, o.Dir, o.Module, tree, dir)
 	if err != nil {
 		return Verdict{}, err
 	}
@@ -71,8 +71,8 @@ func goTest(ctx context.Context, modfile, overlay string, o Options) (*Results, 
 	if o.Pattern != "" {
 		args = append(args, "-run", o.Pattern)
 	}
-	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, o.Flags, o.Packages)...)
-	cmd.Env = append(os.Environ(), o.Env...)
+	cmd := goCommand(ctx, o.Dir, slices.Concat(args, o.Flags, o.Packages)...)
+	cmd.Env = append(cmd.Env, o.Env...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {

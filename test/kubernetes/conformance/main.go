@@ -1,10 +1,11 @@
 // Command conformance runs the Kubernetes storage test suites, unmodified, against a server under
 // test: Netsy, or etcd to check the harness itself.
 //
-// The suites are those of k8s.io/apiserver at the version in go.mod. Only the function through
-// which they start etcd is replaced, at compile time, by package testserver. Tests that are known
-// to fail are named in exceptions.go; the command fails on any other failure, on an exception
-// that passes, and when fewer tests ran than there are known to be.
+// The suites are those of k8s.io/apiserver at the version in go.mod, or at 1.38 with
+// NETSY_TEST_KUBERNETES=1.38. Only the function through which they start etcd is replaced, at
+// compile time, by package testserver. Tests that are known to fail are named in exceptions.go; the
+// command fails on any other failure, on an exception that passes, and when fewer tests ran than
+// there are known to be.
 package main
 
 import (
@@ -54,6 +55,7 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	verdict, err := upstream.Run(ctx, work, upstream.Options{
+		Dir: modules[os.Getenv("NETSY_TEST_KUBERNETES")], Flags: known.flags,
 		Module: upstreamModule, Overlay: writeOverlay, Packages: known.suites, Prefix: upstreamModule + "/pkg/storage/", Pattern: *pattern, Count: *count, Parallel: *parallel,
 		Timeout: suiteTimeout, Env: []string{serverEnv + "=" + server, serverArgsEnv + "=" + strings.Join(known.args, " ")}, Exceptions: known.exceptions, Least: known.least, Verbose: *verbose,
 	})

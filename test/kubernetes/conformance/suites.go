@@ -2,13 +2,16 @@ package main
 
 const upstreamModule = "k8s.io/apiserver"
 
+// modules has the directories of the modules that require another release than this one does.
+var modules = map[string]string{"1.38": "../../tools/kubernetes-1.38"}
+
 // The packages whose tests run.
 var (
 	etcd3Suites = []string{upstreamModule + "/pkg/storage/etcd3/..."}
 	allSuites   = append(etcd3Suites, upstreamModule+"/pkg/storage/cacher/...")
 )
 
-// The number of top-level tests in this version's suites. A lower count means that a suite silently failed to run.
+// The number of top-level tests in 1.37's suites. A lower count means that a suite silently failed to run.
 const (
 	etcd3Tests = 85
 	allTests   = 233

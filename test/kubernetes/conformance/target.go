@@ -8,6 +8,7 @@ type target struct {
 	args       []string
 	suites     []string // packages whose tests run
 	least      int      // number of tests in the suites
+	flags      []string // for go test
 	exceptions []upstream.Exception
 }
 
@@ -22,6 +23,11 @@ var targets = map[string]target{
 	"netsy-three": {
 		program: "devserver", args: []string{"--nodes", "3"},
 		suites: allSuites, least: allTests, exceptions: netsyExceptions,
+	},
+	// Since 1.38 this package tests storage compression. Its test of TLS configures etcd itself.
+	"netsy-compression": {
+		program: "devserver", args: []string{"--plain"}, flags: []string{"-skip=^TestTLSConnection$"},
+		suites: []string{upstreamModule + "/pkg/storage/storagebackend/factory"}, least: 9,
 	},
 	"etcd": {program: "etcd-devserver", suites: allSuites, least: allTests},
 }

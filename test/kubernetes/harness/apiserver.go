@@ -48,8 +48,18 @@ type APIServer struct {
 	Prefix string       // key prefix
 }
 
-// Release is the release of Kubernetes that NETSY_TEST_KUBERNETES chooses, such as 1.34. Empty is the latest.
+// Release is the release of Kubernetes that NETSY_TEST_KUBERNETES chooses, 1.34 or 1.38.
+// Empty is the one in go.mod.
 var Release = os.Getenv("NETSY_TEST_KUBERNETES")
+
+// Compressing is the release that runs with storage compression.
+const Compressing = "1.38"
+
+// compressAll compresses as many values as kube-apiserver allows. No wildcard includes Secrets.
+const compressAll = `apiVersion: apiserver.config.k8s.io/v1alpha1
+kind: StorageCompressionConfiguration
+compressionResources: [{resources: [secrets, "*.*"], algorithm: Deflate, minSize: 64}]
+`
 
 // NewAPIServer prepares a kube-apiserver on the store.
 func NewAPIServer(store *Store, o Options) *APIServer {
@@ -79,9 +89,14 @@ func NewAPIServer(store *Store, o Options) *APIServer {
 	if certs := store.Certs; certs.CA != "" {
 		args = append(args, "--etcd-cafile="+certs.CA, "--etcd-certfile="+certs.Cert, "--etcd-keyfile="+certs.Key)
 	}
-	program := "kube-apiserver"
-	if release := cmp.Or(o.Release, Release); release != "" {
+	program, release := "kube-apiserver", cmp.Or(o.Release, Release)
+	if release != "" {
 		program += "@" + release
+	}
+	if release == Compressing {
+		file := filepath.Join(dir, "compression.yaml")
+		must(t, os.WriteFile(file, []byte(compressAll), 0o600))
+		args = append(args, "--storage-compression-config="+file, "--min-compatibility-version=1.38")
 	}
 	p := NewProcess(t, "kube-apiserver", tools.Path(t, program), dir, args...)
 	p.Env = append(p.Env, "KUBE_WATCHCACHE_CONSISTENCY_CHECKER=true") // it panics if its watch cache differs from the store

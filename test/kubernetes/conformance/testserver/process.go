@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"testing"
 
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
@@ -48,11 +47,11 @@ func (r readyLine) clientTLS() (*tls.Config, error) {
 
 // start runs the server under test until the test ends. A server that fails to start, or that
 // ends by itself, fails the test with its log.
-func start(t testing.TB, cfg *embed.Config) readyLine {
+func start(t T, cfg *embed.Config) readyLine {
 	t.Helper()
 	path := os.Getenv(CommandEnv)
 	if path == "" {
-		t.Fatalf("%s is not set: run these tests with `go run .` in test/kubernetes/conformance", CommandEnv)
+		t.Fatal(CommandEnv, "is not set: run these tests with `go run .` in test/kubernetes/conformance")
 	}
 	logPath := filepath.Join(t.TempDir(), "server.log")
 	log, err := os.Create(logPath)
@@ -71,7 +70,7 @@ func start(t testing.TB, cfg *embed.Config) readyLine {
 		t.Fatal(err)
 	}
 	if err := cmd.Start(); err != nil {
-		t.Fatalf("start the server under test: %v", err)
+		t.Fatal("start the server under test:", err)
 	}
 	t.Cleanup(func() {
 		stdin.Close()
@@ -86,11 +85,11 @@ func start(t testing.TB, cfg *embed.Config) readyLine {
 	})
 	line, err := bufio.NewReader(stdout).ReadBytes('\n')
 	if err != nil {
-		t.Fatalf("the server under test ended before it was ready: %v", err)
+		t.Fatal("the server under test ended before it was ready:", err)
 	}
 	var ready readyLine
 	if err := json.Unmarshal(line, &ready); err != nil {
-		t.Fatalf("ready line of the server under test: %v: %q", err, line)
+		t.Fatal("ready line of the server under test:", err, string(line))
 	}
 	return ready
 }

@@ -6,7 +6,7 @@
 package testserver
 
 import (
-	"testing"
+	"cmp"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -20,9 +20,19 @@ import (
 // dialTimeout is how long a client waits for the server that just said it is ready.
 const dialTimeout = 10 * time.Second
 
+// T is the part of testing.TB that the suites pass since Kubernetes 1.38.
+type T interface {
+	zaptest.TestingT
+	Cleanup(func())
+	Error(...any)
+	Fatal(...any)
+	Helper()
+	TempDir() string
+}
+
 // NewTestConfig returns a configuration that tests may change before RunEtcd. Only WatchProgressNotifyInterval and Dir
 // are passed to the server under test.
-func NewTestConfig(t testing.TB) *embed.Config {
+func NewTestConfig(t T) *embed.Config {
 	cfg := embed.NewConfig()
 	cfg.Dir = t.TempDir()
 	return cfg
@@ -30,10 +40,21 @@ func NewTestConfig(t testing.TB) *embed.Config {
 
 // RunEtcd starts a server under test with an empty store and returns a client for it. Both end
 // with the test. The client carries the recorders that the suites assert on.
-func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
+//
+// Kubernetes 1.37 passes a configuration or nil, and 1.38 passes functions that edit one.
+func RunEtcd(t T, options ...any) *kubernetes.Client {
 	t.Helper()
-	if cfg == nil {
-		cfg = NewTestConfig(t)
+	cfg := NewTestConfig(t)
+	for _, option := range options {
+		switch o := option.(type) {
+		case nil:
+		case *embed.Config:
+			cfg = cmp.Or(o, cfg)
+		case func(*embed.Config):
+			o(cfg)
+		default:
+			t.Fatal("RunEtcd wants a configuration or a function that edits one, got", o)
+		}
 	}
 	ready := start(t, cfg)
 	tlsConfig, err := ready.clientTLS()
@@ -47,8 +68,9 @@ func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 		Logger:      zaptest.NewLogger(t, zaptest.Level(zapcore.ErrorLevel)).Named("client"),
 	})
 	if err != nil {
-		t.Fatalf("connect to the server under test at %v: %v", ready.Endpoints, err)
+		t.Fatal("connect to the server under test:", ready.Endpoints, err)
 	}
+	t.Cleanup(func() { client.Close() })
 	lists := storagetesting.NewKubernetesRecorder(client.Kubernetes)
 	client.KV, client.Kubernetes = storagetesting.NewKVRecorder(client.KV, lists), lists
 	return client
