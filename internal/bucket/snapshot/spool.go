@@ -2,13 +2,14 @@ package snapshot
 
 import (
 	"bufio"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/klauspost/compress/s2"
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -16,7 +17,8 @@ import (
 )
 
 // diskSpool stores records in an unlinked temporary file, which is created on first use. The file is written and read
-// only once, so it uses fast compression. The records' own checksums detect damage.
+// only once, so it uses fast compression. S2's checksums detect damage. Each value follows its record,
+// because the record's own checksum would cost more than the compression.
 type diskSpool struct {
 	dir  string
 	file *os.File
@@ -36,13 +38,10 @@ func (s *diskSpool) add(r *record.Record) (err error) {
 		}
 		s.out = s2.NewWriter(s.file, s2.WriterConcurrency(1), s2.WriterBlockSize(spoolBlock))
 	}
-	// Leave room for the length prefix, which is known only after encoding.
-	const room = 10
-	s.buf = datafile.AppendRecord(append(s.buf[:0], make([]byte, room)...), r)
-	size := uint64(len(s.buf) - room)
-	from := room - protowire.SizeVarint(size)
-	protowire.AppendVarint(s.buf[:from], size)
-	if _, err := s.out.Write(s.buf[from:]); err != nil {
+	bare := *r
+	bare.Value = nil
+	s.buf = datafile.AppendRecord(s.buf[:0], &bare)
+	if err := errors.Join(writeField(s.out, s.buf), writeField(s.out, r.Value)); err != nil {
 		return fmt.Errorf("snapshot: writing a temporary file: %w", err)
 	}
 	s.n++
@@ -57,25 +56,24 @@ func (s *diskSpool) each(fn func(*record.Record) error) error {
 		return fmt.Errorf("snapshot: writing a temporary file: %w", err)
 	}
 	in := bufio.NewReaderSize(s2.NewReader(s.file), spoolBlock)
-	var msg []byte
+	var msg, value []byte
 	for i := range s.n {
 		if s.seen != nil && i%progressEvery == 0 {
 			s.seen(i)
 		}
-		size, err := readUvarint(in)
+		var r record.Record
+		var err error
+		if msg, err = readField(in, msg); err == nil {
+			r, err = datafile.DecodeRecord(msg)
+		}
+		if err == nil {
+			value, err = readField(in, value)
+		}
 		if err != nil {
 			return fmt.Errorf("snapshot: reading a temporary file: %w", err)
 		}
-		if uint64(cap(msg)) < size {
-			msg = make([]byte, size)
-		}
-		msg = msg[:size]
-		if _, err := io.ReadFull(in, msg); err != nil {
-			return fmt.Errorf("snapshot: reading a temporary file: %w", err)
-		}
-		r, err := datafile.DecodeRecord(msg)
-		if err != nil {
-			return fmt.Errorf("snapshot: reading a temporary file: %w", err)
+		if len(value) > 0 {
+			r.Value = value
 		}
 		if err := fn(&r); err != nil {
 			return err
@@ -93,21 +91,27 @@ func (s *diskSpool) rewind() error {
 	return err
 }
 
-func readUvarint(r io.ByteReader) (v uint64, err error) {
-	for shift := 0; shift < 64; shift += 7 {
-		c, err := r.ReadByte()
-		if err != nil {
-			return 0, err
-		}
-		v |= uint64(c&0x7f) << shift
-		if c < 0x80 {
-			if v > datafile.MaxRecordSize {
-				break
-			}
-			return v, nil
-		}
+// writeField writes b with its length.
+func writeField(w io.Writer, b []byte) error {
+	_, err := w.Write(binary.AppendUvarint(nil, uint64(len(b))))
+	if err == nil {
+		_, err = w.Write(b)
 	}
-	return 0, errors.New("invalid record length")
+	return err
+}
+
+// readField reads what writeField wrote, into buf if that is large enough.
+func readField(r *bufio.Reader, buf []byte) ([]byte, error) {
+	size, err := binary.ReadUvarint(r)
+	if err != nil {
+		return nil, err
+	}
+	if size > datafile.MaxRecordSize {
+		return nil, errors.New("invalid record length")
+	}
+	buf = slices.Grow(buf[:0], int(size))[:size]
+	_, err = io.ReadFull(r, buf)
+	return buf, err
 }
 
 // close removes the file. It may be called more than once.
