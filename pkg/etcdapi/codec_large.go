@@ -31,7 +31,11 @@ type pieces struct {
 
 // newPieces preallocates for about n values.
 func newPieces(n int) *pieces {
-	return &pieces{out: make(mem.BufferSlice, 0, 2*n+2), smalls: make([]mem.SliceBuffer, 0, n+2)}
+	return &pieces{
+		out:     make(mem.BufferSlice, 0, 2*n+2),
+		smalls:  make([]mem.SliceBuffer, 0, n+2),
+		scratch: make([]byte, 0, min(2*small*(n+1), scratchBytes)), // most watch responses have one event
+	}
 }
 
 // reserve makes room for n bytes in p.scratch.

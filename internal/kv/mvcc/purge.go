@@ -354,7 +354,7 @@ func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (
 	return append(gone, before...), err
 }
 
-// readSpan reads the records in (after, to], and finds the predecessor of each. Only the last tombstone of a large
+// readSpan reads the changes in (after, to], and finds the predecessor of each. Only the last tombstone of a large
 // deletion is marked as deleted, because the packed record is stored at its position.
 func readSpan(reader *recordReader, after, to record.Revision) (span []succession, _ error) {
 	for stored, err := range reader.revisions(after+1, to) {
@@ -362,6 +362,9 @@ func readSpan(reader *recordReader, after, to record.Revision) (span []successio
 			return nil, err
 		}
 		err := reader.unpacked(stored, func(e *entry) error {
+			if e.created && !e.deleted { // it makes nothing obsolete
+				return nil
+			}
 			span = append(span, succession{
 				pos: e.pos, key: bytes.Clone(e.key), deleted: e.deleted && e.pos == stored.pos,
 				created: e.created, prevRevision: e.prevRevision,
