@@ -109,27 +109,32 @@ func (a *asker) ask(ctx context.Context, h leaderlock.Holder, q leaderlock.Probe
 // gone. A process that is being killed may accept new connections for a few more milliseconds.
 func (a *asker) probe(
 	ctx context.Context, address string, q *peerpb.ListMembersRequest,
-) (*peerpb.ListMembersResponse, error) {
-	for pause := firstRecheck; ; pause *= 2 {
-		client, err := a.client(address)
-		if err != nil {
+) (r *peerpb.ListMembersResponse, err error) {
+	for range rechecks(ctx) {
+		var client peerpb.ElectionClient
+		if client, err = a.client(address); err != nil {
 			return nil, err
 		}
-		r, err := client.ListMembers(ctx, q)
-		if peer.CauseOf(err) != peer.Broken || pause > lastRecheck || wait.For(ctx, pause) != nil {
-			return r, err
+		if r, err = client.ListMembers(ctx, q); peer.CauseOf(err) != peer.Broken {
+			break
 		}
 		if err := a.close(); err != nil { // gRPC would wait before it connects again
 			return nil, err
 		}
 	}
+	return r, err
 }
 
-// The pauses between questions about a process that has just died double from firstRecheck to lastRecheck.
-const (
-	firstRecheck = 4 * time.Millisecond
-	lastRecheck  = 64 * time.Millisecond
-)
+// rechecks paces the questions about a process that has just died: one at once, and then five
+// after doubling pauses.
+func rechecks(ctx context.Context) func(yield func() bool) {
+	const first, last = 4 * time.Millisecond, 64 * time.Millisecond
+	return func(yield func() bool) {
+		for pause := first; yield() && pause <= last && wait.For(ctx, pause) == nil; {
+			pause *= 2
+		}
+	}
+}
 
 // holderGone reports whether most of the members have lost the leading elector. A connection that
 // is refused proves nothing by itself, because a firewall can refuse too.
@@ -156,17 +161,16 @@ func (e *Elector) holderGone(ctx context.Context, members []*peerpb.Member) bool
 // times, because the member may notice a broken connection slightly later than this process.
 func (e *Elector) lostLeader(ctx context.Context, m *peerpb.Member) bool {
 	node := registry.Node{NodeID: m.NodeId, PeerURLs: m.PeerUrls}
-	for pause := firstRecheck; ; pause *= 2 {
+	for range rechecks(ctx) {
 		s := peer.State(ctx, e.opt.Dialer, node, &peerpb.GetNodeStateRequest{})
 		switch {
 		case s == nil || s.ElectorConnected == nil:
 			return false
 		case !*s.ElectorConnected:
 			return true
-		case pause > lastRecheck || wait.For(ctx, pause) != nil:
-			return false
 		}
 	}
+	return false
 }
 
 func (a *asker) roundTrip() time.Duration { return peer.RoundTrip(a.conn) }

@@ -103,9 +103,11 @@ func (l *Lock) ask(ctx context.Context, h Holder, w *watch) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	sent := time.Now()
 	a, err := l.o.Ask(ctx, h, Probe{Standby: w.name, Shown: w.shown})
 	if w.gone = errors.Is(err, ErrHolderGone); err == nil {
 		w.recordAnswer(a, time.Now())
+		w.recordRoundTrip(time.Since(sent))
 	}
 	return err
 }
@@ -118,7 +120,7 @@ func (l *Lock) untilFree(w *watch) time.Duration {
 		left -= time.Since(w.since)
 	}
 	if w.standsBy() && !w.answered.IsZero() {
-		left = min(left, standbyTimeout-time.Since(w.answered))
+		left = min(left, standbyTimeout+extraOf(w.name)-time.Since(w.answered))
 	}
 	return left
 }
@@ -127,13 +129,14 @@ func (l *Lock) untilFree(w *watch) time.Duration {
 // which no other process can have acted as leader.
 func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bool) {
 	absent, released := lock.version == "", lock.LeaderID == ""
+	early := w.gone && !isFar(w.name) // by at most touch, which a restarted process allows for
 	switch {
 	case absent || released || lock.Session == l.session:
 		return now, true
 	case l.own(lock): // the predecessor may have taken the lock early, just before it died
 		return now.Add(touch), true
-	case w.standsBy() && !w.answered.IsZero() && (w.gone || mayTakeOver(now, w.answered)):
-		return w.answered.Add(touch), true
+	case w.standsBy() && !w.answered.IsZero() && (early || mayTakeOver(w.name, now, w.answered)):
+		return w.answered.Add(touch + extraOf(w.name)), true
 	case stale(now, w.since, l.o.Timeout):
 		return w.since.Add(l.o.Timeout), true
 	}
@@ -296,6 +299,8 @@ type watch struct {
 	last Answer // the current holder's last answer
 	gone bool   // the last probe failed with ErrHolderGone
 
+	slow int // consecutive round trips above farAbove
+
 	asked  Holder
 	silent int // reads of the lock since the holder stopped answering
 }
@@ -311,12 +316,29 @@ func (w *watch) recordAnswer(a Answer, now time.Time) {
 	w.last = a
 }
 
+// recordRoundTrip changes the name if it doesn't suit the distance. One slow probe proves nothing,
+// because it may have opened the connection.
+func (w *watch) recordRoundTrip(d time.Duration) {
+	near := d <= farAbove || w.last.IsStandby // the holder delays a near standby's answers
+	if isFar(w.name) {
+		near = d <= farAbove*2/3 // so that a link at the limit doesn't flap
+	}
+	if w.slow++; near {
+		w.slow = 0
+	}
+	if w.far() != isFar(w.name) {
+		w.resetName()
+	}
+}
+
+func (w *watch) far() bool { return w.slow >= 2 }
+
 // pause returns the time between an answer and the next probe.
 func (w *watch) pause() time.Duration {
 	switch {
 	case w.last.IsStandby:
 		return 0
-	case w.shown != "" && !w.last.OtherStandby:
+	case (w.shown != "" || w.last.ID != "") && !w.last.OtherStandby:
 		return touchEvery - rand.N(touchEvery/10)
 	}
 	return wait.UntilTick(askEvery)
@@ -324,7 +346,12 @@ func (w *watch) pause() time.Duration {
 
 // resetName picks a new standby name before an attempt to take the lock. The attempt may take effect late, and further
 // probes under the old name would assure the holder that no attempt was made.
-func (w *watch) resetName() { w.name, w.shown, w.answered = newWriteID(), "", time.Time{} }
+func (w *watch) resetName() {
+	w.name, w.shown, w.answered = newWriteID(), "", time.Time{}
+	if w.far() {
+		w.name = farPrefix + w.name
+	}
+}
 
 // standsBy reports whether the last version read names this process as standby.
 func (w *watch) standsBy() bool { return w.name != "" && w.standby == w.name }

@@ -113,6 +113,9 @@ type Status struct {
 	seen seen
 }
 
+// ClockAhead returns how far the writer's clock was ahead of the store's.
+func (s Status) ClockAhead() time.Duration { return s.seen.UpdatedAt.Sub(s.Modified) }
+
 // ReadStatus is like Read, but returns the full Status.
 func ReadStatus(ctx context.Context, store objectstore.Store, key, clusterID string) (Status, error) {
 	b, info, err := objectstore.ReadAll(ctx, store, key, maxSize)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/wait"
@@ -17,12 +18,30 @@ import (
 // the standby must have received the echoed answer after the holder sent it. test/model/lock checks these rules, and
 // shows why each is needed.
 const (
-	touch          = 500 * time.Millisecond // allows four lost or late probes, or a round trip of 200 ms
+	touch          = 500 * time.Millisecond // allows four lost or late probes
 	standbyTimeout = time.Second            // exceeds the constant touch, so that a briefly slow holder can drop its standby first
 	holdEvery      = touch / 2              // see standbys.holdFor
 )
 
-// ErrHolderGone is the error of a probe that has found the holder's process gone. The standby then
+// Contact takes two round trips, so a distant waiter needs longer times. It asks for them with its
+// name, which binds both sides. A holder that ignores the prefix only stops acting sooner.
+const (
+	farPrefix = "far-"
+	farAbove  = 120 * time.Millisecond  // the round trip
+	farExtra  = 1500 * time.Millisecond // allows a round trip of 800 ms
+)
+
+func isFar(name string) bool { return strings.HasPrefix(name, farPrefix) }
+
+// extraOf returns what is added to touch and standbyTimeout for the standby with this name.
+func extraOf(name string) time.Duration {
+	if isFar(name) {
+		return farExtra
+	}
+	return 0
+}
+
+// ErrHolderGone is the error of a probe that has found the holder's process gone. A near standby then
 // doesn't wait for standbyTimeout. If the holder is alive after all, it may act until Lock.Vacant.
 var ErrHolderGone = errors.New("leaderlock: the holder is gone")
 
@@ -52,15 +71,17 @@ type waiter struct {
 
 // inTouch returns how much longer a standby counts as in contact. The argument shown is when the holder sent the newest
 // answer that the standby has echoed. Contact lasts for limitOf(touch) from that time.
-func inTouch(now, shown time.Time) time.Duration {
+func inTouch(name string, now, shown time.Time) time.Duration {
 	if shown.IsZero() {
 		return 0
 	}
-	return max(limitOf(touch)-elapsed(shown, now), 0)
+	return max(limitOf(touch+extraOf(name))-elapsed(shown, now), 0)
 }
 
 // mayTakeOver reports whether the named standby may take the lock, given when it received its last answer.
-func mayTakeOver(now, answered time.Time) bool { return stale(now, answered, standbyTimeout) }
+func mayTakeOver(name string, now, answered time.Time) bool {
+	return stale(now, answered, standbyTimeout+extraOf(name))
+}
 
 // standbys is the holder's view of all waiters. Lock.mu guards it.
 type standbys struct {
@@ -93,7 +114,7 @@ func (w *waiter) echo(q Probe, now time.Time) bool {
 	if q.Shown == "" || q.Shown != w.id {
 		return false
 	}
-	if inTouch(now, w.shown) == 0 {
+	if inTouch(q.Standby, now, w.shown) == 0 {
 		w.steady, w.lapsed = now, !w.shown.IsZero()
 	}
 	w.shown = w.given
@@ -107,7 +128,7 @@ func (s *standbys) sureFor(now time.Time, most time.Duration) time.Duration {
 		if w == nil {
 			return 0
 		}
-		most = min(most, inTouch(now, w.shown))
+		most = min(most, inTouch(name, now, w.shown))
 	}
 	return most
 }
@@ -115,9 +136,9 @@ func (s *standbys) sureFor(now time.Time, most time.Duration) time.Duration {
 // name picks the standby for the next version of the lock, or "" if there is none. The standby counts as named
 // immediately, because the write may take effect as soon as it is sent.
 //
-// It picks the waiter with the longest unbroken contact, which must have lasted atLeast, because a flapping standby
-// costs a renewal each time. A waiter that has never lapsed needs only a fifth of that time, so that a new holder's
-// first renewal can name it.
+// It picks the nearer waiter, or the one with the longest unbroken contact, which must have lasted atLeast, because
+// a flapping standby costs a renewal each time. A waiter that has never lapsed needs only a fifth of that time, so that
+// a new holder's first renewal can name it.
 func (s *standbys) name(now time.Time, atLeast time.Duration) string {
 	best := ""
 	for name, w := range s.waiters {
@@ -125,7 +146,7 @@ func (s *standbys) name(now time.Time, atLeast time.Duration) string {
 		if !w.lapsed {
 			trial /= 5
 		}
-		if inTouch(now, w.shown) > 0 && elapsed(w.steady, now) >= trial && (best == "" || w.steady.Before(s.waiters[best].steady)) {
+		if inTouch(name, now, w.shown) > 0 && elapsed(w.steady, now) >= trial && (best == "" || s.better(name, best)) {
 			best = name
 		}
 	}
@@ -133,6 +154,13 @@ func (s *standbys) name(now time.Time, atLeast time.Duration) string {
 		s.named = append(s.named, best)
 	}
 	return best
+}
+
+func (s *standbys) better(a, b string) bool {
+	if isFar(a) != isFar(b) {
+		return isFar(b)
+	}
+	return s.waiters[a].steady.Before(s.waiters[b].steady)
 }
 
 // known records that a version of the lock with the given standby, which may be empty, has been stored. Earlier pending
@@ -157,17 +185,19 @@ func (l *Lock) Answer(ctx context.Context, q Probe) Answer {
 	if q.Standby != "" {
 		a.ID = l.standbys.ask(q, time.Now())
 		a.IsStandby = slices.Contains(l.standbys.named, q.Standby)
-		a.OtherStandby = len(l.standbys.named) > 0 && !a.IsStandby
+		a.OtherStandby = !a.IsStandby && slices.ContainsFunc(l.standbys.named, func(name string) bool {
+			return extraOf(name) <= extraOf(q.Standby)
+		})
 	}
 	return a
 }
 
 // holdFor records the echo in a probe, and returns how long to hold the probe before answering it.
-// Only the standby's probes are held. That keeps it in contact with few messages, and its probe
+// Only a near standby's probes are held. That keeps it in contact with few messages, and its probe
 // fails as soon as this process dies. The echo of each answer arrives within holdEvery of the last.
 func (s *standbys) holdFor(q Probe, now time.Time) time.Duration {
 	w := s.waiters[q.Standby]
-	if w == nil || !w.echo(q, now) || !slices.Contains(s.named, q.Standby) {
+	if w == nil || !w.echo(q, now) || !slices.Contains(s.named, q.Standby) || isFar(q.Standby) {
 		return 0
 	}
 	roundTrip := elapsed(w.given, now)

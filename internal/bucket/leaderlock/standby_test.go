@@ -20,6 +20,11 @@ import (
 // The holder never acts after the time at which its standby considers the lock vacant, which precedes the takeover. The
 // test covers clock rates from 95% to 105%, and any delay of the answer.
 func TestNeverTwoWithStandby(t *testing.T) {
+	neverTwoWith(t, "a")
+	neverTwoWith(t, farPrefix+"a")
+}
+
+func neverTwoWith(t *testing.T, name string) {
 	if touch > standbyTimeout {
 		t.Error("the lock would be taken before it is vacant")
 	}
@@ -27,16 +32,16 @@ func TestNeverTwoWithStandby(t *testing.T) {
 		for _, standbyRate := range []int{95, 98, 100, 102, 105} {
 			for onItsWay := 0; onItsWay <= 1000; onItsWay += 50 {
 				for now := onItsWay; now <= 3000; now++ {
-					acts := inTouch(at(now*holderRate/100), at(0)) > 0
+					acts := inTouch(name, at(now*holderRate/100), at(0)) > 0
 					answered := at(500_000 + onItsWay*standbyRate/100)
-					if vacant := answered.Add(touch); acts && !at(500_000+now*standbyRate/100).Before(vacant) {
+					if vacant := answered.Add(touch + extraOf(name)); acts && !at(500_000+now*standbyRate/100).Before(vacant) {
 						t.Fatalf("rates %d%%, %d%%, answer on its way for %d ms: the holder acts at %d ms", holderRate, standbyRate, onItsWay, now)
 					}
 				}
 			}
 		}
 	}
-	if inTouch(at(0), time.Time{}) != 0 || mayTakeOver(at(900_000), time.Time{}) {
+	if inTouch(name, at(0), time.Time{}) != 0 || mayTakeOver(name, at(900_000), time.Time{}) {
 		t.Error("one who never got an answer is in touch, or takes the lock")
 	}
 }
@@ -125,6 +130,37 @@ func TestStandbyTakesOver(t *testing.T) {
 					p.stop(t)
 				})
 			}
+		})
+	}
+}
+
+func TestDistantStandbyTakesOver(t *testing.T) {
+	for roundTrip := 100 * time.Millisecond; roundTrip <= 800*time.Millisecond; roundTrip += 20 * time.Millisecond {
+		bubble(t, func(t *testing.T, s objectstore.Store) {
+			p := &asked{a: contend(t, s, "a")}
+			p.term = <-p.a.led
+			p.b = contend(t, s, "b", func(o *Options) {
+				o.RoundTrip = func() time.Duration { return roundTrip }
+				o.Ask = func(ctx context.Context, _ Holder, q Probe) (Answer, error) {
+					if p.hang.Load() {
+						<-ctx.Done()
+						return Answer{}, ctx.Err()
+					}
+					time.Sleep(roundTrip / 2)
+					defer time.Sleep(roundTrip / 2)
+					return p.a.Answer(ctx, q), nil
+				}
+			})
+			time.Sleep(9 * time.Second)
+			p.a.faults.Inject(fault.Fail(objectstore.ErrUnavailable))
+			p.hang.Store(true)
+			lost := time.Now()
+			<-p.b.led
+			if took, want := time.Since(lost), standbyTimeout+farExtra+roundTrip; took > want || p.a.MayAct() {
+				t.Errorf("round trip %v: taken over after %v, want %v; both act: %t", roundTrip, took, want, p.a.MayAct())
+			}
+			<-p.term.Done()
+			p.stop(t)
 		})
 	}
 }
@@ -256,6 +292,7 @@ func compete(t *testing.T, s objectstore.Store, r *rand.Rand) (took int) {
 	var calm atomic.Bool
 	cut := map[string]*cutOff{"a": {}, "b": {}, "c": {}}
 	upTo := func(d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d))) }
+	distance := time.Duration(r.IntN(3)/2) * 200 * time.Millisecond
 	slow := func() time.Duration {
 		if calm.Load() || r.IntN(20) > 0 {
 			return upTo(20 * time.Millisecond)
@@ -265,11 +302,11 @@ func compete(t *testing.T, s objectstore.Store, r *rand.Rand) (took int) {
 	ask := func(ctx context.Context, h Holder, q Probe) (Answer, error) {
 		answer := make(chan Answer, 1)
 		go func() { // the probe arrives even if the caller has given up
-			time.Sleep(slow())
+			time.Sleep(distance + slow())
 			cut[strings.TrimSuffix(h.Address, ":1")].over()
 			if c, ok := all.Load(h.Address); ok && c.(*contender).Leads() {
 				a := c.(*contender).Answer(ctx, q)
-				time.Sleep(slow())
+				time.Sleep(distance + slow())
 				answer <- a
 			}
 		}()

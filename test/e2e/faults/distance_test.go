@@ -16,9 +16,11 @@ func TestFailoverAtADistance(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, cluster.Nodes(3))
 	c.Network.Delay(250*time.Millisecond, cluster.Links(c.Members(), c.Members())...)
+	c.Node("node-1").Start().AwaitReady() // so that it is both Primary and leading elector
 	c.startAll()
 	c.AwaitVoters()
-	old := c.AwaitPrimary()
+	c.awaitStandby()
+	old, began := c.AwaitPrimary(), time.Now()
 	old.Kill()
 	primary := c.AwaitNewPrimary(old)
 	replica := cluster.Except(c.Nodes(), old, primary)[0].Etcd()
@@ -26,4 +28,5 @@ func TestFailoverAtADistance(t *testing.T) {
 		_, err := replica.Put(ctx, "key", "value")
 		return err
 	})
+	t.Logf("writes resumed %v after %s was killed", time.Since(began), old)
 }
