@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
@@ -76,9 +77,13 @@ func (b *clusterBucket) observe(c *cli.Context) (o observation, err error) {
 func (b *clusterBucket) compareClocks(ctx context.Context, o *findings.Observation, own identity.Identity) {
 	o.OwnClockAhead, _ = trust.ClockAhead(ctx, b.store, own)
 	o.ClockAhead = map[string]time.Duration{}
+	lock, _ := leaderlock.ReadStatus(ctx, b.store, bucket.ElectorLockKey, b.clusterID)
 	for _, a := range o.View.Answers {
 		if id := a.Registered.NodeID; errors.Is(a.Err, clusterview.ErrCertificateRejected) {
 			o.ClockAhead[id], _ = trust.ClockAhead(ctx, b.store, identity.Identity{ClusterID: b.clusterID, Role: identity.RolePeer, Name: id})
+			if strings.HasPrefix(lock.LeaderID, "node-"+id+"/") {
+				o.ClockAheadNow = map[string]time.Duration{id: lock.ClockAhead()}
+			}
 		}
 	}
 }

@@ -51,6 +51,9 @@ func (m *Monitor) LosesVote(nodeID string) bool {
 	return fitness.Resource(m.unfit(nodeID).GetResource()).NeededToVote()
 }
 
+// WhyUnfit returns the reason why the last verdict lists a node, or "".
+func (m *Monitor) WhyUnfit(nodeID string) string { return m.unfit(nodeID).GetReason() }
+
 // askedToProbe reports whether the leading elector needs current readings of a resource.
 func (m *Monitor) askedToProbe(r fitness.Resource) bool {
 	_, recent := m.Contact()
@@ -64,6 +67,7 @@ func (m *Monitor) Vitals() *pb.Vitals {
 		Disk:         m.disk.Read(),
 		Bucket:       m.bucketReading(),
 		Links:        map[string]*pb.Reading{},
+		Machines:     m.machines(),
 		UnheardNanos: int64(unheard),
 		Unfit:        m.unfit(m.cfg.NodeID),
 	}

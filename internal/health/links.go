@@ -20,8 +20,9 @@ import (
 // link holds the results of probing another member.
 type link struct {
 	*fitness.Gauge
-	answer atomic.Pointer[pb.NodeState] // nil if the last probe failed
-	heard  atomic.Pointer[time.Time]    // when a probe last succeeded; nil if none has
+	answer  atomic.Pointer[pb.NodeState] // nil if the last probe failed
+	heard   atomic.Pointer[time.Time]    // when a probe last succeeded; nil if none has
+	machine atomic.Pointer[pb.Machine]   // from that probe
 }
 
 // answersAsPrimary reports whether a peer answered its last probe as the active Primary.
@@ -120,6 +121,7 @@ func (m *Monitor) probeLink(ctx context.Context, nodeID string, l *link) bool {
 				return fmt.Errorf("%s gets no answer from %s", m.cfg.NodeID, address)
 			}
 			l.heard.Store(new(time.Now()))
+			l.machine.Store(answer.GetVitals().GetMachines()[nodeID])
 			return nil
 		})
 		cancel()

@@ -57,7 +57,8 @@ type Monitor struct {
 	started time.Time
 
 	disk, transactions, bucket *fitness.Gauge
-	links                      sync.Map // maps node ids to *link values
+	links                      sync.Map     // maps node ids to *link values
+	cpuWait                    atomic.Int64 // see lateness.starvation
 
 	published atomic.Pointer[Assessment]
 	refresh   chan struct{} // makes Run publish at once; capacity 1
@@ -231,7 +232,7 @@ func (m *Monitor) Probe(ctx context.Context) {
 	m.locked(func() { m.servingSince = time.Now() })
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for _, probe := range []func(context.Context){m.probeDisk, m.probeBucket, m.tryUploads, m.probeLinks, m.logChanges} {
+	for _, probe := range []func(context.Context){m.probeDisk, m.probeBucket, m.tryUploads, m.probeLinks, m.probeCPU, m.logChanges} {
 		wg.Go(func() { probe(ctx) })
 	}
 	for _, check := range []func(context.Context){m.awaitTransaction, m.readLock, m.checkRecovery} {

@@ -105,6 +105,9 @@ func (n *Node) mayStepDown(successor string) error {
 		return refused(pb.StepDownRefusal_REASON_SELF, fmt.Errorf("node: %s is the Primary", successor))
 	case successor != "" && !known:
 		return refused(pb.StepDownRefusal_REASON_UNKNOWN_NODE, fmt.Errorf("node: %q is not a member of the cluster", successor))
+	case n.health.WhyUnfit(successor) != "": // no elector would choose it
+		return refused(pb.StepDownRefusal_REASON_UNFIT,
+			fmt.Errorf("node: %s is unfit to lead: %s", successor, n.health.WhyUnfit(successor)))
 	case n.alone():
 		return refused(pb.StepDownRefusal_REASON_ALONE, errors.New("node: no other node is a member of the cluster"))
 	case !n.recentContact():

@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -210,4 +211,19 @@ func TestNoNeedlessElection(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSuccessorNeedsTheBucket(t *testing.T) {
+	play(t, "step-down", 3, func(g *group) {
+		m := g.replicas()[0]
+		g.excuse(time.Hour)
+		g.inject(m, defect{ofBucketWrites, isRefused})
+		g.wait(keepzWithin)
+		request := &peerpb.StepDownRequest{Successor: m.name, Epoch: int64(g.cluster().Epoch)}
+		_, err := g.primary().node.Load().PeerServer().StepDown(g.ctx, request)
+		if !strings.Contains(fmt.Sprint(err), "unfit to lead") {
+			_ = g.fail("the step-down ended with %v, want a refusal", err)
+		}
+		g.terminate(m)
+	})
 }

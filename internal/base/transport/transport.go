@@ -79,6 +79,13 @@ type repeatKey struct{}
 // connection, since the idle ones may have died together with the earlier request's.
 func Repeat(ctx context.Context) context.Context { return context.WithValue(ctx, repeatKey{}, true) }
 
+type dateKey struct{}
+
+// OnDate returns a context whose requests pass the time of each response, by the server's clock, to f.
+func OnDate(ctx context.Context, f func(time.Time)) context.Context {
+	return context.WithValue(ctx, dateKey{}, f)
+}
+
 func (t *Transport) send(r *http.Request, timeout time.Duration) (*http.Response, error) {
 	pool := t.poolFor(r)
 	if r.Context().Value(repeatKey{}) != nil {
@@ -91,6 +98,11 @@ func (t *Transport) send(r *http.Request, timeout time.Duration) (*http.Response
 			pool.CloseIdleConnections()
 		}
 		return nil, w.fail(err)
+	}
+	if f, ok := r.Context().Value(dateKey{}).(func(time.Time)); ok {
+		if date, err := http.ParseTime(resp.Header.Get("Date")); err == nil {
+			f(date)
+		}
 	}
 	resp.Body = w.answered(resp.Body)
 	return resp, nil

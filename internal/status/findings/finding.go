@@ -43,6 +43,7 @@ const (
 	OnCertificate Resource = "certificate"
 	OnClients     Resource = "clients"
 	OnClock       Resource = "clock"
+	OnCPU         Resource = "cpu"
 	OnKeyring     Resource = "keyring"
 	OnQuota       Resource = "quota"
 	OnElection    Resource = "election"
@@ -148,7 +149,7 @@ func causes(s *Observation) []Finding {
 	for _, c := range checks {
 		found := c.find(s)
 		for _, f := range found {
-			out = append(out, f.blames(cmp.Or(f.Resource, c.resource), f.Nodes...))
+			out = append(out, s.traceToMachine(f.blames(cmp.Or(f.Resource, c.resource), f.Nodes...)))
 		}
 		if c.root && len(found) > 0 && found[0].Level == Trouble {
 			break

@@ -29,6 +29,8 @@ type Observation struct {
 	// started. OwnClockAhead is the observer's offset. Zero means not measured.
 	ClockAhead    map[string]time.Duration
 	OwnClockAhead time.Duration
+	// ClockAheadNow has the current offset of such a node, if it holds the electors' lock.
+	ClockAheadNow map[string]time.Duration
 
 	Filled bool // the bucket has no cluster yet, and only the snapshot of a restore, a rescue or an import
 	// Waiting names the nodes that are registered in a bucket without a cluster, and have no history.

@@ -197,7 +197,7 @@ func (x StepDownRefusal_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StepDownRefusal_Reason.Descriptor instead.
 func (StepDownRefusal_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35, 0}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{36, 0}
 }
 
 // Kind determines how the replica handles the error. The message is only for display.
@@ -277,7 +277,7 @@ func (x ForwardError_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ForwardError_Kind.Descriptor instead.
 func (ForwardError_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{53, 0}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{54, 0}
 }
 
 // Pos identifies a record and everything before it.
@@ -752,13 +752,15 @@ func (x *SeenElection) GetSeenUnix() int64 {
 
 // Vitals are a node's measurements of its resources. Package fitness compares them across nodes.
 type Vitals struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Disk          *Reading               `protobuf:"bytes,1,opt,name=disk,proto3" json:"disk,omitempty"`
-	Bucket        *Reading               `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
-	Links         map[string]*Reading    `protobuf:"bytes,3,rep,name=links,proto3" json:"links,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // calls to each of the other members, by node id
-	UptimeNanos   int64                  `protobuf:"varint,4,opt,name=uptime_nanos,json=uptimeNanos,proto3" json:"uptime_nanos,omitempty"`                                           // time since the node began serving on its ports
-	UnheardNanos  int64                  `protobuf:"varint,5,opt,name=unheard_nanos,json=unheardNanos,proto3" json:"unheard_nanos,omitempty"`                                        // time since an elector last answered a heartbeat
-	Unfit         *Unfit                 `protobuf:"bytes,6,opt,name=unfit,proto3" json:"unfit,omitempty"`                                                                           // an elector's last verdict on this node; absent if the node is fit
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Disk         *Reading               `protobuf:"bytes,1,opt,name=disk,proto3" json:"disk,omitempty"`
+	Bucket       *Reading               `protobuf:"bytes,2,opt,name=bucket,proto3" json:"bucket,omitempty"`
+	Links        map[string]*Reading    `protobuf:"bytes,3,rep,name=links,proto3" json:"links,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // calls to each of the other members, by node id
+	UptimeNanos  int64                  `protobuf:"varint,4,opt,name=uptime_nanos,json=uptimeNanos,proto3" json:"uptime_nanos,omitempty"`                                           // time since the node began serving on its ports
+	UnheardNanos int64                  `protobuf:"varint,5,opt,name=unheard_nanos,json=unheardNanos,proto3" json:"unheard_nanos,omitempty"`                                        // time since an elector last answered a heartbeat
+	Unfit        *Unfit                 `protobuf:"bytes,6,opt,name=unfit,proto3" json:"unfit,omitempty"`                                                                           // an elector's last verdict on this node; absent if the node is fit
+	// The machines that have a problem, by node id: this node's own, and those of the peers that answer it.
+	Machines      map[string]*Machine `protobuf:"bytes,7,rep,name=machines,proto3" json:"machines,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -835,6 +837,66 @@ func (x *Vitals) GetUnfit() *Unfit {
 	return nil
 }
 
+func (x *Vitals) GetMachines() map[string]*Machine {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+// Machine holds problems that would otherwise look like faults of the bucket or the network. Zero means none.
+type Machine struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	ClockAheadNanos int64                  `protobuf:"varint,1,opt,name=clock_ahead_nanos,json=clockAheadNanos,proto3" json:"clock_ahead_nanos,omitempty"` // relative to the bucket's clock
+	CpuWaitNanos    int64                  `protobuf:"varint,2,opt,name=cpu_wait_nanos,json=cpuWaitNanos,proto3" json:"cpu_wait_nanos,omitempty"`          // the longest recent wait for a processor
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Machine) Reset() {
+	*x = Machine{}
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Machine) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Machine) ProtoMessage() {}
+
+func (x *Machine) ProtoReflect() protoreflect.Message {
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Machine.ProtoReflect.Descriptor instead.
+func (*Machine) Descriptor() ([]byte, []int) {
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Machine) GetClockAheadNanos() int64 {
+	if x != nil {
+		return x.ClockAheadNanos
+	}
+	return 0
+}
+
+func (x *Machine) GetCpuWaitNanos() int64 {
+	if x != nil {
+		return x.CpuWaitNanos
+	}
+	return 0
+}
+
 // Reading summarizes the recent probes of one resource.
 type Reading struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
@@ -855,7 +917,7 @@ type Reading struct {
 
 func (x *Reading) Reset() {
 	*x = Reading{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -867,7 +929,7 @@ func (x *Reading) String() string {
 func (*Reading) ProtoMessage() {}
 
 func (x *Reading) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[5]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -880,7 +942,7 @@ func (x *Reading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reading.ProtoReflect.Descriptor instead.
 func (*Reading) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{5}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Reading) GetBad() bool {
@@ -944,7 +1006,7 @@ type Unfit struct {
 
 func (x *Unfit) Reset() {
 	*x = Unfit{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -956,7 +1018,7 @@ func (x *Unfit) String() string {
 func (*Unfit) ProtoMessage() {}
 
 func (x *Unfit) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[6]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -969,7 +1031,7 @@ func (x *Unfit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unfit.ProtoReflect.Descriptor instead.
 func (*Unfit) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{6}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Unfit) GetNodeId() string {
@@ -1004,7 +1066,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1016,7 +1078,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[7]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1029,7 +1091,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{7}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Verdict) GetUnfit() []*Unfit {
@@ -1065,7 +1127,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1077,7 +1139,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[8]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1090,7 +1152,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{8}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Copy) GetState() string {
@@ -1179,7 +1241,7 @@ type History struct {
 
 func (x *History) Reset() {
 	*x = History{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1191,7 +1253,7 @@ func (x *History) String() string {
 func (*History) ProtoMessage() {}
 
 func (x *History) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[9]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1204,7 +1266,7 @@ func (x *History) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use History.ProtoReflect.Descriptor instead.
 func (*History) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{9}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *History) GetId() string {
@@ -1270,7 +1332,7 @@ type CopyRecordsRequest struct {
 
 func (x *CopyRecordsRequest) Reset() {
 	*x = CopyRecordsRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1282,7 +1344,7 @@ func (x *CopyRecordsRequest) String() string {
 func (*CopyRecordsRequest) ProtoMessage() {}
 
 func (x *CopyRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[10]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1295,7 +1357,7 @@ func (x *CopyRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRecordsRequest.ProtoReflect.Descriptor instead.
 func (*CopyRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{10}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CopyRecordsRequest) GetAfter() *Pos {
@@ -1326,7 +1388,7 @@ type CopyRecordsResponse struct {
 
 func (x *CopyRecordsResponse) Reset() {
 	*x = CopyRecordsResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1338,7 +1400,7 @@ func (x *CopyRecordsResponse) String() string {
 func (*CopyRecordsResponse) ProtoMessage() {}
 
 func (x *CopyRecordsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1351,7 +1413,7 @@ func (x *CopyRecordsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyRecordsResponse.ProtoReflect.Descriptor instead.
 func (*CopyRecordsResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CopyRecordsResponse) GetPurgedRevision() int64 {
@@ -1402,7 +1464,7 @@ type Users struct {
 
 func (x *Users) Reset() {
 	*x = Users{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1476,7 @@ func (x *Users) String() string {
 func (*Users) ProtoMessage() {}
 
 func (x *Users) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1489,7 @@ func (x *Users) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Users.ProtoReflect.Descriptor instead.
 func (*Users) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Users) GetEnabled() bool {
@@ -1471,7 +1533,7 @@ type RoleQuota struct {
 
 func (x *RoleQuota) Reset() {
 	*x = RoleQuota{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1483,7 +1545,7 @@ func (x *RoleQuota) String() string {
 func (*RoleQuota) ProtoMessage() {}
 
 func (x *RoleQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1496,7 +1558,7 @@ func (x *RoleQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RoleQuota.ProtoReflect.Descriptor instead.
 func (*RoleQuota) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RoleQuota) GetRole() string {
@@ -1536,7 +1598,7 @@ type SetQuotaRequest struct {
 
 func (x *SetQuotaRequest) Reset() {
 	*x = SetQuotaRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1548,7 +1610,7 @@ func (x *SetQuotaRequest) String() string {
 func (*SetQuotaRequest) ProtoMessage() {}
 
 func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1561,7 +1623,7 @@ func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaRequest.ProtoReflect.Descriptor instead.
 func (*SetQuotaRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SetQuotaRequest) GetQuota() *RoleQuota {
@@ -1579,7 +1641,7 @@ type SetQuotaResponse struct {
 
 func (x *SetQuotaResponse) Reset() {
 	*x = SetQuotaResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1653,7 @@ func (x *SetQuotaResponse) String() string {
 func (*SetQuotaResponse) ProtoMessage() {}
 
 func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1666,7 @@ func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaResponse.ProtoReflect.Descriptor instead.
 func (*SetQuotaResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 type Readiness struct {
@@ -1619,7 +1681,7 @@ type Readiness struct {
 
 func (x *Readiness) Reset() {
 	*x = Readiness{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1631,7 +1693,7 @@ func (x *Readiness) String() string {
 func (*Readiness) ProtoMessage() {}
 
 func (x *Readiness) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1644,7 +1706,7 @@ func (x *Readiness) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Readiness.ProtoReflect.Descriptor instead.
 func (*Readiness) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Readiness) GetCode() string {
@@ -1688,7 +1750,7 @@ type Unflushed struct {
 
 func (x *Unflushed) Reset() {
 	*x = Unflushed{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1700,7 +1762,7 @@ func (x *Unflushed) String() string {
 func (*Unflushed) ProtoMessage() {}
 
 func (x *Unflushed) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1713,7 +1775,7 @@ func (x *Unflushed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unflushed.ProtoReflect.Descriptor instead.
 func (*Unflushed) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Unflushed) GetRevisions() int64 {
@@ -1756,7 +1818,7 @@ type Resignation struct {
 
 func (x *Resignation) Reset() {
 	*x = Resignation{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1830,7 @@ func (x *Resignation) String() string {
 func (*Resignation) ProtoMessage() {}
 
 func (x *Resignation) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +1843,7 @@ func (x *Resignation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resignation.ProtoReflect.Descriptor instead.
 func (*Resignation) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Resignation) GetEpoch() int64 {
@@ -1808,7 +1870,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1820,7 +1882,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1833,7 +1895,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Heartbeat) GetSeq() uint64 {
@@ -1863,7 +1925,7 @@ type HeartbeatReply struct {
 
 func (x *HeartbeatReply) Reset() {
 	*x = HeartbeatReply{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1875,7 +1937,7 @@ func (x *HeartbeatReply) String() string {
 func (*HeartbeatReply) ProtoMessage() {}
 
 func (x *HeartbeatReply) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1888,7 +1950,7 @@ func (x *HeartbeatReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatReply.ProtoReflect.Descriptor instead.
 func (*HeartbeatReply) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *HeartbeatReply) GetSeq() uint64 {
@@ -1922,7 +1984,7 @@ type ReadLease struct {
 
 func (x *ReadLease) Reset() {
 	*x = ReadLease{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1934,7 +1996,7 @@ func (x *ReadLease) String() string {
 func (*ReadLease) ProtoMessage() {}
 
 func (x *ReadLease) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1947,7 +2009,7 @@ func (x *ReadLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLease.ProtoReflect.Descriptor instead.
 func (*ReadLease) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReadLease) GetEpoch() int64 {
@@ -1976,7 +2038,7 @@ type PrepareEpochRequest struct {
 
 func (x *PrepareEpochRequest) Reset() {
 	*x = PrepareEpochRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2050,7 @@ func (x *PrepareEpochRequest) String() string {
 func (*PrepareEpochRequest) ProtoMessage() {}
 
 func (x *PrepareEpochRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2063,7 @@ func (x *PrepareEpochRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareEpochRequest.ProtoReflect.Descriptor instead.
 func (*PrepareEpochRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PrepareEpochRequest) GetEpoch() int64 {
@@ -2027,7 +2089,7 @@ type PrepareEpochResponse struct {
 
 func (x *PrepareEpochResponse) Reset() {
 	*x = PrepareEpochResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2101,7 @@ func (x *PrepareEpochResponse) String() string {
 func (*PrepareEpochResponse) ProtoMessage() {}
 
 func (x *PrepareEpochResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2114,7 @@ func (x *PrepareEpochResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareEpochResponse.ProtoReflect.Descriptor instead.
 func (*PrepareEpochResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PrepareEpochResponse) GetState() *NodeState {
@@ -2072,7 +2134,7 @@ type NodeRef struct {
 
 func (x *NodeRef) Reset() {
 	*x = NodeRef{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2084,7 +2146,7 @@ func (x *NodeRef) String() string {
 func (*NodeRef) ProtoMessage() {}
 
 func (x *NodeRef) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2097,7 +2159,7 @@ func (x *NodeRef) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NodeRef.ProtoReflect.Descriptor instead.
 func (*NodeRef) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *NodeRef) GetNodeId() string {
@@ -2133,7 +2195,7 @@ type ClusterState struct {
 
 func (x *ClusterState) Reset() {
 	*x = ClusterState{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2207,7 @@ func (x *ClusterState) String() string {
 func (*ClusterState) ProtoMessage() {}
 
 func (x *ClusterState) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2220,7 @@ func (x *ClusterState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterState.ProtoReflect.Descriptor instead.
 func (*ClusterState) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ClusterState) GetClusterId() string {
@@ -2239,7 +2301,7 @@ type PushClusterStateResponse struct {
 
 func (x *PushClusterStateResponse) Reset() {
 	*x = PushClusterStateResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2251,7 +2313,7 @@ func (x *PushClusterStateResponse) String() string {
 func (*PushClusterStateResponse) ProtoMessage() {}
 
 func (x *PushClusterStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2264,7 +2326,7 @@ func (x *PushClusterStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushClusterStateResponse.ProtoReflect.Descriptor instead.
 func (*PushClusterStateResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 // Older versions ignore all fields of GetNodeStateRequest.
@@ -2279,7 +2341,7 @@ type GetNodeStateRequest struct {
 
 func (x *GetNodeStateRequest) Reset() {
 	*x = GetNodeStateRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2291,7 +2353,7 @@ func (x *GetNodeStateRequest) String() string {
 func (*GetNodeStateRequest) ProtoMessage() {}
 
 func (x *GetNodeStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2304,7 +2366,7 @@ func (x *GetNodeStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetNodeStateRequest.ProtoReflect.Descriptor instead.
 func (*GetNodeStateRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *GetNodeStateRequest) GetSumAt() *Pos {
@@ -2342,7 +2404,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2416,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2429,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Member) GetNodeId() string {
@@ -2423,7 +2485,7 @@ type ListMembersRequest struct {
 
 func (x *ListMembersRequest) Reset() {
 	*x = ListMembersRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2497,7 @@ func (x *ListMembersRequest) String() string {
 func (*ListMembersRequest) ProtoMessage() {}
 
 func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2510,7 @@ func (x *ListMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListMembersRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListMembersRequest) GetStandby() string {
@@ -2480,7 +2542,7 @@ type ListMembersResponse struct {
 
 func (x *ListMembersResponse) Reset() {
 	*x = ListMembersResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2492,7 +2554,7 @@ func (x *ListMembersResponse) String() string {
 func (*ListMembersResponse) ProtoMessage() {}
 
 func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2505,7 +2567,7 @@ func (x *ListMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListMembersResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListMembersResponse) GetMembers() []*Member {
@@ -2566,7 +2628,7 @@ type RemoveVoterRequest struct {
 
 func (x *RemoveVoterRequest) Reset() {
 	*x = RemoveVoterRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2578,7 +2640,7 @@ func (x *RemoveVoterRequest) String() string {
 func (*RemoveVoterRequest) ProtoMessage() {}
 
 func (x *RemoveVoterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2591,7 +2653,7 @@ func (x *RemoveVoterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveVoterRequest.ProtoReflect.Descriptor instead.
 func (*RemoveVoterRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RemoveVoterRequest) GetNode() *NodeRef {
@@ -2609,7 +2671,7 @@ type RemoveVoterResponse struct {
 
 func (x *RemoveVoterResponse) Reset() {
 	*x = RemoveVoterResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2621,7 +2683,7 @@ func (x *RemoveVoterResponse) String() string {
 func (*RemoveVoterResponse) ProtoMessage() {}
 
 func (x *RemoveVoterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2634,7 +2696,7 @@ func (x *RemoveVoterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveVoterResponse.ProtoReflect.Descriptor instead.
 func (*RemoveVoterResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 type StepDownRequest struct {
@@ -2647,7 +2709,7 @@ type StepDownRequest struct {
 
 func (x *StepDownRequest) Reset() {
 	*x = StepDownRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2659,7 +2721,7 @@ func (x *StepDownRequest) String() string {
 func (*StepDownRequest) ProtoMessage() {}
 
 func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2672,7 +2734,7 @@ func (x *StepDownRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRequest.ProtoReflect.Descriptor instead.
 func (*StepDownRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *StepDownRequest) GetSuccessor() string {
@@ -2699,7 +2761,7 @@ type StepDownResponse struct {
 
 func (x *StepDownResponse) Reset() {
 	*x = StepDownResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2711,7 +2773,7 @@ func (x *StepDownResponse) String() string {
 func (*StepDownResponse) ProtoMessage() {}
 
 func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2724,7 +2786,7 @@ func (x *StepDownResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownResponse.ProtoReflect.Descriptor instead.
 func (*StepDownResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StepDownResponse) GetEpoch() int64 {
@@ -2752,7 +2814,7 @@ type StepDownRefusal struct {
 
 func (x *StepDownRefusal) Reset() {
 	*x = StepDownRefusal{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2764,7 +2826,7 @@ func (x *StepDownRefusal) String() string {
 func (*StepDownRefusal) ProtoMessage() {}
 
 func (x *StepDownRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[35]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2777,7 +2839,7 @@ func (x *StepDownRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepDownRefusal.ProtoReflect.Descriptor instead.
 func (*StepDownRefusal) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *StepDownRefusal) GetReason() StepDownRefusal_Reason {
@@ -2808,7 +2870,7 @@ type FollowRequest struct {
 
 func (x *FollowRequest) Reset() {
 	*x = FollowRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2820,7 +2882,7 @@ func (x *FollowRequest) String() string {
 func (*FollowRequest) ProtoMessage() {}
 
 func (x *FollowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[36]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2833,7 +2895,7 @@ func (x *FollowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowRequest.ProtoReflect.Descriptor instead.
 func (*FollowRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FollowRequest) GetMessage() isFollowRequest_Message {
@@ -2905,7 +2967,7 @@ type Hello struct {
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2917,7 +2979,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[37]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2930,7 +2992,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Hello) GetNode() *NodeRef {
@@ -2987,7 +3049,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2999,7 +3061,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[38]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3012,7 +3074,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Receipt) GetIncarnation() string {
@@ -3084,7 +3146,7 @@ type CompactionAnswer struct {
 
 func (x *CompactionAnswer) Reset() {
 	*x = CompactionAnswer{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3096,7 +3158,7 @@ func (x *CompactionAnswer) String() string {
 func (*CompactionAnswer) ProtoMessage() {}
 
 func (x *CompactionAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[39]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3109,7 +3171,7 @@ func (x *CompactionAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompactionAnswer.ProtoReflect.Descriptor instead.
 func (*CompactionAnswer) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *CompactionAnswer) GetNumber() uint64 {
@@ -3147,7 +3209,7 @@ type FollowResponse struct {
 
 func (x *FollowResponse) Reset() {
 	*x = FollowResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3159,7 +3221,7 @@ func (x *FollowResponse) String() string {
 func (*FollowResponse) ProtoMessage() {}
 
 func (x *FollowResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[40]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3172,7 +3234,7 @@ func (x *FollowResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowResponse.ProtoReflect.Descriptor instead.
 func (*FollowResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FollowResponse) GetMessage() isFollowResponse_Message {
@@ -3242,7 +3304,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3254,7 +3316,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[41]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3267,7 +3329,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Agreement) GetStream() uint64 {
@@ -3305,7 +3367,7 @@ type Append struct {
 
 func (x *Append) Reset() {
 	*x = Append{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3317,7 +3379,7 @@ func (x *Append) String() string {
 func (*Append) ProtoMessage() {}
 
 func (x *Append) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[42]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3330,7 +3392,7 @@ func (x *Append) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Append.ProtoReflect.Descriptor instead.
 func (*Append) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Append) GetRecords() [][]byte {
@@ -3401,7 +3463,7 @@ type QuotaUse struct {
 
 func (x *QuotaUse) Reset() {
 	*x = QuotaUse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3413,7 +3475,7 @@ func (x *QuotaUse) String() string {
 func (*QuotaUse) ProtoMessage() {}
 
 func (x *QuotaUse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[43]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3426,7 +3488,7 @@ func (x *QuotaUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QuotaUse.ProtoReflect.Descriptor instead.
 func (*QuotaUse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *QuotaUse) GetInUse() int64 {
@@ -3463,7 +3525,7 @@ type CompactionQuestion struct {
 
 func (x *CompactionQuestion) Reset() {
 	*x = CompactionQuestion{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3475,7 +3537,7 @@ func (x *CompactionQuestion) String() string {
 func (*CompactionQuestion) ProtoMessage() {}
 
 func (x *CompactionQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[44]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3488,7 +3550,7 @@ func (x *CompactionQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CompactionQuestion.ProtoReflect.Descriptor instead.
 func (*CompactionQuestion) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CompactionQuestion) GetNumber() uint64 {
@@ -3524,7 +3586,7 @@ type Logged struct {
 
 func (x *Logged) Reset() {
 	*x = Logged{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3536,7 +3598,7 @@ func (x *Logged) String() string {
 func (*Logged) ProtoMessage() {}
 
 func (x *Logged) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[45]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3549,7 +3611,7 @@ func (x *Logged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logged.ProtoReflect.Descriptor instead.
 func (*Logged) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{45}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Logged) GetFirst() int64 {
@@ -3574,7 +3636,7 @@ type Behind struct {
 
 func (x *Behind) Reset() {
 	*x = Behind{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3586,7 +3648,7 @@ func (x *Behind) String() string {
 func (*Behind) ProtoMessage() {}
 
 func (x *Behind) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[46]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3599,7 +3661,7 @@ func (x *Behind) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Behind.ProtoReflect.Descriptor instead.
 func (*Behind) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{46}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{47}
 }
 
 type ForwardRequest struct {
@@ -3629,7 +3691,7 @@ type ForwardRequest struct {
 
 func (x *ForwardRequest) Reset() {
 	*x = ForwardRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3641,7 +3703,7 @@ func (x *ForwardRequest) String() string {
 func (*ForwardRequest) ProtoMessage() {}
 
 func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[47]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3654,7 +3716,7 @@ func (x *ForwardRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardRequest.ProtoReflect.Descriptor instead.
 func (*ForwardRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{47}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ForwardRequest) GetId() uint64 {
@@ -3898,7 +3960,7 @@ type CallerRequest struct {
 
 func (x *CallerRequest) Reset() {
 	*x = CallerRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3910,7 +3972,7 @@ func (x *CallerRequest) String() string {
 func (*CallerRequest) ProtoMessage() {}
 
 func (x *CallerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[48]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3923,7 +3985,7 @@ func (x *CallerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CallerRequest.ProtoReflect.Descriptor instead.
 func (*CallerRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{48}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *CallerRequest) GetToken() string {
@@ -3965,7 +4027,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4039,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[49]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4052,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{49}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReadIndexRequest) GetAsker() *NodeRef {
@@ -4025,7 +4087,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4037,7 +4099,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[50]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4050,7 +4112,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{50}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ForwardResponse) GetId() uint64 {
@@ -4165,7 +4227,7 @@ type ReadIndex struct {
 
 func (x *ReadIndex) Reset() {
 	*x = ReadIndex{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4177,7 +4239,7 @@ func (x *ReadIndex) String() string {
 func (*ReadIndex) ProtoMessage() {}
 
 func (x *ReadIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[51]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4190,7 +4252,7 @@ func (x *ReadIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndex.ProtoReflect.Descriptor instead.
 func (*ReadIndex) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{51}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ReadIndex) GetRevision() int64 {
@@ -4217,7 +4279,7 @@ type LeaseGranted struct {
 
 func (x *LeaseGranted) Reset() {
 	*x = LeaseGranted{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4229,7 +4291,7 @@ func (x *LeaseGranted) String() string {
 func (*LeaseGranted) ProtoMessage() {}
 
 func (x *LeaseGranted) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[52]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4242,7 +4304,7 @@ func (x *LeaseGranted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGranted.ProtoReflect.Descriptor instead.
 func (*LeaseGranted) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{52}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *LeaseGranted) GetId() int64 {
@@ -4270,7 +4332,7 @@ type ForwardError struct {
 
 func (x *ForwardError) Reset() {
 	*x = ForwardError{}
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4282,7 +4344,7 @@ func (x *ForwardError) String() string {
 func (*ForwardError) ProtoMessage() {}
 
 func (x *ForwardError) ProtoReflect() protoreflect.Message {
-	mi := &file_netsy_peer_v1_peer_proto_msgTypes[53]
+	mi := &file_netsy_peer_v1_peer_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4295,7 +4357,7 @@ func (x *ForwardError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardError.ProtoReflect.Descriptor instead.
 func (*ForwardError) Descriptor() ([]byte, []int) {
-	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{53}
+	return file_netsy_peer_v1_peer_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ForwardError) GetKind() ForwardError_Kind {
@@ -4371,18 +4433,25 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\fSeenElection\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x18\n" +
 	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x1b\n" +
-	"\tseen_unix\x18\x03 \x01(\x03R\bseenUnix\"\xe2\x02\n" +
+	"\tseen_unix\x18\x03 \x01(\x03R\bseenUnix\"\xf8\x03\n" +
 	"\x06Vitals\x12*\n" +
 	"\x04disk\x18\x01 \x01(\v2\x16.netsy.peer.v1.ReadingR\x04disk\x12.\n" +
 	"\x06bucket\x18\x02 \x01(\v2\x16.netsy.peer.v1.ReadingR\x06bucket\x126\n" +
 	"\x05links\x18\x03 \x03(\v2 .netsy.peer.v1.Vitals.LinksEntryR\x05links\x12!\n" +
 	"\fuptime_nanos\x18\x04 \x01(\x03R\vuptimeNanos\x12#\n" +
 	"\runheard_nanos\x18\x05 \x01(\x03R\funheardNanos\x12*\n" +
-	"\x05unfit\x18\x06 \x01(\v2\x14.netsy.peer.v1.UnfitR\x05unfit\x1aP\n" +
+	"\x05unfit\x18\x06 \x01(\v2\x14.netsy.peer.v1.UnfitR\x05unfit\x12?\n" +
+	"\bmachines\x18\a \x03(\v2#.netsy.peer.v1.Vitals.MachinesEntryR\bmachines\x1aP\n" +
 	"\n" +
 	"LinksEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
-	"\x05value\x18\x02 \x01(\v2\x16.netsy.peer.v1.ReadingR\x05value:\x028\x01\"\xd9\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x16.netsy.peer.v1.ReadingR\x05value:\x028\x01\x1aS\n" +
+	"\rMachinesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
+	"\x05value\x18\x02 \x01(\v2\x16.netsy.peer.v1.MachineR\x05value:\x028\x01\"[\n" +
+	"\aMachine\x12*\n" +
+	"\x11clock_ahead_nanos\x18\x01 \x01(\x03R\x0fclockAheadNanos\x12$\n" +
+	"\x0ecpu_wait_nanos\x18\x02 \x01(\x03R\fcpuWaitNanos\"\xd9\x01\n" +
 	"\aReading\x12\x10\n" +
 	"\x03bad\x18\x01 \x01(\bR\x03bad\x12\x1d\n" +
 	"\n" +
@@ -4700,7 +4769,7 @@ func file_netsy_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_netsy_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_netsy_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
+var file_netsy_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_netsy_peer_v1_peer_proto_goTypes = []any{
 	(Health)(0),                      // 0: netsy.peer.v1.Health
 	(PrimaryState)(0),                // 1: netsy.peer.v1.PrimaryState
@@ -4711,147 +4780,151 @@ var file_netsy_peer_v1_peer_proto_goTypes = []any{
 	(*Clients)(nil),                  // 6: netsy.peer.v1.Clients
 	(*SeenElection)(nil),             // 7: netsy.peer.v1.SeenElection
 	(*Vitals)(nil),                   // 8: netsy.peer.v1.Vitals
-	(*Reading)(nil),                  // 9: netsy.peer.v1.Reading
-	(*Unfit)(nil),                    // 10: netsy.peer.v1.Unfit
-	(*Verdict)(nil),                  // 11: netsy.peer.v1.Verdict
-	(*Copy)(nil),                     // 12: netsy.peer.v1.Copy
-	(*History)(nil),                  // 13: netsy.peer.v1.History
-	(*CopyRecordsRequest)(nil),       // 14: netsy.peer.v1.CopyRecordsRequest
-	(*CopyRecordsResponse)(nil),      // 15: netsy.peer.v1.CopyRecordsResponse
-	(*Users)(nil),                    // 16: netsy.peer.v1.Users
-	(*RoleQuota)(nil),                // 17: netsy.peer.v1.RoleQuota
-	(*SetQuotaRequest)(nil),          // 18: netsy.peer.v1.SetQuotaRequest
-	(*SetQuotaResponse)(nil),         // 19: netsy.peer.v1.SetQuotaResponse
-	(*Readiness)(nil),                // 20: netsy.peer.v1.Readiness
-	(*Unflushed)(nil),                // 21: netsy.peer.v1.Unflushed
-	(*Resignation)(nil),              // 22: netsy.peer.v1.Resignation
-	(*Heartbeat)(nil),                // 23: netsy.peer.v1.Heartbeat
-	(*HeartbeatReply)(nil),           // 24: netsy.peer.v1.HeartbeatReply
-	(*ReadLease)(nil),                // 25: netsy.peer.v1.ReadLease
-	(*PrepareEpochRequest)(nil),      // 26: netsy.peer.v1.PrepareEpochRequest
-	(*PrepareEpochResponse)(nil),     // 27: netsy.peer.v1.PrepareEpochResponse
-	(*NodeRef)(nil),                  // 28: netsy.peer.v1.NodeRef
-	(*ClusterState)(nil),             // 29: netsy.peer.v1.ClusterState
-	(*PushClusterStateResponse)(nil), // 30: netsy.peer.v1.PushClusterStateResponse
-	(*GetNodeStateRequest)(nil),      // 31: netsy.peer.v1.GetNodeStateRequest
-	(*Member)(nil),                   // 32: netsy.peer.v1.Member
-	(*ListMembersRequest)(nil),       // 33: netsy.peer.v1.ListMembersRequest
-	(*ListMembersResponse)(nil),      // 34: netsy.peer.v1.ListMembersResponse
-	(*RemoveVoterRequest)(nil),       // 35: netsy.peer.v1.RemoveVoterRequest
-	(*RemoveVoterResponse)(nil),      // 36: netsy.peer.v1.RemoveVoterResponse
-	(*StepDownRequest)(nil),          // 37: netsy.peer.v1.StepDownRequest
-	(*StepDownResponse)(nil),         // 38: netsy.peer.v1.StepDownResponse
-	(*StepDownRefusal)(nil),          // 39: netsy.peer.v1.StepDownRefusal
-	(*FollowRequest)(nil),            // 40: netsy.peer.v1.FollowRequest
-	(*Hello)(nil),                    // 41: netsy.peer.v1.Hello
-	(*Receipt)(nil),                  // 42: netsy.peer.v1.Receipt
-	(*CompactionAnswer)(nil),         // 43: netsy.peer.v1.CompactionAnswer
-	(*FollowResponse)(nil),           // 44: netsy.peer.v1.FollowResponse
-	(*Agreement)(nil),                // 45: netsy.peer.v1.Agreement
-	(*Append)(nil),                   // 46: netsy.peer.v1.Append
-	(*QuotaUse)(nil),                 // 47: netsy.peer.v1.QuotaUse
-	(*CompactionQuestion)(nil),       // 48: netsy.peer.v1.CompactionQuestion
-	(*Logged)(nil),                   // 49: netsy.peer.v1.Logged
-	(*Behind)(nil),                   // 50: netsy.peer.v1.Behind
-	(*ForwardRequest)(nil),           // 51: netsy.peer.v1.ForwardRequest
-	(*CallerRequest)(nil),            // 52: netsy.peer.v1.CallerRequest
-	(*ReadIndexRequest)(nil),         // 53: netsy.peer.v1.ReadIndexRequest
-	(*ForwardResponse)(nil),          // 54: netsy.peer.v1.ForwardResponse
-	(*ReadIndex)(nil),                // 55: netsy.peer.v1.ReadIndex
-	(*LeaseGranted)(nil),             // 56: netsy.peer.v1.LeaseGranted
-	(*ForwardError)(nil),             // 57: netsy.peer.v1.ForwardError
-	nil,                              // 58: netsy.peer.v1.Vitals.LinksEntry
+	(*Machine)(nil),                  // 9: netsy.peer.v1.Machine
+	(*Reading)(nil),                  // 10: netsy.peer.v1.Reading
+	(*Unfit)(nil),                    // 11: netsy.peer.v1.Unfit
+	(*Verdict)(nil),                  // 12: netsy.peer.v1.Verdict
+	(*Copy)(nil),                     // 13: netsy.peer.v1.Copy
+	(*History)(nil),                  // 14: netsy.peer.v1.History
+	(*CopyRecordsRequest)(nil),       // 15: netsy.peer.v1.CopyRecordsRequest
+	(*CopyRecordsResponse)(nil),      // 16: netsy.peer.v1.CopyRecordsResponse
+	(*Users)(nil),                    // 17: netsy.peer.v1.Users
+	(*RoleQuota)(nil),                // 18: netsy.peer.v1.RoleQuota
+	(*SetQuotaRequest)(nil),          // 19: netsy.peer.v1.SetQuotaRequest
+	(*SetQuotaResponse)(nil),         // 20: netsy.peer.v1.SetQuotaResponse
+	(*Readiness)(nil),                // 21: netsy.peer.v1.Readiness
+	(*Unflushed)(nil),                // 22: netsy.peer.v1.Unflushed
+	(*Resignation)(nil),              // 23: netsy.peer.v1.Resignation
+	(*Heartbeat)(nil),                // 24: netsy.peer.v1.Heartbeat
+	(*HeartbeatReply)(nil),           // 25: netsy.peer.v1.HeartbeatReply
+	(*ReadLease)(nil),                // 26: netsy.peer.v1.ReadLease
+	(*PrepareEpochRequest)(nil),      // 27: netsy.peer.v1.PrepareEpochRequest
+	(*PrepareEpochResponse)(nil),     // 28: netsy.peer.v1.PrepareEpochResponse
+	(*NodeRef)(nil),                  // 29: netsy.peer.v1.NodeRef
+	(*ClusterState)(nil),             // 30: netsy.peer.v1.ClusterState
+	(*PushClusterStateResponse)(nil), // 31: netsy.peer.v1.PushClusterStateResponse
+	(*GetNodeStateRequest)(nil),      // 32: netsy.peer.v1.GetNodeStateRequest
+	(*Member)(nil),                   // 33: netsy.peer.v1.Member
+	(*ListMembersRequest)(nil),       // 34: netsy.peer.v1.ListMembersRequest
+	(*ListMembersResponse)(nil),      // 35: netsy.peer.v1.ListMembersResponse
+	(*RemoveVoterRequest)(nil),       // 36: netsy.peer.v1.RemoveVoterRequest
+	(*RemoveVoterResponse)(nil),      // 37: netsy.peer.v1.RemoveVoterResponse
+	(*StepDownRequest)(nil),          // 38: netsy.peer.v1.StepDownRequest
+	(*StepDownResponse)(nil),         // 39: netsy.peer.v1.StepDownResponse
+	(*StepDownRefusal)(nil),          // 40: netsy.peer.v1.StepDownRefusal
+	(*FollowRequest)(nil),            // 41: netsy.peer.v1.FollowRequest
+	(*Hello)(nil),                    // 42: netsy.peer.v1.Hello
+	(*Receipt)(nil),                  // 43: netsy.peer.v1.Receipt
+	(*CompactionAnswer)(nil),         // 44: netsy.peer.v1.CompactionAnswer
+	(*FollowResponse)(nil),           // 45: netsy.peer.v1.FollowResponse
+	(*Agreement)(nil),                // 46: netsy.peer.v1.Agreement
+	(*Append)(nil),                   // 47: netsy.peer.v1.Append
+	(*QuotaUse)(nil),                 // 48: netsy.peer.v1.QuotaUse
+	(*CompactionQuestion)(nil),       // 49: netsy.peer.v1.CompactionQuestion
+	(*Logged)(nil),                   // 50: netsy.peer.v1.Logged
+	(*Behind)(nil),                   // 51: netsy.peer.v1.Behind
+	(*ForwardRequest)(nil),           // 52: netsy.peer.v1.ForwardRequest
+	(*CallerRequest)(nil),            // 53: netsy.peer.v1.CallerRequest
+	(*ReadIndexRequest)(nil),         // 54: netsy.peer.v1.ReadIndexRequest
+	(*ForwardResponse)(nil),          // 55: netsy.peer.v1.ForwardResponse
+	(*ReadIndex)(nil),                // 56: netsy.peer.v1.ReadIndex
+	(*LeaseGranted)(nil),             // 57: netsy.peer.v1.LeaseGranted
+	(*ForwardError)(nil),             // 58: netsy.peer.v1.ForwardError
+	nil,                              // 59: netsy.peer.v1.Vitals.LinksEntry
+	nil,                              // 60: netsy.peer.v1.Vitals.MachinesEntry
 }
 var file_netsy_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: netsy.peer.v1.NodeState.health:type_name -> netsy.peer.v1.Health
 	1,  // 1: netsy.peer.v1.NodeState.primary_state:type_name -> netsy.peer.v1.PrimaryState
 	4,  // 2: netsy.peer.v1.NodeState.tail:type_name -> netsy.peer.v1.Pos
-	21, // 3: netsy.peer.v1.NodeState.unflushed:type_name -> netsy.peer.v1.Unflushed
-	22, // 4: netsy.peer.v1.NodeState.resigned:type_name -> netsy.peer.v1.Resignation
-	20, // 5: netsy.peer.v1.NodeState.readiness:type_name -> netsy.peer.v1.Readiness
-	47, // 6: netsy.peer.v1.NodeState.quota:type_name -> netsy.peer.v1.QuotaUse
-	16, // 7: netsy.peer.v1.NodeState.users:type_name -> netsy.peer.v1.Users
-	13, // 8: netsy.peer.v1.NodeState.history:type_name -> netsy.peer.v1.History
-	12, // 9: netsy.peer.v1.NodeState.copy:type_name -> netsy.peer.v1.Copy
+	22, // 3: netsy.peer.v1.NodeState.unflushed:type_name -> netsy.peer.v1.Unflushed
+	23, // 4: netsy.peer.v1.NodeState.resigned:type_name -> netsy.peer.v1.Resignation
+	21, // 5: netsy.peer.v1.NodeState.readiness:type_name -> netsy.peer.v1.Readiness
+	48, // 6: netsy.peer.v1.NodeState.quota:type_name -> netsy.peer.v1.QuotaUse
+	17, // 7: netsy.peer.v1.NodeState.users:type_name -> netsy.peer.v1.Users
+	14, // 8: netsy.peer.v1.NodeState.history:type_name -> netsy.peer.v1.History
+	13, // 9: netsy.peer.v1.NodeState.copy:type_name -> netsy.peer.v1.Copy
 	8,  // 10: netsy.peer.v1.NodeState.vitals:type_name -> netsy.peer.v1.Vitals
 	6,  // 11: netsy.peer.v1.NodeState.clients:type_name -> netsy.peer.v1.Clients
 	7,  // 12: netsy.peer.v1.NodeState.elections:type_name -> netsy.peer.v1.SeenElection
-	9,  // 13: netsy.peer.v1.Vitals.disk:type_name -> netsy.peer.v1.Reading
-	9,  // 14: netsy.peer.v1.Vitals.bucket:type_name -> netsy.peer.v1.Reading
-	58, // 15: netsy.peer.v1.Vitals.links:type_name -> netsy.peer.v1.Vitals.LinksEntry
-	10, // 16: netsy.peer.v1.Vitals.unfit:type_name -> netsy.peer.v1.Unfit
-	10, // 17: netsy.peer.v1.Verdict.unfit:type_name -> netsy.peer.v1.Unfit
-	4,  // 18: netsy.peer.v1.Copy.logged:type_name -> netsy.peer.v1.Pos
-	4,  // 19: netsy.peer.v1.CopyRecordsRequest.after:type_name -> netsy.peer.v1.Pos
-	4,  // 20: netsy.peer.v1.CopyRecordsRequest.held:type_name -> netsy.peer.v1.Pos
-	4,  // 21: netsy.peer.v1.CopyRecordsResponse.agreed:type_name -> netsy.peer.v1.Pos
-	4,  // 22: netsy.peer.v1.CopyRecordsResponse.tail:type_name -> netsy.peer.v1.Pos
-	17, // 23: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
-	17, // 24: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
-	5,  // 25: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
-	25, // 26: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
-	11, // 27: netsy.peer.v1.HeartbeatReply.verdict:type_name -> netsy.peer.v1.Verdict
-	5,  // 28: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
-	28, // 29: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
-	32, // 30: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
-	4,  // 31: netsy.peer.v1.GetNodeStateRequest.sum_at:type_name -> netsy.peer.v1.Pos
-	32, // 32: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
-	28, // 33: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 34: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
-	2,  // 35: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
-	28, // 36: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
-	41, // 37: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
-	4,  // 38: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
-	42, // 39: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
-	28, // 40: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
-	4,  // 41: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
-	43, // 42: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
-	45, // 43: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
-	46, // 44: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
-	50, // 45: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
-	4,  // 46: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
-	49, // 47: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
-	48, // 48: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
-	47, // 49: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
-	4,  // 50: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
-	53, // 51: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
-	52, // 52: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
-	51, // 53: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
-	51, // 54: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
-	28, // 55: netsy.peer.v1.ReadIndexRequest.asker:type_name -> netsy.peer.v1.NodeRef
-	56, // 56: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
-	57, // 57: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
-	55, // 58: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
-	54, // 59: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
-	3,  // 60: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
-	9,  // 61: netsy.peer.v1.Vitals.LinksEntry.value:type_name -> netsy.peer.v1.Reading
-	24, // 62: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
-	26, // 63: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
-	29, // 64: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
-	31, // 65: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
-	35, // 66: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
-	37, // 67: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
-	18, // 68: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
-	14, // 69: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
-	40, // 70: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
-	51, // 71: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
-	33, // 72: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
-	23, // 73: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
-	27, // 74: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
-	30, // 75: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
-	5,  // 76: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
-	36, // 77: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
-	38, // 78: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
-	19, // 79: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
-	15, // 80: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
-	44, // 81: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
-	54, // 82: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
-	34, // 83: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
-	73, // [73:84] is the sub-list for method output_type
-	62, // [62:73] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	10, // 13: netsy.peer.v1.Vitals.disk:type_name -> netsy.peer.v1.Reading
+	10, // 14: netsy.peer.v1.Vitals.bucket:type_name -> netsy.peer.v1.Reading
+	59, // 15: netsy.peer.v1.Vitals.links:type_name -> netsy.peer.v1.Vitals.LinksEntry
+	11, // 16: netsy.peer.v1.Vitals.unfit:type_name -> netsy.peer.v1.Unfit
+	60, // 17: netsy.peer.v1.Vitals.machines:type_name -> netsy.peer.v1.Vitals.MachinesEntry
+	11, // 18: netsy.peer.v1.Verdict.unfit:type_name -> netsy.peer.v1.Unfit
+	4,  // 19: netsy.peer.v1.Copy.logged:type_name -> netsy.peer.v1.Pos
+	4,  // 20: netsy.peer.v1.CopyRecordsRequest.after:type_name -> netsy.peer.v1.Pos
+	4,  // 21: netsy.peer.v1.CopyRecordsRequest.held:type_name -> netsy.peer.v1.Pos
+	4,  // 22: netsy.peer.v1.CopyRecordsResponse.agreed:type_name -> netsy.peer.v1.Pos
+	4,  // 23: netsy.peer.v1.CopyRecordsResponse.tail:type_name -> netsy.peer.v1.Pos
+	18, // 24: netsy.peer.v1.Users.quotas:type_name -> netsy.peer.v1.RoleQuota
+	18, // 25: netsy.peer.v1.SetQuotaRequest.quota:type_name -> netsy.peer.v1.RoleQuota
+	5,  // 26: netsy.peer.v1.Heartbeat.state:type_name -> netsy.peer.v1.NodeState
+	26, // 27: netsy.peer.v1.HeartbeatReply.lease:type_name -> netsy.peer.v1.ReadLease
+	12, // 28: netsy.peer.v1.HeartbeatReply.verdict:type_name -> netsy.peer.v1.Verdict
+	5,  // 29: netsy.peer.v1.PrepareEpochResponse.state:type_name -> netsy.peer.v1.NodeState
+	29, // 30: netsy.peer.v1.ClusterState.primary:type_name -> netsy.peer.v1.NodeRef
+	33, // 31: netsy.peer.v1.ClusterState.members:type_name -> netsy.peer.v1.Member
+	4,  // 32: netsy.peer.v1.GetNodeStateRequest.sum_at:type_name -> netsy.peer.v1.Pos
+	33, // 33: netsy.peer.v1.ListMembersResponse.members:type_name -> netsy.peer.v1.Member
+	29, // 34: netsy.peer.v1.RemoveVoterRequest.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 35: netsy.peer.v1.StepDownResponse.tail:type_name -> netsy.peer.v1.Pos
+	2,  // 36: netsy.peer.v1.StepDownRefusal.reason:type_name -> netsy.peer.v1.StepDownRefusal.Reason
+	29, // 37: netsy.peer.v1.StepDownRefusal.primary:type_name -> netsy.peer.v1.NodeRef
+	42, // 38: netsy.peer.v1.FollowRequest.hello:type_name -> netsy.peer.v1.Hello
+	4,  // 39: netsy.peer.v1.FollowRequest.held:type_name -> netsy.peer.v1.Pos
+	43, // 40: netsy.peer.v1.FollowRequest.receipt:type_name -> netsy.peer.v1.Receipt
+	29, // 41: netsy.peer.v1.Hello.node:type_name -> netsy.peer.v1.NodeRef
+	4,  // 42: netsy.peer.v1.Hello.tail:type_name -> netsy.peer.v1.Pos
+	44, // 43: netsy.peer.v1.Receipt.compaction:type_name -> netsy.peer.v1.CompactionAnswer
+	46, // 44: netsy.peer.v1.FollowResponse.agreement:type_name -> netsy.peer.v1.Agreement
+	47, // 45: netsy.peer.v1.FollowResponse.append:type_name -> netsy.peer.v1.Append
+	51, // 46: netsy.peer.v1.FollowResponse.behind:type_name -> netsy.peer.v1.Behind
+	4,  // 47: netsy.peer.v1.Agreement.pos:type_name -> netsy.peer.v1.Pos
+	50, // 48: netsy.peer.v1.Append.logged:type_name -> netsy.peer.v1.Logged
+	49, // 49: netsy.peer.v1.Append.compaction_question:type_name -> netsy.peer.v1.CompactionQuestion
+	48, // 50: netsy.peer.v1.Append.quota:type_name -> netsy.peer.v1.QuotaUse
+	4,  // 51: netsy.peer.v1.Logged.pos:type_name -> netsy.peer.v1.Pos
+	54, // 52: netsy.peer.v1.ForwardRequest.read_index:type_name -> netsy.peer.v1.ReadIndexRequest
+	53, // 53: netsy.peer.v1.ForwardRequest.of_caller:type_name -> netsy.peer.v1.CallerRequest
+	52, // 54: netsy.peer.v1.ForwardRequest.more:type_name -> netsy.peer.v1.ForwardRequest
+	52, // 55: netsy.peer.v1.CallerRequest.request:type_name -> netsy.peer.v1.ForwardRequest
+	29, // 56: netsy.peer.v1.ReadIndexRequest.asker:type_name -> netsy.peer.v1.NodeRef
+	57, // 57: netsy.peer.v1.ForwardResponse.lease:type_name -> netsy.peer.v1.LeaseGranted
+	58, // 58: netsy.peer.v1.ForwardResponse.error:type_name -> netsy.peer.v1.ForwardError
+	56, // 59: netsy.peer.v1.ForwardResponse.read_index:type_name -> netsy.peer.v1.ReadIndex
+	55, // 60: netsy.peer.v1.ForwardResponse.more:type_name -> netsy.peer.v1.ForwardResponse
+	3,  // 61: netsy.peer.v1.ForwardError.kind:type_name -> netsy.peer.v1.ForwardError.Kind
+	10, // 62: netsy.peer.v1.Vitals.LinksEntry.value:type_name -> netsy.peer.v1.Reading
+	9,  // 63: netsy.peer.v1.Vitals.MachinesEntry.value:type_name -> netsy.peer.v1.Machine
+	25, // 64: netsy.peer.v1.Peer.Heartbeats:input_type -> netsy.peer.v1.HeartbeatReply
+	27, // 65: netsy.peer.v1.Peer.PrepareEpoch:input_type -> netsy.peer.v1.PrepareEpochRequest
+	30, // 66: netsy.peer.v1.Peer.PushClusterState:input_type -> netsy.peer.v1.ClusterState
+	32, // 67: netsy.peer.v1.Peer.GetNodeState:input_type -> netsy.peer.v1.GetNodeStateRequest
+	36, // 68: netsy.peer.v1.Peer.RemoveVoter:input_type -> netsy.peer.v1.RemoveVoterRequest
+	38, // 69: netsy.peer.v1.Peer.StepDown:input_type -> netsy.peer.v1.StepDownRequest
+	19, // 70: netsy.peer.v1.Peer.SetQuota:input_type -> netsy.peer.v1.SetQuotaRequest
+	15, // 71: netsy.peer.v1.Peer.CopyRecords:input_type -> netsy.peer.v1.CopyRecordsRequest
+	41, // 72: netsy.peer.v1.Peer.Follow:input_type -> netsy.peer.v1.FollowRequest
+	52, // 73: netsy.peer.v1.Peer.Forward:input_type -> netsy.peer.v1.ForwardRequest
+	34, // 74: netsy.peer.v1.Election.ListMembers:input_type -> netsy.peer.v1.ListMembersRequest
+	24, // 75: netsy.peer.v1.Peer.Heartbeats:output_type -> netsy.peer.v1.Heartbeat
+	28, // 76: netsy.peer.v1.Peer.PrepareEpoch:output_type -> netsy.peer.v1.PrepareEpochResponse
+	31, // 77: netsy.peer.v1.Peer.PushClusterState:output_type -> netsy.peer.v1.PushClusterStateResponse
+	5,  // 78: netsy.peer.v1.Peer.GetNodeState:output_type -> netsy.peer.v1.NodeState
+	37, // 79: netsy.peer.v1.Peer.RemoveVoter:output_type -> netsy.peer.v1.RemoveVoterResponse
+	39, // 80: netsy.peer.v1.Peer.StepDown:output_type -> netsy.peer.v1.StepDownResponse
+	20, // 81: netsy.peer.v1.Peer.SetQuota:output_type -> netsy.peer.v1.SetQuotaResponse
+	16, // 82: netsy.peer.v1.Peer.CopyRecords:output_type -> netsy.peer.v1.CopyRecordsResponse
+	45, // 83: netsy.peer.v1.Peer.Follow:output_type -> netsy.peer.v1.FollowResponse
+	55, // 84: netsy.peer.v1.Peer.Forward:output_type -> netsy.peer.v1.ForwardResponse
+	35, // 85: netsy.peer.v1.Election.ListMembers:output_type -> netsy.peer.v1.ListMembersResponse
+	75, // [75:86] is the sub-list for method output_type
+	64, // [64:75] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_netsy_peer_v1_peer_proto_init() }
@@ -4860,18 +4933,18 @@ func file_netsy_peer_v1_peer_proto_init() {
 		return
 	}
 	file_netsy_peer_v1_peer_proto_msgTypes[1].OneofWrappers = []any{}
-	file_netsy_peer_v1_peer_proto_msgTypes[27].OneofWrappers = []any{}
-	file_netsy_peer_v1_peer_proto_msgTypes[36].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[28].OneofWrappers = []any{}
+	file_netsy_peer_v1_peer_proto_msgTypes[37].OneofWrappers = []any{
 		(*FollowRequest_Hello)(nil),
 		(*FollowRequest_Held)(nil),
 		(*FollowRequest_Receipt)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[40].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[41].OneofWrappers = []any{
 		(*FollowResponse_Agreement)(nil),
 		(*FollowResponse_Append)(nil),
 		(*FollowResponse_Behind)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[47].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[48].OneofWrappers = []any{
 		(*ForwardRequest_Txn)(nil),
 		(*ForwardRequest_Put)(nil),
 		(*ForwardRequest_DeleteRange)(nil),
@@ -4886,7 +4959,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 		(*ForwardRequest_Users)(nil),
 		(*ForwardRequest_OfCaller)(nil),
 	}
-	file_netsy_peer_v1_peer_proto_msgTypes[50].OneofWrappers = []any{
+	file_netsy_peer_v1_peer_proto_msgTypes[51].OneofWrappers = []any{
 		(*ForwardResponse_Response)(nil),
 		(*ForwardResponse_Lease)(nil),
 		(*ForwardResponse_Revision)(nil),
@@ -4899,7 +4972,7 @@ func file_netsy_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_netsy_peer_v1_peer_proto_rawDesc), len(file_netsy_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   55,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

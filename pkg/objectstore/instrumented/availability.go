@@ -22,6 +22,7 @@ type Availability struct {
 	late atomic.Int32 // the number of reads that have been waiting for at least lateAfter
 
 	uploads uploads
+	date    atomic.Pointer[date] // from the last response to a read
 }
 
 // Reach is the former name of [Availability].

@@ -34,7 +34,7 @@ func (s *store) Reopen(ctx context.Context) error {
 func (s *store) Get(ctx context.Context, key string) (*objectstore.Object, error) {
 	defer s.m.Reach.await()()
 	start := time.Now()
-	o, err := s.inner.Get(ctx, key)
+	o, err := s.inner.Get(s.m.Reach.dated(ctx), key)
 	return s.opened(start, o, err)
 }
 
@@ -94,7 +94,7 @@ func (s *store) Delete(ctx context.Context, key string, cond objectstore.Conditi
 
 func (s *store) List(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
 	start := time.Now()
-	p, err := s.inner.List(ctx, prefix, startAfter, limit)
+	p, err := s.inner.List(s.m.Reach.dated(ctx), prefix, startAfter, limit)
 	s.m.observe("list", start, err)
 	return p, err
 }
@@ -102,7 +102,7 @@ func (s *store) List(ctx context.Context, prefix, startAfter string, limit int) 
 func (s *store) Stat(ctx context.Context, key string) (objectstore.Info, error) {
 	defer s.m.Reach.await()()
 	start := time.Now()
-	info, err := s.inner.Stat(ctx, key)
+	info, err := s.inner.Stat(s.m.Reach.dated(ctx), key)
 	s.m.observe("stat", start, err)
 	return info, err
 }

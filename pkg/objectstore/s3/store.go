@@ -143,6 +143,9 @@ func loadAWS(ctx context.Context, cfg Config, t *transport.Transport) (aws.Confi
 	if cfg.Credentials != nil {
 		options = append(options, config.WithCredentialsProvider(cfg.Credentials))
 	}
+	options = append(options, config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) {
+		o.ExpiryWindow = max(o.ExpiryWindow, 5*time.Second) // or they could expire on the way to the server
+	}))
 	ac, err := config.LoadDefaultConfig(ctx, options...)
 	if err != nil {
 		hint := fmt.Sprintf("the AWS configuration can't be used: %v", err)
