@@ -23,6 +23,10 @@ type link struct {
 	answer  atomic.Pointer[pb.NodeState] // nil if the last probe failed
 	heard   atomic.Pointer[time.Time]    // when a probe last succeeded; nil if none has
 	machine atomic.Pointer[pb.Machine]   // from that probe
+
+	// slowStart is set while connections need a second or more for their first answer. Behind a
+	// proxy, one step includes two round trips. Only probeLink uses it.
+	slowStart bool
 }
 
 // answersAsPrimary reports whether a peer answered its last probe as the active Primary.
@@ -101,8 +105,13 @@ func (m *Monitor) probeLink(ctx context.Context, nodeID string, l *link) bool {
 	}
 	// The first call includes the handshakes. It isn't timed, and each step restarts its timeout.
 	every := fitness.Network.ProbeEvery()
-	turn, cancel := progress.WithTimeout(ctx, every, nil)
+	began, patience := time.Now(), every
+	if l.slowStart {
+		patience *= 2
+	}
+	turn, cancel := progress.WithTimeout(ctx, patience, nil)
 	defer cancel()
+	turn, steps := progress.Track(turn)
 	client, conn, err := m.cfg.Dialer.Dial(turn, registry.NodeRef{NodeID: nodeID}, address)
 	if err != nil {
 		return false
@@ -124,7 +133,9 @@ func (m *Monitor) probeLink(ctx context.Context, nodeID string, l *link) bool {
 			l.machine.Store(answer.GetVitals().GetMachines()[nodeID])
 			return nil
 		})
-		cancel()
+		if cancel(); i == 0 {
+			l.slowStart = steps.Position() > 0 && time.Since(began) >= every
+		}
 		select {
 		case <-next:
 		case <-ctx.Done():

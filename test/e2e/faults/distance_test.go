@@ -20,6 +20,7 @@ func TestFailoverAtADistance(t *testing.T) {
 	c.startAll()
 	c.AwaitVoters()
 	c.awaitStandby()
+	time.Sleep(10 * time.Second) // for the spare connections, which no page shows
 	old, began := c.AwaitPrimary(), time.Now()
 	old.Kill()
 	primary := c.AwaitNewPrimary(old)
