@@ -23,7 +23,7 @@ type site struct {
 
 func newSite(t *testing.T, storage func(role, prefix string) map[string]any) *site {
 	t.Helper()
-	return &site{t: t, storage: storage, Cluster: cluster.New(t, cluster.WithCA(),
+	return &site{t: t, storage: storage, Cluster: cluster.New(t, cluster.InDirectory(), cluster.WithCA(),
 		cluster.FastFailover(), cluster.EtcdAPI(),
 		cluster.Set("compaction_interval", "1s"),
 		cluster.Set("elector.deregistration_timeout", "2s"),

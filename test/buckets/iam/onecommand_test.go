@@ -85,7 +85,7 @@ func TestGCSOneCommand(t *testing.T) {
 }
 
 func runOneCommand(t *testing.T, g *gate, scheme string, grants []Grant) {
-	c := &site{t: t, Cluster: cluster.New(t)}
+	c := &site{t: t, Cluster: cluster.New(t, cluster.InDirectory())}
 	node := c.Node("node-1")
 	url := scheme + "://" + bucketName + "/" + keyPrefix + "?endpoint=" + g.front(oneCommand, keyPrefix, grants)
 	for range 2 {

@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"io"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/test/internal/cloud"
 )
@@ -21,6 +24,9 @@ type remote struct {
 
 // networkTimeout is the stores' timeout in these tests, so that a slow transfer outlasts it.
 const networkTimeout = 2 * time.Second
+
+// credentialsLast makes S3's client renew them every second.
+const credentialsLast = 6 * time.Second
 
 // TestNetwork checks each provider under the faults of real networks.
 func TestNetwork(t *testing.T) {
@@ -61,13 +67,14 @@ func TestNetwork(t *testing.T) {
 			t.Run("new authority", r.newAuthority)
 			if name != "Azure" { // its emulator is used with the account's key
 				t.Run("credentials hang", r.credentialsHang)
+				t.Run("credentials expire", r.credentialsExpire)
 			}
 		})
 	}
 }
 
 func frontOf(t *testing.T, target string) *cloud.Front {
-	front := cloud.Start(t, target, cloud.Options{HTTP2: true, CredentialsLast: time.Second})
+	front := cloud.Start(t, target, cloud.Options{HTTP2: true, CredentialsLast: credentialsLast})
 	setenv(t, front.Env())
 	return front
 }
@@ -153,4 +160,21 @@ func (r remote) credentialsHang(t *testing.T) {
 		}
 	}
 	r.eventually(t)
+}
+
+func (r remote) credentialsExpire(t *testing.T) {
+	time.Sleep(credentialsLast)
+	client := &http.Client{Transport: &transport.Transport{CABundle: r.front.Bundle}}
+	defer client.CloseIdleConnections()
+	resp, err := client.Get(r.front.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if body, _ := io.ReadAll(resp.Body); !bytes.Contains(body, []byte("ExpiredToken")) {
+		t.Errorf("a request without new credentials got %q, want a refusal", body)
+	}
+	if err := r.create(t, 1); err != nil {
+		t.Errorf("got %v, want success with new credentials", err)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -23,11 +24,14 @@ func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 type accident struct {
 	name  string
 	nodes int
+	needs []cluster.Option
 	story func(s *scene)
 }
 
+var inDirectory = []cluster.Option{cluster.InDirectory()}
+
 var accidents = []accident{
-	{"most disks are lost", 3, func(s *scene) {
+	{"most disks are lost", 3, nil, func(s *scene) {
 		primary := s.AwaitPrimary()
 		s.KillAll()
 		for _, n := range cluster.Except(s.Nodes(), primary) {
@@ -36,27 +40,27 @@ var accidents = []accident{
 		s.StartAll()
 		s.follow("and 1 is fit")
 	}},
-	{"the bucket was emptied a moment ago", 2, func(s *scene) {
+	{"the bucket was emptied a moment ago", 2, nil, func(s *scene) {
 		s.whilePaused(s.emptyBucket)
 		s.follow("--from-nodes")
 	}},
-	{"a move was interrupted, seen from the old bucket", 1, func(s *scene) {
+	{"a move was interrupted, seen from the old bucket", 1, nil, func(s *scene) {
 		next := s.interruptMove()
 		s.follow("retired")
 		s.UseBucket(next)
 		s.StartAll()
 	}},
-	{"a move was interrupted, seen from the new bucket", 1, func(s *scene) {
+	{"a move was interrupted, seen from the new bucket", 1, nil, func(s *scene) {
 		s.UseBucket(s.interruptMove())
 		s.follow("prepared or interrupted")
 		s.StartAll()
 	}},
-	{"one disk is lost", 3, func(s *scene) {
+	{"one disk is lost", 3, nil, func(s *scene) {
 		replica := cluster.Except(s.Nodes(), s.AwaitPrimary())[0]
 		replica.Wipe()
 		replica.Start()
 	}},
-	{"the bucket was rolled back", 1, func(s *scene) {
+	{"the bucket was rolled back", 1, inDirectory, func(s *scene) {
 		s.StopAll()
 		s.must(os.CopyFS(s.Path("old"), os.DirFS(s.Bucket.Dir)))
 		s.StartAll()
@@ -69,20 +73,20 @@ var accidents = []accident{
 		s.follow("old copy")
 	}},
 	// Far from the first accident, because both jump over millions of revisions, which takes processor time.
-	{"the bucket and a machine are lost", 2, func(s *scene) {
+	{"the bucket and a machine are lost", 2, nil, func(s *scene) {
 		s.KillAll()
 		s.emptyBucket()
 		s.Remove(s.Node("node-2"))
 		s.StartAll()
 		s.follow("only on node-2")
 	}},
-	{"the bucket is lost, and a disk is left", 1, func(s *scene) {
+	{"the bucket is lost, and a disk is left", 1, inDirectory, func(s *scene) {
 		s.KillAll()
 		s.emptyBucket()
 		s.follow("emptied", "--data-dir", s.first.DataDir)
 		s.beginIn(s.Bucket.Dir + "-rescued")
 	}},
-	{"an empty node started first on an emptied bucket", 1, func(s *scene) {
+	{"an empty node started first on an emptied bucket", 1, inDirectory, func(s *scene) {
 		s.KillAll()
 		s.emptyBucket()
 		s.Node("node-2").Start().AwaitActive()
@@ -90,7 +94,7 @@ var accidents = []accident{
 		s.follow("a new cluster has begun", "--data-dir", s.first.DataDir)
 		s.beginIn(s.Bucket.Dir + "-rescued")
 	}},
-	{"an old disk meets a restored bucket", 1, func(s *scene) {
+	{"an old disk meets a restored bucket", 1, nil, func(s *scene) {
 		s.StopAll()
 		next := cluster.Directory(s.t)
 		s.Ctl("restore", "--at", "now", "--into", next.Dir)
@@ -98,21 +102,21 @@ var accidents = []accident{
 		s.follow("filled by a restore", "--data-dir", s.first.DataDir)
 		s.StartAll()
 	}},
-	{"only the second bucket is left", 1, func(s *scene) {
+	{"only the second bucket is left", 1, inDirectory, func(s *scene) {
 		s.Ctl("backup", "--into", s.Path("copy"))
 		s.KillAll()
 		s.must(os.RemoveAll(s.Bucket.Dir))
 		s.follow("holds a copy", "--bucket", s.Path("copy"))
 		s.beginIn(s.Bucket.Dir)
 	}},
-	{"a chunk is damaged", 1, func(s *scene) {
+	{"a chunk is damaged", 1, nil, func(s *scene) {
 		s.putObject(objectlog.ChunkKey(3), "junk")
 		s.must(says(s.TryCtl("bucket", "verify").Stdout, "Run: netsyctl cluster recover --from-nodes"))
 		s.follow("can't be restored", "--check") // the cluster's own check is minutes away
 		s.must(says(s.Ctl("status"), "damage in its older history: "+objectlog.ChunkKey(3)))
 		s.Node("node-2").Start()
 	}},
-	{"stray objects stop the election", 1, func(s *scene) {
+	{"stray objects stop the election", 1, nil, func(s *scene) {
 		s.StopAll()
 		for _, key := range []string{"chunks/notes.txt", "snapshots/notes", "nodes/notes"} {
 			s.putObject(key, "mine")
@@ -141,7 +145,7 @@ func TestStatusFixesEveryAccident(t *testing.T) {
 			wg.Go(func() {
 				defer func() { <-slots }()
 				t.Run(a.name+" "+trust, func(t *testing.T) {
-					s := newScene(t, append(options, cluster.Nodes(a.nodes))...)
+					s := newScene(t, append(slices.Concat(options, a.needs), cluster.Nodes(a.nodes))...)
 					a.story(s)
 					s.isWhole()
 				})
@@ -155,7 +159,7 @@ func TestStatusFixesEveryAccident(t *testing.T) {
 // through the empty bucket.
 func TestAdviceOfANode(t *testing.T) {
 	t.Parallel()
-	s := newScene(t, cluster.Nodes(1))
+	s := newScene(t, cluster.InDirectory(), cluster.Nodes(1))
 	s.KillAll()
 	s.emptyBucket()
 	command := "netsyctl cluster recover --bucket " + s.Bucket.Dir
@@ -192,7 +196,7 @@ func TestRenamedChunkStays(t *testing.T) {
 
 func TestBucketCreatesNoObjects(t *testing.T) {
 	t.Parallel()
-	s := newScene(t, cluster.Nodes(1), cluster.Store(cluster.S3(t)))
+	s := newScene(t, cluster.Nodes(1))
 	s.first.SetBucketFault(cluster.NoCreates)
 	var wg sync.WaitGroup
 	t.Cleanup(wg.Wait)

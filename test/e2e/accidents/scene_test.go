@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/s3server"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
@@ -81,6 +82,9 @@ func (s *scene) follow(text string, flags ...string) {
 	cmd := exec.CommandContext(s.t.Context(), "bash", "-c", `netsyctl() { "$0" "$@"; }; `+got.Findings[0].Command, tools.Path(s.t, "netsyctl"))
 	cmd.Dir, cmd.Stdin = s.cwd, strings.NewReader(got.ClusterID+"\n")
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.cwd, "NETSY_CONTEXT=other", "NETSY_BUCKET=" + filepath.Join(s.cwd, "other")}
+	for name, value := range s3server.Env() {
+		cmd.Env = append(cmd.Env, name+"="+value)
+	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		s.t.Fatalf("%v\n%v: %s", got.Findings[0], err, out)
 	}

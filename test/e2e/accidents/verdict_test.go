@@ -35,7 +35,7 @@ func (s *scene) awaitVerdict(exit int, verdict findings.Verdict, text string) {
 
 func TestStatusOfFailingBucket(t *testing.T) {
 	t.Parallel()
-	s := newScene(t, cluster.Nodes(1), cluster.Store(cluster.S3(t)))
+	s := newScene(t, cluster.Nodes(1))
 	s.Bucket.SetFault(cluster.OverQuota)
 	s.awaitVerdict(3, findings.Down, "The bucket takes no writes: the quota")
 	s.Bucket.SetFault(cluster.NoFault)

@@ -61,7 +61,7 @@ func TestLostRegion(t *testing.T) {
 // TestOtherAccount copies with a process that must not write the source, and once with netsyctl.
 func TestOtherAccount(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.WithCA(), cluster.Nodes(1), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Named("named"))
+	c := cluster.Start(t, cluster.InDirectory(), cluster.WithCA(), cluster.Nodes(1), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI(), cluster.Named("named"))
 	put, err := c.Etcd().Put(t.Context(), "key", "value")
 	must(t, err)
 	second, third := cluster.Directory(t), cluster.Directory(t)

@@ -122,7 +122,7 @@ func move(t *testing.T, c *cluster.Cluster, to *cluster.Bucket, beforeStart func
 func TestMoveQuorum(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1), cluster.Compactors(1),
-		cluster.Store(cluster.S3(t)), cluster.EtcdAPI(),
+		cluster.EtcdAPI(),
 		cluster.Local()) // so that the members have the same addresses on both buckets
 	etcd, old := c.Etcd(), c.Bucket
 	lease, err := etcd.Grant(t.Context(), 600)

@@ -49,14 +49,8 @@ var bucketFaults = []cluster.Fault{cluster.Throttling, cluster.LostReplies, clus
 // netsy-node --bucket at the default settings, unless the options come from withCA.
 func newCluster(t testing.TB, opts ...cluster.Option) *site {
 	t.Helper()
-	return newClusterOn(t, cluster.S3(t), opts...)
-}
-
-// newClusterOn is newCluster with a given bucket, or with a directory if that is nil.
-func newClusterOn(t testing.TB, bucket *cluster.Bucket, opts ...cluster.Option) *site {
-	t.Helper()
 	usual := []cluster.Option{
-		cluster.Named("netsy"), cluster.Store(bucket), cluster.Proxies(),
+		cluster.Named("netsy"), cluster.Proxies(),
 		cluster.Env("NETSY_LOG_LEVEL", "debug"),
 	}
 	c := &site{t: t, ctx: t.Context(), Cluster: cluster.New(t, append(usual, opts...)...)}

@@ -25,7 +25,7 @@ var compactorMoments = []string{"event=snapshot_written", "event=compactor_step"
 func TestKilledCompactor(t *testing.T) {
 	t.Parallel()
 	often := cluster.Set("snapshot", map[string]any{"threshold_records": 20, "retention": "10m", "keep": 2})
-	c := newClusterOn(t, nil, withCA(1, 0, often)...)
+	c := newCluster(t, withCA(1, 0, often, cluster.InDirectory())...)
 	c.freed = true
 	rnd := random(t)
 	node := c.Node("node-1").Start("--with-elector")

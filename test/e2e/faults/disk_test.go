@@ -58,7 +58,7 @@ func TestFullDisks(t *testing.T) {
 // report the cause.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	c := newClusterOn(t, nil, cluster.Nodes(1))
+	c := newCluster(t, cluster.Nodes(1))
 	node := c.Node("node-1")
 	if err := node.MountDisk(24 << 20); err != nil {
 		tools.Unable(t, "%v", err)
@@ -135,7 +135,7 @@ func stopsAcknowledging(t testing.TB, ctx context.Context, h *check.History) {
 // and exit, and the next start must recover.
 func TestFileSizeLimit(t *testing.T) {
 	t.Parallel()
-	c := newClusterOn(t, nil, cluster.Nodes(1))
+	c := newCluster(t, cluster.Nodes(1))
 	u, node := c.serve(), c.Node("node-1")
 	for range 2 {
 		u.more(50)

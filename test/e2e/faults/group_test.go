@@ -57,7 +57,7 @@ func plainAndEncrypted(t *testing.T, run func(g *group, half int)) {
 	for half, name := range []string{"plain", "encrypted"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			opts := []cluster.Option{cluster.Named("netsy"), cluster.Store(cluster.S3(t)), cluster.Proxies()}
+			opts := []cluster.Option{cluster.Named("netsy"), cluster.Proxies()}
 			if name == "encrypted" {
 				opts = append(opts, cluster.Encrypted())
 			}

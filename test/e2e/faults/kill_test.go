@@ -21,7 +21,7 @@ var moments = []string{
 // restarts have an empty data directory.
 func TestKilledNode(t *testing.T) {
 	t.Parallel()
-	c, rnd := newClusterOn(t, nil, cluster.Nodes(1)), random(t)
+	c, rnd := newCluster(t, cluster.Nodes(1)), random(t)
 	u, node := c.serve(), c.Node("node-1")
 	for round := range rounds(16) {
 		moment := moments[round%len(moments)]

@@ -48,7 +48,7 @@ type keeper struct {
 // TestManyLeases checks that renewing ten thousand leases through three nodes writes to neither disks nor object
 // storage. No lease may be lost, shortened or revived by a failover or handover.
 func TestManyLeases(t *testing.T) {
-	c := newClusterOn(t, nil, withCA(3, 1, cluster.EtcdAPI())...)
+	c := newCluster(t, withCA(3, 1, cluster.EtcdAPI(), cluster.InDirectory())...)
 	ctx := t.Context()
 	count := 10_000
 	if testing.Short() {

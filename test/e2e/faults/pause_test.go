@@ -6,8 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,7 +20,10 @@ import (
 // been elected and has acknowledged writes. Finally it kills the Primary, whose successor must catch up.
 func TestPausedPrimary(t *testing.T) {
 	t.Parallel()
-	for name, opts := range map[string][]cluster.Option{"three": {cluster.Nodes(3)}, "two with a CA": withCA(2, 1)} {
+	for name, opts := range map[string][]cluster.Option{
+		"three":         {cluster.Nodes(3)},
+		"two with a CA": withCA(2, 1),
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, opts...)
@@ -53,7 +55,6 @@ func (u *use) pausePrimary(round int) {
 	epoch := active.AwaitActive().Epoch
 	under := impatientLoad(t, u.h, u.clients[active], fmt.Sprint("under-way", round))
 	under.More(t, c.ctx, 100)
-	c.awaitLease() // the paused node must not use this lease later
 
 	active.Pause()
 	began := time.Now()
@@ -73,18 +74,22 @@ func (u *use) pausePrimary(round int) {
 	late.Abort()
 }
 
-var leaseGranted = regexp.MustCompile(`(?m)^netsy_elector_leases_total [1-9]`)
-
-// awaitLease waits until an elector has granted read leases.
-func (c *site) awaitLease() {
-	c.t.Helper()
-	granted := func(m *cluster.Member) bool { return leaseGranted.MatchString(m.Page("/metrics")) }
-	c.Await("a read lease is granted", func(context.Context) error {
-		if !slices.ContainsFunc(c.Members(), granted) {
-			return errors.New("none is")
+// Without a quorum the Primary reads under a lease, which it must not use after a pause.
+func TestPausedLeaseHolder(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, withCA(2, 1, cluster.Set("replication.quorum", 0))...)
+	c.useEtcdAPI()
+	c.startAll()
+	c.AwaitReady()
+	u, primary := c.use(t), c.AwaitPrimary()
+	c.Await("the Primary holds a read lease", func(context.Context) error {
+		if page := primary.Page("/healthz"); !strings.Contains(page, `"read_lease":true`) {
+			return errors.New(page)
 		}
 		return nil
 	})
+	u.pausePrimary(0)
+	u.conclude()
 }
 
 // impatientLoad starts writers with no pause and a long timeout, so that writes are always in flight.

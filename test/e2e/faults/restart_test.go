@@ -20,7 +20,7 @@ func TestGracefulRestart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newClusterOn(t, nil, opts...)
+			c := newCluster(t, opts...)
 			u, node := c.serve(), c.Node("node-1")
 			node.Kill()
 			node.Start().AwaitActive()

@@ -12,7 +12,7 @@ import (
 // TestSeaweedFS kills the Primary, and then everything, over a SeaweedFS bucket with versioning.
 func TestSeaweedFS(t *testing.T) {
 	t.Parallel()
-	c := newClusterOn(t, cluster.BucketOn(t, s3server.SeaweedFS(t, true)), cluster.Nodes(3))
+	c := newCluster(t, cluster.Store(cluster.BucketOn(t, s3server.SeaweedFS(t, true))), cluster.Nodes(3))
 	u := c.serve()
 	first := c.AwaitPrimary()
 	first.Kill()

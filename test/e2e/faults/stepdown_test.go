@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/transfer"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -20,7 +21,7 @@ import (
 // become Primary again.
 func TestStepDown(t *testing.T) {
 	t.Parallel()
-	c := newClusterOn(t, nil, withCA(3, 1)...)
+	c := newCluster(t, withCA(3, 1, cluster.InDirectory())...) // this process runs netsyctl, and has no credentials
 	u := c.serve()
 	worst := 0.0
 	for i := range rounds(4) {

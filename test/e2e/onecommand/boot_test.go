@@ -50,7 +50,7 @@ func TestCredentialsComeLateAndChange(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	write := func(name, value string) { must(t, os.WriteFile(filepath.Join(dir, name), []byte(value), 0o600)) }
-	c := cluster.New(t, cluster.Nodes(2), cluster.Store(cluster.S3(t)), cluster.Env("NETSY_CREDENTIALS_DIR", dir))
+	c := cluster.New(t, cluster.Nodes(2), cluster.Env("NETSY_CREDENTIALS_DIR", dir))
 	c.StartAll()
 	c.Node("node-1").AwaitHealth("/readyz", "says why it waits", func(h proc.Health) bool { return strings.Contains(h.Reason, "no credentials") })
 	write("AWS_ACCESS_KEY_ID", s3server.AccessKey)
@@ -74,7 +74,7 @@ func TestCredentialsComeLateAndChange(t *testing.T) {
 // bucket.
 func TestTwinsStartTogether(t *testing.T) {
 	t.Parallel()
-	c := cluster.New(t, cluster.Nodes(3), cluster.Store(cluster.S3(t)), cluster.Env("NETSY_NODE_ID", "same"))
+	c := cluster.New(t, cluster.Nodes(3), cluster.Env("NETSY_NODE_ID", "same"))
 	c.StartAll()
 	twins := c.Nodes()
 	c.Await("one twin is left, and answers netsyctl", func(context.Context) error {

@@ -74,7 +74,7 @@ type network struct {
 func newNetwork(t *testing.T) *network {
 	const own = "10.77.0.254"
 	command(t, "sh", "-ec", "ip link add name switch type bridge; ip addr add "+own+"/24 dev switch; ip link set switch up")
-	n := &network{t: t, Cluster: cluster.New(t, cluster.Store(cluster.S3(t)), cluster.Local())}
+	n := &network{t: t, Cluster: cluster.New(t, cluster.Local())}
 	loopback, err := url.Parse(n.Bucket.Storage()["endpoint"].(string))
 	must(t, err)
 	server := httptest.NewUnstartedServer(httputil.NewSingleHostReverseProxy(loopback))

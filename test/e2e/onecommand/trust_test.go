@@ -38,7 +38,7 @@ func TestRevokedNode(t *testing.T) {
 // TestAnotherCluster checks that a copy of the bucket, which any reader could make, grants no access to the cluster.
 func TestAnotherCluster(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1))
+	c := cluster.Start(t, cluster.InDirectory(), cluster.Nodes(1))
 	copied := c.Path("copy")
 	for _, dir := range []string{"nodes", "trust"} {
 		must(t, os.CopyFS(filepath.Join(copied, dir), os.DirFS(filepath.Join(c.Bucket.Dir, dir))))
@@ -88,7 +88,7 @@ func TestKindOfTrust(t *testing.T) {
 // TestEmptiedBucket: the nodes publish their certificates again, so that netsyctl can rebuild the bucket from them.
 func TestEmptiedBucket(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(3), cluster.Store(cluster.S3(t)))
+	c := cluster.Start(t, cluster.Nodes(3))
 	awaitPut(c, c.Node("node-1"), "before")
 	store := c.Bucket.Open()
 	must(t, objectstore.ListAll(t.Context(), store, "", "", func(o objectstore.Info) error {

@@ -44,7 +44,7 @@ type machine struct {
 }
 
 func startGroup(t *testing.T) *group {
-	g := &group{t: t, Cluster: cluster.New(t, cluster.Named("netsy"), cluster.Store(cluster.S3(t)), cluster.Proxies())}
+	g := &group{t: t, Cluster: cluster.New(t, cluster.Named("netsy"), cluster.Proxies())}
 	for range groupSize {
 		g.launch(newEndpoint(t))
 	}

@@ -164,7 +164,7 @@ func TestBadStart(t *testing.T) {
 }
 
 func (b badStart) run(t *testing.T) {
-	c := newCluster(t)
+	c := newCluster(t, cluster.InDirectory())
 	m := c.Node("node-1")
 	if b.elector {
 		m = c.Elector("elector-1")

@@ -8,7 +8,7 @@ import (
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// site is a cluster whose bucket is a directory, and the test that it belongs to.
+// site is a cluster, and the test that it belongs to.
 type site struct {
 	*cluster.Cluster
 	t testing.TB

@@ -41,3 +41,15 @@ func TestReadOnlyDisk(t *testing.T) {
 		t.Errorf("the message is %q, want it to name NETSY_DATA_DIR and the read-only file system", message)
 	}
 }
+
+func TestNoFreeInodes(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	dir := c.smallDisk("node-1", 8<<20, 0)
+	testutil.Must(t, unix.Mount("", dir, "", unix.MS_REMOUNT, "nr_inodes=2")) // the root, and the lock
+	node := c.Node("node-1")
+	testutil.Equal(t, "the exit status", node.Run(), 1)
+	if message := node.Out.LastParagraph(); !strings.Contains(message, "free inodes") {
+		t.Errorf("the message is %q, want it to mention free inodes", message)
+	}
+}

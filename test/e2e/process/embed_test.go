@@ -60,7 +60,7 @@ func embedPage(t *testing.T) {
 // TestEmbeddedMemberJoins: a member in this process joins a netsy-node, takes over from it, and hands back to a new disk.
 func TestEmbeddedMemberJoins(t *testing.T) {
 	t.Parallel()
-	c := cluster.Start(t, cluster.Nodes(1), cluster.Store(cluster.Directory(t)))
+	c := cluster.Start(t, cluster.Nodes(1), cluster.InDirectory())
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	member, err := embed.Start(ctx, embed.Config{Bucket: c.Bucket.URL(), DataDir: t.TempDir(), Name: "embedded", Log: t.Output()})

@@ -90,7 +90,7 @@ func (s secrets) check(t testing.TB, where string, out []byte) {
 // all its output.
 func TestNoSecretIsLogged(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
+	c := newCluster(t, cluster.InDirectory())
 	for id, format := range map[string]string{"node-1": "text", "node-2": "json"} {
 		c.Node(id).Env = map[string]string{
 			"NETSY_LOG_LEVEL": "trace", "NETSY_LOG_FORMAT": format,
@@ -140,7 +140,7 @@ func TestNoSecretIsLogged(t *testing.T) {
 // does for a bad signature.
 func TestNoSecretInStorageErrors(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
+	c := newCluster(t, cluster.InDirectory())
 	var asked atomic.Int64
 	refuse := func(w http.ResponseWriter, r *http.Request) {
 		switch asked.Add(1) % 5 {

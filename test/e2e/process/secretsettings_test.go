@@ -22,6 +22,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/test/internal/cluster"
 	"github.com/netsy-io/netsy/test/internal/proc"
 )
 
@@ -41,7 +42,7 @@ type misplaced struct {
 // TestNoSecretInAnySetting puts a private key and a signed URL with a password into every flag, variable, argument and
 // field of all four programs. It also makes every provider fail, and searches all output.
 func TestNoSecretInAnySetting(t *testing.T) {
-	m := &misplaced{site: newCluster(t)}
+	m := &misplaced{site: newCluster(t, cluster.InDirectory())}
 	m.Node("node-1")
 	m.secrets = newSecrets(m.site)
 	b, err := os.ReadFile(m.Path("node-1.key"))

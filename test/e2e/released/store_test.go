@@ -64,7 +64,7 @@ func open(t *testing.T, release string, withDataDir bool, opts ...cluster.Option
 
 func unpack(t *testing.T, release string, opts ...cluster.Option) *stored {
 	t.Helper()
-	c := &stored{Cluster: cluster.New(t, append(opts, cluster.Named(clusterID))...)}
+	c := &stored{Cluster: cluster.New(t, append(opts, cluster.InDirectory(), cluster.Named(clusterID))...)}
 	if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", c.Dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

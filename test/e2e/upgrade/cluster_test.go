@@ -30,7 +30,7 @@ func newCluster(t testing.TB, opts ...cluster.Option) *mixed {
 	if why := skip(); why != "" {
 		t.Skip(why)
 	}
-	c := cluster.New(t, append(opts, cluster.Env("NETSY_LOG_LEVEL", "debug"))...)
+	c := cluster.New(t, append(opts, cluster.InDirectory(), cluster.Env("NETSY_LOG_LEVEL", "debug"))...)
 	ctx, cancel := proc.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return &mixed{Cluster: c, t: t, ctx: ctx, versions: map[*cluster.Member]version{}}

@@ -42,6 +42,7 @@ type Front struct {
 	next          http.Handler
 	cert          atomic.Pointer[tls.Certificate]
 	ignoreRenewal atomic.Bool
+	expiry        atomic.Pointer[time.Time] // of the last credentials that were issued
 }
 
 // Start puts a Front before the server at the URL target.
@@ -91,11 +92,16 @@ func (f *Front) serve(w http.ResponseWriter, r *http.Request) {
 	if mathrand.IntN(50) == 0 {
 		latency *= 5
 	}
+	expired := f.expired()
 	time.Sleep(latency)
 	switch r.URL.Path {
 	case stsPath, stsPath + "/", tokenPath:
 		f.renew(w, r)
 	default:
+		if expired {
+			refuseExpired(w, r)
+			return
+		}
 		f.next.ServeHTTP(w, r)
 	}
 }

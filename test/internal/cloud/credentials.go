@@ -23,8 +23,7 @@ const (
 )
 
 // AWSRole returns the variables with which a process gets the given key through a web identity, as
-// on EKS, and must get it again whenever it expires. The S3 servers know no sessions, so they would
-// still accept an expired key.
+// on EKS, and must get it again whenever it expires.
 func (f *Front) AWSRole(t testing.TB, accessKey, secretKey string) []string {
 	t.Helper()
 	token := filepath.Join(filepath.Dir(f.Bundle), "token")
@@ -62,11 +61,29 @@ func (f *Front) IgnoreNextRenewal() { f.ignoreRenewal.Store(true) }
 // WillIgnoreRenewal reports whether that request is still to come.
 func (f *Front) WillIgnoreRenewal() bool { return f.ignoreRenewal.Load() }
 
+// expired reports whether even the newest credentials have expired. The servers know no sessions,
+// but a Front has only one client.
+func (f *Front) expired() bool {
+	expiry := f.expiry.Load()
+	return expiry != nil && time.Now().After(*expiry)
+}
+
+func refuseExpired(w http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, r.Body)
+	if strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ") {
+		http.Error(w, `{"error":{"code":401,"message":"Invalid Credentials"}}`, http.StatusUnauthorized)
+		return
+	}
+	http.Error(w, "<Error><Code>ExpiredToken</Code></Error>", http.StatusBadRequest)
+}
+
 func (f *Front) renew(w http.ResponseWriter, r *http.Request) {
+	expiry := time.Now().Add(f.opts.CredentialsLast)
 	switch {
 	case f.ignoreRenewal.Swap(false):
 		_, _ = io.Copy(io.Discard, r.Body) // only then does the server notice that the client has left
 		<-r.Context().Done()
+		return
 	case r.URL.Path == tokenPath:
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprintf(w, `{"access_token":"token","token_type":"Bearer","expires_in":%.0f}`, f.opts.CredentialsLast.Seconds())
@@ -75,6 +92,7 @@ func (f *Front) renew(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials>
 <AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s</SecretAccessKey><SessionToken></SessionToken><Expiration>%s</Expiration>
 </Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`,
-			accessKey, secretKey, time.Now().Add(f.opts.CredentialsLast).UTC().Format(time.RFC3339Nano))
+			accessKey, secretKey, expiry.UTC().Format(time.RFC3339Nano))
 	}
+	f.expiry.Store(&expiry)
 }

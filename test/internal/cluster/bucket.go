@@ -135,7 +135,7 @@ func (b *Bucket) SetFault(f Fault) {
 func (b *Bucket) needServer() {
 	b.t.Helper()
 	if b.Server == nil {
-		b.t.Fatal("a directory can't be made to fail: use cluster.Store(cluster.S3(t))")
+		b.t.Fatal("a directory can't be made to fail: use an S3 server")
 	}
 }
 

@@ -30,6 +30,7 @@ const (
 	NoCreates   Fault = "no creates"   // requests to create an object get 503, and all others work
 	OverQuota   Fault = "over quota"   // every PUT gets Ceph's 403 QuotaExceeded
 	ReadOnly    Fault = "read-only"    // writes and deletions get 403 AccessDenied
+	WrongClock  Fault = "wrong clock"  // the server is an hour behind, and refuses all signatures
 	Slow        Fault = "slow"         // each request takes up to a second
 	Narrow      Fault = "narrow"       // each upload gets 1 MiB a second
 	Hanging     Fault = "hanging"      // requests block until the fault ends; cancelled ones are dropped
@@ -39,7 +40,7 @@ const (
 // A member's view of an S3 server, unless the cluster is [Local]. Like S3, it offers no HTTP/2.
 const (
 	cloudLatency     = 30 * time.Millisecond
-	cloudCredentials = 10 * time.Second // so that every test sees them expire
+	cloudCredentials = 15 * time.Second // so that every test sees them expire
 )
 
 // bucketProxy injects faults between one client and an S3 server.
@@ -115,6 +116,10 @@ func (p *bucketProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	case fault == ReadOnly && r.Method != http.MethodGet && r.Method != http.MethodHead:
 		refuse(w, http.StatusForbidden, "AccessDenied", "Access Denied")
+		return
+	case fault == WrongClock:
+		w.Header().Set("Date", time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat))
+		refuse(w, http.StatusForbidden, "RequestTimeTooSkewed", "")
 		return
 	case fault == OverQuota && r.Method == http.MethodPut:
 		refuse(w, http.StatusForbidden, "QuotaExceeded", "")

@@ -87,8 +87,12 @@ func New(t testing.TB, opts ...Option) *Cluster {
 		t: t, opts: o, stalls: watchStalls(t), members: map[string]*Member{}, lost: map[Disk]bool{},
 	}
 	c.ctl = tools.Path(t, "netsyctl") // now, because building it in the midst of a test would prolong an outage
-	if c.Bucket == nil {
+	switch {
+	case c.Bucket != nil:
+	case o.inDirectory:
 		c.Bucket = directoryAt(t, c.Path("objects"))
+	default:
+		c.Bucket = S3(t)
 	}
 	c.verifyAtEnd(c.Bucket)
 	if o.proxies {

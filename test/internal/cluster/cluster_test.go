@@ -15,7 +15,7 @@ func TestMain(m *testing.M) { os.Exit(proc.Main(m)) }
 
 // TestHarness uses each part of the harness once, and checks that its faults reach the processes.
 func TestHarness(t *testing.T) {
-	c := Start(t, WithCA(), Nodes(3), Electors(1), Compactors(1), Store(S3(t)), Proxies(), EtcdAPI(), FastFailover())
+	c := Start(t, WithCA(), Nodes(3), Electors(1), Compactors(1), Proxies(), EtcdAPI(), FastFailover())
 	_, err := c.Etcd().Put(t.Context(), "key", "value")
 	must(t, err)
 	old := c.AwaitPrimary()

@@ -2,7 +2,7 @@
 // "netsy-node --bucket" as the README has it, unless the test asks for [WithCA]. Because the members share a machine,
 // each is also told its id, ports and data directory.
 //
-//	c := cluster.Start(t, cluster.Nodes(3), cluster.Store(cluster.S3(t)))
+//	c := cluster.Start(t, cluster.Nodes(3))
 //	old := c.AwaitPrimary()
 //	old.Kill()
 //	c.AwaitNewPrimary(old)

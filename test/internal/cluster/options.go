@@ -18,6 +18,7 @@ type options struct {
 	withCA                      bool
 	encrypted                   bool
 	local                       bool
+	inDirectory                 bool
 	unverified                  bool
 	certValidity                time.Duration
 }
@@ -36,8 +37,11 @@ func Electors(n int) Option { return func(o *options) { o.electors = n } }
 // Compactors adds compactor-1 to compactor-n, which make a pass every second.
 func Compactors(n int) Option { return func(o *options) { o.compactors = n } }
 
-// Store puts the cluster into b. The default is a directory of its own.
+// Store puts the cluster into b. The default is an S3 server of its own.
 func Store(b *Bucket) Option { return func(o *options) { o.bucket = b } }
+
+// InDirectory puts the cluster into the directory "objects", for a test that handles its files.
+func InDirectory() Option { return func(o *options) { o.inDirectory = true } }
 
 // Local turns off the conditions of a cloud, as NETSY_TEST_LOCAL=true does for all clusters. Without
 // it, members on an S3 server know each other by name, and reach the server as package cloud describes.

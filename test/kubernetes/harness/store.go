@@ -60,9 +60,13 @@ func NewStore(t testing.TB, target, etcdAPI string, shape Shape) *Store {
 	case TargetKine, TargetKinePostgreSQL, TargetKineMariaDB:
 		return newKine(t, target)
 	}
-	return On(t, cluster.New(t, cluster.WithCA(), cluster.Nodes(shape.Nodes), cluster.Electors(shape.Electors), cluster.Set("etcd_api", etcdAPI),
+	opts := []cluster.Option{cluster.WithCA(), cluster.Nodes(shape.Nodes), cluster.Electors(shape.Electors), cluster.Set("etcd_api", etcdAPI),
 		cluster.Set("compaction_interval", cmp.Or(shape.Compaction, 5*time.Minute).String()),
-		cluster.Set("compaction_retention", shape.Compaction.String())))
+		cluster.Set("compaction_retention", shape.Compaction.String())}
+	if shape.Nodes == 1 { // each of the suites' thousands of writes in sequence would wait for the bucket
+		opts = append(opts, cluster.InDirectory())
+	}
+	return On(t, cluster.New(t, opts...))
 }
 
 // On returns a Netsy cluster as a store.

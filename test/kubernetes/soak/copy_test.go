@@ -19,7 +19,7 @@ func (f *fleet) checkCopy() {
 	checkSameKeys(t, f.older, want)
 	checkSameKeys(t, f.newer, want)
 
-	restored := cluster.New(t)
+	restored := cluster.New(t, cluster.InDirectory())
 	restored.UseKey(f.Key)
 	if !eventually(t, "the copy restores", func() error {
 		return f.ctl("restore", "--bucket", f.copy.URL(), "--at", fmt.Sprint(revision), "--keep-revisions",
