@@ -18,6 +18,10 @@ import (
 // pausedFor is longer than the store needs to choose another Primary.
 const pausedFor = 10 * time.Second
 
+// notifiedWithin is the time in which a quiet watch gets a progress notification. A watch that moves
+// to another node more often falls behind the tests' compactions, which are only seconds apart.
+const notifiedWithin = 6 * time.Second
+
 // TestThreeNodes runs kube-apiserver on three nodes, first without faults and then while they fail in turn. It must
 // recover unaided each time, and no watcher may have to list again.
 func TestThreeNodes(t *testing.T) {
@@ -111,6 +115,7 @@ func (c *controlPlane) pauseLeader(t *testing.T, w *witness) {
 func (c *controlPlane) restartEach(t *testing.T, w *witness) {
 	t.Helper()
 	for _, m := range c.store.Nodes {
+		time.Sleep(notifiedWithin)
 		m.Stop()
 		m.Start()
 		m.AwaitReady()
