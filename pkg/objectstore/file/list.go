@@ -14,7 +14,7 @@ import (
 )
 
 // List returns one page. Directory entries are unordered and a cache could be stale, so each call reads all names in
-// the directories that it covers (about 20 ms for 100,000), keeps the lowest, and stats only those. Memory use is
+// the directories that it covers twice, keeps the lowest, and stats only those. Memory use is
 // bounded by the page size, not by the directory size.
 func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
 	limit, err := objectstore.CheckList(ctx, prefix, startAfter, limit)
@@ -88,7 +88,21 @@ func (l *lister) entry(name string) error {
 // lowest returns, in order, the n lowest names in dir that belong in the listing and sort after the argument floor. It
 // also reports whether there are more. Directory names get a trailing slash, so that names sort in the same order as
 // keys.
+//
+// One pass over a directory can miss a new file and see a newer one, which looks like a gap in a log. A second pass
+// sees every file that is older than those of the first.
 func (l *lister) lowest(dir, floor string, n int) (names []string, more bool, err error) {
+	first, more, err := l.scan(dir, n, func(name string) bool { return name > floor })
+	if err != nil || len(first) == 0 {
+		return nil, false, err
+	}
+	last := first[len(first)-1]
+	names, cut, err := l.scan(dir, n, func(name string) bool { return name > floor && name <= last })
+	return names, more || cut, err
+}
+
+// scan is one pass of lowest, over the names for which within returns true.
+func (l *lister) scan(dir string, n int, within func(string) bool) (names []string, more bool, err error) {
 	d, err := os.Open(filepath.Join(l.root, filepath.FromSlash(dir)))
 	if isAbsent(err) {
 		return nil, false, nil
@@ -109,7 +123,7 @@ func (l *lister) lowest(dir, floor string, n int) (names []string, more bool, er
 		}
 		entries, err := d.ReadDir(1024)
 		for _, e := range entries {
-			if name := nameOf(e); name > floor && l.wanted(dir+name) {
+			if name := nameOf(e); within(name) && l.wanted(dir+name) {
 				names = append(names, name)
 			}
 		}
