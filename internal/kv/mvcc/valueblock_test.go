@@ -43,7 +43,12 @@ func TestSizesCountCompressedValues(t *testing.T) {
 
 	live = b.putCompressible(t, 200)
 	want := b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}).Kvs
-	(&pods{Store: withoutPurger(b.Store)}).compact(t)
+	(&pods{Store: withoutPurger(b.Store)}).beginCompaction(t)
+	for more := true; more; { // only the purge, because a sweep would correct its count
+		var err error
+		more, err = b.purgeStep(ctx)
+		testutil.Must(t, err)
+	}
 	b.deadBytes(t)
 	check("compacted")
 	b.Shrink()

@@ -17,12 +17,13 @@ func TestScatteredValuesAreReadAlone(t *testing.T) {
 		for rev := record.Revision(1); rev <= keys; rev += every {
 			positions = append(positions, firstOf(rev))
 		}
-		read := func() { testutil.Must(t, p.values.read(ctx, positions, func(rowPos, []byte) {})) }
-		read() // so that the test's own code is in memory
-		evict(t, p.file.Name())
-		before := bytesFromDisk()
-		read()
-		each := int(bytesFromDisk()-before) / len(positions)
+		cold := func() int {
+			evict(t, p.file.Name())
+			before := bytesFromDisk()
+			testutil.Must(t, p.values.read(ctx, positions, func(rowPos, []byte) {}))
+			return int(bytesFromDisk()-before) / len(positions)
+		}
+		each := min(cold(), cold(), cold()) // the count includes the pages of the program itself
 		if each == 0 {
 			t.Skip("the temporary directory is not on a disk")
 		}
