@@ -18,8 +18,8 @@ import (
 const (
 	// valueConnections limits the number of concurrent value reads. A disk can serve many reads in parallel.
 	valueConnections = 32
-	// valuesPerBatch is the number of values that a request reads before it returns its reader to the pool.
-	valuesPerBatch = 64
+	// A request returns its reader to the pool, and a list yields, after this many values or bytes.
+	valuesPerBatch, bytesPerBatch = 64, 256 << 10
 	// valuesInRound is the number of values that a list reads between checks for page cache misses.
 	valuesInRound = 16 << 10
 
@@ -89,17 +89,27 @@ func (f fetch) readParallel(ctx context.Context, values []*cached, n int) error 
 
 // readBatches reads values in batches, so that other requests don't wait long for a reader.
 func (f fetch) readBatches(ctx context.Context, values []*cached) error {
-	for some := range slices.Chunk(values, valuesPerBatch) {
+	for len(values) > 0 {
+		n, bytes := firstBatch(values)
 		if f.yields {
-			if err := f.store.yielder.yield(ctx, sizeOfValues(some)); err != nil {
+			if err := f.store.yielder.yield(ctx, bytes); err != nil {
 				return err
 			}
 		}
-		if err := f.store.readBatch(ctx, f.from, some); err != nil {
+		if err := f.store.readBatch(ctx, f.from, values[:n]); err != nil {
 			return err
 		}
+		values = values[n:]
 	}
 	return nil
+}
+
+// firstBatch returns the number and the size of the values that make the first batch.
+func firstBatch(values []*cached) (n int, bytes int64) {
+	for ; n < min(len(values), valuesPerBatch) && bytes < bytesPerBatch; n++ {
+		bytes += values[n].item.createRevAndSize.size()
+	}
+	return n, bytes
 }
 
 func (s *Store) readBatch(ctx context.Context, from *valueReaders, values []*cached) error {

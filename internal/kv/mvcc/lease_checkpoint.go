@@ -1,7 +1,6 @@
 package mvcc
 
 import (
-	"bytes"
 	"context"
 	"database/sql"
 
@@ -44,13 +43,11 @@ func (w *Working) LeaseCheckpoint(ctx context.Context) (value []byte, at record.
 	err = w.store.read(ctx, "read the ages of leases", func(tx *sql.Tx) error {
 		reader := newRecordReader(ctx, tx, liveTables)
 		defer reader.close()
-		return reader.each(at, at, func(e *entry) error { // a checkpoint is alone in its revision
-			r, err := reader.record(e)
-			if err == nil {
-				value = bytes.Clone(r.Value)
-			}
-			return err
-		})
+		r, err := reader.recordAt(at, []byte(record.LeaseAgesKey))
+		if r != nil {
+			value = r.Value
+		}
+		return err
 	})
 	return value, at, err
 }

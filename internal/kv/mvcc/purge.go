@@ -164,7 +164,7 @@ func (p *purger) run(ctx context.Context) {
 		case <-p.woken:
 		}
 		err := p.s.reportDamage(p.work(ctx))
-		if err != nil && p.s.shrink.Load() {
+		if err != nil && p.s.shrinking() {
 			p.s.shrinkErr.Store(&err)
 		}
 		p.s.publishMu.Lock()

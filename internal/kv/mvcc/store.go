@@ -152,7 +152,7 @@ type Store struct {
 	cancel  context.CancelFunc
 	purger  *purger
 	purging atomic.Pointer[purge] // the rest of the current purge plan
-	shrink  atomic.Bool           // see Shrink
+	shrink  atomic.Int32          // the stage of a Shrink
 
 	shrinkErr atomic.Pointer[error] // the purger's last error since Shrink was called
 	trimming  atomic.Pointer[purge] // the rest of the current trim plan

@@ -57,23 +57,29 @@ type sweep struct {
 
 // thorough reports whether to reclaim as much space as possible, at the cost of extra writes. That is the case if an
 // operator has requested a shrink, or if the disk is nearly full.
-func (w *sweeper) thorough() bool { return w.s.shrink.Load() || w.s.size.Load().tight() }
-
-// due reports whether a sweep should begin. Any goroutine may call it.
-func (w *sweeper) due() bool {
-	return worthSweeping(w.s.state.Load().slack, w.left.Load(), w.s.size.Load().inUse, w.thorough())
+func (w *sweeper) thorough() bool {
+	return w.s.shrink.Load() == shrinkAsked || w.s.size.Load().tight()
 }
 
-// step takes one step of a sweep, if one is under way or due. more is false when there is nothing to do.
+// due reports whether a sweep should begin. Any goroutine may call it.
+func (w *sweeper) due() bool { return w.worth(w.thorough()) }
+
+func (w *sweeper) worth(thorough bool) bool {
+	return worthSweeping(w.s.state.Load().slack, w.left.Load(), w.s.size.Load().inUse, thorough)
+}
+
+// step takes one step of a sweep, if one is under way or due. Shrink starts it over, because it may have passed values
+// that are dead now. more is false when there is nothing to do.
 func (w *sweeper) step(ctx context.Context) (more bool, err error) {
 	st := w.s.state.Load()
-	if w.sweep == nil {
-		if !w.due() {
-			return false, nil
-		}
-		w.sweep = &sweep{thorough: w.thorough(), table: liveTables.values, purged: st.purged, slack: st.slack}
+	asked := w.s.shrink.CompareAndSwap(shrinkAsked, shrinkBegun)
+	if thorough := asked || w.thorough(); (asked || w.sweep == nil) && w.worth(thorough) {
+		w.sweep = &sweep{thorough: thorough, table: liveTables.values, purged: st.purged, slack: st.slack}
 	}
 	sw := w.sweep
+	if sw == nil {
+		return false, nil
+	}
 	switch more, err = w.advance(ctx, sw, lastOf(st.compact), stretchPages); {
 	case more || err != nil:
 	case sw.table == liveTables.values:

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -236,5 +237,27 @@ func TestSweepKeepsTheFreeListShort(t *testing.T) {
 	}
 	if total, _ := p.Size(); p.ratio(total) > 1.3 {
 		t.Errorf("the file takes %.2f times the values, want at most 1.3", p.ratio(total))
+	}
+}
+
+// Kubernetes compacts every five minutes, and the sweep of a large file takes longer.
+func TestShrinkEndsDespiteCompactions(t *testing.T) {
+	const keys, size, steps = 1000, 8000, 400
+	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), keys, size)
+	p.update(t, keys/4)
+	p.compact(t)
+	p.Shrink()
+	var sweeps []*sweep
+	for range steps {
+		_, err := p.purger.step(t.Context())
+		testutil.Must(t, err)
+		if sw := p.purger.sweeper.sweep; sw != nil && sw.table == liveTables.keys && !slices.Contains(sweeps, sw) {
+			sweeps = append(sweeps, sw)
+			p.update(t, keys/4)
+			p.beginCompaction(t)
+		}
+	}
+	if len(sweeps) != 1 || p.shrinking() {
+		t.Errorf("got %d sweeps and shrinking=%v, want one sweep that ends the shrink", len(sweeps), p.shrinking())
 	}
 }

@@ -26,14 +26,23 @@ func worthVacuum(s fileSize, slack int64) bool {
 // list of free pages would be long, and the vacuum's time would grow with the square of its length.
 func (s *Store) vacuumDue() bool {
 	size := *s.size.Load()
-	asked := s.shrink.Load() && size.total-size.inUse > keepFree
+	asked := s.shrinking() && size.total-size.inUse > keepFree
 	return s.load.Load() == nil && (asked || worthVacuum(size, s.state.Load().slack))
 }
+
+// The stages of a Shrink. It gets only one sweep, because a large file has new dead values before a sweep ends.
+const (
+	shrinkDone = iota
+	shrinkAsked
+	shrinkBegun // its sweep has begun, or wasn't needed
+)
+
+func (s *Store) shrinking() bool { return s.shrink.Load() != shrinkDone }
 
 // Shrink asks the purger to run one thorough sweep and to return all free pages to the file system.
 func (s *Store) Shrink() {
 	s.shrinkErr.Store(nil)
-	s.shrink.Store(true)
+	s.shrink.Store(shrinkAsked)
 	s.purger.wake()
 }
 
@@ -42,7 +51,7 @@ func (s *Store) AwaitShrunk(ctx context.Context) error {
 	var failed *error
 	err := s.await(ctx, s.ctx.Done(), func() bool {
 		failed = s.shrinkErr.Load()
-		return failed != nil || !s.shrink.Load()
+		return failed != nil || !s.shrinking()
 	})
 	if failed != nil {
 		return *failed
@@ -56,10 +65,7 @@ func (s *Store) vacuumStep() (more bool, err error) {
 	if s.load.Load() != nil { // during a load, a vacuum would have to move the staged rows at the end of the file
 		return false, nil
 	}
-	before, slack, all := *s.size.Load(), s.state.Load().slack, s.shrink.Load()
-	if all && s.purger.sweeper.due() { // Shrink was called after the purger last checked for a sweep, so sweep first
-		return true, nil
-	}
+	before, slack, all := *s.size.Load(), s.state.Load().slack, s.shrink.Load() == shrinkBegun
 	if !all && !worthVacuum(before, slack) {
 		return false, nil
 	}
@@ -68,7 +74,7 @@ func (s *Store) vacuumStep() (more bool, err error) {
 	}
 	after := *s.size.Load()
 	if all && after.inUse == after.total {
-		s.shrink.Store(false)
+		s.shrink.CompareAndSwap(shrinkBegun, shrinkDone) // unless Shrink was called again
 	}
 	return after.inUse < after.total && (all || worthVacuum(after, slack)), nil
 }

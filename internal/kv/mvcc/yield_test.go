@@ -96,3 +96,13 @@ func TestListsYieldToLateWrites(t *testing.T) {
 		})
 	})
 }
+
+// Writes wait behind a batch of each reader, so large values must not make batches long.
+func TestBatchesAreShort(t *testing.T) {
+	for size, want := range map[int]int{0: 64, 2 << 10: 64, 16 << 10: 16, 100_000: 3, 1 << 20: 1} {
+		value := &cached{item: &item{createRevAndSize: newCreateRevAndSize(1, size)}}
+		if n, bytes := firstBatch(slices.Repeat([]*cached{value}, 100)); n != want || bytes != int64(want*size) {
+			t.Errorf("values of %d bytes: got %d with %d bytes, want %d", size, n, bytes, want)
+		}
+	}
+}
