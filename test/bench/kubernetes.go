@@ -64,7 +64,6 @@ type phase struct {
 	task       func(*kubernetesRun, context.Context) error
 }
 
-// The busy phases come first, so that the work that a store defers after the fill isn't counted as idle.
 var phases = []phase{
 	{"busy", "pods are starting", busyTraffic, true, nil},
 	{"check", "busy, and one API server lists everything at a past revision", busyTraffic, true, (*kubernetesRun).check},
@@ -152,7 +151,7 @@ func runPhases(ctx context.Context, b *builds, o options, r *results, store kind
 	return r.save(o.json)
 }
 
-// prepare creates the objects, and gives the members a moment to finish with them.
+// prepare creates the objects, and lets the members finish with them.
 func (k *kubernetesRun) prepare(ctx context.Context, o options) error {
 	begun := time.Now()
 	size, err := k.create(ctx)
@@ -160,11 +159,45 @@ func (k *kubernetesRun) prepare(ctx context.Context, o options) error {
 		return err
 	}
 	logf("%s: %s created in %s; a member has %s of disk", k.t.name, gb(size), seconds(time.Since(begun)), gb(k.t.disk()))
-	if k.begun, err = k.revision(ctx); err != nil {
+	if err := k.renewLeases(ctx, min(snapshotAfter, o.pods)); err != nil {
 		return err
 	}
-	k.begun-- // so that the first two compactions differ
-	ctx, cancel := context.WithTimeout(ctx, o.period/2)
+	cost, err := k.t.spend(ctx, func() error { return k.settle(ctx, o) })
+	logf("%s: the first compaction and snapshot took %s of CPU, and wrote %s", k.t.name, seconds(cost.CPU), gb(cost.Written))
+	return err
+}
+
+// snapshotAfter is the number of writes after which Netsy and etcd take a snapshot. Until then, etcd
+// keeps the fill's few large transactions in memory, which it wouldn't in a cluster that grew slowly.
+const snapshotAfter = 10_000
+
+func (k *kubernetesRun) renewLeases(ctx context.Context, n int) error {
+	leases := k.resources[slices.IndexFunc(k.resources, func(r *resource) bool { return r.name == "leases" })]
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(64)
+	for server := range n {
+		i := leases.next()
+		g.Go(func() error { return retry(ctx, func() error { return k.write(ctx, server, leases, i) }) })
+	}
+	return g.Wait()
+}
+
+// settle waits for the work that the fill has left behind.
+func (k *kubernetesRun) settle(ctx context.Context, o options) error {
+	revision, err := k.revision(ctx)
+	if err != nil {
+		return err
+	}
+	k.begun = revision - 1 // so that the first three compactions differ
+	if err := compact(ctx, k.pods().kv(0), revision-2); err != nil {
+		return err
+	}
+	if isNetsy := k.t.name == "netsy" || k.t.name == besideName; isNetsy && revision > snapshotAfter {
+		if err := k.t.awaitMetric(ctx, snapshotsMetric, 1); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.period)
 	defer cancel()
 	if _, err := k.t.awaitIdle(ctx, time.Second); err != nil {
 		logf("%s is still busy after the fill", k.t.name)

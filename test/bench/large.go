@@ -88,12 +88,13 @@ func (l *largeRun) measure(ctx context.Context, do func(context.Context) error) 
 		seconds(s.Took), seconds(s.CPU), mib(s.Memory.Anon), gb(s.Written), gb(s.Disk), gb(sizeOf(l.t.bucket))), err
 }
 
-// underWrites is measure during 200 writes a second, of which a tenth are pods.
+// underWrites is measure during 50 writes a second. Each makes a chunk in the directory, and a node
+// in a cloud makes about as many at any higher rate.
 func (l *largeRun) underWrites(ctx context.Context, name string, do func(context.Context) error) (string, error) {
 	var s service
 	profiled := l.t.profile(ctx, l.o.profiles, name, l.o.period)
 	cost, err := l.measure(ctx, func(ctx context.Context) (err error) {
-		s, err = l.during(ctx, traffic{map[string]float64{"leases": 180, "pods": 20}, 10, 1}, do)
+		s, err = l.during(ctx, traffic{map[string]float64{"leases": 30, "pods": 20}, 10, 1}, do)
 		return err
 	})
 	return fmt.Sprintf("%s; %s writes, %d failed, p99 %s ms, **slowest %s ms**; longest watch lag %s ms, %d watches cancelled",
@@ -144,7 +145,7 @@ func (l *largeRun) compact(ctx context.Context) (string, error) {
 		if _, err := l.pods().kv(0).Compact(ctx, &pb.CompactionRequest{Revision: revision, Physical: true}); err != nil {
 			return err
 		}
-		return l.awaitMetric(ctx, "netsy_mvcc_purged_records_total", l.history)
+		return l.t.awaitMetric(ctx, "netsy_mvcc_purged_records_total", l.history)
 	})
 }
 
@@ -157,7 +158,7 @@ func (l *largeRun) sweep(ctx context.Context) (string, error) {
 		if _, err := pb.NewMaintenanceClient(l.pods().conns[0]).Defragment(ctx, &pb.DefragmentRequest{}); err != nil {
 			return err
 		}
-		return l.awaitMetric(ctx, sweepsMetric, 1)
+		return l.t.awaitMetric(ctx, sweepsMetric, 1)
 	})
 }
 
@@ -170,7 +171,7 @@ func (l *largeRun) snapshot(ctx context.Context) (string, error) {
 		return "", err
 	}
 	figures, err := l.underWrites(ctx, "snapshot", func(ctx context.Context) error {
-		return l.awaitMetric(ctx, snapshotsMetric, 1)
+		return l.t.awaitMetric(ctx, snapshotsMetric, 1)
 	})
 	return fmt.Sprintf("ready after %s; %s", seconds(ready), figures), err
 }
@@ -190,16 +191,4 @@ func (l *largeRun) restart(ctx context.Context) (string, error) {
 
 func (l *largeRun) join(ctx context.Context) (string, error) {
 	return l.underWrites(ctx, "join", l.t.join)
-}
-
-// awaitMetric waits until a counter of the first node has reached a value.
-func (l *largeRun) awaitMetric(ctx context.Context, name string, value int) error {
-	for {
-		if err := pause(ctx, 500*time.Millisecond); err != nil {
-			return fmt.Errorf("%s stays below %d: %w", name, value, err)
-		}
-		if l.t.metrics(ctx)[0][name] >= float64(value) {
-			return nil
-		}
-	}
 }

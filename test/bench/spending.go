@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -67,4 +68,18 @@ func (t *target) metrics(ctx context.Context) map[int]map[string]float64 {
 		}
 	}
 	return all
+}
+
+// awaitMetric waits until a counter of any member has reached a value.
+func (t *target) awaitMetric(ctx context.Context, name string, value int) error {
+	for {
+		if err := pause(ctx, 500*time.Millisecond); err != nil {
+			return fmt.Errorf("%s stays below %d: %w", name, value, err)
+		}
+		for _, metrics := range t.metrics(ctx) {
+			if metrics[name] >= float64(value) {
+				return nil
+			}
+		}
+	}
 }
