@@ -5,6 +5,7 @@ package upgrade
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -49,7 +50,7 @@ func (u *use) at(m *cluster.Member) {
 	u.t.Helper()
 	u.watches[m] = load.Watch(u.t, u.clients[m], u.compacted+1)
 	l := load.New(u.h, u.clients[m], m.ID)
-	l.Work = []load.Job{u.tryAgain, u.lease, load.CreateAndDelete, load.Race, load.Increment, load.ReadRace}
+	l.Work = []load.Job{u.tryAgain, u.lease, compressible, load.CreateAndDelete, load.Race, load.Increment, load.ReadRace}
 	l.Limit, l.Pace = proc.EventTimeout, 20*time.Millisecond // calls last as long as a restart
 	l.Start(u.t)
 	u.loads = append(u.loads, l)
@@ -85,6 +86,12 @@ func (u *use) tryAgain(ctx context.Context, r load.Recorded, n int) {
 	if second := r.Write(ctx, check.Op{Key: key, Value: "second"}); second.Err != nil && u.ctx.Err() == nil {
 		u.ErrorUnlessStalled(r.H.When(second), "a write failed, and when it was tried again: %v; %v", first, second)
 	}
+}
+
+// compressible writes a value that this version compresses on disk and between nodes.
+func compressible(ctx context.Context, r load.Recorded, n int) {
+	key := fmt.Sprintf("compressible/%s/%d", r.Name, n)
+	r.Write(ctx, check.Op{Key: key, Value: strings.Repeat(key, 500)})
 }
 
 // lease attaches two keys to one lease, as kube-apiserver does with events, and waits for them to expire.
