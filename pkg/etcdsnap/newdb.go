@@ -27,8 +27,8 @@ const (
 	pageSize = 4096
 )
 
-// newDB is a bbolt database being written, in transactions of a bounded size. Nothing is
-// durable before close.
+// newDB is a bbolt database being written, in transactions of a bounded size. Each is synced, for the reason that
+// fsutil.Steady gives.
 type newDB struct {
 	db    *bolt.DB
 	tx    *bolt.Tx
@@ -36,7 +36,7 @@ type newDB struct {
 }
 
 func createDB(path string) (*newDB, error) {
-	db, err := bolt.Open(path, 0o600, &bolt.Options{NoSync: true, NoGrowSync: true, FreelistType: bolt.FreelistMapType, PageSize: pageSize})
+	db, err := bolt.Open(path, 0o600, &bolt.Options{NoGrowSync: true, FreelistType: bolt.FreelistMapType, PageSize: pageSize})
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: create %s: %w", path, err)
 	}

@@ -216,7 +216,7 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
 	what, first := "bytes of "+f.Key, record.Revision(0)
-	err = snapshot.New(s.o.Source, snapshot.Options{Logger: s.o.Logger}).Download(ctx, f.Key, f.Revision, file, func(r *record.Record, p snapshot.Progress) error {
+	err = snapshot.New(s.o.Source, snapshot.Options{Logger: s.o.Logger}).Download(ctx, f.Key, f.Revision, fsutil.Steady(file), func(r *record.Record, p snapshot.Progress) error {
 		first = cmp.Or(first, r.Revision)
 		if last = r.Pos(); p.Records%progressRecords == 0 {
 			s.o.Progress(what, p.Bytes, p.OfBytes)

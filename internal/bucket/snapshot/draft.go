@@ -40,7 +40,7 @@ func NewDraft(dir string) (*Draft, error) {
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: making a temporary file: %w", err)
 	}
-	buf := bufio.NewWriterSize(f, draftBuffer)
+	buf := bufio.NewWriterSize(fsutil.Steady(f), draftBuffer)
 	return &Draft{file: f, buf: buf, body: datafile.NewBodyWriter(buf)}, nil
 }
 

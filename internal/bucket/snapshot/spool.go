@@ -36,7 +36,7 @@ func (s *diskSpool) add(r *record.Record) (err error) {
 		if s.file, err = fsutil.Scratch(s.dir); err != nil {
 			return fmt.Errorf("snapshot: making a temporary file: %w", err)
 		}
-		s.out = s2.NewWriter(s.file, s2.WriterConcurrency(1), s2.WriterBlockSize(spoolBlock))
+		s.out = s2.NewWriter(fsutil.Steady(s.file), s2.WriterConcurrency(1), s2.WriterBlockSize(spoolBlock))
 	}
 	bare := *r
 	bare.Value = nil

@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 )
 
 const tempDir = "~tmp"
@@ -67,7 +69,7 @@ func (s *Store) createTemp() (*temp, error) {
 }
 
 func (t *temp) fill(ctx context.Context, body io.Reader, size int64) error {
-	n, err := io.Copy(t.f, io.LimitReader(&contextReader{ctx, body}, size+1))
+	n, err := io.Copy(fsutil.Steady(t.f), io.LimitReader(&contextReader{ctx, body}, size+1))
 	if err != nil {
 		return err
 	}
