@@ -39,3 +39,21 @@ func heapInUse() uint64 {
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
 }
+
+// BenchmarkMicroAttach measures what 200,000 Kubernetes Events add to a failover.
+func BenchmarkMicroAttach(b *testing.B) {
+	const leases = 200
+	keys := make([][]byte, 1000*leases)
+	for i := range keys {
+		keys[i] = fmt.Appendf(nil, "/registry/events/namespace/deployment-eedb661f-%08x", i)
+	}
+	for b.Loop() {
+		e := NewExpirer(time.Now(), func(context.Context, int64) error { return nil })
+		for id := range int64(leases) {
+			e.Restore(record.Lease{ID: 1 + id, TTL: 3660, Created: 1, At: 1})
+		}
+		for i, key := range keys {
+			e.Attach(key, int64(1+i%leases))
+		}
+	}
+}

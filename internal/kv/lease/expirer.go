@@ -387,8 +387,7 @@ func (e *Expirer) setLease(key []byte, lease int64) {
 	}
 	k := string(key)
 	delete(e.unreadable, k)
-	_, err := Parse(lease)
-	if err == nil || e.table.leases[lease] != nil {
+	if e.table.leases[lease] != nil || ID(lease).hasTTL() {
 		e.table.attach(k, lease, e.now())
 		return
 	}

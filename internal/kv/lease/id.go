@@ -55,17 +55,13 @@ func makeID(second, ttl int64, sequence uint8) ID {
 // Parse checks that id has this package's format. Otherwise it returns ErrLeaseNotFound, because no such lease can
 // exist.
 func Parse(id int64) (ID, error) {
-	l := ID(id)
-	switch {
-	case id <= 0:
-		return 0, fmt.Errorf("%w: id %d is not positive", ErrLeaseNotFound, id)
-	case l.second() == 0:
-		return 0, fmt.Errorf("%w: id %d has no grant time", ErrLeaseNotFound, id)
-	case l.seconds() < MinTTL:
-		return 0, fmt.Errorf("%w: id %d has a TTL of %d s, below %d s", ErrLeaseNotFound, id, l.seconds(), MinTTL)
+	if !ID(id).hasTTL() {
+		return 0, fmt.Errorf("%w: id %d encodes no TTL", ErrLeaseNotFound, id)
 	}
-	return l, nil
+	return ID(id), nil
 }
+
+func (l ID) hasTTL() bool { return l > 0 && l.second() != 0 && l.seconds() >= MinTTL }
 
 // TTL returns the lease's time to live.
 func (l ID) TTL() time.Duration { return time.Duration(l.seconds()) * time.Second }
