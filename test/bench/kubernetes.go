@@ -164,6 +164,9 @@ func (k *kubernetesRun) prepare(ctx context.Context, o options) error {
 	}
 	cost, err := k.t.spend(ctx, func() error { return k.settle(ctx, o) })
 	logf("%s: the first compaction and snapshot took %s of CPU, and wrote %s", k.t.name, seconds(cost.CPU), gb(cost.Written))
+	if err == nil && k.t.name == etcdName {
+		err = k.listAtOnce(ctx) // unless etcd's file is in memory, a compaction stalls all writes
+	}
 	return err
 }
 
