@@ -28,6 +28,9 @@ func measureWear(ctx context.Context, b *builds, o options, r *results) error {
 		{"netsy", "Netsy with a loss window of 5 s", netsyNodes(1, withWindow(onS3, "0"))},
 		{"netsy", "the same with a commit interval of 100 ms", netsyNodes(1, withWindow(onS3, "100ms"))},
 	} {
+		if k.name != "netsy" && !contains(o.peers, k.name) {
+			continue
+		}
 		perByte, err := wearOf(ctx, b, o, k)
 		switch {
 		case ctx.Err() != nil:
