@@ -1,6 +1,7 @@
 package instrumented
 
 import (
+	"container/list"
 	"context"
 	"errors"
 	"sync"
@@ -26,9 +27,14 @@ type Uploads struct {
 	Rate    float64       // bytes a second of the uploads that are long but advancing; 0 if there are none
 }
 
+type upload struct {
+	meter *progress.Meter
+	began time.Time
+}
+
 type uploads struct {
 	mu      sync.Mutex
-	open    map[*progress.Meter]time.Time // when each began
+	open    list.List // of upload. With a map, the released type Metrics would no longer be comparable.
 	stalled int64
 	since   time.Time
 }
@@ -42,9 +48,10 @@ func (a *Availability) Uploads() Uploads {
 	if u.stalled > 0 {
 		out.For = time.Since(u.since)
 	}
-	for meter, began := range u.open {
-		if age := time.Since(began); age >= lateAfter && meter.Idle() < lateAfter/2 {
-			out.Rate += float64(meter.Position()) / age.Seconds()
+	for e := u.open.Front(); e != nil; e = e.Next() {
+		up := e.Value.(upload)
+		if age := time.Since(up.began); age >= lateAfter && up.meter.Idle() < lateAfter/2 {
+			out.Rate += float64(up.meter.Position()) / age.Seconds()
 		}
 	}
 	if out.Rate < leastRate {
@@ -70,16 +77,12 @@ func (u *uploads) watch(ctx context.Context, size int64) (_ context.Context, don
 	stop := meter.AfterIdle(lateAfter+time.Duration(size>>20)*time.Second, func() {
 		u.locked(func() { stall(time.Now().Add(-lateAfter)) })
 	})
-	u.locked(func() {
-		if u.open == nil {
-			u.open = map[*progress.Meter]time.Time{}
-		}
-		u.open[meter] = began
-	})
+	var entry *list.Element
+	u.locked(func() { entry = u.open.PushBack(upload{meter, began}) })
 	return ctx, func(err error) {
 		stop()
 		u.locked(func() {
-			delete(u.open, meter)
+			u.open.Remove(entry)
 			switch {
 			case err == nil && size >= u.stalled:
 				u.stalled = 0
