@@ -68,11 +68,11 @@ func (w *sweeper) worth(thorough bool) bool {
 	return worthSweeping(w.s.state.Load().slack, w.left.Load(), w.s.size.Load().inUse, thorough)
 }
 
-// step takes one step of a sweep, if one is under way or due. Shrink starts it over, because it may have passed values
-// that are dead now. more is false when there is nothing to do.
+// step takes one step of a sweep, if one is under way or due. The sweep of a Shrink replaces a normal one, and follows a
+// thorough one. more is false when there is nothing to do.
 func (w *sweeper) step(ctx context.Context) (more bool, err error) {
 	st := w.s.state.Load()
-	asked := w.s.shrink.CompareAndSwap(shrinkAsked, shrinkBegun)
+	asked := (w.sweep == nil || !w.sweep.thorough) && w.s.shrink.CompareAndSwap(shrinkAsked, shrinkBegun)
 	if thorough := asked || w.thorough(); (asked || w.sweep == nil) && w.worth(thorough) {
 		w.sweep = &sweep{thorough: thorough, table: liveTables.values, purged: st.purged, slack: st.slack}
 	}

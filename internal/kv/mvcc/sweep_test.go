@@ -261,3 +261,18 @@ func TestShrinkEndsDespiteCompactions(t *testing.T) {
 		t.Errorf("got %d sweeps and shrinking=%v, want one sweep that ends the shrink", len(sweeps), p.shrinking())
 	}
 }
+
+// A script may repeat etcdctl defrag whenever it times out.
+func TestShrinkEndsDespiteRepetition(t *testing.T) {
+	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 1000, 8000)
+	p.update(t, 250)
+	p.compact(t)
+	for range 400 {
+		p.Shrink()
+		_, err := p.purger.step(t.Context())
+		if testutil.Must(t, err); !p.shrinking() {
+			return
+		}
+	}
+	t.Error("the shrink doesn't end")
+}
