@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -56,6 +55,7 @@ func TestFence(t *testing.T) {
 	to := harness.Directory(t)
 	c.Ctl("cluster", "move", "--to", to.URL(), "--yes")
 	fenced := slots()
+	c.CtlBinary = second.binary(t, "netsyctl")
 	tryAll := func(when string) {
 		t.Helper()
 		if put("late", when, 3*time.Second) == nil { // its outcome is unknown, so the node may commit it in the new bucket
@@ -64,10 +64,9 @@ func TestFence(t *testing.T) {
 		if compactor.Run("--once") == 0 && when == "after the move" {
 			t.Errorf("%s the old compactor makes a pass:\n%s", when, compactor.Out)
 		}
-		out, err := exec.Command(second.binary(t, "netsyctl"), "cluster", "recover", "--config", c.ConfigFile(), "--accept-data-loss", "--yes",
-			"--tls-ca", c.AdminCerts.CA, "--tls-cert", c.AdminCerts.Cert, "--tls-key", c.AdminCerts.Key).CombinedOutput()
-		if err == nil || when == "after the move" && !strings.Contains(string(out), "retired") {
-			t.Errorf("%s the old cluster recover says (%v):\n%s", when, err, out)
+		r := c.TryCtl("cluster", "recover", "--accept-data-loss", "--yes")
+		if r.Status == 0 || when == "after the move" && !strings.Contains(r.Stderr, "retired") {
+			t.Errorf("%s the old cluster recover says %+v", when, r)
 		}
 		if now := slots(); !maps.Equal(now, fenced) {
 			t.Errorf("%s the log changed from %v to %v", when, fenced, now)

@@ -47,10 +47,11 @@ type Cluster struct {
 
 	// CtlEnv adds to netsyctl's variables, or replaces them.
 	CtlEnv map[string]string
+	// CtlBinary is netsyctl's path.
+	CtlBinary string
 
 	t       testing.TB
 	opts    options
-	ctl     string // netsyctl's path
 	stalls  *stallWatch
 	config  map[string]any
 	members map[string]*Member
@@ -86,7 +87,7 @@ func New(t testing.TB, opts ...Option) *Cluster {
 		ID: o.id, Dir: proc.Dir(t), Bucket: o.bucket, CtlEnv: map[string]string{},
 		t: t, opts: o, stalls: watchStalls(t), members: map[string]*Member{}, lost: map[Disk]bool{},
 	}
-	c.ctl = tools.Path(t, "netsyctl") // now, because building it in the midst of a test would prolong an outage
+	c.CtlBinary = tools.Path(t, "netsyctl") // now, because building it in the midst of a test would prolong an outage
 	switch {
 	case c.Bucket != nil:
 	case o.inDirectory:

@@ -65,7 +65,7 @@ func (c *Cluster) startCtl(stdout io.Writer, args []string) *proc.Proc {
 	}
 	env["HOME"] = c.Dir
 	return c.start("netsyctl", merge(env, c.CtlEnv), proc.Config{
-		Binary: c.ctl, Args: args, Stdout: stdout,
+		Binary: c.CtlBinary, Args: args, Stdout: stdout,
 	})
 }
 

@@ -12,6 +12,8 @@ import (
 
 // Main is for TestMain: it runs a package's tests, and fails if they leave goroutines behind.
 func Main(m *testing.M) int {
+	// A program that a test starts without credentials must not ask for those of the machine.
+	os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	code := m.Run()
 	if err := goleak.Find(IgnoreSpawner()); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)
