@@ -38,6 +38,10 @@ func newSession(ctx context.Context, etcd, subject *server) (*session, error) {
 			if err != nil {
 				return nil, fmt.Errorf("grant a lease: %w", err)
 			}
+			// Netsy records the age of a lease that was never renewed, which would take a revision during some case.
+			if _, err := side.send(ctx, &pb.LeaseKeepAliveRequest{ID: resp.ID}); err != nil {
+				return nil, fmt.Errorf("renew a lease: %w", err)
+			}
 			side.leases[slot] = resp.ID
 		}
 	}
