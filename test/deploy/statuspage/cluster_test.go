@@ -17,9 +17,10 @@ import (
 const clusterID = "shop-prod"
 
 // newCluster prepares a cluster of n nodes, each with an elector in its process.
-func newCluster(t *testing.T, n int) *cluster.Cluster {
+func newCluster(t *testing.T, n int, opts ...cluster.Option) *cluster.Cluster {
 	t.Helper()
-	return cluster.New(t, cluster.WithCA(), cluster.Named(clusterID), cluster.Nodes(n), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI())
+	opts = append(opts, cluster.WithCA(), cluster.Named(clusterID), cluster.Nodes(n), cluster.NodeArgs("--with-elector"), cluster.EtcdAPI())
+	return cluster.New(t, opts...)
 }
 
 // view holds the fields of /status.json that the tests check.

@@ -24,10 +24,12 @@ var picture = flag.String("picture", "", "draw the picture of docs/monitoring.md
 // longKind is as long as kinds get in practice.
 const longKind = "validatingwebhookconfigurationtemplates.admission.platform.example.com"
 
-// withCopy gives the cluster a compactor that copies to a directory.
-func withCopy(t *testing.T, c *cluster.Cluster) {
+// newCopiedCluster has a compactor that copies to a directory. That is healthy only if the first bucket is one too.
+func newCopiedCluster(t *testing.T, nodes int) *cluster.Cluster {
+	c := newCluster(t, nodes, cluster.InDirectory())
 	c.Set("backup.bucket", cluster.Directory(t).URL())
 	c.Compactor("compactor-1")
+	return c
 }
 
 func put(t *testing.T, m *cluster.Member, sizes map[string]int) {
@@ -43,9 +45,8 @@ func put(t *testing.T, m *cluster.Member, sizes map[string]int) {
 // TestUsageAndRecovery checks a node's charts, largest groups and recovery facts, before and after it reaches its
 // quota.
 func TestUsageAndRecovery(t *testing.T) {
-	c := newCluster(t, 1)
+	c := newCopiedCluster(t, 1)
 	c.Set("quota_mb", 4)
-	withCopy(t, c)
 	node := c.Node("node-1").Start()
 	node.AwaitReady()
 	resource, group, _ := strings.Cut(longKind, ".")
@@ -121,8 +122,7 @@ func TestPicture(t *testing.T) {
 	if *picture == "" {
 		t.Skip("nothing is drawn without -picture")
 	}
-	c := newCluster(t, len(ids))
-	withCopy(t, c)
+	c := newCopiedCluster(t, len(ids))
 	c.StartAll()
 	node := c.AwaitReady()
 	put(t, node, map[string]int{"/registry/apiextensions.k8s.io/customresourcedefinitions/certificates.cert-manager.io": 30_000})
