@@ -27,6 +27,7 @@ var failing = []group{
 	{"integration", settings + ": options of its gRPC server", `TestV3AdditionalGRPCOptions`},
 
 	{"integration/clientv3", ownRevision, `TestMirrorSync_Authenticated`},
+	{"integration/clientv3", "the quota counts compressed bytes, and it fills the quota with one repeated letter", `TestKVPutError`},
 	{"integration/clientv3", "it knows the very hash that etcd has of its own records", `TestCompactionHash`},
 	{"integration/clientv3", "a node that was stopped reads in object storage what it has missed", `TestDetectKvOrderViolation TestDetectTxnOrderViolation
 		TestUnresolvableOrderViolation`},
