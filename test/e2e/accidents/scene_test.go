@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/s3server"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -94,6 +95,7 @@ func (s *scene) follow(text string, flags ...string) {
 // that status suggests no further fix.
 func (s *scene) isWhole() {
 	s.t.Helper()
+	s.awaitRead()
 	s.AwaitReady()
 	s.write()
 	for _, n := range s.Nodes() {
@@ -176,5 +178,17 @@ func (s *scene) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
+	}
+}
+
+// awaitRead waits longer than Await, because after an accepted loss the Primary first skips millions of revisions.
+func (s *scene) awaitRead() {
+	s.t.Helper()
+	ctx, cancel := proc.WithTimeout(s.t.Context(), 3*proc.EventTimeout)
+	defer cancel()
+	client := s.Etcd()
+	defer client.Close()
+	if err := proc.Poll(ctx, func(ctx context.Context) error { _, err := client.Get(ctx, "key/0"); return err }); err != nil {
+		s.t.Fatalf("waiting until a read succeeds: %v", err)
 	}
 }
