@@ -156,7 +156,7 @@ func (l *loss) accept() {
 	l.must(l.w.acceptLoss(l.t.Context()))
 }
 
-// acceptLoss is netsyctl cluster recover --accept-data-loss.
+// acceptLoss is netsyctl cluster recover --accept-data-loss. After a conflict it starts again, as the command advises.
 func (w *world) acceptLoss(ctx context.Context) error {
 	reg := registry.New(fault.New(w.bucket.mem, fault.After(w.bucket.watchCluster)), clusterID)
 	f, err := recovery.Inspect(ctx, w.bucket.view(), reg, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
@@ -169,6 +169,9 @@ func (w *world) acceptLoss(ctx context.Context) error {
 	})
 	if err == nil {
 		_, err = recovery.Recover(ctx, reg, f)
+	}
+	if errors.Is(err, registry.ErrConflict) {
+		return w.acceptLoss(ctx)
 	}
 	return err
 }

@@ -306,13 +306,10 @@ func (g *group) loseQuorum(old *machine) {
 // shortenJump withdraws the reservation, which no cell uses. Skipping it would take minutes.
 func (g *group) shortenJump() error {
 	reg := registry.New(g.bucket.of(g.client.party), clusterID)
-	c, err := reg.Cluster(g.ctx)
-	if err == nil {
-		_, err = reg.SwapCluster(g.ctx, c, func(c *registry.Cluster) error {
-			c.Reserved = 1 // 0 would leave the stored field as it is
-			return nil
-		})
-	}
+	_, err := reg.UpdateCluster(g.ctx, func(c *registry.Cluster) error {
+		c.Reserved = 1 // 0 would leave the stored field as it is
+		return nil
+	})
 	return err
 }
 
