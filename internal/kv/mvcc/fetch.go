@@ -32,6 +32,7 @@ const (
 type fetch struct {
 	store  *Store
 	from   *valueReaders
+	single bool // the request needs only one value
 	yields bool // the request is a long list, for which no write waits
 }
 
@@ -96,7 +97,7 @@ func (f fetch) readBatches(ctx context.Context, values []*cached) error {
 				return err
 			}
 		}
-		if err := f.store.readBatch(ctx, f.from, values[:n]); err != nil {
+		if err := f.readBatch(ctx, values[:n]); err != nil {
 			return err
 		}
 		values = values[n:]
@@ -112,13 +113,17 @@ func firstBatch(values []*cached) (n int, bytes int64) {
 	return n, bytes
 }
 
-func (s *Store) readBatch(ctx context.Context, from *valueReaders, values []*cached) error {
+func (f fetch) readBatch(ctx context.Context, values []*cached) error {
+	s, readValues := f.store, f.from.readForList
+	if f.single {
+		readValues = f.from.read
+	}
 	var read [valuesPerBatch]bool
 	positions := make([]rowPos, len(values))
 	for i, c := range values {
 		positions[i] = c.item.pos
 	}
-	err := from.read(ctx, positions, func(pos rowPos, value []byte) {
+	err := readValues(ctx, positions, func(pos rowPos, value []byte) {
 		if i, wanted := slices.BinarySearch(positions, pos); wanted {
 			values[i].kv.Value, read[i] = value, true
 		}

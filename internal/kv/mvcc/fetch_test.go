@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -87,10 +88,26 @@ func TestGetsDoNotWaitForTheReadersOfLists(t *testing.T) {
 		disk := make(chan struct{})
 		defer close(disk)
 		for range 2 * valueConnections {
-			go b.values.read(t.Context(), positions, func(rowPos, []byte) { <-disk })
+			go b.values.readForList(t.Context(), positions, func(rowPos, []byte) { <-disk })
 		}
 		synctest.Wait()
 		b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k0000")}) // would deadlock if the get waited for a reader
+	})
+}
+
+// Each large value is a batch by itself, and must not be taken for a get.
+func TestListsOfLargeValuesLeaveTheReadersOfGets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := beginBounded(t, noValues)
+		b.putMany(t, 2, bytesPerBatch)
+		for range cap(b.values.lists) {
+			b.values.lists <- struct{}{}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := b.Range(ctx, b.Snapshot(), &everyKey); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("the list didn't wait for the other lists: %v", err)
+		}
 	})
 }
 

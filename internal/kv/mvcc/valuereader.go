@@ -117,18 +117,20 @@ func newValueReaders(path string, n int) *valueReaders {
 	return v
 }
 
-// read waits for a free reader, and reads the values with it. A quarter of the readers is reserved for reads of a
-// single value.
+// read waits for a free reader, and reads the values with it.
 func (v *valueReaders) read(ctx context.Context, positions []rowPos, fn func(rowPos, []byte)) error {
-	if len(positions) > 1 {
-		select {
-		case v.lists <- struct{}{}:
-			defer func() { <-v.lists }()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
 	return v.use(ctx, func(r *valueReader) error { return r.read(positions, fn) })
+}
+
+// readForList is like read, but leaves a quarter of the readers to requests for a single value.
+func (v *valueReaders) readForList(ctx context.Context, positions []rowPos, fn func(rowPos, []byte)) error {
+	select {
+	case v.lists <- struct{}{}:
+		defer func() { <-v.lists }()
+		return v.read(ctx, positions, fn)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // use runs fn with a reader. A reader that failed isn't used again.

@@ -83,7 +83,7 @@ func (s *Store) fillFrom(ctx context.Context, from *valueReaders, f found, kvs [
 		return nil
 	}
 	list := from != s.sequenced && !f.keep
-	values := fetch{store: s, from: from, yields: list && sizeOfValues(lacking) >= longList}
+	values := fetch{store: s, from: from, single: len(lacking) == 1, yields: list && sizeOfValues(lacking) >= longList}
 	if err := values.read(ctx, lacking); err != nil {
 		return err
 	}
