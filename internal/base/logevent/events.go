@@ -129,6 +129,8 @@ const (
 	PreflightSealed = "preflight_sealed"
 	// WritesLost: Acknowledged writes may have been lost with an abandoned disk. The line lists the revisions.
 	WritesLost = "writes_lost"
+	// SkippingRevisions: After a loss, the new Primary is skipping the revisions that clients may have seen.
+	SkippingRevisions = "skipping_revisions"
 	// LeaseExpiryFailed: The keys of an expired lease could not be deleted.
 	LeaseExpiryFailed = "lease_expiry_failed"
 )

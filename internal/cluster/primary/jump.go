@@ -14,8 +14,10 @@ import (
 // uses up those revisions with records that no client sees, and compacts history up to the last of them. So no revision
 // gets a second meaning, and a client that resumes from a lost revision is told to list again.
 
-// jumpChunk is the number of skipped revisions per chunk.
-const jumpChunk = 25_000
+const (
+	jumpChunk       = 25_000 // skipped revisions per chunk
+	jumpReportEvery = 5 * time.Second
+)
 
 // planJump decides how many revisions the jump skips, and returns the last skipped revision that fits into the seal's
 // chunk. The argument end is the last position in the object log. The decision is recorded in cluster.json first, so
@@ -42,7 +44,12 @@ func (p *preflight) planJump(ctx context.Context, end record.Pos) (until record.
 
 // finishJump skips the revisions that did not fit into the seal's chunk.
 func (p *preflight) finishJump(ctx context.Context, w *objectlog.Writer) error {
+	var reported time.Time
 	for w.Next() <= p.loss.Until {
+		if time.Since(reported) >= jumpReportEvery {
+			reported = time.Now()
+			p.log.Info("skipping the revisions that may be lost", "event", logevent.SkippingRevisions, "revision", w.Next(), "until", p.loss.Until)
+		}
 		last := record.Record{Revision: w.Next() - 1, Epoch: p.cfg.Epoch, LeaderID: p.cfg.Self.NodeID, CreatedAt: time.Now()}
 		recs := record.Skipped(last, min(p.loss.Until, last.Revision+jumpChunk))
 		chunk, err := appendWithin(ctx, p.cfg.SlotTimeout, w, recs)

@@ -7,6 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -34,7 +36,8 @@ func TestInterruptedJumpIsFinished(t *testing.T) {
 		})
 
 		next, chunks := w.machine("q"), 0
-		next.tune = func(c *Config) { c.SlotTimeout = time.Second }
+		var logs strings.Builder
+		next.tune = func(c *Config) { c.SlotTimeout, c.Logger = time.Second, hclog.New(&hclog.LoggerOptions{Output: &logs}) }
 		next.net.Inject(fault.If(func(r *fault.Request) bool {
 			if r.Op == "put" && strings.HasPrefix(r.Key, "chunks") {
 				chunks++
@@ -43,6 +46,9 @@ func TestInterruptedJumpIsFinished(t *testing.T) {
 		}, fault.Fail(objectstore.ErrUnavailable)))
 		if err := next.start(t.Context()); err == nil || next.st.Tail().Revision <= jumpChunk {
 			t.Fatalf("the first start came to %v: %v", next.st.Tail(), err)
+		}
+		if n := strings.Count(logs.String(), "event=skipping_revisions"); n != 1 {
+			t.Errorf("%d reports of progress, want 1:\n%s", n, &logs)
 		}
 		next.net.Heal()
 		next.mustStart()
