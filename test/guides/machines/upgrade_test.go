@@ -16,9 +16,10 @@ import (
 // Package test/e2e/upgrade does the same with the older releases.
 const earlier = "d3e319c45062099c7910acd942d74e5d485ed27b"
 
-// asEarlier fits production.md to that release, which refuses the variable NETSY_KEY_FILE.
+// asEarlier fits production.md to that release, which doesn't read netsy.env, and refuses the variable NETSY_KEY_FILE.
 var asEarlier = strings.NewReplacer(
 	"link-package", "dpkg -i netsy-old.deb",
+	"netsy.env", "node.env",
 	"https://", "http://",
 	"NETSY_CERT_FILE", "#", "NETSY_KEY_FILE", "#", "NETSY_TRUSTED_CA_FILE", "#", "NETSY_CLIENT_CERT_AUTH", "#",
 	"ETCDCTL_CACERT", "#",
