@@ -61,8 +61,12 @@ func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
 	if state.Kind() == bucket.Cluster {
 		d.adoptClusterID(state.Head())
 	}
+	nothingToCompact := d.scheduled && state.Kind() == bucket.Empty && !state.InUse()
 	if err := state.Err(); err != nil {
 		return err
+	}
+	if nothingToCompact {
+		return noClusterIn(d.store)
 	}
 	if role != keyring.RoleCompactor {
 		if err := d.prepareNetwork(); err != nil {

@@ -114,7 +114,7 @@ func (e *fleet) applyAdvice(s startCase, message string) startCase {
 		s.ca = "ca"
 	case says("without NETSY_TLS_"):
 		s.ca = ""
-	case says("Name the bucket of this node's cluster") && s.dir == "own":
+	case says("Name the bucket of this node's cluster") && s.dir == "own", says("check the bucket and its prefix"):
 		s.bucket = "own"
 	case says("move the data directory away"), says("name another data directory"):
 		s.dir = "empty"
@@ -136,7 +136,7 @@ func (e *fleet) mustRefuse(s startCase) bool {
 	case s.bucket == "copy" || s.bucket == "retired":
 		return true
 	case s.bucket == "empty": // it may have been emptied, so a node with data runs there for the rebuild
-		return s.dir == "etcd" || s.hasData() && s.key != e.keyOf[s.dir]
+		return s.role == "once" || s.dir == "etcd" || s.hasData() && s.key != e.keyOf[s.dir]
 	case hasPeers && begun && (s.ca == "") != (e.ca == ""), hasPeers && s.bucket == "other" && s.ca != e.ca:
 		return true
 	case s.hasData() && (s.dir != s.cluster() || !begun):

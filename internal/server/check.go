@@ -46,7 +46,7 @@ var programRoles = map[config.Program]keyring.Role{
 // and deletes them again.
 func Check(ctx context.Context, o Options, program config.Program, once bool, out io.Writer) (err error) {
 	p, role := o.Settings, programRoles[program]
-	c := &checks{process: &process{Process: p, options: o, log: o.Logger}, out: out}
+	c := &checks{process: &process{Process: p, options: o, log: o.Logger, scheduled: once}, out: out}
 	defer c.closeStores()
 	if role == keyring.RoleNode {
 		c.note("data directory "+p.DataDir, checkDataDir(p.DataDir, unix.Access))
@@ -61,7 +61,7 @@ func Check(ctx context.Context, o Options, program config.Program, once bool, ou
 	}
 	if c.store = c.bucket(ctx); c.store != nil {
 		if c.admitted(ctx, role) {
-			c.keyring(ctx, once)
+			c.keyring(ctx)
 		}
 		if dials {
 			c.others(ctx)
@@ -146,13 +146,13 @@ func (c *checks) admitted(ctx context.Context, role keyring.Role) bool {
 }
 
 // keyring checks that the master key opens the keyring, or that the bucket needs no key.
-func (c *checks) keyring(ctx context.Context, once bool) {
+func (c *checks) keyring(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	master, err := keyring.ParseMaster(c.Cluster.Encryption.Key)
 	switch {
 	case err != nil:
-	case once || master == nil:
+	case c.scheduled || master == nil:
 		err = c.readKeys(ctx)
 	default:
 		err = keyring.Check(ctx, keyring.Options{Store: c.store, Master: master, Dir: c.DataDir})

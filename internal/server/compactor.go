@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/admission"
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -57,14 +56,16 @@ func runCompactor(ctx context.Context, o Options, dir string) error {
 }
 
 // errNoCluster makes a timer with a mistyped bucket fail, instead of succeeding for ever.
-func errNoCluster(store any) error {
-	return fmt.Errorf("no cluster has begun in %s: check the bucket and its prefix, or start the nodes first", store)
+var errNoCluster = errors.New("no cluster has begun")
+
+func noClusterIn(store any) error {
+	return fmt.Errorf("%w in %s: check the bucket and its prefix, or start the nodes first", errNoCluster, store)
 }
 
 // CompactOnce runs a single compaction pass.
 func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, error) {
 	if cfg := o.Settings.Cluster.Storage.Open(); o.Store == nil && cfg.MissingDir() {
-		return compactor.Report{Outcome: compactor.NoCluster}, errNoCluster(cfg.Bucket)
+		return compactor.Report{Outcome: compactor.NoCluster}, noClusterIn(cfg.Bucket)
 	}
 	d, err := newStoreProcess(ctx, o)
 	if err != nil {
@@ -75,9 +76,12 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	if err == nil {
 		err = d.readKeys(ctx)
 	}
-	if errors.Is(err, admission.ErrMovePending) {
+	switch {
+	case errors.Is(err, admission.ErrMovePending):
 		return compactor.Report{Outcome: compactor.NoCluster}, nil
-	} else if err != nil {
+	case errors.Is(err, errNoCluster):
+		return compactor.Report{Outcome: compactor.NoCluster}, err
+	case err != nil:
 		return compactor.Report{}, err
 	}
 	if err := retry.Probe(ctx, d.store, d.log); err != nil {
@@ -85,9 +89,6 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	}
 	report, err := d.newCompactor(dir).Once(ctx)
 	if report.Outcome == compactor.NoCluster {
-		if state := bucket.Inspect(ctx, d.store); err == nil && state.Kind() == bucket.Empty && !state.InUse() {
-			err = errNoCluster(d.store)
-		}
 		return report, err
 	}
 	_, copyErr := d.copyOnce(ctx, dir, true)
