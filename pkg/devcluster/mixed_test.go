@@ -220,7 +220,8 @@ func putOp(r *pb.PutRequest) *pb.RequestOp {
 }
 
 func (m *mixed) put(tenant, name string, size int) *pb.RequestOp {
-	value := bytes.Repeat([]byte{byte(m.rng.Int())}, size)
+	value := make([]byte, size) // random, because the cluster's quota counts compressed bytes
+	rand.NewChaCha8([32]byte{byte(m.rng.Int())}).Read(value)
 	return putOp(&pb.PutRequest{Key: []byte(tenant + "/" + name), Value: value, Lease: m.lease(tenant)})
 }
 
