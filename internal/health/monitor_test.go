@@ -43,6 +43,12 @@ func (g *gate) pass(ctx context.Context) {
 	}
 }
 
+// channelLock lets synctest's clock advance while a goroutine waits for a hung log. A sync.Mutex would not.
+type channelLock chan struct{}
+
+func (l channelLock) Lock()   { l <- struct{}{} }
+func (l channelLock) Unlock() { <-l }
+
 // withNode runs test in a synctest bubble.
 func withNode(t *testing.T, test func(*testing.T, *fakeNode)) {
 	synctest.Test(t, func(t *testing.T) {
@@ -55,7 +61,7 @@ func withNode(t *testing.T, test func(*testing.T, *fakeNode)) {
 			Store:           memstore.New(time.Now),
 			Reach:           &instrumented.Availability{},
 			BeforeDiskWrite: func() {},
-			Logger:          hclog.New(&hclog.LoggerOptions{Output: n, Mutex: hclog.NoopLocker{}}),
+			Logger:          hclog.New(&hclog.LoggerOptions{Output: n, Mutex: make(channelLock, 1)}),
 		})
 		var wg sync.WaitGroup
 		t.Cleanup(wg.Wait)
