@@ -93,6 +93,9 @@ func firstFault(t *testing.T, bin, mutation string, flags ...string) (seed, faul
 	c.Env = append(os.Environ(), mutantVariable+"="+mutation, "GOMAXPROCS=1", "GOGC=400") // a world rarely has work for two threads
 	out, err := c.CombinedOutput()
 	if err == nil {
+		if !seedLine.Match(out) {
+			t.Fatalf("%q selects no world: update the patch's Run line", flags)
+		}
 		return "", ""
 	}
 	var exit *exec.ExitError

@@ -118,6 +118,27 @@ func TestTraps(t *testing.T) {
 			x.client.writable(x.ctx, x.awaitSuccessor(x.primary).name)
 			x.read(x.a)
 		},
+		// A voter has promised the next epoch, never hears who has won, and reaches the old Primary again.
+		"promised-voter-meets-the-old-primary": func(x *trap) {
+			epoch := x.w.cluster().Epoch
+			x.w.bucket.setOutage(x.primary.name, outBlack)
+			x.isolate(x.primary, true)
+			for end := time.Now().Add(recoverWithin); x.w.cluster().Epoch == epoch && time.Now().Before(end); {
+				time.Sleep(time.Millisecond) // await is slower than the elector's announcement
+			}
+			loser := x.a
+			if x.w.cluster().Primary.NodeID == loser.name {
+				loser = x.b
+			}
+			x.w.bucket.setOutage(loser.name, outBlack)
+			x.isolate(loser, true)
+			x.w.net.sever(x.primary.name, loser.name, false)
+			x.w.net.sever(loser.name, x.primary.name, false)
+			x.client.writable(x.ctx, x.awaitSuccessor(x.primary).name)
+			x.writeInVain(x.primary, 1)
+			x.read(x.primary)
+			x.wait(5 * time.Second)
+		},
 		// The Primary wants to leave mode quorum, and can write cluster.json but not the object log.
 		"fallback-without-a-flush": func(x *trap) {
 			x.isolate(x.a, true)
