@@ -155,7 +155,9 @@ func (r remote) newAuthority(t *testing.T) {
 func (r remote) credentialsHang(t *testing.T) {
 	r.front.IgnoreNextRenewal()
 	for r.front.WillIgnoreRenewal() {
-		if err := r.create(t, 1); err != nil && !strings.Contains(err.Error(), "no credentials") {
+		// Google's library renews in the background, so the old token may expire while a request is on its way.
+		err := r.create(t, 1)
+		if err != nil && !strings.Contains(err.Error(), "no credentials") && !strings.Contains(err.Error(), "Storage refused the credentials") {
 			t.Fatalf("got %v, want the credentials named as the cause", err)
 		}
 	}
