@@ -22,9 +22,10 @@ var updateTimeouts = flag.Bool("update", false, "rewrite timeouts.md")
 const timeoutsHead = `# Fixed timeouts
 
 Work that can be large or far away [fails when it stops advancing](bucket-outages.md#slow-and-failing-requests). This page lists the
-timeouts that are constants, with the reason that the code gives for each. The others are [settings](configuration.md).
+timeouts that are constants, by package. Each constant's comment gives its reason. The others are [settings](configuration.md).
 
 <!-- Written by go test ./docs -run TestTimeouts -update -->
+
 `
 
 var (
@@ -35,7 +36,7 @@ var (
 
 // TestTimeouts checks that each fixed timeout is a constant with a comment, and is in timeouts.md.
 func TestTimeouts(t *testing.T) {
-	lists := map[string]string{} // by package
+	lists := map[string][]string{} // by package
 	for _, root := range []string{"../internal", "../pkg"} {
 		err := filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 			dir := strings.TrimPrefix(filepath.Dir(path), "../")
@@ -44,7 +45,7 @@ func TestTimeouts(t *testing.T) {
 			}
 			file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ParseComments)
 			if err == nil {
-				lists[dir] += timeoutsIn(t, path, file)
+				lists[dir] = append(lists[dir], timeoutsIn(t, path, file)...)
 			}
 			return err
 		})
@@ -54,8 +55,8 @@ func TestTimeouts(t *testing.T) {
 	}
 	page := timeoutsHead
 	for _, dir := range slices.Sorted(maps.Keys(lists)) {
-		if lists[dir] != "" {
-			page += "\n`" + dir + "`\n\n" + lists[dir]
+		if len(lists[dir]) > 0 {
+			page += fmt.Sprintf("- **%s:** %s\n", dir, strings.Join(lists[dir], ", "))
 		}
 	}
 	if *updateTimeouts {
@@ -68,8 +69,9 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// timeoutsIn returns a line for each constant that is named like a timeout, or used as one in its file.
-func timeoutsIn(t *testing.T, path string, file *ast.File) (rows string) {
+// timeoutsIn returns the name and value of each constant that is named like a timeout, or used as
+// one in its file.
+func timeoutsIn(t *testing.T, path string, file *ast.File) (timeouts []string) {
 	used := map[string]bool{}
 	for n := range ast.Preorder(file) {
 		if call, ok := n.(*ast.CallExpr); ok && len(call.Args) > 1 && strings.Contains(types.ExprString(call.Fun), ".WithTimeout") {
@@ -98,14 +100,11 @@ func timeoutsIn(t *testing.T, path string, file *ast.File) (rows string) {
 			if reason == "" && (len(decl.Specs) == 1 || strings.Contains(decl.Doc.Text(), name)) {
 				reason = decl.Doc.Text()
 			}
-			if reason = strings.Join(strings.Fields(reason), " "); reason == "" {
+			if reason == "" {
 				t.Errorf("%s: %s has no comment, want its reason", path, name)
-			} else if !strings.Contains(reason, name) {
-				reason = name + ": " + reason
 			}
-			reason = strings.Replace(reason, name, "`"+name+"`", 1)
-			rows += fmt.Sprintf("- %s: %s\n", durationOf.Replace(value), reason)
+			timeouts = append(timeouts, fmt.Sprintf("`%s` %s", name, durationOf.Replace(value)))
 		}
 	}
-	return rows
+	return timeouts
 }
