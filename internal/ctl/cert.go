@@ -27,7 +27,7 @@ CA that can set a URI SAN.
   netsyctl cert node --dns node-1.example.com --ip 10.0.0.1 node-1
   netsyctl cert client kube-apiserver
 
-They can also sign with an existing CA, such as kubeadm's or cfssl's:
+They can also sign with an existing CA, such as kubeadm's or cfssl's.
 
   netsyctl cert admin --ca-dir /etc/kubernetes/pki/etcd --cluster-id prod alice`,
 		Subcommands: []*cli.Command{

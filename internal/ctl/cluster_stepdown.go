@@ -27,7 +27,7 @@ func clusterStepDownCommand() *cli.Command {
 		Usage: "make the Primary hand over to another node",
 		Description: `The old Primary continues as a replica and voter. The elector picks the most up-to-date node, preferring
 a different node in a tie. Writes pause, usually for well under a second, and watches stay open. Nothing
-changes if no other node can take over, or if pending writes can't be uploaded within 5 s.
+changes if no other node can take over within 5 s, as during an outage of the bucket.
 
   netsyctl cluster step-down --bucket s3://prod/netsy`,
 		Flags: handOverFlags(),

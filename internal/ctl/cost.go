@@ -40,9 +40,9 @@ The output also shows how far back you can restore, and the cost of that history
 
 The default prices are those of S3 in us-east-1, in US dollars. A price file is JSON, such as
 {"put_per_1000": 0.005, "storage_gb_month": 0.023}. A GB is 2^30 bytes. Old versions and soft-deleted
-objects are included if the credentials can list them (s3:ListBucketVersions). Not included: the extra
-requests of multipart uploads, retries, minimum sizes and durations of storage classes, KMS, and
-cross-zone traffic.
+objects are included if the credentials can list them (s3:ListBucketVersions). Not included: a second
+bucket, the extra requests of multipart uploads, retries, minimum sizes and durations of storage
+classes, KMS, and cross-zone traffic.
 
   netsyctl cost --bucket s3://prod/netsy --window 1h
   netsyctl cost --bucket s3://prod/netsy --since-start --prices prices.json`,

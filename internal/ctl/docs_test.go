@@ -78,6 +78,8 @@ func reference(app *cli.App) string {
 		" ([forms](guides/retention.md#specifying-a-moment))",
 		"Reads the bucket, so it works even after a compaction or when all nodes are down.",
 		"Reads the bucket.",
+		" Reads the bucket, so it works even when all nodes are down.", "",
+		" Works even when all nodes are down.", "",
 	).Replace(b.String())
 }
 
