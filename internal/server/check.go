@@ -109,7 +109,7 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 	defer cancel()
 	storage := c.Cluster.Storage
 	if storage.Open().MissingDir() {
-		c.note("bucket "+storage.BucketName+", which doesn't exist yet: a new cluster will begin there", nil)
+		c.note("bucket "+storage.BucketName+", which doesn't exist yet", nil)
 		return missingDir{memstore.New(time.Now), storage.BucketName}
 	}
 	store, err := c.openStore(ctx)
