@@ -13,4 +13,5 @@
 //
 // The cuts follow from the seed, which is 1 unless -seed gives another. A trace may still differ between runs where
 // Netsy works in the background, so set NETSY_TEST_KEEP to keep the directory on which a test fails.
+// NETSY_TEST_ALL=true makes twenty times as many cuts.
 package powercut

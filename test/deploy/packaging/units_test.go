@@ -128,9 +128,13 @@ func TestStopIsNotCutShort(t *testing.T) {
 	if limit := time.Duration(seconds) * time.Second; err != nil || limit < own+30*time.Second {
 		t.Errorf("TimeoutStopSec is %v (%v), want %v, and 30 s for the elector and the database", limit, err, own)
 	}
-	guide, err := os.ReadFile("../../../docs/vms.md")
-	if err != nil || !strings.Contains(string(guide), fmt.Sprintf("keeps trying for %d s", stoptime.Trying(t)/time.Second)) || !strings.Contains(string(guide), fmt.Sprintf("systemd waits %d s", seconds)) {
-		t.Errorf("docs/vms.md tells of other bounds (%v)", err)
+	for page, want := range map[string]string{
+		"guarantees.md": fmt.Sprintf("A stopping node retries for %d s", stoptime.Trying(t)/time.Second),
+		"vms.md":        fmt.Sprintf("systemd waits %d s", seconds),
+	} {
+		if text, err := os.ReadFile("../../../docs/" + page); !strings.Contains(string(text), want) {
+			t.Errorf("docs/%s doesn't say %q (%v)", page, want, err)
+		}
 	}
 	for _, name := range services {
 		u := unit(t, name)

@@ -1,3 +1,3 @@
 // Package soak runs a Kubernetes control plane on Netsy for hours while machines are replaced, and checks that nothing
-// keeps growing. "make soak" runs it, and docs/testing.md#the-soak describes it. A plain go test checks only the rules that judge it.
+// keeps growing. README.md describes it. A plain go test checks only the rules that judge it.
 package soak
