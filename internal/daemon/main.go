@@ -176,6 +176,9 @@ func (p Program) validate(c *cli.Context, proc *config.Process, err error) error
 	}
 	fmt.Fprintln(c.App.Writer, "the settings are valid")
 	if c.Bool("check") {
+		if opensNoPort(c) {
+			proc.BindHealth = ""
+		}
 		o := server.Options{Settings: proc, Logger: proc.NewLogger("check", os.Stderr)}
 		return server.Check(c.Context, o, p.Settings, c.Bool("once") && !c.Bool("backup-only"), redact.Writer(c.App.Writer))
 	}

@@ -22,12 +22,15 @@ type sharedPort struct {
 // sparePorts is how many ports are tried, which limits the programs of one kind on a machine.
 const sparePorts = 10
 
+// opensNoPort reports whether the program is a compactor that makes or plans one pass, and exits.
+func opensNoPort(c *cli.Context) bool { return c.Bool("once") || c.Bool("dry-run") }
+
 // sharedPorts returns the default ports that the program may give up. A node with all roles gives
 // up none, because it needs no other program beside it.
 func sharedPorts(program config.Program, c *cli.Context) []sharedPort {
 	off := func(flag string) bool { return c.IsSet(flag) && !c.Bool(flag) }
 	switch {
-	case c.String("bucket") == "", c.Bool("once"), c.Bool("dry-run"):
+	case c.String("bucket") == "", opensNoPort(c):
 	case program == config.ElectorProgram && c.String("advertise-election") == "":
 		return []sharedPort{{"bind-health", 8080, 8081}, {"bind-election", 8443, 8444}}
 	case program == config.ElectorProgram:
