@@ -122,6 +122,7 @@ func TestPicture(t *testing.T) {
 	if *picture == "" {
 		t.Skip("nothing is drawn without -picture")
 	}
+	chromium := browser(t) // started first, or the chart of writes would end in a pause
 	c := newCopiedCluster(t, len(ids))
 	c.StartAll()
 	node := c.AwaitReady()
@@ -145,7 +146,7 @@ func TestPicture(t *testing.T) {
 		proc.Rest(ctx, time.Duration(float64(time.Second)/perSecond))
 	}
 	c.Ctl("pin", "add", "before-upgrade")
-	page := tab(t, browser(t), desk, "http://"+c.Node("node-2").HealthAddr+"/")
+	page := tab(t, chromium, desk, "http://"+c.Node("node-2").HealthAddr+"/")
 	awaitText(t, page, "all is there", func(text string) bool { return containsAll(text, []string{"Healthy", "secrets", "1 pin"}) })
 	if err := os.WriteFile(*picture, run(t, page, chromedp.FullScreenshot(100)), 0o644); err != nil {
 		t.Fatal(err)
