@@ -63,7 +63,7 @@ for __n in 1 2 3 4; do __machine "node-$__n" "10.0.0.$__n"; done
 # The S3 server. Its buckets are directories of the machine s3.
 __machine s3 10.0.0.9
 install "$LAB_TOOLS/versitygw" "$__disks/s3/root/usr/local/bin/"
-ssh s3 'mkdir -p /srv/s3/{my-bucket,my-copy,new-bucket}; setsid versitygw --quiet --port :7070 --access lab --secret lab-secret --region us-east-1 posix /srv/s3 < /dev/null > /root/s3.log 2>&1 &'
+ssh s3 'mkdir -p /srv/s3/{my-bucket,my-copy,new-bucket}; setsid versitygw --quiet --access-log /root/access.log --port :7070 --access lab --secret lab-secret --region us-east-1 posix /srv/s3 < /dev/null > /root/s3.log 2>&1 &'
 until curl -s -o /dev/null "$AWS_ENDPOINT_URL"; do sleep 0.1; done
 
 # Show the nodes' logs when a page fails.
