@@ -43,8 +43,12 @@ func TestMutations(t *testing.T) {
 				t.Fatal("survived")
 			}
 			t.Logf("caught in %v, with seed %s: %s", time.Since(began).Round(time.Second), seed, fault)
-			if _, fault := firstFault(t, bin, "", append(flags, "-seed", seed, "-seeds", "1")...); fault != "" {
-				t.Errorf("seed %s fails without the patch, too: %s", seed, fault)
+			// Only TestSwarm can repeat one world by its seed. In a matrix, -seed selects other cells.
+			if !slices.Contains(flags, "-test.run") {
+				flags = append(flags, "-seed", seed, "-seeds", "1")
+			}
+			if _, fault := firstFault(t, bin, "", flags...); fault != "" {
+				t.Errorf("%q fails without the patch, too: %s", flags, fault)
 			}
 		})
 	}
