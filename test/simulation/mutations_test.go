@@ -43,7 +43,7 @@ func TestMutations(t *testing.T) {
 				t.Fatal("survived")
 			}
 			t.Logf("caught in %v, with seed %s: %s", time.Since(began).Round(time.Second), seed, fault)
-			// Only TestSwarm can repeat one world by its seed. In a matrix, -seed selects other cells.
+			// A named test is repeated unchanged, because in a matrix another -seed selects other cells.
 			if !slices.Contains(flags, "-test.run") {
 				flags = append(flags, "-seed", seed, "-seeds", "1")
 			}
