@@ -7,6 +7,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
@@ -22,7 +23,7 @@ func commandLine(c *cli.Context, words ...string) string {
 
 // complete adds the chosen cluster's flags to each command that message suggests.
 func complete(c *cli.Context, message string) string {
-	return text.CompleteCommands(message, func(command []string) []string { return targetFlags(c, command) })
+	return adviceTarget(c).Relayed(message)
 }
 
 // completeAll adds the chosen cluster's flags to the commands suggested in each warning. It modifies the slice in
@@ -44,5 +45,9 @@ func completeError(c *cli.Context, err error) error {
 	if errors.As(err, new(*diagnosedError)) {
 		return err
 	}
-	return text.CompleteError(err, func(command []string) []string { return targetFlags(c, command) })
+	return adviceTarget(c).RelayedError(err)
+}
+
+func adviceTarget(c *cli.Context) advice.Target {
+	return func(command advice.Command) []string { return targetFlags(c, command[1:]) }
 }

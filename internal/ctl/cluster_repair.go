@@ -63,6 +63,6 @@ func diagnoseObjects(c *cli.Context, verified objectstore.Store) []findings.Find
 	b.store = verified
 	v.Checks.Bucket, _ = b.checker("").Check(c.Context, scrub.Present) // verify has reported the cause
 	o := findings.Fresh(v, time.Now())
-	o.Target = func(command []string) []string { return targetFlags(c, command) }
+	o.Target = adviceTarget(c)
 	return o.DiagnoseObjects()
 }

@@ -68,7 +68,7 @@ func (b *clusterBucket) observe(c *cli.Context) (o observation, err error) {
 	}
 	o.NoKeyring = errors.Is(unasked, keyring.ErrLost)
 	o.unasked, o.URL = unasked, chosen(c).URL()
-	o.Target = func(command []string) []string { return targetFlags(c, command) }
+	o.Target = adviceTarget(c)
 	return o, nil
 }
 

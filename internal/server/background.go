@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/node"
 )
@@ -72,7 +72,7 @@ func (b *Background) WhyWaiting() string {
 				p.NodeID, p.PeerAddress())
 		}
 	}
-	return text.CompleteCommands(r.Line(), text.FixedFlags(d.ClusterFlags()...))
+	return advice.Fixed(d.ClusterFlags()...).Relayed(r.Line())
 }
 
 // Stop asks the node to stop, as SIGTERM does. It doesn't wait.

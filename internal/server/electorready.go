@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
@@ -67,6 +67,6 @@ func (d *process) electorReadiness(e *elector.Elector) electorReadiness {
 		}
 	}
 	r := classifyElector(e.IsLeader(), e.Blocked(), d.electorReach.Away())
-	r.Reason = text.CompleteCommands(r.Reason, text.FixedFlags(d.ClusterFlags()...))
+	r.Reason = advice.Fixed(d.ClusterFlags()...).Relayed(r.Reason)
 	return r
 }

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
-	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
@@ -172,7 +172,7 @@ func (d *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Nod
 	g.Go(func() error {
 		return d.notifyManager(ctx, func() (bool, string) {
 			r := n.Readiness()
-			return r.OK(), text.CompleteCommands(r.Line(), text.FixedFlags(d.ClusterFlags()...))
+			return r.OK(), advice.Fixed(d.ClusterFlags()...).Relayed(r.Line())
 		})
 	})
 }

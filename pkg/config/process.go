@@ -15,10 +15,10 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
-	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -318,7 +318,7 @@ func settingOf(flag string) *setting {
 func (p *Process) NewLogger(name string, w io.Writer) hclog.Logger {
 	return logevent.NewLoggerFor(&hclog.LoggerOptions{
 		Name: name, Level: hclog.LevelFromString(p.LogLevel), JSONFormat: p.LogFormat == "json", Output: w,
-	}, text.FixedFlags(p.ClusterFlags()...))
+	}, advice.Fixed(p.ClusterFlags()...))
 }
 
 // ClusterFlags returns the netsyctl flags that select the process's cluster, regardless of working directory and

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/text"
@@ -101,7 +102,7 @@ func (c Config) serverOptions() (o server.Options, err error) {
 	c.override(o.Settings)
 	switch {
 	case c.Logger != nil:
-		o.Logger = logevent.ToSlog(c.Logger, "netsy", text.FixedFlags(o.Settings.ClusterFlags()...))
+		o.Logger = logevent.ToSlog(c.Logger, "netsy", advice.Fixed(o.Settings.ClusterFlags()...))
 	case c.Log != nil:
 		o.Logger = o.Settings.NewLogger("netsy", c.Log)
 	default:

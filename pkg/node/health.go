@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/metric"
-	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -106,7 +106,7 @@ func (n *Node) page() (page, health.Assessment) {
 	a := health.Assess(f)
 	p := page{
 		Code:         a.Ready.Code,
-		Reason:       text.CompleteCommands(a.Ready.Reason, text.FixedFlags(n.o.ClusterFlags...)),
+		Reason:       advice.Fixed(n.o.ClusterFlags...).Relayed(a.Ready.Reason),
 		NodeID:       n.o.NodeID,
 		Health:       a.Own.Health.String(),
 		PrimaryState: f.Role.String(),

@@ -8,8 +8,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/redact"
-	"github.com/netsy-io/netsy/internal/base/text"
 )
 
 // NewLogger returns an hclog logger with three changes:
@@ -22,13 +22,13 @@ func NewLogger(o *hclog.LoggerOptions) hclog.Logger { return NewLoggerFor(o, nil
 
 // NewLoggerFor is like NewLogger, but adds the flags that select the cluster to any netsyctl command that a log entry
 // suggests.
-func NewLoggerFor(o *hclog.LoggerOptions, cluster text.CommandTarget) hclog.Logger {
+func NewLoggerFor(o *hclog.LoggerOptions, cluster advice.Target) hclog.Logger {
 	return logger{hclog.New(o), cluster}
 }
 
 type logger struct {
 	hclog.Logger
-	cluster text.CommandTarget
+	cluster advice.Target
 }
 
 func (l logger) Log(level hclog.Level, msg string, args ...any) {
@@ -95,7 +95,7 @@ func (l logger) plainValue(v any) any {
 // oneLine prepares s for logging. It adds the cluster's flags to suggested netsyctl commands, redacts secrets, and
 // joins multiple lines, such as those from errors.Join.
 func (l logger) oneLine(s string) string {
-	s = redact.Text(text.CompleteCommands(s, l.cluster))
+	s = redact.Text(l.cluster.Relayed(s))
 	if !strings.ContainsAny(s, "\r\n") {
 		return s
 	}

@@ -7,12 +7,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 )
 
 // ToSlog is NewLoggerFor with a slog.Logger as the output, whose handler decides the level and the format. The name of
 // the logger becomes the attribute "logger".
-func ToSlog(out *slog.Logger, name string, cluster text.CommandTarget) hclog.Logger {
+func ToSlog(out *slog.Logger, name string, cluster advice.Target) hclog.Logger {
 	return logger{slogOutput{hclog.NewNullLogger(), out, name}, cluster}
 }
 

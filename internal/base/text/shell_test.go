@@ -26,19 +26,3 @@ func FuzzCommand(f *testing.F) {
 		}
 	})
 }
-
-func TestComplete(t *testing.T) {
-	for _, marked := range []string{ // @ is where the flags belong
-		"it isn't there (see netsyctl status@), and the node's log",
-		"run `netsyctl cluster forget node-1@`, then netsyctl bucket verify@",
-		`no key "a \" netsyctl status": netsyctl history@ 'it'\''s netsyctl status' shows it`,
-		"see netsyctl status --help, or netsyctl cert admin",
-	} {
-		got, want := strings.ReplaceAll(marked, "@", ""), strings.ReplaceAll(marked, "@", " --bucket '/a b'")
-		for range 2 {
-			if got = CompleteCommands(got, func([]string) []string { return []string{"--bucket", "/a b"} }); got != want {
-				t.Errorf("got  %s\nwant %s", got, want)
-			}
-		}
-	}
-}

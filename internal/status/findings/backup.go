@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/settings"
 )
@@ -33,7 +34,7 @@ func backupFindings(s *Observation) (out []Finding) {
 			fmt.Sprintf("The second bucket is a local directory (%s), which is lost with its machine.", b.Store),
 			"Set `NETSY_BACKUP_BUCKET` to a URL that begins with s3://, gs:// or azblob://, and restart the processes that have it. "+
 				"The command makes a first copy there: put your own URL into it.").
-			withFix(s.Target.Netsyctl("backup", "--into", "s3://BUCKET/PREFIX"), ""))
+			withFix(advice.Netsyctl("backup", "--into", "s3://BUCKET/PREFIX"), ""))
 	}
 	if s.View.MovingTo != "" {
 		out = append(out, attention("A move to another bucket has begun: every write waits for object storage.",

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -26,7 +27,7 @@ func bucketFindings(s *Observation) []Finding {
 	case NotBegun(err) && len(s.Waiting) > 0:
 		return []Finding{trouble(fmt.Sprintf("The cluster hasn't begun: no elector is running, and %s %s waiting for one.",
 			strings.Join(s.Waiting, ", "), text.IsAre(len(s.Waiting))), "Start an elector on this bucket. If one is running, its `/readyz` reports why it is blocked.").
-			withFix(text.Command("netsy-elector", "--bucket", s.URL), "").blames(OnElection)}
+			withFix(advice.Command{"netsy-elector", "--bucket", s.URL}, "").blames(OnElection)}
 	case NotBegun(err) && s.Unused: // running nodes would have registered again, so there are none to rebuild it from
 		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json` and no node: no elector has initialized %s, or the bucket was emptied.", s.View.Store),
 			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+
@@ -34,13 +35,13 @@ func bucketFindings(s *Observation) []Finding {
 	case NotBegun(err) && s.URL != "": // unlike a node, netsyctl may be inspecting a bucket with no running cluster
 		return []Finding{trouble(fmt.Sprintf("There is no `cluster.json`: no elector has initialized %s, or the bucket was emptied.", s.View.Store),
 			"Check `--bucket` or `storage` in the cluster file, or start the cluster. If the bucket was emptied, start no node with an empty disk: "+
-				"run the old nodes with their data directories, and rebuild it from them. A cluster with a CA needs `--tls-ca`, `--tls-cert` and `--tls-key` for that.").withFix(s.recoverWith("--from-nodes"), "")}
+				"run the old nodes with their data directories, and rebuild it from them. A cluster with a CA needs `--tls-ca`, `--tls-cert` and `--tls-key` for that.").withFix(advice.Netsyctl("cluster", "recover", "--from-nodes"), "")}
 	case NotBegun(err):
 		return []Finding{trouble("The cluster hasn't begun: there is no `cluster.json`.",
 			"Start an elector: `netsy-elector`, or `netsy-node --with-elector`. If one is running, its `/readyz` reports why it is blocked.")}
 	case objectlog.Damaged(err):
 		return []Finding{attention("The end of the object log is damaged.", "Verify the whole bucket to find the fix.").
-			withFix(s.Target.Netsyctl("bucket", "verify"), "")}
+			withFix(advice.Netsyctl("bucket", "verify"), "")}
 	case damaged(err):
 		return []Finding{trouble("A document in the bucket is malformed, or belongs to another cluster.", next)}
 	case refused(err):
@@ -151,7 +152,7 @@ func strayFindings(s *Observation) []Finding {
 	if inLog && !s.serves() && blockedOnStorage(s.View) != nil {
 		f.Level = Trouble
 	}
-	return []Finding{f.withFix(s.recoverWith("--move-strays", "netsy-strays"), "Nothing: the command keeps them in a local directory.")}
+	return []Finding{f.withFix(advice.Netsyctl("cluster", "recover", "--move-strays", "netsy-strays"), "Nothing: the command keeps them in a local directory.")}
 }
 
 // problemFindings reports unreadable objects, other than strays.
@@ -160,7 +161,7 @@ func problemFindings(s *Observation) (out []Finding) {
 		about := func(key string) bool { return strings.Contains(p, key) || strings.Contains(p, fmt.Sprintf("%q", key)) }
 		if !slices.ContainsFunc(s.View.Strays, about) {
 			out = append(out, attention(sentence("In the bucket: "+p), "Verify the whole bucket to find the fix for each object.").
-				withFix(s.Target.Netsyctl("bucket", "verify"), ""))
+				withFix(advice.Netsyctl("bucket", "verify"), ""))
 		}
 	}
 	return out

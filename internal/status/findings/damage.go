@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -12,7 +13,7 @@ import (
 // DiagnoseObjects runs only the checks of Diagnose that concern the bucket's objects. It is for callers that query no
 // nodes.
 func (s *Observation) DiagnoseObjects() []Finding {
-	return slices.Concat(strayFindings(s), damageFindings(s))
+	return s.withTarget(slices.Concat(strayFindings(s), damageFindings(s)))
 }
 
 // damageFindings reports the results of the latest integrity checks of the bucket and its copy.
@@ -21,7 +22,7 @@ func damageFindings(s *Observation) (out []Finding) {
 	if r := s.View.Checks.Bucket; r != nil && r.Broken {
 		out = append(out, trouble("The current state can't be restored from the bucket, and no new node can load it: "+damageIn(r),
 			"Keep the nodes running, with their disks, and repair the bucket from one of them. "+findCause).
-			withFix(s.recoverWith("--from-nodes"), "Until then only the nodes have "+clusterview.LostIn(r)+"."))
+			withFix(advice.Netsyctl("cluster", "recover", "--from-nodes"), "Until then only the nodes have "+clusterview.LostIn(r)+"."))
 	}
 	if r := s.View.Checks.Copy; r != nil && r.Broken {
 		out = append(out, attention("The current state can't be restored from the second bucket: "+damageIn(r),

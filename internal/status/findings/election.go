@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
@@ -41,13 +42,13 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 		return electionFinding(s, "There is no Primary: "+wait+" for one."), true
 	case n == nil:
 		return trouble(fmt.Sprintf("The Primary, %s, is not among the nodes that are known here.", s.View.Primary.NodeID),
-			"Check whether it is registered: `netsyctl cluster nodes`."), true
+			"Check whether it is registered: `"+s.Target.Netsyctl("cluster", "nodes")+"`."), true
 	case LostDisk(s.View, n):
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and has come back with an empty data directory.", n.NodeID)).blames(OnDisk, n.NodeID), true
 	// The Primary may have registered since the registrations were last listed.
 	case !n.Registered && (s.Remembered || s.Registered.Before(s.Leadership)) && !s.TooFewVoters():
 		return note(fmt.Sprintf("The Primary, %s, is not among the registrations that were last read here.", n.NodeID),
-			"They are read once a minute. If this persists, see `netsyctl status`."), true
+			"They are read once a minute. If this persists, see `"+s.Target.Netsyctl("status")+"`."), true
 	case !n.Registered && s.View.Asked:
 		return electionFinding(s, fmt.Sprintf("There is no Primary: %s was, and is not registered any more.", n.NodeID)), true
 	case n.State == nil && n.Error == "", s.cutOff(n): // the Primary's state is unknown
@@ -115,7 +116,7 @@ func withLossCommand(s *Observation, f Finding) Finding {
 	v := s.View
 	if v.Cluster == nil || !v.Asked {
 		f.Next += " If a disk is permanently lost, check which writes are at risk."
-		return f.withFix(s.recoverWith(), "")
+		return f.withFix(advice.Netsyctl("cluster", "recover"), "")
 	}
 	d := Decide(v.Cluster.Durability, clusterview.Answers(v.Answers))
 	if d.Verdict != Needed || s.Unheard() != nil {
@@ -127,7 +128,7 @@ func withLossCommand(s *Observation, f Finding) Finding {
 		risk += fmt.Sprintf(" Everything up to revision %d is kept.", held)
 	}
 	f.Next += " Give up only disks that are permanently lost, and whose machines are off."
-	return f.withFix(s.recoverWith("--accept-data-loss"), risk)
+	return f.withFix(advice.Netsyctl("cluster", "recover", "--accept-data-loss"), risk)
 }
 
 // loneDiskFinding handles a missing node that acknowledged writes from its own disk only. No Primary can be elected

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 )
 
@@ -29,16 +30,16 @@ func encryptionFindings(s *Observation) (out []Finding) {
 	}
 	if e.Plain == nil && !e.PlainRetired {
 		out = append(out, note("The last plain object is gone.", "Retire plain objects, so that a forged one is refused at any revision.").
-			withFix(s.Target.Netsyctl("encryption", "retire", "plain"), ""))
+			withFix(advice.Netsyctl("encryption", "retire", "plain"), ""))
 	}
 	if e.Key(keyring.KeyActive).Exposed && e.Key(keyring.KeyNext) == nil {
 		out = append(out, attention("A master key was retired, and could read the data key that is still in use.", "Change to a new data key.").
-			withFix(s.Target.Netsyctl("encryption", "rotate"), ""))
+			withFix(advice.Netsyctl("encryption", "rotate"), ""))
 	}
 	for _, k := range e.DataKeys {
 		if k.State == keyring.KeyOld && k.NeededBy == nil && len(e.Waiting) == 0 {
 			out = append(out, note(fmt.Sprintf("No object needs data key %s any more.", k.ID), "Retire it.").
-				withFix(s.Target.Netsyctl("encryption", "retire", fmt.Sprint(k.ID)), ""))
+				withFix(advice.Netsyctl("encryption", "retire", fmt.Sprint(k.ID)), ""))
 		}
 	}
 	return out
@@ -51,20 +52,20 @@ func plainFinding(s *Observation, plain *keyring.Use) Finding {
 	switch {
 	case plain.Snapshots > 0 || plain.Chunks:
 		f.Next = "They go when their retention ends. To delete them within the hour, shorten it; " +
-			"afterwards restore it with `netsyctl config unset` or `set`. Change any secret that they hold."
+			"afterwards restore it with `" + s.Target.Netsyctl("config", "unset") + "` or `set`. Change any secret that they hold."
 		return f.withFix(
-			s.Target.Netsyctl("config", "set", "snapshot.restore_window=0", "snapshot.keep_daily=0", "snapshot.retention=10m"),
+			advice.Netsyctl("config", "set", "snapshot.restore_window=0", "snapshot.keep_daily=0", "snapshot.retention=10m"),
 			"The history for undo and restore, apart from pins. The command lists it, and asks.")
 	case len(plain.Pins) > 0:
 		f.Next = "Remove the pin, or wait until it expires."
-		return f.withFix(s.Target.Netsyctl("pin", "remove", plain.Pins[0].Name), "The moment that the pin keeps.")
+		return f.withFix(advice.Netsyctl("pin", "remove", plain.Pins[0].Name), "The moment that the pin keeps.")
 	case plain.Bootstrap:
 		f.Next = "Delete `bootstrap.netsy` from the bucket: the cluster no longer needs it."
 	case plain.Copy:
 		f.Next = "Wait until the copy's retention ends, or name an empty prefix as the second bucket and delete the old copy."
 	default:
 		f.Next = "Verify the whole bucket to find the fix."
-		return f.withFix(s.Target.Netsyctl("bucket", "verify"), "")
+		return f.withFix(advice.Netsyctl("bucket", "verify"), "")
 	}
 	return f
 }

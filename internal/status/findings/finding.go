@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 )
 
@@ -27,10 +28,12 @@ type Finding struct {
 	What    string `json:"what"`              // the cause
 	Risk    string `json:"at_risk,omitempty"` // the data that is lost, or that the command would lose
 	Next    string `json:"next,omitempty"`
-	Command string `json:"command,omitempty"` // a shell command that fixes the problem, if there is one
+	Command string `json:"command,omitempty"` // fix as a shell command for this cluster
 
 	Nodes    []string `json:"nodes,omitempty"` // the machines at fault, if any
 	Resource Resource `json:"resource,omitempty"`
+
+	fix advice.Command // nil if no command fixes the problem
 }
 
 // Resource is the part of a machine or a cluster that a finding blames. The names are stable: docs/health.md lists them.
@@ -62,8 +65,8 @@ func attention(what, next string) Finding { return Finding{Level: Attention, Wha
 func note(what, next string) Finding      { return Finding{Level: Note, What: what, Next: next} }
 
 // withFix sets the command that fixes the problem, and the data at risk.
-func (f Finding) withFix(command, risk string) Finding {
-	f.Command, f.Risk = command, risk
+func (f Finding) withFix(fix advice.Command, risk string) Finding {
+	f.fix, f.Risk = fix, risk
 	return f
 }
 
@@ -102,12 +105,20 @@ const (
 
 // Diagnose returns the findings, most severe first. It is a pure function of s.
 func (s *Observation) Diagnose() []Finding {
-	out := causes(s)
-	for i := range out { // text quoted from a node may also suggest a command
-		out[i].What, out[i].Next = text.CompleteCommands(out[i].What, s.Target), text.CompleteCommands(out[i].Next, s.Target)
-	}
+	out := s.withTarget(causes(s))
 	slices.SortStableFunc(out, func(a, b Finding) int { return rank[a.Level] - rank[b.Level] })
 	return out
+}
+
+// withTarget names the cluster in the commands of the findings, and in those that they quote from
+// other processes.
+func (s *Observation) withTarget(found []Finding) []Finding {
+	for i := range found {
+		f := &found[i]
+		f.Command = cmp.Or(f.Command, s.Target.Line(f.fix))
+		f.What = s.Target.Relayed(f.What)
+	}
+	return found
 }
 
 // checks are ordered so that, within a level, causes come before their effects.
@@ -164,7 +175,8 @@ func causes(s *Observation) []Finding {
 
 // quotaFindings reports the cluster's quota usage, as measured by the Primary.
 func quotaFindings(s *Observation) []Finding {
-	const next = "Delete unneeded keys; their space is freed once history is compacted. Or raise `quota_mb` with `netsyctl config set`."
+	next := "Delete unneeded keys; their space is freed once history is compacted. " +
+		"Or raise `quota_mb` with `" + s.Target.Netsyctl("config", "set") + "`."
 	switch q := s.View.Quota; {
 	case q == nil:
 		return nil

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -22,7 +22,7 @@ func observe(c registry.Cluster, asked ...clusterview.Asked) *Observation {
 	}
 	s := Fresh(p.View("c", "s3://b/p/"), time.Now())
 	s.View.ObjectLog = &clusterview.LogEnd{Epoch: 1, Revision: 5}
-	s.URL, s.Target = "s3://b/p", text.FixedFlags("--bucket", "s3://b/p")
+	s.URL, s.Target = "s3://b/p", advice.Fixed("--bucket", "s3://b/p")
 	return s
 }
 
@@ -95,7 +95,7 @@ func TestOtherBucketsInCommands(t *testing.T) {
 		"azure://b/p/ at https://h": "'azblob://b/p-rescued?endpoint=https://h'",
 		"gs://b/":                   "gs://NEW_BUCKET",
 	} {
-		if got := (&Observation{URL: urlOf(store)}).rescue("--from-data-dir", "/d"); got != "netsyctl rescue --from-data-dir /d --into "+want {
+		if got := (&Observation{URL: urlOf(store)}).rescue("--from-data-dir", "/d"); got.String() != "netsyctl rescue --from-data-dir /d --into "+want {
 			t.Errorf("%s: %s", store, got)
 		}
 	}

@@ -1,6 +1,10 @@
 package findings
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/base/advice"
+)
 
 // manyHeartbeatUploads is the rate a minute from which sharing them saves at least 5 USD a month on S3.
 const manyHeartbeatUploads = 60
@@ -13,5 +17,5 @@ func heartbeatFindings(s *Observation) []Finding {
 	}
 	f := note(fmt.Sprintf("%d uploads a minute hold nothing but Kubernetes' heartbeats.", p.State.HeartbeatUploads),
 		"Let them share uploads, which saves most of their cost and puts no write at risk.")
-	return []Finding{f.withFix(s.Target.Netsyctl("config", "set", "durability.heartbeat_delay=750ms"), "")}
+	return []Finding{f.withFix(advice.Netsyctl("config", "set", "durability.heartbeat_delay=750ms"), "")}
 }

@@ -3,7 +3,7 @@ package findings
 import (
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -20,8 +20,8 @@ func TestHeartbeatNote(t *testing.T) {
 		node := clusterview.Node{NodeID: "a", Primary: true, State: &clusterview.State{HeartbeatUploads: c.uploads}}
 		view := &clusterview.View{Store: c.store, Primary: &clusterview.Ref{NodeID: "a"}, Nodes: []clusterview.Node{node}}
 		got := ""
-		for _, f := range heartbeatFindings(&Observation{View: view, Target: text.FixedFlags()}) {
-			got = f.Command
+		for _, f := range heartbeatFindings(&Observation{View: view, Target: advice.Fixed()}) {
+			got = f.fix.String()
 		}
 		if got != c.want {
 			t.Errorf("%d uploads to %s: got %q, want %q", c.uploads, c.store, got, c.want)

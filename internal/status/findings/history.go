@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -40,18 +40,18 @@ func historyFindings(s *Observation) []Finding {
 		"Keep the nodes running, with their data directories. If the bucket's name is right and its newest version can't be put back, rebuild it from the nodes.")
 	switch {
 	case plan == nil || s.Unheard() != nil:
-		f.Command = s.recoverWith("--from-nodes") // this waits for all members and never loses a write
+		f.fix = advice.Netsyctl("cluster", "recover", "--from-nodes") // this waits for all members and never loses a write
 	case obstacle != nil:
-		f.Next = sentence("Keep the data directories. The bucket can't be rebuilt yet: " + obstacle.Error())
+		f.Next = sentence("Keep the data directories. The bucket can't be rebuilt yet: " + s.Target.Relayed(obstacle.Error()))
 	case len(plan.Missing) > 0:
 		missing := strings.Join(plan.Missing, ", ")
 		f.Next = fmt.Sprintf("Keep the nodes running. Start %s with the old data, and check again after 30 s. "+
 			"Only if that data is permanently lost, rebuild the bucket without it.", missing)
-		f = f.withFix(s.recoverWith("--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", plan.Source.Answer.Tail.Revision, missing))
+		f = f.withFix(advice.Netsyctl("cluster", "recover", "--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", plan.Source.Answer.Tail.Revision, missing))
 	case mismatch.Kind == registry.MismatchShort:
 		f.Next = "Keep all nodes running: the next Primary uploads what is missing."
 	default:
-		f = f.withFix(s.recoverWith("--from-nodes"), "Nothing: all members answer.")
+		f = f.withFix(advice.Netsyctl("cluster", "recover", "--from-nodes"), "Nothing: all members answer.")
 	}
 	return []Finding{f}
 }
@@ -119,18 +119,18 @@ func diskFindings(s *Observation) []Finding {
 		return []Finding{trouble(fmt.Sprintf(beganAnew, d.Dir), rescueNext).withFix(rescue, rescueRisk)}
 	}
 	return []Finding{trouble(fmt.Sprintf(wasRestored, d.Dir), "If the bucket is the right one, move the directory away, and start the node again.").
-		withFix(text.Command("mv", d.Dir, d.Dir+s.Now.UTC().Format(".2006-01-02-150405")), "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
+		withFix(advice.Command{"mv", d.Dir, d.Dir + s.Now.UTC().Format(".2006-01-02-150405")}, "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
 }
 
 // rescue returns the command that copies a disk into a sibling of the cluster's prefix. A cluster at the root of its
 // bucket has no sibling, so the command has a placeholder for the operator to fill in.
-func (s *Observation) rescue(flag, from string) string {
+func (s *Observation) rescue(flag, from string) advice.Command {
 	path, query, hasQuery := strings.Cut(s.URL, "?")
 	path = strings.TrimSuffix(path, "/")
 	scheme, rest, remote := strings.Cut(path, "://")
 	switch {
 	case s.URL == "":
-		return s.Target.Netsyctl("status")
+		return advice.Netsyctl("status")
 	case !remote:
 		path, hasQuery = s.URL+"-rescued", false
 	case strings.Contains(rest, "/"):
@@ -141,7 +141,7 @@ func (s *Observation) rescue(flag, from string) string {
 	if hasQuery {
 		path += "?" + query
 	}
-	return s.Target.Netsyctl("rescue", flag, from, "--into", path)
+	return advice.Netsyctl("rescue", flag, from, "--into", path)
 }
 
 // capital capitalizes text, which must begin with an ASCII letter.

@@ -27,7 +27,7 @@ func (s *Observation) machineOf(nodeID string) (clockAhead, cpuWait time.Duratio
 
 // traceToMachine returns f with its real cause, if that is a machine's clock or processor.
 func (s *Observation) traceToMachine(f Finding) Finding {
-	if f.Command != "" {
+	if f.fix != nil {
 		return f
 	}
 	// A node whose clock is right shows that the bucket has a fault of its own.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
@@ -25,21 +25,23 @@ func inactiveBucketFindings(s *Observation) []Finding {
 	case s.Copy == nil:
 		return nil
 	case s.Copy.Moving:
-		return []Finding{trouble(fmt.Sprintf("A move from %s to this bucket was prepared or interrupted, so no cluster can run here yet.", s.Copy.Source),
+		f := trouble(fmt.Sprintf("A move from %s to this bucket was prepared or interrupted, so no cluster can run here yet.", s.Copy.Source),
 			"Finish the move, which retires the old bucket. Restore from this copy only if the old bucket is lost.").
-			withFix(inBucket(s.Target, urlOf(s.Copy.Source)).Netsyctl("cluster", "move", "--into", s.URL), "Nothing.")}
+			withFix(advice.Netsyctl("cluster", "move", "--into", s.URL), "Nothing.")
+		f.Command = inBucket(s.Target, urlOf(s.Copy.Source)).Line(f.fix)
+		return []Finding{f}
 	}
 	return []Finding{trouble(fmt.Sprintf("%s holds a copy of %s, and no cluster.", s.View.Store, s.Copy.Source),
 		"If that bucket and all disks are lost, restore the copy into it or into another empty bucket, and start nodes there.").
-		withFix(s.Target.Netsyctl("restore", "--into", urlOf(s.Copy.Source)), "Writes that had not been copied, normally those of the last minute.")}
+		withFix(advice.Netsyctl("restore", "--into", urlOf(s.Copy.Source)), "Writes that had not been copied, normally those of the last minute.")}
 }
 
 // moveTo returns the command that finishes a move to the named store.
-func (s *Observation) moveTo(store string) string {
+func (s *Observation) moveTo(store string) advice.Command {
 	if s.URL == "" {
-		return s.Target.Netsyctl("status")
+		return advice.Netsyctl("status")
 	}
-	return s.Target.Netsyctl("cluster", "move", "--into", urlOf(store))
+	return advice.Netsyctl("cluster", "move", "--into", urlOf(store))
 }
 
 // urlOf converts a store's display name to its URL. Documents refer to other buckets only by display name.
@@ -57,8 +59,8 @@ func urlOf(store string) string {
 }
 
 // inBucket returns a target with t's credentials and the bucket at url.
-func inBucket(t text.CommandTarget, url string) text.CommandTarget {
-	return func(command []string) []string {
+func inBucket(t advice.Target, url string) advice.Target {
+	return func(command advice.Command) []string {
 		flags := []string{"--bucket", url}
 		for pair := range slices.Chunk(t(command), 2) {
 			if pair[0] != "--bucket" && pair[0] != "--config" {

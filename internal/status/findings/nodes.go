@@ -15,7 +15,7 @@ func nodeFindings(s *Observation) []Finding {
 	var out []Finding
 	for i := range s.View.Nodes {
 		n := &s.View.Nodes[i]
-		if f, ok := nodeFinding(n); ok && !explained(s, n) {
+		if f, ok := nodeFinding(s, n); ok && !explained(s, n) {
 			out = append(out, f.blames(resourceOf(n), n.NodeID))
 		}
 	}
@@ -74,7 +74,7 @@ func explained(s *Observation, n *clusterview.Node) bool {
 	return Code(n.State.WarningCode) == CodeNoElector && noElector
 }
 
-func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
+func nodeFinding(s *Observation, n *clusterview.Node) (f Finding, ok bool) {
 	st := n.State
 	switch {
 	case !n.Registered && n.Voter:
@@ -96,7 +96,7 @@ func nodeFinding(n *clusterview.Node) (f Finding, ok bool) {
 		return trouble(sentence(n.NodeID+": "+st.Warning), "See docs/disk-space.md#a-full-disk."), true
 	case st.Copy == "different":
 		return attention(n.NodeID+" has different data from the bucket, and no node that agrees with the bucket is known.",
-			"Keep its disk, and check the bucket with `netsyctl bucket verify`."), true
+			"Keep its disk, and check the bucket with `"+s.Target.Netsyctl("bucket", "verify")+"`."), true
 	case st.Copy == "disputed":
 		return note(n.NodeID+" has different data from a peer. The node that differs from the bucket will load its copy again.", ""), true
 	case st.SetAside > 0:

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
@@ -39,8 +39,8 @@ type Observation struct {
 	Copy    *Copy // nil unless the bucket is known to be a copy
 	Disk    *Disk // nil unless a data directory was inspected
 
-	Target text.CommandTarget // names the cluster in commands
-	URL    string             // the bucket's URL for --bucket; if empty, commands must not reveal buckets or addresses
+	Target advice.Target // names the cluster in commands
+	URL    string        // the bucket's URL for --bucket; if empty, commands must not reveal buckets or addresses
 }
 
 // Copy describes a bucket that holds a copy of another one, and no cluster.
@@ -85,10 +85,6 @@ func (s *Observation) Unheard() *clusterview.Asked {
 		}
 	}
 	return nil
-}
-
-func (s *Observation) recoverWith(flags ...string) string {
-	return s.Target.Netsyctl(append([]string{"cluster", "recover"}, flags...)...)
 }
 
 // Seen records when each part of the bucket was last read, and with what result. A zero time means never.

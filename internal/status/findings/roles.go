@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/settings"
@@ -31,7 +32,7 @@ func settingsFindings(s *Observation) (out []Finding) {
 			return true
 		})
 		f := attention(fmt.Sprintf("The settings of %s %s differ from the cluster's: %s.", first.Role, first.Name, strings.Join(parts, ", ")),
-			"Correct its cluster file or flags, and restart it; or record the right values with `netsyctl config set`. "+
+			"Correct its cluster file or flags, and restart it; or record the right values with `"+s.Target.Netsyctl("config", "set")+"`. "+
 				"Meanwhile the longer retention applies.")
 		if restartOnly {
 			f.Next = "Restart it: it reads these settings only at its start."
@@ -39,7 +40,7 @@ func settingsFindings(s *Observation) (out []Finding) {
 		if first.Role == policy.Node {
 			f.Nodes = []string{first.Name}
 		}
-		out = append(out, f.withFix(s.Target.Netsyctl("config", "show"), ""))
+		out = append(out, f.withFix(advice.Netsyctl("config", "show"), ""))
 	}
 	return out
 }

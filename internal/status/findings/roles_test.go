@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -44,7 +44,8 @@ func TestProtectionAndSchedules(t *testing.T) {
 		{compactorFindings, passed(policy.Service, 0, 2), "failed"},
 		{compactorFindings, passed(policy.BuiltIn, 2*time.Hour, 0), "No node runs a compactor"},
 	} {
-		got := c.find(&Observation{View: &c.view, Now: now, Target: text.FixedFlags()})
+		s := &Observation{View: &c.view, Now: now, Target: advice.Fixed()}
+		got := s.withTarget(c.find(s))
 		if c.want == "" && len(got) > 0 ||
 			c.want != "" && (len(got) != 1 || got[0].Level != Attention || !strings.Contains(got[0].String(), c.want)) {
 			t.Errorf("got %v, want %q", got, c.want)
@@ -70,9 +71,9 @@ func TestWaitsAreExplained(t *testing.T) {
 
 func TestNoRecoveryIsOfferedForANewCluster(t *testing.T) {
 	for _, s := range []Observation{{Waiting: []string{"a"}}, {Unused: true}, {}} {
-		s.View, s.URL, s.Trouble, s.Target = &clusterview.View{}, "s3://b", registry.ErrNotFound, text.FixedFlags()
+		s.View, s.URL, s.Trouble, s.Target = &clusterview.View{}, "s3://b", registry.ErrNotFound, advice.Fixed()
 		got, mayBeLost := bucketFindings(&s)[0], s.Waiting == nil && !s.Unused
-		if strings.Contains(got.Command, "recover") != mayBeLost {
+		if strings.Contains(got.fix.String(), "recover") != mayBeLost {
 			t.Errorf("got %v; want a recovery: %v", got, mayBeLost)
 		}
 	}

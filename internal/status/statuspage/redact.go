@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -19,7 +19,7 @@ import (
 
 // unnamed is the placeholder for the cluster in the page's commands. A command pasted with the placeholder fails,
 // whereas one without --bucket would act on whichever cluster the shell's environment selects.
-var unnamed = text.FixedFlags("--bucket", "BUCKET")
+var unnamed = advice.Fixed("--bucket", "BUCKET")
 
 // public redacts v in place. The caller must own v.
 func public(v *clusterview.View) {
@@ -45,7 +45,7 @@ func public(v *clusterview.View) {
 				f.Reason = redact(f.Reason)
 			}
 			for _, s := range []*string{&n.State.Reason, &n.State.ReadyReason, &n.State.Warning} {
-				*s = text.CompleteCommands(redact(*s), unnamed)
+				*s = unnamed.Relayed(redact(*s))
 			}
 		}
 	}
