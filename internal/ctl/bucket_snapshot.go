@@ -193,7 +193,7 @@ func (m *snapshotResult) create(ctx context.Context, b *clusterBucket, dir strin
 	m.step("merging snapshot %d with the later chunks", base.Revision)
 	d, info, err := st.Merge(ctx, objectlog.New(b.store, objectlog.Options{}), snapshot.MergeOptions{
 		Base: base.Revision, Compaction: cluster.CompactionRevision, LeaderID: snapshotMaker,
-		Progress: func(p snapshot.Progress) { m.at("records ("+p.Phase+")", p.Records, p.OfRecords) },
+		Progress: m.building,
 	})
 	switch {
 	case errors.Is(err, snapshot.ErrBase):

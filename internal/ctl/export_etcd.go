@@ -8,14 +8,12 @@ import (
 	"strconv"
 
 	"github.com/urfave/cli/v2"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/replay"
-	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -83,15 +81,11 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	if err != nil && !errors.Is(err, registry.ErrNotFound) { // an imported cluster has no cluster.json until it first starts
 		return result, err
 	}
-	merged, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
+	d, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
 	if err != nil {
 		return result, err
 	}
-	defer func() { err = errors.Join(err, merged.Close()) }()
-	d, err := merged.Finish()
-	if err != nil {
-		return result, err
-	}
+	defer func() { err = errors.Join(err, d.Close()) }()
 	ex.step("writing %s", out)
 	result = exportResult{File: out, Store: ex.store.String(), Base: read.Base.Revision}
 	if result.ExportSummary, err = ex.write(ctx, out, d); err != nil {
@@ -113,7 +107,7 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 }
 
 // revisionAt returns the last revision at a moment, or 0 if the moment is "now". Resolving a time takes an extra pass
-// over the history, because ex.merge needs the final revision in advance.
+// over the history.
 func (ex *etcdExport) revisionAt(ctx context.Context, at replay.Moment) (_ record.Revision, warnings []string, err error) {
 	if at == (replay.Moment{}) {
 		return 0, nil, nil
@@ -130,44 +124,26 @@ func (ex *etcdExport) revisionAt(ctx context.Context, at replay.Moment) (_ recor
 }
 
 // merge reads the history up to the given revision, dropping the versions that the cluster has compacted.
-func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision) (*snapshot.Reduction, replay.Result, error) {
-	o := snapshot.MergeOptions{
-		To: to, Compaction: compaction, LeaderID: "export",
-		Progress: func(p snapshot.Progress) { ex.at("records ("+p.Phase+")", p.Records, p.OfRecords) },
-	}
-	var r *snapshot.Reduction
+func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision) (*snapshot.Draft, replay.Result, error) {
+	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: ex.dir, Compaction: compaction, Strict: true, Progress: ex.building})
+	defer b.Close()
 	read, err := replay.Read(ctx, ex.src, replay.Target{Revision: to}, replay.Visitor{
-		Reset: func(base replay.Base) (err error) {
+		Reset: func(base replay.Base) error {
 			ex.step("reading %s from snapshot %d on", ex.store, base.Revision)
-			if err = r.Close(); err == nil {
-				o.Base = base.Revision
-				r, err = snapshot.NewReduction(ex.dir, base.Purged, o)
-			}
-			return err
+			return b.Begin(base)
 		},
-		Record: func(rec *record.Record) error { return r.Write(rec) },
+		Record: b.Add,
 	})
 	if err != nil {
-		return nil, read, errors.Join(err, r.Close())
+		return nil, read, err
 	}
-	return r, read, nil
+	d, err := b.Finish("export")
+	return d, read, err
 }
 
 // write streams the draft's records into an etcd snapshot file at the given path.
 func (ex *etcdExport) write(ctx context.Context, out string, d *snapshot.Draft) (s etcdsnap.ExportSummary, err error) {
-	r, w := io.Pipe()
-	var g errgroup.Group
-	g.Go(func() error {
-		_, err := d.WriteTo(w)
-		return w.CloseWithError(err)
-	})
-	s, err = ex.read(ctx, out, r)
-	r.CloseWithError(errors.Join(err, io.ErrClosedPipe)) // unblocks WriteTo if it is still running
-	return s, errors.Join(err, g.Wait())
-}
-
-func (ex *etcdExport) read(ctx context.Context, out string, r io.Reader) (s etcdsnap.ExportSummary, err error) {
-	src, err := datafile.NewReader(r)
+	src, err := d.Open()
 	if err != nil {
 		return s, err
 	}

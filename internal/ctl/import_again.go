@@ -24,13 +24,13 @@ func (im *etcdImport) compareJumped(ctx context.Context, f *etcdsnap.File, plan 
 	if r.Header().Epoch == etcdsnap.Epoch { // the existing snapshot has no jump
 		return result, fmt.Errorf("%w (%w: it ends at revision %d, not %d)", occupied, etcdsnap.ErrDiffers, there, plan.Start)
 	}
-	d, result, err := im.draft(ctx, f, plan)
-	if err != nil {
+	seed := restore.NewSeed(restore.JumpAlways, snapshot.BuildOptions{Dir: im.dir})
+	defer seed.Close()
+	if result, err = im.convertInto(ctx, f, plan, seed); err != nil {
 		return result, err
 	}
-	defer func() { err = errors.Join(err, d.Close()) }()
 	im.step("comparing with the existing snapshot at revision %d", there)
-	want, err := restore.JumpTo(d, record.Pos{Epoch: r.Header().Epoch, Revision: there}, im.dir)
+	want, err := seed.JumpTo(etcdsnap.LeaderID, record.Pos{Epoch: r.Header().Epoch, Revision: there})
 	if err == nil {
 		err = errors.Join(sameImport(want, r), want.Close())
 	}

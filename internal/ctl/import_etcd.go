@@ -19,7 +19,6 @@ import (
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/config"
-	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -225,35 +224,29 @@ func (im *etcdImport) past(plan etcdsnap.Plan) restore.Past {
 	return im.jump.past.With(record.Pos{Epoch: etcdsnap.Epoch, Revision: plan.Start})
 }
 
-// draft converts everything into a finished draft, without a jump. The caller closes it.
-func (im *etcdImport) draft(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (*snapshot.Draft, importResult, error) {
-	d, err := snapshot.NewDraft(im.dir)
-	if err != nil {
-		return nil, importResult{}, err
+// convertInto passes the converted history to a sink.
+func (im *etcdImport) convertInto(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, to snapshot.Sink) (importResult, error) {
+	if err := to.Begin(snapshot.Base{Revision: plan.Start, Purged: plan.Purged}); err != nil {
+		return importResult{}, err
 	}
-	result, err := im.convert(ctx, f, plan, d.Write)
-	if err == nil {
-		maker := bootstrap.Maker(etcdsnap.LeaderID, im.past(plan).EpochAbove(im.now))
-		_, err = d.Finish(datafile.Header{LeaderID: maker, CreatedAt: im.now, Purged: plan.Purged})
-	}
-	if err != nil {
-		return nil, result, errors.Join(err, d.Close())
-	}
-	return d, result, nil
+	return im.convert(ctx, f, plan, to.Add)
 }
 
 func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (result importResult, err error) {
 	if err := objectstore.Probe(ctx, im.store); err != nil {
 		return result, err
 	}
-	d, result, err := im.draft(ctx, f, plan)
+	seed := restore.NewSeed(im.jump.when, snapshot.BuildOptions{Dir: im.dir, Progress: im.building})
+	defer seed.Close()
+	if result, err = im.convertInto(ctx, f, plan, seed); err != nil {
+		return result, err
+	}
+	past := im.past(plan)
+	d, err := seed.Finish(bootstrap.Maker(etcdsnap.LeaderID, past.EpochAbove(im.now)), past, time.Now())
 	if err != nil {
 		return result, err
 	}
-	if im.jump.when.Due(im.kubernetes) {
-		if d, err = restore.Jumped(d, im.past(plan), time.Now(), im.dir); err != nil {
-			return result, err
-		}
+	if seed.Jumps() {
 		result.jumped(d.Info().Last.Revision)
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()

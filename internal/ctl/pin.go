@@ -156,18 +156,16 @@ func (b *clusterBucket) addPin(c *cli.Context, name string, at replay.Moment, li
 	if err != nil {
 		return bucket.Pin{}, nil, err
 	}
-	o := restore.Options{Source: b.store, Tail: nodesTail(c, b.store, b.clusterID), Dir: c.String("temp-dir"), Progress: p.records}
+	o := restore.Options{
+		Source: b.store, Tail: nodesTail(c, b.store, b.clusterID), StateOnly: true,
+		Dir: c.String("temp-dir"), Progress: p.records, Reducing: p.building,
+	}
 	warnIfFuture(c, at, b.store)
 	if o.Target, err = targetOf(ctx, at, b.store); err != nil {
 		return bucket.Pin{}, nil, err
 	}
 	p.step("reading %s", b.store)
-	whole, made, err := restore.Make(ctx, o)
-	if err != nil {
-		return bucket.Pin{}, nil, err
-	}
-	defer func() { err = errors.Join(err, whole.Close()) }()
-	d, err := whole.Reduced(o.Dir, nil)
+	d, made, err := restore.Make(ctx, o)
 	if err != nil {
 		return bucket.Pin{}, nil, err
 	}

@@ -101,21 +101,22 @@ func runRescue(c *cli.Context) (err error) {
 		return err
 	}
 	p := &progress{w: c.App.ErrWriter}
-	disk, err := readDisk(c, p)
+	seed := restore.NewSeed(restore.JumpAlways, snapshot.BuildOptions{Dir: c.String("temp-dir"), Progress: p.building})
+	defer seed.Close()
+	disk, err := readDisk(c, p, seed)
 	if err != nil {
 		return err
 	}
-	result, err := describeDisk(disk)
-	if err == nil && !c.Bool("dry-run") { // a dry run needs no key
-		into.keys, err = keysLikeDisk(c, disk, into.key)
-	}
-	if err != nil {
-		return errors.Join(err, disk.Close())
+	result := describeDisk(disk, seed)
+	if !c.Bool("dry-run") { // a dry run needs no key
+		if into.keys, err = keysLikeDisk(c, disk, into.key); err != nil {
+			return err
+		}
 	}
 	result.Settings = settingsNotCarried("a disk", into.flags)
 	result.Encrypted = into.keys.String()
-	p.step("compacting %d records", disk.Info().Records)
-	d, err := restore.Jumped(disk.Draft, jump.past.With(record.Pos{Epoch: disk.Promised}), time.Now(), c.String("temp-dir"))
+	p.step("compacting its records")
+	d, err := seed.Finish("rescue", jump.past.With(record.Pos{Epoch: disk.Promised}), time.Now())
 	if err != nil {
 		return err
 	}
@@ -133,13 +134,13 @@ func runRescue(c *cli.Context) (err error) {
 }
 
 // readDisk copies the disk selected by --from-data-dir or --from-node.
-func readDisk(c *cli.Context, p *progress) (disk recovery.Disk, err error) {
+func readDisk(c *cli.Context, p *progress, to snapshot.Sink) (disk recovery.Disk, err error) {
 	from := c.String("from-data-dir") + c.String("from-node")
 	p.step("reading %s", from)
 	if c.String("from-node") != "" {
-		disk, err = readNode(c, from)
+		disk, err = readNode(c, from, to)
 	} else if err = isDir(from); err == nil {
-		disk, err = recovery.ReadDir(c.Context, from, c.String("temp-dir"))
+		disk, err = recovery.ReadDir(c.Context, from, c.String("temp-dir"), to)
 	}
 	if err != nil {
 		return disk, fmt.Errorf("%s: %w", from, err)
@@ -172,7 +173,7 @@ func rescueDialer(c *cli.Context) (d peer.Dialer, err error) {
 }
 
 // readNode copies the disk of whichever cluster node listens at address.
-func readNode(c *cli.Context, address string) (recovery.Disk, error) {
+func readNode(c *cli.Context, address string, to snapshot.Sink) (recovery.Disk, error) {
 	d, err := rescueDialer(c)
 	if err != nil {
 		return recovery.Disk{}, err
@@ -186,7 +187,7 @@ func readNode(c *cli.Context, address string) (recovery.Disk, error) {
 		return recovery.Disk{}, err
 	}
 	defer conn.Close()
-	disk, err := recovery.ReadNode(c.Context, client, c.String("temp-dir"))
+	disk, err := recovery.ReadNode(c.Context, client, to)
 	if err != nil {
 		return disk, fmt.Errorf("%w; check that this is a node's peer port, or run this on its machine with --from-data-dir", err)
 	}
@@ -194,10 +195,9 @@ func readNode(c *cli.Context, address string) (recovery.Disk, error) {
 }
 
 // describeDisk reports where a disk's history ends and which writes may be missing.
-func describeDisk(disk recovery.Disk) (*rescueResult, error) {
-	last := disk.Info().Last
-	r := &rescueResult{Result: dryRun, NodeID: disk.NodeID, Revision: last.Revision, Epoch: last.Epoch}
-	err := disk.Each(func(rec *record.Record) error { r.Time = rec.CreatedAt; return nil })
+func describeDisk(disk recovery.Disk, records *restore.Seed) *rescueResult {
+	last, written := records.Last()
+	r := &rescueResult{Result: dryRun, NodeID: disk.NodeID, Revision: last.Revision, Epoch: last.Epoch, Time: written}
 	r.Missing = fmt.Sprintf("writes after %s that %s had not received; none if it was the last Primary", showTime(r.Time), disk.NodeID)
 	if disk.Promised > last.Epoch {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("%s has seen epoch %d, but holds none of its records: another node's disk may have more", disk.NodeID, disk.Promised))
@@ -205,7 +205,7 @@ func describeDisk(disk recovery.Disk) (*rescueResult, error) {
 	if disk.Damage != "" {
 		r.Warnings = append(r.Warnings, "the node had found this file damaged, so prefer another disk, and check the data: "+disk.Damage)
 	}
-	return r, err
+	return r
 }
 
 // count tallies the keys, leases, users and quotas in d. After the jump, d holds only one version of each key.

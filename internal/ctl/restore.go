@@ -266,7 +266,7 @@ func (r *restoreJob) run(ctx context.Context) (result restoreResult, err error) 
 	d, made, err := restore.Make(ctx, restore.Options{
 		Source: r.source, Tail: r.tail, Target: r.target, Dir: r.dir,
 		Jump: r.jump.when, Past: r.jump.past.With(record.Pos{Epoch: cluster.Epoch, Revision: cluster.Loss.Until}),
-		Progress: r.records,
+		Progress: r.records, Reducing: r.building,
 	})
 	if err != nil {
 		return result, err
@@ -334,6 +334,11 @@ func (p *progress) records(at restore.Progress) {
 	default:
 		p.at("records, from "+at.From, at.Records, 0)
 	}
+}
+
+// building reports progress in building a snapshot.
+func (p *progress) building(at snapshot.Progress) {
+	p.at("records ("+at.Phase+")", at.Records, at.OfRecords)
 }
 
 // bytes reports progress in uploading a snapshot.

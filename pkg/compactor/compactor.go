@@ -49,7 +49,8 @@ type Options struct {
 	Policy  Policy
 	keepAll bool // the Policy doesn't know the retention
 
-	// Node reports the cluster's revision without a request. If it is set, Run skips passes while there are few writes.
+	// Node reports the cluster's revision without a request. If it is set, Run skips passes while there are few writes,
+	// and snapshots are compressed on one core.
 	Node interface{ Revision() record.Revision }
 
 	Dir    string       // for temporary snapshots; the default is os.TempDir()

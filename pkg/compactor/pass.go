@@ -185,7 +185,7 @@ func (p *pass) merge(ctx context.Context, list []classified, compaction record.R
 	for {
 		base, _ := newestUsable(list)
 		draft, info, err := p.snapshots.Merge(ctx, p.log, snapshot.MergeOptions{
-			Base: base.Revision, Compaction: compaction, Progress: p.progress(logevent.SnapshotMerging),
+			Base: base.Revision, Compaction: compaction, OneCore: p.o.Node != nil, Progress: p.progress(logevent.SnapshotMerging),
 		})
 		if errors.Is(err, snapshot.ErrBase) && objectlog.Damaged(err) {
 			i := slices.IndexFunc(list, func(s classified) bool { return s.Revision == base.Revision })

@@ -19,10 +19,22 @@ const (
 type BodyWriter struct{ w Writer }
 
 // NewBodyWriter returns a BodyWriter that writes to w.
-func NewBodyWriter(w io.Writer) *BodyWriter {
+func NewBodyWriter(w io.Writer) *BodyWriter { return NewParallelBodyWriter(w, 1) }
+
+// NewParallelBodyWriter is like NewBodyWriter, but compresses in the given number of goroutines, each
+// of which takes about 25 MiB. The caller must call Discard when it is done, also after a failed Close.
+func NewParallelBodyWriter(w io.Writer, workers int) *BodyWriter {
 	h := Header{Kind: Snapshot, Compression: Zstd, RecordsCount: unknownCount, Epoch: unknownEpoch}
-	z := newStreamEncoder(w)
+	z := newStreamEncoder(w, workers)
 	return &BodyWriter{Writer{header: h, order: newOrder(&h), out: z, zstd: z}}
+}
+
+// Discard waits for the BodyWriter's goroutines, and releases its memory. Later writes fail.
+func (b *BodyWriter) Discard() {
+	if b.w.zstd != nil {
+		b.w.zstd.Reset(nil)
+	}
+	b.w = Writer{err: errWriterClosed}
 }
 
 // Write appends the next record.

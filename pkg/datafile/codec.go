@@ -52,10 +52,17 @@ func takeChunkEncoder() (e *chunkEncoder, putBack func()) {
 // maxIdleBuffer is the largest record buffer that the idle encoder retains.
 const maxIdleBuffer = 64 << 10
 
-// newStreamEncoder returns an encoder for a snapshot, which is written once but read at every startup. With concurrency
-// 1, it runs in the caller's goroutine and needn't be stopped.
-func newStreamEncoder(w io.Writer) *zstd.Encoder {
-	return must(zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedDefault), zstd.WithEncoderConcurrency(1)))
+// parallelWindow is half of the default window, because each worker takes four windows at a time.
+const parallelWindow = 4 << 20
+
+// newStreamEncoder returns an encoder for a snapshot, which is written once but read at every startup. With one
+// worker, it runs in the caller's goroutine and needn't be stopped. Several workers still write one frame.
+func newStreamEncoder(w io.Writer, workers int) *zstd.Encoder {
+	options := []zstd.EOption{zstd.WithEncoderLevel(zstd.SpeedDefault), zstd.WithEncoderConcurrency(max(workers, 1))}
+	if workers > 1 {
+		options = append(options, zstd.WithConcurrentBlocks(true), zstd.WithWindowSize(parallelWindow))
+	}
+	return must(zstd.NewWriter(w, options...))
 }
 
 // idleDecoders is the size of the decoder pool. Allocating a decoder's tables and window costs far more than decoding a

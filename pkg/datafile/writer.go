@@ -24,6 +24,8 @@ type Writer struct {
 	err    error  // sticky
 }
 
+var errWriterClosed = errors.New("datafile: writer is closed")
+
 // NewWriter writes the header to w and returns a Writer for the records. h.RecordsCount must be the number of records
 // that will follow. A zero Compression means Zstd. Any error is reported by the first Write.
 func NewWriter(w io.Writer, h Header) *Writer {
@@ -39,7 +41,7 @@ func NewWriter(w io.Writer, h Header) *Writer {
 		return fw
 	}
 	if h.Compression == Zstd {
-		fw.zstd = newStreamEncoder(w)
+		fw.zstd = newStreamEncoder(w, 1)
 		fw.out = fw.zstd
 	}
 	return fw
@@ -114,7 +116,7 @@ func (w *Writer) Close() (Footer, error) {
 		return Footer{}, w.err
 	}
 	f, err := w.finish()
-	w.err = errors.New("datafile: writer is closed")
+	w.err = errWriterClosed
 	if err != nil {
 		w.err = err
 		return Footer{}, err

@@ -3,15 +3,11 @@ package node
 import (
 	"context"
 	"errors"
-	"io"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
-	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // scrubBucket checks the bucket's objects until ctx ends, and repairs the bucket from the node's copy. Normally only
@@ -48,7 +44,9 @@ func (b *bucketMonitor) newChecker() *scrub.Checker {
 }
 
 func (b *bucketMonitor) repair(ctx context.Context, c *scrub.Checker) error {
-	_, err := c.Repair(ctx, scrub.Disk{NodeID: b.nodeID, Logged: b.logEnd().Pos, Records: recordsOf(b.mvcc), Compare: b.healer.Vouch, Vouch: b.vouch})
+	_, err := c.Repair(ctx, scrub.Disk{
+		NodeID: b.nodeID, Local: true, Logged: b.logEnd().Pos, Records: b.mvcc.EachStored, Compare: b.healer.Vouch, Vouch: b.vouch,
+	})
 	return err
 }
 
@@ -82,26 +80,4 @@ func (b *bucketMonitor) vouch(c *registry.Cluster) error {
 		return errors.New("the bucket doesn't hold the history that the node remembers: see netsyctl status")
 	}
 	return nil
-}
-
-func recordsOf(store *mvcc.Store) snapshot.DiskRecords {
-	return func(ctx context.Context, fn func(*record.Record, record.Revision) error) error {
-		c, err := store.CopyStored(ctx)
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		for {
-			r, err := c.Next(ctx)
-			if err == io.EOF {
-				return nil
-			}
-			if err == nil {
-				err = fn(r, c.Base())
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
 }

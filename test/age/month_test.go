@@ -154,10 +154,7 @@ func (m *month) ring() *keyring.Ring {
 // pin does what netsyctl pin add does.
 func (m *month) pin(name string) {
 	st, at := encryption.With(m.buckets[0], m.ring()), m.moments[len(m.moments)-1]
-	whole, made, err := restore.Make(m.Context(), restore.Options{Source: st, Target: restore.Target{Revision: at.revision}})
-	m.must(err)
-	defer whole.Close()
-	draft, err := whole.Reduced(m.dir, nil)
+	draft, made, err := restore.Make(m.Context(), restore.Options{Source: st, Target: restore.Target{Revision: at.revision}, StateOnly: true})
 	m.must(err)
 	defer draft.Close()
 	key := bucket.PinKey(name, at.revision, made.At.Time, pinLifetime)

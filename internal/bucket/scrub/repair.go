@@ -13,6 +13,7 @@ import (
 // Disk is a node's copy of the history.
 type Disk struct {
 	NodeID  string
+	Local   bool       // the node runs in this process
 	Logged  record.Pos // end of the newest chunk that the node knows of; zero if unknown
 	Records snapshot.DiskRecords
 	// Compare returns an error if the copy's records up to a position may be wrong.
@@ -47,7 +48,7 @@ func (c *Checker) publish(ctx context.Context, from Disk) error {
 	if err := from.Compare(ctx, end); err != nil {
 		return err
 	}
-	draft, err := snapshot.FromDisk(ctx, c.o.Dir, from.NodeID, from.Records, end)
+	draft, err := snapshot.FromDisk(ctx, snapshot.BuildOptions{Dir: c.o.Dir, OneCore: from.Local}, from.NodeID, from.Records, end)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func infoOf(h *datafile.Header, last record.Revision, size int64) Info {
 const (
 	PhaseBase   = "base"   // Merge reads the base snapshot
 	PhaseChain  = "chain"  // Merge reads the chain
-	PhaseReduce = "reduce" // Merge writes the state at the purged revision
+	PhaseReduce = "reduce" // a Builder writes the state at the purged revision
 	PhaseUpload = "upload" // Publish uploads
 	PhaseVerify = "verify" // Publish or Verify reads back
 )

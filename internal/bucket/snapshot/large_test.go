@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -108,20 +109,16 @@ func makeLarge(t *testing.T, st objectstore.Store, s *Store) (end record.Revisio
 		revs[key] = rev
 		return r
 	}
-	d, err := NewDraft(s.dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer d.Close()
+	builder := NewBuilder(BuildOptions{Dir: s.dir})
+	defer builder.Close()
+	testutil.Must(t, builder.Begin(Base{}))
 	for key := range *largeKeys {
 		r := make1(record.Revision(key)+1, key)
-		if err := d.Write(&r); err != nil {
-			t.Fatal(err)
-		}
+		testutil.Must(t, builder.Add(&r))
 	}
-	if _, err := d.Finish(datafile.Header{}); err != nil {
-		t.Fatal(err)
-	}
+	d, err := builder.Finish("")
+	testutil.Must(t, err)
+	defer d.Close()
 	if _, err := s.Publish(t.Context(), d, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -65,27 +65,20 @@ func randomHistory(rng *rand.Rand, n int) *history {
 	return h
 }
 
-// TestMergeRandomly builds each snapshot from the previous one, as a compactor does, and also merges to random
-// revisions. It compares the results with the model in rule_test.go.
+// TestMergeRandomly builds each snapshot from the previous one, as a compactor does. It compares the results with the
+// model in rule_test.go.
 func TestMergeRandomly(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 7))
 		h := randomHistory(rng, 120)
 		st := memstore.New(nil)
-		size := 1 + rng.IntN(12)
-		h.chunks(t, st, 0, size)
 		var base, purged, compaction record.Revision
 		for base < 120 {
-			to := (base/record.Revision(size) + 1 + upTo(rng, 5)) * record.Revision(size) // where a chunk ends
-			if to > 120 || rng.IntN(5) == 0 {
-				to = 0
-			}
-			end := to
-			if to == 0 {
-				end = 120
-			}
+			end := min(base+1+upTo(rng, 50), 120)
+			written := history{recs: h.recs[:len(h.recs)-len(since(h.recs, end))], epoch: h.epoch}
+			written.chunks(t, st, base, 1+rng.IntN(12))
 			compaction = max(compaction, upTo(rng, end+3))
-			o := MergeOptions{Base: base, To: to, Compaction: compaction, LeaderID: "me"}
+			o := MergeOptions{Base: base, Compaction: compaction, LeaderID: "me"}
 			purged = wantPurged(purged, compaction, end)
 			s, info, err := merged(t, st, o)
 			if err == nil {
@@ -94,20 +87,6 @@ func TestMergeRandomly(t *testing.T) {
 			if err != nil || info.Last.Revision != end {
 				t.Fatalf("seed %d: %+v: %+v: %v", seed, o, info, err)
 			}
-			// Also merge to a revision inside the snapshot.
-			if point := purged + 1 + upTo(rng, end-purged); point < end {
-				only := memstore.New(nil) // no chunks are needed for that
-				plantSnapshot(t, only, s.purged, s.recs)
-				c := upTo(rng, end)
-				p, _, err := merged(t, only, MergeOptions{Base: end, To: point, Compaction: c})
-				if err == nil {
-					err = checkReduced(p, h.recs, point, wantPurged(purged, c, point))
-				}
-				if err != nil {
-					t.Fatalf("seed %d: base %d reduced up to %d, to %d, compaction %d: %v", seed, end, purged, point, c, err)
-				}
-			}
-			st = st.Clone()
 			plantSnapshot(t, st, s.purged, s.recs)
 			free(t, st, base) // two snapshots cover it
 			base = end
@@ -159,55 +138,16 @@ func free(t *testing.T, st objectstore.Store, rev record.Revision) {
 	}
 }
 
-func TestUnreachable(t *testing.T) {
-	h := longHistory(30)
-	lone := func(purged record.Revision, recs []record.Record) objectstore.Store {
-		st := memstore.New(nil)
-		plantSnapshot(t, st, purged, recs)
-		h.chunks(t, st, recs[len(recs)-1].Revision, 5)
-		return st
+func TestMergeOfAForeignSnapshot(t *testing.T) {
+	st, h := memstore.New(nil), longHistory(30)
+	plantSnapshot(t, st, 0, h.recs[4:20]) // omits history without declaring a purged revision
+	h.chunks(t, st, 20, 5)
+	if _, info, err := merged(t, st, MergeOptions{Base: 20}); err != nil || info.Last.Revision != 30 {
+		t.Errorf("%+v and error %v, want a snapshot at 30", info, err)
 	}
-	reduced, err := reduce(snap{}, 0, h.recs, 20, 11, 20)
-	if err != nil {
-		t.Fatal(err)
-	}
-	foreign := h.recs[4:20] // omits history without declaring a purged revision
-	for name, c := range map[string]struct {
-		st           objectstore.Store
-		o            MergeOptions
-		below, above record.Revision
-	}{
-		"beyond the end":             {lone(0, h.recs[:20]), MergeOptions{Base: 20, To: 31}, 30, 0},
-		"beyond a snapshot's end":    {lone(0, h.recs), MergeOptions{Base: 30, To: 31}, 30, 0},
-		"where history is reduced":   {lone(10, reduced.recs), MergeOptions{Base: 20, To: 10}, 0, 11},
-		"before that":                {lone(10, reduced.recs), MergeOptions{Base: 20, To: 3}, 0, 11},
-		"in a foreign snapshot":      {lone(0, foreign), MergeOptions{Base: 20, To: 15}, 0, 20},
-		"in a foreign snapshot, gap": {lone(0, foreign), MergeOptions{Base: 20, To: 4}, 0, 20},
-		"in an empty log":            {memstore.New(nil), MergeOptions{To: 1}, 0, 0},
-	} {
-		_, _, err := merged(t, c.st, c.o)
-		var typed *UnreachableError
-		if !errors.Is(err, ErrUnreachable) || !errors.As(err, &typed) || typed.To != c.o.To || typed.Below != c.below || typed.Above != c.above {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-	for name, c := range map[string]struct {
-		st   objectstore.Store
-		o    MergeOptions
-		last record.Revision
-	}{
-		"the end":                    {lone(0, h.recs[:20]), MergeOptions{Base: 20, To: 30}, 30},
-		"the first that is whole":    {lone(10, reduced.recs), MergeOptions{Base: 20, To: 11}, 11},
-		"the base":                   {lone(10, reduced.recs), MergeOptions{Base: 20, To: 20}, 20},
-		"a foreign snapshot":         {lone(0, foreign), MergeOptions{Base: 20, To: 20}, 20},
-		"behind a foreign snapshot":  {lone(0, foreign), MergeOptions{Base: 20, To: 21}, 21},
-		"all behind a foreign":       {lone(0, foreign), MergeOptions{Base: 20}, 30},
-		"a whole foreign snapshot's": {lone(0, h.recs[:20]), MergeOptions{Base: 20, To: 7}, 7},
-	} {
-		if _, info, err := merged(t, c.st, c.o); err != nil || info.Last.Revision != c.last {
-			t.Errorf("%s: %+v: %v", name, info, err)
-		}
-	}
+}
+
+func TestMergeOfNothing(t *testing.T) {
 	if _, _, err := merged(t, memstore.New(nil), MergeOptions{}); !errors.Is(err, ErrEmpty) {
 		t.Error(err)
 	}
@@ -221,7 +161,7 @@ func TestMergeRefuses(t *testing.T) {
 	for i := range older.recs {
 		older.recs[i].Epoch = 0
 	}
-	reduced, err := reduce(snap{}, 0, h.recs, 20, 18, 20)
+	reduced, err := reduce(snap{}, 0, h.recs, 20, 18)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,35 +212,31 @@ func TestMergeRefuses(t *testing.T) {
 }
 
 // Missing records can be detected only at the end of the base.
-func TestMergeToAPointReadsTheWholeBase(t *testing.T) {
+func TestMergeReadsTheWholeBase(t *testing.T) {
 	h := longHistory(5000) // several blocks of zstd
 	base := bytesOf(t, draftOf(t, 0, h.recs))
 	for cut := 1; cut < 40; cut += 3 {
 		st := memstore.New(nil)
 		plant(t, st, objectlog.SnapshotKey(5000), base[:len(base)-cut])
-		if _, _, err := merged(t, st, MergeOptions{Base: 5000, To: 5}); !errors.Is(err, ErrBase) || !errors.Is(err, datafile.ErrCorrupt) {
+		if _, _, err := merged(t, st, MergeOptions{Base: 5000}); !errors.Is(err, ErrBase) || !errors.Is(err, datafile.ErrCorrupt) {
 			t.Errorf("%d bytes less: %v", cut, err)
 		}
 	}
 }
 
-// A merge that stops early must still check that the slots it read cannot have been freed.
-func TestMergeToAPointTrustsNoFreedSlot(t *testing.T) {
-	for _, to := range []record.Revision{25, 27} { // the end of a chunk, and within one
+// A merge must check that the slots it read cannot have been freed.
+func TestMergeTrustsNoFreedSlot(t *testing.T) {
+	for _, slot := range []record.Revision{21, 26} {
 		inner, h := memstore.New(nil), longHistory(30)
 		plantSnapshot(t, inner, 0, h.recs[:20])
 		h.chunks(t, inner, 20, 5)
-		second := objectlog.ChunkKey(26)
-		if to == 25 {
-			second = objectlog.ChunkKey(21)
-		}
-		st := fault.New(inner, fault.Once(fault.Ops(second, "get"), func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+		st := fault.New(inner, fault.Once(fault.Ops(objectlog.ChunkKey(slot), "get"), func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
 			plantSnapshot(t, inner, 0, h.recs[:29])
 			plantSnapshot(t, inner, 0, h.recs)
 			return next(ctx, r)
 		}))
-		if _, _, err := merged(t, st, MergeOptions{Base: 20, To: to}); !errors.Is(err, objectlog.ErrSuperseded) {
-			t.Errorf("to %d: %v", to, err)
+		if _, _, err := merged(t, st, MergeOptions{Base: 20}); !errors.Is(err, objectlog.ErrSuperseded) {
+			t.Errorf("slot %d: %v, want ErrSuperseded", slot, err)
 		}
 	}
 }

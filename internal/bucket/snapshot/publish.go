@@ -16,7 +16,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
 
-// Publish uploads a finished draft unless its key already exists, and then reads back and verifies the whole stored
+// Publish uploads a draft unless its key already exists, and then reads back and verifies the whole stored
 // snapshot. created reports whether that snapshot is ours. Publish is safe to retry.
 //
 // An existing snapshot is accepted if it is intact and ends at the draft's position, which implies the same history,
@@ -26,9 +26,6 @@ import (
 func (s *Store) Publish(ctx context.Context, d *Draft, progress func(Progress)) (created bool, err error) {
 	began := time.Now()
 	defer func() { s.metrics.took("publish", began, err) }()
-	if d.head == nil {
-		return false, errUnfinished
-	}
 	if err := s.checkEnd(ctx, d.info); err != nil {
 		return false, err
 	}
@@ -69,10 +66,7 @@ func (s *Store) Stored(ctx context.Context, d *Draft) (*io.SectionReader, error)
 // storedForm returns the bytes that are uploaded for a draft, and their header. A draft is always plain, and is
 // encrypted here if the bucket's history is. The bytes are the same for every attempt of one upload.
 func (s *Store) storedForm(ctx context.Context, d *Draft) (*io.SectionReader, datafile.Header, error) {
-	plain, err := d.reader()
-	if err != nil {
-		return nil, datafile.Header{}, err
-	}
+	plain := d.reader()
 	key, err := encryption.WriteKey(ctx, s.store, retry.Attempts)
 	if err != nil || key == nil {
 		return plain, d.header, err
@@ -84,7 +78,7 @@ func (s *Store) storedForm(ctx context.Context, d *Draft) (*io.SectionReader, da
 	return io.NewSectionReader(e, 0, e.Size()), e.Header(), nil
 }
 
-// checkEnd rejects a snapshot that ends inside a chunk. Merge can produce one for use in another bucket.
+// checkEnd rejects a snapshot that ends inside a chunk. A restore can produce one for use in another bucket.
 func (s *Store) checkEnd(ctx context.Context, info Info) error {
 	split, err := objectlog.New(s.store, objectlog.Options{Logger: s.logger}).Splits(ctx, info.Last.Revision)
 	if err == nil && split {

@@ -83,19 +83,7 @@ func TestPublishSettlesOutcomes(t *testing.T) {
 				if c.fault != nil {
 					st.Inject(c.fault)
 				}
-				d, err := NewDraft(t.TempDir())
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer d.Close()
-				for i := range h.recs {
-					if err := d.Write(&h.recs[i]); err != nil {
-						t.Fatal(err)
-					}
-				}
-				if _, err := d.Finish(datafile.Header{LeaderID: "node-b", CreatedAt: time.Now()}); err != nil {
-					t.Fatal(err)
-				}
+				d := draftBy(t, "node-b", 0, h.recs)
 				var phases []string
 				created, err := smallRanges(t, st, 1000).Publish(t.Context(), d, func(p Progress) {
 					if n := len(phases); n == 0 || phases[n-1] != p.Phase {
@@ -155,12 +143,9 @@ func TestJudgePublished(t *testing.T) {
 func TestPublishSplitsNoChunk(t *testing.T) {
 	st, h := memstore.New(nil), longHistory(30)
 	h.chunks(t, st, 0, 10)
-	s, log := testStore(t, st), objectlog.New(st, objectlog.Options{})
+	s := testStore(t, st)
 	for to, want := range map[record.Revision]error{10: nil, 15: ErrSplitsChunk, 20: nil, 21: ErrSplitsChunk, 30: nil} {
-		d, _, err := s.Merge(t.Context(), log, MergeOptions{To: to})
-		if err != nil {
-			t.Fatal(err)
-		}
+		d := draftOf(t, 0, h.recs[:to])
 		if created, err := s.Publish(t.Context(), d, nil); created != (want == nil) || !errors.Is(err, want) {
 			t.Errorf("%d: %t, %v", to, created, err)
 		}

@@ -7,7 +7,7 @@ import (
 // A snapshot that is reduced up to revision P holds the state at P, followed by every record above P. The state is the
 // newest record at or below P of each key that is not deleted.
 //
-// A merge sees the records in order, so it knows which ones form the state only when it reaches the first record above
+// A Builder sees the records in order, so it knows which ones form the state only when it reaches the first record above
 // P. It may not know P itself before then, because P must be below the last revision.
 
 // purgedBy returns the purged revision P for a snapshot with the given last revision. P is just below the compaction
@@ -30,6 +30,7 @@ type reducer struct {
 	spool  spool                      // holds the records at or below P until the state is known
 	emit   func(*record.Record) error // receives the output, in order
 	held   []record.Record            // records of the latest revision, which is reduced only if another revision follows
+	bytes  []byte                     // the keys and values of the held records
 	done   bool                       // the state has been emitted; later records pass through
 }
 
@@ -39,21 +40,16 @@ type spool interface {
 	each(func(*record.Record) error) error // visits the records in order; a record is valid only during the callback
 }
 
-// newReducer returns a reducer. The argument base is the revision up to which the history is already reduced, or 0. The
-// argument limit is the last revision that will be added, or 0 if that is unknown.
-func newReducer(base, compaction, limit record.Revision, s spool, emit func(*record.Record) error) *reducer {
-	r := &reducer{base: base, keys: newKeys(base), spool: s, emit: emit}
-	r.bound = max(compaction-1, 0)
-	if limit > 0 {
-		r.bound = purgedBy(base, compaction, limit)
-	}
+// newReducer returns a reducer for a history that is already reduced up to base.
+func newReducer(base, compaction record.Revision, s spool, emit func(*record.Record) error) *reducer {
+	r := &reducer{base: base, bound: max(compaction-1, 0), keys: newKeys(base), spool: s, emit: emit}
 	if r.bound <= base { // there is nothing more to reduce
 		r.purged, r.done = base, true
 	}
 	return r
 }
 
-// add processes the next record. It may retain the record's key and value.
+// add processes the next record, and does not retain it.
 func (r *reducer) add(rec *record.Record) error {
 	switch {
 	case r.done:
@@ -71,8 +67,19 @@ func (r *reducer) add(rec *record.Record) error {
 			return err
 		}
 	}
-	r.held = append(r.held, *rec)
+	own := *rec
+	own.Key, own.Value = r.keep(rec.Key), r.keep(rec.Value)
+	r.held = append(r.held, own)
 	return nil
+}
+
+// keep returns a copy of b that lasts until the held records are released.
+func (r *reducer) keep(b []byte) []byte {
+	if len(b) == 0 {
+		return nil
+	}
+	r.bytes = append(r.bytes, b...)
+	return r.bytes[len(r.bytes)-len(b):]
 }
 
 // end must be called after the last record was added. It returns the purged revision P.
@@ -105,7 +112,7 @@ func (r *reducer) release() error {
 			return err
 		}
 	}
-	r.held = r.held[:0]
+	r.held, r.bytes = r.held[:0], r.bytes[:0]
 	return nil
 }
 

@@ -17,7 +17,7 @@ var ruleRevisions = flag.Int("rule.revisions", 4, "length of the histories that 
 type memSpool []record.Record
 
 func (m *memSpool) add(r *record.Record) error {
-	*m = append(*m, *r)
+	*m = append(*m, cloned(r))
 	return nil
 }
 
@@ -37,8 +37,8 @@ type snap struct {
 }
 
 // reduce merges base with the later records of full, up to revision to.
-func reduce(base snap, behind record.Revision, full []record.Record, to, compaction, limit record.Revision) (out snap, err error) {
-	r := newReducer(base.purged, compaction, limit, &memSpool{}, func(rec *record.Record) error {
+func reduce(base snap, behind record.Revision, full []record.Record, to, compaction record.Revision) (out snap, err error) {
+	r := newReducer(base.purged, compaction, &memSpool{}, func(rec *record.Record) error {
 		out.recs = append(out.recs, *rec)
 		return nil
 	})
@@ -192,7 +192,7 @@ func TestReduceExhaustively(t *testing.T) {
 		var once [8][10]snap
 		for to := record.Revision(1); to <= end; to++ {
 			for c := range end + 2 {
-				s, err := reduce(snap{}, 0, full, to, c, 0)
+				s, err := reduce(snap{}, 0, full, to, c)
 				if err == nil {
 					err = checkReduced(s, full, to, wantPurged(0, c, to))
 				}
@@ -210,15 +210,13 @@ func TestReduceExhaustively(t *testing.T) {
 					for c := range end + 2 {
 						purged := wantPurged(base.purged, c, to)
 						want := once[to][purged+1]
-						for _, limit := range []record.Revision{0, to} {
-							merges++
-							got, err := reduce(base, baseEnd, full, to, c, limit)
-							if err == nil && (got.purged != purged || !slices.EqualFunc(got.recs, want.recs, same)) {
-								err = fmt.Errorf("reduced up to %d:%s, in one step up to %d:%s", got.purged, brief(got.recs), purged, brief(want.recs))
-							}
-							if err != nil {
-								t.Fatalf("%s: base at %d, compaction %d, then up to %d, compaction %d, limit %d: %v", brief(full), baseEnd, baseC, to, c, limit, err)
-							}
+						merges++
+						got, err := reduce(base, baseEnd, full, to, c)
+						if err == nil && (got.purged != purged || !slices.EqualFunc(got.recs, want.recs, same)) {
+							err = fmt.Errorf("reduced up to %d:%s, in one step up to %d:%s", got.purged, brief(got.recs), purged, brief(want.recs))
+						}
+						if err != nil {
+							t.Fatalf("%s: base at %d, compaction %d, then up to %d, compaction %d: %v", brief(full), baseEnd, baseC, to, c, err)
 						}
 					}
 				}

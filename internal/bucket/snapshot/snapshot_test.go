@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -97,20 +98,36 @@ func plant(t testing.TB, st objectstore.Store, key string, b []byte) {
 // draftOf makes a finished draft of records.
 func draftOf(t testing.TB, purged record.Revision, recs []record.Record) *Draft {
 	t.Helper()
-	d, err := NewDraft(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	return draftBy(t, "node-a", purged, recs)
+}
+
+func draftBy(t testing.TB, maker string, purged record.Revision, recs []record.Record) *Draft {
+	t.Helper()
+	b := NewBuilder(BuildOptions{Dir: t.TempDir()})
+	defer b.Close()
+	testutil.Must(t, b.Begin(Base{Purged: purged}))
+	addAll(t, b, recs)
+	d, err := b.Finish(maker)
+	testutil.Must(t, err)
 	t.Cleanup(func() { d.Close() })
-	for i := range recs {
-		if err := d.Write(&recs[i]); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, err := d.Finish(datafile.Header{LeaderID: "node-a", Purged: purged}); err != nil {
-		t.Fatal(err)
-	}
 	return d
+}
+
+// addAll overwrites each record once it is added, as sources do.
+func addAll(t testing.TB, to Sink, recs []record.Record) {
+	t.Helper()
+	for i := range recs {
+		lent := cloned(&recs[i])
+		testutil.Must(t, to.Add(&lent))
+		clear(lent.Key)
+		clear(lent.Value)
+	}
+}
+
+func cloned(r *record.Record) record.Record {
+	c := *r
+	c.Key, c.Value = bytes.Clone(r.Key), bytes.Clone(r.Value)
+	return c
 }
 
 func bytesOf(t testing.TB, d *Draft) []byte {

@@ -20,12 +20,14 @@ import (
 // only once, so it uses fast compression. S2's checksums detect damage. Each value follows its record,
 // because the record's own checksum would cost more than the compression.
 type diskSpool struct {
-	dir  string
+	dir     string
+	workers int
+	report  func(Progress) // may be nil
+
 	file *os.File
 	out  *s2.Writer
 	buf  []byte
 	n    int64
-	seen func(n int64) // optional; receives the number of records read back so far
 }
 
 // spoolBlock is the block size for compression and I/O.
@@ -36,7 +38,7 @@ func (s *diskSpool) add(r *record.Record) (err error) {
 		if s.file, err = fsutil.Scratch(s.dir); err != nil {
 			return fmt.Errorf("snapshot: making a temporary file: %w", err)
 		}
-		s.out = s2.NewWriter(fsutil.Steady(s.file), s2.WriterConcurrency(1), s2.WriterBlockSize(spoolBlock))
+		s.out = s2.NewWriter(fsutil.Steady(s.file), s2.WriterConcurrency(s.workers), s2.WriterBlockSize(spoolBlock))
 	}
 	bare := *r
 	bare.Value = nil
@@ -58,8 +60,8 @@ func (s *diskSpool) each(fn func(*record.Record) error) error {
 	in := bufio.NewReaderSize(s2.NewReader(s.file), spoolBlock)
 	var msg, value []byte
 	for i := range s.n {
-		if s.seen != nil && i%progressEvery == 0 {
-			s.seen(i)
+		if i%progressEvery == 0 {
+			report(s.report, Progress{Phase: PhaseReduce, Records: i, OfRecords: s.n})
 		}
 		var r record.Record
 		var err error
@@ -79,7 +81,8 @@ func (s *diskSpool) each(fn func(*record.Record) error) error {
 			return err
 		}
 	}
-	return s.close()
+	s.close()
+	return nil
 }
 
 func (s *diskSpool) rewind() error {
@@ -114,12 +117,14 @@ func readField(r *bufio.Reader, buf []byte) ([]byte, error) {
 	return buf, err
 }
 
-// close removes the file. It may be called more than once.
-func (s *diskSpool) close() error {
-	if s.file == nil {
-		return nil
+// close removes the file. Errors no longer matter then. It may be called more than once.
+func (s *diskSpool) close() {
+	if s.out != nil {
+		_ = s.out.Close() // ends its goroutines
+		s.out = nil
 	}
-	f := s.file
-	s.file, s.out, s.buf = nil, nil, nil
-	return f.Close()
+	if s.file != nil {
+		_ = s.file.Close()
+		s.file = nil
+	}
 }

@@ -28,10 +28,11 @@ func (s *Store) verify(ctx context.Context, rev record.Revision, progress func(P
 			s.metrics.damaged.Inc()
 		}
 	}()
-	r, err := s.Open(ctx, rev)
+	batches, err := s.OpenBatches(ctx, rev, batchRecords, batchBytes)
 	if err != nil {
 		return Info{}, sum, err
 	}
+	r := batches.r
 	defer func() { err = errors.Join(err, r.Close()) }()
 	if err := r.drain(progress); err != nil {
 		return Info{}, sum, err

@@ -5,11 +5,9 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -57,14 +55,15 @@ func TestSnapshotThatIsNoState(t *testing.T) {
 	w := newWorld(t)
 	w.write(1, 10, 10)
 	w.snapshot(10, 5)
-	d, err := snapshot.NewDraft(t.TempDir())
+	builder := snapshot.NewBuilder(snapshot.BuildOptions{Dir: t.TempDir()})
+	defer builder.Close()
+	w.must(builder.Begin(snapshot.Base{Purged: 15}))
+	for i := range w.puts {
+		w.must(builder.Add(&w.puts[i])) // superseded records, which the header claims are purged
+	}
+	d, err := builder.Finish("")
 	w.must(err)
 	defer d.Close()
-	for i := range w.puts {
-		w.must(d.Write(&w.puts[i])) // superseded records, which the header claims are purged
-	}
-	_, err = d.Finish(datafile.Header{CreatedAt: time.Now(), Purged: 15})
-	w.must(err)
 	var b bytes.Buffer
 	_, err = d.WriteTo(&b)
 	w.must(err)

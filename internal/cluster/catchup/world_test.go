@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
@@ -102,20 +101,21 @@ func (w *world) write(epoch record.Epoch, lengths ...int) {
 // snapshot puts a snapshot of the log at rev, reduced up to purged.
 func (w *world) snapshot(rev, purged record.Revision) {
 	w.t.Helper()
-	d, err := snapshot.NewDraft(w.t.TempDir())
-	w.must(err)
-	defer d.Close()
+	builder := snapshot.NewBuilder(snapshot.BuildOptions{Dir: w.t.TempDir()})
+	defer builder.Close()
+	w.must(builder.Begin(snapshot.Base{Purged: purged}))
 	newest := map[string]record.Revision{}
 	for _, r := range w.puts[:purged] {
 		newest[string(r.Key)] = r.Revision
 	}
 	for i := range w.puts[:rev] {
 		if r := &w.puts[i]; r.Revision > purged || newest[string(r.Key)] == r.Revision {
-			w.must(d.Write(r))
+			w.must(builder.Add(r))
 		}
 	}
-	_, err = d.Finish(datafile.Header{CreatedAt: time.Now(), Purged: purged})
+	d, err := builder.Finish("")
 	w.must(err)
+	defer d.Close()
 	var b bytes.Buffer
 	_, err = d.WriteTo(&b)
 	w.must(err)

@@ -8,7 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -18,17 +20,16 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Disk is everything that one node's disk holds: keys, leases, users and quotas.
+// Disk describes a node's disk, apart from its records.
 type Disk struct {
-	*snapshot.Draft // a finished draft, which the caller must close
-	NodeID          string
-	Promised        record.Epoch // the highest epoch that the node has seen
-	Damage          string       // why the node marked its database as damaged, if it did
-	Keyring         []byte       // the node's copy of the keyring; empty if it has no master key
+	NodeID   string
+	Promised record.Epoch // the highest epoch that the node has seen
+	Damage   string       // why the node marked its database as damaged, if it did
+	Keyring  []byte       // the node's copy of the keyring; empty if it has no master key
 }
 
-// ReadNode copies the disk of a running node, which need not be ready. The draft is created in the directory temp.
-func ReadNode(ctx context.Context, client peerpb.PeerClient, temp string) (Disk, error) {
+// ReadNode passes the records of a running node, which need not be ready, to a sink.
+func ReadNode(ctx context.Context, client peerpb.PeerClient, to snapshot.Sink) (Disk, error) {
 	state, err := client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 	if err != nil {
 		return Disk{}, err
@@ -37,16 +38,14 @@ func ReadNode(ctx context.Context, client peerpb.PeerClient, temp string) (Disk,
 		return Disk{}, errNoRecords
 	}
 	disk := Disk{NodeID: state.GetNodeId(), Promised: record.Epoch(state.GetPromisedEpoch())}
-	disk.Draft, err = fill(temp, func(d *snapshot.Draft) (purged record.Revision, err error) {
-		purged, disk.Keyring, err = receive(ctx, client, d)
-		return purged, err
-	})
-	return disk, err
+	if disk.Keyring, err = receive(ctx, client, to); err != nil {
+		return Disk{}, fmt.Errorf("copying its records: %w", err)
+	}
+	return disk, nil
 }
 
-// ReadDir reads a node's data directory without modifying it. The draft and a private copy of dir are created in the
-// directory temp.
-func ReadDir(ctx context.Context, dir, temp string) (Disk, error) {
+// ReadDir passes the records in a node's data directory to a sink. It reads a private copy in the directory temp.
+func ReadDir(ctx context.Context, dir, temp string, to snapshot.Sink) (Disk, error) {
 	s, err := mvcc.Salvage(ctx, dir, temp)
 	if err != nil {
 		return Disk{}, err
@@ -55,47 +54,57 @@ func ReadDir(ctx context.Context, dir, temp string) (Disk, error) {
 	if s.Tail().Revision == 0 {
 		return Disk{}, errNoRecords
 	}
-	records, err := s.CopyStored(ctx)
-	if err != nil {
-		return Disk{}, err
-	}
-	defer records.Close()
 	disk := Disk{NodeID: s.NodeID, Promised: s.ElectionState().Promised, Damage: s.Damage}
 	if disk.Keyring, err = os.ReadFile(filepath.Join(dir, keyring.Key)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return Disk{}, err
 	}
-	disk.Draft, err = fill(temp, func(d *snapshot.Draft) (record.Revision, error) {
-		for {
-			r, err := records.Next(ctx)
-			if err == io.EOF {
-				return records.Base(), nil
-			}
-			if err == nil {
-				err = d.Write(r)
-			}
-			if err != nil {
-				return 0, err
-			}
-		}
-	})
-	return disk, err
+	if err := snapshot.DiskRecords(s.EachStored).Into(ctx, to); err != nil {
+		return Disk{}, fmt.Errorf("copying its records: %w", err)
+	}
+	return disk, nil
 }
 
 var errNoRecords = errors.New("it holds no record: try another node's disk")
 
-// fill creates a draft, adds records to it with the given callback, and finishes the draft. The callback returns the
-// purged revision.
-func fill(temp string, write func(*snapshot.Draft) (record.Revision, error)) (*snapshot.Draft, error) {
-	d, err := snapshot.NewDraft(temp)
+// receive passes a node's records to a sink. It returns the node's keyring, if any.
+func receive(ctx context.Context, client peerpb.PeerClient, to snapshot.Sink) (keys []byte, err error) {
+	var records snapshot.DiskRecords = func(ctx context.Context, fn func(*record.Record, record.Revision) error) (err error) {
+		keys, err = eachRecord(ctx, client, fn)
+		return err
+	}
+	err = records.Into(ctx, to)
+	return keys, err
+}
+
+// eachRecord streams a node's records, and passes each record and the purged revision to fn, as snapshot.DiskRecords
+// requires. It returns the node's keyring, if any.
+func eachRecord(ctx context.Context, client peerpb.PeerClient, fn func(*record.Record, record.Revision) error) (keys []byte, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := client.CopyRecords(ctx, &peerpb.CopyRecordsRequest{})
 	if err != nil {
 		return nil, err
 	}
-	purged, err := write(d)
-	if err == nil {
-		_, err = d.Finish(datafile.Header{LeaderID: "rescue", CreatedAt: time.Now().UTC(), Purged: purged})
+	for {
+		msg, err := stream.Recv()
+		if err == io.EOF {
+			return keys, nil
+		}
+		if status.Code(err) == codes.Unimplemented {
+			return nil, errors.New("its version can't send its records: upgrade it, keeping its data directory")
+		}
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, msg.Keyring...)
+		for _, b := range msg.Records {
+			rec, err := datafile.DecodeRecord(b)
+			if err == nil {
+				err = fn(&rec, record.Revision(msg.PurgedRevision))
+			}
+			if err != nil {
+				return nil, err
+			}
+		}
 	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("copying its records: %w", err), d.Close())
-	}
-	return d, nil
 }

@@ -5,11 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"time"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
@@ -20,8 +16,6 @@ import (
 	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
-	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -126,31 +120,29 @@ func (r *Rebuilder) readLog(ctx context.Context) (s logState, err error) {
 }
 
 // copySnapshot publishes a snapshot of everything on a node's disk.
-func (r *Rebuilder) copySnapshot(ctx context.Context, from clusterview.Asked) (err error) {
+func (r *Rebuilder) copySnapshot(ctx context.Context, from clusterview.Asked) error {
 	client, conn, err := clusterview.Dial(ctx, r.Dialer, from.Registered)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	draft, err := snapshot.NewDraft(r.TempDir)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, draft.Close()) }()
-	purged, keys, err := receive(ctx, client, draft)
+	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: r.TempDir})
+	defer b.Close()
+	keys, err := receive(ctx, client, b)
 	if err != nil {
 		return err
 	}
 	if err := r.putKeyringBack(ctx, keys); err != nil {
 		return err
 	}
-	info, err := draft.Finish(datafile.Header{LeaderID: from.Registered.NodeID, CreatedAt: time.Now().UTC(), Purged: purged})
+	if b.Last() != from.Answer.Tail {
+		return fmt.Errorf("it ended at %v, and now ends at %v: run the command again", from.Answer.Tail, b.Last())
+	}
+	draft, err := b.Finish(from.Registered.NodeID)
 	if err != nil {
 		return err
 	}
-	if info.Last != from.Answer.Tail {
-		return fmt.Errorf("it ended at %v, and now ends at %v: run the command again", from.Answer.Tail, info.Last)
-	}
+	defer draft.Close()
 	_, err = snapshot.New(r.Store, snapshot.Options{}).Publish(ctx, draft, nil)
 	return err
 }
@@ -166,42 +158,4 @@ func (r *Rebuilder) putKeyringBack(ctx context.Context, document []byte) error {
 		return err
 	}
 	return ring.CopyTo(ctx, r.Store)
-}
-
-// receive writes a node's records into a draft. It returns their purged revision and the node's keyring, if any.
-func receive(ctx context.Context, client peerpb.PeerClient, draft *snapshot.Draft) (purged record.Revision, keys []byte, err error) {
-	return eachRecord(ctx, client, func(r *record.Record, _ record.Revision) error { return draft.Write(r) })
-}
-
-// eachRecord streams a node's records, and passes each record and the purged revision to fn, as snapshot.DiskRecords
-// requires. It returns the purged revision and the node's keyring, if any.
-func eachRecord(ctx context.Context, client peerpb.PeerClient, fn func(*record.Record, record.Revision) error) (purged record.Revision, keys []byte, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := client.CopyRecords(ctx, &peerpb.CopyRecordsRequest{})
-	if err != nil {
-		return 0, nil, err
-	}
-	for {
-		msg, err := stream.Recv()
-		if err == io.EOF {
-			return purged, keys, nil
-		}
-		if status.Code(err) == codes.Unimplemented {
-			return 0, nil, errors.New("its version can't send its records: upgrade it, keeping its data directory")
-		}
-		if err != nil {
-			return 0, nil, err
-		}
-		purged, keys = record.Revision(msg.PurgedRevision), append(keys, msg.Keyring...)
-		for _, b := range msg.Records {
-			rec, err := datafile.DecodeRecord(b)
-			if err == nil {
-				err = fn(&rec, purged)
-			}
-			if err != nil {
-				return 0, nil, err
-			}
-		}
-	}
 }

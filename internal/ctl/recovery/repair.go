@@ -25,7 +25,7 @@ func DiskOf(dialer clusterview.Dialer, node clusterview.Asked, all []clusterview
 				return err
 			}
 			defer conn.Close()
-			_, _, err = eachRecord(ctx, client, fn)
+			_, err = eachRecord(ctx, client, fn)
 			return err
 		},
 		Compare: func(ctx context.Context, end record.Pos) error {

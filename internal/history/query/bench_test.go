@@ -58,17 +58,18 @@ func writeDay(b *testing.B, st objectstore.Store, keys int) {
 	}
 	var written []int // the key of each revision
 	writeSnapshot := func() {
-		d, err := snapshot.NewDraft("")
-		must(err)
-		defer d.Close()
+		builder := snapshot.NewBuilder(snapshot.BuildOptions{})
+		defer builder.Close()
+		must(builder.Begin(snapshot.Base{Purged: record.Revision(len(written) - 1)}))
 		for n, i := range written {
 			if rev := record.Revision(n + 1); modified[i] == rev {
 				r := recordOf(i, rev, 0)
-				must(d.Write(&r))
+				must(builder.Add(&r))
 			}
 		}
-		_, err = d.Finish(datafile.Header{Purged: record.Revision(len(written) - 1)})
+		d, err := builder.Finish("")
 		must(err)
+		defer d.Close()
 		_, err = snapshot.New(st, snapshot.Options{}).Publish(b.Context(), d, nil)
 		must(err)
 	}

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"encoding/binary"
 	"fmt"
 	"hash/maphash"
 	"time"
@@ -25,7 +26,9 @@ var seed = maphash.MakeSeed()
 func Sum(r *record.Record, buf []byte) (sum uint64, scratch []byte) {
 	c := *r
 	c.CompactedAt, c.ReplicatedAt = time.Time{}, time.Time{}
+	c.Value = nil // hashed separately, which is much faster than the record's checksum
 	buf = datafile.AppendRecord(buf[:0], &c)
+	buf = binary.LittleEndian.AppendUint64(buf, maphash.Bytes(seed, r.Value))
 	return maphash.Bytes(seed, buf), buf
 }
 

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -54,10 +55,7 @@ type Visitor struct {
 }
 
 // Base is the snapshot with which a read begins. It is zero if the read begins with the first chunk.
-type Base struct {
-	Revision record.Revision // the snapshot's last revision
-	Purged   record.Revision // up to this revision, the snapshot has only the newest record of each live key
-}
+type Base = snapshot.Base
 
 // Result describes a read that has reached its target.
 type Result struct {

@@ -1,12 +1,10 @@
 package restore
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -73,38 +71,4 @@ func (p Past) Above(now time.Time) (record.Pos, error) {
 			to.Revision, maxJump, now.UTC().Format(time.RFC3339))
 	}
 	return to, nil
-}
-
-// JumpTo returns a new draft in dir that holds d's state and ends at the given position. The history ends just as it
-// does after an accepted data loss: with an epoch start and the records of record.Skipped, all compacted. The skipped
-// revisions take no space, because a snapshot stores only the state below its compaction revision.
-func JumpTo(d *snapshot.Draft, to record.Pos, dir string) (*snapshot.Draft, error) {
-	first := to.Revision - 2
-	if last := d.Info().Last; first <= last.Revision || to.Epoch <= last.Epoch {
-		return nil, fmt.Errorf("restore: a history that ends at %v can't jump to %v", last, to)
-	}
-	var prev record.KeyState
-	err := d.Each(func(r *record.Record) error {
-		if string(r.Key) == record.EpochStartKey {
-			prev = record.KeyState{CreateRevision: r.CreateRevision, ModRevision: r.Revision, Version: r.Version}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	start := record.EpochStart(first, to.Epoch, leaderID, prev, time.Now())
-	return d.Reduced(dir, append([]record.Record{start}, record.Skipped(start, to.Revision)...))
-}
-
-// Jumped returns a new draft with d's state, whose revision and epoch have jumped above those in the given Past. It
-// always closes d.
-func Jumped(d *snapshot.Draft, past Past, now time.Time, dir string) (*snapshot.Draft, error) {
-	to, err := past.With(d.Info().Last).Above(now)
-	if err != nil {
-		return nil, errors.Join(err, d.Close())
-	}
-	jumped, err := JumpTo(d, to, dir)
-	_ = d.Close() // the error is harmless, because d is a temporary file that is no longer needed
-	return jumped, err
 }

@@ -6,12 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/replay"
-	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -28,8 +26,12 @@ type Options struct {
 	Source   objectstore.Store
 	Tail     replay.Tail // if nil, the history ends with the object log
 	Target   Target
-	Dir      string // directory for the draft; defaults to os.TempDir()
-	Progress func(Progress)
+	Dir      string         // directory for the draft; defaults to os.TempDir()
+	Progress func(Progress) // of the reading
+	Reducing func(snapshot.Progress)
+
+	// StateOnly drops the history before the last revision, even without a jump.
+	StateOnly bool
 
 	Jump Jump
 	Past Past // positions that the source's cluster has used beyond those in its data files
@@ -60,30 +62,21 @@ func Make(ctx context.Context, o Options) (_ *snapshot.Draft, _ Result, err erro
 	if o.Target.IsZero() {
 		return nil, Result{}, errors.New("restore: a revision or a time is needed")
 	}
-	var d *snapshot.Draft
-	discard := func() error {
-		if d == nil {
-			return nil
-		}
-		return d.Close()
-	}
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("restore: %w", errors.Join(err, discard()))
+			err = fmt.Errorf("restore: %w", err)
 		}
 	}()
+	build := snapshot.BuildOptions{Dir: o.Dir, Progress: o.Reducing}
+	if o.StateOnly {
+		build.Compaction = snapshot.Everything
+	}
+	seed := NewSeed(o.Jump, build)
+	defer seed.Close()
 	spool := replay.NewSpool(o.Source, o.Dir)
 	defer spool.Discard()
 	src := replay.Source{Store: spool, Tail: o.Tail, Check: true, Progress: o.Progress}
-	read, err := replay.Read(ctx, src, o.Target, replay.Visitor{
-		Reset: func(replay.Base) (err error) {
-			if err = discard(); err == nil {
-				d, err = snapshot.NewDraft(o.Dir)
-			}
-			return err
-		},
-		Record: func(r *record.Record) error { return d.Write(r) },
-	})
+	read, err := replay.Read(ctx, src, o.Target, replay.Visitor{Reset: seed.Begin, Record: seed.Add})
 	if err != nil {
 		return nil, Result{}, err
 	}
@@ -91,25 +84,24 @@ func Make(ctx context.Context, o Options) (_ *snapshot.Draft, _ Result, err erro
 	if err != nil {
 		return nil, Result{}, err
 	}
+	kept, _ := seed.Last()
+	later := read.Next != nil || end.reached > kept.Revision
+	if later && seed.undecided() { // a kube-apiserver may have started after the target
+		found, err := endsWithKubernetes(ctx, spool)
+		if found {
+			err = seed.requireJump()
+		}
+		if err != nil {
+			return nil, Result{}, err
+		}
+	}
 	past := o.Past.With(end.Pos)
-	kept, err := d.Finish(datafile.Header{LeaderID: bootstrap.Maker(leaderID, past.EpochAbove(now)), CreatedAt: time.Now(), Purged: read.Base.Purged})
+	d, err := seed.Finish(bootstrap.Maker(leaderID, past.EpochAbove(now)), past, now)
 	if err != nil {
 		return nil, Result{}, err
 	}
-	res := Result{
-		Kept: kept.Last, Later: read.Next != nil || end.reached > kept.Last.Revision, Jumped: o.Jump == JumpAlways,
+	return d, Result{
+		Info: d.Info(), Kept: kept, Later: later, Jumped: seed.Jumps(),
 		Base: read.Base.Revision, Chunks: read.Chunks, At: read.At, Next: read.Next, FromNode: read.FromNode, Warnings: read.Warnings,
-	}
-	if o.Jump == JumpIfKubernetes {
-		if res.Jumped, err = holdsKubernetes(ctx, d, spool, res.Later); err != nil {
-			return nil, Result{}, err
-		}
-	}
-	if res.Jumped {
-		if d, err = Jumped(d, past, now, o.Dir); err != nil {
-			return nil, Result{}, err
-		}
-	}
-	res.Info = d.Info()
-	return d, res, nil
+	}, nil
 }

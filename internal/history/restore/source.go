@@ -8,7 +8,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -61,26 +60,17 @@ func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.T
 
 var errFound = errors.New("a key of Kubernetes was found")
 
-func findKubernetes(r *record.Record) error {
-	if kube.Wrote(r.Key, r.Value) {
-		return errFound
-	}
-	return nil
-}
-
-// holdsKubernetes reports whether a restored history contains Kubernetes keys. If the argument later is true, it also
-// checks the writes after the restore target, because a kube-apiserver may have started after that point.
-func holdsKubernetes(ctx context.Context, d *snapshot.Draft, source objectstore.Store, later bool) (bool, error) {
-	err := d.Each(findKubernetes)
-	if err == nil && later {
-		v := replay.Visitor{Reset: func(replay.Base) error { return nil }, Record: findKubernetes}
-		if _, readErr := replay.Read(ctx, replay.Source{Store: source}, Target{}, v); errors.Is(readErr, errFound) {
-			return true, nil
-		}
-		return false, ctx.Err() // ignore damage at the end of the log, which must not prevent a restore to an earlier moment
-	}
-	if errors.Is(err, errFound) {
-		return true, nil
-	}
-	return false, err
+// endsWithKubernetes reports whether the newest part of a history contains Kubernetes keys. It ignores
+// damage there, which must not prevent a restore to an earlier moment.
+func endsWithKubernetes(ctx context.Context, source objectstore.Store) (bool, error) {
+	_, err := replay.Read(ctx, replay.Source{Store: source}, Target{}, replay.Visitor{
+		Reset: func(replay.Base) error { return nil },
+		Record: func(r *record.Record) error {
+			if kube.Wrote(r.Key, r.Value) {
+				return errFound
+			}
+			return nil
+		},
+	})
+	return errors.Is(err, errFound), ctx.Err()
 }

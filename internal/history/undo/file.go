@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/query"
@@ -18,29 +17,22 @@ import (
 // Export writes the state as a data file with one record for each key. The caller closes the draft. The state must not
 // be empty.
 func (s *State) Export(ctx context.Context, dir string) (*snapshot.Draft, error) {
-	d, err := snapshot.NewDraft(dir)
-	if err != nil {
+	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: dir})
+	defer b.Close()
+	if err := b.Begin(snapshot.Base{}); err != nil {
 		return nil, err
 	}
-	if err := s.export(ctx, d); err != nil {
-		return nil, errors.Join(err, d.Close())
-	}
-	return d, nil
-}
-
-func (s *State) export(ctx context.Context, d *snapshot.Draft) error {
 	inOrderOfHistory := func(a, b *oldKey) int { return cmp.Compare(a.last.offset, b.last.offset) }
 	for _, k := range slices.SortedFunc(maps.Values(s.keys), inOrderOfHistory) {
 		r, err := s.record(k.last)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
-			return err
+			return nil, err
 		}
-		if err := d.Write(&r); err != nil {
-			return err
+		if err := b.Add(&r); err != nil {
+			return nil, err
 		}
 	}
-	_, err := d.Finish(datafile.Header{LeaderID: "export", CreatedAt: time.Now()})
-	return err
+	return b.Finish("export")
 }
 
 // LoadState reads the selected keys from a data file, such as one written by Export. It verifies the whole file. The

@@ -70,6 +70,27 @@ func (s *Store) copyUpTo(ctx context.Context, rev record.Revision) (*Copy, error
 	return c, nil
 }
 
+// EachStored passes each record of CopyStored to fn, with the copy's Base. It stops at fn's first error.
+func (s *Store) EachStored(ctx context.Context, fn func(r *record.Record, base record.Revision) error) error {
+	c, err := s.CopyStored(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	for {
+		r, err := c.Next(ctx)
+		if err == io.EOF {
+			return nil
+		}
+		if err == nil {
+			err = fn(r, c.Base())
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
 // Base returns the revision of the copy's initial state. It is one less than Compacted, so that the copy includes the
 // events of the oldest readable revision.
 func (c *Copy) Base() record.Revision { return max(0, c.Compacted-1) }

@@ -18,7 +18,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore/s3"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/cluster"
@@ -101,9 +100,9 @@ func (c *site) plant(n int) {
 	c.t.Helper()
 	store, err := s3.Open(c.ctx, s3server.Config(c.Bucket.Server.URL()))
 	testutil.Must(c.t, err)
-	d, err := snapshot.NewDraft(c.Dir)
-	testutil.Must(c.t, err)
-	defer d.Close()
+	builder := snapshot.NewBuilder(snapshot.BuildOptions{Dir: c.Dir})
+	defer builder.Close()
+	testutil.Must(c.t, builder.Begin(snapshot.Base{}))
 	rng, half := rand.NewChaCha8([32]byte{}), make([]byte, 512)
 	for i := range n + 1 {
 		rev := record.Revision(i + 1)
@@ -112,13 +111,14 @@ func (c *site) plant(n int) {
 		if i == n {
 			r = record.EpochStart(rev, 1, "planted", record.KeyState{}, time.Now())
 		}
-		testutil.Must(c.t, d.Write(&r))
+		testutil.Must(c.t, builder.Add(&r))
 	}
-	info, err := d.Finish(datafile.Header{CreatedAt: time.Now()})
+	d, err := builder.Finish("")
 	testutil.Must(c.t, err)
+	defer d.Close()
 	_, err = snapshot.New(store, snapshot.Options{Dir: c.Dir}).Publish(c.ctx, d, nil)
 	testutil.Must(c.t, err)
-	c.t.Logf("a snapshot of %d records, %d MB", info.Records, info.Size>>20)
+	c.t.Logf("a snapshot of %d records, %d MB", d.Info().Records, d.Info().Size>>20)
 }
 
 // peak returns a process's peak memory usage.
