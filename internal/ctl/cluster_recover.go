@@ -137,7 +137,7 @@ func (b *clusterBucket) giveUpVoters(c *cli.Context, found []findings.Finding) e
 		return err
 	}
 	// Unlike netsyctl status, Inspect fails if it can't authenticate the end of the log.
-	f, err := recovery.Inspect(c.Context, b.store, b.reg, ask)
+	f, err := recovery.Inspect(c.Context, b.store, b.clusterID, ask)
 	if isTableOutput(c) && (err != nil || f.Decision.Verdict != findings.Needed) {
 		defer findingsTable(c.App.Writer, found)
 	}

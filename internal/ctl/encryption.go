@@ -80,7 +80,7 @@ func runKeysList(c *cli.Context) error {
 // show reads and prints the keyring's current state.
 func (o *keysOutput) show(c *cli.Context, b *clusterBucket) (err error) {
 	o.Store = b.store.String()
-	if o.Status, err = clusterview.NewReader(b.store, b.clusterID).Encryption(c.Context); err != nil {
+	if o.Status, err = clusterview.Encryption(c.Context, b.store); err != nil {
 		return err
 	}
 	if o.Status == nil {

@@ -29,7 +29,7 @@ func nodeCells(n *clusterview.Node) map[string]string {
 		"NODE": n.NodeID, "INCARNATION": n.Incarnation, "ROLE": roles(n), "VERSION": n.Version,
 		"CLIENT": clientURLs(n), "PEER": strings.Join(n.PeerURLs, ","),
 	}
-	cells["HEALTH"], cells["NOTE"] = nodeHealth(n)
+	cells["HEALTH"], cells["NOTE"] = n.Condition(), nodeNote(n)
 	if n.MemberID != 0 {
 		cells["MEMBER ID"] = strconv.FormatUint(n.MemberID, 16)
 	}
@@ -52,23 +52,21 @@ func clientURLs(n *clusterview.Node) string {
 	return cmp.Or(strings.Join(n.ListenerURLs, ","), strings.Join(n.ClientURLs, ","))
 }
 
-// nodeHealth returns the health that a node reports, or the reason why it is unknown.
-func nodeHealth(n *clusterview.Node) (health, note string) {
+// nodeNote explains a node's condition.
+func nodeNote(n *clusterview.Node) string {
 	switch s := n.State; {
 	case !n.Registered:
-		return "gone", "incarnation " + n.Incarnation + " is not registered any more"
+		return "incarnation " + n.Incarnation + " is not registered any more"
 	case n.Asleep:
-		return "asleep", "the next client starts it"
+		return "the next client starts it"
 	case s != nil && s.Leaving:
-		return s.Condition(), "leaving " + s.Note()
+		return "leaving " + s.Note()
 	case s != nil:
-		return s.Condition(), s.Note()
-	case n.Error == "":
-		return "not asked", ""
+		return s.Note()
 	case n.Cause.IsExpiry():
-		return "expired", "a certificate has expired"
+		return "a certificate has expired"
 	}
-	return "unreachable", n.Error
+	return n.Error
 }
 
 // roles returns the roles that cluster.json gives a node.

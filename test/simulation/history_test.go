@@ -360,7 +360,7 @@ func (d *drill) rebuild(missing int) error {
 		}
 		return client.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 	}
-	f, err := recovery.Inspect(ctx, d.bucket.mem, reg, ask)
+	f, err := recovery.Inspect(ctx, d.bucket.mem, clusterID, ask)
 	cluster := &f.Cluster
 	if errors.Is(err, registry.ErrNotFound) {
 		var registered []registry.Node

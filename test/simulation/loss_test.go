@@ -159,7 +159,7 @@ func (l *loss) accept() {
 // acceptLoss is netsyctl cluster recover --accept-data-loss. After a conflict it starts again, as the command advises.
 func (w *world) acceptLoss(ctx context.Context) error {
 	reg := registry.New(fault.New(w.bucket.mem, fault.After(w.bucket.watchCluster)), clusterID)
-	f, err := recovery.Inspect(ctx, w.bucket.view(), reg, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
+	f, err := recovery.Inspect(ctx, w.bucket.view(), clusterID, func(ctx context.Context, n registry.Node) (*peerpb.NodeState, error) {
 		for _, m := range w.nodes {
 			if running := m.node.Load(); m.name == n.NodeID && running != nil {
 				return running.PeerServer().GetNodeState(ctx, &peerpb.GetNodeStateRequest{})

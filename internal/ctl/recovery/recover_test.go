@@ -78,7 +78,7 @@ func (b *bed) ask(_ context.Context, n registry.Node) (*peerpb.NodeState, error)
 
 func (b *bed) inspect(t *testing.T) Survey {
 	t.Helper()
-	f, err := Inspect(t.Context(), b.store, b.reg, b.ask)
+	f, err := Inspect(t.Context(), b.store, "c1", b.ask)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,24 +22,19 @@ type Survey struct {
 
 // Inspect reads the documents and the end of the object log, queries all registered nodes concurrently, and decides
 // whether recovery is needed. It changes nothing.
-func Inspect(ctx context.Context, store objectstore.Store, reg *registry.Registry, ask clusterview.Ask) (Survey, error) {
-	var f Survey
-	var err error
-	if f.Cluster, err = reg.Cluster(ctx); err != nil {
-		return f, err
-	}
-	nodes, problems, err := reg.NewNodeList().Refresh(ctx)
+func Inspect(ctx context.Context, store objectstore.Store, clusterID string, ask clusterview.Ask) (Survey, error) {
+	r, err := clusterview.ReadForRecovery(ctx, clusterview.Options{Store: store, ClusterID: clusterID, Ask: ask})
 	if err != nil {
-		return f, err
+		return Survey{}, err
 	}
-	f.Problems = problems
-	f.Nodes = clusterview.AskAll(ctx, nodes, ask)
-	// Read the end of the log last, so that it is at least as recent as the nodes' responses.
-	if f.End, err = objectlog.FindEnd(ctx, store); err != nil {
-		return f, err
-	}
-	f.Decision = findings.Decide(f.Cluster.Durability, clusterview.Answers(f.Nodes))
-	return f, nil
+	cluster := r.Leadership.Cluster
+	return Survey{
+		Cluster:  cluster,
+		Nodes:    r.Asked,
+		Problems: r.Registered.Damaged,
+		End:      *r.End,
+		Decision: findings.Decide(cluster.Durability, clusterview.Answers(r.Asked)),
+	}, nil
 }
 
 // Held returns the last position known to survive, either in the object log or on a responding node.

@@ -57,14 +57,30 @@ func (b *Backup) State(awaited, now time.Time) settings.JobState {
 // Every returns the time between the runs of a scheduled copier, or 0.
 func (b *Backup) Every() time.Duration { return time.Duration(b.EverySeconds) * time.Second }
 
-// Backup reads the copier's report, and returns nil if there is none. It costs one request, or up to two if there is a
-// report.
-func (r *Reader) Backup(ctx context.Context) (*Backup, error) {
-	report, err := backup.ReadReport(ctx, r.store)
-	if err != nil || report == nil {
-		return nil, err
+// readBackup reads the copier's report. It costs one request, or two if the copy lags.
+func (c *Collector) readBackup(ctx context.Context, r *Reading) error {
+	var b *Backup
+	report, err := backup.ReadReport(ctx, c.o.Store)
+	if report != nil {
+		b, err = BackupOf(ctx, c.o.Store, report, r.knownEnd().Last.Revision)
 	}
-	return BackupOf(ctx, r.store, report, r.end.Last.Revision)
+	r.backupRead = err == nil
+	if err == nil {
+		r.view.Backup = b
+	}
+	return err
+}
+
+func redactBackup(v *View) {
+	if v.Backup == nil {
+		return
+	}
+	b := *v.Backup
+	b.Store = providerOf(b.Store)
+	if b.Error != "" {
+		b.Error = "the cause is in the compactor's log"
+	}
+	v.Backup = &b
 }
 
 // BackupOf measures how far a copy is behind the object log in st. The argument end is the log's last revision.

@@ -33,6 +33,29 @@ const (
 // elector's port, which netsyctl status needs for nothing else.
 const handshakeTimeout = 2 * time.Second
 
+// Handshakes holds what TLS handshakes with the cluster's processes have shown.
+type Handshakes struct {
+	certificates    []Certificate
+	stoppedElectors []string
+}
+
+func (c *Collector) readHandshakes(ctx context.Context, r *Reading) error {
+	r.Handshakes = c.handshakes(ctx, r)
+	return nil
+}
+
+func (c *Collector) handshakes(ctx context.Context, r *Reading) (h Handshakes) {
+	if c.o.Source == nil {
+		return h
+	}
+	v := r.View(c.o.ClusterID, "")
+	var wg sync.WaitGroup
+	wg.Go(func() { h.certificates = Certificates(ctx, c.o.Source, v) })
+	wg.Go(func() { h.stoppedElectors = stoppedElectors(ctx, c.o.Source, v) })
+	wg.Wait()
+	return h
+}
+
 // Certificates returns the certificates of v's nodes and leading elector, and the certificates of their CAs. It
 // includes src's certificate if that belongs to a node or an elector. It obtains the certificates from TLS handshakes,
 // which works with every version of Netsy, and even with expired certificates. Unreachable processes are omitted.

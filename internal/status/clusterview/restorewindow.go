@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -40,17 +41,40 @@ type Pin struct {
 	Expires time.Time `json:"expires_at"` // by the store's clock
 }
 
-// RestoreWindow reads the restore window, with up to four listings and 2*log2(snapshots) + 2 small reads. Call Leadership first.
-func (r *Reader) RestoreWindow(ctx context.Context) (*RestoreWindow, error) {
-	snapshots, err := bucket.DatedSnapshots(ctx, r.store)
+// readRestoreWindow leaves the window unknown if it fails. An earlier part has reported the cause.
+func (c *Collector) readRestoreWindow(ctx context.Context, r *Reading) error {
+	var origin record.Revision
+	if r.Leadership != nil {
+		origin = r.Leadership.Cluster.Origin
+	}
+	r.view.Reach, _ = restoreWindow(ctx, c.o.Store, origin)
+	return nil
+}
+
+// redactRestoreWindow redacts pin names, which users choose.
+func redactRestoreWindow(v *View) {
+	if v.Reach == nil {
+		return
+	}
+	r := *v.Reach
+	r.Pins = slices.Clone(r.Pins)
+	for i := range r.Pins {
+		r.Pins[i].Name = ""
+	}
+	v.Reach = &r
+}
+
+// restoreWindow costs up to four listings and 2*log2(snapshots) + 2 small reads.
+func restoreWindow(ctx context.Context, st objectstore.Store, origin record.Revision) (*RestoreWindow, error) {
+	snapshots, err := bucket.DatedSnapshots(ctx, st)
 	if err != nil {
 		return nil, err
 	}
-	since, stored, err := bucket.UnbrokenSince(ctx, r.store, snapshots, r.origin)
+	since, stored, err := bucket.UnbrokenSince(ctx, st, snapshots, origin)
 	if err != nil {
 		return nil, err
 	}
-	pins, err := bucket.ListPins(ctx, r.store)
+	pins, err := bucket.ListPins(ctx, st)
 	if err != nil {
 		return nil, err
 	}

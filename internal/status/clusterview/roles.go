@@ -45,9 +45,20 @@ type Settings struct {
 	Leftovers   []string                `json:"leftovers,omitempty"` // see settings.Leftovers
 }
 
-// Policy reads the recorded settings and the processes' reports, which costs one request.
-func (r *Reader) Policy(ctx context.Context) (*policy.Document, error) {
-	return policy.Read(ctx, r.store)
+// readPolicy reads the recorded settings and the processes' reports, which costs one request.
+func (c *Collector) readPolicy(ctx context.Context, r *Reading) error {
+	doc, err := policy.Read(ctx, c.o.Store)
+	if err == nil {
+		r.policy = doc
+	}
+	return err
+}
+
+func redactRoles(v *View) {
+	if r := v.Roles; r != nil && r.LastPass != nil && r.LastPass.Failures > 0 {
+		r.LastPass = new(*r.LastPass)
+		r.LastPass.Result = "the cause is in the compactor's log"
+	}
 }
 
 // Reporting returns the reports of the processes that still belong to the cluster, and whether each
@@ -105,9 +116,9 @@ func (l *Leader) is(h Holder) bool {
 	return l != nil && l.LeaderID == "elector-"+name && l.Address == h.address
 }
 
-// StoppedElectors returns the names of the separate electors at whose ports nothing listens. A killed
+// stoppedElectors returns the names of the separate electors at whose ports nothing listens. A killed
 // elector's report takes minutes to expire.
-func StoppedElectors(ctx context.Context, src *identity.Source, v *View) (names []string) {
+func stoppedElectors(ctx context.Context, src *identity.Source, v *View) (names []string) {
 	if v.Roles == nil {
 		return nil
 	}
@@ -130,8 +141,8 @@ func StoppedElectors(ctx context.Context, src *identity.Source, v *View) (names 
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
-// DropElectors removes the result of StoppedElectors from the view.
-func (v *View) DropElectors(names []string) {
+// dropElectors removes the result of stoppedElectors from the view.
+func (v *View) dropElectors(names []string) {
 	if v.Roles == nil {
 		return
 	}

@@ -1,6 +1,7 @@
 package clusterview
 
 import (
+	"errors"
 	"regexp"
 	"strings"
 
@@ -39,6 +40,11 @@ func PublicReason(c peer.Cause) string { return reasons[c].words }
 
 // Cause classifies a.Err.
 func (a Asked) Cause() peer.Cause { return peer.CauseOf(a.Err) }
+
+// Unheard reports whether the node runs, but can't be queried because of a certificate.
+func (a Asked) Unheard() bool {
+	return errors.Is(a.Err, ErrCertificateRejected) || a.Cause().IsExpiry()
+}
 
 var grpcWrapping = regexp.MustCompile(`connection error: desc = "(?:transport: )?(.*)"`)
 

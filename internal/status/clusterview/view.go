@@ -1,5 +1,7 @@
 // Package clusterview builds an overview of a cluster from its bucket and from the state that its nodes report. The
 // overview is for operators and their tools; the cluster itself bases no decisions on it.
+//
+// One Collector serves netsyctl, the status page and recovery. parts.go lists what it reads for each.
 package clusterview
 
 import (
@@ -191,6 +193,23 @@ type Node struct {
 	Cause peer.Cause `json:"-"`               // the same, for decisions
 
 	sleeps bool // the node is configured to sleep when idle
+}
+
+// Condition summarizes the node's health, or why it is unknown, in a word or two.
+func (n *Node) Condition() string {
+	switch {
+	case !n.Registered:
+		return "gone"
+	case n.Asleep:
+		return "asleep"
+	case n.State != nil:
+		return n.State.Condition()
+	case n.Error == "":
+		return "not asked"
+	case n.Cause.IsExpiry():
+		return "expired"
+	}
+	return "unreachable"
 }
 
 // State is the state that a node reports.

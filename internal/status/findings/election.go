@@ -167,7 +167,7 @@ func voters(s *Observation) (fit int, missing []string) {
 		case LostDisk(s.View, &n):
 			missing = append(missing, n.NodeID+" (its disk is lost)")
 		case !n.Registered && !s.Registered.IsZero(), !mayBeElected(&n):
-			missing = append(missing, n.NodeID+" ("+NodeCondition(&n)+")")
+			missing = append(missing, n.NodeID+" ("+n.Condition()+")")
 		default:
 			fit++
 		}
@@ -191,19 +191,6 @@ func ElectorName(e *clusterview.Leader) string {
 		return strings.TrimPrefix(id, "node-")
 	}
 	return strings.TrimPrefix(id, "elector-")
-}
-
-// NodeCondition summarizes a node's condition in a few words.
-func NodeCondition(n *clusterview.Node) string {
-	switch {
-	case !n.Registered:
-		return "gone"
-	case n.State != nil:
-		return n.State.Condition()
-	case n.Error == "":
-		return "not asked yet"
-	}
-	return "unreachable"
 }
 
 // termFindings reports problems with the elector and the Primary.

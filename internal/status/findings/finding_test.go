@@ -16,7 +16,7 @@ import (
 
 // observe makes an observation of cluster c, whose log ends at revision 5.
 func observe(c registry.Cluster, asked ...clusterview.Asked) *Observation {
-	p := clusterview.Parts{Leadership: &clusterview.Leadership{Cluster: c}, Registered: &clusterview.Registered{}, Asked: asked}
+	p := clusterview.Reading{Leadership: &clusterview.Leadership{Cluster: c}, Registered: &clusterview.Registered{}, Asked: asked}
 	for _, a := range asked {
 		p.Registered.Nodes = append(p.Registered.Nodes, a.Registered)
 	}

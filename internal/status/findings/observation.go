@@ -1,7 +1,7 @@
 package findings
 
 import (
-	"errors"
+	"context"
 	"slices"
 	"time"
 
@@ -15,7 +15,9 @@ type Observation struct {
 	View  *clusterview.View
 	Now   time.Time
 	Asked time.Time // when the nodes were queried; zero if never
-	Seen
+	clusterview.Seen
+	clusterview.Clocks
+	clusterview.Vacancy
 	// Oldest is the age of the oldest record not yet in object storage. It is 0 if there is no such record, and nil if
 	// the Primary didn't report it.
 	Oldest *time.Duration
@@ -25,28 +27,10 @@ type Observation struct {
 	// NoKeyring is set if the nodes were not queried because the keyring was missing. The keyring may have been
 	// restored by the time View was read.
 	NoKeyring bool
-	// ClockAhead holds, for each node that rejects the observer, how far its clock was ahead of the bucket's when it
-	// started. OwnClockAhead is the observer's offset. Zero means not measured.
-	ClockAhead    map[string]time.Duration
-	OwnClockAhead time.Duration
-	// ClockAheadNow has the current offset of such a node, if it holds the electors' lock.
-	ClockAheadNow map[string]time.Duration
-
-	Filled bool // the bucket has no cluster yet, and only the snapshot of a restore, a rescue or an import
-	// Waiting names the nodes that are registered in a bucket without a cluster, and have no history.
-	Waiting []string
-	Unused  bool  // the bucket has no history and no registration
-	Copy    *Copy // nil unless the bucket is known to be a copy
-	Disk    *Disk // nil unless a data directory was inspected
+	Disk      *Disk // nil unless a data directory was inspected
 
 	Target advice.Target // names the cluster in commands
 	URL    string        // the bucket's URL for --bucket; if empty, commands must not reveal buckets or addresses
-}
-
-// Copy describes a bucket that holds a copy of another one, and no cluster.
-type Copy struct {
-	Source string // the display name of the source bucket
-	Moving bool   // the bucket is the destination of a move
 }
 
 // Disk is the data directory of a stopped node that has a history.
@@ -80,29 +64,17 @@ func (s *Observation) anyNode(match func(*clusterview.Node) bool) bool {
 // not be declared lost.
 func (s *Observation) Unheard() *clusterview.Asked {
 	for i, n := range s.View.Answers {
-		if errors.Is(n.Err, clusterview.ErrCertificateRejected) || n.Cause().IsExpiry() {
+		if n.Unheard() {
 			return &s.View.Answers[i]
 		}
 	}
 	return nil
 }
 
-// Seen records when each part of the bucket was last read, and with what result. A zero time means never.
-type Seen struct {
-	Leadership, Registered, End, Snapshots, Backup, Encryption, Reach, Checks, Policy time.Time
-
-	// Renewed is when the current version of the elector's lock was first seen. It is older than the lock's lifetime
-	// only if the lock is no longer being renewed.
-	Renewed time.Time
-	// Trouble is the error from reading the bucket, if any.
-	Trouble error
-	// Remembered is true if the term was learned from an elector, and is newer than the last read of cluster.json.
-	Remembered bool
-}
-
 // Fresh returns the observation for a View that was just collected.
 func Fresh(v *clusterview.View, now time.Time) *Observation {
-	s := &Observation{View: v, Now: now, Oldest: Oldest(v), Seen: Seen{Leadership: now, Renewed: now, Registered: now, End: now}}
+	s := &Observation{View: v, Now: now, Oldest: Oldest(v)}
+	s.Seen = clusterview.Seen{Leadership: now, Renewed: now, Registered: now, End: now}
 	if v.Asked {
 		s.Asked = now
 	}
@@ -110,6 +82,20 @@ func Fresh(v *clusterview.View, now time.Time) *Observation {
 		s.Snapshots = now
 	}
 	return s
+}
+
+// Observe reads everything once. A bucket without a cluster is not an error.
+func Observe(ctx context.Context, o clusterview.Options) (*Observation, error) {
+	r, err := clusterview.NewCollector(o).ReadAll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := Fresh(r.View(o.ClusterID, o.Store.String()), time.Now())
+	s.Clocks, s.Vacancy = r.Clocks, r.Vacancy
+	if r.Seen.Trouble != nil {
+		s.Seen = r.Seen
+	}
+	return s, nil
 }
 
 // TermKnown reports whether the observer knows which node is Primary, or that there is none.

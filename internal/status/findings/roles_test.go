@@ -55,7 +55,8 @@ func TestProtectionAndSchedules(t *testing.T) {
 
 func TestWaitsAreExplained(t *testing.T) {
 	now := time.Now()
-	restored := &Observation{View: &clusterview.View{}, Filled: true, Waiting: []string{"a"}, Seen: Seen{Trouble: registry.ErrNotFound}}
+	restored := &Observation{View: &clusterview.View{}, Seen: clusterview.Seen{Trouble: registry.ErrNotFound}}
+	restored.Filled, restored.Waiting = true, []string{"a"}
 	leased := &Observation{View: &clusterview.View{Cluster: &registry.Cluster{Epoch: 1, LeaseTimeout: 2 * time.Minute}}}
 	uncopied := Fresh(&clusterview.View{CopyAwaited: now.Add(-time.Hour)}, now)
 	for want, got := range map[string][]Finding{
@@ -70,7 +71,8 @@ func TestWaitsAreExplained(t *testing.T) {
 }
 
 func TestNoRecoveryIsOfferedForANewCluster(t *testing.T) {
-	for _, s := range []Observation{{Waiting: []string{"a"}}, {Unused: true}, {}} {
+	for _, v := range []clusterview.Vacancy{{Waiting: []string{"a"}}, {Unused: true}, {}} {
+		s := Observation{Vacancy: v}
 		s.View, s.URL, s.Trouble, s.Target = &clusterview.View{}, "s3://b", registry.ErrNotFound, advice.Fixed()
 		got, mayBeLost := bucketFindings(&s)[0], s.Waiting == nil && !s.Unused
 		if strings.Contains(got.fix.String(), "recover") != mayBeLost {

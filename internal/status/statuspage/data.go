@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -33,18 +34,16 @@ func (p *Page) collect(ctx context.Context) pageData {
 		a.asked = nil
 	}
 	b := p.known()
-	b.parts.Asked = a.asked
+	b.Asked, b.Handshakes = a.asked, a.handshakes
 	for _, x := range a.asked {
-		for i := range b.parts.Registered.Nodes {
-			if n := &b.parts.Registered.Nodes[i]; n.Incarnation == "" && x.Answer != nil && x.Answer.Node.NodeID == n.NodeID {
+		for i := range b.Registered.Nodes {
+			if n := &b.Registered.Nodes[i]; n.Incarnation == "" && x.Answer != nil && x.Answer.Node.NodeID == n.NodeID {
 				n.Incarnation = x.Answer.Node.Incarnation // the node's incarnation was unknown, so take it from the response
 			}
 		}
 	}
-	v := b.parts.View(p.o.ClusterID, p.o.Store.String())
-	v.Certificates = a.certificates
-	v.DropElectors(a.stopped)
-	s := pageData{findings.Observation{View: v, Now: time.Now(), Asked: a.at, Oldest: findings.Oldest(v), Seen: b.seen, Target: unnamed}, a.usage}
+	v := b.View(p.o.ClusterID, p.o.Store.String())
+	s := pageData{findings.Observation{View: v, Now: time.Now(), Asked: a.at, Oldest: findings.Oldest(v), Seen: b.Seen, Target: unnamed}, a.usage}
 	if s.Oldest == nil {
 		v.Unflushed = nil // the Primary didn't report its backlog, and an estimate from the cached end of the log would be stale
 	}
@@ -54,20 +53,20 @@ func (p *Page) collect(ctx context.Context) pageData {
 
 // known returns the cached state of the bucket, updated with any later term and new nodes that an elector has reported
 // to this process. The caller owns the returned list of nodes.
-func (p *Page) known() bucketReading {
+func (p *Page) known() clusterview.Reading {
 	b, told := p.bucket.known(), p.o.Known()
 	var leadership clusterview.Leadership
-	if b.parts.Leadership != nil {
-		leadership = *b.parts.Leadership
+	if b.Leadership != nil {
+		leadership = *b.Leadership
 	}
 	if c := &leadership.Cluster; told.GetSeq() > c.Seq {
 		c.Seq, c.Epoch, c.CompactionRevision = told.Seq, record.Epoch(told.Epoch), max(c.CompactionRevision, record.Revision(told.CompactionRevision))
 		c.Primary = registry.NodeRef{NodeID: told.GetPrimary().GetNodeId(), Incarnation: told.GetPrimary().GetIncarnation()}
-		b.parts.Leadership, b.seen.Remembered = &leadership, true
+		b.Leadership, b.Seen.Remembered = &leadership, true
 	}
 	var registered clusterview.Registered
-	if b.parts.Registered != nil {
-		registered = *b.parts.Registered
+	if b.Registered != nil {
+		registered = *b.Registered
 	}
 	nodes := slices.Clone(registered.Nodes)
 	for _, m := range told.GetMembers() {
@@ -76,6 +75,25 @@ func (p *Page) known() bucketReading {
 		}
 	}
 	registered.Nodes = nodes
-	b.parts.Registered = &registered
+	b.Registered = &registered
 	return b
+}
+
+// unnamed is the placeholder for the cluster in the page's commands. A command pasted with the placeholder fails,
+// whereas one without --bucket would act on whichever cluster the shell's environment selects.
+var unnamed = advice.Fixed("--bucket", "BUCKET")
+
+// public prepares v for the page. The caller must own v.
+func public(v *clusterview.View) {
+	v.Redact()
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		n.Asleep = false // while this process runs, only missing data can make the cluster look asleep
+		if n.State == nil {
+			continue
+		}
+		for _, s := range []*string{&n.State.Reason, &n.State.ReadyReason, &n.State.Warning} {
+			*s = unnamed.Relayed(*s)
+		}
+	}
 }

@@ -1,10 +1,7 @@
 package statuspage
 
 import (
-	"slices"
-
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
 
@@ -28,35 +25,4 @@ func encryptionFacts(s *pageData) []fact {
 		f.Detail = "no plain object is left"
 	}
 	return []fact{f}
-}
-
-// publicEncryption redacts pin names, which users choose, and KMS key ids.
-func publicEncryption(v *clusterview.View) {
-	if v.Encryption == nil {
-		return
-	}
-	e := *v.Encryption
-	e.Plain, e.DataKeys, e.Masters, e.Faults = publicUse(e.Plain), slices.Clone(e.DataKeys), slices.Clone(e.Masters), slices.Clone(e.Faults)
-	for i := range e.DataKeys {
-		e.DataKeys[i].NeededBy = publicUse(e.DataKeys[i].NeededBy)
-	}
-	for i := range e.Masters {
-		e.Masters[i].KMSKeyID = ""
-	}
-	for i := range e.Faults {
-		e.Faults[i] = redact(e.Faults[i])
-	}
-	v.Encryption = &e
-}
-
-func publicUse(u *keyring.Use) *keyring.Use {
-	if u == nil {
-		return nil
-	}
-	public := *u
-	public.Pins = slices.Clone(u.Pins)
-	for i := range public.Pins {
-		public.Pins[i].Name = "…"
-	}
-	return &public
 }

@@ -23,7 +23,7 @@ func TestEncryption(t *testing.T) {
 	} {
 		s := well()
 		s.View.Encryption = &e
-		publicEncryption(s.View)
+		public(s.View)
 		b, _ := json.Marshal(s.View)
 		shown := fmt.Sprint(encryptionFacts(s), s.Diagnose())
 		if e.PlainRetired && len(s.Diagnose()) > 0 {

@@ -1,5 +1,5 @@
 // Package statuspage serves the view of netsyctl status as a web page on the health port, from the perspective of one
-// process. The page is unauthenticated, so sensitive details are redacted (see redact.go).
+// process. The page is unauthenticated, so sensitive details are redacted (see View.Redact).
 //
 // All viewers share one periodic query of the nodes and the bucket (see read.go), and the page shows the age of its
 // data. Without viewers, it makes no requests.
@@ -53,12 +53,12 @@ const writeTimeout = 10 * time.Second
 
 // Page serves the status page. Its handler is safe for concurrent use.
 type Page struct {
-	o       Options
-	bucket  cache[bucketReading]
-	answers cache[answers]
-	reader  *clusterview.Reader // not safe for concurrent use, but only one bucket read runs at a time
-	cancel  context.CancelFunc
-	viewers chan struct{}
+	o         Options
+	bucket    cache[clusterview.Reading]
+	answers   cache[answers]
+	collector *clusterview.Collector
+	cancel    context.CancelFunc
+	viewers   chan struct{}
 }
 
 // New returns a Page, which stays idle until its first request. The caller must call Close.
@@ -70,8 +70,11 @@ func New(o Options) *Page {
 		o.Known = func() *peerpb.ClusterState { return nil }
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	p := &Page{o: o, reader: clusterview.NewReader(o.Store, o.ClusterID), cancel: cancel, viewers: make(chan struct{}, maxViewers)}
-	p.bucket = cache[bucketReading]{every: readEvery, read: p.read, ctx: ctx}
+	p := &Page{o: o, cancel: cancel, viewers: make(chan struct{}, maxViewers)}
+	p.collector = clusterview.NewCollector(clusterview.Options{
+		Store: o.Store, ClusterID: o.ClusterID, Ask: o.Ask, Source: o.Source,
+	})
+	p.bucket = cache[clusterview.Reading]{every: readEvery, read: p.read, ctx: ctx}
 	p.answers = cache[answers]{every: askEvery, read: p.ask, ctx: ctx}
 	return p
 }

@@ -1,11 +1,9 @@
 package statuspage
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/base/text"
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -79,34 +77,6 @@ func copyFact(s *pageData) fact {
 	return f
 }
 
-// publicRestoreWindow redacts pin names, which users choose.
-func publicRestoreWindow(v *clusterview.View) {
-	if v.Reach == nil {
-		return
-	}
-	r := *v.Reach
-	r.Pins = slices.Clone(r.Pins)
-	for i := range r.Pins {
-		r.Pins[i].Name = ""
-	}
-	v.Reach = &r
-}
-
-// publicBackup reduces the second bucket and a move's destination to their provider names, and redacts the copier's
-// error.
-func publicBackup(v *clusterview.View) {
-	v.MovingTo, _, _ = strings.Cut(v.MovingTo, ":")
-	if v.Backup == nil {
-		return
-	}
-	b := *v.Backup
-	b.Store, _, _ = strings.Cut(b.Store, ":")
-	if b.Error != "" {
-		b.Error = "the cause is in the compactor's log"
-	}
-	v.Backup = &b
-}
-
 // checkFacts describes the last full scans of the bucket and its copy.
 func checkFacts(s *pageData) []fact {
 	of := func(name string, r *scrub.Record) fact {
@@ -130,23 +100,4 @@ func checkFacts(s *pageData) []fact {
 		facts = append(facts, of("Last full check of the copy", s.View.Checks.Copy))
 	}
 	return facts
-}
-
-// publicCheck returns a copy of the record without error messages or pin names.
-func publicCheck(shared *scrub.Record) *scrub.Record {
-	if shared == nil {
-		return nil
-	}
-	r := *shared
-	r.Damaged = nil
-	for _, d := range shared.Damaged {
-		if strings.HasPrefix(d.Key, bucket.PinPrefix) {
-			d.Key = bucket.PinPrefix + "…"
-		}
-		r.Damaged = append(r.Damaged, scrub.Damage{Key: d.Key, Revision: d.Revision})
-	}
-	if r.Error != "" {
-		r.Error = "the cause is in the log of the process that checks"
-	}
-	return &r
 }

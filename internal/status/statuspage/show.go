@@ -55,7 +55,7 @@ type fact struct {
 type nodeRow struct {
 	Name, Incarnation string
 	Roles             []string
-	Condition         string // see findings.NodeCondition
+	Condition         string // see clusterview.Node.Condition
 	Sign              string // the symbol for Condition
 	Class             string // the CSS class for Condition
 	State             string
@@ -298,13 +298,13 @@ func compactorFact(s *pageData) fact {
 // conditionStyles maps node conditions to a symbol and CSS class. Other conditions are styled as trouble.
 var conditionStyles = map[string]struct{ sign, class string }{
 	"healthy": {"✓", "ok"}, "loading": {"…", "note"}, "degraded": {"!", "attention"}, "not ready": {"!", "attention"},
-	"impaired": {"!", "attention"}, "not asked yet": {"?", "note"},
+	"impaired": {"!", "attention"}, "not asked": {"?", "note"},
 }
 
 func row(s *pageData, n *clusterview.Node) nodeRow {
 	const none = "–"
 	r := nodeRow{
-		Name: n.NodeID, Incarnation: short(n.Incarnation), Condition: findings.NodeCondition(n), Sign: "✕", Class: "trouble", State: none, Revision: none, Lag: none,
+		Name: n.NodeID, Incarnation: short(n.Incarnation), Condition: n.Condition(), Sign: "✕", Class: "trouble", State: none, Revision: none, Lag: none,
 		Clients: none, Median: none, Up: none, Version: n.Version, Note: n.Error,
 	}
 	if r.Version == "" {

@@ -48,7 +48,7 @@ func well() *pageData {
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
-	return &pageData{Observation: findings.Observation{View: v, Now: t0, Asked: t0.Add(-time.Second), Oldest: &oldest, Target: unnamed, Seen: findings.Seen{Leadership: t0.Add(-5 * time.Second), Renewed: t0.Add(-5 * time.Second),
+	return &pageData{Observation: findings.Observation{View: v, Now: t0, Asked: t0.Add(-time.Second), Oldest: &oldest, Target: unnamed, Seen: clusterview.Seen{Leadership: t0.Add(-5 * time.Second), Renewed: t0.Add(-5 * time.Second),
 		Registered: t0.Add(-30 * time.Second), End: t0.Add(-30 * time.Second), Snapshots: t0.Add(-30 * time.Second)}}}
 }
 

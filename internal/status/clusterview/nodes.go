@@ -2,71 +2,50 @@ package clusterview
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"strings"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Collect reads the bucket's documents, queries all registered nodes concurrently (unless ask is nil), and finds the
-// end of the object log. It is read-only.
-//
-// It returns an error if cluster.json can't be read, or if it is missing (registry.ErrNotFound) and no node reports a
-// history mismatch. Other failures are listed in View.Problems, except that an unreachable node is reported in its
-// Node.Error.
-func Collect(ctx context.Context, st objectstore.Store, clusterID string, ask Ask) (*View, error) {
-	r := NewReader(st, clusterID)
-	var p Parts
-	var err error
-	p.Leadership, err = r.Leadership(ctx)
-	noCluster := err
-	if err != nil && (ask == nil || !errors.Is(err, registry.ErrNotFound)) {
-		return nil, err
+func (c *Collector) readAnswers(ctx context.Context, r *Reading) error {
+	if c.o.Ask != nil {
+		r.Asked = AskAll(ctx, r.Registered.Nodes, c.o.Ask)
 	}
-	var wrong []string
-	p.Registered, err = r.Registered(ctx)
-	if wrong = append(wrong, problems(err, nil)...); err != nil {
-		p.Registered = &Registered{} // cluster.json still identifies the Primary and the voters
-	}
-	if ask != nil {
-		p.Asked = AskAll(ctx, p.Registered.Nodes, ask)
-	}
-	if noCluster != nil && mismatchOf(p.Asked) == nil {
-		return nil, noCluster
-	}
-	p.End, err = r.End(ctx) // read the log's end after querying the nodes, so that their records have had time to be uploaded
-	wrong = append(wrong, problems(err, nil)...)
-	p.Snapshots, err = r.Snapshots(ctx)
-	wrong = append(wrong, problems(err, nil)...)
-	p.Reach, _ = r.RestoreWindow(ctx) // the error is ignored, because an earlier read has already reported its cause
-	p.Backup, err = r.Backup(ctx)
-	p.BackupRead = err == nil
-	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...) // an older IAM policy may deny access to this key
-	if p.Encryption, err = r.Encryption(ctx); p.UsesKeys() {          // without encryption, an older IAM policy may deny access to this key
-		wrong = append(wrong, problems(err, nil)...)
-	}
-	p.Policy, err = r.Policy(ctx)
-	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...)
-	p.Checks, err = r.Checks(ctx, p.Backup != nil)
-	wrong = append(wrong, problems(err, objectstore.ErrPermanent)...)
-	degraded := func(a Answer) bool { return a.Health == peerpb.Health_HEALTH_DEGRADED }
-	if len(wrong)+len(p.Registered.Problems) > 0 || p.SawStrays() || slices.ContainsFunc(Answers(p.Asked), degraded) {
-		p.Strays = r.Strays(ctx)
-	}
-	v := p.View(clusterID, st.String())
-	if v.Mismatch == nil && unreportedMismatch(&p.Leadership.Cluster, p.Asked) != nil {
-		// The nodes were queried after cluster.json was read, so they may legitimately have seen a later version.
-		if c, err := r.reg.Cluster(ctx); err == nil {
-			v.Mismatch = unreportedMismatch(&c, p.Asked)
+	return nil
+}
+
+func redactAnswers(v *View) {
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		if n.Error != "" {
+			n.Error = PublicReason(n.Cause)
+		}
+		s := n.State
+		if s == nil {
+			continue
+		}
+		s.Reason = redact(s.Reason)
+		s.ReadyReason = redact(s.ReadyReason)
+		s.Warning = redact(s.Warning)
+		if s.Fault != nil {
+			s.Fault.Reason = redact(s.Fault.Reason)
 		}
 	}
-	v.Problems = append(v.Problems, wrong...)
-	return v, ctx.Err()
+}
+
+// readUnreportedMismatch reads cluster.json again if it seems older than a node's history. The nodes
+// were queried after the first read, so they may rightly have seen a later version.
+func (c *Collector) readUnreportedMismatch(ctx context.Context, r *Reading) error {
+	if mismatchOf(r.Asked) != nil || unreportedMismatch(&r.Leadership.Cluster, r.Asked) == nil {
+		return nil
+	}
+	if cluster, err := c.reg.Cluster(ctx); err == nil {
+		r.view.Mismatch = unreportedMismatch(&cluster, r.Asked)
+	}
+	return nil
 }
 
 // mismatchOf returns the most severe mismatch that any node reports, annotated with the node's id, or nil.

@@ -1,10 +1,8 @@
-package statuspage
+package clusterview
 
 import (
 	"strings"
 	"testing"
-
-	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
 func TestRedact(t *testing.T) {
@@ -52,14 +50,14 @@ func FuzzRedact(f *testing.F) {
 }
 
 func TestPublic(t *testing.T) {
-	v := &clusterview.View{
-		Store: "s3://bucket/prefix at https://minio.internal:9000", Elector: &clusterview.Leader{LeaderID: "e", Address: "10.0.0.1:8443"},
-		Compactor: &clusterview.Leader{LeaderID: "c", Address: "10.0.0.1:1"}, Problems: []string{"read https://x/y: no"},
-		Nodes: []clusterview.Node{{ClientURLs: []string{"https://a:1"}, PeerURLs: []string{"https://a:2"}, Error: "dial 10.0.0.2:2381",
-			State: &clusterview.State{Reason: "open /data/x: no"}}},
+	v := &View{
+		Store: "s3://bucket/prefix at https://minio.internal:9000", Elector: &Leader{LeaderID: "e", Address: "10.0.0.1:8443"},
+		Compactor: &Leader{LeaderID: "c", Address: "10.0.0.1:1"}, Problems: []string{"read https://x/y: no"},
+		Nodes: []Node{{ClientURLs: []string{"https://a:1"}, PeerURLs: []string{"https://a:2"}, Error: "dial 10.0.0.2:2381",
+			State: &State{Reason: "open /data/x: no"}}},
 	}
 	problems := v.Problems
-	public(v)
+	v.Redact()
 	n := v.Nodes[0]
 	if v.Store != "s3" || v.Elector.Address != "" || v.Compactor.Address != "" || v.Problems[0] != "read … : no" && v.Problems[0] != "read … no" || len(n.ClientURLs)+len(n.PeerURLs) > 0 ||
 		n.Error != "it does not answer" || n.State.Reason != "open … : no" {

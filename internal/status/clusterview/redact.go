@@ -1,74 +1,36 @@
-package statuspage
+package clusterview
 
 import (
 	"regexp"
 	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/netsy-io/netsy/internal/base/advice"
-	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// Anyone who can reach the health port can view and share the page, so it reveals less than netsyctl. It shows names,
+// Anyone who can reach the health port can view and share the status page, so it reveals less than netsyctl. It shows names,
 // numbers and states, but no addresses, buckets, paths or possible credentials. Failures to reach a node or object
 // storage are described with fixed messages, because the original errors could contain anything.
 //
 // /readyz and /healthz on the same port are meant for operators and reveal more. They include the original errors, with
 // buckets and addresses, but never credentials.
 
-// unnamed is the placeholder for the cluster in the page's commands. A command pasted with the placeholder fails,
-// whereas one without --bucket would act on whichever cluster the shell's environment selects.
-var unnamed = advice.Fixed("--bucket", "BUCKET")
-
-// public redacts v in place. The caller must own v.
-func public(v *clusterview.View) {
-	v.Store, _, _ = strings.Cut(v.Store, ":") // keep only the provider's name
-	publicBackup(v)
-	publicRestoreWindow(v)
-	v.Checks = clusterview.Checks{Bucket: publicCheck(v.Checks.Bucket), Copy: publicCheck(v.Checks.Copy)}
-	publicEncryption(v)
-	if r := v.Roles; r != nil && r.LastPass != nil && r.LastPass.Failures > 0 {
-		pass := *r.LastPass
-		pass.Result, r.LastPass = "the cause is in the compactor's log", &pass
-	}
-	v.Elector, v.Compactor = nameOnly(v.Elector), nameOnly(v.Compactor)
-	for i := range v.Nodes {
-		n := &v.Nodes[i]
-		n.ClientURLs, n.PeerURLs, n.ListenerURLs = []string{}, []string{}, nil
-		n.Asleep = false // the cluster can't be asleep while this process is running; missing data only makes it look asleep
-		if n.Error != "" {
-			n.Error = clusterview.PublicReason(n.Cause)
-		}
-		if n.State != nil {
-			if f := n.State.Fault; f != nil {
-				f.Reason = redact(f.Reason)
-			}
-			for _, s := range []*string{&n.State.Reason, &n.State.ReadyReason, &n.State.Warning} {
-				*s = unnamed.Relayed(redact(*s))
-			}
-		}
-	}
-	for i := range v.SharedAddresses {
-		v.SharedAddresses[i].URL = ""
-	}
-	problems := make([]string, len(v.Problems))
+// Redact removes what the status page must not show. It leaves the Reading behind v unchanged.
+func (v *View) Redact() {
+	v.Store = providerOf(v.Store)
+	v.Problems = slices.Clone(v.Problems)
 	for i, p := range v.Problems {
-		problems[i] = redact(p)
+		v.Problems[i] = redact(p)
 	}
-	v.Problems = problems
-	v.Strays = slices.Clone(v.Strays)
-	for i, key := range v.Strays { // hide the object names, because users chose them
-		folder, _, _ := strings.Cut(key, "/")
-		v.Strays[i] = folder + "/…"
+	for _, p := range parts {
+		p.redact(v)
 	}
 }
 
-func nameOnly(l *clusterview.Leader) *clusterview.Leader {
-	if l == nil {
-		return nil
-	}
-	return &clusterview.Leader{LeaderID: l.LeaderID}
+func nothingSecret(*View) {}
+
+func providerOf(store string) string {
+	provider, _, _ := strings.Cut(store, ":")
+	return provider
 }
 
 // maxReason bounds the length of text reported by a node, in characters. Netsy's own messages are shorter.

@@ -1,0 +1,105 @@
+package clusterview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// Leadership holds cluster.json and the state of the elector's lock.
+type Leadership struct {
+	Cluster  registry.Cluster
+	Elector  *Leader
+	Renewed  objectstore.Version // version of the elector's lock, which changes with each renewal
+	Problems []string
+}
+
+// readLeadership costs two requests.
+func (c *Collector) readLeadership(ctx context.Context, r *Reading) error {
+	cluster, err := c.reg.Cluster(ctx)
+	if err != nil {
+		return err
+	}
+	h, version, err := leaderlock.ReadVersion(ctx, c.o.Store, bucket.ElectorLockKey, c.o.ClusterID)
+	if r.Leadership == nil || r.Leadership.Renewed != version {
+		r.Seen.Renewed = time.Now() // the elector has renewed the lock at or before this time
+	}
+	r.Leadership = &Leadership{
+		Cluster:  cluster,
+		Elector:  leaderOf(h, err),
+		Renewed:  version,
+		Problems: problems(err, objectstore.ErrNotFound),
+	}
+	return nil
+}
+
+func redactLeadership(v *View) {
+	v.Elector = nameOnly(v.Elector)
+	v.MovingTo = providerOf(v.MovingTo)
+}
+
+// Registered holds the cluster's registered nodes, its members and its leading compactor.
+type Registered struct {
+	Nodes     []registry.Node
+	Members   registry.Members
+	Compactor *Leader
+	Damaged   []error  // registrations that can't be parsed
+	Problems  []string // includes Damaged
+}
+
+// readRegistered costs three requests, plus one per changed node. It fails only if nodes/ can't be
+// listed.
+func (c *Collector) readRegistered(ctx context.Context, r *Reading) error {
+	nodes, damaged, err := c.list.Refresh(ctx)
+	if err != nil {
+		// cluster.json still identifies the Primary and the voters.
+		r.Registered = cmp.Or(r.Registered, &Registered{})
+		return err
+	}
+	members, memberErr := c.reg.Members(ctx)
+	h, lockErr := leaderlock.Read(ctx, c.o.Store, bucket.CompactorLockKey, c.o.ClusterID)
+	r.Registered = &Registered{
+		Nodes:     nodes,
+		Members:   members,
+		Compactor: leaderOf(h, lockErr),
+		Damaged:   damaged,
+		Problems: slices.Concat(
+			problems(memberErr, registry.ErrNotFound),
+			problems(lockErr, objectstore.ErrNotFound),
+			problems(errors.Join(damaged...), nil)),
+	}
+	return nil
+}
+
+func redactRegistered(v *View) {
+	v.Compactor = nameOnly(v.Compactor)
+	for i := range v.Nodes {
+		n := &v.Nodes[i]
+		n.ClientURLs, n.PeerURLs = []string{}, []string{}
+		n.ListenerURLs = nil
+	}
+	for i := range v.SharedAddresses {
+		v.SharedAddresses[i].URL = ""
+	}
+}
+
+func leaderOf(h leaderlock.Holder, err error) *Leader {
+	if err != nil || h.LeaderID == "" {
+		return nil
+	}
+	return &Leader{h.LeaderID, h.Address}
+}
+
+func nameOnly(l *Leader) *Leader {
+	if l == nil {
+		return nil
+	}
+	return &Leader{LeaderID: l.LeaderID}
+}
