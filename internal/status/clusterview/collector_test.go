@@ -1,15 +1,22 @@
 package clusterview
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -117,5 +124,94 @@ func TestLookAtSleeper(t *testing.T) {
 				t.Errorf("%s is asleep: %v, with a leading elector: %v", n.NodeID, n.Asleep, c.elector)
 			}
 		}
+	}
+}
+
+func TestPageAndCommandSeeTheSame(t *testing.T) {
+	b := buckettest.Long(t)
+	b.Put(bucket.BackupReportKey, []byte(`{"store": "s3://copy", "revision": 17}`))
+	b.Put(scrub.Key, []byte(`{}`))
+	b.Put(scrub.CopyKey, []byte(`{}`))
+	b.Put("snapshots/notes.txt", []byte("x"))
+	both := func() (page, command *View) {
+		command, err := Collect(t.Context(), b.Store, "demo", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := NewCollector(Options{Store: b.Store, ClusterID: "demo"}).Refresh(t.Context(), Reading{}, nil)
+		return r.View("demo", b.Store.String()), command
+	}
+	page, command := both()
+	if !reflect.DeepEqual(page, command) || page.Checks.Copy == nil || len(page.Strays) != 1 {
+		t.Errorf("the page has %+v, want %+v, with the copy's check and a stray", page, command)
+	}
+	b.Put(bucket.BackupReportKey, []byte("x"))
+	page, command = both()
+	if !slices.Equal(page.Problems, []string{"the copier's report can't be read"}) || len(command.Problems) != 1 {
+		t.Errorf("got %q and %q, want the damaged report in both", page.Problems, command.Problems)
+	}
+}
+
+func TestFailedParts(t *testing.T) {
+	for _, c := range []struct {
+		key                      string
+		kind                     error
+		problem                  bool // for a command
+		stopsPage, stopsRecovery bool
+	}{
+		{key: bucket.BackupReportKey, kind: objectstore.ErrPermanent},
+		{key: policy.Key, kind: objectstore.ErrPermanent},
+		{key: scrub.Key, kind: objectstore.ErrPermanent},
+		{key: bucket.KeyringKey, kind: objectstore.ErrPermanent},
+		{key: bucket.BackupReportKey, kind: objectstore.ErrUnavailable, problem: true},
+		{registry.NodesPrefix, objectstore.ErrPermanent, true, true, true},
+		{objectlog.ChunkPrefix, objectstore.ErrPermanent, true, true, true},
+	} {
+		st := fault.New(buckettest.Long(t).Store, fault.If(fault.Ops(c.key, "get", "list"), fault.Fail(c.kind)))
+		v, err := Collect(t.Context(), st, "demo", nil)
+		if err != nil || v.Snapshot == nil || (len(v.Problems) > 0) != c.problem {
+			t.Errorf("a command gets %+v, %v; want %+v", v, err, c)
+		}
+		o := Options{Store: st, ClusterID: "demo"}
+		r := NewCollector(o).Refresh(t.Context(), Reading{}, nil)
+		if (r.Seen.Trouble != nil) != c.stopsPage || len(r.problems()) > 0 {
+			t.Errorf("the page gets %v and %q, want %+v", r.Seen.Trouble, r.problems(), c)
+		}
+		_, err = ReadForRecovery(t.Context(), o)
+		if (err != nil) != c.stopsRecovery {
+			t.Errorf("a recovery gets %v, want %+v", err, c)
+		}
+	}
+}
+
+// A chunk arrives while the node is asked. Recovery must see it, and must not trust its bare header.
+func TestRecoveryAuthenticatesTheEndLast(t *testing.T) {
+	b := buckettest.Long(t)
+	last := objectlog.ChunkKey(16)
+	body := b.Get(last)
+	b.Remove(last)
+	o := Options{Store: b.Store, ClusterID: "demo"}
+	o.Ask = func(context.Context, registry.Node) (*peerpb.NodeState, error) {
+		b.Put(last, body)
+		return nil, errors.New("it has stopped")
+	}
+	r, err := ReadForRecovery(t.Context(), o)
+	if err != nil || r.End.Last.Revision != 17 {
+		t.Fatalf("got %+v, %v; want revision 17", r.End, err)
+	}
+
+	key := datafile.NewKey([datafile.KeySize]byte{1})
+	e, err := datafile.Encrypt(key, bytes.NewReader(body), int64(len(body)), 16, 17)
+	if err != nil {
+		t.Fatal(err)
+	}
+	body, _ = io.ReadAll(io.NewSectionReader(e, 0, e.Size()))
+	_, err = ReadForRecovery(t.Context(), o)
+	if !errors.Is(err, datafile.ErrKey) {
+		t.Errorf("without the key: %v, want ErrKey", err)
+	}
+	v, err := Collect(t.Context(), b.Store, "demo", nil)
+	if err != nil || v.ObjectLog == nil {
+		t.Errorf("got %+v, %v; want a command to show the end without the key", v, err)
 	}
 }

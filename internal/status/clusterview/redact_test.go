@@ -1,8 +1,15 @@
 package clusterview
 
 import (
+	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
 )
 
 func TestRedact(t *testing.T) {
@@ -86,5 +93,46 @@ func TestRedactKeepsAdvice(t *testing.T) {
 		if got := redact(text); got != "…" {
 			t.Errorf("%s became %s", text, got)
 		}
+	}
+}
+
+// Each part hides what a user or an error has put into it, without changing the shared Reading.
+func TestEachPartIsRedacted(t *testing.T) {
+	const secret = "https://private:1"
+	urls := []string{secret}
+	node := registry.Node{NodeID: "a", Incarnation: "i", ClientURLs: urls, PeerURLs: urls, ListenerURLs: urls}
+	silent := node
+	silent.NodeID = "b"
+	answer := &Answer{Node: node.Ref(), HealthReason: secret, Readiness: Readiness{Reason: secret, Warning: secret}}
+	check := &scrub.Record{Error: secret, Damaged: []scrub.Damage{{Key: "pins/private", Problem: secret}}}
+	r := Reading{
+		Leadership: &Leadership{Elector: &Leader{"e", secret}, Problems: urls},
+		Registered: &Registered{Nodes: []registry.Node{node, silent}, Compactor: &Leader{"c", secret}},
+		Asked:      []Asked{{Registered: node, Answer: answer}, {Registered: silent, Err: errors.New(secret)}},
+		policy:     &policy.Document{LastPass: &policy.Pass{Failures: 1, Result: secret}},
+		view: View{
+			Checks:     Checks{check, check},
+			Backup:     &Backup{Store: secret, Error: secret},
+			Encryption: &keyring.Status{Faults: urls, Masters: []keyring.MasterStatus{{KMSKeyID: secret}}},
+			Reach:      &RestoreWindow{Pins: []Pin{{Name: secret}}},
+			Strays:     []string{"chunks/private"},
+		},
+	}
+	r.Leadership.Cluster.Move.To = secret
+	encode := func(v *View) string {
+		b, err := json.Marshal([]any{v, v.SharedAddresses})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(b)
+	}
+	v := r.View("demo", secret)
+	before := encode(v)
+	v.Redact()
+	if got := encode(v); strings.Contains(got, "private") {
+		t.Errorf("want nothing private in %s", got)
+	}
+	if after := encode(r.View("demo", secret)); after != before {
+		t.Errorf("the Reading became %s, want %s", after, before)
 	}
 }

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -238,25 +240,74 @@ func render(t *testing.T, name string, s *pageData) string {
 	return b.String()
 }
 
-// Each state's HTML is a golden file in testdata, so that its wording and structure can be reviewed.
-func TestStates(t *testing.T) {
-	for name, change := range states {
+func golden(t *testing.T, name, got string) {
+	t.Helper()
+	file := filepath.Join("testdata", name)
+	if *update {
+		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want, err := os.ReadFile(file); err != nil || string(want) != got {
+		t.Errorf("want what %s has (%v): run go test ./internal/status/statuspage -update, and read what changed", file, err)
+	}
+}
+
+// Three states are kept as whole pages, so that their structure can be reviewed.
+func TestPages(t *testing.T) {
+	for _, name := range []string{"usage", "all-disks-lost", "hostile"} {
 		s := well()
-		change(s)
-		got, file := render(t, "fragment", s), filepath.Join("testdata", name+".html")
-		if *update {
-			if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-				t.Fatal(err)
+		states[name](s)
+		golden(t, name+".html", render(t, "fragment", s))
+	}
+}
+
+// Each state is kept as the text that a healthy cluster's page lacks: the verdict, the findings, and
+// the facts that differ. So a new fact changes only the states that it concerns.
+func TestStates(t *testing.T) {
+	healthy := lines(t, well())
+	var got strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(states)) {
+		s := well()
+		states[name](s)
+		differing := lines(t, s)
+		if name != "well" {
+			differing = slices.DeleteFunc(differing, func(line string) bool { return slices.Contains(healthy, line) })
+		}
+		if name == "many-nodes" {
+			differing = slices.Delete(differing, 2, len(differing)-2)
+		}
+		fmt.Fprintf(&got, "# %s\n%s\n\n", name, strings.Join(differing, "\n"))
+	}
+	golden(t, "states.txt", got.String())
+}
+
+// lines returns the text of each finding, node, fact and paragraph on the page.
+func lines(t *testing.T, s *pageData) (all []string) {
+	root, err := html.Parse(strings.NewReader(render(t, "fragment", s)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	isLine := func(n *html.Node) bool {
+		isFact := n.Data == "div" && n.Parent.Data == "dl"
+		return isFact || slices.Contains([]string{"h2", "p", "li", "tr", "figcaption"}, n.Data)
+	}
+	for n := range root.Descendants() {
+		if !isLine(n) || slices.ContainsFunc(slices.Collect(n.Ancestors()), isLine) {
+			continue
+		}
+		var words []string
+		for d := range n.Descendants() {
+			if d.Type == html.TextNode {
+				words = append(words, strings.Fields(d.Data)...)
 			}
 		}
-		if want, err := os.ReadFile(file); err != nil || string(want) != got {
-			t.Errorf("%s is not what is shown (%v): run go test ./internal/status/statuspage -update, and read what changed\n%s", file, err, got)
+		if n.Data == "div" && len(n.Attr) > 0 { // the fact's level
+			words = append(words, "["+n.Attr[0].Val+"]")
 		}
+		all = append(all, strings.Join(words, " "))
 	}
-	files, err := filepath.Glob("testdata/*.html")
-	if err != nil || len(files) != len(states) {
-		t.Errorf("%d files for %d states, %v", len(files), len(states), err)
-	}
+	return all
 }
 
 // Every unhealthy state has findings, most severe first, and most of them include a next step.
