@@ -2,6 +2,7 @@ package backup_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -250,6 +251,83 @@ func TestReportNamesTheKeysOfTheCopy(t *testing.T) {
 		w.copy = memstore.New(nil)
 		if pass(); blocks(first) {
 			w.t.Error("a new copy is said to need a key that no file has")
+		}
+	})
+}
+
+// A key that the copy needs stays in the report while another copier takes over, even one that
+// can't reach the copy. The successor then counts the keys itself.
+func TestKeyReportSurvivesTakeover(t *testing.T) {
+	inKeyedWorld(t, func(w *keyedWorld) {
+		t := w.t
+		run := func(name string) *runner {
+			r := &runner{second: fault.New(w.copy)}
+			source := keyring.OpenReadOnly(t.Context(), w.Store, w.master)
+			w.start(r, name, backup.Options{Source: source, Copy: r.second, ClusterID: clusterID})
+			awaitPolls()
+			return r
+		}
+		w.switchOn()
+		w.write()
+		old, lastOld := w.ring.Document().Active, w.end()
+		a, b := run("a"), run("b")
+		w.rotate()
+		w.write()
+		w.write()
+		active := w.ring.Document().Active
+		check := func(when string, want ...datafile.KeyID) {
+			t.Helper()
+			if r := w.report(); r.Keys == nil || !slices.Equal(r.Keys.Needs, want) {
+				t.Fatalf("%s: %s reports %+v, want the keys %v", when, r.Copier, r.Keys, want)
+			}
+		}
+		b.second.Inject(fault.Fail(objectstore.ErrPermanent))
+		a.stop()
+		for range 120 {
+			check("during the takeover", old, active)
+			time.Sleep(time.Second)
+		}
+		if r := w.report(); r.Copier != "b" || r.Error == "" {
+			t.Fatalf("got %+v, want b's failure", r)
+		}
+		c := list(t, w.copy)
+		for _, f := range append(c.Chunks, c.Snapshots...) {
+			if f.Revision <= lastOld {
+				must(t, w.copy.Delete(t.Context(), f.Key, objectstore.Always()))
+			}
+		}
+		b.second.Heal()
+		awaitPolls()
+		check("after the old files have expired", active)
+		w.rotate()
+		w.write()
+		check("after the next rotation", active, w.ring.Document().Active)
+	})
+}
+
+// After a change of key, snapshots are sent until all that the copy keeps as its newest have that key.
+func TestSendsSnapshotsAfterKeyChange(t *testing.T) {
+	inKeyedWorld(t, func(w *keyedWorld) {
+		t := w.t
+		w.chunks(200) // so that no snapshot is sent for the length of the log
+		w.snapshot()
+		w.copyAll()
+		o := w.options()
+		o.Source = keyring.OpenReadOnly(t.Context(), o.Source, w.master)
+		o.Retention = func(context.Context) backup.Retention { return backup.Retention{Period: 24 * time.Hour, Newest: 3} }
+		c := backup.New(o)
+		for i, change := range []func(){w.switchOn, w.rotate} {
+			change()
+			var sent []bool
+			for range 4 {
+				w.write()
+				must(t, c.Pass(t.Context()))
+				_, err := w.copy.Stat(t.Context(), objectlog.SnapshotKey(w.end()))
+				sent = append(sent, err == nil)
+			}
+			if want := []bool{true, true, true, false}; !slices.Equal(sent, want) || w.recovered() != w.end() {
+				t.Errorf("change %d: sent %v, want %v and the whole log", i, sent, want)
+			}
 		}
 	})
 }

@@ -34,6 +34,11 @@ func (w *world) run(name string, faults ...fault.Fault) *runner {
 	o := w.options(faults...)
 	r := &runner{source: fault.New(w.Store, faults...), second: fault.New(o.Copy), metrics: prometheus.NewRegistry()}
 	o.Source, o.Copy, o.Metrics = r.source, r.second, backup.NewMetrics(r.metrics)
+	w.start(r, name, o)
+	return r
+}
+
+func (w *world) start(r *runner, name string, o backup.Options) {
 	o.Name, o.Report = name, true
 	r.Copier = backup.New(o)
 	ctx, cancel := context.WithCancel(w.t.Context())
@@ -41,7 +46,6 @@ func (w *world) run(name string, faults ...fault.Fault) *runner {
 	wg.Go(func() { r.Run(ctx) })
 	w.t.Cleanup(wg.Wait)
 	r.stop = cancel
-	return r
 }
 
 func (w *world) runThree(faults ...fault.Fault) map[string]*runner {
