@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -135,6 +136,9 @@ func runCost(c *cli.Context) error {
 		x.Uncounted = err.Error()
 	}
 	cluster := cost.Cluster{Contents: contents, Retained: retained, Rules: snapshotRules(v)}
+	if r := v.Roles; r != nil {
+		cluster.BuiltIn = !slices.ContainsFunc(r.Compactors, func(h clusterview.Holder) bool { return !h.BuiltIn })
+	}
 	if v.Backup != nil {
 		cluster.Copied = !strings.HasPrefix(v.Backup.Store, "file:")
 		cluster.CopyScheduled = v.Backup.Every() > 0

@@ -38,12 +38,18 @@ func (r *idleSkip) skips(ctx context.Context, o *Options, last *Result) bool {
 	revision := o.Node.Revision()
 	if last != nil && last.Err == nil && last.Report.Outcome == Done && time.Since(r.keyChanged) >= rekeyTime {
 		since, written := time.Since(last.At), int64(revision-r.revision)
-		mayBeDue := o.Thresholds.due(Beyond{Records: written, Size: written * largeRevision, Age: since}) != ""
 		longLog := last.revisionsLeft > 0 && written >= last.revisionsLeft
-		if since < min(maxIdle, o.Retention) && !mayBeDue && !longLog {
+		if o.Idles(since, written) && !longLog {
 			return true
 		}
 	}
 	r.revision = revision
 	return false
+}
+
+// Idles reports whether a compactor inside a node may skip a pass, given the time and the number of
+// revisions since its last one.
+func (o Options) Idles(since time.Duration, written int64) bool {
+	mayBeDue := o.Due(Beyond{Records: written, Size: written * largeRevision, Age: since})
+	return since < min(maxIdle, o.Retention) && !mayBeDue
 }

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// followEvery is the interval between passes over the log. It keeps the lag within a minute even if three passes
+	// FollowEvery is the interval between passes over the log. It keeps the lag within a minute even if three passes
 	// fail.
-	followEvery = 15 * time.Second
+	FollowEvery = 15 * time.Second
 	// recheckEvery is how often the copy's end is found again instead of remembered.
 	recheckEvery = 5 * time.Minute
 	archiveEvery = time.Minute
@@ -67,7 +67,7 @@ func (c *Copier) Run(ctx context.Context) {
 			default:
 			}
 		}
-		_ = wait.For(ctx, followEvery)
+		_ = wait.For(ctx, FollowEvery)
 	}
 }
 

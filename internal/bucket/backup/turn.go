@@ -18,7 +18,7 @@ const (
 	beatEvery  = 10 * time.Second // how often a long pass reports its progress
 	// patience is how long a standby waits for the next beat. It leaves a new copier 20 s to catch
 	// up before the lag reaches a minute.
-	patience = followEvery + beatEvery + watchEvery
+	patience = FollowEvery + beatEvery + watchEvery
 	// deniedPause is the time between reads of the report, if the access policy leaves them out.
 	deniedPause = time.Hour
 )

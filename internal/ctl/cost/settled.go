@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/usage"
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
 // Cluster holds what an estimate needs besides the counters.
@@ -18,6 +19,7 @@ type Cluster struct {
 	Contents bucket.Contents
 	Retained []Stored
 	Rules    config.Snapshot
+	BuiltIn  bool // no compactor runs as a service, so passes are skipped as inside a node
 
 	Copied        bool // there is a second bucket at a provider
 	CopyScheduled bool
@@ -72,7 +74,7 @@ func (e *Estimate) addUpkeep(h history, c Cluster, p Prices) {
 	// A merge reads the log and its base, and the result is verified. Freeing reads each chunk.
 	reads := h.checks(scrub.OfBucket).plus(h.log, 2).plus(h.snapshot, 2*times(h.every))
 	if c.Copied {
-		reads = reads.plus(h.log, 1)
+		reads = reads.plus(h.log, 1).plus(h.lastChunks(c), 1)
 	}
 	e.add(&e.Requests, "checks, merges and deletions", h.price(reads, p))
 	e.ReadMonth += reads.Bytes
@@ -85,10 +87,12 @@ func (e *Estimate) addUpkeep(h history, c Cluster, p Prices) {
 const copierPuts, copierLists, copierGets = 4, 13, 45
 
 func (e *Estimate) addCopy(h history, month map[Kind]Amount, c Cluster, p Prices) {
-	polling, measured := 0.0, false
+	var polling, polledBytes float64
+	measured := false
 	for kind, a := range month {
 		if kind.Bucket == usage.Second && !kind.derived() {
 			polling += a.Requests / 1000 * p.per1000(classes[kind.Op])
+			polledBytes += a.Bytes
 			measured = true
 		}
 	}
@@ -98,12 +102,15 @@ func (e *Estimate) addCopy(h history, month map[Kind]Amount, c Cluster, p Prices
 	}
 	h = h.thinned()
 	verified := min(times(h.every), 2*times(time.Hour)) // by the hourly tidying
-	reads := h.checks(scrub.OfCopy).plus(h.log, 1).plus(h.snapshot, verified)
+	headers := h.lastChunks(c)
+	headers.Bytes = min(headers.Bytes, headers.Requests*datafile.MaxHeaderSize)
+	reads := h.checks(scrub.OfCopy).plus(h.log, 1).plus(h.snapshot, verified).plus(headers, 1)
 	sent := h.log.plus(h.snapshot, times(h.every))
 	uploads := h.log.Requests / 1000 * p.PutPer1000
 	e.add(&e.Requests, "second bucket: requests", polling+uploads+h.price(reads, p))
 	e.add(&e.Storage, "second bucket: storage", p.stored(int64(h.stored().Bytes)))
-	e.add(&e.Transfer, "second bucket: traffic between regions", (sent.Bytes+reads.Bytes)/gb*p.TransferGB)
+	traffic := sent.Bytes + reads.Bytes + polledBytes
+	e.add(&e.Transfer, "second bucket: traffic between regions", traffic/gb*p.TransferGB)
 }
 
 // history describes the data that passes through a bucket under a constant load.
@@ -126,7 +133,13 @@ func historyOf(log Amount, c Cluster) history {
 	if n := len(recent) - 1; n > 0 {
 		perChunk = float64(recent[n].Revision-recent[0].Revision) / float64(n)
 	}
+	var lastPass time.Duration
 	for h.every = compactor.DefaultInterval; times(h.every) > 1; h.every += compactor.DefaultInterval {
+		idle := h.every - lastPass
+		if c.BuiltIn && h.rules.Idles(idle, int64(h.logOf(idle).Requests*perChunk)) {
+			continue
+		}
+		lastPass = h.every
 		a := h.logOf(h.every)
 		b := compactor.Beyond{
 			Records: int64(a.Requests * perChunk), Chunks: int64(a.Requests), Size: int64(a.Bytes),
@@ -148,6 +161,14 @@ func (h history) thinned() history {
 		}
 	}
 	return h
+}
+
+// lastChunks returns the chunks that a running copier compares in both buckets before it continues.
+func (h history) lastChunks(c Cluster) Amount {
+	if c.CopyScheduled || h.log.Requests == 0 {
+		return Amount{}
+	}
+	return Amount{}.plus(h.log, min(times(backup.FollowEvery)/h.log.Requests, 1))
 }
 
 func (h history) logOf(d time.Duration) Amount { return Amount{}.plus(h.log, 1/times(d)) }
