@@ -36,7 +36,7 @@ const (
 type budget struct {
 	pages, lists, streams, writes *lane
 
-	unsent  sync.Map // maps each message to its *share until the codec encodes the message
+	unsent  sync.Map // maps each message to its *delivery until the codec encodes the message
 	log     hclog.Logger
 	dropped prometheus.Counter
 }
@@ -86,10 +86,6 @@ type share struct {
 	lane     *lane
 	bytes    int64
 	released atomic.Bool
-
-	// Set by keepUntilSent.
-	call     context.Context
-	notEnded func() bool // cancels the release at the end of the call; see context.AfterFunc
 }
 
 // reserve waits until the lane has room for a response, or ctx is done. A response that is larger than the lane waits

@@ -18,17 +18,34 @@ import (
 
 // keepUntilSent holds the share until gRPC has written msg, or until the call ends without sending it.
 func (s *share) keepUntilSent(ctx context.Context, msg any) {
-	if s == nil {
-		return
+	if s != nil {
+		s.lane.budget.deliver(ctx, msg, func() bool { return s.lane.waiters.Load() > 0 }, s.release)
 	}
-	unsent := &s.lane.budget.unsent
-	s.call = ctx
-	unsent.Store(msg, s)
-	s.notEnded = context.AfterFunc(ctx, func() {
-		if unsent.CompareAndDelete(msg, s) {
-			s.release()
-		}
-	})
+}
+
+// A delivery is a message on its way to a client.
+type delivery struct {
+	budget    *budget
+	call      context.Context
+	msg       any
+	obstructs func() bool // reports whether others wait for the message's memory
+	release   func()      // may be called more than once
+	notEnded  func() bool // cancels the release at the end of the call; see context.AfterFunc
+}
+
+// deliver calls release when gRPC has written msg, or when the call ends without sending it.
+func (b *budget) deliver(ctx context.Context, msg any, obstructs func() bool, release func()) *delivery {
+	d := &delivery{budget: b, call: ctx, msg: msg, obstructs: obstructs, release: release}
+	b.unsent.Store(msg, d)
+	d.notEnded = context.AfterFunc(ctx, d.abandon)
+	return d
+}
+
+// abandon releases the message, unless the codec has encoded it.
+func (d *delivery) abandon() {
+	if d.budget.unsent.CompareAndDelete(d.msg, d) {
+		d.release()
+	}
 }
 
 // track is called by the codec with each message and its encoding, and returns the buffers that gRPC is to send.
@@ -37,19 +54,19 @@ func (b *budget) track(msg any, data mem.BufferSlice) mem.BufferSlice {
 	if !ok {
 		return data
 	}
-	s := found.(*share)
-	s.notEnded()
-	if answer, ok := s.call.Value(gatewayKey{}).(*jsonAnswer); ok {
-		answer.share.Store(s) // the gateway monitors the client's pace, and gRPC frees the buffers once the JSON is written
-		return marked(data, func(int64) {}, s.release)
+	d := found.(*delivery)
+	d.notEnded()
+	if answer, ok := d.call.Value(gatewayKey{}).(*jsonAnswer); ok {
+		answer.delivery.Store(d) // the gateway monitors the client's pace, and gRPC frees the buffers once the JSON is written
+		return marked(data, func(int64) {}, d.release)
 	}
-	conn := connection.Of(s.call)
+	conn := connection.Of(d.call)
 	if conn == nil { // without Netsy's credentials the connection can't be closed, so only release the share
-		pace := s.watch(s.release)
-		return marked(data, func(n int64) { pace.written.Add(n) }, func() { pace.stop(); s.release() })
+		pace := d.watch(d.release)
+		return marked(data, func(n int64) { pace.written.Add(n) }, func() { pace.stop(); d.release() })
 	}
-	pace := s.watch(func() { _ = conn.Close() }) // close the whole connection, because gRPC can't drop a single queued message
-	end := func() { s.release(); pace.stop() }
+	pace := d.watch(func() { _ = conn.Close() }) // close the whole connection, because gRPC can't drop a single queued message
+	end := func() { d.release(); pace.stop() }
 	stop := conn.AfterClose(end) // gRPC doesn't free the buffers of a closed connection
 	return marked(data, func(n int64) { pace.written.Add(n) }, func() { stop(); end() })
 }
@@ -127,9 +144,9 @@ type pace struct {
 	timer *time.Timer // nil once stopped
 }
 
-// watch calls drop() if the client reads too slowly while other requests are waiting in the share's lane. While no
+// watch calls drop() if the client reads too slowly while other requests are waiting for its memory. While no
 // request is waiting, the client may read at any speed.
-func (s *share) watch(drop func()) *pace {
+func (d *delivery) watch(drop func()) *pace {
 	var (
 		p             = new(pace)
 		began         = time.Now()
@@ -146,11 +163,11 @@ func (s *share) watch(drop func()) *pace {
 		if written := p.written.Load(); written != before {
 			moved, before = time.Now(), written
 		}
-		if s.lane.waiters.Load() == 0 || !tooSlow(time.Since(began), time.Since(moved), before) {
+		if !d.obstructs() || !tooSlow(time.Since(began), time.Since(moved), before) {
 			p.timer.Reset(paceInterval)
 			return
 		}
-		s.reportDropped(time.Since(began), before)
+		d.reportDropped(time.Since(began), before)
 		drop()
 	})
 	return p
@@ -166,12 +183,12 @@ func (p *pace) stop() {
 	}
 }
 
-func (s *share) reportDropped(after time.Duration, written int64) {
+func (d *delivery) reportDropped(after time.Duration, written int64) {
 	client := "unknown"
-	if p, ok := peer.FromContext(s.call); ok && p.Addr != nil {
+	if p, ok := peer.FromContext(d.call); ok && p.Addr != nil {
 		client = p.Addr.String()
 	}
-	b := s.lane.budget
+	b := d.budget
 	b.dropped.Inc()
 	b.log.Warn("disconnecting a client that doesn't read a large answer while others wait; have it list in pages, or raise NETSY_ANSWER_BUDGET_MB",
 		"event", logevent.SlowClientDropped, "client", client, "sent_bytes", written, "sending_for", after.Round(time.Second))

@@ -63,7 +63,7 @@ func (l wrappingListener) Accept() (net.Conn, error) {
 
 // withBudget calls f with a server whose lanes have the given size, and then checks that the whole budget is free again.
 func withBudget(t *testing.T, lane int64, f func(*budgeted)) {
-	inBubble(t, watch.Options{}, func(bubble *bubble) {
+	inBubble(t, watch.Options{RingEvents: 1, BudgetBytes: 1 << 20}, func(bubble *bubble) {
 		n := &bubbleNode{b: bubble}
 		n.Server = New(Options{Backend: n, Profile: ProfileEtcd, AnswerBudget: 4 * lane})
 		b := &budgeted{bubble: bubble, budget: n.budget, api: n.Server, listener: bufconn.Listen(32 << 10)}

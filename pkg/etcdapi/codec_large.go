@@ -206,11 +206,7 @@ func largeWatch(r *pb.WatchResponse) int {
 // watchPieces encodes a watch response in pieces. It relies on the events being the message's last field.
 func watchPieces(r *pb.WatchResponse, n int) (mem.BufferSlice, error) {
 	p := newPieces(n)
-	head := pb.WatchResponse{
-		Header: r.Header, WatchId: r.WatchId, Created: r.Created, Canceled: r.Canceled,
-		CompactRevision: r.CompactRevision, CancelReason: r.CancelReason, Fragment: r.Fragment,
-	}
-	if err := p.message(&head); err != nil {
+	if err := p.message(withoutEvents(r)); err != nil {
 		return nil, err
 	}
 	for _, e := range r.Events {
@@ -219,4 +215,11 @@ func watchPieces(r *pb.WatchResponse, n int) (mem.BufferSlice, error) {
 		}
 	}
 	return p.finish(r)
+}
+
+func withoutEvents(r *pb.WatchResponse) *pb.WatchResponse {
+	return &pb.WatchResponse{
+		Header: r.Header, WatchId: r.WatchId, Created: r.Created, Canceled: r.Canceled,
+		CompactRevision: r.CompactRevision, CancelReason: r.CancelReason, Fragment: r.Fragment,
+	}
 }

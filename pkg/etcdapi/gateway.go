@@ -189,7 +189,7 @@ type jsonAnswer struct {
 
 	tooLarge bool // a message was beyond maxGatewayAnswer, which ends the call
 
-	share atomic.Pointer[share] // the response's share of the budget; nil for a small response
+	delivery atomic.Pointer[delivery] // the message that gRPC writes next; nil if it isn't tracked
 }
 
 // gatewayKey is the context key for the *jsonAnswer of a gateway call.
@@ -208,7 +208,7 @@ var errGatewayAnswer = &limit.Error{
 }
 
 func (a *jsonAnswer) Write(b []byte) (int, error) {
-	if a.tooLarge {
+	if a.tooLarge || a.events() != nil {
 		return len(b), nil
 	}
 	if a.frames = append(a.frames, b...); len(a.frames) < frameHeader {
@@ -223,57 +223,97 @@ func (a *jsonAnswer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// events returns the current message if it has watch events, for which no frames are needed.
+func (a *jsonAnswer) events() *pb.WatchResponse {
+	if d := a.delivery.Load(); d != nil {
+		if r, ok := d.msg.(*pb.WatchResponse); ok && len(r.Events) > 0 {
+			return r
+		}
+	}
+	return nil
+}
+
 // Flush is called after each message.
 func (a *jsonAnswer) Flush() {
-	if len(a.frames) == 0 || a.err != nil {
-		a.frames = nil
-		return
+	if a.err == nil {
+		a.err = a.translate()
 	}
-	m := a.route.response.New().Interface()
-	err := proto.Unmarshal(a.frames[frameHeader:], m)
 	a.frames = nil
-	if err == nil {
-		err = a.write(http.StatusOK, "result", m)
-	}
-	if err != nil {
-		a.err = err
+	if a.err != nil {
 		a.cancel()
 	}
 }
 
+// translate sends the current message, if there is one.
+func (a *jsonAnswer) translate() error {
+	if r := a.events(); r != nil {
+		return a.send(http.StatusOK, func(w io.Writer) error { return writeEvents(w, r) })
+	}
+	if len(a.frames) == 0 {
+		return nil
+	}
+	m := a.route.response.New().Interface()
+	if err := proto.Unmarshal(a.frames[frameHeader:], m); err != nil {
+		return err
+	}
+	a.frames = nil
+	return a.write(http.StatusOK, "result", m)
+}
+
+var jsonFormat = protojson.MarshalOptions{UseProtoNames: true}
+
 // write writes m as JSON. For a stream it writes one line, with m wrapped in the named field.
 func (a *jsonAnswer) write(code int, field string, m proto.Message) error {
 	room := make([]byte, 0, 2*proto.Size(m)) // growing a buffer to this size would create several times as much garbage
-	b, err := protojson.MarshalOptions{UseProtoNames: true}.MarshalAppend(room, m)
+	b, err := jsonFormat.MarshalAppend(room, m)
 	if err != nil {
 		return err
 	}
 	if a.route.serverStreams {
 		b = fmt.Appendf(nil, "{%q:%s}\n", field, b)
 	}
+	return a.send(code, func(w io.Writer) error {
+		_, err := w.Write(b)
+		return err
+	})
+}
+
+// send writes one message to the client. If it is tracked, a client that reads too slowly may be
+// disconnected.
+func (a *jsonAnswer) send(code int, write func(io.Writer) error) error {
 	if !a.began {
 		a.w.Header().Set("Content-Type", "application/json")
 		a.w.WriteHeader(code)
 		a.began = true
 	}
-	return a.send(b)
-}
-
-// send writes b to the client. If the response holds a share of the budget, a client that reads too slowly may be
-// disconnected.
-func (a *jsonAnswer) send(b []byte) error {
 	control, pace := http.NewResponseController(a.w), new(pace)
-	if s := a.share.Swap(nil); s != nil {
-		pace = s.watch(func() { _ = control.SetWriteDeadline(time.Now()) }) // setting the deadline fails only if the write has already ended
+	if d := a.delivery.Swap(nil); d != nil {
+		// Setting the deadline fails only if the write has already ended.
+		pace = d.watch(func() { _ = control.SetWriteDeadline(time.Now()) })
 		defer pace.stop()
 	}
-	for part := range slices.Chunk(b, progressBytes) {
-		if _, err := a.w.Write(part); err != nil {
-			return err
-		}
-		pace.written.Add(int64(len(part)))
+	if err := write(pacedWriter{a.w, pace}); err != nil {
+		return err
 	}
 	return control.Flush()
+}
+
+// pacedWriter records the progress of its writes.
+type pacedWriter struct {
+	to   io.Writer
+	pace *pace
+}
+
+func (w pacedWriter) Write(b []byte) (written int, err error) {
+	for part := range slices.Chunk(b, progressBytes) {
+		n, err := w.to.Write(part)
+		written += n
+		if err != nil {
+			return written, err
+		}
+		w.pace.written.Add(int64(n))
+	}
+	return written, nil
 }
 
 // status returns how the call ended.

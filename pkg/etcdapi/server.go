@@ -153,6 +153,7 @@ func New(o Options) *Server {
 	s.renewals = make(chan struct{}, sharedRenewals)
 	s.contenders = newContenders()
 	s.watch = NewWatchServer(WatchOptions{Hub: o.Backend.Hub, Leader: o.Backend.Leader(), Users: s.users, Logger: o.Logger})
+	s.watch.budget = s.budget
 	return s
 }
 

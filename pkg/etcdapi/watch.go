@@ -35,6 +35,7 @@ type WatchOptions struct {
 type WatchServer struct {
 	pb.UnimplementedWatchServer
 	o       WatchOptions
+	budget  *budget        // tracks responses; nil outside a Server
 	running sync.WaitGroup // the two goroutines of each stream
 }
 
@@ -75,7 +76,7 @@ func (s *WatchServer) Watch(g pb.Watch_WatchServer) error {
 	ended := make(chan error, 2) // buffered, so that neither goroutine blocks after we return
 	s.running.Go(func() {
 		defer stream.Close()
-		ended <- send(ctx, g, stream, watched)
+		ended <- s.send(ctx, g, stream, watched)
 	})
 	s.running.Go(func() {
 		if err := receive(ctx, g, stream, watched); err != nil {
@@ -116,22 +117,6 @@ func (s *WatchServer) leader(ctx context.Context) (<-chan struct{}, error) {
 		return nil, rpctypes.ErrGRPCNoLeader
 	default:
 		return lost, nil // there is a leader, or its grace period has not ended
-	}
-}
-
-// send forwards the stream's responses to the client. It is the only caller of g.Send.
-func send(ctx context.Context, g pb.Watch_WatchServer, stream *watch.Stream, watched *watched) error {
-	for {
-		r, err := stream.Recv(ctx)
-		if err != nil {
-			return err
-		}
-		if watched.mayRead(ctx, r.Events) != nil {
-			return errAuthorizeAgain
-		}
-		if err := g.Send(r); err != nil {
-			return err
-		}
 	}
 }
 

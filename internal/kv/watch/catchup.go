@@ -3,7 +3,9 @@ package watch
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/netsy-io/netsy/pkg/record"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -48,7 +50,7 @@ type step struct {
 // available.
 func (st *step) visible(rev record.Revision, e event) event {
 	if rev <= st.compacted {
-		e.full = e.bare
+		return e.withoutPrevious()
 	}
 	return e
 }
@@ -63,13 +65,13 @@ func (h *Hub) plan(w *watcher) (st step, ok bool) {
 	switch {
 	case w.state != lagging || s.err != nil || h.err != nil:
 		return st, false
-	case !drained(w.pending, h.queueLimit()):
+	case !drained(w.pending, s.queueLimit()):
 		w.parked = true // the sender requeues w when its queue drains
 		return st, false
 	case caughtUp(w.next, h.rev):
 		h.joinLocked(w)
 		return st, false
-	case s.pending > streamQueues*h.queueLimit().bytes:
+	case s.pending > streamQueues*s.queueLimit().bytes:
 		s.crowded = append(s.crowded, w) // the sender requeues w when the stream's queue drains
 		return st, false
 	}
@@ -112,7 +114,7 @@ func (h *Hub) read(w *watcher, st *step) {
 				w.take(&st.batch, r.rev, st.visible(r.rev, e))
 			}
 		}
-		if !drained(st.batch.load, h.queueLimit()) {
+		if !drained(st.batch.load, w.stream.queueLimit()) {
 			st.to = r.rev
 			return
 		}
@@ -136,10 +138,12 @@ func (h *Hub) readHistory(w *watcher, st *step) {
 		prev = rev
 		for _, ev := range evs {
 			if w.span.contains(string(ev.Kv.Key)) && !record.IsReserved(ev.Kv.Key) {
-				w.take(&st.batch, rev, st.visible(rev, newEvent(ev)))
+				e := newEvent(ev)
+				e.size += decodedEvent
+				w.take(&st.batch, rev, st.visible(rev, e))
 			}
 		}
-		if !drained(st.batch.load, h.queueLimit()) {
+		if !drained(st.batch.load, w.stream.queueLimit()) {
 			st.to = rev
 			return errChunkFull
 		}
@@ -177,6 +181,10 @@ func readError(w *watcher, st *step) error {
 }
 
 func (h *Hub) finishLocked(w *watcher, st *step) {
+	if !w.stream.hasRoom(st.batch, catchUpCeiling) {
+		h.work.postpone(w) // it repeats the step, so it holds nothing meanwhile
+		return
+	}
 	if len(st.batch.events) > 0 {
 		w.stream.pushEventsLocked(w, st.batch)
 	}
@@ -195,9 +203,34 @@ type workQueue struct {
 	more   sync.Cond
 	queue  []*watcher
 	closed bool
+
+	// Postponed watches wait until the hub is no longer full. The latest goes first, so that it
+	// doesn't wait for a crowd of stalled clients to be dropped in turn.
+	full      func() bool
+	postponed []*watcher
+	waiting   atomic.Bool // whether any watch is postponed
 }
 
-func (q *workQueue) init() { q.more.L = &q.mu }
+func (q *workQueue) init(full func() bool) {
+	q.more.L = &q.mu
+	q.full = full
+}
+
+// postpone must be called by a worker, whose next take sees memory that was freed meanwhile.
+func (q *workQueue) postpone(w *watcher) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.postponed = append(q.postponed, w)
+	q.waiting.Store(true)
+}
+
+func (q *workQueue) starved() bool { return q.waiting.Load() }
+
+func (q *workQueue) wake() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.more.Signal()
+}
 
 func (q *workQueue) add(w *watcher) {
 	q.mu.Lock()
@@ -210,16 +243,22 @@ func (q *workQueue) add(w *watcher) {
 func (q *workQueue) take() (w *watcher, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for len(q.queue) == 0 && !q.closed {
+	for !q.closed {
+		if n := len(q.postponed); n > 0 && !q.full() {
+			w = q.postponed[n-1]
+			q.postponed = slices.Delete(q.postponed, n-1, n)
+			q.waiting.Store(n > 1)
+			return w, true
+		}
+		if len(q.queue) > 0 {
+			w = q.queue[0]
+			q.queue[0] = nil
+			q.queue = q.queue[1:]
+			return w, true
+		}
 		q.more.Wait()
 	}
-	if q.closed {
-		return nil, false
-	}
-	w = q.queue[0]
-	q.queue[0] = nil
-	q.queue = q.queue[1:]
-	return w, true
+	return nil, false
 }
 
 func (q *workQueue) close() {

@@ -22,7 +22,10 @@ var ErrClosed = errors.New("watch: closed")
 type Hub struct {
 	history History
 	opts    Options
-	held    atomic.Int64 // bytes of events that count against Options.BudgetBytes
+
+	held        atomic.Int64 // bytes of events that count against Options.BudgetBytes
+	streamCount atomic.Int64 // len(streams), for use without mu
+	values      values
 
 	ctx    context.Context // for reads of the history; Close cancels it
 	cancel context.CancelFunc
@@ -60,7 +63,8 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	h.compacted = history.CompactRevision()
 	h.floor = h.compacted
 	h.ctx, h.cancel = context.WithCancel(context.Background())
-	h.work.init()
+	h.values.held = map[valueID]*heldValue{}
+	h.work.init(func() bool { return h.exceeds(catchUpCeiling) })
 	h.past = outlines{
 		history: history,
 		block:   record.Revision(max(opts.ChunkRevisions/blocksPerChunk, 2)),
@@ -225,7 +229,7 @@ func (h *Hub) matchLocked(r *revision) {
 }
 
 // deliverLocked moves w's batch to its stream's queue. It makes w a lagging watch instead if the batch lacks previous
-// values that w wants, or if w's client is too slow.
+// values that w wants, if there is no memory for it, or if w's client is too slow.
 func (h *Hub) deliverLocked(w *watcher) {
 	b := w.batch
 	w.batch = batch{}
@@ -234,11 +238,11 @@ func (h *Hub) deliverLocked(w *watcher) {
 	defer s.mu.Unlock()
 	first := record.Revision(b.events[0].Kv.ModRevision)
 	switch {
-	case b.lacking:
+	case b.lacking, !s.hasRoom(b, liveCeiling):
 		h.index.remove(w)
 		h.lagLocked(w, first)
 		h.work.add(w)
-	case fits(w.pending, b.load, h.queueLimit()):
+	case fits(w.pending, b.load, s.queueLimit()):
 		s.pushEventsLocked(w, b)
 	default:
 		h.fallBackLocked(w, first)

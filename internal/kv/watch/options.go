@@ -23,7 +23,7 @@ type Options struct {
 	QueueEvents, QueueBytes int
 
 	// BudgetBytes is the total size of unsent events, across all clients, above which QueueBytes is reduced (default 32
-	// MiB).
+	// MiB). Large responses wait at a multiple of it.
 	BudgetBytes int
 
 	// ControlQueue limits the unsent responses to one stream's requests (default 128, as in etcd). Create and Cancel

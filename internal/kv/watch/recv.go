@@ -8,7 +8,8 @@ import (
 
 // Recv waits for the next response to send. It fails if ctx is done, if the history can't be read, with the hub's error
 // after Hub.Close, and with ErrClosed after Close. Only one goroutine may call it, and must send the responses in
-// order. Responses share their events, so they must not be modified.
+// order. Responses share their events, so they must not be modified. A response counts against the budget until
+// the next call.
 func (s *Stream) Recv(ctx context.Context) (*pb.WatchResponse, error) {
 	for {
 		if r := s.fragment(); r != nil {
@@ -88,6 +89,7 @@ func (s *Stream) pop() (item, bool, error) {
 	if s.err != nil {
 		return item{}, false, s.err
 	}
+	s.sentLocked()
 	it, ok := s.queue.pop()
 	if ok {
 		s.poppedLocked(it)
@@ -96,7 +98,7 @@ func (s *Stream) pop() (item, bool, error) {
 }
 
 func (s *Stream) poppedLocked(it item) {
-	s.sendingLocked(it.batch.load.bytes)
+	s.sending = it.batch
 	switch it.kind {
 	case created, refused, canceled:
 		<-s.control
@@ -117,11 +119,11 @@ func (s *Stream) sentEventsLocked(it item) {
 	w := it.w
 	w.pending = w.pending.minus(it.batch.load)
 	w.quiet = false
-	if w.parked && drained(w.pending, s.hub.queueLimit()) {
+	if w.parked && drained(w.pending, s.queueLimit()) {
 		w.parked = false
 		s.hub.work.add(w)
 	}
-	if s.pending -= it.batch.load.bytes; 2*s.pending <= streamQueues*s.hub.queueLimit().bytes {
+	if s.pending -= it.batch.load.bytes; 2*s.pending <= streamQueues*s.queueLimit().bytes {
 		for _, w := range s.crowded {
 			s.hub.work.add(w)
 		}

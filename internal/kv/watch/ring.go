@@ -14,7 +14,7 @@ import (
 type event struct {
 	full *mvccpb.Event // with PrevKv, if there is one
 	bare *mvccpb.Event // without PrevKv
-	size int           // encoded size of full
+	size int           // about the memory of full
 
 	lacking bool // the previous value is missing, and must be read from the history
 }
@@ -26,6 +26,14 @@ func newEvent(ev *mvccpb.Event) event {
 	} else {
 		e.lacking = ev.Type == mvccpb.DELETE || ev.Kv.Version > 1
 	}
+	return e
+}
+
+func (e event) withoutPrevious() event {
+	if prev := e.full.PrevKv; prev != nil {
+		e.size -= len(prev.Key) + len(prev.Value)
+	}
+	e.full = e.bare
 	return e
 }
 

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/record"
@@ -39,6 +40,7 @@ type Stream struct {
 	wake    chan struct{} // signalled when an item is queued
 	control chan struct{} // holds a token for each unsent response to a request
 	done    chan struct{} // closed by fail and Close
+	sent    atomic.Int64  // bytes of all events that were sent
 
 	// Owned by the goroutine that calls Recv.
 	ready []*pb.WatchResponse // fragments to send before anything else
@@ -50,7 +52,7 @@ type Stream struct {
 	queue      queue
 	broadcasts int        // number of broadcasts in queue
 	pending    int        // bytes of the events in queue
-	sending    [2]int     // bytes of the events in the last two responses
+	sending    batch      // the events of the last response
 	crowded    []*watcher // lagging watches that wait for the stream's queue to shrink
 	nextID     int64
 	err        error // the reason why the stream ended
@@ -69,6 +71,7 @@ func (h *Hub) NewStream() *Stream {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.streams[s] = struct{}{}
+	h.streamCount.Store(int64(len(h.streams)))
 	h.opts.Metrics.streams.Set(float64(len(h.streams)))
 	if h.err != nil {
 		s.fail(h.err)
@@ -90,6 +93,7 @@ func (s *Stream) Close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.streams, s)
+	h.streamCount.Store(int64(len(h.streams)))
 	h.opts.Metrics.streams.Set(float64(len(h.streams)))
 	s.mu.Lock()
 	for _, w := range s.watchers {
@@ -121,8 +125,7 @@ func (s *Stream) fail(err error) {
 func (s *Stream) failLocked(err error) {
 	if s.err == nil {
 		s.err = err
-		s.queue = queue{}
-		s.releaseLocked()
+		s.discardLocked()
 		close(s.done)
 	}
 }
@@ -312,11 +315,11 @@ func (s *Stream) pushEventsLocked(w *watcher, b batch) {
 	if s.err != nil {
 		return
 	}
-	s.hub.held.Add(int64(b.load.bytes))
+	s.hub.held.Add(int64(s.hub.values.hold(b)))
 	w.pending = w.pending.plus(b.load)
 	s.pending += b.load.bytes
 	t := s.queue.tail()
-	if t == nil || t.kind != events || t.w != w || !fits(t.batch.load, b.load, s.hub.queueLimit()) {
+	if t == nil || t.kind != events || t.w != w || !fits(t.batch.load, b.load, s.queueLimit()) {
 		s.pushLocked(item{kind: events, id: w.id, w: w, rev: b.last, batch: b})
 		return
 	}

@@ -74,12 +74,12 @@ func (w *watcher) take(b *batch, rev record.Revision, e event) {
 	if rev < w.start || w.filtered(e.full.Type) {
 		return
 	}
-	ev := e.bare
 	if w.prevKV {
-		ev = e.full
 		b.lacking = b.lacking || e.lacking
+	} else {
+		e = e.withoutPrevious()
 	}
-	b.events = append(b.events, ev)
+	b.events = append(b.events, e.full)
 	b.load = b.load.plus(load{1, e.size})
 	b.last = rev
 }
