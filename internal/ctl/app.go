@@ -1,4 +1,7 @@
-// Package ctl implements the commands of netsyctl, one per file.
+// Package ctl assembles netsyctl. Each folder whose name ends in "cmd" has one group of commands,
+// and package command runs them. The other folders have what several groups need.
+//
+// The tests that run whole command lines are here, because they combine commands of all groups.
 package ctl
 
 import (
@@ -12,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/ctl/command"
 )
 
 // App assembles the commands. Running it returns errors to the caller and never exits the process.
@@ -42,18 +46,14 @@ Each command's --help has examples. Flags can go anywhere. --at takes a point in
 	return Program{app}
 }
 
-// prepare recursively installs the shared help template, error handling and flags.
+// prepare recursively installs the shared help template and error handling.
 func prepare(commands []*cli.Command) {
 	for _, c := range commands {
 		c.OnUsageError, c.HideHelpCommand, c.CustomHelpTemplate = usageError, true, commandHelp
-		if len(c.Subcommands) > 0 && c.Action == nil {
+		if c.Action == nil {
 			c.Action = noCommand
 		}
-		c.Action = refusingKeys(withTarget(c.Action))
-		if findFlag(c.Flags, "config") != nil {
-			c.Flags = append(c.Flags, bucketFlag(), contextFlag(), masterKeyFlag())
-		}
-		c.Flags = flags.Lenient(c.Flags)
+		c.Action = refusingKeys(c.Action)
 		prepare(c.Subcommands)
 	}
 }
@@ -62,14 +62,14 @@ func prepare(commands []*cli.Command) {
 func refusingKeys(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
 		if err := flags.RefuseKeys(c); err != nil {
-			return wrongUse("%w", err)
+			return command.WrongUse("%w", err)
 		}
 		return action(c)
 	}
 }
 
 func usageError(c *cli.Context, err error, _ bool) error {
-	return wrongUse("%w%s (see %s --help)", err, flags.Hint(err, c.Command.Flags), c.Command.HelpName)
+	return command.WrongUse("%w%s (see %s --help)", err, flags.Hint(err, c.Command.Flags), c.Command.HelpName)
 }
 
 // etcdctlCommands maps common etcdctl commands to their netsyctl equivalents.
@@ -100,20 +100,5 @@ func noCommand(c *cli.Context) error {
 		}
 		meant = text.Hint(name, names)
 	}
-	return wrongUse("there is no command %q%s (see %s --help)", name, meant, at)
-}
-
-// oneArg returns the command's only argument.
-func oneArg(c *cli.Context, name string) (string, error) {
-	if c.NArg() != 1 {
-		return "", wrongUse("want exactly one argument, %s, got %d (see %s --help)", name, c.NArg(), c.Command.HelpName)
-	}
-	return c.Args().First(), nil
-}
-
-func noArgs(c *cli.Context) error {
-	if c.Args().Present() {
-		return wrongUse("want no arguments, got %q (see %s --help)", c.Args().First(), c.Command.HelpName)
-	}
-	return nil
+	return command.WrongUse("there is no command %q%s (see %s --help)", name, meant, at)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/ctl/command"
 )
 
 // run executes one command line and returns what it wrote to stdout.
@@ -38,7 +39,7 @@ func TestHelpTeaches(t *testing.T) {
 	walk = func(path []string, list []*cli.Command) {
 		for _, c := range list {
 			p := append(append([]string{}, path...), c.Name)
-			if c.Category == olderSpellings {
+			if c.Category == command.OlderSpellings {
 				continue
 			}
 			if c.Usage == "" || !strings.Contains(c.Description, "netsyctl "+strings.Join(p, " ")) {

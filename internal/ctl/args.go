@@ -7,12 +7,12 @@ import (
 	"unicode"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/ctl/command"
 )
 
 // Program is the netsyctl application. Unlike the embedded cli.App, it accepts flags in any position.
 type Program struct{ *cli.App }
-
-type typedKey struct{}
 
 // RunContext runs one command line, whose first word is the program's name.
 func (p Program) RunContext(ctx context.Context, args []string) error {
@@ -21,14 +21,7 @@ func (p Program) RunContext(ctx context.Context, args []string) error {
 	if last := args[len(args)-1]; last == "--generate-bash-completion" { // the shell is requesting completions
 		return p.App.RunContext(ctx, slices.Concat(args[:1], l.path, []string{last}))
 	}
-	return p.App.RunContext(context.WithValue(ctx, typedKey{}, l.typed()), slices.Concat(args[:1], l.ordered(p.App)))
-}
-
-// typedFlags returns the flag values given on the command line. The CLI library can't distinguish them from values set
-// by environment variables.
-func typedFlags(c *cli.Context) map[string]string {
-	typed, _ := c.Context.Value(typedKey{}).(map[string]string)
-	return typed
+	return p.App.RunContext(command.WithTyped(ctx, l.typed()), slices.Concat(args[:1], l.ordered(p.App)))
 }
 
 // parsedLine is a command line split into command, flags and arguments.
@@ -87,7 +80,7 @@ func (l parsedLine) ordered(app *cli.App) []string {
 	}
 	for _, f := range l.flags {
 		help := slices.Contains(cli.HelpFlag.Names(), f.name)
-		if f.leading && !help && findFlag(l.command.Flags, f.name) == nil && findFlag(app.Flags, f.name) != nil {
+		if f.leading && !help && command.FindFlag(l.command.Flags, f.name) == nil && command.FindFlag(app.Flags, f.name) != nil {
 			global = append(global, f.words...)
 			continue
 		}
@@ -105,16 +98,7 @@ func (l parsedLine) ordered(app *cli.App) []string {
 // takesValue reports whether the named flag takes a value in any of the commands or their subcommands.
 func takesValue(commands []*cli.Command, name string) bool {
 	return slices.ContainsFunc(commands, func(c *cli.Command) bool {
-		f, ok := findFlag(c.Flags, name).(cli.DocGenerationFlag)
+		f, ok := command.FindFlag(c.Flags, name).(cli.DocGenerationFlag)
 		return ok && f.TakesValue() || takesValue(c.Subcommands, name)
 	})
-}
-
-func findFlag(flags []cli.Flag, name string) cli.Flag {
-	for _, f := range flags {
-		if slices.Contains(f.Names(), name) {
-			return f
-		}
-	}
-	return nil
 }

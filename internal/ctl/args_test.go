@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/ctl/command"
 )
 
 func TestFlagsAnywhere(t *testing.T) {
@@ -32,7 +34,7 @@ func FuzzParseLine(f *testing.F) {
 	app := App().App
 	f.Fuzz(func(t *testing.T, line string) {
 		l := parseLine(app, strings.Split(line, " "))
-		unknown := func(f typedFlag) bool { return findFlag(l.command.Flags, f.name) == nil }
+		unknown := func(f typedFlag) bool { return command.FindFlag(l.command.Flags, f.name) == nil }
 		if len(l.command.Subcommands) > 0 || slices.ContainsFunc(l.flags, unknown) {
 			t.Skip()
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -26,19 +27,6 @@ func (k *kept) write(key string, b []byte) {
 	}
 }
 
-// kinds summarizes the kind and revision range of each row.
-func kinds(slots []slotRow) string {
-	var all []string
-	for _, s := range slots {
-		x := fmt.Sprintf("%s %d-%d", s.Kind, s.First, s.Last)
-		if s.Problem != "" {
-			x += "!"
-		}
-		all = append(all, x)
-	}
-	return strings.Join(all, ", ")
-}
-
 func TestLog(t *testing.T) {
 	k := keep(t)
 	out, err := split(t, "log", "--config", k.config)
@@ -47,10 +35,10 @@ func TestLog(t *testing.T) {
 	}
 	golden(t, "log.txt", out)
 
-	var l logOutput
+	var l bucketcmd.LogOutput
 	whole := "tombstone 1-0, freed 2-7, chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17"
 	for _, source := range [][]string{{"--config", k.config}, {"--dir", k.dir}} {
-		l = logOutput{}
+		l = bucketcmd.LogOutput{}
 		if err := splitJSON(t, &l, append([]string{"log", "-o", "json"}, source...)...); err != nil || kinds(l.Slots) != whole || l.Next != 0 || len(l.Snapshots) != 2 {
 			t.Errorf("%v: %s", err, kinds(l.Slots))
 		}
@@ -60,7 +48,7 @@ func TestLog(t *testing.T) {
 		var all []string
 		from := record.Revision(1)
 		for from > 0 {
-			var p logOutput
+			var p bucketcmd.LogOutput
 			if err := splitJSON(t, &p, "log", "--dir", k.dir, "-o", "json", "--limit", fmt.Sprint(limit), "--from", fmt.Sprint(from)); err != nil || len(p.Slots) == 0 || len(p.Slots) > limit+1 {
 				t.Fatalf("%v: %+v", err, p)
 			}
@@ -71,7 +59,7 @@ func TestLog(t *testing.T) {
 		}
 	}
 	// A page may begin in the middle of a chunk. The rest of that chunk is not reported as missing.
-	l = logOutput{}
+	l = bucketcmd.LogOutput{}
 	if err := splitJSON(t, &l, "log", "--dir", k.dir, "-o", "json", "--from", "10"); err != nil || kinds(l.Slots) != "chunk 12-12, chunk 13-15, chunk 16-17" {
 		t.Errorf("%v: %s", err, kinds(l.Slots))
 	}
@@ -110,7 +98,7 @@ func TestLogOfDamage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			k := keep(t)
 			c.do(k)
-			var l logOutput
+			var l bucketcmd.LogOutput
 			err := splitJSON(t, &l, "log", "--config", k.config, "-o", "json")
 			if got := kinds(l.Slots); got != c.want || ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "see netsyctl bucket verify") {
 				t.Errorf("%v: got\n%s\nwant\n%s", err, got, c.want)
@@ -131,90 +119,13 @@ func tombstoneOf(t *testing.T, chunk []byte) []byte {
 	return chunk
 }
 
-// For every subset of lost slots, exactly the lost revisions are reported: as freed up to the freed revision, and as
-// gaps above it.
-func TestChainOfExhaustively(t *testing.T) {
-	sizes := []record.Revision{1, 3, 2, 1, 2} // revisions per chunk
-	var chunks []slotRow
-	end := record.Revision(0)
-	for _, n := range sizes {
-		chunks = append(chunks, slotRow{Kind: slotChunk, First: end + 1, Records: int64(n), Epoch: 1, Last: end + n})
-		end += n
-	}
-	for lost := range 1 << len(chunks) {
-		for freed := record.Revision(0); freed <= end; freed++ {
-			var there []slotRow
-			isLost := map[record.Revision]bool{}
-			for i, c := range chunks {
-				if lost&(1<<i) == 0 {
-					there = append(there, c)
-					continue
-				}
-				for r := c.First; r <= c.Last; r++ {
-					isLost[r] = true
-				}
-			}
-			reported := map[record.Revision]string{}
-			for _, s := range chainOf(there, 1, freed, end) {
-				if s.Kind == slotChunk && s.Problem != "" {
-					t.Fatalf("lost %b freed %d: %+v", lost, freed, s)
-				}
-				for r := s.First; r <= s.Last && s.Kind != slotChunk; r++ {
-					reported[r] = s.Kind
-				}
-			}
-			for r := record.Revision(1); r <= end; r++ {
-				want := ""
-				switch {
-				case isLost[r] && r > freed:
-					want = slotGap
-				case isLost[r]:
-					want = slotFreed
-				}
-				if got := reported[r]; got != want && (want != slotFreed || r < lastThere(there)) {
-					t.Fatalf("lost %b freed %d: revision %d is %q, want %q", lost, freed, r, got, want)
-				}
-			}
-		}
-	}
-}
-
-// lastThere returns the first revision of the last slot. Freed ranges after that slot are not shown.
-func lastThere(there []slotRow) record.Revision {
-	if len(there) == 0 {
-		return 0
-	}
-	return there[len(there)-1].First
-}
-
-func TestChainOfFaults(t *testing.T) {
-	chunk := func(first, last record.Revision, epoch record.Epoch) slotRow {
-		return slotRow{Kind: slotChunk, First: first, Last: last, Records: int64(last - first + 1), Epoch: epoch}
-	}
-	for want, slots := range map[string][]slotRow{
-		"chunk 1-4, chunk 3-5!":            {chunk(1, 4, 1), chunk(3, 5, 1)},
-		"chunk 1-2, chunk 3-5!":            {chunk(1, 2, 2), chunk(3, 5, 1)},
-		"chunk 1-2, chunk 3-5, chunk 6-6!": {chunk(1, 2, 1), chunk(3, 5, 3), chunk(6, 6, 2)},
-	} {
-		if got := kinds(chainOf(slots, 1, 0, 0)); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
-	if got := kinds(chainOf([]slotRow{chunk(5, 6, 1)}, 1, 2, 0)); got != "freed 1-2, gap 3-4!, chunk 5-6" {
-		t.Error(got)
-	}
-	if got := chainOf(nil, 1, 12, 12); len(got) != 0 { // the snapshot that a cluster begins with
-		t.Errorf("%+v", got)
-	}
-}
-
 func TestLogTail(t *testing.T) {
 	k := keep(t)
 	for n, want := range map[string]string{
 		"1": "chunk 16-17", "3": "chunk 12-12, chunk 13-15, chunk 16-17",
 		"999": "tombstone 1-0, freed 2-7, chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17",
 	} {
-		var l logOutput
+		var l bucketcmd.LogOutput
 		if err := splitJSON(t, &l, "log", "-o", "json", "--dir", k.dir, "--tail", n); err != nil || kinds(l.Slots) != want || l.Next != 0 {
 			t.Errorf("--tail %s: %v: %s", n, err, kinds(l.Slots))
 		}
@@ -227,4 +138,17 @@ func TestLogTail(t *testing.T) {
 	if out, err := split(t, "log", "--dir", t.TempDir(), "--tail", "5"); err != nil || strings.Contains(out, "chunk") {
 		t.Errorf("%v\n%s", err, out)
 	}
+}
+
+// kinds summarizes the kind and revision range of each row.
+func kinds(slots []bucketcmd.SlotRow) string {
+	var all []string
+	for _, s := range slots {
+		x := fmt.Sprintf("%s %d-%d", s.Kind, s.First, s.Last)
+		if s.Problem != "" {
+			x += "!"
+		}
+		all = append(all, x)
+	}
+	return strings.Join(all, ", ")
 }

@@ -14,6 +14,9 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
+	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/file"
@@ -96,7 +99,7 @@ func TestVerify(t *testing.T) {
 		t.Errorf("%v:\n%s", err, out)
 	}
 	k.damage(objectlog.ChunkKey(13))
-	var r verifyOutput
+	var r bucketcmd.VerifyOutput
 	err = splitJSON(t, &r, "verify", "--dir", k.dir, "-o", "json")
 	if ExitStatus(err) != 1 || r.Intact || r.ClusterID != "demo" || r.Findings[0].Key != objectlog.ChunkKey(13) || !strings.Contains(err.Error(), "not intact: 2 errors") {
 		t.Errorf("%v: %+v", err, r)
@@ -113,7 +116,7 @@ func TestVerify(t *testing.T) {
 
 func TestRestoreCommand(t *testing.T) {
 	k := keep(t)
-	var r restoreResult
+	var r backupcmd.RestoreResult
 	into := filepath.Join(t.TempDir(), "into")
 	if err := splitJSON(t, &r, "restore", "--config", k.config, "--to-revision", "14", "--into-dir", into, "-o", "json"); err != nil || r.Revision != 14 || r.Next == nil || r.Next.Revision != 15 || r.Key != objectlog.SnapshotKey(14) {
 		t.Errorf("%v: %+v", err, r)
@@ -142,8 +145,8 @@ func TestRestoreCommand(t *testing.T) {
 	if left, _ := filepath.Glob(path + ".*"); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
-	r = restoreResult{}
-	if err := splitJSON(t, &r, "restore", "--dir", k.dir, "--to-revision", "9", "--dry-run", "-o", "json"); err != nil || r.Result != dryRun || r.Into != "" {
+	r = backupcmd.RestoreResult{}
+	if err := splitJSON(t, &r, "restore", "--dir", k.dir, "--to-revision", "9", "--dry-run", "-o", "json"); err != nil || r.Result != command.DryRun || r.Into != "" {
 		t.Errorf("%v: %+v", err, r)
 	}
 	for says, args := range map[string][]string{
@@ -191,7 +194,7 @@ func TestRestoreBeyondTheLog(t *testing.T) {
 			{[]string{"--to-revision", "17"}, false},
 		} {
 			args := append([]string{"restore", "--dir", k.dir, "--dry-run"}, c.to...)
-			var r restoreResult
+			var r backupcmd.RestoreResult
 			if err := splitJSON(t, &r, append(args, "-o", "json")...); err != nil {
 				t.Fatal(err)
 			}
@@ -206,16 +209,16 @@ func TestRestoreBeyondTheLog(t *testing.T) {
 
 func TestSnapshotCommands(t *testing.T) {
 	k := keep(t)
-	var list snapshotsOutput
+	var list bucketcmd.SnapshotsOutput
 	if err := splitJSON(t, &list, "snapshot", "list", "--config", k.config, "-o", "json"); err != nil || len(list.Snapshots) != 2 || list.Snapshots[1].Purged != 9 || list.Snapshots[1].Epoch != 4 {
 		t.Errorf("%v: %+v", err, list)
 	}
-	var m snapshotResult
+	var m bucketcmd.SnapshotResult
 	if err := splitJSON(t, &m, "snapshot", "create", "--config", k.config, "-o", "json"); err != nil || !m.Created || m.Revision != 17 || m.Purged != 9 || m.Base != 12 {
 		t.Errorf("%v: %+v", err, m)
 	}
 	verifytest.CheckDir(t, k.dir)
-	m = snapshotResult{}
+	m = bucketcmd.SnapshotResult{}
 	if err := splitJSON(t, &m, "snapshot", "create", "--config", k.config, "-o", "json"); err != nil || m.Created || m.Revision != 17 {
 		t.Errorf("again: %v: %+v", err, m)
 	}

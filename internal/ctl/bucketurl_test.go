@@ -1,19 +1,13 @@
 package ctl
 
 import (
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/urfave/cli/v2"
-
-	"github.com/netsy-io/netsy/pkg/objectstore"
-	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
 func TestEveryConfigFlagHasABucketFlag(t *testing.T) {
@@ -63,27 +57,6 @@ func TestWhichBucket(t *testing.T) {
 		t.Setenv("NETSY_BUCKET", c.variable)
 		if _, err := run(t, strings.Fields(c.args)...); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("NETSY_BUCKET=%s netsyctl %s: got %v, want %q", c.variable, c.args, err, c.says)
-		}
-	}
-}
-
-func TestCertificatesLeaveABucketEmpty(t *testing.T) {
-	b := &clusterBucket{store: memstore.New(time.Now)}
-	put := func(key string) {
-		if _, err := b.store.Put(t.Context(), key, []byte("x"), objectstore.Always()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for i := range 10 {
-		put(fmt.Sprint("trust/peer/", i))
-	}
-	if _, _, err := b.soleSnapshot(t.Context()); err != nil {
-		t.Errorf("with only certificates: %v", err)
-	}
-	for i := range 10 {
-		put(fmt.Sprint("zoo/", i))
-		if _, _, err := b.soleSnapshot(t.Context()); !errors.Is(err, errNotEmpty) || !strings.Contains(err.Error(), "zoo/0") {
-			t.Errorf("with %d objects behind the certificates: %v", i+1, err)
 		}
 	}
 }

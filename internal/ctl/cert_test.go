@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/ctl/certcmd"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -50,7 +51,7 @@ func TestCertificatesWork(t *testing.T) {
 func TestIssueInto(t *testing.T) {
 	caDir, dir := t.TempDir(), filepath.Join(t.TempDir(), "new")
 	mustRun(t, "cert", "ca", "--cluster-id", "dev", "--dir", caDir)
-	var got certOutput
+	var got certcmd.Written
 	out := mustRun(t, "cert", "node", "-o", "json", "--ca-dir", caDir, "--dir", dir, "--ip", "10.0.0.1", "n")
 	if err := json.Unmarshal([]byte(out), &got); err != nil {
 		t.Fatal(err)
@@ -120,7 +121,7 @@ func TestInspect(t *testing.T) {
 		}
 	}
 	mustRun(t, "cert", "inspect", filepath.Join(dir, "ca.crt"))
-	var list []certDetails
+	var list []certcmd.Details
 	out, err := run(t, "cert", "inspect", "-o", "json", "--ca", filepath.Join(other, "ca.crt"), cert)
 	if err == nil || json.Unmarshal([]byte(out), &list) != nil || len(list) != 1 || len(list[0].Problems) != 1 {
 		t.Errorf("with another CA: %v\n%s", err, out)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/ctl/monitorcmd"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -70,7 +71,7 @@ func testRebuild(t *testing.T, key string, empty func(ctx context.Context, store
 	}
 	eventually(t, ctx, "status names the cause and the rescue", func() error {
 		out, err := runOn(t, c, c, "status")
-		if !errors.Is(err, errTrouble) || !strings.Contains(out, "TROUBLE: The bucket was emptied") || !strings.Contains(out, "netsyctl cluster recover") {
+		if !errors.Is(err, monitorcmd.ErrTrouble) || !strings.Contains(out, "TROUBLE: The bucket was emptied") || !strings.Contains(out, "netsyctl cluster recover") {
 			return fmt.Errorf("%w: %s", err, out)
 		}
 		return nil

@@ -144,7 +144,7 @@ func TestStepDownOfOther(t *testing.T) {
 // transferTimesOut runs a transfer that times out after printing progress. The timeout also covers dialing and the
 // request, so it is doubled until it is long enough for a busy machine.
 func (l *lab) transferTimesOut(to, progress string) (out string, err error) {
-	for timeout := 100 * time.Millisecond; timeout < handOverWait && !strings.Contains(out, progress); timeout *= 2 {
+	for timeout := 100 * time.Millisecond; timeout < 30*time.Second && !strings.Contains(out, progress); timeout *= 2 {
 		out, err = l.run("", "transfer", "--timeout", timeout.String(), to)
 	}
 	return out, err

@@ -21,6 +21,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/clustercmd"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -251,7 +252,7 @@ func TestClusterRecoverJSON(t *testing.T) {
 	l := newLab(t)
 	out, err := l.run("", "recover", "--accept-data-loss", "--yes", "-o", "json")
 	l.must(err)
-	var got loss
+	var got clustercmd.Loss
 	l.must(json.Unmarshal([]byte(out), &got))
 	if !got.Needed || !got.Recovered || got.Epoch != 5 || got.Held.Revision != 1 || got.Held.On != "object log" || len(got.Nodes) != 3 || got.Nodes[0].Answers || got.Nodes[0].Error == "" {
 		t.Errorf("%+v", got)

@@ -2,18 +2,18 @@ package ctl
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/ctl/configcmd"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
 
 // settingIn returns a setting's value and source, as config show reports them.
 func (l *pastLab) settingIn(path string) string {
-	var shown shownSettings
+	var shown configcmd.ShownSettings
 	l.json(&shown, "config show", path)
 	return shown.Settings[0].Value + " " + shown.Settings[0].Source
 }
@@ -87,23 +87,4 @@ func TestBackupPrefersTheClusterFile(t *testing.T) {
 	}
 	t.Setenv("NETSY_BACKUP_BUCKET", t.TempDir())
 	l.says(l.run("backup"), offsite)
-}
-
-func FuzzAssignments(f *testing.F) {
-	for _, seed := range []string{"quota_mb=1", "snapshot.retention 1.5d", "etcd_api=ETCD quota_mb", "="} {
-		f.Add(seed)
-	}
-	f.Fuzz(func(t *testing.T, line string) {
-		values, err := parseAssignments(strings.Fields(line))
-		if err != nil {
-			return
-		}
-		var canonical []string
-		for path, v := range values {
-			canonical = append(canonical, path+"="+v.Value)
-		}
-		if again, err := parseAssignments(canonical); err != nil || !maps.Equal(again, values) {
-			t.Errorf("%q became %v (%v), want %v", canonical, again, err, values)
-		}
-	})
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/ctl/configcmd"
 )
 
 func TestConfigSampleIsValid(t *testing.T) {
@@ -29,7 +31,7 @@ func TestConfigValidateReportsAll(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 	out, err = run(t, "config", "validate", "-o", "json", name)
-	var v validation
+	var v configcmd.Validation
 	if err == nil || json.Unmarshal([]byte(out), &v) != nil || v.Valid || len(v.Problems) != 3 || v.Problems[2].Line != 2 {
 		t.Errorf("%v\n%s", err, out)
 	}

@@ -12,8 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/bucket/policy"
-	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/ctl/monitorcmd"
 )
 
 // The fake process reports ten more requests on each scrape.
@@ -28,7 +27,7 @@ func TestCost(t *testing.T) {
 			"# TYPE netsy_objectstore_operations_total counter\nnetsy_objectstore_operations_total{op=\"put\",result=\"ok\"} %d\n", 10*looks.Add(1))
 	}))
 	defer srv.Close()
-	var x costOutput
+	var x monitorcmd.CostOutput
 	out, err := l.top("cost", "--window", "1s", "--health-port", "0", "--metrics", srv.URL, "--metrics", strings.TrimPrefix(srv.URL, "http://"), "--metrics", "127.0.0.1:1", "-o", "json")
 	l.must(errors.Join(err, json.Unmarshal([]byte(out), &x)))
 	if len(x.Processes) != 2 || x.Processes[0].Seconds < 1 || x.Processes[1].Error == "" || len(x.Operations) != 1 || x.Operations[0].Measured != 10 {
@@ -70,24 +69,4 @@ func prices(t *testing.T, s string) string {
 		t.Fatal(err)
 	}
 	return path
-}
-
-func TestCostFindsProcesses(t *testing.T) {
-	v := &clusterview.View{Nodes: make([]clusterview.Node, 4), Elector: &clusterview.Leader{Address: "n0:2381"}}
-	for i := range v.Nodes {
-		v.Nodes[i].NodeID, v.Nodes[i].PeerURLs = fmt.Sprint(i), []string{fmt.Sprintf("https://n%d:2381", i)}
-	}
-	v.Processes = []policy.Process{
-		{Role: policy.Node, Name: "0", Health: ":9000"},
-		{Role: policy.Node, Name: "1", Health: "127.0.0.1:9001"}, // on two machines
-		{Role: policy.Node, Name: "2", Health: "127.0.0.1:9001"},
-		{Role: policy.Elector, Address: "e:1", Health: "[::]:9002"},
-		{Role: policy.Elector, Address: "f:1", Health: "127.0.0.1:9003"},
-		{Role: policy.Compactor, Name: "c", Health: "0.0.0.0:9004"},
-		{Role: policy.Compactor, Scheduled: true},
-	}
-	got := strings.Join(healthAddresses(v, "8080"), " ")
-	if want := "n0:9000 n1:9001 n2:9001 e:9002 127.0.0.1:9003 c:9004 n3:8080"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
 }

@@ -21,7 +21,7 @@ func TestDowngrade(t *testing.T) {
 			t.Errorf("%v: %q (%v), want %q", args, out, err, want)
 		}
 	}
-	expect("name one data directory", true)
+	expect("want exactly one argument, DIRECTORY", true)
 	expect("there is no netsy.db", true, dir)
 	s, err := mvcc.Open(t.Context(), mvcc.Options{Dir: dir, ClusterID: "c", NodeID: "n"})
 	if err != nil {

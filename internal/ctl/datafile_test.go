@@ -3,17 +3,14 @@ package ctl
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -32,7 +29,7 @@ func TestDatafileInspect(t *testing.T) {
 			}
 		}
 	}
-	var x fileOutput
+	var x bucketcmd.FileOutput
 	k.damage(objectlog.ChunkKey(13))
 	if err := splitJSON(t, &x, "datafile", "inspect", "-o", "json", filepath.Join(k.dir, objectlog.ChunkKey(13))); ExitStatus(err) != exitFailed || x.Problem == "" || x.Records != 3 || x.CRC != "" {
 		t.Errorf("%v: %+v", err, x)
@@ -63,26 +60,13 @@ func TestDatafileStatuses(t *testing.T) {
 			}
 		}
 	}
-	var list []verdictRow
+	var list []bucketcmd.VerdictRow
 	err := splitJSON(t, &list, "datafile", "verify", "--dir", k.dir, "-o", "json", good, in("cut"), "bucket:"+moved)
 	if ExitStatus(err) != exitFailed || !strings.Contains(err.Error(), "2 of 3 files") || len(list) != 3 || !list[0].Intact || list[1].Intact || !strings.Contains(list[2].Problem, "from revision 16 on, under the key of a chunk from revision 18 on") {
 		t.Errorf("%v: %+v", err, list)
 	}
 	if _, err := split(t, "datafile", "verify", "bucket:"+moved); ExitStatus(err) != exitInconclusive || !strings.Contains(err.Error(), "which cluster?") {
 		t.Error(err)
-	}
-}
-
-// A truncated download is not reported as a damaged file.
-func TestWholeBody(t *testing.T) {
-	for _, c := range []struct {
-		size int64
-		want error
-	}{{3, nil}, {4, objectstore.ErrUnavailable}} {
-		_, err := io.ReadAll(&wholeBody{ReadCloser: io.NopCloser(strings.NewReader("abc")), key: "k", left: c.size})
-		if !errors.Is(err, c.want) {
-			t.Errorf("%d: %v", c.size, err)
-		}
 	}
 }
 
@@ -108,7 +92,7 @@ func TestDatafileCat(t *testing.T) {
 	}
 	golden(t, "cat.jsonl", out)
 	for i, line := range strings.Split(strings.TrimSpace(out), "\n") {
-		var r recordRow
+		var r bucketcmd.RecordRow
 		if err := json.Unmarshal([]byte(line), &r); err != nil {
 			t.Fatal(err)
 		}
@@ -174,7 +158,7 @@ func TestDatafileDiff(t *testing.T) {
 	if _, err := split(t, "datafile", "diff", "--dir", k.dir, filepath.Join(k.dir, objectlog.SnapshotKey(12)), "bucket:"+objectlog.SnapshotKey(12)); err != nil {
 		t.Error(err)
 	}
-	var d diffOutput
+	var d bucketcmd.DiffOutput
 	err := splitJSON(t, &d, "datafile", "diff", "--dir", k.dir, "-o", "json", "bucket:"+objectlog.SnapshotKey(7), "bucket:"+objectlog.SnapshotKey(12))
 	if ExitStatus(err) != exitFailed || d.Total == 0 || d.Total != len(d.Differences) {
 		t.Errorf("%v: %+v", err, d)
@@ -184,25 +168,6 @@ func TestDatafileDiff(t *testing.T) {
 	for _, args := range [][]string{{a}, {a, b, c}, {a, a + "x"}, {a, filepath.Join(k.dir, objectlog.SnapshotKey(12))}, {"--limit", "-1", a, b}} {
 		if out, err := split(t, append([]string{"datafile", "diff"}, args...)...); ExitStatus(err) != exitInconclusive || out != "" {
 			t.Errorf("%v: %v\n%s", args, err, out)
-		}
-	}
-}
-
-// Each field is compared.
-func TestDiffering(t *testing.T) {
-	var r record.Record
-	for name, change := range map[string]func(*record.Record){
-		"key": func(r *record.Record) { r.Key = []byte("x") }, "value": func(r *record.Record) { r.Value = []byte("x") },
-		"epoch": func(r *record.Record) { r.Epoch = 1 }, "created": func(r *record.Record) { r.Created = true }, "deleted": func(r *record.Record) { r.Deleted = true },
-		"create_revision": func(r *record.Record) { r.CreateRevision = 1 }, "prev_revision": func(r *record.Record) { r.PrevRevision = 1 },
-		"version": func(r *record.Record) { r.Version = 1 }, "lease": func(r *record.Record) { r.Lease = 1 }, "dek": func(r *record.Record) { r.DEK = 1 },
-		"leader_id": func(r *record.Record) { r.LeaderID = "x" }, "created_at": func(r *record.Record) { r.CreatedAt = r.CreatedAt.Add(1) },
-		"compacted_at": func(r *record.Record) { r.CompactedAt = r.CompactedAt.Add(1) }, "replicated_at": func(r *record.Record) { r.ReplicatedAt = r.ReplicatedAt.Add(1) },
-	} {
-		changed := r
-		change(&changed)
-		if got := fmt.Sprint(differing(&r, &changed)); got != "["+name+"]" {
-			t.Errorf("%s: %s", name, got)
 		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/ctl/command"
 )
 
 // docsMark separates the hand-written part of docs/netsyctl.md from the part generated from the help texts.
@@ -21,10 +23,10 @@ func reference(app *cli.App) string {
 	var walk func(path string, list []*cli.Command, fn func(string, *cli.Command))
 	walk = func(path string, list []*cli.Command, fn func(string, *cli.Command)) {
 		for _, c := range list {
-			if c.Category == olderSpellings {
+			if c.Category == command.OlderSpellings {
 				continue
 			}
-			c.Flags = slices.DeleteFunc(c.Flags, func(f cli.Flag) bool { return f.(cli.CategorizableFlag).GetCategory() == olderSpellings })
+			c.Flags = slices.DeleteFunc(c.Flags, func(f cli.Flag) bool { return f.(cli.CategorizableFlag).GetCategory() == command.OlderSpellings })
 			fn(path+" "+c.Name, c)
 			walk(path+" "+c.Name, c.Subcommands, fn)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 )
@@ -191,7 +192,7 @@ func TestRestoreThatWasInterruptedAfterItsKeyring(t *testing.T) {
 func TestImportIntoAnEncryptedBucket(t *testing.T) {
 	into, key, file := t.TempDir(), filepath.Join(t.TempDir(), "key"), etcdFile(t, "k")
 	orPanic(keyring.GenerateKeyFile(key))
-	for _, want := range []string{"encrypted:", alreadyImported} {
+	for _, want := range []string{"encrypted:", backupcmd.AlreadyImported} {
 		if out := mustRun(t, "import", "etcd", "--bucket", into, "--encryption-key", key, "--snapshot", file); !strings.Contains(out, want) || !isEncrypted(into) {
 			t.Errorf("want %q, and an encrypted snapshot:\n%s", want, out)
 		}

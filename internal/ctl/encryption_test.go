@@ -9,6 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/encryptioncmd"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
@@ -63,7 +64,7 @@ func TestKeysCommands(t *testing.T) {
 	says(line(first, "list"), exitFailed, "does not open")
 	says(line(recovery, "retire", dataID), exitFailed, "encrypts new files")
 
-	var rotated keysOutput
+	var rotated encryptioncmd.KeysOutput
 	check(json.Unmarshal([]byte(mustRun(t, line(recovery, "rotate", "-o", "json")...)), &rotated))
 	if active := rotated.Status.Key(keyring.KeyActive); active.ID.String() != rotated.Key || rotated.Key == dataID || active.Exposed {
 		t.Fatalf("%+v", rotated.Status)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/monitorcmd"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -19,17 +21,6 @@ const (
 	exitInconclusive = 2 // usage error, or the check could not be completed
 	exitTrouble      = 3 // status only: client requests are failing or blocked
 )
-
-// errTrouble is returned by status after it has printed a serious finding.
-var errTrouble = errors.New("something is wrong with the cluster: see above for the cause and the next step")
-
-// inconclusiveError wraps an error that prevented a check from completing.
-type inconclusiveError struct{ err error }
-
-func (e *inconclusiveError) Error() string { return e.err.Error() }
-func (e *inconclusiveError) Unwrap() error { return e.err }
-
-func wrongUse(format string, args ...any) error { return flags.WrongUse(format, args...) }
 
 // Message formats err for printing, with secrets redacted. args is the command line that failed.
 func Message(err error, args []string) string {
@@ -43,14 +34,14 @@ func Message(err error, args []string) string {
 
 // ExitStatus returns the process exit status for a command's error.
 func ExitStatus(err error) int {
-	var inconclusive *inconclusiveError
+	var inconclusive *command.InconclusiveError
 	var usage *flags.UsageError
 	switch {
 	case err == nil:
 		return exitDone
 	case errors.As(err, &inconclusive), errors.As(err, &usage), isMissingFlag(err):
 		return exitInconclusive
-	case errors.Is(err, errTrouble):
+	case errors.Is(err, monitorcmd.ErrTrouble):
 		return exitTrouble
 	default:
 		return exitFailed

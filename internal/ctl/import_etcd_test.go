@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -95,7 +96,7 @@ func TestImportEtcd(t *testing.T) {
 	}
 	for _, other := range []string{etcdFile(t, "a", "x"), etcdFile(t, "a"), etcdFile(t, "a", "b", "c")} {
 		out, err := run(t, "import", "etcd", "--snapshot", other, "--config", config)
-		if !errors.Is(err, errNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
+		if !errors.Is(err, backupcmd.ErrNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
 			t.Errorf("another file: %v\n%s", err, out)
 		}
 	}
@@ -112,7 +113,7 @@ func TestImportNeedsAnEmptyBucket(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := run(t, "import", "etcd", "--snapshot", path, "--config", config)
-		if !errors.Is(err, errNotEmpty) || !strings.Contains(err.Error(), there) {
+		if !errors.Is(err, backupcmd.ErrNotEmpty) || !strings.Contains(err.Error(), there) {
 			t.Errorf("with %s: %v", there, err)
 		}
 		if got := objects(t, st); len(got) != 1 {
@@ -156,7 +157,7 @@ func TestExportEtcd(t *testing.T) {
 		t.Error("nothing was exported")
 	}
 	mustRun(t, "import", "etcd", "--snapshot", etcdFile(t, "a", "b", "c"), "--config", config)
-	var got exportResult
+	var got backupcmd.ExportResult
 	text := mustRun(t, "export", "etcd", "--out", out, "--config", config, "-o", "json")
 	if err := json.Unmarshal([]byte(text[strings.Index(text, "{"):]), &got); err != nil {
 		t.Fatal(err)

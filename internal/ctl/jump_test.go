@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -29,7 +30,7 @@ func TestRestoreJumpFlags(t *testing.T) {
 		if out := mustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != want.warns {
 			t.Errorf("%q:\n%s", flags, out)
 		}
-		var r restoreResult
+		var r backupcmd.RestoreResult
 		into := filepath.Join(t.TempDir(), "into")
 		err := splitJSON(t, &r, append(args, "--into-bucket", into, "-o", "json")...)
 		if err != nil || r.Revision != 9 || r.Epoch != 3 || r.JumpedTo < want.above || (r.JumpedTo > 0) != (want.above > 0) ||
@@ -47,7 +48,7 @@ func TestRestoreJumpFlags(t *testing.T) {
 		t.Errorf("as etcdutl takes it: %v", err)
 	}
 	for _, when := range []string{"10m ago", "now"} {
-		var r restoreResult
+		var r backupcmd.RestoreResult
 		if err := splitJSON(t, &r, "restore", "--config", k.config, "--to-time", when, "--dry-run", "-o", "json"); err != nil || r.Revision != 17 {
 			t.Errorf("%s: %+v, %v", when, r, err)
 		}
@@ -70,14 +71,14 @@ func TestImportJumps(t *testing.T) {
 		if out := mustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != c.warns || strings.Contains(out, "jump:  ") != c.jumps {
 			t.Errorf("%+v:\n%s", c, out)
 		}
-		var first, again importResult
+		var first, again backupcmd.ImportResult
 		err := errors.Join(splitJSON(t, &first, append(args, "-o", "json")...), splitJSON(t, &again, append(args, "-o", "json")...))
 		if err != nil || (first.Start > 100_000) != c.jumps || objects(t, st)[0] != objectlog.SnapshotKey(first.Start) ||
-			again.Result != alreadyImported || again.Start != first.Start {
+			again.Result != backupcmd.AlreadyImported || again.Start != first.Start {
 			t.Errorf("%+v: %+v, then %+v, %v", c, first, again, err)
 		}
 		third := etcdFile(t, "a", "/registry/pods/default/db")
-		if _, err := run(t, "import", "etcd", "--config", config, "--snapshot", third); !errors.Is(err, errNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
+		if _, err := run(t, "import", "etcd", "--config", config, "--snapshot", third); !errors.Is(err, backupcmd.ErrNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
 			t.Errorf("%+v, then another file: %v", c, err)
 		}
 	}

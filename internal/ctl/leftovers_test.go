@@ -16,7 +16,7 @@ func TestRestoreOverLeftovers(t *testing.T) {
 	st := orPanic(open.Open(t.Context(), open.Config{Provider: open.ProviderFile, Bucket: into}))
 	_, leftovers := bucket.Inspect(t.Context(), l.c.Store()).Keys(1000)
 	for _, key := range leftovers {
-		if body, _, err := objectstore.ReadAll(t.Context(), l.c.Store(), key, maxLeftover); err == nil { // probe objects are short-lived
+		if body, _, err := objectstore.ReadAll(t.Context(), l.c.Store(), key, 1<<20); err == nil { // probe objects are short-lived
 			orPanic(st.Put(t.Context(), key, body, objectstore.IfAbsent()))
 		}
 	}

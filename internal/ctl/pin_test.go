@@ -10,6 +10,9 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/historycmd"
+	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -17,9 +20,9 @@ import (
 
 func TestPins(t *testing.T) {
 	k := keep(t)
-	pins := func(args ...string) []pinRow {
+	pins := func(args ...string) []historycmd.PinRow {
 		t.Helper()
-		var out pinsOutput
+		var out historycmd.PinsOutput
 		if err := splitJSON(t, &out, append([]string{"pin", args[0], "--config", k.config, "-o", "json"}, args[1:]...)...); err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +44,7 @@ func TestPins(t *testing.T) {
 	if err := errors.Join(os.RemoveAll(filepath.Join(k.dir, "chunks")), os.RemoveAll(filepath.Join(k.dir, "snapshots"))); err != nil {
 		t.Fatal(err)
 	}
-	var r restoreResult
+	var r backupcmd.RestoreResult
 	into := filepath.Join(t.TempDir(), "into")
 	err := splitJSON(t, &r, "restore", "--config", k.config, "--to-pin", "early", "--into-dir", into, "-o", "json")
 	if err != nil || r.Revision != 10 || int(r.Records) != len(k.bed.At(9, 10)) {
@@ -71,7 +74,7 @@ func TestPins(t *testing.T) {
 
 func TestVerifyRecentLeavesOutWhatOnlyRestoresNeed(t *testing.T) {
 	k := keep(t)
-	var out pinsOutput
+	var out historycmd.PinsOutput
 	if err := splitJSON(t, &out, "pin", "add", "--config", k.config, "-o", "json", "p"); err != nil {
 		t.Fatal(err)
 	}
@@ -113,8 +116,8 @@ func TestMomentsOfStatusCanBeRestored(t *testing.T) {
 		t.Fatalf("%v", &reach)
 	}
 	for _, m := range []clusterview.Moment{*reach.Oldest, reach.Snapshots[0], *reach.Since} {
-		var r restoreResult
-		if err := splitJSON(t, &r, "restore", "--config", k.config, "--to-time", showTime(m.Time), "--dry-run", "-o", "json"); err != nil || r.Revision < m.Revision {
+		var r backupcmd.RestoreResult
+		if err := splitJSON(t, &r, "restore", "--config", k.config, "--to-time", table.Time(m.Time), "--dry-run", "-o", "json"); err != nil || r.Revision < m.Revision {
 			t.Errorf("%v: %+v, %v", m, r, err)
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/cluster/catchup"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
+	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/internal/history/verify"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -323,7 +324,7 @@ func (b *damagedBucket) compact() error {
 }
 
 func (b *damagedBucket) log() error {
-	l, err := readLog(b.t.Context(), b.store, "demo", 8, 0)
+	l, err := bucketcmd.ReadLog(b.t.Context(), b.store, "demo", 8, 0)
 	if err != nil {
 		return err
 	}

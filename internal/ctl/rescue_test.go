@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
@@ -81,7 +82,7 @@ func TestRescue(t *testing.T) {
 	rescue := func(from ...string) string {
 		t.Helper()
 		into := t.TempDir()
-		var r rescueResult
+		var r backupcmd.RescueResult
 		out, err := split(t, append([]string{"rescue", "--into-dir", filepath.Join(into, "objects"), "-o", "json"}, from...)...)
 		if err = errors.Join(err, json.Unmarshal([]byte(out), &r)); err != nil ||
 			int64(r.Revision) != seen.Revision || r.NodeID != "node-1" || r.Keys != 2 || r.Leases != 1 || r.Users != 1 || r.Quotas != 1 || r.Missing == "" {

@@ -6,6 +6,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/command"
 )
 
 // TestRestoreDryRun checks that a dry run neither creates nor writes to any kind of destination.
@@ -16,8 +19,8 @@ func TestRestoreDryRun(t *testing.T) {
 	for flag, value := range map[string]string{
 		"--into-dir": dir, "--into-file": filepath.Join(t.TempDir(), "out.netsy"), "--into-config": configOf(t, empty),
 	} {
-		var r restoreResult
-		if err := splitJSON(t, &r, "restore", "--dir", k.dir, "--to-revision", "9", flag, value, "--dry-run", "-o", "json"); err != nil || r.Result != dryRun || r.Into != "" {
+		var r backupcmd.RestoreResult
+		if err := splitJSON(t, &r, "restore", "--dir", k.dir, "--to-revision", "9", flag, value, "--dry-run", "-o", "json"); err != nil || r.Result != command.DryRun || r.Into != "" {
 			t.Errorf("%s: %+v, %v", flag, r, err)
 		}
 		if flag == "--into-config" {

@@ -1,15 +1,18 @@
 package ctl
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 )
 
 func TestRestoreFromItsOwnFile(t *testing.T) {
 	file, home := filepath.Join(t.TempDir(), "out.netsy"), t.TempDir()
 	mustRun(t, "restore", "--bucket", keep(t).dir, "--at", "9", "--out", file)
-	var r restoreResult
+	var r backupcmd.RestoreResult
 	if err := splitJSON(t, &r, "restore", "--bucket", file, "--into", home, "-o", "json"); err != nil || r.Revision != 9 {
 		t.Fatalf("%+v, %v", r, err)
 	}
@@ -21,7 +24,7 @@ func TestRestoreIntoItsSource(t *testing.T) {
 	source := keep(t).dir
 	inside := filepath.Join(source, "chunks", "new")
 	_, err := run(t, "restore", "--bucket", source, "--at", "9", "--into", inside)
-	if err == nil || !strings.Contains(err.Error(), "inside") || isDir(inside) == nil {
+	if err == nil || !strings.Contains(err.Error(), "inside") || exists(inside) {
 		t.Errorf("it was not refused, or too late: %v", err)
 	}
 }
@@ -38,7 +41,12 @@ func TestMoveWithoutScheme(t *testing.T) {
 	l.register("one")
 	l.register("two")
 	_, err := run(t, "cluster", "move", "--config", l.path("cluster.jsonc"), "--yes", "--into", "new/prod")
-	if err == nil || !strings.Contains(err.Error(), "s3://new/prod") || isDir("new") == nil {
+	if err == nil || !strings.Contains(err.Error(), "s3://new/prod") || exists("new") {
 		t.Errorf("it was not refused, or too late: %v", err)
 	}
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }

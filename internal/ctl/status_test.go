@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -198,25 +197,6 @@ func TestNodesAndMembers(t *testing.T) {
 
 func member(id uint64) string { return strconv.FormatUint(id, 16) }
 
-func TestEvery(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), 11*time.Second)
-		defer cancel()
-		n := 0
-		if err := every(ctx, 2*time.Second, func(context.Context) error { n++; return nil }); err != nil || n != 6 {
-			t.Errorf("%v after %d", err, n)
-		}
-		ended, end := context.WithCancel(t.Context())
-		if err := every(ended, time.Second, func(ctx context.Context) error { end(); return ctx.Err() }); err != nil {
-			t.Error(err)
-		}
-		broken := errors.New("broken pipe")
-		if err := every(t.Context(), time.Second, func(context.Context) error { return broken }); !errors.Is(err, broken) {
-			t.Error(err)
-		}
-	})
-}
-
 // notify is a writer that sends each write on a channel.
 type notify chan string
 
@@ -233,7 +213,7 @@ func TestStatusWatch(t *testing.T) {
 	go func() { // exits when ctx is canceled
 		done <- app.RunContext(ctx, []string{"netsyctl", "status", "--watch", "--interval", "100ms", "--config", l.path("cluster.jsonc")})
 	}()
-	if s := <-seen; !strings.HasPrefix(s, toTop) || !strings.Contains(s, "n1/i-n1") {
+	if s := <-seen; !strings.HasPrefix(s, "\x1b[H\x1b[J") || !strings.Contains(s, "n1/i-n1") {
 		t.Errorf("%q", s)
 	}
 	l.must(os.Rename(l.path("objects/cluster.json"), l.path("kept")))

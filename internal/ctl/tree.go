@@ -4,62 +4,60 @@ import (
 	"slices"
 
 	"github.com/urfave/cli/v2"
-)
 
-// olderSpellings is the category of flags and commands kept for backward compatibility. Help lists them last.
-const olderSpellings = "Older spellings"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
+	"github.com/netsy-io/netsy/internal/ctl/certcmd"
+	"github.com/netsy-io/netsy/internal/ctl/clustercmd"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/configcmd"
+	"github.com/netsy-io/netsy/internal/ctl/encryptioncmd"
+	"github.com/netsy-io/netsy/internal/ctl/historycmd"
+	"github.com/netsy-io/netsy/internal/ctl/monitorcmd"
+	"github.com/netsy-io/netsy/internal/ctl/setupcmd"
+)
 
 // commandTree returns the top-level commands in the order of the help.
 func commandTree() []*cli.Command {
 	return slices.Concat(
-		under("Monitor", statusCommand(), topCommand(), costCommand()),
-		under("History", historyCommand(), getCommand(), diffCommand(), duCommand(), undoCommand(), pinCommand()),
-		under("Back up and migrate", backupCommand(), restoreCommand(), rescueCommand(), importCommand(), exportCommand()),
-		under("Manage", clusterCommand(), bucketCommand()),
-		under("Set up", devCommand(), configCommand(), contextCommand(), certCommand(), keysCommand(), dataDirCommand(),
-			completionCommand(), versionCommand()),
-		under(olderSpellings,
-			older("nodes", "cluster nodes", nodesCommand()),
-			older("members", "cluster members", membersCommand()),
-			older("quota", "cluster quota", quotaCommand()),
-			older("verify", "bucket verify", verifyCommand()),
-			older("log", "bucket log", logCommand()),
-			older("snapshot", "bucket snapshot", snapshotCommand()),
-			older("datafile", "bucket datafile", datafileCommand()),
-			older("keys", "encryption", keysCommand())),
+		under("Monitor",
+			monitorcmd.Status(), monitorcmd.Top(), monitorcmd.Cost()),
+		under("History",
+			historycmd.History(), historycmd.Get(), historycmd.Diff(), historycmd.Du(),
+			historycmd.Undo(), historycmd.Pin()),
+		under("Back up and migrate",
+			backupcmd.Backup(), backupcmd.Restore(), backupcmd.Rescue(),
+			backupcmd.Import(), backupcmd.Export()),
+		under("Manage",
+			clustercmd.Group(), bucketcmd.Group()),
+		under("Set up",
+			setupcmd.Dev(), configcmd.Group(), setupcmd.Context(), certcmd.Group(),
+			encryptioncmd.Group(), setupcmd.DataDir(), setupcmd.Completion(), setupcmd.Version()),
+		under(command.OlderSpellings,
+			older("nodes", "cluster nodes", clustercmd.Nodes()),
+			older("members", "cluster members", clustercmd.Members()),
+			older("quota", "cluster quota", clustercmd.Quota()),
+			older("verify", "bucket verify", bucketcmd.Verify()),
+			older("log", "bucket log", bucketcmd.Log()),
+			older("snapshot", "bucket snapshot", bucketcmd.Snapshot()),
+			older("datafile", "bucket datafile", bucketcmd.Datafile()),
+			older("keys", "encryption", encryptioncmd.Group())),
 	)
 }
 
-func under(heading string, commands ...*cli.Command) []*cli.Command {
-	for _, c := range commands {
+func under(heading string, specs ...*command.Spec) (commands []*cli.Command) {
+	for _, s := range specs {
+		c := s.CLI()
 		c.Category = heading
+		commands = append(commands, c)
 	}
 	return commands
 }
 
 // older turns c into an alias with the name that it had in earlier releases.
-func older(name, present string, c *cli.Command) *cli.Command {
+func older(name, present string, c *command.Spec) *command.Spec {
 	c.Name, c.Usage = name, "= "+present
 	return c
-}
-
-// olderFlag returns a flag that keeps a former flag name working. The second argument is the flag's current name.
-func olderFlag(name, present string) cli.Flag {
-	return &cli.StringFlag{Name: name, Category: olderSpellings, Usage: "= --" + present}
-}
-
-// oneOf returns the name of the flag that is set, or "" if none is. It fails if more than one is set.
-func oneOf(c *cli.Context, flags ...string) (given string, err error) {
-	for _, name := range flags {
-		switch {
-		case !c.IsSet(name) || c.String(name) == "":
-		case given != "":
-			return "", wrongUse("give one of --%s and --%s", given, name)
-		default:
-			given = name
-		}
-	}
-	return given, nil
 }
 
 // These templates replace the CLI library's, which sort headings and flags alphabetically.

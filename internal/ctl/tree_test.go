@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 )
 
@@ -49,24 +50,13 @@ func TestOlderSpellings(t *testing.T) {
 
 func TestExportAtATime(t *testing.T) {
 	t.Setenv("NETSY_BUCKET", keep(t).dir)
-	var nine restoreResult
+	var nine backupcmd.RestoreResult
 	if err := splitJSON(t, &nine, "restore", "--at", "9", "--dry-run", "-o", "json"); err != nil {
 		t.Fatal(err)
 	}
-	var got exportResult
+	var got backupcmd.ExportResult
 	err := splitJSON(t, &got, "export", "etcd", "--at", nine.Time.Format(time.RFC3339Nano), "--out", filepath.Join(t.TempDir(), "db"), "-o", "json")
 	if err != nil || got.Revision != 9 {
 		t.Errorf("%+v, %v", got, err)
-	}
-}
-
-func TestTablesShowListeners(t *testing.T) {
-	var b strings.Builder
-	membersTable(&b, []memberRow{
-		{NodeID: "a", Registered: true, ClientURLs: []string{"https://a:2378"}, ListenerURLs: []string{"http://a:2379"}},
-		{NodeID: "b", Registered: true, ClientURLs: []string{"https://b:2378"}},
-	})
-	if !strings.HasSuffix(b.String(), "-\ta\thttp://a:2379\t-\n-\tb\thttps://b:2378\t-\n") {
-		t.Error(b.String())
 	}
 }

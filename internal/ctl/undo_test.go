@@ -1,14 +1,13 @@
 package ctl
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/history/undo"
+	"github.com/netsy-io/netsy/internal/ctl/historycmd"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/internal/kv/kube/kubetest"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
@@ -50,7 +49,7 @@ func TestUndoWithoutMoment(t *testing.T) {
 	_, warning, _ := l.try("undo", "-n", "shop", "--at", time.Now().Add(5*time.Hour).Format(time.RFC3339))
 	l.says(warning, "in the future")
 
-	var list deletionsOutput
+	var list historycmd.DeletionsOutput
 	if l.json(&list, "undo"); len(list.Deletions) != 1 || list.Deletions[0].Keys != 3 {
 		t.Fatalf("%+v", list)
 	}
@@ -141,16 +140,6 @@ func TestUndoOneObject(t *testing.T) {
 	l.says(l.run("history", set), "netsyctl undo", "changed")
 	l.takeBack(out)
 	l.has(nil)
-}
-
-func TestNewestAndLargest(t *testing.T) {
-	var kept []int
-	for _, d := range newestAndLargest([]undo.Deletion{{Keys: 1}, {Keys: 2}, {Keys: 3}, {Keys: 900}}, 2) {
-		kept = append(kept, d.Keys)
-	}
-	if fmt.Sprint(kept) != "[1 900]" {
-		t.Error(kept)
-	}
 }
 
 func TestUndoCompressed(t *testing.T) {

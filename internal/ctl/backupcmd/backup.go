@@ -1,0 +1,133 @@
+// Package backupcmd has the commands that take data out of a cluster or into one: backup, restore,
+// rescue, import and export.
+package backupcmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/past"
+	"github.com/netsy-io/netsy/internal/ctl/table"
+	"github.com/netsy-io/netsy/internal/ctl/target"
+	"github.com/netsy-io/netsy/pkg/config"
+)
+
+// Backup declares netsyctl backup.
+func Backup() *command.Spec {
+	return &command.Spec{
+		Name:  "backup",
+		Usage: "copy a cluster's history into a second bucket or a directory, once",
+		Description: `Copies everything missing from the destination: first the current state, then older history and pins. The
+cluster can keep running; its bucket is only read. Nothing is replaced or deleted, so the copy stays
+valid even if the command is killed. Run it again to resume.
+
+To use a copy, pass it as --bucket to verify, restore, history or undo. For a continuous copy that stays
+within a minute of the log, set backup.bucket in the cluster file instead. To use credentials for a
+second S3 account, add ?profile=NAME to the URL.
+
+  netsyctl backup --bucket s3://prod/netsy --into /var/backups/netsy
+  netsyctl backup --bucket s3://prod/netsy --into gs://prod-copy/netsy`,
+		Shared: command.Cluster | command.Dir | command.TempDir | command.Output,
+		Flags:  DestinationFlags("the second bucket (default: backup.bucket of the cluster file, or NETSY_BACKUP_BUCKET)"),
+		Run:    runBackup,
+	}
+}
+
+// DestinationFlags returns the flags shared by commands that copy into another bucket.
+func DestinationFlags(usage string) []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "into", Usage: usage + ": a `URL`, or a directory"},
+		command.OlderFlag("to", "into"),
+	}
+}
+
+// CopyOptions opens the source and destination buckets. If orSecond is set, the destination defaults to the cluster's
+// second bucket.
+func CopyOptions(c *command.Call, p *command.Progress, orSecond bool) (o backup.Options, err error) {
+	b, err := c.OpenBucket()
+	if err != nil {
+		return o, err
+	}
+	o.Source, o.ClusterID = b.Store, b.ClusterID
+	flag, err := c.OneOf("into", "to")
+	if err != nil {
+		return o, err
+	}
+	to := c.String(flag)
+	if to == "" && orSecond {
+		to = cmp.Or(b.Settings.Backup.Bucket, os.Getenv("NETSY_BACKUP_BUCKET"), c.Target.UnitBackupBucket())
+	}
+	if to == "" {
+		return o, c.SeeHelp("no destination: specify a bucket with --into")
+	}
+	storage, err := config.ParseSecondBucket(to, b.Settings.Storage)
+	if err != nil {
+		return o, command.WrongUse("--%s %w", cmp.Or(flag, "into"), err)
+	}
+	cluster, err := command.SourceCluster(c.Context, o.Source, o.ClusterID)
+	if errors.Is(err, registry.ErrNotFound) {
+		return o, fmt.Errorf("%w: no cluster has begun in %s, or the bucket was emptied; nothing was written", backup.ErrNoCluster, o.Source)
+	}
+	if err != nil {
+		return o, err
+	}
+	o.ClusterID, o.Dir, o.Progress = cluster.ClusterID, c.TempDir(), p.At
+	o.Copy, err = target.OpenStore(c.Context, storage.Open(), target.Create)
+	return o, err
+}
+
+type backupResult struct {
+	Source string `json:"source"`
+	Copy   string `json:"copy"`
+	backup.Result
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+func runBackup(c *command.Call) (command.Result, error) {
+	p := c.Progress
+	o, err := CopyOptions(c, p, true)
+	if err != nil {
+		return nil, err
+	}
+	cluster, err := command.SourceCluster(c.Context, o.Source, o.ClusterID) // read cluster.json before reading the log
+	if err != nil {
+		return nil, err
+	}
+	p.Step("copying %s into %s", o.Source, o.Copy)
+	copier := backup.New(o)
+	result, err := copier.Once(c.Context)
+	if err == nil {
+		err = copier.Prove(c.Context)
+	}
+	if err != nil {
+		return nil, err
+	}
+	shown := backupResult{o.Source.String(), o.Copy.String(), result, append(past.OnNodesOnly(cluster, "back up"), DamagedWarnings(result)...)}
+	c.CompleteAll(shown.Warnings)
+	return &shown, nil
+}
+
+// DamagedWarnings names the objects that a copy had to skip.
+func DamagedWarnings(r backup.Result) (warnings []string) {
+	for _, key := range r.Damaged {
+		warnings = append(warnings, key+" is damaged in the source, and was not copied: see netsyctl bucket verify")
+	}
+	return warnings
+}
+
+func (r *backupResult) Table(w io.Writer) {
+	table.Row(w, "source", r.Source)
+	table.Row(w, "copy", r.Copy)
+	table.Row(w, "last revision", fmt.Sprint(r.Revision))
+	table.Row(w, "copied now", fmt.Sprintf("%s and %s, %s", text.Plural(r.Chunks, "chunk"), text.Plural(r.Snapshots, "snapshot"), text.Size(r.Bytes)))
+	table.Rows(w, "warning", r.Warnings)
+}

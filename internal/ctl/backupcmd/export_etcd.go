@@ -1,0 +1,172 @@
+package backupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/past"
+	"github.com/netsy-io/netsy/internal/ctl/table"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func exportEtcdCommand() *command.Spec {
+	return &command.Spec{
+		Name:  "etcd",
+		Usage: "write a cluster's contents as an etcd snapshot",
+		Description: `Writes a file for etcdutl snapshot restore (etcd 3.5 or 3.6). First stop all clients that write. Then
+stop the nodes, so that they upload their last writes. See docs/migration.md for the full procedure.
+
+  netsyctl export etcd --out backup.db --bucket s3://prod/netsy`,
+		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
+			&cli.StringFlag{Name: "at", Usage: "the point in time: " + replay.MomentForms + " (default: now)"},
+			past.ToRevisionFlag(),
+		},
+		Run: runExportEtcd,
+	}
+}
+
+func runExportEtcd(c *command.Call) (command.Result, error) {
+	at, _, err := past.GivenMoment(c)
+	if err != nil {
+		return nil, err
+	}
+	b, err := c.OpenBucket()
+	if err != nil {
+		return nil, err
+	}
+	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), dir: c.TempDir()}
+	to, doubts, err := ex.revisionAt(c.Context, at)
+	if err != nil {
+		return nil, err
+	}
+	result, err := ex.run(c.Context, c.String("out"), to)
+	if err != nil {
+		return nil, err
+	}
+	result.Warnings = append(result.Warnings, doubts...)
+	c.CompleteAll(result.Warnings)
+	return &result, nil
+}
+
+// etcdExport holds the state of an export etcd command.
+type etcdExport struct {
+	*command.Bucket
+	*past.Reader
+	*command.Progress
+	dir string
+}
+
+// ExportResult is the output of export etcd.
+type ExportResult struct {
+	File     string          `json:"file"`
+	Store    string          `json:"store"`
+	Base     record.Revision `json:"base"` // revision of the base snapshot, or 0 if none
+	Warnings []string        `json:"warnings,omitempty"`
+	etcdsnap.ExportSummary
+}
+
+func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (result ExportResult, err error) {
+	cluster, err := ex.Registry.Cluster(ctx)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) { // an imported cluster has no cluster.json until it first starts
+		return result, err
+	}
+	d, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
+	if err != nil {
+		return result, err
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	ex.Step("writing %s", out)
+	result = ExportResult{File: out, Store: ex.Store.String(), Base: read.Base.Revision}
+	if result.ExportSummary, err = ex.write(ctx, out, d); err != nil {
+		return result, err
+	}
+	if to == 0 && !read.FromNode {
+		result.Warnings = past.OnNodesOnly(cluster, "export")
+	}
+	if cluster.Encrypted || encryption.Begun(ex.Store) {
+		result.Warnings = append(result.Warnings, "the bucket is encrypted, but this file is not: it shows every key, value and password hash")
+	}
+	if n := result.Unreadable; n > 0 {
+		result.Warnings = append(result.Warnings, fmt.Sprintf("%d records have a lease id that isn't Netsy's: they are written without a lease", n))
+	}
+	if n := result.Quotas; n > 0 {
+		result.Warnings = append(result.Warnings, fmt.Sprintf("%d roles have a quota, which etcd doesn't enforce: the file keeps them for netsyctl import etcd", n))
+	}
+	return result, nil
+}
+
+// revisionAt returns the last revision at a moment, or 0 if the moment is "now". Resolving a time takes an extra pass
+// over the history.
+func (ex *etcdExport) revisionAt(ctx context.Context, at replay.Moment) (_ record.Revision, warnings []string, err error) {
+	if at == (replay.Moment{}) {
+		return 0, nil, nil
+	}
+	rev, t, err := at.Resolve(ctx, ex.Store)
+	if err != nil || rev > 0 {
+		return rev, nil, err
+	}
+	read, err := replay.Read(ctx, ex.Source, replay.Target{Time: t}, replay.Visitor{
+		Reset:  func(replay.Base) error { return nil },
+		Record: func(*record.Record) error { return nil },
+	})
+	return read.At.Revision, past.Warnings(read), err
+}
+
+// merge reads the history up to the given revision, dropping the versions that the cluster has compacted.
+func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision) (*snapshot.Draft, replay.Result, error) {
+	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: ex.dir, Compaction: compaction, Strict: true, Progress: ex.Building})
+	defer b.Close()
+	read, err := replay.Read(ctx, ex.Source, replay.Target{Revision: to}, replay.Visitor{
+		Reset: func(base replay.Base) error {
+			ex.Step("reading %s from snapshot %d on", ex.Store, base.Revision)
+			return b.Begin(base)
+		},
+		Record: b.Add,
+	})
+	if err != nil {
+		return nil, read, err
+	}
+	d, err := b.Finish("export")
+	return d, read, err
+}
+
+// write streams the draft's records into an etcd snapshot file at the given path.
+func (ex *etcdExport) write(ctx context.Context, out string, d *snapshot.Draft) (s etcdsnap.ExportSummary, err error) {
+	src, err := d.Open()
+	if err != nil {
+		return s, err
+	}
+	defer src.Close()
+	return etcdsnap.Export(ctx, out, src, etcdsnap.ExportOptions{Progress: func(n, of int64) { ex.At("records", n, of) }})
+}
+
+func (r *ExportResult) Table(w io.Writer) {
+	table.Row(w, "exported:", r.Store, "to", r.File)
+	table.Row(w, "size:", text.Size(r.Size))
+	for _, line := range []struct {
+		what string
+		n    int64
+	}{
+		{"keys", r.Keys},
+		{"entries", r.Entries},
+		{"leases", r.Leases},
+		{"etcd's compaction revision", int64(r.Compacted)},
+		{"etcd starts at revision", int64(r.ExportSummary.Revision)},
+	} {
+		table.Row(w, line.what+":", table.Int(line.n))
+	}
+	table.Rows(w, "warning:", r.Warnings)
+}

@@ -1,0 +1,308 @@
+package backupcmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/advice"
+	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/table"
+	"github.com/netsy-io/netsy/internal/history/restore"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func importEtcdCommand() *command.Spec {
+	return &command.Spec{
+		Name:  "etcd",
+		Usage: "create a cluster from the data of etcd or a compatible server",
+		Description: `Imports an etcd 3.5 or 3.6 snapshot with its history, or the current state of a running server such as
+etcd or kine. The bucket must be empty. First stop all clients that write to the old server. Repeating
+the import is safe. See docs/migration.md for the full procedure and what is preserved.
+
+If the data contains Kubernetes keys, the new cluster's revisions jump far above the old server's, which
+forces a kube-apiserver that has seen later revisions to relist. For other clients, pass --bump-revision.
+
+  netsyctl import etcd --snapshot backup.db --bucket s3://prod/netsy
+  netsyctl import etcd --from https://old:2379 --cacert ca.crt --cert client.crt --key client.key --bucket s3://prod/netsy
+  netsyctl import etcd --from unix:///run/kine.sock --bucket s3://prod/netsy`,
+		Shared: command.Cluster | command.TempDir | command.Output,
+		Flags: slices.Concat([]cli.Flag{
+			&cli.StringFlag{Name: "snapshot", Usage: "a file from etcdctl snapshot save, optionally gzipped"},
+			&cli.StringFlag{Name: "from", Usage: "instead of a snapshot: the `URL` of a running server"},
+			&cli.StringFlag{Name: "cacert", Usage: "with --from: its CA (default: the system's)"},
+			&cli.StringFlag{Name: "cert", Usage: "with --from: the client's certificate"},
+			&cli.StringFlag{Name: "key", Usage: "with --from: the key of --cert"},
+			&cli.StringFlag{Name: "user", Usage: "with --from: `NAME:PASSWORD`, if etcd has Auth enabled"},
+			&cli.Int64Flag{Name: "revision", Usage: "with --from: ignore writes after this revision"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "read and check everything, write nothing"},
+			&cli.BoolFlag{Name: "skip-hash-check", Usage: "accept a file without a hash, such as a stopped member's member/snap/db"},
+		}, jumpFlags()),
+		OwnArgs: true,
+		Run:     runImportEtcd,
+	}
+}
+
+func runImportEtcd(c *command.Call) (command.Result, error) {
+	if err := noArgsAfterBump(c); err != nil {
+		return nil, err
+	}
+	open, err := etcdSource(c)
+	if err != nil {
+		return nil, err
+	}
+	jump, err := chosenJump(c)
+	if err != nil {
+		return nil, err
+	}
+	b, err := c.OpenBucketOr(c.ToFill())
+	if err != nil {
+		return nil, err
+	}
+	im := etcdImport{Bucket: b, Progress: c.Progress, now: time.Now(), dir: c.TempDir(), dryRun: c.Bool("dry-run"), jump: jump}
+	if c.Bool("skip-hash-check") {
+		im.memberFile = c.String("snapshot")
+	}
+	if im.keys.master, err = keyring.ParseMaster(b.MasterKey); err != nil {
+		return nil, err
+	}
+	result, err := im.run(c.Context, open)
+	if err != nil {
+		return nil, err
+	}
+	result.Settings = settingsNotCarried("etcd's data", c.Advice(advice.Netsyctl("config", "set")))
+	jump.warn(c, result.JumpedTo)
+	return &result, nil
+}
+
+// etcdImport holds the state of an import etcd command.
+type etcdImport struct {
+	*command.Bucket
+	*command.Progress
+	now    time.Time
+	dir    string
+	dryRun bool
+	jump   jumpChoice
+	keys   newKeys
+
+	memberFile   string // source path, if it may be a member's database file
+	kubernetes   bool   // whether the convert method has seen a Kubernetes key
+	plainSecrets bool   // a Secret was seen that kube-apiserver has not encrypted
+}
+
+// Values of ImportResult.Result.
+const (
+	imported        = "imported"
+	AlreadyImported = "already imported"
+)
+
+// ImportResult is the output of import etcd.
+type ImportResult struct {
+	Result   string          `json:"result"`
+	Store    string          `json:"store"`
+	Key      string          `json:"key,omitempty"`       // the snapshot's object key
+	Size     int64           `json:"size,omitempty"`      // snapshot size in bytes
+	JumpedTo record.Revision `json:"jumped_to,omitempty"` // zero if revisions continue from etcd's last revision
+	Warnings []string        `json:"warnings,omitempty"`
+	Settings string          `json:"settings_advice"`
+	etcdsnap.Summary
+
+	Encrypted string `json:"encrypted,omitempty"` // describes the master key; empty if unencrypted or already imported
+}
+
+// jumped notes that the cluster starts at rev, with no history before it.
+func (r *ImportResult) jumped(rev record.Revision) { r.JumpedTo, r.Start, r.Purged = rev, rev, rev-1 }
+
+func (im *etcdImport) run(ctx context.Context, open opener) (result ImportResult, err error) {
+	there, _, err := soleSnapshot(ctx, im.Bucket)
+	if err != nil {
+		return result, err
+	}
+	f, err := open(ctx, im.Progress)
+	if err != nil {
+		return result, err
+	}
+	defer f.Close()
+	var doubts []string
+	if im.memberFile != "" {
+		if doubts, err = f.CheckMember(ctx, im.memberFile); err != nil {
+			return result, err
+		}
+	}
+	plan, err := f.Plan(ctx)
+	if err != nil {
+		return result, err
+	}
+	switch {
+	case there > plan.Start && im.jump.when != restore.JumpNever:
+		result, err = im.compareJumped(ctx, f, plan, there)
+	case there != 0:
+		result, err = im.compare(ctx, f, plan, there)
+	case im.dryRun:
+		result, err = im.rehearse(ctx, f, plan)
+	default:
+		result, err = im.publish(ctx, f, plan)
+	}
+	if err != nil {
+		return result, err
+	}
+	if there == 0 {
+		result.Encrypted = im.keys.String()
+	}
+	result.Store, result.Warnings = im.Store.String(), slices.Concat(warnings(&result.Summary), f.LeftOut(), doubts)
+	if im.plainSecrets && there == 0 && result.Encrypted == "" {
+		result.Warnings = append(result.Warnings, "the bucket gets Kubernetes Secrets unencrypted, and keeps them so for days even if the nodes "+
+			"have a master key: for an encrypted cluster, import with --encryption-key, into an empty prefix")
+	}
+	return result, nil
+}
+
+func (im *etcdImport) options() etcdsnap.Options {
+	return etcdsnap.Options{
+		Now: im.now, KeepLeases: im.Settings.EtcdAPI == config.APIEtcd, Progress: func(n, of int64) { im.At("entries", n, of) },
+	}
+}
+
+// compare checks whether the bucket's existing snapshot is an import of f.
+func (im *etcdImport) compare(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, there record.Revision) (result ImportResult, err error) {
+	st := snapshot.New(im.Store, snapshot.Options{})
+	r, err := st.Open(ctx, there)
+	if err != nil {
+		return result, err
+	}
+	im.Step("comparing with the existing snapshot at revision %d", there)
+	if there == plan.Start {
+		err = f.Same(ctx, plan, im.options(), r)
+	} else {
+		err = fmt.Errorf("%w: it ends at revision %d, not %d", etcdsnap.ErrDiffers, there, plan.Start)
+	}
+	if err := errors.Join(err, r.Close()); err != nil {
+		return result, fmt.Errorf("%w (%w)", notEmpty(im.Store, []string{"a snapshot at revision " + table.Int(there)}), err)
+	}
+	result, err = im.convert(ctx, f, plan, func(*record.Record) error { return nil })
+	result.Result = AlreadyImported
+	return result, err
+}
+
+func (im *etcdImport) convert(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, emit func(*record.Record) error) (ImportResult, error) {
+	im.Step("converting %d entries", plan.Entries)
+	s, err := f.Convert(ctx, plan, im.options(), func(r *record.Record) error {
+		if !im.plainSecrets && bytes.Contains(r.Key, []byte("/secrets/")) && len(r.Value) > 0 {
+			im.plainSecrets = kube.Wrote(r.Key, r.Value) && kube.EncodingOf(r.Value) != kube.Encrypted
+		}
+		im.kubernetes = im.kubernetes || kube.Wrote(r.Key, r.Value)
+		return emit(r)
+	})
+	return ImportResult{Summary: s}, err
+}
+
+// rehearse performs a dry run: it converts every record but writes nothing.
+func (im *etcdImport) rehearse(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (ImportResult, error) {
+	result, err := im.convert(ctx, f, plan, func(*record.Record) error { return nil })
+	if result.Result = command.DryRun; err != nil || !im.jump.when.Due(im.kubernetes) {
+		return result, err
+	}
+	to, err := im.past(plan).Above(time.Now())
+	result.jumped(to.Revision)
+	return result, err
+}
+
+// past returns the highest position known from the old server. Its Raft terms are unknown, but are far below any epoch
+// derived from the clock.
+func (im *etcdImport) past(plan etcdsnap.Plan) restore.Past {
+	return im.jump.past.With(record.Pos{Epoch: etcdsnap.Epoch, Revision: plan.Start})
+}
+
+// convertInto passes the converted history to a sink.
+func (im *etcdImport) convertInto(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, to snapshot.Sink) (ImportResult, error) {
+	if err := to.Begin(snapshot.Base{Revision: plan.Start, Purged: plan.Purged}); err != nil {
+		return ImportResult{}, err
+	}
+	return im.convert(ctx, f, plan, to.Add)
+}
+
+func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (result ImportResult, err error) {
+	if err := objectstore.Probe(ctx, im.Store); err != nil {
+		return result, err
+	}
+	seed := restore.NewSeed(im.jump.when, snapshot.BuildOptions{Dir: im.dir, Progress: im.Building})
+	defer seed.Close()
+	if result, err = im.convertInto(ctx, f, plan, seed); err != nil {
+		return result, err
+	}
+	past := im.past(plan)
+	d, err := seed.Finish(bootstrap.Maker(etcdsnap.LeaderID, past.EpochAbove(im.now)), past, time.Now())
+	if err != nil {
+		return result, err
+	}
+	if seed.Jumps() {
+		result.jumped(d.Info().Last.Revision)
+	}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	info := d.Info()
+	if err := fill(ctx, im.Bucket, d, im.keys, policy.Record{}, im.Progress); err != nil {
+		return result, err
+	}
+	result.Result, result.Key, result.Size = imported, info.Key, info.Size
+	return result, nil
+}
+
+// warnings describes how this import differs from the etcd source, beyond the general differences in docs/migration.md.
+func warnings(s *etcdsnap.Summary) (w []string) {
+	if s.Auth {
+		w = append(w, "etcd's users and roles are enforced: with etcd_api etcd they also apply here, alongside client and admin certificates")
+	}
+	if s.KeysWithoutLease > 0 {
+		w = append(w, fmt.Sprintf("%d keys have a lease that etcd doesn't know any more: they are imported without one and never expire", s.KeysWithoutLease))
+	}
+	if s.LeasesLeftOut > 0 {
+		w = append(w, fmt.Sprintf("%d leases have no keys and are left out, which is harmless for Kubernetes: with etcd_api etcd all leases are kept, with their ids", s.LeasesLeftOut))
+	}
+	if s.Gaps > 0 && s.Start == s.Revision+1 { // gaps don't matter after a revision jump, which discards the history
+		w = append(w, fmt.Sprintf("the history has gaps (etcdutl snapshot restore --bump-revision makes them): it begins after the last gap, at revision %d", s.Purged+1))
+	}
+	return w
+}
+
+func (r *ImportResult) Table(w io.Writer) {
+	table.Row(w, r.Result+":", r.Store)
+	for _, line := range []struct {
+		what string
+		n    int64
+	}{
+		{"keys", r.Keys},
+		{"records", r.Records},
+		{"leases", r.Leases},
+		{"users", r.Users},
+		{"roles", r.Roles},
+		{"quotas of roles", r.Quotas},
+		{"etcd's revision", int64(r.Revision)},
+		{"etcd's compaction revision", int64(r.Compacted)},
+		{"history is readable from revision", int64(r.Purged) + 1},
+		{"the cluster starts at revision", int64(r.Start)},
+	} {
+		table.Row(w, line.what+":", table.Int(line.n))
+	}
+	if r.JumpedTo > 0 {
+		table.Row(w, "jump:", showJump(r.JumpedTo))
+	}
+	if r.Encrypted != "" {
+		table.Row(w, "encrypted:", r.Encrypted)
+	}
+	table.Row(w, "settings:", r.Settings)
+	table.Rows(w, "warning:", r.Warnings)
+}

@@ -1,0 +1,17 @@
+package clustercmd
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTablesShowListeners(t *testing.T) {
+	var b strings.Builder
+	memberList{
+		{NodeID: "a", Registered: true, ClientURLs: []string{"https://a:2378"}, ListenerURLs: []string{"http://a:2379"}},
+		{NodeID: "b", Registered: true, ClientURLs: []string{"https://b:2378"}},
+	}.Table(&b)
+	if !strings.HasSuffix(b.String(), "-\ta\thttp://a:2379\t-\n-\tb\thttps://b:2378\t-\n") {
+		t.Error(b.String())
+	}
+}

@@ -1,0 +1,68 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+// ReadCluster reads cluster.json. If it is missing, the error explains the likely cause.
+func (b *Bucket) ReadCluster(ctx context.Context) (registry.Cluster, error) {
+	c, err := b.Registry.Cluster(ctx)
+	return c, b.ExplainNotFound(ctx, err)
+}
+
+// ExplainNotFound adds the likely cause to an error about a missing document.
+func (b *Bucket) ExplainNotFound(ctx context.Context, err error) error {
+	if errors.Is(err, registry.ErrNotFound) {
+		if marker, _ := backup.ReadMarker(ctx, b.Store); marker != nil {
+			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl status shows the next step",
+				b.Store, marker.Source)
+		}
+		return fmt.Errorf("%w: cluster.json: no elector has initialized %s: check storage in the cluster file or --bucket, or start the cluster; "+
+			"if the bucket was emptied, netsyctl status shows the next step", registry.ErrNotFound, b.Store)
+	}
+	return err
+}
+
+// View returns the cluster's state. If ask is nil, it reads only the bucket.
+func (b *Bucket) View(ctx context.Context, ask clusterview.Ask) (*clusterview.View, error) {
+	v, err := clusterview.Collect(ctx, b.Store, b.ClusterID, ask)
+	return v, b.ExplainNotFound(ctx, err)
+}
+
+// Checker returns a checker of the bucket's objects.
+func (b *Bucket) Checker(tempDir string) *scrub.Checker {
+	return scrub.New(scrub.Options{Store: b.Store, ClusterID: b.ClusterID, Dir: tempDir})
+}
+
+// SourceCluster reads a source's cluster.json. If clusterID is empty, any cluster id is accepted.
+func SourceCluster(ctx context.Context, st objectstore.Store, clusterID string) (registry.Cluster, error) {
+	if clusterID == "" {
+		head, err := registry.ReadHead(ctx, st)
+		if err != nil {
+			return registry.Cluster{}, err
+		}
+		clusterID = head.ClusterID
+	}
+	return registry.New(st, clusterID).ClusterEvenIfRetired(ctx)
+}
+
+// ReadSettings returns the settings of a cluster's bucket, or of a copy of one.
+func ReadSettings(ctx context.Context, st objectstore.Store) (doc *policy.Document, err error) {
+	err = retry.Request(ctx, func() error {
+		if doc, err = policy.Read(ctx, st); err == nil && doc.Seq == 0 && len(doc.Processes) == 0 {
+			doc.Record, err = policy.ReadCopy(ctx, st)
+		}
+		return err
+	})
+	return doc, err
+}

@@ -1,0 +1,48 @@
+package command
+
+import (
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/base/advice"
+	"github.com/netsy-io/netsy/internal/base/flags"
+	"github.com/netsy-io/netsy/internal/base/text"
+)
+
+// InconclusiveError wraps an error that prevented a check from completing.
+type InconclusiveError struct{ error }
+
+func (e *InconclusiveError) Unwrap() error { return e.error }
+
+// Inconclusive wraps err in an InconclusiveError, unless it is nil.
+func Inconclusive(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &InconclusiveError{err}
+}
+
+// WrongUse returns a usage error. It formats like advice.Errorf.
+func WrongUse(format string, args ...any) error {
+	return flags.WrongUse("%w", advice.Errorf(format, args...))
+}
+
+// SeeHelp returns a usage error that refers to the command's help.
+func (c *Call) SeeHelp(format string, args ...any) error {
+	return WrongUse("%w (see %s --help)", advice.Errorf(format, args...), c.Name)
+}
+
+// NoArgs returns a usage error if there is an argument.
+func (c *Call) NoArgs() error {
+	if len(c.Args) > 0 {
+		return c.SeeHelp("want no arguments, got %q", c.Arg())
+	}
+	return nil
+}
+
+// Problems returns the error of a command that has printed n problems of subject, or nil for none.
+func Problems(subject string, n int) error {
+	if n == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s: %s", subject, text.Plural(n, "problem"))
+}

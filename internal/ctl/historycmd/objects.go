@@ -1,0 +1,104 @@
+package historycmd
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/past"
+	"github.com/netsy-io/netsy/internal/ctl/table"
+	"github.com/netsy-io/netsy/internal/history/query"
+	"github.com/netsy-io/netsy/internal/kv/kube"
+)
+
+// These helpers parse object arguments and print changed fields for the history, get, diff and undo commands.
+
+func objectNamespaceFlag() cli.Flag {
+	return &cli.StringFlag{Name: "namespace", Aliases: []string{"n"}, Usage: `the namespace of TYPE/NAME (default: "default")`}
+}
+
+// objectArg parses the command's only argument, which names a key or a Kubernetes object, into a selection.
+func objectArg(c *command.Call) (query.Selection, error) {
+	sel, err := past.Selection(c)
+	if err != nil {
+		return sel, err
+	}
+	sel.Object = c.Arg()
+	if sel.Object == "" {
+		err = command.WrongUse("KEY is empty")
+	}
+	return sel, errors.Join(err, past.RefuseReserved(sel.Object))
+}
+
+// selectionWithObject is like selectionOf, but accepts an optional object argument. The argument "namespace/shop"
+// selects everything in that namespace.
+func selectionWithObject(c *command.Call) (query.Selection, error) {
+	if len(c.Args) == 0 {
+		return past.Selection(c)
+	}
+	sel, err := objectArg(c)
+	if ref, ok := kube.ParseRef(sel.Object); ok && ref.Is("namespaces") {
+		sel.Object, sel.Namespace = "", ref.Name
+	}
+	return sel, err
+}
+
+// fieldsShown is the number of changed fields that a table shows for one change.
+const fieldsShown = 20
+
+// fieldLines returns lines such as "spec.replicas: 3 → 0". Numerous status changes are collapsed into one line, so that
+// they don't bury the user's edits.
+func fieldLines(all []query.Field) (lines []string) {
+	const statusShown = 2
+	fields := slices.DeleteFunc(slices.Clone(all), func(f query.Field) bool { return strings.HasPrefix(f.Path, "status.") })
+	inStatus := len(all) - len(fields)
+	if inStatus <= statusShown {
+		fields = all
+	}
+	fields, more := table.Limited(fields, fieldsShown)
+	for _, f := range fields {
+		change := fieldValue(f.Before) + " → " + fieldValue(f.After)
+		if f.Hidden {
+			change = "(hidden; see --show-secrets)"
+		}
+		lines = append(lines, text.Printable(f.Path+": "+change))
+	}
+	if more > 0 {
+		lines = append(lines, "and "+text.Plural(more, "more field")+" (see -o yaml)")
+	}
+	if inStatus > statusShown {
+		lines = append(lines, "status: "+text.Plural(inStatus, "field")+" (see -o yaml)")
+	}
+	return lines
+}
+
+func fieldValue(v any) string {
+	if v == nil {
+		return "(none)"
+	}
+	var text strings.Builder
+	e := json.NewEncoder(&text)
+	e.SetEscapeHTML(false)
+	_ = e.Encode(v) // can't fail, because v was decoded from JSON
+	return strings.TrimSpace(text.String())
+}
+
+// objectText formats a Kubernetes object as "Kind namespace/name", and any other key verbatim.
+func objectText(n query.Name) string {
+	switch {
+	case n.Kind == "":
+		return text.Printable(n.Key)
+	case n.Namespace == "":
+		return text.Printable(n.Kind + " " + n.Name)
+	}
+	return text.Printable(n.Kind + " " + n.Namespace + "/" + n.Name)
+}
+
+func showSecretsFlag() cli.Flag {
+	return &cli.BoolFlag{Name: "show-secrets", Usage: "also show the values of Kubernetes Secrets"}
+}

@@ -1,0 +1,41 @@
+package monitorcmd
+
+import (
+	"context"
+
+	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/target"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+// inspectBackup fills in v.Backup by reading the second bucket directly. It does so if --backup-bucket is set, or if
+// the cluster file configures a second bucket on which no compactor has reported.
+func inspectBackup(ctx context.Context, b *command.Bucket, c *command.Call, v *clusterview.View) error {
+	to := c.String("backup-bucket")
+	if to == "" && v.Backup == nil {
+		to = b.Settings.Backup.Bucket
+	}
+	if to == "" || v.ObjectLog == nil {
+		return nil
+	}
+	storage, err := config.ParseSecondBucket(to, b.Settings.Storage)
+	if err != nil {
+		return command.WrongUse("--backup-bucket %w", err)
+	}
+	report := &backup.Report{Store: storage.URL(), Error: "its directory doesn't exist"}
+	if !storage.Open().MissingDir() {
+		if st, err := target.OpenStore(c.Context, storage.Open(), target.Refuse); err != nil {
+			report.Error = objectstore.Message(err)
+		} else {
+			report = backup.Inspect(ctx, backup.Options{Source: b.Store, Copy: st, ClusterID: b.ClusterID})
+		}
+	}
+	if v.Backup != nil {
+		report.Every = v.Backup.EverySeconds
+	}
+	v.Backup, err = clusterview.BackupOf(ctx, b.Store, report, v.ObjectLog.Revision)
+	return err
+}
