@@ -73,6 +73,9 @@ func (t *Term) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.L
 	} else if err != nil {
 		return nil, err
 	}
+	if err := t.awaitLease(ctx, req.ID); err != nil {
+		return nil, err
+	}
 	grant := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		owner := ""
 		if a := w.Auth().Access(auth.CallerOf(ctx), s.Now); !a.All() {
@@ -92,6 +95,9 @@ func (t *Term) GrantLease(ctx context.Context, req *pb.LeaseGrantRequest) (*pb.L
 // RevokeLease ends a lease and deletes its keys.
 func (t *Term) RevokeLease(ctx context.Context, req *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
 	if err := t.recordLeases(ctx); err != nil {
+		return nil, err
+	}
+	if err := t.awaitStage(ctx, t.stages.indexed); err != nil {
 		return nil, err
 	}
 	rev, _, err := t.endLease(ctx, req.ID, false)
@@ -156,6 +162,9 @@ func (t *Term) KeepLease(ctx context.Context, req *pb.LeaseKeepAliveRequest) (*p
 	if err := t.recordLeases(ctx); err != nil {
 		return nil, err
 	}
+	if err := t.awaitLease(ctx, req.ID); err != nil {
+		return nil, err
+	}
 	if err := t.access(ctx).Lease(req.ID, t.leases); err != nil {
 		return nil, err
 	}
@@ -195,6 +204,9 @@ func (t *Term) barrier(ctx context.Context) error {
 
 // LeaseTerms returns a lease's granted and remaining TTL, and optionally its keys.
 func (t *Term) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
+	if err := t.awaitStage(ctx, t.stages.indexed); err != nil {
+		return nil, err
+	}
 	return evaluated[pb.LeaseTimeToLiveResponse](t.propose(ctx, nil, written(nil), authorize(ctx, func(a auth.Access) error {
 		if !req.Keys {
 			return a.Some()
@@ -216,6 +228,9 @@ func (t *Term) LeaseTerms(ctx context.Context, req *pb.LeaseTimeToLiveRequest) (
 // Leases lists the leases. There may be millions, so it reads them outside the sequencer, and then waits until what it
 // has read is committed.
 func (t *Term) Leases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	if err := t.awaitStage(ctx, t.stages.indexed); err != nil {
+		return nil, err
+	}
 	ids := t.leases.All()
 	if err := t.barrier(ctx); err != nil {
 		return nil, err
@@ -243,18 +258,22 @@ func (t *Term) mayList(a auth.Access, ids []int64) error {
 	return a.Some()
 }
 
-// HoldsLeases reports whether any lease is active.
-func (t *Term) HoldsLeases() bool { return t.leases.Len() > 0 }
+// HoldsLeases reports whether any lease may be active.
+func (t *Term) HoldsLeases() bool { return !reached(t.stages.indexed) || t.leases.Len() > 0 }
 
 // recordLeases ensures that every lease has a record from now on.
 func (t *Term) recordLeases(ctx context.Context) error {
-	if t.leases.Recorded() {
-		return nil
+	if err := t.awaitStage(ctx, t.stages.restored); err != nil || t.leases.Recorded() {
+		return err
 	}
 	if t.cfg.KnowLeases != nil {
 		if err := t.checkVersions(ctx, t.cfg.KnowLeases); err != nil {
 			return err
 		}
+	}
+	// The marker invalidates every id that the table lacks.
+	if err := t.awaitStage(ctx, t.stages.indexed); err != nil {
+		return err
 	}
 	_, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		if t.leases.Recorded() {

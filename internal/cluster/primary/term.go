@@ -108,6 +108,8 @@ type Config struct {
 	Metrics     *Metrics
 	FeedMetrics *replication.Metrics
 	LoadMetrics *catchup.Metrics
+
+	beforeStage func(context.Context) // lets tests hold back each of the leaseStages
 }
 
 const defaultSlotTimeout = 10 * time.Second // matches the timeout of clients
@@ -115,6 +117,9 @@ const defaultSlotTimeout = 10 * time.Second // matches the timeout of clients
 func (c *Config) complete() {
 	if c.Settings == (Settings{}) {
 		c.Settings = BareSettings()
+	}
+	if c.beforeStage == nil {
+		c.beforeStage = func(context.Context) {}
 	}
 	if c.SlotTimeout == 0 {
 		c.SlotTimeout = defaultSlotTimeout
@@ -126,6 +131,7 @@ func (c *Config) complete() {
 type Term struct {
 	cfg    Config
 	leases *lease.Expirer
+	stages leaseStages
 	lease  leaseSlot
 	proof  *coalesce.Group[struct{}]
 
@@ -224,6 +230,7 @@ func start(ctx context.Context, cfg Config) (*Term, error) {
 	}
 	t := &Term{
 		cfg:      cfg,
+		stages:   newLeaseStages(),
 		queue:    make(chan *proposal, queueSize),
 		ready:    make(chan struct{}),
 		batches:  make(chan *batch, 1),
@@ -295,29 +302,19 @@ func (t *Term) open(ctx context.Context, w *mvcc.Working, compacted record.Revis
 	if first, pos, ok := t.cfg.Store.Logged(); ok {
 		t.feed.Logged(first, pos)
 	}
-	leases, recorded, err := st.Leases(ctx)
-	if err != nil {
-		return err
-	}
-	if recorded && t.cfg.KnowLeases != nil {
-		t.leases.Record()
-	}
-	for _, l := range leases {
-		t.leases.Restore(l)
-	}
-	sn.EachLeased(t.leases.Attach)
 	return nil
 }
 
 // run starts the term's goroutines and the one that waits for them all.
 func (t *Term) run(working *mvcc.Working, c *committer) {
+	start := working.Snapshot()
+	t.leases.BeginIndexing()
 	t.countTenants(working)
 	t.cfg.Metrics.term.Store(t)
 	t.goFunc(func(ctx context.Context) { t.sequence(ctx, working) })
 	t.goFunc(func(ctx context.Context) { t.End(c.run(ctx)) })
 	t.goFunc(t.proof.Run)
-	t.goFunc(func(ctx context.Context) { t.leases.Run(ctx) })
-	t.goFunc(t.checkpointLeases)
+	t.goFunc(func(ctx context.Context) { t.runLeases(ctx, start) })
 	t.goFunc(t.autoCompact)
 	if encryption.Of(t.cfg.Log.Store()) != nil {
 		t.goFunc(t.serveRekeying)

@@ -52,6 +52,10 @@ func (t *Term) Administer(ctx context.Context, req *pb.InternalRaftRequest) (rec
 			return 0, err
 		}
 	}
+	// A caller whom awaitLease has let pass must keep its permissions until the table is complete.
+	if err := t.awaitStage(ctx, t.stages.indexed); err != nil {
+		return 0, err
+	}
 	secret := make([]byte, auth.SecretBytes)
 	rand.Read(secret) // rand.Read never fails
 	rev, err := t.propose(ctx, nil, written(nil), authorize(ctx, auth.Access.Root, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {

@@ -16,6 +16,9 @@ import (
 
 // Txn evaluates and commits one transaction. The request must have been validated.
 func (t *Term) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
+	if err := t.awaitLeasesOf(ctx, req); err != nil {
+		return nil, err
+	}
 	return evaluated[pb.TxnResponse](t.propose(ctx, valuesOf(req), replaced(req), authorize(ctx, func(a auth.Access) error { return a.Txn(req, t.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		resp, change, err := w.Txn(req, s)
 		return resp, change, err
@@ -72,6 +75,9 @@ func written(ops []*pb.RequestOp) iter.Seq[[]byte] {
 
 // Put evaluates and commits one put.
 func (t *Term) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, error) {
+	if err := t.awaitLeaseOf(ctx, req); err != nil {
+		return nil, err
+	}
 	return evaluated[pb.PutResponse](t.propose(ctx, req, slices.Values([][]byte{req.Key}), authorize(ctx, func(a auth.Access) error { return a.Put(req, t.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		resp, change, err := w.Put(req, s)
 		return resp, change, err

@@ -75,6 +75,8 @@ type Expirer struct {
 	serial     int64               // serial number of the last id issued
 	unreadable map[string]struct{} // keys whose lease id is unknown and not in Netsy's format
 
+	overwritten map[string]struct{} // the keys observed while indexing
+
 	inheritedAt record.Revision // of the checkpoint that the term has inherited
 	listed      []*entry        // the leases in this term's last checkpoint, oldest first
 	listRoom    int             // how many that checkpoint could have listed
@@ -119,7 +121,7 @@ func (e *Expirer) Grant(ttl int64) (id, granted int64, err error) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.table.idle >= maxIdle {
+	if e.table.idle >= maxIdle && !e.table.indexing {
 		return 0, 0, ErrTooManyLeases
 	}
 	ttl = max(ttl, MinTTL)
@@ -349,12 +351,29 @@ func (e *Expirer) Valid(id int64) error {
 	return nil
 }
 
-// Attach registers an existing key and its lease at the start of the term.
+// BeginIndexing allows writes before Attach has been called for every key. Until EndIndexing, a
+// lease may lack some of its keys, and the caller must not end it.
+func (e *Expirer) BeginIndexing() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.table.indexing, e.overwritten = true, map[string]struct{}{}
+}
+
+// Attach registers a key and its lease as of the start of the term, unless a write has changed them since.
 func (e *Expirer) Attach(key []byte, lease int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.setLease(key, lease)
-	e.changed()
+	if _, stale := e.overwritten[string(key)]; !stale {
+		e.setLease(key, lease)
+		e.changed()
+	}
+}
+
+// EndIndexing follows the last call of Attach.
+func (e *Expirer) EndIndexing() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.table.indexing, e.overwritten = false, nil
 }
 
 // Observe updates the leases' keys from the events of an evaluated write.
@@ -370,6 +389,9 @@ func (e *Expirer) Observe(events []*mvccpb.Event) {
 			lease = 0
 		}
 		e.setLease(ev.Kv.Key, lease)
+		if e.table.indexing {
+			e.overwritten[string(ev.Kv.Key)] = struct{}{}
+		}
 	}
 	e.changed()
 }

@@ -605,3 +605,16 @@ func TestSharesOfUsers(t *testing.T) {
 	want("a new user of the same name", take("greedy", 10), 10)
 	want("who may write all keys", take("", maxIdle+1), maxIdle+1)
 }
+
+// A lease without a record lasts as long as a key holds it, even one that is not attached yet.
+func TestIndexingForgetsNoLease(t *testing.T) {
+	id := int64(makeID(1, 60, 0))
+	e := NewExpirer(time.Now(), nil)
+	e.Record()
+	e.BeginIndexing()
+	e.Attach([]byte("first"), id)
+	e.Observe([]*mvccpb.Event{{Type: mvccpb.DELETE, Kv: &mvccpb.KeyValue{Key: []byte("first")}}})
+	if err := e.Valid(id); err != nil {
+		t.Errorf("%v, want the lease to stay valid", err)
+	}
+}

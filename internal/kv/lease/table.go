@@ -19,6 +19,7 @@ type table struct {
 	idle   int               // number of entries without keys
 	shares *limit.Pool       // entries without keys, counted by owner
 
+	indexing  bool // an entry without keys may have some that are not attached yet
 	inherited ages // at the start of the term; kept after a lease expires, so that its id stays invalid
 }
 
@@ -123,7 +124,8 @@ func (t *table) detach(key string, now time.Duration) {
 	e.keys = nil // free the map, because an empty map keeps its memory
 	t.countIdle(e, 1)
 	// A lease that a checkpoint has listed stays, or it could return with a key and be renewed without a correction.
-	if e.at == 0 && (!e.here && e.unlisted == 0 || over(e.end, now)) {
+	onlyKeysHeldIt := !e.here && e.unlisted == 0
+	if e.at == 0 && !t.indexing && (onlyKeysHeldIt || over(e.end, now)) {
 		t.drop(e)
 	}
 }
