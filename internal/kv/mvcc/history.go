@@ -73,7 +73,7 @@ func (s *Store) BareEvents(ctx context.Context, from, to record.Revision, key, e
 
 // ChangedKeys calls fn with the key of each record of the revisions from..to, and reads no values.
 // It fails as Events does. It holds a connection meanwhile, so fn must be quick.
-func (s *Store) ChangedKeys(ctx context.Context, from, to record.Revision, fn func(key []byte) error) error {
+func (s *Store) ChangedKeys(ctx context.Context, from, to record.Revision, fn func(rev record.Revision, key []byte) error) error {
 	if to > s.Snapshot().Revision() {
 		return ErrFutureRev
 	}
@@ -83,7 +83,7 @@ func (s *Store) ChangedKeys(ctx context.Context, from, to record.Revision, fn fu
 		}
 		reader := newRecordReader(ctx, tx, liveTables)
 		defer reader.close()
-		return reader.eachWithoutGap(from, to, func(e *entry) error { return fn(e.key) })
+		return reader.eachWithoutGap(from, to, func(e *entry) error { return fn(e.pos.revision(), e.key) })
 	})
 }
 

@@ -122,18 +122,34 @@ func (h *Hub) read(w *watcher, st *step) {
 }
 
 func (h *Hub) readHistory(w *watcher, st *step) {
-	if st.from, st.to = h.past.narrow(h.ctx, w.span, st.from, st.to, st.published); st.from > st.to {
-		return
+	var previous *outline
+	for from, outlined := st.from, 0; from <= st.to && st.err == nil; {
+		if outlined > allOutlineBytes/2 { // more would evict outlines that the next watch probably needs
+			st.to = from - 1
+			return
+		}
+		o := h.past.at(h.ctx, from, st.published)
+		if o != previous {
+			outlined += o.bytes
+		}
+		first, last := o.narrow(w.span, from, min(st.to, o.to))
+		if first <= last {
+			h.readRevisions(w, st, first, last)
+		}
+		from, previous = last+1, o
 	}
+}
+
+func (h *Hub) readRevisions(w *watcher, st *step, first, last record.Revision) {
 	key, end := w.span.request()
-	prev := st.from - 1
+	prev := first - 1
 	events := h.history.Events
 	if bare, ok := h.history.(bareHistory); ok && !w.prevKV {
 		events = bare.BareEvents
 	}
-	err := events(h.ctx, st.from, st.to, key, end, func(rev record.Revision, evs []*mvccpb.Event) error {
-		if rev <= prev || rev > st.to {
-			return fmt.Errorf("history gave revision %d after %d, up to %d", rev, prev, st.to)
+	err := events(h.ctx, first, last, key, end, func(rev record.Revision, evs []*mvccpb.Event) error {
+		if rev <= prev || rev > last {
+			return fmt.Errorf("history gave revision %d after %d, up to %d", rev, prev, last)
 		}
 		prev = rev
 		for _, ev := range evs {

@@ -16,9 +16,9 @@ type History interface {
 	Events(ctx context.Context, from, to record.Revision, key, end []byte,
 		fn func(rev record.Revision, evs []*mvccpb.Event) error) error
 
-	// ChangedKeys calls fn with the key of each change in [from, to]. It fails as Events does. The
+	// ChangedKeys calls fn with each changed key, in order, of the revisions in [from, to]. It fails as Events does. The
 	// function fn must be quick, and must not keep the key.
-	ChangedKeys(ctx context.Context, from, to record.Revision, fn func(key []byte) error) error
+	ChangedKeys(ctx context.Context, from, to record.Revision, fn func(rev record.Revision, key []byte) error) error
 
 	// CompactRevision returns the lowest revision at which Events can start, or 0 before the first compaction. It must
 	// not block.

@@ -129,7 +129,7 @@ func (s *store) Events(ctx context.Context, from, to record.Revision, key, end [
 	return nil
 }
 
-func (s *store) ChangedKeys(_ context.Context, from, to record.Revision, fn func([]byte) error) error {
+func (s *store) ChangedKeys(_ context.Context, from, to record.Revision, fn func(record.Revision, []byte) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.outlined++
@@ -141,7 +141,7 @@ func (s *store) ChangedKeys(_ context.Context, from, to record.Revision, fn func
 	}
 	for _, ev := range s.events {
 		if rev := record.Revision(ev.Kv.ModRevision); from <= rev && rev <= to {
-			if err := fn(ev.Kv.Key); err != nil {
+			if err := fn(rev, ev.Kv.Key); err != nil {
 				return err
 			}
 		}

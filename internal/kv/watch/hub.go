@@ -31,7 +31,7 @@ type Hub struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // the catch-up workers
 	work   workQueue
-	past   outlines
+	past   *outlines
 
 	// mu is locked before Stream.mu. It is never held during I/O or while waiting.
 	mu        sync.Mutex
@@ -65,11 +65,7 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.values.held = map[valueID]*heldValue{}
 	h.work.init(func() bool { return h.exceeds(catchUpCeiling) })
-	h.past = outlines{
-		history: history,
-		block:   record.Revision(max(opts.ChunkRevisions/blocksPerChunk, 2)),
-		blocks:  map[record.Revision]outline{},
-	}
+	h.past = newOutlines(history, opts.ChunkRevisions)
 	for range opts.CatchUpWorkers {
 		h.wg.Go(h.catchUp)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/record"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
@@ -344,8 +345,9 @@ func TestSkipBetween(t *testing.T) {
 		got := r.drain(s)
 		slices.Sort(got)
 		want := []string{"1@3 DELETE b=@3(1)", "3@3 DELETE d=@3(1)", "6@3 DELETE b=@3(1)", "7@3 DELETE d=@3(1)"}
-		if !slices.Equal(got, want) || len(r.store.calls) != 5 { // including the watch on c
-			t.Errorf("got %q after %d reads of the history, want %q", got, len(r.store.calls), want)
+		steps := testutil.ToFloat64(r.hub.opts.Metrics.steps.WithLabelValues("history"))
+		if !slices.Equal(got, want) || steps != 5 { // including the watch on c
+			t.Errorf("got %q after %v steps in the history, want %q after 5", got, steps, want)
 		}
 		r.write("c", "2")
 		r.expect(s, "2@4 PUT c=2@4(1)")

@@ -3,96 +3,149 @@ package watch
 import (
 	"context"
 	"errors"
-	"maps"
+	"math"
 	"slices"
+	"sort"
+	"strings"
 	"sync"
 
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 const (
-	blocksPerChunk  = 10       // see Options.ChunkRevisions
-	maxOutlineBytes = 1 << 20  // a block with more keys than this gets no outline
-	allOutlineBytes = 16 << 20 // about 200,000 revisions of Kubernetes
-	keyOverhead     = 16       // a string's header
+	outlinesPerChunk = 10       // see Options.ChunkRevisions
+	maxOutlineBytes  = 1 << 20  // an outline ends early rather than exceed this
+	allOutlineBytes  = 16 << 20 // about 200,000 revisions of Kubernetes
+	keyOverhead      = 24       // the size of a changedKey
+	outlineOverhead  = 80       // the size of an outline, with the pointers to it
+
+	// fewChanges is how many revisions of an outline a watch reads one by one. For more, it is
+	// faster to read those between them too.
+	fewChanges = 4
 )
 
-var errManyKeys = errors.New("watch: too many keys for an outline")
-
-// outlines lets lagging watches share one read of the history. An outline lists the keys that a
-// block of revisions has changed, so a watch on other keys can skip that block.
+// outlines lets lagging watches share one read of the history's keys, so that each watch reads only
+// the revisions that concern it.
 type outlines struct {
 	history History
-	block   record.Revision // the length of a block; each begins at a multiple of it
+	length  record.Revision // the most revisions in an outline
 
-	mu     sync.Mutex // held while an outline is read, so that it is read once
-	blocks map[record.Revision]outline
-	bytes  int
+	mu         sync.Mutex // held while an outline is read, so that it is read once
+	byRevision []*outline // they don't overlap
+	byAge      []*outline
+	bytes      int
 }
 
+func newOutlines(history History, chunkRevisions int) *outlines {
+	length := min(max(chunkRevisions/outlinesPerChunk, 2), math.MaxUint16)
+	return &outlines{history: history, length: record.Revision(length)}
+}
+
+// An outline lists the keys that the revisions [from, to] have changed. It is immutable.
 type outline struct {
-	keys  []string // sorted
-	bytes int
-	dense bool // the keys were too many to keep
+	from, to record.Revision
+	keys     []changedKey // sorted
+	bytes    int
+	unknown  bool // the keys are too many, or can't be read
 }
 
-func (o outline) touches(s span) bool {
-	i, _ := slices.BinarySearch(o.keys, s.lo)
-	return o.dense || i < len(o.keys) && s.below(o.keys[i])
+type changedKey struct {
+	key string
+	// latest holds the key's last revisions, newest first. 1 stands for outline.from, and 0 for none.
+	latest [fewChanges]uint16
 }
 
-// narrow returns the first part of [from, to] that may have changed a key in s. The part is empty
-// if first exceeds last. Blocks that end after published are not complete yet.
-func (c *outlines) narrow(
-	ctx context.Context, s span, from, to, published record.Revision,
-) (first, last record.Revision) {
+// narrow returns the first part of [from, to] that may have changed a key in s. If there is none,
+// it returns to+1 and to. The revisions must be within o.
+func (o *outline) narrow(s span, from, to record.Revision) (first, last record.Revision) {
+	if o.unknown {
+		return from, to
+	}
+	first, changes := to+1, 0
+	i := sort.Search(len(o.keys), func(i int) bool { return o.keys[i].key >= s.lo })
+	for ; i < len(o.keys) && s.below(o.keys[i].key); i++ {
+		for _, offset := range o.keys[i].latest {
+			if rev := o.from + record.Revision(offset) - 1; rev >= from {
+				first = min(first, rev)
+				changes++
+			}
+		}
+		if changes >= fewChanges { // also if a key has earlier changes than the latest
+			return from, to
+		}
+	}
+	return first, min(first, to)
+}
+
+// at returns the outline that has the given revision. If that can't be read, every watch must try
+// for itself, and so learns whether its own revisions are compacted or damaged.
+func (c *outlines) at(ctx context.Context, rev, published record.Revision) *outline {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for from <= to {
-		start := from - from%c.block
-		end := start + c.block - 1
-		if end > published || c.of(ctx, start).touches(s) {
-			return from, min(to, end)
+	to := min(rev+c.length-1, published)
+	i := c.index(rev)
+	if i < len(c.byRevision) {
+		next := c.byRevision[i]
+		if next.from <= rev {
+			return next
 		}
-		from = end + 1
+		to = min(to, next.from-1)
 	}
-	return from, to
-}
-
-// of returns the outline of the block at start. If the block can't be read, every watch must try
-// for itself, and so learns whether its own revisions are compacted or damaged.
-func (c *outlines) of(ctx context.Context, start record.Revision) outline {
-	if o, ok := c.blocks[start]; ok {
-		return o
-	}
-	o, err := c.read(ctx, start)
+	o, err := readOutline(ctx, c.history, rev, to)
 	if err != nil {
-		return outline{dense: true}
+		return &outline{from: rev, to: to, unknown: true}
 	}
-	for c.bytes += o.bytes; c.bytes > allOutlineBytes; { // all watches end in the newest blocks
-		oldest := slices.Min(slices.Collect(maps.Keys(c.blocks)))
-		c.bytes -= c.blocks[oldest].bytes
-		delete(c.blocks, oldest)
+	c.byRevision = slices.Insert(c.byRevision, i, o)
+	c.byAge = append(c.byAge, o)
+	c.bytes += o.bytes
+	for c.bytes > allOutlineBytes {
+		c.evict()
 	}
-	c.blocks[start] = o
 	return o
 }
 
-func (c *outlines) read(ctx context.Context, start record.Revision) (outline, error) {
-	keys, bytes := map[string]bool{}, keyOverhead
-	from := max(start, c.history.CompactRevision(), 1)
-	err := c.history.ChangedKeys(ctx, from, start+c.block-1, func(key []byte) error {
-		if !keys[string(key)] {
-			keys[string(key)] = true
-			bytes += len(key) + keyOverhead
+// index returns the position in byRevision of the first outline that ends at rev or later.
+func (c *outlines) index(rev record.Revision) int {
+	return sort.Search(len(c.byRevision), func(i int) bool { return c.byRevision[i].to >= rev })
+}
+
+func (c *outlines) evict() {
+	oldest := c.byAge[0]
+	i := c.index(oldest.from)
+	c.byRevision = slices.Delete(c.byRevision, i, i+1)
+	c.byAge = slices.Delete(c.byAge, 0, 1)
+	c.bytes -= oldest.bytes
+}
+
+var errOutlineFull = errors.New("watch: the outline is full")
+
+// readOutline returns an outline of [from, to], or of its beginning.
+func readOutline(ctx context.Context, history History, from, to record.Revision) (*outline, error) {
+	o := &outline{from: from, to: to, bytes: outlineOverhead}
+	positions := map[string]int{}
+	err := history.ChangedKeys(ctx, from, to, func(rev record.Revision, key []byte) error {
+		i, known := positions[string(key)]
+		if !known {
+			if o.bytes+len(key) > maxOutlineBytes {
+				o.to = rev - 1
+				return errOutlineFull
+			}
+			i = len(o.keys)
+			o.keys = append(o.keys, changedKey{key: string(key)})
+			o.bytes += len(key) + keyOverhead
+			positions[o.keys[i].key] = i
 		}
-		if bytes > maxOutlineBytes {
-			return errManyKeys
-		}
+		latest := o.keys[i].latest[:]
+		copy(latest[1:], latest)
+		latest[0] = uint16(rev - from + 1)
 		return nil
 	})
-	if errors.Is(err, errManyKeys) {
-		return outline{dense: true, bytes: keyOverhead}, nil
+	switch {
+	case err != nil && !errors.Is(err, errOutlineFull):
+		return nil, err
+	case o.to < from:
+		return &outline{from: from, to: from, bytes: outlineOverhead, unknown: true}, nil
 	}
-	return outline{keys: slices.Sorted(maps.Keys(keys)), bytes: bytes}, err
+	slices.SortFunc(o.keys, func(a, b changedKey) int { return strings.Compare(a.key, b.key) })
+	return o, nil
 }

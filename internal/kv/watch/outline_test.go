@@ -2,14 +2,18 @@ package watch
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 func TestResumedWatchesShareTheirRead(t *testing.T) {
 	inBubble(t, Options{RingEvents: 1, ChunkRevisions: 100}, func(r *rig) {
-		for r.store.rev < 299 { // the last revision of the 30th block
+		for r.store.rev < 299 {
 			if r.store.rev == 154 {
 				r.write("quiet-7", "1")
 			}
@@ -26,8 +30,8 @@ func TestResumedWatchesShareTheirRead(t *testing.T) {
 			r.expect(s, want...)
 		}
 		synctest.Wait()
-		if r.store.outlined != 30 || len(r.store.calls) > 51 {
-			t.Errorf("read %d outlines and made %d reads of events, want 30 and at most 51",
+		if r.store.outlined != 30 || len(r.store.calls) != 1 {
+			t.Errorf("read %d outlines and made %d reads of events, want 30 and 1",
 				r.store.outlined, len(r.store.calls))
 		}
 	})
@@ -46,6 +50,39 @@ func TestOutlinesAreBounded(t *testing.T) {
 		synctest.Wait()
 		if got := r.hub.past.bytes; got > allOutlineBytes || got < allOutlineBytes/2 {
 			t.Errorf("the outlines take %d bytes, want a little under %d", got, allOutlineBytes)
+		}
+	})
+}
+
+// Whatever the order of the questions, no change is skipped, and a rare one is found exactly.
+func TestOutlinesNarrow(t *testing.T) {
+	inBubble(t, Options{}, func(r *rig) {
+		rng := rand.New(rand.NewPCG(1, 2))
+		changed := map[string][]record.Revision{}
+		for i := range 200 {
+			key := fmt.Sprint(rng.IntN(1 + rng.IntN(30)))
+			other := strings.Repeat("k", rng.IntN(maxOutlineBytes/8)) // ends outlines within a revision
+			r.write(key, "1", fmt.Sprint(other, "k", i), "1")
+			changed[key] = append(changed[key], r.store.rev)
+		}
+		past := newOutlines(r.store, 200)
+		for range 5000 {
+			key := fmt.Sprint(rng.IntN(30))
+			from := 1 + record.Revision(rng.IntN(200))
+			o := past.at(t.Context(), from, r.store.rev)
+			to := min(from+record.Revision(rng.IntN(20)), o.to)
+			s, _ := parseSpan([]byte(key), nil)
+			first, last := o.narrow(s, from, to)
+			i, _ := slices.BinarySearch(changed[key], from)
+			ahead := changed[key][i:]
+			switch {
+			case first < from || last < from || last > to || first > last+1:
+				t.Fatalf("[%d, %d], want a part of [%d, %d]", first, last, from, to)
+			case len(ahead) > 0 && ahead[0] < first:
+				t.Fatalf("[%d, %d] from %d, want no skipping of %v", first, last, from, ahead)
+			case len(ahead) < fewChanges && first <= last && (first != last || !slices.Contains(ahead, first)):
+				t.Fatalf("[%d, %d] from %d, want only the first of %v", first, last, from, ahead)
+			}
 		}
 	})
 }
