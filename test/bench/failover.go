@@ -33,9 +33,11 @@ type fault struct {
 	moved  bool // leadership moves first, so that Netsy's leading elector survives
 }
 
+var kill = fault{"is killed", signalWith(syscall.SIGKILL), false}
+
 var faults = []fault{
 	{"is killed after a handover", signalWith(syscall.SIGKILL), true},
-	{"is killed", signalWith(syscall.SIGKILL), false},
+	kill,
 	{"is paused", signalWith(syscall.SIGSTOP), false},
 	{"takes 1 s for each sync", delaySyncs, false},
 }
@@ -94,7 +96,7 @@ func measureFailover(ctx context.Context, b *builds, o options, r *results) erro
 			case err != nil:
 				cells = append(cells, r.fail("the leader of "+k.name+" "+f.what, err))
 			default:
-				cells = append(cells, fmt.Sprintf("%s (%s to %s)", outageText(median(took)), outageText(slices.Min(took)), outageText(slices.Max(took))))
+				cells = append(cells, spreadOf(took, outageText))
 			}
 		}
 		table.row(cells...)
@@ -115,6 +117,11 @@ func outageOf(ctx context.Context, b *builds, k kind, f fault) (time.Duration, e
 		return 0, err
 	}
 	defer t.end()
+	return t.outageAfter(ctx, b, f, &pb.PutRequest{Key: []byte("/registry/probe")})
+}
+
+// outageAfter injects a fault, and returns the time until a follower accepts the probe again.
+func (t *target) outageAfter(ctx context.Context, b *builds, f fault, probe *pb.PutRequest) (time.Duration, error) {
 	if f.moved {
 		if err := t.await(ctx, time.Minute, func(ctx context.Context) error { return t.moveLeader(ctx, 1) }); err != nil {
 			return 0, err
@@ -133,7 +140,7 @@ func outageOf(ctx context.Context, b *builds, k kind, f fault) (time.Duration, e
 	}
 	defer c.Close()
 	write := func(ctx context.Context) error {
-		_, err := pb.NewKVClient(c).Put(ctx, &pb.PutRequest{Key: []byte("/registry/probe")})
+		_, err := pb.NewKVClient(c).Put(ctx, probe)
 		return err
 	}
 	if err := t.await(ctx, time.Minute, write); err != nil {

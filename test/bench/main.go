@@ -54,6 +54,9 @@ type options struct {
 	pods, rate       int
 	period, patience time.Duration
 
+	recoveries      []string
+	events, watches int
+
 	largeMB, largePod         int
 	largeHistory, largeMemory int
 
@@ -103,11 +106,11 @@ func parse(args []string) (o options, err error) {
 	f.StringVar(&o.json, "json", "", "`file` for the samples of every round")
 	f.StringVar(&o.logs, "logs", "", "`directory` that keeps the members' logs, Netsy's at level info")
 	f.StringVar(&o.profiles, "profiles", "", "`directory` for profiles of Netsy's nodes; don't quote the figures of such a run")
-	f.StringVar(&o.programs, "programs", "", "`directory` of programs that need no building: netsy-node, netsyctl, etcd@3.7, t4, kine, versitygw, exemplar")
+	f.StringVar(&o.programs, "programs", "", "`directory` of programs that need no building: netsy-node, netsyctl, etcd@3.7, etcdutl@3.7, t4, kine, versitygw, exemplar")
 
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
 	names("peers", "stores to compare with (default etcd, and in most studies T4)", []string{etcdName, t4Name, kineName}, &o.peers)
-	f.StringVar(&o.beside, "beside", "", "kubernetes, failover, steady, speed, distant: `path` of another netsy-node to compare with")
+	f.StringVar(&o.beside, "beside", "", "kubernetes, failover, recovery, steady, speed, distant: `path` of another netsy-node to compare with")
 	numbers("nodes", "steady, speed, encryption, distant: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
 	number("keys", "steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
@@ -117,12 +120,16 @@ func parse(args []string) (o options, err error) {
 	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
 	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
 
-	names("stores", "kubernetes, failover: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
+	names("stores", "kubernetes, failover, recovery: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
 	names("phases", "kubernetes: phases (default all)", phaseNames(), &o.phases)
-	number("pods", "kubernetes: pods, with other objects in proportion (default 150000)", &o.pods)
+	number("pods", "kubernetes, recovery: pods, with any other objects in proportion (default 150000)", &o.pods)
 	number("rate", "kubernetes: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
 	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a profile in large (default 45s)")
 	f.DurationVar(&o.patience, "patience", 3*time.Minute, "kubernetes: by how much a phase may exceed the period; the fill may take twice this")
+
+	names("recoveries", "recovery: what to measure (default all)", recoveryNames, &o.recoveries)
+	number("events", "recovery: Events with leases (default 1000000)", &o.events)
+	number("watches", "recovery: watches that resume (default 3000)", &o.watches)
 
 	names("steps", "large: steps after the fill (default all)", largeStepNames(), &o.steps)
 	number("large-mb", "large: MB of pods, history included (default 30000)", &o.largeMB)
@@ -162,15 +169,18 @@ func (o *options) setDefaults() {
 	d := options{
 		keys: 100_000, duration: 1500 * time.Millisecond, rounds: 5, pods: fullPods, period: 45 * time.Second,
 		largeMB: 30_000, clusterKeys: 1_000_000, leases: 130_000, renewFor: 2 * time.Minute, wearFor: time.Minute,
+		events: 1_000_000, watches: 3000,
 	}
 	if o.quick {
 		d = options{
 			keys: 2000, duration: 200 * time.Millisecond, rounds: 2, pods: 1500, period: 2 * time.Second,
 			largeMB: 100, clusterKeys: 10_000, leases: 1300, renewFor: 2 * time.Second, wearFor: 3 * time.Second,
+			events: 10_000, watches: 300,
 		}
 	}
 	o.keys, o.size = cmp.Or(o.keys, d.keys), cmp.Or(o.size, 2048)
 	o.rate, o.period = cmp.Or(o.rate, defaultRate), cmp.Or(o.period, d.period)
+	o.events, o.watches = cmp.Or(o.events, d.events), cmp.Or(o.watches, d.watches)
 	o.updates = cmp.Or(o.updates, o.keys/5)
 	o.duration, o.rounds = cmp.Or(o.duration, d.duration), cmp.Or(o.rounds, d.rounds)
 	o.pods, o.largeMB = cmp.Or(o.pods, d.pods), cmp.Or(o.largeMB, d.largeMB)

@@ -36,6 +36,14 @@ func ratios[T number](a, b []T) string {
 	return fmt.Sprintf("%.2f (%.2f to %.2f)", median(rs), slices.Min(rs), slices.Max(rs))
 }
 
+// spreadOf returns the median of the rounds, with the lowest and the highest.
+func spreadOf(rounds []time.Duration, text func(time.Duration) string) string {
+	if len(rounds) == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%s (%s to %s)", text(median(rounds)), text(slices.Min(rounds)), text(slices.Max(rounds)))
+}
+
 // grouped returns a whole number with commas between the thousands.
 func grouped[T number](v T) string {
 	s := fmt.Sprintf("%.0f", float64(v))

@@ -97,6 +97,9 @@ func (o options) room() int64 {
 	if o.runs("kubernetes") { // four members with their logs, and a bucket
 		need = max(need, int64(o.pods)*150_000)
 	}
+	if o.runs("recovery") {
+		need = max(need, int64(o.pods)*50_000, int64(o.events)*8000)
+	}
 	if o.runs("cluster") {
 		need = max(need, o.cluster().room())
 	}

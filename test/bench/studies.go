@@ -12,6 +12,7 @@ type study struct {
 var studies = []study{
 	{"kubernetes", measureKubernetes},
 	{"failover", measureFailover},
+	{"recovery", measureRecovery},
 	{"steady", measureSteady},
 	{"speed", measureSpeed},
 	{"encryption", measureEncryption},
