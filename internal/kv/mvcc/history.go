@@ -115,7 +115,7 @@ type revisionEvents struct {
 
 // readEvents reads the events of one piece. The same transaction checks that the piece is not compacted.
 func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys keyRange, previous bool) (out []revisionEvents, next record.Revision, err error) {
-	err = s.read(ctx, "read events", func(tx *sql.Tx) error {
+	err = s.readConn(ctx, "read events", func(tx *sql.Conn) error {
 		if err := s.checkCompacted(ctx, tx, from); err != nil {
 			return err
 		}
@@ -153,7 +153,7 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 
 // recordsBefore maps each of p's records to the record that it superseded, if any. Once the superseded records add up
 // to pieceBytes, it truncates p at the next revision boundary.
-func recordsBefore(ctx context.Context, tx *sql.Tx, p *piece, compacted record.Revision) (map[*record.Record]*record.Record, error) {
+func recordsBefore(ctx context.Context, tx querier, p *piece, compacted record.Revision) (map[*record.Record]*record.Record, error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
 	before := map[*record.Record]*record.Record{}
@@ -257,7 +257,7 @@ func (s *Store) readConn(ctx context.Context, op string, fn func(*sql.Conn) erro
 		return sqlError(op, err)
 	}
 	defer conn.Close()
-	if _, err := conn.ExecContext(ctx, "BEGIN"); err != nil {
+	if _, err := conn.ExecContext(context.WithoutCancel(ctx), "BEGIN"); err != nil { // it never waits
 		return sqlError(op, err)
 	}
 	defer endRead(conn)
@@ -277,8 +277,8 @@ func endRead(conn *sql.Conn) {
 
 // checkCompacted returns ErrCompacted if rev is below the compaction revision that tx sees. Otherwise tx also sees
 // every record that rev needs.
-func (s *Store) checkCompacted(ctx context.Context, tx *sql.Tx, rev record.Revision) error {
-	stored, err := readDurable(ctx, tx)
+func (s *Store) checkCompacted(ctx context.Context, tx querier, rev record.Revision) error {
+	stored, err := readDurable(context.WithoutCancel(ctx), tx) // reading one row takes less than watching a context
 	if err != nil {
 		return err
 	}
