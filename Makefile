@@ -35,8 +35,8 @@ help: ## List the targets.
 build: ## Build the binaries into bin/.
 	go build -ldflags '$(LDFLAGS)' -o bin/ $(addprefix ./cmd/,$(BINARIES))
 
-dev: build ## Run a local cluster until Ctrl-C (NODES=1, DIR=dev-data).
-	@exec bin/netsyctl dev --nodes $(NODES) --dir $(DIR)
+dev: build ## Run a local cluster until Ctrl-C, and show a write and a read (NODES=1, DIR=dev-data).
+	@exec bin/netsyctl dev --demo --nodes $(NODES) --dir $(DIR)
 
 # make test skips these tests by name. They ignore -short, because the race detector's run uses that flag.
 LONG_TESTS := ^(TestStorm|TestManyConnections|TestRangeStreamIsRange|TestFollowRule|TestSorter|FuzzDamagedFile)$$

@@ -30,13 +30,14 @@ func TestDev(t *testing.T) {
 	go func() {
 		app := App()
 		app.Writer, app.ErrWriter = w, &complaints
-		err := app.RunContext(ctx, []string{"netsyctl", "dev", "--dir", dir, "--client-port", "0", "--peer-port", "0",
+		err := app.RunContext(ctx, []string{"netsyctl", "dev", "--demo", "--dir", dir, "--client-port", "0", "--peer-port", "0",
 			"--health-port", strconv.Itoa(taken.Addr().(*net.TCPAddr).Port)})
 		w.Close()
 		ended <- err
 	}()
-	lines, page := 0, ""
+	lines, page, read := 0, "", false
 	for out := bufio.NewScanner(r); out.Scan(); lines++ {
+		read = read || strings.HasSuffix(out.Text(), `-> "world"`)
 		if rest, ok := strings.CutPrefix(out.Text(), "Status page:"); ok {
 			page = strings.TrimSpace(rest)
 		}
@@ -59,6 +60,9 @@ func TestDev(t *testing.T) {
 			t.Errorf("netsyctl status:\n%s", s)
 		}
 		stop()
+	}
+	if !read {
+		t.Error("the demo read nothing, want the value that it wrote")
 	}
 	if err := <-ended; err != nil || complaints.Len() > 0 || page == "" || lines > 24 {
 		t.Errorf("%d lines, page %q, %v\n%s", lines, page, err, complaints.String())

@@ -46,6 +46,7 @@ data persists in --dir.
 			&cli.IntFlag{Name: "peer-port", Value: 2381, Usage: "port for traffic between nodes"},
 			&cli.IntFlag{Name: "health-port", Value: 8080, Usage: "port for the status page, health and metrics; a free one is used if it is taken; 0 disables it"},
 			flags.AnyCase(&cli.StringFlag{Name: "etcd-api", Value: string(etcdapi.ProfileEtcd), Usage: "etcd (for etcdctl, too) or kubernetes (for kube-apiserver)"}),
+			&cli.BoolFlag{Name: "demo", Usage: "show a write and a read of the key /demo/hello; needs --etcd-api etcd"},
 			command.MasterKeyFlag(),
 			flags.AnyCase(&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "trace, debug, info, warn or error"}),
 		},
@@ -84,6 +85,11 @@ func runDev(c *command.Call) (command.Result, error) {
 	env := filepath.Join(dir, "env")
 	if err := os.WriteFile(env, []byte(environment(cluster)), 0o644); err != nil {
 		return nil, errors.Join(err, cluster.Close())
+	}
+	if c.Bool("demo") {
+		if err := demonstrate(ctx, out, cluster); err != nil { // the data may have users, or a full quota
+			fmt.Fprintln(c.Stderr, "warning: the demo's request failed:", err)
+		}
 	}
 	printUse(out, cluster, env)
 	select {
