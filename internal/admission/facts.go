@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -46,7 +46,7 @@ func explain(v verdict, st objectstore.Store, dir string) string {
 	switch v {
 	case refuseHistory:
 		return fmt.Sprintf("the bucket holds another history: %s does not match the data in %s. %s. "+
-			"If the bucket was emptied, keep the directory, and see %s", st, dir, otherBucket, text.Command("netsyctl", "status", "--data-dir", dir))
+			"If the bucket was emptied, keep the directory, and see %s", st, dir, otherBucket, advice.Netsyctl("status", "--data-dir", dir))
 	case refuseEtcdFiles:
 		return fmt.Sprintf("%s holds etcd's data, which a node doesn't read, and an empty cluster would begin in %s. "+
 			"Import a snapshot of etcd first (see netsyctl import etcd --help); or, to begin empty, name another data directory", member, st)

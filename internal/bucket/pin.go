@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -121,5 +122,6 @@ func FindPin(ctx context.Context, st objectstore.Store, name string) (Pin, error
 			return p, nil
 		}
 	}
-	return Pin{}, fmt.Errorf("%w: %q; netsyctl pin list shows the pins of %s", ErrPinNotFound, name, st)
+	return Pin{}, advice.Errorf("%w: %q; %s shows the pins of %s",
+		ErrPinNotFound, name, advice.Netsyctl("pin", "list"), st)
 }

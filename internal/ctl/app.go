@@ -19,7 +19,9 @@ import (
 )
 
 // App assembles the commands. Running it returns errors to the caller and never exits the process.
-func App() Program {
+func App() Program { return assemble(commandTree()) }
+
+func assemble(commands []*command.Spec) Program {
 	app := &cli.App{
 		Name:  "netsyctl",
 		Usage: "administer Netsy clusters",
@@ -30,7 +32,6 @@ func App() Program {
   netsyctl diff --bucket s3://name/prefix --since "1h ago"   see what has changed
 
 Each command's --help has examples. Flags can go anywhere. --at takes a point in time, --into a destination.`,
-		Commands:              commandTree(),
 		CustomAppHelpTemplate: programHelp,
 		Flags:                 []cli.Flag{&cli.StringFlag{Name: "bucket", Usage: "the cluster's bucket; or set NETSY_BUCKET"}},
 		Version:               version.Get().String(),
@@ -41,6 +42,9 @@ Each command's --help has examples. Flags can go anywhere. --at takes a point in
 		OnUsageError:          usageError,
 		ExitErrHandler:        func(*cli.Context, error) {},
 		Action:                noCommand,
+	}
+	for _, c := range commands {
+		app.Commands = append(app.Commands, c.CLI())
 	}
 	prepare(app.Commands)
 	return Program{app}

@@ -3,8 +3,6 @@ package ctl
 import (
 	"slices"
 
-	"github.com/urfave/cli/v2"
-
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
 	"github.com/netsy-io/netsy/internal/ctl/certcmd"
@@ -18,7 +16,7 @@ import (
 )
 
 // commandTree returns the top-level commands in the order of the help.
-func commandTree() []*cli.Command {
+func commandTree() []*command.Spec {
 	return slices.Concat(
 		under("Monitor",
 			monitorcmd.Status(), monitorcmd.Top(), monitorcmd.Cost()),
@@ -45,11 +43,9 @@ func commandTree() []*cli.Command {
 	)
 }
 
-func under(heading string, specs ...*command.Spec) (commands []*cli.Command) {
-	for _, s := range specs {
-		c := s.CLI()
+func under(heading string, commands ...*command.Spec) []*command.Spec {
+	for _, c := range commands {
 		c.Category = heading
-		commands = append(commands, c)
 	}
 	return commands
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -46,7 +47,7 @@ func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
 	}
 	return refusal("the data is in %s, which has served as the bucket, and %s holds no cluster. Keep the data directory. If the member "+
 		"has never run, start it once without NETSY_BUCKET. Move the data with: %s. Then start the member again", own, p.Cluster.Storage.URL(),
-		text.Command("netsyctl", "cluster", "move", "--bucket", own, "--into", bucketURL(p)))
+		advice.Netsyctl("cluster", "move", "--bucket", own, "--into", bucketURL(p)))
 }
 
 func refusal(format string, args ...any) error {
@@ -69,7 +70,7 @@ func bucketURL(p *config.Process) string {
 func adviseImport(ctx context.Context, c *etcdflags.Config, member string) string {
 	p := c.Process
 	command := func(target ...string) string {
-		words := []string{"netsyctl", "import", "etcd", "--snapshot", filepath.Join(member, "snap", "db"), "--skip-hash-check"}
+		words := advice.Netsyctl("import", "etcd", "--snapshot", filepath.Join(member, "snap", "db"), "--skip-hash-check")
 		if key := p.Cluster.Encryption.Key; key != "" {
 			words = append(words, "--encryption-key", key)
 		}

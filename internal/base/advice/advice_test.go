@@ -33,7 +33,8 @@ func TestComplete(t *testing.T) {
 		if want := strings.ReplaceAll(marked, "@", ""); err.Error() != want {
 			t.Errorf("without a target: got %q, want %q", err, want)
 		}
-		got := Fixed("--bucket", "/b").Complete(err)
+		target := Fixed("--bucket", "/b")
+		got := target.Complete(target.Complete(err))
 		want := strings.ReplaceAll(marked, "@", " --bucket /b")
 		if got.Error() != want || !errors.Is(got, io.EOF) {
 			t.Errorf("got %q, want %q wrapping EOF", got, want)

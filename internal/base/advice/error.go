@@ -6,7 +6,14 @@ import (
 	"strings"
 )
 
-// Errorf is like fmt.Errorf, but keeps the Commands among args for Target.Message.
+// Error is an error that suggests commands.
+type Error interface {
+	error
+	// Advise returns the error's text, with its commands formatted by t.
+	Advise(t Target) string
+}
+
+// Errorf is like fmt.Errorf, but returns an Error that suggests the Commands among args.
 func Errorf(format string, args ...any) error {
 	return &advisedError{fmt.Errorf(format, args...), format, args}
 }
@@ -19,17 +26,20 @@ type advisedError struct {
 
 func (e *advisedError) Unwrap() error { return e.error }
 
-// Message returns the text of err, with the target's flags in each command that was given to
-// Errorf for err or for an error that it wraps.
-func (t Target) Message(err error) string {
-	if e, ok := err.(*advisedError); ok {
-		args := slices.Clone(e.args)
-		for i, arg := range args {
-			if c, ok := arg.(Command); ok {
-				args[i] = t.Line(c)
-			}
+func (e *advisedError) Advise(t Target) string {
+	args := slices.Clone(e.args)
+	for i, arg := range args {
+		if c, ok := arg.(Command); ok {
+			args[i] = t.Line(c)
 		}
-		err = fmt.Errorf(e.format, args...)
+	}
+	return t.Message(fmt.Errorf(e.format, args...))
+}
+
+// Message returns the text of err, with the target's flags in the commands of each Error in it.
+func (t Target) Message(err error) string {
+	if e, ok := err.(Error); ok {
+		return e.Advise(t)
 	}
 	var message strings.Builder
 	rest := err.Error()
@@ -67,10 +77,12 @@ func reworded(err error, text string) error {
 	return &rewordedError{err, text}
 }
 
+// rewordedError has a text whose commands are complete.
 type rewordedError struct {
 	cause error
 	text  string
 }
 
-func (e *rewordedError) Error() string { return e.text }
-func (e *rewordedError) Unwrap() error { return e.cause }
+func (e *rewordedError) Error() string        { return e.text }
+func (e *rewordedError) Unwrap() error        { return e.cause }
+func (e *rewordedError) Advise(Target) string { return e.text }

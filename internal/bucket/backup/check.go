@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -91,8 +92,9 @@ func (c *Copier) Prove(ctx context.Context) error {
 	for _, d := range r.Damaged {
 		keys = append(keys, d.Key)
 	}
-	return fmt.Errorf("the copy in %s can't be restored (missing or damaged there: %s): run netsyctl bucket snapshot create, "+
-		"and then this command again; or name an empty prefix", c.o.Copy, strings.Join(keys, ", "))
+	return advice.Errorf("the copy in %s can't be restored (missing or damaged there: %s): run %s, "+
+		"and then this command again; or name an empty prefix",
+		c.o.Copy, strings.Join(keys, ", "), advice.Netsyctl("bucket", "snapshot", "create"))
 }
 
 // keepChecking checks the copy until ctx is cancelled. If the copy can't be restored, all missing objects are copied

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -349,6 +350,6 @@ func (s *session) skipToSnapshot(ctx context.Context, broken error) error {
 		s.o.Logger.Info("the copy continues from a snapshot", "event", logevent.BackupSkipped, "after", from.Revision, "revision", f.Revision, "reason", broken)
 		return nil
 	}
-	return fmt.Errorf("%w; the copy is intact up to revision %d, and copying resumes once the source is repaired or has a newer snapshot: "+
-		"see netsyctl bucket verify", broken, from.Revision)
+	return advice.Errorf("%w; the copy is intact up to revision %d, and copying resumes once the source is repaired or has a newer snapshot: "+
+		"see %s", broken, from.Revision, advice.Netsyctl("bucket", "verify"))
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
@@ -196,8 +197,9 @@ func (m *Mover) retire(ctx context.Context, move registry.Move) (c registry.Clus
 		case err == nil && c.Durability.Mode == registry.ModeObjectStorage:
 			continue
 		case time.Since(began) > uploadWait:
-			return c, at, errors.Join(fmt.Errorf("%w after %v: a Primary of this version must be running (see netsyctl status); "+
-				"upgrade earlier versions first, or stop them gracefully, which uploads everything", registry.ErrNotUploaded, uploadWait), err)
+			return c, at, errors.Join(advice.Errorf("%w after %v: a Primary of this version must be running (see %s); "+
+				"upgrade earlier versions first, or stop them gracefully, which uploads everything",
+				registry.ErrNotUploaded, uploadWait, advice.Netsyctl("status")), err)
 		case !told:
 			told = true
 			m.Step("waiting up to 30 s for the Primary to upload all acknowledged writes; the cluster keeps running")

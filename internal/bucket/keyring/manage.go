@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -83,7 +84,8 @@ func (r *Ring) Stage(ctx context.Context) (id datafile.KeyID, err error) {
 	err = r.update(ctx, func(d *draft) error {
 		switch id = own; {
 		case !d.Encrypting():
-			return errors.New("encryption has not begun, so there is no data key to replace: netsyctl encryption list shows the reason")
+			return advice.Errorf("encryption has not begun, so there is no data key to replace: %s shows the reason",
+				advice.Netsyctl("encryption", "list"))
 		case d.DataKey(own) != nil:
 			return errNoChange
 		case !d.Next.IsZero() && !d.DataKey(d.Next).Exposed:

@@ -3,8 +3,8 @@ package keyring
 import (
 	"context"
 	"errors"
-	"fmt"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/keyring/kms"
 )
 
@@ -42,8 +42,9 @@ func (p plugin) Unwrap(ctx context.Context, w Wrapped) ([]byte, error) {
 		return nil, err
 	}
 	if secret, err = p.client.Decrypt(ctx, text); errors.Is(err, kms.ErrRefused) {
-		return nil, fmt.Errorf("%w: the plugin has the key %q, and %w; if the key's version was changed in the plugin, "+
-			"set the old version again until netsyctl encryption add has added the new one (docs/encryption.md)", ErrWrongKey, own, err)
+		return nil, advice.Errorf("%w: the plugin has the key %q, and %w; if the key's version was changed in the plugin, "+
+			"set the old version again until %s has added the new one (docs/encryption.md)",
+			ErrWrongKey, own, err, advice.Netsyctl("encryption", "add"))
 	}
 	return secret, err
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -117,7 +118,8 @@ func mayCancel(files traces, holders []Holder) error {
 	case files.encrypted != "":
 		return fmt.Errorf("%s %w: %s is encrypted. To go back to plain files, use netsyctl restore with --into-plain", Key, ErrNeeded, files.encrypted)
 	case files.damaged != "":
-		return fmt.Errorf("%s %w: %s is damaged, and may be encrypted. See netsyctl bucket verify", Key, ErrNeeded, files.damaged)
+		return advice.Errorf("%s %w: %s is damaged, and may be encrypted. See %s",
+			Key, ErrNeeded, files.damaged, advice.Netsyctl("bucket", "verify"))
 	case len(holders) > 0:
 		return fmt.Errorf("%s %w by %s: stop each, or restart it without the key. A process that was killed counts for up to %d minutes, "+
 			"or until you delete its object in %s", Key, ErrNeeded, names(holders), holderExpiry/time.Minute, bucket.KeyHolderPrefix)
@@ -182,7 +184,8 @@ func mayRetireData(d *Document, id datafile.KeyID, holders []Holder, use Use) er
 	case !d.Encrypting() || id.IsZero() && d.EncryptedFrom == 0:
 		return fmt.Errorf("%s %w: encryption has not begun yet", what, ErrNeeded)
 	case id == d.Active:
-		return fmt.Errorf("%s %w: it encrypts new files; run netsyctl encryption rotate first", what, ErrNeeded)
+		return advice.Errorf("%s %w: it encrypts new files; run %s first",
+			what, ErrNeeded, advice.Netsyctl("encryption", "rotate"))
 	case id == d.Next && !id.IsZero():
 		return fmt.Errorf("%s %w: it is about to encrypt new files", what, ErrNeeded)
 	case len(lagging) > 0:

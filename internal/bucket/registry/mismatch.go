@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -123,14 +124,16 @@ func (k Mismatch) Cause() string {
 }
 
 // Rescue returns recovery instructions for the operator.
-func (k Mismatch) Rescue() string {
+func (k Mismatch) Rescue(t advice.Target) string {
+	fix := t.Netsyctl("cluster", "recover")
 	switch k {
 	case MismatchOther:
-		return "check storage in the cluster file; if the nodes' data is right: netsyctl cluster recover; if the bucket is, move the data directory away"
+		return "check storage in the cluster file; if the nodes' data is right: " + fix +
+			"; if the bucket is, move the data directory away"
 	case MismatchShort:
-		return "start all nodes, and the next Primary uploads what is missing; if one is permanently lost: netsyctl cluster recover"
+		return "start all nodes, and the next Primary uploads what is missing; if one is permanently lost: " + fix
 	}
-	return "keep the data directories; put the bucket's newest version back, or rebuild it from the nodes: netsyctl cluster recover"
+	return "keep the data directories; put the bucket's newest version back, or rebuild it from the nodes: " + fix
 }
 
 // MismatchError reports that a bucket contradicts the state that a process saw earlier. It persists until an operator
@@ -145,6 +148,9 @@ func Mismatchf(k Mismatch, format string, args ...any) *MismatchError {
 	return &MismatchError{Kind: k, Detail: fmt.Sprintf(format, args...)}
 }
 
-func (e *MismatchError) Error() string {
-	return e.Kind.Cause() + ": " + e.Detail + "; " + e.Kind.Rescue()
+func (e *MismatchError) Error() string { return e.Advise(nil) }
+
+// Advise implements advice.Error.
+func (e *MismatchError) Advise(t advice.Target) string {
+	return e.Kind.Cause() + ": " + e.Detail + "; " + e.Kind.Rescue(t)
 }

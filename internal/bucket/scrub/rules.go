@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -97,7 +98,8 @@ type logEnd struct {
 }
 
 // ErrShort means that the newest chunks are missing, which a snapshot can't repair.
-var ErrShort = errors.New("the log ends earlier than it did, as in a bucket that was rolled back: see netsyctl status")
+var ErrShort = advice.Errorf("the log ends earlier than it did, as in a bucket that was rolled back: see %s",
+	advice.Netsyctl("status"))
 
 var (
 	errNoPlace = errors.New("the log has no chunk after the newest snapshot, so a new snapshot would have the same revision: write any key, and try again")

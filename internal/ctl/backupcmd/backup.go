@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -111,15 +112,15 @@ func runBackup(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := backupResult{o.Source.String(), o.Copy.String(), result, append(past.OnNodesOnly(cluster, "back up"), DamagedWarnings(result)...)}
-	c.CompleteAll(shown.Warnings)
+	shown := backupResult{o.Source.String(), o.Copy.String(), result, append(past.OnNodesOnly(c.Advice, cluster, "back up"), DamagedWarnings(c.Advice, result)...)}
 	return &shown, nil
 }
 
 // DamagedWarnings names the objects that a copy had to skip.
-func DamagedWarnings(r backup.Result) (warnings []string) {
+func DamagedWarnings(t advice.Target, r backup.Result) (warnings []string) {
 	for _, key := range r.Damaged {
-		warnings = append(warnings, key+" is damaged in the source, and was not copied: see netsyctl bucket verify")
+		warnings = append(warnings, key+" is damaged in the source, and was not copied: see "+
+			t.Netsyctl("bucket", "verify"))
 	}
 	return warnings
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -47,7 +48,7 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), dir: c.TempDir()}
+	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), advice: c.Advice, dir: c.TempDir()}
 	to, doubts, err := ex.revisionAt(c.Context, at)
 	if err != nil {
 		return nil, err
@@ -57,7 +58,6 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	result.Warnings = append(result.Warnings, doubts...)
-	c.CompleteAll(result.Warnings)
 	return &result, nil
 }
 
@@ -66,7 +66,8 @@ type etcdExport struct {
 	*command.Bucket
 	*past.Reader
 	*command.Progress
-	dir string
+	advice advice.Target
+	dir    string
 }
 
 // ExportResult is the output of export etcd.
@@ -94,7 +95,7 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 		return result, err
 	}
 	if to == 0 && !read.FromNode {
-		result.Warnings = past.OnNodesOnly(cluster, "export")
+		result.Warnings = past.OnNodesOnly(ex.advice, cluster, "export")
 	}
 	if cluster.Encrypted || encryption.Begun(ex.Store) {
 		result.Warnings = append(result.Warnings, "the bucket is encrypted, but this file is not: it shows every key, value and password hash")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/past"
@@ -82,7 +83,8 @@ func runExportKeys(c *command.Call) (_ command.Result, err error) {
 	out := exportedKeys{File: path, At: state.Read.At, Keys: state.Len(), Warnings: append(state.Warnings, past.Warnings(state.Read)...)}
 	c.WarnLast(out.Warnings)
 	if out.Keys == 0 {
-		return nil, fmt.Errorf("%v has no keys at %s: netsyctl du shows which prefixes and namespaces there are", sel, table.Point(out.At))
+		return nil, advice.Errorf("%v has no keys at %s: %s shows which prefixes and namespaces there are",
+			sel, table.Point(out.At), advice.Netsyctl("du"))
 	}
 	c.Progress.Step("writing %s to %s", text.Plural(out.Keys, "key"), path)
 	d, err := state.Export(c.Context, dir)

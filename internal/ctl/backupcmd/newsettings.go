@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 )
 
@@ -13,7 +13,7 @@ func setInNewBucket(flags []string, values ...string) string {
 	if flags == nil {
 		flags = []string{"--bucket", "NEW-BUCKET"}
 	}
-	return text.Command(slices.Concat([]string{"netsyctl", "config", "set"}, flags, values)...)
+	return slices.Concat(advice.Netsyctl("config", "set"), flags, values).String()
 }
 
 // settingsNotCarried is the advice for a cluster that is seeded from something other than a bucket.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
@@ -82,6 +83,7 @@ func intoFlags() []cli.Flag {
 // restoreJob holds the state of a restore command.
 type restoreJob struct {
 	*command.Progress
+	advice    advice.Target
 	source    objectstore.Store
 	clusterID string // the source's id; if empty, it is read from cluster.json
 	tail      replay.Tail
@@ -131,7 +133,7 @@ func runRestore(c *command.Call) (command.Result, error) {
 	if err := noArgsAfterBump(c); err != nil {
 		return nil, err
 	}
-	r := restoreJob{Progress: c.Progress, dir: c.TempDir()}
+	r := restoreJob{Progress: c.Progress, advice: c.Advice, dir: c.TempDir()}
 	to, err := restoreTarget(c)
 	if err != nil {
 		return nil, err
@@ -162,8 +164,7 @@ func runRestore(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	r.jump.warn(c, result.JumpedTo)
-	c.CompleteAll(result.Warnings)
-	if result.file && len(r.into.settings.Values) > 0 { // its command is for the new bucket
+	if result.file && len(r.into.settings.Values) > 0 {
 		result.Warnings = append(result.Warnings, settingsNotInFile(r.into.settings))
 	}
 	return &result, nil
@@ -284,7 +285,7 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 	case atEnd && unknown != nil:
 		result.Warnings = []string{"it is unknown whether the bucket has all acknowledged writes: " + unknown.Error()}
 	case atEnd:
-		result.Warnings = past.OnNodesOnly(cluster, "restore")
+		result.Warnings = past.OnNodesOnly(r.advice, cluster, "restore")
 	}
 	result.Warnings = append(result.Warnings, made.Warnings...)
 	switch paths := slices.Sorted(maps.Keys(r.into.settings.Values)); {
@@ -397,7 +398,8 @@ func (r *RestoreResult) Table(w io.Writer) {
 		table.Row(w, "encrypted", r.Encrypted)
 	}
 	if len(r.Settings) > 0 {
-		table.Row(w, "settings", text.Plural(len(r.Settings), "value")+" inherited from the source: see netsyctl config show")
+		table.Row(w, "settings", text.Plural(len(r.Settings), "value")+" inherited from the source: see "+
+			advice.Netsyctl("config", "show").String())
 	}
 	if r.Key != "" {
 		table.Row(w, "next", nextStep(r.Key, r.file, r.Encrypted != ""))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
@@ -240,7 +241,8 @@ func (l *LogOutput) verdict() error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("%s: %s in the chain; see netsyctl bucket verify", l.Store, text.Plural(bad, "fault"))
+		return advice.Errorf("%s: %s in the chain; see %s",
+			l.Store, text.Plural(bad, "fault"), advice.Netsyctl("bucket", "verify"))
 	}
 	return nil
 }

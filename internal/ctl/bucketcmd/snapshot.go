@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -117,7 +118,8 @@ func (l *SnapshotsOutput) verdict() error {
 		}
 	}
 	if bad > 0 {
-		return fmt.Errorf("%s: %s damaged; see netsyctl bucket verify", l.Store, text.Plural(bad, "snapshot"))
+		return advice.Errorf("%s: %s damaged; see %s",
+			l.Store, text.Plural(bad, "snapshot"), advice.Netsyctl("bucket", "verify"))
 	}
 	return nil
 }
@@ -190,7 +192,7 @@ func (m *SnapshotResult) create(ctx context.Context, b *command.Bucket, dir stri
 	})
 	switch {
 	case errors.Is(err, snapshot.ErrBase):
-		return fmt.Errorf("%w: netsyctl bucket verify shows the next step", err)
+		return advice.Errorf("%w: %s shows the next step", err, advice.Netsyctl("bucket", "verify"))
 	case err != nil:
 		return err
 	}
@@ -260,7 +262,8 @@ func snapshotArg(c *command.Call) (record.Revision, error) {
 	arg := c.Arg()
 	n, err := strconv.ParseInt(arg, 10, 64)
 	if err != nil || n < 1 {
-		return 0, command.WrongUse("REVISION must be the revision of a snapshot (got %q; see netsyctl bucket snapshot list)", arg)
+		return 0, command.WrongUse("REVISION must be the revision of a snapshot (got %q; see %s)",
+			arg, advice.Netsyctl("bucket", "snapshot", "list"))
 	}
 	return record.Revision(n), nil
 }
@@ -288,7 +291,8 @@ func verifySnapshots(ctx context.Context, st objectstore.Store, only record.Revi
 		list.Snapshots = append(list.Snapshots, s)
 	}
 	if only != 0 && len(list.Snapshots) == 0 {
-		return nil, fmt.Errorf("%s: there is no snapshot at revision %d (see netsyctl bucket snapshot list)", st, only)
+		return nil, advice.Errorf("%s: there is no snapshot at revision %d (see %s)",
+			st, only, advice.Netsyctl("bucket", "snapshot", "list"))
 	}
 	return list, nil
 }

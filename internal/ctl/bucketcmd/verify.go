@@ -47,14 +47,16 @@ func runVerify(c *command.Call, b *command.Bucket) (command.Result, error) {
 	p.Step("reading %s", b.Store)
 	spool := replay.NewSpool(b.Store, "") // damage makes it start over
 	defer spool.Discard()
-	r, err := verify.Run(c.Context, verify.Options{Store: spool, ClusterID: b.ClusterID, NeedsData: true, Recent: c.Bool("recent"), Progress: func(at verify.Progress) {
-		p.At("bytes", at.Bytes, at.OfBytes)
-	}})
+	r, err := verify.Run(c.Context, verify.Options{
+		Store:     spool,
+		ClusterID: b.ClusterID,
+		NeedsData: true,
+		Recent:    c.Bool("recent"),
+		Advice:    c.Advice,
+		Progress:  func(at verify.Progress) { p.At("bytes", at.Bytes, at.OfBytes) },
+	})
 	if err != nil {
 		return nil, err
-	}
-	for i := range r.Findings {
-		r.Findings[i].Next = c.Advice.Relayed(r.Findings[i].Next)
 	}
 	shown := VerifyOutput{Store: b.Store.String(), Intact: r.Intact(), Report: r}
 	if r.Count(verify.Error) > 0 {

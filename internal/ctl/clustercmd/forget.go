@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/table"
@@ -51,7 +52,8 @@ type forgotten struct {
 func forget(ctx context.Context, b *command.Bucket, id string, ask clusterview.Ask) (registry.Node, error) {
 	n, err := b.Registry.Node(ctx, id)
 	if errors.Is(err, registry.ErrNotFound) {
-		return n, fmt.Errorf("%w: %q isn't registered (see netsyctl cluster show)", err, id)
+		return n, advice.Errorf("%w: %q isn't registered (see %s)",
+			err, id, advice.Netsyctl("cluster", "show"))
 	}
 	if err != nil {
 		return n, err

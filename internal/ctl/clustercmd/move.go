@@ -83,8 +83,7 @@ func runMove(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Warnings = backupcmd.DamagedWarnings(m.Result())
-	c.CompleteAll(r.Warnings)
+	r.Warnings = backupcmd.DamagedWarnings(c.Advice, m.Result())
 	return &r, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
@@ -121,7 +122,7 @@ func setQuota(c *command.Call, b *command.Bucket, primary *clusterview.Node, q c
 	case codes.Unimplemented:
 		return fmt.Errorf("%s runs a version without quotas for roles: upgrade all nodes first", primary.NodeID)
 	default:
-		return fmt.Errorf("%s refuses: %s", primary.NodeID, s.Message())
+		return fmt.Errorf("%s refuses: %s", primary.NodeID, c.Advice.Relayed(s.Message()))
 	}
 }
 
@@ -142,7 +143,8 @@ func readQuotas(c *command.Call) (*command.Bucket, []clusterview.RoleQuota, *clu
 	i := slices.IndexFunc(v.Nodes, func(n clusterview.Node) bool { return n.Primary })
 	switch {
 	case i < 0 || v.Nodes[i].State == nil:
-		return nil, nil, nil, errors.New("there is no Primary that answers: check netsyctl status")
+		return nil, nil, nil, advice.Errorf("there is no Primary that answers: check %s",
+			advice.Netsyctl("status"))
 	case v.Users == nil:
 		return nil, nil, nil, errors.New("there are no users and roles: docs/users.md explains how to create a tenant")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -65,7 +66,7 @@ func runRecover(c *command.Call, b *command.Bucket) (command.Result, error) {
 	}
 	switch plan, err := o.RebuildPlan(); {
 	case err != nil:
-		return nil, err
+		return nil, c.Advice.RelayedError(err)
 	case plan != nil:
 		return rebuild(c, b, plan)
 	}
@@ -154,9 +155,11 @@ func giveUpVoters(c *command.Call, b *command.Bucket, found []findings.Finding) 
 	done, err := recovery.Recover(c.Context, b.Registry, f)
 	switch {
 	case errors.Is(err, registry.ErrConflict):
-		return nil, fmt.Errorf("%w: it was changed concurrently; check netsyctl cluster show, and run the command again if the epoch is still %d", err, f.Cluster.Epoch)
+		return nil, advice.Errorf("%w: it was changed concurrently; check %s, and run the command again if the epoch is still %d",
+			err, advice.Netsyctl("cluster", "show"), f.Cluster.Epoch)
 	case errors.Is(err, registry.ErrUnknownOutcome):
-		return nil, fmt.Errorf("%w: check netsyctl cluster show, and run the command again if the epoch is still %d", err, f.Cluster.Epoch)
+		return nil, advice.Errorf("%w: check %s, and run the command again if the epoch is still %d",
+			err, advice.Netsyctl("cluster", "show"), f.Cluster.Epoch)
 	case err != nil:
 		return nil, err
 	}

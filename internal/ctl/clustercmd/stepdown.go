@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/table"
@@ -91,13 +92,14 @@ func runHandOver(c *command.Call) (command.Result, error) {
 func explainHandOver(c *command.Call, err error) error {
 	switch {
 	case errors.Is(err, transfer.ErrNobody):
-		return fmt.Errorf("%w: check netsyctl status and the elector's log", err)
+		return advice.Errorf("%w: check %s and the elector's log", err, advice.Netsyctl("status"))
 	case errors.Is(err, transfer.ErrUnknown):
-		return fmt.Errorf("%w: check netsyctl status", err)
+		return advice.Errorf("%w: check %s", err, advice.Netsyctl("status"))
 	case c.Context.Err() != nil && err != nil:
-		return fmt.Errorf("%w (interrupted: the Primary may have stepped down; check netsyctl status)", err)
+		return advice.Errorf("%w (interrupted: the Primary may have stepped down; check %s)",
+			err, advice.Netsyctl("status"))
 	}
-	return err
+	return c.Advice.RelayedError(err) // it may quote why a node is unfit
 }
 
 func handOverTable(w io.Writer, r *transfer.Result) {

@@ -3,8 +3,8 @@ package command
 import (
 	"context"
 	"errors"
-	"fmt"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -24,11 +24,12 @@ func (b *Bucket) ReadCluster(ctx context.Context) (registry.Cluster, error) {
 func (b *Bucket) ExplainNotFound(ctx context.Context, err error) error {
 	if errors.Is(err, registry.ErrNotFound) {
 		if marker, _ := backup.ReadMarker(ctx, b.Store); marker != nil {
-			return fmt.Errorf("%s holds a copy of %s, and no cluster: netsyctl status shows the next step",
-				b.Store, marker.Source)
+			return advice.Errorf("%s holds a copy of %s, and no cluster: %s shows the next step",
+				b.Store, marker.Source, advice.Netsyctl("status"))
 		}
-		return fmt.Errorf("%w: cluster.json: no elector has initialized %s: check storage in the cluster file or --bucket, or start the cluster; "+
-			"if the bucket was emptied, netsyctl status shows the next step", registry.ErrNotFound, b.Store)
+		return advice.Errorf("%w: cluster.json: no elector has initialized %s: check storage in the cluster file or --bucket, or start the cluster; "+
+			"if the bucket was emptied, %s shows the next step",
+			registry.ErrNotFound, b.Store, advice.Netsyctl("status"))
 	}
 	return err
 }

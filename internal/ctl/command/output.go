@@ -61,13 +61,6 @@ func (c *Call) WarnLast(warnings []string) {
 
 func (c *Call) printWarnings() {
 	for _, warning := range c.warnings {
-		fmt.Fprintln(c.Stderr, "warning:", c.Advice.Relayed(text.Printable(warning)))
-	}
-}
-
-// CompleteAll adds the target's flags to the commands suggested in each warning.
-func (c *Call) CompleteAll(warnings []string) {
-	for i := range warnings {
-		warnings[i] = c.Advice.Relayed(warnings[i])
+		fmt.Fprintln(c.Stderr, "warning:", text.Printable(warning))
 	}
 }

@@ -17,6 +17,7 @@ import (
 type Spec struct {
 	Name        string
 	Aliases     []string
+	Category    string // the heading under which help lists it
 	Usage       string // one line
 	Description string // the help text, with examples
 
@@ -60,6 +61,7 @@ func (s *Spec) CLI() *cli.Command {
 	c := &cli.Command{
 		Name:        s.Name,
 		Aliases:     s.Aliases,
+		Category:    s.Category,
 		Usage:       s.Usage,
 		Description: s.Description,
 		ArgsUsage:   s.ArgsUsage,
@@ -97,7 +99,7 @@ func (s *Spec) action(line *cli.Context) error {
 	if s.IsCheck && !printed {
 		err = Inconclusive(err)
 	}
-	return c.Advice.RelayedError(err)
+	return c.Advice.Complete(err)
 }
 
 func (s *Spec) checkArgs(c *Call) error {

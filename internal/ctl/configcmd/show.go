@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
@@ -118,10 +119,16 @@ func showSettings(ctx context.Context, b *command.Bucket, doc *policy.Document, 
 	return shown, nil
 }
 
+var sourceNames = map[string]string{
+	"default": "default",
+	"command": advice.Netsyctl("config", "set").String(),
+	"file":    "an earlier cluster file",
+}
+
 func (s *ShownSettings) Table(w io.Writer) {
 	table.Row(w, "SETTING", "VALUE", "FROM", "OTHER VALUES")
 	for _, x := range s.Settings {
-		from := map[string]string{"default": "default", "command": "netsyctl config set", "file": "an earlier cluster file"}[x.Source]
+		from := sourceNames[x.Source]
 		if x.Source == "file" && len(x.Files) > 0 {
 			from = "the cluster file of " + strings.Join(x.Files, ", ")
 		}

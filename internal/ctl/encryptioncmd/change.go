@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/redact"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
@@ -48,7 +49,8 @@ func runGenerate(c *command.Call) (command.Result, error) {
 	}
 	return command.WithTable(map[string]string{"key": key.ID(), "file": path}, func(w io.Writer) {
 		fmt.Fprintf(w, "wrote %s\n\nNext: keep a copy away from the cluster, because the data can't be read without it. "+
-			"Give it to each process with --encryption-key; if the cluster is encrypted already, first run netsyctl encryption add.\n", key)
+			"Give it to each process with --encryption-key; if the cluster is encrypted already, first run %s.\n",
+			key, advice.Netsyctl("encryption", "add"))
 	}), nil
 }
 
@@ -211,7 +213,8 @@ func runRetire(c *command.Call) (command.Result, error) {
 	name = strings.ToLower(name)
 	id, err := datafile.ParseKeyID(name)
 	if name != plainKey && (err != nil || id.IsZero()) {
-		return nil, command.WrongUse("%q is neither the 16 hex digits of a key's id, as netsyctl encryption list shows them, nor %q", name, plainKey)
+		return nil, command.WrongUse("%q is neither the 16 hex digits of a key's id, as %s shows them, nor %q",
+			name, advice.Netsyctl("encryption", "list"), plainKey)
 	}
 	b, ring, err := openKeyring(c)
 	if err != nil {
@@ -226,7 +229,8 @@ func runRetire(c *command.Call) (command.Result, error) {
 	case d.DataKey(id) != nil:
 		out.done, err = "retired data key "+name, retireDataKey(c, b, ring, id)
 	default:
-		err = fmt.Errorf("the keyring has no key %s: netsyctl encryption list shows those that it has", name)
+		err = advice.Errorf("the keyring has no key %s: %s shows those that it has",
+			name, advice.Netsyctl("encryption", "list"))
 	}
 	if err != nil {
 		return nil, err

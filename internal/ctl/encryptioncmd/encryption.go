@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/table"
@@ -98,8 +99,8 @@ func (o *KeysOutput) write(c *command.Call, w io.Writer) {
 	for _, fault := range o.Faults {
 		fmt.Fprintf(w, "\nATTENTION: %s\n", fault)
 	}
-	for _, hint := range o.hints() {
-		fmt.Fprintf(w, "\nNext: %s\n", c.Advice.Relayed(hint))
+	for _, hint := range o.hints(c.Advice) {
+		fmt.Fprintf(w, "\nNext: %s\n", hint)
 	}
 }
 
@@ -135,7 +136,7 @@ func neededBy(u *keyring.Use) string {
 }
 
 // hints returns the operator's next steps.
-func (o *KeysOutput) hints() (hints []string) {
+func (o *KeysOutput) hints(t advice.Target) (hints []string) {
 	switch o.State {
 	case keyring.StateOff:
 		return []string{"to switch it on, run netsyctl encryption generate, and restart each process with --encryption-key."}
@@ -145,11 +146,13 @@ func (o *KeysOutput) hints() (hints []string) {
 		if len(o.Waiting) > 0 {
 			hints = append(hints, "wait a minute: "+strings.Join(o.Waiting, "; ")+".")
 		} else if o.Status.Key(keyring.KeyActive).Exposed {
-			hints = append(hints, "run netsyctl encryption rotate, because a retired master key could read the active data key.")
+			hints = append(hints, "run "+
+				t.Netsyctl("encryption", "rotate")+", because a retired master key could read the active data key.")
 		}
 	}
 	if len(o.Masters) == 1 {
-		hints = append(hints, "if the only master key is lost, all data is lost; add another one with netsyctl encryption add --recovery FILE.")
+		hints = append(hints, "if the only master key is lost, all data is lost; add another one with "+
+			t.Netsyctl("encryption", "add")+" --recovery FILE.")
 	}
 	return hints
 }

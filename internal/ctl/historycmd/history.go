@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/past"
@@ -55,14 +56,16 @@ func runHistory(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	if len(covered.Segments) == 0 {
-		return nil, fmt.Errorf("%s has no history that can be read: check the bucket's name, and see netsyctl bucket verify", p.Source.Store)
+		return nil, advice.Errorf("%s has no history that can be read: check the bucket's name, and see %s",
+			p.Source.Store, advice.Netsyctl("bucket", "verify"))
 	}
 	out := historyOutput{Name: h.Name, Changes: []versionRow{}, Omitted: h.Omitted, Covered: covered.Segments}
 	for _, v := range h.Versions {
 		out.Changes = append(out.Changes, versionRowOf(v, c.Bool("show-secrets")))
 	}
 	for _, damage := range covered.Damage {
-		out.Warnings = append(out.Warnings, damage+" (see netsyctl bucket verify)")
+		out.Warnings = append(out.Warnings, damage+" (see "+
+			c.Advice.Netsyctl("bucket", "verify")+")")
 	}
 	out.Warnings = append(out.Warnings, past.TailWarnings(covered.TailErr)...)
 	c.WarnLast(out.Warnings)
@@ -134,7 +137,8 @@ func (o *historyOutput) Table(w io.Writer) {
 		fmt.Fprintf(w, "%s\n\n", objectText(o.Name))
 	}
 	if len(o.Changes) == 0 {
-		fmt.Fprintf(w, "The bucket has no trace of the key %s. netsyctl diff lists the keys that have changed.\n", text.Printable(o.Key))
+		fmt.Fprintf(w, "The bucket has no trace of the key %s. %s lists the keys that have changed.\n",
+			text.Printable(o.Key), advice.Netsyctl("diff"))
 	} else {
 		table.Row(w, "REVISION", "TIME", "CHANGE", "SIZE", "WRITTEN BY", "VALUE")
 	}

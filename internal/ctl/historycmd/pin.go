@@ -10,6 +10,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
@@ -133,7 +134,6 @@ func runPinAdd(c *command.Call) (command.Result, error) {
 	}
 	out := pinsOf(c.Context, b.Store, added)
 	out.Warnings = warnings
-	c.CompleteAll(out.Warnings)
 	return out, nil
 }
 
@@ -169,7 +169,7 @@ func addPin(c *command.Call, b *command.Bucket, name string, at replay.Moment, l
 		return bucket.Pin{}, nil, err
 	}
 	if o.Target.Revision == 0 && made.Next == nil && !made.FromNode {
-		warnings = past.OnNodesOnly(cluster, "pin")
+		warnings = past.OnNodesOnly(c.Advice, cluster, "pin")
 	}
 	added, _ := bucket.ParsePin(info)
 	return added, append(warnings, made.Warnings...), nil
@@ -220,7 +220,8 @@ func runPinRemove(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	if pins = slices.DeleteFunc(pins, func(p bucket.Pin) bool { return p.Name != name }); len(pins) == 0 {
-		return nil, fmt.Errorf("%w: %q; netsyctl pin list shows the pins of %s", bucket.ErrPinNotFound, name, b.Store)
+		return nil, advice.Errorf("%w: %q; %s shows the pins of %s",
+			bucket.ErrPinNotFound, name, advice.Netsyctl("pin", "list"), b.Store)
 	}
 	for _, p := range pins {
 		if err := b.Store.Delete(c.Context, p.Key, objectstore.Always()); err != nil && !errors.Is(err, objectstore.ErrNotFound) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/past"
 	"github.com/netsy-io/netsy/internal/ctl/table"
@@ -180,7 +181,7 @@ func beforeWrites(c *command.Call, p *past.Reader) (_ *undo.State, out planOutpu
 // undoLine returns an undo command line for a selection. It carries over the current command's planning flags, such as
 // --overwrite.
 func undoLine(c *command.Call, sel query.Selection, flags ...string) string {
-	words := []string{"undo"}
+	words := advice.Netsyctl("undo")
 	for _, flag := range []string{"overwrite", "delete-new", "cancel-deletion"} {
 		if c.Bool(flag) {
 			flags = append(flags, "--"+flag)
@@ -197,7 +198,7 @@ func undoLine(c *command.Call, sel query.Selection, flags ...string) string {
 	if sel.Namespace != "" {
 		words = append(words, "--namespace", sel.Namespace)
 	}
-	return c.Advice.Netsyctl(append(words, flags...)...)
+	return c.Advice.Line(append(words, flags...))
 }
 
 // takeBackLine returns the command that reverses some writes, or "" if there are none. The writes of other clients

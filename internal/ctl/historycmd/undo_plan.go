@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
@@ -69,8 +70,8 @@ func connectWriter(c *command.Call, b *command.Bucket) (*keyWriter, error) {
 	}
 	if err != nil {
 		w.close()
-		return nil, fmt.Errorf("%s needs a running cluster, and no node serves (see netsyctl status): %s",
-			c.Name, status.Convert(err).Message())
+		return nil, advice.Errorf("%s needs a running cluster, and no node serves (see %s): %s",
+			c.Name, advice.Netsyctl("status"), c.Advice.Relayed(status.Convert(err).Message()))
 	}
 	return w, nil
 }
@@ -118,7 +119,7 @@ func planAndApply(c *command.Call, b *command.Bucket, state *undo.State, out pla
 	p := c.Progress
 	p.Step("comparing %s with the cluster", text.Plural(state.Len(), "key"))
 	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), CancelDeletion: c.Bool("cancel-deletion"), Progress: p.At}
-	o.Command = c.Advice.Netsyctl
+	o.Advice = c.Advice
 	o.Waiting = func(d time.Duration) {
 		p.Step("the definitions are back; waiting %v until Kubernetes watches their kinds", d)
 	}

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/wait"
@@ -101,7 +102,8 @@ func runTop(c *command.Call) (command.Result, error) {
 		case err != nil:
 			return nil, err
 		case report.Nodes == 0 && i == 0: // after the first table, keep running through outages
-			return nil, fmt.Errorf("no node reports its writes (see netsyctl status): %s", strings.Join(report.Problems, "; "))
+			return nil, advice.Errorf("no node reports its writes (see %s): %s",
+				advice.Netsyctl("status"), strings.Join(report.Problems, "; "))
 		}
 		if err := showTop(c, report, live, i == 0); err != nil {
 			return nil, err
@@ -168,7 +170,8 @@ func (t *top) listNodes(ctx context.Context) error {
 	case t.nodes == nil && err != nil:
 		return fmt.Errorf("looking for the nodes: %w", err)
 	case t.nodes == nil:
-		return errors.New("no node is registered in this bucket: check that it is the cluster's, with netsyctl status")
+		return advice.Errorf("no node is registered in this bucket: check that it is the cluster's, with %s",
+			advice.Netsyctl("status"))
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func NodesTail(c *command.Call, st objectstore.Store, clusterID string) replay.T
 			if err == nil {
 				break
 			}
-			if err = fmt.Errorf("%s: %s", n.NodeID, status.Convert(err).Message()); received {
+			if err = fmt.Errorf("%s: %s", n.NodeID, c.Advice.Relayed(status.Convert(err).Message())); received {
 				break
 			}
 		}

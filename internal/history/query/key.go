@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -160,11 +161,15 @@ type NotFoundError struct {
 	Deleted *replay.Point // the key's deletion, if the reader came across it
 }
 
-func (e *NotFoundError) Error() string {
+func (e *NotFoundError) Error() string { return e.Advise(nil) }
+
+// Advise implements advice.Error.
+func (e *NotFoundError) Advise(t advice.Target) string {
 	if e.Deleted != nil {
 		return fmt.Sprintf("key %q was deleted in %v: revision %d still has it", e.Key, e.Deleted, e.Deleted.Revision-1)
 	}
-	return fmt.Sprintf("there is no key %q at %v: netsyctl history KEY shows when it existed", e.Key, &e.At)
+	return fmt.Sprintf("there is no key %q at %v: %s KEY shows when it existed",
+		e.Key, &e.At, t.Netsyctl("history"))
 }
 
 // Get returns the version and value of the selected key at a moment. It returns *NotFoundError if the key did not exist

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/advice"
 )
 
 var (
@@ -21,11 +23,14 @@ const maxFaults = 4
 // UnreachableError reports an unreachable target, and the nearest reachable points.
 type UnreachableError struct {
 	Target       Target
-	Below, Above *Point   // nearest reachable point on each side, or nil
-	Faults       []string // problems such as damaged objects; expired history is not a fault
+	Below, Above *Point  // nearest reachable point on each side, or nil
+	Faults       []error // problems such as damaged objects; expired history is not a fault
 }
 
-func (e *UnreachableError) Error() string {
+func (e *UnreachableError) Error() string { return e.Advise(nil) }
+
+// Advise implements advice.Error.
+func (e *UnreachableError) Advise(t advice.Target) string {
 	target := Target{Revision: e.Target.Revision, Time: e.Target.Time.Truncate(time.Second)}
 	var s string
 	switch {
@@ -35,17 +40,18 @@ func (e *UnreachableError) Error() string {
 	case e.Above != nil && e.Above.Revision == 1:
 		s = fmt.Sprintf("%v is before the cluster began: you can go back as far as %s", target, e.Above.brief())
 	case e.Above != nil:
-		s = fmt.Sprintf("%v is too far back: you can go back as far as %s, or to a pin (netsyctl pin list)", target, e.Above.brief())
+		s = fmt.Sprintf("%v is too far back: you can go back as far as %s, or to a pin (%s)",
+			target, e.Above.brief(), t.Netsyctl("pin", "list"))
 	case e.Below != nil:
 		s = fmt.Sprintf("%v can't be reached: the newest moment that can be read is %s", target, e.Below.brief())
 	default:
 		s = fmt.Sprintf("%v can't be reached: the bucket has no history that can be read", target)
 	}
 	for _, fault := range e.Faults[:min(len(e.Faults), maxFaults)] {
-		s += "\n  possible cause: " + fault
+		s += "\n  possible cause: " + t.Message(fault)
 	}
 	if more := len(e.Faults) - maxFaults; more > 0 {
-		s += fmt.Sprintf("\n  and %d more, which netsyctl bucket verify lists", more)
+		s += fmt.Sprintf("\n  and %d more, which %s lists", more, t.Netsyctl("bucket", "verify"))
 	}
 	return s
 }
@@ -73,10 +79,10 @@ func (e *replayError) Error() string { return e.err.Error() }
 func (e *replayError) Unwrap() error { return e.err }
 
 func noReplay(format string, args ...any) *replayError {
-	return &replayError{err: fmt.Errorf(format, args...)}
+	return &replayError{err: advice.Errorf(format, args...)}
 }
 
 // outOfReach is like noReplay, but for a failure that does not indicate damage.
 func outOfReach(format string, args ...any) *replayError {
-	return &replayError{err: fmt.Errorf(format, args...), expected: true}
+	return &replayError{err: advice.Errorf(format, args...), expected: true}
 }

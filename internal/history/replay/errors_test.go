@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +24,7 @@ func TestUnreachableSaysWhatIsLeft(t *testing.T) {
 			Target: Target{Revision: 3}, Below: &Point{Revision: 2}, Above: &Point{Revision: 5},
 		},
 		"the end of the history can't be reached: the bucket has no history that can be read\n  possible cause: a is damaged": {
-			Faults: []string{"a is damaged"},
+			Faults: []error{errors.New("a is damaged")},
 		},
 	} {
 		if got := e.Error(); got != want {

@@ -131,14 +131,14 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 			gap = err
 		}
 		if !failed.expected {
-			s.faults = append(s.faults, fmt.Sprintf("reading from %v: %v", p, err))
+			s.faults = append(s.faults, fmt.Errorf("reading from %v: %w", p, err))
 		}
 	}
 	if gap != nil {
 		return Result{}, fmt.Errorf("%w between %v and %v, so choose a later moment: %w", ErrGap, since, to, gap)
 	}
 	if s.tailErr != nil {
-		s.faults = slices.Insert(s.faults, 0, fmt.Sprintf("asking the nodes for the writes that are not in the bucket yet: %v", s.tailErr))
+		s.faults = slices.Insert(s.faults, 0, fmt.Errorf("asking the nodes for the writes that are not in the bucket yet: %w", s.tailErr))
 	}
 	return Result{}, &UnreachableError{Target: oldest, Faults: s.faults}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -136,7 +137,7 @@ func (w *replay) readBase(ctx context.Context, fn func(*record.Record) error) er
 func (w *replay) take(r *record.Record, fn func(*record.Record) error) error {
 	if w.state != nil {
 		if err := w.state.Add(r); err != nil {
-			return noReplay("%w; netsyctl bucket verify shows details", err)
+			return noReplay("%w; %s shows details", err, advice.Netsyctl("bucket", "verify"))
 		}
 	}
 	if w.read++; w.read%progressEvery == 0 {

@@ -35,7 +35,7 @@ type search struct {
 	freed     record.Revision // slots at or below this revision may have been freed
 	times     *storeTimes
 	misplaced []record.Pos // points whose headers have turned out to belong to other revisions
-	faults    []string
+	faults    []error
 	tailErr   error
 	deadEnd   record.Revision // the chunks after this base end before the target, so older bases are of no use
 
@@ -126,7 +126,7 @@ func newSearch(ctx context.Context, src Source) (*search, error) {
 	}
 	for i, f := range files {
 		if errs[i] != nil {
-			s.faults = append(s.faults, errs[i].Error())
+			s.faults = append(s.faults, errs[i])
 			continue
 		}
 		h, made := &headers[i], f.Modified
@@ -231,7 +231,7 @@ func (s *search) pinned(ctx context.Context, rev record.Revision) (points []poin
 		}
 		switch h, err := s.snapshots.At(p.Key).Header(ctx, rev); {
 		case objectlog.Damaged(err) || bucket.Gone(err):
-			s.faults = append(s.faults, err.Error())
+			s.faults = append(s.faults, err)
 		case err != nil:
 			return nil, err
 		default:

@@ -31,7 +31,7 @@ func (p *Plan) checkSkipped() {
 	for _, s := range p.puts() {
 		if revision := p.state.keys[s.Key].skipped; revision > 0 {
 			p.warn("%q is encrypted, and comes back without its last write, which seems to be part of its deletion. "+
-				"If that write was a change of its data: %s", s.Key, p.o.Command("undo", s.Key, "--at", fmt.Sprintf("%d", revision), "--overwrite"))
+				"If that write was a change of its data: %s", s.Key, p.o.Advice.Netsyctl("undo", s.Key, "--at", fmt.Sprintf("%d", revision), "--overwrite"))
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (p *Plan) manifestHint(s *Step) string {
 	} else if w, ok := p.state.writes[s.Key]; ok {
 		at = w.first - 1
 	}
-	return "Its manifest: " + p.o.Command("get", s.Key, "--manifest", "--at", fmt.Sprintf("%d", max(at, s.From)))
+	return "Its manifest: " + p.o.Advice.Netsyctl("get", s.Key, "--manifest", "--at", fmt.Sprintf("%d", max(at, s.From)))
 }
 
 // checkOwners warns about objects that the garbage collector will delete again, because none of their owners exists or

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -62,7 +63,8 @@ func call[T any](ctx context.Context, c *Cluster, send func(context.Context, pb.
 		case code != codes.Unavailable && code != codes.DeadlineExceeded:
 			return resp, err
 		case time.Now().After(deadline):
-			return resp, fmt.Errorf("no node has served the request for %v (see netsyctl status): %w", retryTimeout, err)
+			return resp, advice.Errorf("no node has served the request for %v (see %s): %w",
+				retryTimeout, advice.Netsyctl("status"), err)
 		}
 		c.current.CompareAndSwap(i, (i+1)%int64(len(c.nodes)))
 		_ = wait.For(ctx, retryPause) // the next attempt reports cancellation

@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -29,8 +29,8 @@ type Options struct {
 	// CancelDeletion also puts back the old versions of objects that are still terminating.
 	CancelDeletion bool
 
-	// Command formats a netsyctl command for this cluster, for use in warnings. It may be nil.
-	Command func(words ...string) string
+	// Advice names the cluster in the commands that the plan suggests.
+	Advice advice.Target
 	// Progress receives the number of keys compared or written. It may be nil, and is called concurrently.
 	Progress func(what string, n, of int64)
 	// Waiting is called before Apply pauses for Kubernetes to start watching restored CRDs. It may be nil.
@@ -93,9 +93,6 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 	}
 	if o.Waiting == nil {
 		o.Waiting = func(time.Duration) {}
-	}
-	if o.Command == nil {
-		o.Command = func(words ...string) string { return "netsyctl " + text.Command(words...) }
 	}
 	p := &Plan{
 		Steps: []*Step{}, LeftOut: []LeftOut{}, Warnings: slices.Clone(state.Warnings), NodePorts: map[string][]int{},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
@@ -125,7 +126,8 @@ func (s *scan) findEnds(ctx context.Context) error {
 		return err
 	}
 	if len(covered.Segments) == 0 {
-		return errors.New("the bucket has no history that can be read: check the bucket's name, and see netsyctl bucket verify")
+		return advice.Errorf("the bucket has no history that can be read: check the bucket's name, and see %s",
+			advice.Netsyctl("bucket", "verify"))
 	}
 	for key, began := range terminating {
 		add(key, began, notYet)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
@@ -248,8 +249,8 @@ func (s *State) backBeforeNamespaceDeletion(ctx context.Context) error {
 		return err
 	}
 	if k.began == 0 {
-		return fmt.Errorf("%v was already being deleted at %v, and the bucket no longer has the moment before: "+
-			"netsyctl history %s shows which moments are left", s.sel, &s.Read.At, key)
+		return advice.Errorf("%v was already being deleted at %v, and the bucket no longer has the moment before: "+
+			"%s shows which moments are left", s.sel, &s.Read.At, advice.Netsyctl("history", key))
 	}
 	s.Warnings = append(s.Warnings, fmt.Sprintf("%v was already being deleted at revision %d: going back to revision %d, just before that began",
 		s.sel, s.Read.At.Revision, k.began-1))

@@ -91,5 +91,5 @@ func (p *Plan) choices(s *Step) string {
 	case k != nil && !k.dependency && !p.verbatim() && !p.o.CancelDeletion:
 		return finish + ". To stop the deletion now, run this again with --cancel-deletion"
 	}
-	return finish + ". To stop the deletion now: " + p.o.Command("undo", s.Key, "--cancel-deletion")
+	return finish + ". To stop the deletion now: " + p.o.Advice.Netsyctl("undo", s.Key, "--cancel-deletion")
 }

@@ -195,7 +195,7 @@ func (p *Plan) checkClaim(ctx context.Context, s *Step) (waiting string, _ error
 	}
 	if kv == nil || kube.Deleting(kv.Value) {
 		p.warn("%s has no data, because its volume %q was deleted. If the disk is gone too, restore it from its own backup. "+
-			"If the disk still exists: %s", claim, volume, p.o.Command("undo", key))
+			"If the disk still exists: %s", claim, volume, p.o.Advice.Netsyctl("undo", key))
 		return "", nil
 	}
 	return volume, nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -17,6 +18,7 @@ type chain struct {
 	rule   objectlog.Chain
 	header record.Epoch
 	add    func(Finding)
+	advice advice.Target
 }
 
 func newChain(from record.Revision, add func(Finding)) *chain {
@@ -37,7 +39,8 @@ func (c *chain) take(ch *bucket.Chunk) {
 		return
 	case errors.Is(err, objectlog.ErrTombstone):
 		c.add(Finding{Error, KindTombstone, ch.Key, fmt.Sprintf("a tombstone of epoch %d, but no two snapshots are at or above revision %d", ch.Header.Epoch, ch.Revision),
-			"a snapshot was removed by something other than Netsy; keep the ones that are left, and make another with netsyctl bucket snapshot create"})
+			"a snapshot was removed by something other than Netsy; keep the ones that are left, and make another with " +
+				c.advice.Netsyctl("bucket", "snapshot", "create")})
 	case errors.Is(err, objectlog.ErrEpochBack):
 		first := record.Pos{Epoch: ch.Link().Epoch, Revision: ch.Revision}
 		c.add(Finding{Error, KindEpochs, ch.Key, fmt.Sprintf("%v follows %v: epochs decrease", first, last), nextHistory})

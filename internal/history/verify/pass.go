@@ -48,6 +48,7 @@ func newPass(v *verifier, c bucket.Contents, docs *documents, damaged map[record
 	p.origin = docs.origin(&c)
 	p.freed = objectlog.FreedUpTo(c.Snapshots, p.origin)
 	p.chain = newChain(p.freed, p.report.add)
+	p.chain.advice = p.v.o.Advice
 	p.done = Progress{Phase: "history", OfObjects: len(c.Chunks) + len(c.Snapshots)}
 	for _, f := range append(c.Chunks[:len(c.Chunks):len(c.Chunks)], c.Snapshots...) {
 		p.done.OfBytes += f.Size
@@ -118,7 +119,8 @@ func (p *pass) skipDeleted(ctx context.Context) error {
 
 func (p *pass) snapshotDamaged(s bucket.File, err error) {
 	p.report.add(Finding{Error, kindOf(err), s.Key, err.Error(),
-		"the cluster uses the snapshot before it, if the chunks since are there; delete this one only once netsyctl bucket snapshot create has made another"})
+		"the cluster uses the snapshot before it, if the chunks since are there; delete this one only once " +
+			p.v.o.Advice.Netsyctl("bucket", "snapshot", "create") + " has made another"})
 }
 
 // kindOf classifies an error from reading a data file.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -27,6 +28,7 @@ type Options struct {
 	ClusterID string         // expected cluster id; if empty, it is read from the documents
 	Logger    hclog.Logger   // may be nil
 	Progress  func(Progress) // may be nil
+	Advice    advice.Target  // names the cluster in the commands that findings suggest
 
 	// Recent skips the data kept only for restores: pins, and everything before the second-newest snapshot.
 	Recent bool
@@ -161,7 +163,8 @@ func (v *verifier) checkPins(ctx context.Context, r *Report, c *bucket.Contents)
 	for _, p := range c.Pins {
 		switch _, err := v.snapshots.At(p.Key).Verify(ctx, p.Revision, nil); {
 		case objectlog.Damaged(err):
-			r.add(Finding{Error, kindOf(err), p.Key, err.Error(), "the cluster doesn't need it; restore it from a copy of the bucket, or remove it with netsyctl pin remove"})
+			r.add(Finding{Error, kindOf(err), p.Key, err.Error(), "the cluster doesn't need it; restore it from a copy of the bucket, or remove it with " +
+				v.o.Advice.Netsyctl("pin", "remove", p.Name)})
 		case err != nil && !bucket.Gone(err):
 			return fmt.Errorf("verify: %w", err)
 		}

@@ -95,7 +95,7 @@ func TestOtherBucketsInCommands(t *testing.T) {
 		"azure://b/p/ at https://h": "'azblob://b/p-rescued?endpoint=https://h'",
 		"gs://b/":                   "gs://NEW_BUCKET",
 	} {
-		if got := (&Observation{URL: urlOf(store)}).rescue("--from-data-dir", "/d"); got.String() != "netsyctl rescue --from-data-dir /d --into "+want {
+		if got := (&Observation{URL: urlOf(store)}).intoSibling(advice.Netsyctl("rescue", "--from-data-dir", "/d")); got.String() != "netsyctl rescue --from-data-dir /d --into "+want {
 			t.Errorf("%s: %s", store, got)
 		}
 	}

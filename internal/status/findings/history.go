@@ -83,7 +83,7 @@ func otherHistoryFindings(s *Observation) []Finding {
 	who, log := strings.Join(names, ", "), s.View.ObjectLog
 	f := trouble(fmt.Sprintf(wasRestored, who), "To continue with the bucket's history, stop each such node, move its data directory away, and start it again.")
 	if s.View.Origin == 0 {
-		f = trouble(fmt.Sprintf(beganAnew, who), rescueNext).withFix(s.rescue("--from-node", best.Registered.PeerAddress()), rescueRisk)
+		f = trouble(fmt.Sprintf(beganAnew, who), rescueNext).withFix(s.intoSibling(advice.Netsyctl("rescue", "--from-node", best.Registered.PeerAddress())), rescueRisk)
 	}
 	// A stale disk is not Trouble while the cluster is serving, unless the cluster started empty and has fewer
 	// revisions than the disk.
@@ -106,7 +106,7 @@ func diskFindings(s *Observation) []Finding {
 	} else if s.Filled {
 		mismatch.Kind = registry.MismatchOther
 	}
-	rescue := s.rescue("--from-data-dir", d.Dir)
+	rescue := s.intoSibling(advice.Netsyctl("rescue", "--from-data-dir", d.Dir))
 	switch {
 	case mismatch == nil:
 		return []Finding{note(d.Dir+" belongs to this cluster.", "")}
@@ -122,9 +122,9 @@ func diskFindings(s *Observation) []Finding {
 		withFix(advice.Command{"mv", d.Dir, d.Dir + s.Now.UTC().Format(".2006-01-02-150405")}, "Nothing is deleted: writes that the bucket lacks stay in the moved directory.")}
 }
 
-// rescue returns the command that copies a disk into a sibling of the cluster's prefix. A cluster at the root of its
+// intoSibling adds a sibling of the cluster's prefix as the destination of a rescue. A cluster at the root of its
 // bucket has no sibling, so the command has a placeholder for the operator to fill in.
-func (s *Observation) rescue(flag, from string) advice.Command {
+func (s *Observation) intoSibling(rescue advice.Command) advice.Command {
 	path, query, hasQuery := strings.Cut(s.URL, "?")
 	path = strings.TrimSuffix(path, "/")
 	scheme, rest, remote := strings.Cut(path, "://")
@@ -141,7 +141,7 @@ func (s *Observation) rescue(flag, from string) advice.Command {
 	if hasQuery {
 		path += "?" + query
 	}
-	return advice.Netsyctl("rescue", flag, from, "--into", path)
+	return append(rescue, "--into", path)
 }
 
 // capital capitalizes text, which must begin with an ASCII letter.

@@ -55,8 +55,8 @@ func leftoverFindings(s *Observation) []Finding {
 	for _, path := range recorded.Leftovers {
 		values = append(values, path+"="+recorded.Values[path].Value)
 	}
-	keep := s.Target.Netsyctl(append([]string{"config", "set"}, values...)...)
-	drop := s.Target.Netsyctl(append([]string{"config", "unset"}, recorded.Leftovers...)...)
+	keep := s.Target.Line(append(advice.Netsyctl("config", "set"), values...))
+	drop := s.Target.Line(append(advice.Netsyctl("config", "unset"), recorded.Leftovers...))
 	return []Finding{note(
 		fmt.Sprintf("The bucket records `%s` from a cluster file that no running process has any more. "+
 			"Processes without an edited file follow that, except that the package's file allows no loss of writes.",
