@@ -73,14 +73,21 @@ func runHandOver(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	nodes, problems, err := b.Registry.NewNodeList().Refresh(c.Context)
+	list := b.Registry.NewNodeList()
+	nodes, problems, err := list.Refresh(c.Context)
 	if err = errors.Join(append(problems, err)...); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration("timeout"))
 	defer cancel()
-	p := c.Progress
-	done, err := transfer.Run(ctx, transfer.Request{Cluster: now, Nodes: nodes, Successor: c.Arg(), Dialer: d, Progress: p.Step})
+	done, err := transfer.Run(ctx, transfer.Request{
+		Cluster:   now,
+		Nodes:     nodes,
+		Relist:    list.Refresh,
+		Successor: c.Arg(),
+		Dialer:    d,
+		Progress:  c.Progress.Step,
+	})
 	err = explainHandOver(c, err)
 	if done == nil {
 		return nil, err

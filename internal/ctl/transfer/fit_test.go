@@ -57,6 +57,7 @@ func (n nodes) run(t *testing.T, successor string) error {
 			req.Nodes = append(req.Nodes, registry.Node{NodeID: id, Incarnation: "i", PeerURLs: []string{"https://" + id + ":2381"}})
 		}
 	}
+	req.Relist = func(context.Context) ([]registry.Node, []error, error) { return req.Nodes, nil, nil }
 	var err error
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -38,6 +38,9 @@ type Request struct {
 	Successor string           // node id; empty means any other node
 	Dialer    Dialer
 	Progress  func(format string, args ...any)
+
+	// Relist lists the registered nodes again, like registry.NodeList.Refresh.
+	Relist func(context.Context) (nodes []registry.Node, problems []error, err error)
 }
 
 // Dialer connects to nodes' peer ports. peer.Dialer implements it.
@@ -102,7 +105,7 @@ func Run(ctx context.Context, req Request) (*Result, error) {
 	} else {
 		req.Progress("no clear answer (%v): checking whether it has stepped down", err)
 	}
-	return r.await(ctx, peers, began, err, req.Progress)
+	return r.await(ctx, req, peers, began, err)
 }
 
 func denied(err error) bool { return status.Code(err) == codes.PermissionDenied }
@@ -131,8 +134,8 @@ func explainRefusal(r *peer.StepDownRefused, before Term) error {
 }
 
 // await waits for the next term and fills in r. The argument asked is the error returned by the StepDown call, if any.
-func (r *Result) await(ctx context.Context, peers map[string]*nodeConn, began time.Time, asked error, progress func(string, ...any)) (*Result, error) {
-	after, err := nextTerm(ctx, peers, r.Before.Epoch)
+func (r *Result) await(ctx context.Context, req Request, peers map[string]*nodeConn, began time.Time, asked error) (*Result, error) {
+	after, err := nextTerm(ctx, req, peers)
 	if err != nil {
 		if asked != nil {
 			return r, fmt.Errorf("%w: %w", ErrUnknown, asked)
@@ -141,7 +144,7 @@ func (r *Result) await(ctx context.Context, peers map[string]*nodeConn, began ti
 	}
 	r.After, r.SteppedDown, r.Seconds = after, true, time.Since(began).Seconds()
 	r.AsWished = after.Primary.NodeID == r.Wished || r.Wished == "" && after.Primary.NodeID != r.Before.Primary.NodeID
-	progress("%s is active Primary of epoch %d, after %s", after.Primary.NodeID, after.Epoch, time.Since(began).Round(time.Millisecond))
+	req.Progress("%s is active Primary of epoch %d, after %s", after.Primary.NodeID, after.Epoch, time.Since(began).Round(time.Millisecond))
 	switch {
 	case r.AsWished:
 		return r, nil

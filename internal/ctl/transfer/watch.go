@@ -2,9 +2,12 @@ package transfer
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -16,25 +19,55 @@ const pollInterval = 20 * time.Millisecond
 // askTimeout bounds one poll, so that a hung request is retried.
 const askTimeout = time.Second
 
-// nextTerm polls all nodes until one reports that it is the active Primary of an epoch later than the given epoch.
-func nextTerm(ctx context.Context, peers map[string]*nodeConn, old record.Epoch) (*Term, error) {
+// relistInterval is how often the registrations are listed while no successor is known. Most
+// handovers end before the first listing.
+const relistInterval = 500 * time.Millisecond
+
+// nextTerm polls all nodes until one reports that it is the active Primary of a later epoch.
+func nextTerm(ctx context.Context, req Request, peers map[string]*nodeConn) (*Term, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	found := make(chan *Term, len(peers))
-	var wg sync.WaitGroup
-	defer wg.Wait()
 	defer cancel()
-	for _, p := range peers {
-		wg.Go(func() {
-			if r := p.term(ctx, old); r != nil {
-				found <- r
-			}
-		})
+	var found atomic.Pointer[Term]
+	poll := func(p *nodeConn) {
+		if term := p.term(ctx, req.Cluster.Epoch); term != nil {
+			found.CompareAndSwap(nil, term)
+			cancel()
+		}
 	}
-	select {
-	case r := <-found:
-		return r, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	var polls sync.WaitGroup
+	for _, p := range peers {
+		polls.Go(func() { poll(p) })
+	}
+	eachNewcomer(ctx, req, func(p *nodeConn) {
+		polls.Go(func() {
+			defer p.conn.Close()
+			poll(p)
+		})
+	})
+	polls.Wait()
+	if term := found.Load(); term != nil {
+		return term, nil
+	}
+	return nil, ctx.Err()
+}
+
+// eachNewcomer connects to each node that registers, or returns with another disk or address,
+// until ctx is done. Any of them may win the election. fn must close the connection.
+func eachNewcomer(ctx context.Context, req Request, fn func(*nodeConn)) {
+	known := slices.Clone(req.Nodes)
+	for wait.For(ctx, relistInterval) == nil {
+		nodes, _, _ := req.Relist(ctx) // whatever fails is tried again in the next round
+		for _, n := range nodes {
+			same := func(k registry.Node) bool { return k.Ref() == n.Ref() && k.PeerAddress() == n.PeerAddress() }
+			if slices.ContainsFunc(known, same) {
+				continue
+			}
+			client, conn, err := req.Dialer.Dial(ctx, n.Ref(), n.PeerAddress())
+			if err == nil {
+				known = append(known, n)
+				fn(&nodeConn{n.Ref(), client, conn})
+			}
+		}
 	}
 }
 
