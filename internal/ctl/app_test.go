@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -127,4 +128,22 @@ func TestNumbersAreDecimal(t *testing.T) {
 		}
 	}
 	walk(nil, App().Commands)
+}
+
+// A value out of bounds is a usage error, which is found before the bucket is opened.
+func TestBoundsOfFlags(t *testing.T) {
+	t.Setenv("NETSY_BUCKET", filepath.Join(t.TempDir(), "missing"))
+	for line, want := range map[string]string{
+		"du --depth 101":                            "--depth must be from 1 to 100 (got 101)",
+		"undo --limit -1":                           "--limit must be at least 0",
+		"status --interval 99ms":                    "--interval must be at least 100ms",
+		"cluster quota set r --mb 2000000000":       "--mb must be from 0 to",
+		"cluster quota set r --writes -1":           "--writes must be from 0 to",
+		"bucket datafile cat --values hex bucket:x": "--values must be one of base64, text, none",
+	} {
+		_, err := run(t, strings.Fields(line)...)
+		if ExitStatus(err) != exitInconclusive || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want a usage error with %q", line, err, want)
+		}
+	}
 }

@@ -53,7 +53,7 @@ func DestinationFlags(usage string) []cli.Flag {
 
 // CopyOptions opens the source and destination buckets. If orSecond is set, the destination defaults to the cluster's
 // second bucket.
-func CopyOptions(c *command.Call, p *command.Progress, orSecond bool) (o backup.Options, err error) {
+func CopyOptions(c *command.Call, orSecond bool) (o backup.Options, err error) {
 	b, err := c.OpenBucket()
 	if err != nil {
 		return o, err
@@ -81,7 +81,7 @@ func CopyOptions(c *command.Call, p *command.Progress, orSecond bool) (o backup.
 	if err != nil {
 		return o, err
 	}
-	o.ClusterID, o.Dir, o.Progress = cluster.ClusterID, c.TempDir(), p.At
+	o.ClusterID, o.Dir, o.Progress = cluster.ClusterID, c.TempDir(), c.Progress.At
 	o.Copy, err = target.OpenStore(c.Context, storage.Open(), target.Create)
 	return o, err
 }
@@ -94,8 +94,7 @@ type backupResult struct {
 }
 
 func runBackup(c *command.Call) (command.Result, error) {
-	p := c.Progress
-	o, err := CopyOptions(c, p, true)
+	o, err := CopyOptions(c, true)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +102,7 @@ func runBackup(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Step("copying %s into %s", o.Source, o.Copy)
+	c.Progress.Step("copying %s into %s", o.Source, o.Copy)
 	copier := backup.New(o)
 	result, err := copier.Once(c.Context)
 	if err == nil {

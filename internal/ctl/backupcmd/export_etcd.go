@@ -32,7 +32,7 @@ stop the nodes, so that they upload their last writes. See docs/migration.md for
 		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
-			&cli.StringFlag{Name: "at", Usage: "the point in time: " + replay.MomentForms + " (default: now)"},
+			past.AtFlag(),
 			past.ToRevisionFlag(),
 		},
 		Run: runExportEtcd,
@@ -157,17 +157,10 @@ func (ex *etcdExport) write(ctx context.Context, out string, d *snapshot.Draft) 
 func (r *ExportResult) Table(w io.Writer) {
 	table.Row(w, "exported:", r.Store, "to", r.File)
 	table.Row(w, "size:", text.Size(r.Size))
-	for _, line := range []struct {
-		what string
-		n    int64
-	}{
-		{"keys", r.Keys},
-		{"entries", r.Entries},
-		{"leases", r.Leases},
-		{"etcd's compaction revision", int64(r.Compacted)},
-		{"etcd starts at revision", int64(r.ExportSummary.Revision)},
-	} {
-		table.Row(w, line.what+":", table.Int(line.n))
-	}
+	table.Row(w, "keys:", table.Int(r.Keys))
+	table.Row(w, "entries:", table.Int(r.Entries))
+	table.Row(w, "leases:", table.Int(r.Leases))
+	table.Row(w, "etcd's compaction revision:", table.Int(r.Compacted))
+	table.Row(w, "etcd starts at revision:", table.Int(r.ExportSummary.Revision))
 	table.Rows(w, "warning:", r.Warnings)
 }

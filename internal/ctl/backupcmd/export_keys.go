@@ -35,7 +35,7 @@ If the cluster is encrypted, so is the file. Keep FILE.keyring.json with it.
 		Shared: command.Cluster | command.Dir | command.Nodes | command.TempDir | command.Output,
 		Flags: slices.Concat(past.SelectionFlags(), newKeysFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
-			&cli.StringFlag{Name: "at", Usage: "the point in time: " + replay.MomentForms + " (default: now)"},
+			past.AtFlag(),
 		}),
 		Run: runExportKeys,
 	}

@@ -280,29 +280,20 @@ func warnings(s *etcdsnap.Summary) (w []string) {
 
 func (r *ImportResult) Table(w io.Writer) {
 	table.Row(w, r.Result+":", r.Store)
-	for _, line := range []struct {
-		what string
-		n    int64
-	}{
-		{"keys", r.Keys},
-		{"records", r.Records},
-		{"leases", r.Leases},
-		{"users", r.Users},
-		{"roles", r.Roles},
-		{"quotas of roles", r.Quotas},
-		{"etcd's revision", int64(r.Revision)},
-		{"etcd's compaction revision", int64(r.Compacted)},
-		{"history is readable from revision", int64(r.Purged) + 1},
-		{"the cluster starts at revision", int64(r.Start)},
-	} {
-		table.Row(w, line.what+":", table.Int(line.n))
-	}
+	table.Row(w, "keys:", table.Int(r.Keys))
+	table.Row(w, "records:", table.Int(r.Records))
+	table.Row(w, "leases:", table.Int(r.Leases))
+	table.Row(w, "users:", table.Int(r.Users))
+	table.Row(w, "roles:", table.Int(r.Roles))
+	table.Row(w, "quotas of roles:", table.Int(r.Quotas))
+	table.Row(w, "etcd's revision:", table.Int(r.Revision))
+	table.Row(w, "etcd's compaction revision:", table.Int(r.Compacted))
+	table.Row(w, "history is readable from revision:", table.Int(r.Purged+1))
+	table.Row(w, "the cluster starts at revision:", table.Int(r.Start))
 	if r.JumpedTo > 0 {
 		table.Row(w, "jump:", showJump(r.JumpedTo))
 	}
-	if r.Encrypted != "" {
-		table.Row(w, "encrypted:", r.Encrypted)
-	}
+	table.Optional(w, "encrypted:", r.Encrypted)
 	table.Row(w, "settings:", r.Settings)
 	table.Rows(w, "warning:", r.Warnings)
 }

@@ -43,7 +43,7 @@ again.
 func runImportKeys(c *command.Call) (_ command.Result, err error) {
 	path := c.Arg()
 	sel, err := past.Selection(c)
-	if err := cmp.Or(err, c.NotNegative("limit")); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	if c.Bool("delete-new") && sel == (query.Selection{}) {

@@ -233,16 +233,12 @@ func (r *RescueResult) count(d *snapshot.Draft) error {
 func (r *RescueResult) Table(w io.Writer) {
 	table.Row(w, "result", r.Result)
 	table.Row(w, "disk of", r.NodeID)
-	if r.Into != "" {
-		table.Row(w, "into", r.Into)
-	}
+	table.Optional(w, "into", r.Into)
 	table.Row(w, "last revision", fmt.Sprintf("%d of epoch %d, stamped %s", r.Revision, r.Epoch, table.Time(r.Time)))
 	table.Row(w, "holds", strings.Join([]string{text.Plural(r.Keys, "key"), text.Plural(r.Leases, "lease"), text.Plural(r.Users, "user"), text.Plural(r.Quotas, "quota")}, ", "))
 	table.Row(w, "may be missing", r.Missing)
 	table.Row(w, "jump", showJump(r.JumpedTo))
-	if r.Encrypted != "" {
-		table.Row(w, "encrypted", r.Encrypted)
-	}
+	table.Optional(w, "encrypted", r.Encrypted)
 	table.Row(w, "settings", r.Settings)
 	if r.Key != "" {
 		table.Row(w, "next", "stop the old nodes; "+nextStep(r.Key, r.file, r.Encrypted != ""))

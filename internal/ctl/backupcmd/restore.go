@@ -378,9 +378,7 @@ func isDir(dir string) error {
 func (r *RestoreResult) Table(w io.Writer) {
 	table.Row(w, "result", r.Result)
 	table.Row(w, "source", r.Source)
-	if r.Into != "" {
-		table.Row(w, "into", r.Into)
-	}
+	table.Optional(w, "into", r.Into)
 	table.Row(w, "last revision", fmt.Sprintf("%d of epoch %d, stamped %s", r.Revision, r.Epoch, table.Time(r.Time)))
 	if r.Next != nil {
 		table.Row(w, "left out from", fmt.Sprintf("revision %d, stamped %s", r.Next.Revision, table.Time(r.Next.Time)))
@@ -394,9 +392,7 @@ func (r *RestoreResult) Table(w io.Writer) {
 	}
 	table.Row(w, "history from", fmt.Sprintf("revision %d", r.Purged+1))
 	table.Row(w, "snapshot", fmt.Sprintf("%d records, %s", r.Records, text.Size(r.Size)))
-	if r.Encrypted != "" {
-		table.Row(w, "encrypted", r.Encrypted)
-	}
+	table.Optional(w, "encrypted", r.Encrypted)
 	if len(r.Settings) > 0 {
 		table.Row(w, "settings", text.Plural(len(r.Settings), "value")+" inherited from the source: see "+
 			advice.Netsyctl("config", "show").String())

@@ -6,13 +6,10 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -23,8 +20,6 @@ const (
 	valuesText   = "text"
 	valuesNone   = "none"
 )
-
-var valueStyles = []string{valuesBase64, valuesText, valuesNone}
 
 func datafileCatCommand() *command.Spec {
 	return &command.Spec{
@@ -39,7 +34,8 @@ damage.
 		Shared: command.Cluster | command.Dir,
 		Flags: []cli.Flag{
 			KeyringFlag(),
-			flags.AnyCase(&cli.StringFlag{Name: "values", Value: valuesBase64, Usage: strings.Join(valueStyles, ", ")}),
+			command.ChoiceFlag(&cli.StringFlag{Name: "values", Usage: "base64, text, none"},
+				valuesBase64, valuesText, valuesNone),
 			&cli.StringFlag{Name: "prefix", Usage: "only records whose key has this prefix"},
 			command.OlderFlag("key-prefix", "prefix"),
 		},
@@ -48,11 +44,7 @@ damage.
 }
 
 func runDatafileCat(c *command.Call) (command.Result, error) {
-	name := c.Arg()
-	if !slices.Contains(valueStyles, c.String("values")) {
-		return nil, command.WrongUse("--values must be one of %s (got %q)", strings.Join(valueStyles, ", "), c.String("values"))
-	}
-	return nil, checkError(catDataFile(c, name))
+	return nil, checkError(catDataFile(c, c.Arg()))
 }
 
 // RecordRow is one line of cat's output.

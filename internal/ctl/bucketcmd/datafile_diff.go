@@ -29,7 +29,7 @@ Exit status: 0 identical, 1 different, 2 a file is damaged or unreadable.
 		Shared: command.Cluster | command.Dir | command.Output,
 		Flags: []cli.Flag{
 			KeyringFlag(),
-			&cli.IntFlag{Name: "limit", Value: 100, Usage: "how many differences to show; all are counted"},
+			command.LimitFlag(100, "how many differences to show; all are counted"),
 		},
 		IsCheck: true,
 		OwnArgs: true,
@@ -40,9 +40,6 @@ Exit status: 0 identical, 1 different, 2 a file is damaged or unreadable.
 func runDatafileDiff(c *command.Call) (command.Result, error) {
 	if len(c.Args) != 2 {
 		return nil, c.SeeHelp("want two arguments, FILE FILE")
-	}
-	if c.Int("limit") < 0 {
-		return nil, command.WrongUse("--limit must be at least 0 (got %d)", c.Int("limit"))
 	}
 	d, err := diffDataFiles(c)
 	if err != nil {

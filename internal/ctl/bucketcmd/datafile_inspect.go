@@ -150,9 +150,7 @@ func (x *FileOutput) Table(w io.Writer) {
 	if x.Created != nil {
 		table.Row(w, "written at", table.Time(*x.Created))
 	}
-	if x.ChunkID != "" {
-		table.Row(w, "chunk id", x.ChunkID)
-	}
+	table.Optional(w, "chunk id", x.ChunkID)
 	if x.Kind == datafile.Snapshot.String() {
 		table.Row(w, "history from", fmt.Sprintf("revision %d", x.Purged+1))
 	}

@@ -27,13 +27,6 @@ func datafileVerifyCommand() *command.Spec {
 	}
 }
 
-func runDatafileVerify(c *command.Call) (command.Result, error) {
-	if len(c.Args) == 0 {
-		return nil, c.SeeHelp("want at least one argument, FILE")
-	}
-	return verifyDataFiles(c)
-}
-
 // VerdictRow is the output of datafile verify for one file.
 type VerdictRow struct {
 	File    string `json:"file"`
@@ -41,7 +34,10 @@ type VerdictRow struct {
 	Problem string `json:"problem,omitempty"`
 }
 
-func verifyDataFiles(c *command.Call) (command.Result, error) {
+func runDatafileVerify(c *command.Call) (command.Result, error) {
+	if len(c.Args) == 0 {
+		return nil, c.SeeHelp("want at least one argument, FILE")
+	}
 	list, bad := []VerdictRow{}, 0
 	for _, name := range c.Args {
 		v := VerdictRow{File: name}

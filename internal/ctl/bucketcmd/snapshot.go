@@ -151,59 +151,56 @@ not included; in quorum mode, that is the last 5 s of writes.
 	}
 }
 
-func runSnapshotCreate(c *command.Call, b *command.Bucket) (command.Result, error) {
-	m := &SnapshotResult{Progress: c.Progress}
-	if err := m.create(c.Context, b, c.TempDir()); err != nil {
-		return nil, err
-	}
-	return m, nil
-}
-
 // SnapshotResult is the output of bucket snapshot create.
 type SnapshotResult struct {
-	*command.Progress `json:"-"`
-	Created           bool            `json:"created"` // false if the snapshot already existed
-	Key               string          `json:"key"`
-	Revision          record.Revision `json:"revision"`
-	Epoch             record.Epoch    `json:"epoch"`
-	Purged            record.Revision `json:"purged_revision"`
-	Records           int64           `json:"records"`
-	Size              int64           `json:"size"`
-	Base              record.Revision `json:"base"`
+	Created  bool            `json:"created"` // false if the snapshot already existed
+	Key      string          `json:"key"`
+	Revision record.Revision `json:"revision"`
+	Epoch    record.Epoch    `json:"epoch"`
+	Purged   record.Revision `json:"purged_revision"`
+	Records  int64           `json:"records"`
+	Size     int64           `json:"size"`
+	Base     record.Revision `json:"base"`
 }
 
 // snapshotMaker is the leader id in the header of snapshots that netsyctl creates.
 const snapshotMaker = "netsyctl"
 
-func (m *SnapshotResult) create(ctx context.Context, b *command.Bucket, dir string) (err error) {
-	cluster, err := b.ReadCluster(ctx)
+func runSnapshotCreate(c *command.Call, b *command.Bucket) (_ command.Result, err error) {
+	cluster, err := b.ReadCluster(c.Context)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	st := snapshot.New(b.Store, snapshot.Options{Dir: dir})
-	base, _, _, err := st.NewestIntact(ctx)
+	st := snapshot.New(b.Store, snapshot.Options{Dir: c.TempDir()})
+	base, _, _, err := st.NewestIntact(c.Context)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	m.Step("merging snapshot %d with the later chunks", base.Revision)
-	d, info, err := st.Merge(ctx, objectlog.New(b.Store, objectlog.Options{}), snapshot.MergeOptions{
+	c.Progress.Step("merging snapshot %d with the later chunks", base.Revision)
+	d, info, err := st.Merge(c.Context, objectlog.New(b.Store, objectlog.Options{}), snapshot.MergeOptions{
 		Base: base.Revision, Compaction: cluster.CompactionRevision, LeaderID: snapshotMaker,
-		Progress: m.Building,
+		Progress: c.Progress.Building,
 	})
 	switch {
 	case errors.Is(err, snapshot.ErrBase):
-		return advice.Errorf("%w: %s shows the next step", err, advice.Netsyctl("bucket", "verify"))
+		return nil, advice.Errorf("%w: %s shows the next step", err, advice.Netsyctl("bucket", "verify"))
 	case err != nil:
-		return err
+		return nil, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
-	m.Base, m.Key, m.Revision, m.Epoch, m.Purged, m.Records, m.Size = base.Revision, info.Key, info.Last.Revision, info.Last.Epoch, info.Purged, info.Records, info.Size
-	if info.Last.Revision == base.Revision {
-		return nil // no writes since the base snapshot
+	m := &SnapshotResult{
+		Key: info.Key, Revision: info.Last.Revision, Epoch: info.Last.Epoch, Base: base.Revision,
+		Purged: info.Purged, Records: info.Records, Size: info.Size,
 	}
-	m.Step("writing %s, %s, and reading it back", info.Key, text.Size(info.Size))
-	m.Created, err = st.Publish(ctx, d, func(p snapshot.Progress) { m.At("bytes ("+p.Phase+")", p.Bytes, p.OfBytes) })
-	return err
+	if info.Last.Revision == base.Revision {
+		return m, nil // no writes since the base snapshot
+	}
+	c.Progress.Step("writing %s, %s, and reading it back", info.Key, text.Size(info.Size))
+	m.Created, err = st.Publish(c.Context, d, c.Progress.Bytes)
+	if err != nil {
+		return nil, err
+	}
+	return m, nil
 }
 
 func (m *SnapshotResult) Table(w io.Writer) {

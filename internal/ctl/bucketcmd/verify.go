@@ -43,8 +43,7 @@ Exit status: 0 no errors (warnings are possible), 1 errors or no data at all, 2 
 
 func runVerify(c *command.Call, b *command.Bucket) (command.Result, error) {
 	past.WarnIfUnproven(c, b.Store)
-	p := c.Progress
-	p.Step("reading %s", b.Store)
+	c.Progress.Step("reading %s", b.Store)
 	spool := replay.NewSpool(b.Store, "") // damage makes it start over
 	defer spool.Discard()
 	r, err := verify.Run(c.Context, verify.Options{
@@ -53,7 +52,7 @@ func runVerify(c *command.Call, b *command.Bucket) (command.Result, error) {
 		NeedsData: true,
 		Recent:    c.Bool("recent"),
 		Advice:    c.Advice,
-		Progress:  func(at verify.Progress) { p.At("bytes", at.Bytes, at.OfBytes) },
+		Progress:  func(at verify.Progress) { c.Progress.At("bytes", at.Bytes, at.OfBytes) },
 	})
 	if err != nil {
 		return nil, err

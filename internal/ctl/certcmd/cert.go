@@ -80,9 +80,7 @@ func writePair(c *command.Call, p *identity.KeyPair, dir, base string, out Writt
 		return nil, hintForce(err, base)
 	}
 	return command.WithTable(out, func(w io.Writer) {
-		if out.Identity != "" {
-			table.Row(w, "identity", out.Identity)
-		}
+		table.Optional(w, "identity", out.Identity)
 		table.Row(w, "certificate", out.Cert)
 		table.Row(w, "key", out.Key)
 		table.Row(w, "valid until", table.Time(out.NotAfter))

@@ -31,15 +31,6 @@ func inspectCommand() *command.Spec {
 	}
 }
 
-func runInspect(c *command.Call) (command.Result, error) {
-	name := c.Arg()
-	certs, err := identity.ReadCertificates(name)
-	if err != nil {
-		return nil, err
-	}
-	return inspect(c, name, certs)
-}
-
 // Details is the output of cert inspect for one certificate.
 type Details struct {
 	Identity  string    `json:"identity,omitempty"`
@@ -55,7 +46,12 @@ type Details struct {
 	Problems  []string  `json:"problems"`
 }
 
-func inspect(c *command.Call, name string, certs []*x509.Certificate) (command.Result, error) {
+func runInspect(c *command.Call) (command.Result, error) {
+	name := c.Arg()
+	certs, err := identity.ReadCertificates(name)
+	if err != nil {
+		return nil, err
+	}
 	now, bad := time.Now(), 0
 	list := make([]Details, len(certs))
 	for i, cert := range certs {
@@ -135,9 +131,7 @@ func (x *Details) checkLeaf(c *x509.Certificate) {
 }
 
 func (x *Details) Table(w io.Writer) {
-	if x.Identity != "" {
-		table.Row(w, "identity", x.Identity)
-	}
+	table.Optional(w, "identity", x.Identity)
 	if x.User != "" {
 		table.Row(w, "identity", "none; it could be "+x.User+"'s, a user of etcd's Auth")
 	}
@@ -151,9 +145,7 @@ func (x *Details) Table(w io.Writer) {
 		table.Row(w, "good for", strings.Join(x.Uses, ", "))
 		table.Row(w, "addresses", strings.Join(x.Addresses, ", "))
 	}
-	for _, p := range x.Problems {
-		table.Row(w, "PROBLEM", p)
-	}
+	table.Rows(w, "PROBLEM", x.Problems)
 }
 
 // verifyWith verifies the first certificate against a CA file, using the rest as intermediates.

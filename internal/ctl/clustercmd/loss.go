@@ -98,10 +98,7 @@ func (l *Loss) Table(w io.Writer) {
 	for _, n := range l.Nodes {
 		n.row(w)
 	}
-	for _, p := range l.Problems {
-		table.Row(w)
-		table.Row(w, "PROBLEM", p)
-	}
+	problemRows(w, l.Problems)
 	if !l.Needed {
 		return
 	}

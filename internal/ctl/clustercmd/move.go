@@ -64,12 +64,11 @@ func runMove(c *command.Call) (command.Result, error) {
 	if err := checkMeansDirectory(c); err != nil {
 		return nil, err
 	}
-	p := c.Progress
-	o, err := backupcmd.CopyOptions(c, p, false)
+	o, err := backupcmd.CopyOptions(c, false)
 	if err != nil {
 		return nil, err
 	}
-	m := &backup.Mover{Copier: backup.New(o), Step: p.Step}
+	m := &backup.Mover{Copier: backup.New(o), Step: c.Progress.Step}
 	r := moveResult{From: o.Source.String(), To: o.Copy.String()}
 	switch {
 	case c.Bool("abort"):

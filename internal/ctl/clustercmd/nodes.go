@@ -22,8 +22,8 @@ func Nodes() *command.Spec {
 }
 
 func runNodes(c *command.Call, b *command.Bucket) (command.Result, error) {
-	ask, _, err := c.MayAsk(b.ClusterID)
-	if err != nil {
+	ask, err := c.Asker(b.ClusterID)
+	if err != nil && c.Target.NamesCertificate() { // otherwise the bucket alone will do
 		return nil, err
 	}
 	v, err := b.View(c.Context, ask)

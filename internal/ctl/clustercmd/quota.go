@@ -50,8 +50,10 @@ exceed --writes are delayed. An omitted flag leaves its limit unchanged, and 0 r
   netsyctl cluster quota set --bucket s3://prod/netsy --mb 2048 --writes 500 tenant-a`,
 				Shared: command.Cluster | command.Nodes | command.Output,
 				Flags: []cli.Flag{
-					flags.InMegabytes(&cli.Int64Flag{Name: "mb", Usage: "maximum size of the tenant's keys and current values, in MB"}),
-					&cli.Int64Flag{Name: "writes", Usage: "maximum writes per second, across all of the role's users"},
+					flags.InMegabytes(&cli.Int64Flag{Name: "mb", Usage: "maximum size of the tenant's keys and current values, in MB",
+						Action: command.Between[int64]("mb", 0, maxQuotaMB)}),
+					&cli.Int64Flag{Name: "writes", Usage: "maximum writes per second, across all of the role's users",
+						Action: command.Between[int64]("writes", 0, maxQuotaMB)},
 				},
 				NamesBucket: true,
 				Run:         runQuotaSet,
@@ -73,11 +75,6 @@ const maxQuotaMB = 1 << 30
 
 func runQuotaSet(c *command.Call) (command.Result, error) {
 	role := c.Arg()
-	for _, name := range []string{"mb", "writes"} {
-		if v := c.Int64(name); v < 0 || v > maxQuotaMB {
-			return nil, command.WrongUse("--%s must be from 0 to %d (got %d)", name, maxQuotaMB, v)
-		}
-	}
 	if !c.IsSet("mb") && !c.IsSet("writes") {
 		return nil, command.WrongUse("set a limit with --mb or --writes; 0 removes it")
 	}

@@ -21,7 +21,8 @@ const handOverWait = 30 * time.Second
 
 func handOverFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.DurationFlag{Name: "timeout", Value: handOverWait, DefaultText: handOverWait.String(), Usage: "how long to wait for the next Primary"},
+		&cli.DurationFlag{Name: "timeout", Value: handOverWait, DefaultText: handOverWait.String(), Usage: "how long to wait for the next Primary",
+			Action: command.AtLeast("timeout", time.Nanosecond)},
 	}
 }
 
@@ -37,7 +38,7 @@ changes if no other node can take over within 5 s, as during an outage of the bu
 		Shared:      command.Cluster | command.Nodes | command.Output,
 		Flags:       handOverFlags(),
 		NamesBucket: true,
-		Run:         runHandOver,
+		Run:         command.InBucket(runHandOver),
 	}
 }
 
@@ -53,18 +54,11 @@ node is elected. Nothing changes unless NODE is a healthy voter that has caught 
 		Shared:      command.Cluster | command.Nodes | command.Output,
 		Flags:       handOverFlags(),
 		NamesBucket: true,
-		Run:         runHandOver,
+		Run:         command.InBucket(runHandOver),
 	}
 }
 
-func runHandOver(c *command.Call) (command.Result, error) {
-	if d := c.Duration("timeout"); d <= 0 {
-		return nil, command.WrongUse("--timeout must be above 0 (got %s)", d)
-	}
-	b, err := c.OpenBucket()
-	if err != nil {
-		return nil, err
-	}
+func runHandOver(c *command.Call, b *command.Bucket) (command.Result, error) {
 	d, err := c.Dialer(b.ClusterID)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,6 @@ import (
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/config"
-	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -65,17 +64,4 @@ func (c *Call) Asker(clusterID string) (clusterview.Ask, error) {
 		return nil, err
 	}
 	return clusterview.AskBy(d), nil
-}
-
-// MayAsk returns a function that queries nodes, and the certificate that it uses. Both are nil if no certificate is
-// configured and no key can be published in the bucket.
-func (c *Call) MayAsk(clusterID string) (clusterview.Ask, *identity.Source, error) {
-	d, err := c.Dialer(clusterID)
-	if err != nil && !c.Target.NamesCertificate() { // the caller reads the bucket next, and reports any error then
-		return nil, nil, nil
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	return clusterview.AskBy(d), d.Source, nil
 }

@@ -1,9 +1,13 @@
 package command
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/base/flags"
 )
 
 // Shared is a set of the flags that many commands have.
@@ -21,14 +25,15 @@ const (
 
 // flags returns the flags of the set in the order of the help.
 func (s Shared) flags() (all []cli.Flag) {
-	add := func(member Shared, flags ...cli.Flag) {
+	add := func(member Shared, its ...cli.Flag) {
 		if s&member != 0 {
-			all = append(all, flags...)
+			all = append(all, its...)
 		}
 	}
 	add(Yes, &cli.BoolFlag{Name: "yes", Usage: "don't ask for confirmation"})
 	add(TempDir, TempDirFlag("a copy of the data"))
-	add(Output, outputFlag())
+	add(Output, ChoiceFlag(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "table, json or yaml"},
+		formatTable, FormatJSON, FormatYAML))
 	add(Cluster,
 		withVariable("bucket", "NETSY_BUCKET", "the cluster's bucket, in the same form as netsy-node --bucket"),
 		withVariable("config", "NETSY_CONFIG", "the cluster file"),
@@ -87,19 +92,46 @@ func (c *Call) OneOf(flags ...string) (given string, err error) {
 	return given, nil
 }
 
-// NotNegative returns an error if any of the named flags has a negative value.
-func (c *Call) NotNegative(flags ...string) error {
-	for _, flag := range flags {
-		if n := c.Int(flag); n < 0 {
-			return WrongUse("--%s must not be negative (got %d)", flag, n)
+// LimitFlag returns --limit, for the length of a list.
+func LimitFlag(value int, usage string) cli.Flag {
+	return &cli.IntFlag{Name: "limit", Value: value, Usage: usage, Action: AtLeast("limit", 0)}
+}
+
+// ChoiceFlag makes f accept only the given words, in any case. The first is its default.
+func ChoiceFlag(f *cli.StringFlag, words ...string) cli.Flag {
+	f.Value = words[0]
+	f.Action = func(_ *cli.Context, v string) error {
+		if !slices.Contains(words, v) {
+			return WrongUse("--%s must be one of %s (got %q)", f.Name, strings.Join(words, ", "), v)
 		}
+		return nil
 	}
-	return nil
+	return flags.AnyCase(f)
+}
+
+// AtLeast returns the Action of a flag that has a lower bound.
+func AtLeast[T cmp.Ordered](flag string, least T) func(*cli.Context, T) error {
+	return func(_ *cli.Context, v T) error {
+		if v < least {
+			return WrongUse("--%s must be at least %v (got %v)", flag, least, v)
+		}
+		return nil
+	}
+}
+
+// Between returns the Action of a flag that has two bounds.
+func Between[T cmp.Ordered](flag string, least, most T) func(*cli.Context, T) error {
+	return func(_ *cli.Context, v T) error {
+		if v < least || v > most {
+			return WrongUse("--%s must be from %v to %v (got %v)", flag, least, most, v)
+		}
+		return nil
+	}
 }
 
 // FindFlag returns the flag with the given name, or nil.
-func FindFlag(flags []cli.Flag, name string) cli.Flag {
-	for _, f := range flags {
+func FindFlag(list []cli.Flag, name string) cli.Flag {
+	for _, f := range list {
 		if slices.Contains(f.Names(), name) {
 			return f
 		}

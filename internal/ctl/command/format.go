@@ -6,16 +6,12 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/mattn/go-isatty"
-	"github.com/urfave/cli/v2"
 	"go.yaml.in/yaml/v3"
-
-	"github.com/netsy-io/netsy/internal/base/flags"
 )
 
 // Values of the --output flag.
@@ -24,18 +20,6 @@ const (
 	FormatJSON  = "json"
 	FormatYAML  = "yaml"
 )
-
-var outputFormats = []string{formatTable, FormatJSON, FormatYAML}
-
-func outputFlag() cli.Flag {
-	return flags.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: formatTable, Usage: "table, json or yaml",
-		Action: func(_ *cli.Context, v string) error {
-			if !slices.Contains(outputFormats, v) {
-				return WrongUse("--output must be one of %s (got %q)", strings.Join(outputFormats, ", "), v)
-			}
-			return nil
-		}})
-}
 
 // WriteJSON writes v as an indented document.
 func WriteJSON(w io.Writer, v any) error {

@@ -45,7 +45,7 @@ type Spec struct {
 type Run func(*Call) (Result, error)
 
 // InBucket returns a Run that first opens the target's bucket. A command that has to parse its
-// flags calls OpenBucket afterwards instead, so that a usage error never waits for the network.
+// input calls OpenBucket afterwards instead, so that a usage error never waits for the network.
 func InBucket(run func(*Call, *Bucket) (Result, error)) Run {
 	return func(c *Call) (Result, error) {
 		b, err := c.OpenBucket()

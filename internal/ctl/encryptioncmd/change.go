@@ -173,10 +173,10 @@ func runRotate(c *command.Call) (command.Result, error) {
 	if c.Bool("no-wait") {
 		return out.withStatus(c, b)
 	}
-	p, last := c.Progress, ""
+	last := ""
 	err = ring.AwaitRotation(c.Context, func(what string) {
 		if what != last {
-			p.Step("%s", what)
+			c.Progress.Step("%s", what)
 		}
 		last = what
 	})
@@ -239,10 +239,9 @@ func runRetire(c *command.Call) (command.Result, error) {
 }
 
 func retireDataKey(c *command.Call, b *command.Bucket, ring *keyring.Ring, id datafile.KeyID) error {
-	p := c.Progress
 	scan := func(st objectstore.Store) (keyring.Use, error) {
-		p.Step("reading the headers of the files in %s", st)
-		return keyring.FindUse(c.Context, st, id, func(n int) { p.At("headers", int64(n), 0) })
+		c.Progress.Step("reading the headers of the files in %s", st)
+		return keyring.FindUse(c.Context, st, id, func(n int) { c.Progress.At("headers", int64(n), 0) })
 	}
 	return ring.RetireData(c.Context, id, func() (keyring.Use, error) {
 		use, err := scan(b.Store)

@@ -19,15 +19,11 @@ nodes under their existing names.
   netsyctl encryption enable --bucket s3://name/prefix --encryption-key master.key`,
 		Shared:      command.Cluster | command.Output,
 		NamesBucket: true,
-		Run:         runEnable,
+		Run:         inActiveBucket(runEnable),
 	}
 }
 
-func runEnable(c *command.Call) (command.Result, error) {
-	b, err := openActiveBucket(c)
-	if err != nil {
-		return nil, err
-	}
+func runEnable(c *command.Call, b *command.Bucket) (command.Result, error) {
 	master, err := keyring.ParseMaster(b.MasterKey)
 	if err != nil {
 		return nil, err
@@ -54,15 +50,11 @@ credentials must allow deleting keyring.json and the locks in leader/.
   netsyctl encryption cancel --bucket s3://name/prefix`,
 		Shared:      command.Cluster | command.Output,
 		NamesBucket: true,
-		Run:         runCancel,
+		Run:         inActiveBucket(runCancel),
 	}
 }
 
-func runCancel(c *command.Call) (command.Result, error) {
-	b, err := openActiveBucket(c)
-	if err != nil {
-		return nil, err
-	}
+func runCancel(c *command.Call, b *command.Bucket) (command.Result, error) {
 	if err := keyring.Cancel(c.Context, b.Store); err != nil {
 		return nil, err
 	}
@@ -70,14 +62,12 @@ func runCancel(c *command.Call) (command.Result, error) {
 	return out.withStatus(c, b)
 }
 
-// openActiveBucket opens the chosen bucket. It rejects copies and empty or retired buckets.
-func openActiveBucket(c *command.Call) (*command.Bucket, error) {
-	b, err := c.OpenBucket()
-	if err != nil {
-		return nil, err
-	}
-	if _, err := b.Registry.Cluster(c.Context); err != nil {
-		return nil, fmt.Errorf("looking for the cluster in %s: %w", b.Store, err)
-	}
-	return b, nil
+// inActiveBucket is like command.InBucket, but rejects copies and empty or retired buckets.
+func inActiveBucket(run func(*command.Call, *command.Bucket) (command.Result, error)) command.Run {
+	return command.InBucket(func(c *command.Call, b *command.Bucket) (command.Result, error) {
+		if _, err := b.Registry.Cluster(c.Context); err != nil {
+			return nil, fmt.Errorf("looking for the cluster in %s: %w", b.Store, err)
+		}
+		return run(c, b)
+	})
 }

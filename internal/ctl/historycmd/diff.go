@@ -32,7 +32,7 @@ their old value are not listed. Reads the bucket, so it works even when all node
 			showSecretsFlag(),
 			&cli.StringFlag{Name: "since", Required: true, Usage: "the start of the comparison: " + replay.MomentForms},
 			&cli.StringFlag{Name: "until", Usage: "the end of the comparison (default: now)"},
-			&cli.IntFlag{Name: "limit", Value: 1000, Usage: "maximum number of table rows, and of changes shown with their fields; 0 shows all"}),
+			command.LimitFlag(1000, "maximum number of table rows, and of changes shown with their fields; 0 shows all")),
 		Run: runDiff,
 	}
 }
@@ -50,7 +50,7 @@ type changesOutput struct {
 
 func runDiff(c *command.Call) (command.Result, error) {
 	sel, err := selectionWithObject(c)
-	if err := cmp.Or(err, c.NotNegative("limit")); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	p, err := past.Open(c)

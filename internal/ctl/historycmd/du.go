@@ -29,8 +29,9 @@ nodes' disks; use --since for a different start. Works even when all nodes are d
 		Shared: command.Cluster | command.Dir | command.Nodes | command.Output,
 		Flags: append(past.SelectionFlags(),
 			&cli.StringFlag{Name: "since", Usage: "count history from this point in time: " + replay.MomentForms},
-			&cli.IntFlag{Name: "depth", Value: 2, Usage: "number of key segments after --prefix to group by"},
-			&cli.IntFlag{Name: "limit", Value: 20, Usage: "maximum entries per list; 0 lists all groups and 100 keys"}),
+			&cli.IntFlag{Name: "depth", Value: 2, Usage: "number of key segments after --prefix to group by",
+				Action: command.Between("depth", 1, maxDepth)},
+			command.LimitFlag(20, "maximum entries per list; 0 lists all groups and 100 keys")),
 		Run: runDu,
 	}
 }
@@ -47,13 +48,10 @@ const maxDepth = 100
 
 func runDu(c *command.Call) (command.Result, error) {
 	sel, err := past.Selection(c)
-	if err := cmp.Or(err, c.NotNegative("limit")); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	o := query.UsageOptions{Selection: sel, Depth: c.Int("depth"), Top: c.Int("limit")}
-	if o.Depth < 1 || o.Depth > maxDepth {
-		return nil, command.WrongUse("--depth must be from 1 to %d (got %d)", maxDepth, o.Depth)
-	}
 	p, err := past.Open(c)
 	if err != nil {
 		return nil, err

@@ -34,7 +34,7 @@ ready for kubectl apply.
   netsyctl get --bucket s3://prod/netsy --at 4711 --raw /app/config > config.old`,
 		Shared: command.Cluster | command.Dir | command.Nodes | command.Output,
 		Flags: []cli.Flag{
-			&cli.StringFlag{Name: "at", Usage: "the point in time: " + replay.MomentForms + " (default: now)"},
+			past.AtFlag(),
 			&cli.BoolFlag{Name: "raw", Usage: "print only the value, byte for byte"},
 			&cli.BoolFlag{Name: "manifest", Usage: "print only the Kubernetes object, as YAML that kubectl accepts"},
 			objectNamespaceFlag(),
@@ -108,12 +108,8 @@ func (o *getOutput) Table(w io.Writer) {
 	}
 	table.Row(w, "as of:", table.Point(o.At))
 	table.Row(w, "written in:", table.Point(replay.Point{Revision: o.Revision, Time: o.Time}))
-	if o.Writer != "" {
-		table.Row(w, "written by:", text.Printable(o.Writer))
-	}
-	if o.UID != "" {
-		table.Row(w, "uid:", text.Printable(o.UID))
-	}
+	table.Optional(w, "written by:", text.Printable(o.Writer))
+	table.Optional(w, "uid:", text.Printable(o.UID))
 	if o.Deleting {
 		table.Row(w, "state:", "its deletion has begun")
 	}

@@ -3,7 +3,6 @@
 package historycmd
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -35,7 +34,7 @@ up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 		Shared: command.Cluster | command.Dir | command.Nodes | command.Output,
 		Flags: []cli.Flag{
 			objectNamespaceFlag(),
-			&cli.IntFlag{Name: "limit", Value: 10_000, Usage: "list only this many of the newest changes; 0 lists all"},
+			command.LimitFlag(10_000, "list only this many of the newest changes; 0 lists all"),
 			showSecretsFlag(),
 		},
 		Run: runHistory,
@@ -44,7 +43,7 @@ up to 1 KiB are listed; netsyctl get --at REVISION prints any version.
 
 func runHistory(c *command.Call) (command.Result, error) {
 	sel, err := objectArg(c)
-	if err := cmp.Or(err, c.NotNegative("limit")); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	p, err := past.Open(c)

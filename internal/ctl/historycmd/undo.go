@@ -74,7 +74,7 @@ func undoMode(c *command.Call, selected bool) (string, error) {
 
 func runUndo(c *command.Call) (_ command.Result, err error) {
 	sel, err := selectionWithObject(c)
-	if err := cmp.Or(err, c.NotNegative("limit")); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	selected := sel != query.Selection{}

@@ -31,7 +31,7 @@ func PlanFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "delete-new", Usage: "also delete the selected keys that are absent from the state being restored"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "show the plan, and write nothing"},
 		&cli.DurationFlag{Name: "watch-for", Value: 10 * time.Second, Usage: "how long to check that restored Kubernetes objects are not deleted again; 0 skips the check"},
-		&cli.IntFlag{Name: "limit", Value: 100, Usage: "maximum rows in the plan's table; 0 lists all, as JSON and YAML always do"},
+		command.LimitFlag(100, "maximum rows in the plan's table; 0 lists all, as JSON and YAML always do"),
 		&cli.StringFlag{Name: "temp-dir", Usage: "directory for a temporary file with the selected values (default: the system's)"},
 	}
 }
@@ -116,12 +116,11 @@ func planAndApply(c *command.Call, b *command.Bucket, state *undo.State, out pla
 		return nil, err
 	}
 	defer w.close()
-	p := c.Progress
-	p.Step("comparing %s with the cluster", text.Plural(state.Len(), "key"))
-	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), CancelDeletion: c.Bool("cancel-deletion"), Progress: p.At}
+	c.Progress.Step("comparing %s with the cluster", text.Plural(state.Len(), "key"))
+	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), CancelDeletion: c.Bool("cancel-deletion"), Progress: c.Progress.At}
 	o.Advice = c.Advice
 	o.Waiting = func(d time.Duration) {
-		p.Step("the definitions are back; waiting %v until Kubernetes watches their kinds", d)
+		c.Progress.Step("the definitions are back; waiting %v until Kubernetes watches their kinds", d)
 	}
 	if out.Plan, err = undo.MakePlan(c.Context, state, w.cluster, o); err != nil {
 		return nil, err
@@ -141,18 +140,18 @@ func planAndApply(c *command.Call, b *command.Bucket, state *undo.State, out pla
 	if err := confirmPlan(c, b.ClusterID, planTable); err != nil {
 		return nil, err
 	}
-	err = out.applyAndWatch(c, p, resume)
+	err = out.applyAndWatch(c, resume)
 	return command.WithTable(out, func(w io.Writer) { out.outcomeTable(w, c.Int("limit")) }), err
 }
 
-func (o *planOutput) applyAndWatch(c *command.Call, p *command.Progress, resume string) error {
+func (o *planOutput) applyAndWatch(c *command.Call, resume string) error {
 	outcome, err := o.Apply(c.Context)
 	o.Result, o.Outcome, o.TakeBack = "incomplete", &outcome, takeBackLine(c, outcome.Writes)
 	if err != nil {
 		return fmt.Errorf("%w; %d of %d keys are written; to resume, %s", err, o.Written, len(o.Steps), resume)
 	}
 	if n, d := o.Watchable(), c.Duration("watch-for"); n > 0 && d > 0 {
-		p.Step("wrote %s; watching for %v", text.Plural(n, "object"), d)
+		c.Progress.Step("wrote %s; watching for %v", text.Plural(n, "object"), d)
 		if o.Trouble, err = o.Watch(c.Context, d); err != nil {
 			return fmt.Errorf("the keys are written, but were not checked afterwards: %w", err)
 		}

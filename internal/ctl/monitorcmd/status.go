@@ -48,20 +48,17 @@ client requests are failing or blocked, or the current state can't be restored.
 			&cli.StringFlag{Name: "data-dir", Usage: "also compare the data `DIRECTORY` of a stopped node with the bucket"},
 			&cli.BoolFlag{Name: "check", Usage: "download and check everything a new node would load, instead of trusting the cluster's last check"},
 			&cli.BoolFlag{Name: "watch", Usage: "repeat until Ctrl-C"},
-			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "time between refreshes with --watch"},
+			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "time between refreshes with --watch",
+				Action: command.AtLeast("interval", 100*time.Millisecond)}, // each refresh lists the bucket, which costs money
 		},
 		Run: runStatus,
 	}
 }
 
 func runStatus(c *command.Call) (command.Result, error) {
-	const least = 100 * time.Millisecond // each refresh lists the bucket, which costs money
-	if d := c.Duration("interval"); d < least {
-		return nil, command.WrongUse("--interval must be at least %s (got %s)", least, d)
-	}
 	b, err := c.OpenBucket()
 	if err == nil && c.Target.NamesCertificate() {
-		_, _, err = c.MayAsk(b.ClusterID) // report a wrong certificate instead of silently skipping the nodes
+		_, err = c.Dialer(b.ClusterID) // report a wrong certificate instead of silently skipping the nodes
 	}
 	switch {
 	case c.Bool("watch") && (err == nil || errors.Is(err, target.ErrNoDirectory)):
@@ -93,7 +90,7 @@ func readStatus(c *command.Call) (command.Result, error) {
 			return nil, err
 		}
 	}
-	if err := inspectBackup(c.Context, b, c, o.View); err != nil {
+	if err := inspectBackup(c, b, o.View); err != nil {
 		return nil, err
 	}
 	s := statusOutput{o.View, o.Report(), o.Unasked}

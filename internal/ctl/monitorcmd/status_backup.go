@@ -1,8 +1,6 @@
 package monitorcmd
 
 import (
-	"context"
-
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/target"
@@ -13,7 +11,7 @@ import (
 
 // inspectBackup fills in v.Backup by reading the second bucket directly. It does so if --backup-bucket is set, or if
 // the cluster file configures a second bucket on which no compactor has reported.
-func inspectBackup(ctx context.Context, b *command.Bucket, c *command.Call, v *clusterview.View) error {
+func inspectBackup(c *command.Call, b *command.Bucket, v *clusterview.View) error {
 	to := c.String("backup-bucket")
 	if to == "" && v.Backup == nil {
 		to = b.Settings.Backup.Bucket
@@ -30,12 +28,12 @@ func inspectBackup(ctx context.Context, b *command.Bucket, c *command.Call, v *c
 		if st, err := target.OpenStore(c.Context, storage.Open(), target.Refuse); err != nil {
 			report.Error = objectstore.Message(err)
 		} else {
-			report = backup.Inspect(ctx, backup.Options{Source: b.Store, Copy: st, ClusterID: b.ClusterID})
+			report = backup.Inspect(c.Context, backup.Options{Source: b.Store, Copy: st, ClusterID: b.ClusterID})
 		}
 	}
 	if v.Backup != nil {
 		report.Every = v.Backup.EverySeconds
 	}
-	v.Backup, err = clusterview.BackupOf(ctx, b.Store, report, v.ObjectLog.Revision)
+	v.Backup, err = clusterview.BackupOf(c.Context, b.Store, report, v.ObjectLog.Revision)
 	return err
 }

@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
-	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -43,36 +42,23 @@ In a terminal, the table refreshes until Ctrl-C. In a pipe, or with -o json, it 
   netsyctl top --bucket s3://prod/netsy --interval 1m --sort bytes -o json`,
 		Shared: command.Cluster | command.Nodes | command.Output,
 		Flags: []cli.Flag{
-			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "sampling time for each table"},
-			&cli.IntFlag{Name: "count", DefaultText: "0 in a terminal, else 1", Usage: "how many tables to show; 0 runs until Ctrl-C"},
+			&cli.DurationFlag{Name: "interval", Value: 2 * time.Second, DefaultText: "2s", Usage: "sampling time for each table",
+				Action: command.Between("interval", usage.MinDuration, usage.MaxDuration)},
+			&cli.IntFlag{Name: "count", DefaultText: "0 in a terminal, else 1", Usage: "how many tables to show; 0 runs until Ctrl-C",
+				Action: command.AtLeast("count", 0)},
 			&cli.StringFlag{Name: "prefix", Usage: "count only keys with this prefix"},
-			&cli.IntFlag{Name: "depth", Value: 2, Usage: "number of key segments after --prefix to group by"},
-			flags.AnyCase(&cli.StringFlag{Name: "sort", Value: "writes", Usage: "writes or bytes"}),
-			&cli.IntFlag{Name: "limit", Value: 10, Usage: "rows to show before the rest is summed; 0 shows all"},
+			&cli.IntFlag{Name: "depth", Value: 2, Usage: "number of key segments after --prefix to group by",
+				Action: command.Between("depth", 1, usage.MaxDepth)},
+			command.ChoiceFlag(&cli.StringFlag{Name: "sort", Usage: "writes or bytes"}, "writes", "bytes"),
+			command.LimitFlag(10, "rows to show before the rest is summed; 0 shows all"),
 		},
 		Run: runTop,
 	}
 }
 
-func checkTopFlags(c *command.Call) error {
-	switch interval, depth := c.Duration("interval"), c.Int("depth"); {
-	case interval < usage.MinDuration || interval > usage.MaxDuration:
-		return command.WrongUse("--interval must be from %s to %s (got %s)", usage.MinDuration, usage.MaxDuration, interval)
-	case depth < 1 || depth > usage.MaxDepth:
-		return command.WrongUse("--depth must be from 1 to %d (got %d)", usage.MaxDepth, depth)
-	case len(c.String("prefix")) > usage.MaxPrefix:
-		return command.WrongUse("--prefix may have at most %d bytes", usage.MaxPrefix)
-	case c.Int("count") < 0 || c.Int("limit") < 0:
-		return command.WrongUse("--count and --limit can't be negative")
-	case c.String("sort") != "writes" && c.String("sort") != "bytes":
-		return command.WrongUse("--sort must be writes or bytes (got %q)", c.String("sort"))
-	}
-	return nil
-}
-
 func runTop(c *command.Call) (command.Result, error) {
-	if err := checkTopFlags(c); err != nil {
-		return nil, err
+	if len(c.String("prefix")) > usage.MaxPrefix {
+		return nil, command.WrongUse("--prefix may have at most %d bytes", usage.MaxPrefix)
 	}
 	b, err := c.OpenBucket()
 	if err != nil {

@@ -16,6 +16,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
+// AtFlag returns --at for a command that reads the present by default.
+func AtFlag() cli.Flag {
+	return &cli.StringFlag{Name: "at", Usage: "the point in time: " + replay.MomentForms + " (default: now)"}
+}
+
 // ToRevisionFlag returns an older spelling of --at.
 func ToRevisionFlag() cli.Flag {
 	return &cli.Int64Flag{Name: "to-revision", Category: command.OlderSpellings, Usage: "= --at"}

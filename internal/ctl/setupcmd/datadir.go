@@ -67,9 +67,9 @@ type downgradeResult struct {
 }
 
 func runDowngrade(c *command.Call) (_ command.Result, err error) {
-	r, p := downgradeResult{Directory: c.Arg()}, c.Progress
+	r := downgradeResult{Directory: c.Arg()}
 	r.Converted, err = mvcc.Downgrade(c.Context, r.Directory, func(reached, end record.Revision) {
-		p.Step("converting: revision %d of %d", reached, end)
+		c.Progress.Step("converting: revision %d of %d", reached, end)
 	})
 	switch {
 	case errors.Is(err, mvcc.ErrLocked):

@@ -41,11 +41,13 @@ data persists in --dir.
   netsyctl dev --nodes 3 --etcd-api kubernetes`,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "dir", Value: "dev-data", Usage: "directory for the bucket, data and certificates"},
-			&cli.IntFlag{Name: "nodes", Value: 1, Usage: "number of nodes"},
+			&cli.IntFlag{Name: "nodes", Value: 1, Usage: "number of nodes",
+				Action: command.Between("nodes", 1, maxDevNodes)},
 			&cli.IntFlag{Name: "client-port", Value: 2378, Usage: "port for etcd clients"},
 			&cli.IntFlag{Name: "peer-port", Value: 2381, Usage: "port for traffic between nodes"},
 			&cli.IntFlag{Name: "health-port", Value: 8080, Usage: "port for the status page, health and metrics; a free one is used if it is taken; 0 disables it"},
-			flags.AnyCase(&cli.StringFlag{Name: "etcd-api", Value: string(etcdapi.ProfileEtcd), Usage: "etcd (for etcdctl, too) or kubernetes (for kube-apiserver)"}),
+			command.ChoiceFlag(&cli.StringFlag{Name: "etcd-api", Usage: "etcd (for etcdctl, too) or kubernetes (for kube-apiserver)"},
+				string(etcdapi.ProfileEtcd), string(etcdapi.ProfileKubernetes)),
 			&cli.BoolFlag{Name: "demo", Usage: "show a write and a read of the key /demo/hello; needs --etcd-api etcd"},
 			command.MasterKeyFlag(),
 			flags.AnyCase(&cli.StringFlag{Name: "log-level", Value: "warn", Usage: "trace, debug, info, warn or error"}),
@@ -56,12 +58,6 @@ data persists in --dir.
 
 func runDev(c *command.Call) (command.Result, error) {
 	profile := etcdapi.Profile(c.String("etcd-api"))
-	if profile != etcdapi.ProfileEtcd && profile != etcdapi.ProfileKubernetes {
-		return nil, command.WrongUse("--etcd-api must be etcd or kubernetes (got %q)", profile)
-	}
-	if n := c.Int("nodes"); n < 1 || n > maxDevNodes {
-		return nil, command.WrongUse("--nodes must be from 1 to %d (got %d)", maxDevNodes, n)
-	}
 	level := hclog.LevelFromString(c.String("log-level"))
 	if level == hclog.NoLevel {
 		return nil, command.WrongUse("--log-level must be trace, debug, info, warn or error (got %q)", c.String("log-level"))

@@ -24,6 +24,13 @@ func Write(w io.Writer, rows func(io.Writer)) error {
 // Row writes one line of a table.
 func Row(w io.Writer, cells ...string) { fmt.Fprintln(w, strings.Join(cells, "\t")) }
 
+// Optional writes a row with the label, unless the value is empty.
+func Optional(w io.Writer, label, value string) {
+	if value != "" {
+		Row(w, label, value)
+	}
+}
+
 // Rows writes a row with the label for each value.
 func Rows(w io.Writer, label string, values []string) {
 	for _, value := range values {
