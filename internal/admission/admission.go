@@ -27,6 +27,8 @@ type Process struct {
 	Node       registry.Node // the id, addresses and membership that the node will register
 	OpensPorts bool          // the node opens its ports only after admission, so it can probe its own address
 	Initial    *Initial      // nil unless the node was started with etcd's flags
+
+	GuessedAddress bool // the node's addresses follow its machine
 }
 
 // Decision describes how an admitted process must proceed.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -22,17 +23,46 @@ func CheckID(ctx context.Context, st objectstore.Store, p Process) (*registry.No
 	} else if err != nil {
 		return nil, err
 	}
+	peeked, err := peek(ctx, p.DataDir)
+	if err != nil {
+		return nil, err
+	}
 	// If the node's own port is already open, the probe may have to time out. That delay is accepted only where a
 	// duplicate would overwrite the running node's certificate or key holder. Other duplicates are resolved at run time.
 	mustProbe := p.OpensPorts || p.HasKey || p.Trust == registry.TrustBucket
 	if mustProbe && firstLive(ctx, p.Prober, duplicateTimeout, []member{nodeMember(old)}) != nil {
-		return nil, fmt.Errorf("node %s is already running, and answers at %s: stop it first; or, if two machines have the same host name or a cloned disk, "+
-			"give this one another --node-id (NETSY_NODE_ID) and an empty data directory", old.NodeID, old.PeerAddress())
+		if err := checkNamesake(ctx, st, p, peeked, old); err != nil {
+			return nil, err
+		}
 	}
-	if p.Trust == registry.TrustCA { // without a CA, a node may change its addresses
+	// With a CA, addresses change only if they are guessed, and the same disk returns.
+	followsMachine := p.GuessedAddress && peeked.Incarnation == old.Incarnation
+	if p.Trust == registry.TrustCA && !followsMachine {
 		err = old.CheckAddresses(p.Node)
 	}
 	return &old, err
+}
+
+// checkNamesake refuses a node whose id a running node has, unless its disk outranks that node's.
+func checkNamesake(ctx context.Context, st objectstore.Store, p Process, disk mvcc.Peeked, running registry.Node) error {
+	taken := fmt.Sprintf("node %s is already running, and answers at %s", running.NodeID, running.PeerAddress())
+	if !disk.Used {
+		return fmt.Errorf("%s: stop it first; or, if two machines have the same host name, "+
+			"give this one another --node-id (NETSY_NODE_ID) and a data directory of its own", taken)
+	}
+	c, err := registry.New(st, p.ClusterID).Cluster(ctx)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return err
+	}
+	switch self := (registry.NodeRef{NodeID: running.NodeID, Incarnation: disk.Incarnation}); {
+	case !c.Outranks(self, running.Ref()):
+		return fmt.Errorf("%s: stop it first; or, if two machines have the same host name or a cloned disk, "+
+			"give this one another --node-id (NETSY_NODE_ID) and another --data-dir. "+
+			"Keep %s, which may hold writes that the cluster lacks", taken, p.DataDir)
+	case p.Trust == registry.TrustCA, running.PeerAddress() == p.Node.PeerAddress():
+		return fmt.Errorf("%s, but the cluster needs the data in %s: keep it, and stop the other node", taken, p.DataDir)
+	}
+	return nil
 }
 
 // checkAddress refuses a node whose peer address belongs to another running node.

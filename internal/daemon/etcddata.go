@@ -87,7 +87,7 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 		}
 		fresh := strings.TrimSuffix(path+time.Now().UTC().Format("-20060102-150405")+"?"+query, "?")
 		return fmt.Sprintf("%s has data already. If you have imported it from this etcd, only move %s away. If these files are a restored "+
-			"snapshot, import them into an empty prefix: %s. Then start every member with that NETSY_BUCKET and an empty data directory",
+			"snapshot, import them into an empty prefix: %s. Then start every member with that NETSY_BUCKET and a new data directory, and keep the old one",
 			p.Cluster.Storage.URL(), member, command("--bucket", fresh))
 	}
 	return fmt.Sprintf("Stop etcd's clients, then all of its members, and import the data once, on the member that stopped last: %s. "+

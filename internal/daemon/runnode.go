@@ -24,10 +24,15 @@ func RunNode(ctx context.Context, o server.Options) (err error) {
 	if err != nil {
 		return err
 	}
+	o.ExitIfAddressChanges = true
 	err = server.RunNode(ctx, o)
 	// An inherited socket is closed by now, so a socket-activated node must be restarted by the service manager.
-	for errors.Is(err, node.ErrReload) && ctx.Err() == nil && o.Sockets.Client == nil {
-		o.Logger.Warn("starting again, to load a new copy from the bucket", "event", logevent.CopyReloading, "reason", err)
+	for ctx.Err() == nil && o.Sockets.Client == nil {
+		if errors.Is(err, node.ErrReload) {
+			o.Logger.Warn("starting again, to load a new copy from the bucket", "event", logevent.CopyReloading, "reason", err)
+		} else if !errors.Is(err, server.ErrAddressChanged) {
+			break
+		}
 		err = server.RunNode(ctx, o)
 	}
 	if err == nil && errors.Is(context.Cause(ctx), errAsleep) {

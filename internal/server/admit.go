@@ -69,7 +69,7 @@ func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
 		return noClusterIn(d.store)
 	}
 	if role != keyring.RoleCompactor {
-		if err := d.prepareNetwork(); err != nil {
+		if err := d.prepareNetwork(ctx); err != nil {
 			return err
 		}
 	}
@@ -112,9 +112,9 @@ func (d *process) checkElectorName(ctx context.Context, doc *policy.Document) er
 
 // prepareNetwork chooses the advertised addresses. It runs after the bucket has responded, which shows that the network
 // is up. For a process without a CA, it also creates an unpublished certificate with which to probe other processes.
-func (d *process) prepareNetwork() error {
-	if err := d.RefreshAddresses(); err != nil {
-		return fmt.Errorf("finding this machine's address: %w; name it with --advertise-peer", err)
+func (d *process) prepareNetwork(ctx context.Context) error {
+	if err := d.chooseAddresses(ctx); err != nil {
+		return err
 	}
 	if !d.TrustsBucket() {
 		return nil
@@ -136,6 +136,7 @@ func (d *process) describe(role keyring.Role) admission.Process {
 	}
 	if role == keyring.RoleNode {
 		p.DataDir, p.Initial, p.OpensPorts = d.DataDir, d.options.Initial, d.opensPorts()
+		p.GuessedAddress = d.GuessesAddress()
 		p.Node = registry.Node{NodeID: d.NodeID, ClientURLs: []string{"https://" + d.AdvertiseClient}, PeerURLs: []string{"https://" + d.AdvertisePeer}}
 		if m := d.membership(); m != nil {
 			p.Node.Member = &registry.Member{Name: m.Name, PeerURLs: m.PeerURLs}

@@ -24,7 +24,12 @@ var electionPolicy = identity.Policy{
 
 // RunElector runs an elector and its health port until ctx is done or a fatal error occurs.
 func RunElector(ctx context.Context, o Options) error {
-	return restartWithKey(ctx, o, func() error { return runElector(ctx, o) })
+	for {
+		err := restartWithKey(ctx, o, func() error { return runElector(ctx, o) })
+		if !errors.Is(err, ErrAddressChanged) {
+			return err
+		}
+	}
 }
 
 func runElector(ctx context.Context, o Options) error {
@@ -32,6 +37,7 @@ func runElector(ctx context.Context, o Options) error {
 	if err != nil {
 		return unlessStopped(ctx, o.Logger, err)
 	}
+	defer d.closeStores()
 	port, err := d.openHealth()
 	if err != nil {
 		return err
@@ -54,6 +60,7 @@ func runElector(ctx context.Context, o Options) error {
 	g.Go(func() error { return d.serveElector(ctx, e) })
 	defer d.withdrawReport(ctx)
 	g.Go(func() error { return d.followSettings(ctx, nil) })
+	g.Go(func() error { return d.followAddress(ctx) })
 	g.Go(func() error { return d.followKeys(ctx) })
 	g.Go(func() error { return d.watchCertificates(ctx, e.ClusterState) })
 	g.Go(func() error {

@@ -159,6 +159,15 @@ func (d *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Nod
 	if d.Bucket != "" {
 		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
 	}
+	if d.options.ExitIfAddressChanges {
+		g.Go(func() error {
+			err := d.followAddress(ctx)
+			if err != nil {
+				close(d.moved)
+			}
+			return err
+		})
+	}
 	if d.options.ExitIfSuperseded {
 		g.Go(func() error { return d.awaitSuccessor(ctx, n) })
 	}
@@ -197,6 +206,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		Logger:           d.log,
 		Metrics:          d.metrics,
 		StopExtended:     func(more time.Duration) { d.logNotifyError(d.manager.Extend(more)) },
+		Abandon:          d.moved,
 		ClusterFlags:     d.ClusterFlags(),
 		Membership:       d.membership(),
 	}

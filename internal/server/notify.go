@@ -37,7 +37,9 @@ func (d *process) notifyManager(ctx context.Context, poll func() (ready bool, li
 		}
 		select {
 		case <-ctx.Done():
-			if cause := context.Cause(ctx); errors.Is(cause, errReloading) || d.decision.WithoutKey && needsKey(cause) {
+			cause := context.Cause(ctx)
+			gotKey := d.decision.WithoutKey && needsKey(cause)
+			if gotKey || errors.Is(cause, errReloading) || errors.Is(cause, ErrAddressChanged) {
 				return nil // the server restarts in-process, and systemd would kill it after STOPPING=1
 			}
 			d.logNotifyError(d.manager.Stopping())

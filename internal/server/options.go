@@ -51,6 +51,10 @@ type Options struct {
 	// ExitIfSuperseded stops a lone node with ErrSuperseded once a node that it can't reach has become Primary.
 	ExitIfSuperseded bool
 
+	// ExitIfAddressChanges stops a node with ErrAddressChanged once a guessed address is outdated. The
+	// caller must then run it again, because the node keeps its vote.
+	ExitIfAddressChanges bool
+
 	created func(*process) // set by StartNode
 }
 

@@ -52,6 +52,7 @@ type process struct {
 	manager  *sdnotify.Notifier
 	reach    *instrumented.Availability // the bucket's availability, judged by all requests
 
+	moved   chan struct{}    // closed to stop the node without a handover; see ErrAddressChanged
 	elector *elector.Elector // the elector in a node's process, or nil
 
 	listenerTLS  *identity.ListenerTLS      // nil unless one of the node's listeners uses TLS
@@ -76,6 +77,7 @@ func newProcess(ctx context.Context, o Options) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.moved = make(chan struct{})
 	d.tls = identity.NewMetrics(d.metrics)
 	d.rpcs = grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
 	d.metrics.MustRegister(d.rpcs)

@@ -31,6 +31,12 @@ func (d *process) join(ctx context.Context, role identity.Role) (err error) {
 	}
 	d.log.Info("advertising these addresses; use the --advertise-… flags to change them", "event", logevent.AddressChosen,
 		"peer", d.AdvertisePeer, "election", d.AdvertiseElection, "client_urls", d.Listeners.AdvertiseURLs)
+	mayMove := d.TrustsBucket() || d.GuessesAddress()
+	if role == identity.RolePeer && mayMove {
+		if err := d.awaitStorage(ctx, func() error { return d.replacePrevious(ctx) }); err != nil {
+			return err
+		}
+	}
 	if !d.TrustsBucket() {
 		return nil
 	}
@@ -43,11 +49,6 @@ func (d *process) join(ctx context.Context, role identity.Role) (err error) {
 		return err
 	}
 	d.source = d.member.Source
-	if role == identity.RolePeer {
-		if err := d.awaitStorage(ctx, func() error { return d.replacePrevious(ctx) }); err != nil {
-			return err
-		}
-	}
 	if err := d.awaitStorage(ctx, func() error { return d.member.Publish(ctx) }); err != nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func (d *process) leave(ctx context.Context) {
 	}
 }
 
-// replacePrevious deregisters a dead node that had this node's id at other addresses, as netsyctl cluster forget would.
+// replacePrevious deregisters a dead or outranked node that had this node's id at other addresses, as netsyctl cluster forget would.
 // A machine's IP address can change without any action by the operator.
 func (d *process) replacePrevious(ctx context.Context) (err error) {
 	old := d.decision.Previous
@@ -84,7 +85,7 @@ func (d *process) replacePrevious(ctx context.Context) (err error) {
 	if slices.Contains(old.PeerURLs, "https://"+d.AdvertisePeer) && slices.Contains(old.ClientURLs, "https://"+d.AdvertiseClient) {
 		return nil
 	}
-	d.log.Info("this node was registered at other addresses, which don't answer; registering its new addresses", "event", logevent.NodeMoved,
+	d.log.Info("this node's id was registered at other addresses; registering its new addresses", "event", logevent.NodeMoved,
 		"registered", old.PeerURLs[0], "address", d.AdvertisePeer)
 	return registry.New(d.store, d.Cluster.ClusterID).Deregister(ctx, *old)
 }

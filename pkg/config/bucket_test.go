@@ -143,35 +143,3 @@ func TestBucketDefaultsAreOverridden(t *testing.T) {
 		t.Error("an edited cluster file would be ignored")
 	}
 }
-
-func TestChooseAddress(t *testing.T) {
-	const inet6 = `20010db8000000000000000000000001 02 40 00 80     eth0
-20010db800000000000000000000000a 02 40 00 01     eth0
-20010db800000000000000000000000b 02 40 00 20     eth0`
-	for _, c := range []struct{ name, devices, endpoint, want string }{ // * marks the default route
-		{"no network", "lo=127.0.0.1/8 eth0=fe80::1/64", "", "127.0.0.1"},
-		{"the default route", "lo=127.0.0.1/8 eth0=10.0.0.1/24 *eth1=2001:db8::1/64 *eth1=10.1.0.1/24", "http://127.0.0.1:9000", "10.1.0.1"},
-		{"the bucket's network", "*eth0=10.0.2.15/24 eth1=192.168.56.3/24", "http://192.168.56.1:9000", "192.168.56.3"},
-		{"a bucket in a container", "docker0=172.17.0.1/16 eth0=10.0.0.1/24", "http://172.17.0.2:9000", "10.0.0.1"},
-		{"the first of equals", "*eth0=10.0.0.1/24 *eth0=10.0.0.100/32", "https://s3.example.com", "10.0.0.1"},
-		{"temporary and deprecated IPv6", "eth0=2001:db8::a/64 eth0=2001:db8::b/64 eth0=2001:db8::1/64", "", "2001:db8::1"},
-		{"only IPv6", "docker0=172.17.0.1/16 eth0=fe80::1/64 eth0=2001:db8::1/64", "", "2001:db8::1"},
-	} {
-		var addresses []machineAddress
-		for text := range strings.FieldsSeq(c.devices) {
-			device, prefix, _ := strings.Cut(text, "=")
-			p := netip.MustParsePrefix(prefix)
-			addresses = append(addresses, machineAddress{p, strings.TrimPrefix(device, "*"), device[0] == '*', isTemporary(p.Addr(), inet6)})
-		}
-		if got := chooseAddress(addresses, c.endpoint).String(); got != c.want {
-			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
-		}
-	}
-	const routes = `Iface Destination Gateway Flags RefCnt Use Metric Mask
-wlan0 00000000 0100A8C0 0003 0 0 600 00000000
-tun0 00000000 0100080A 0003 0 0 0 00000080
-eth0 00000000 0100000A 0003 0 0 100 00000000`
-	if got := defaultRouteDevice(routes); got != "eth0" {
-		t.Errorf("the default route's device is %q", got)
-	}
-}

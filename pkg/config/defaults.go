@@ -3,10 +3,8 @@ package config
 import (
 	"errors"
 	"io/fs"
-	"net"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/netsy-io/netsy/pkg/identity"
 )
@@ -96,57 +94,4 @@ func (c *Cluster) takeEditsOfSample(file string) bool {
 	}
 	*c = *edited
 	return true
-}
-
-// reachableHost returns the default host to advertise. That is the host configured for the peer port if there is one,
-// and otherwise an IP address, because a host name often resolves only on its own machine.
-func (p *Process) reachableHost() (string, error) {
-	for _, chosen := range []string{p.AdvertisePeer, p.BindPeer} {
-		host, _, err := net.SplitHostPort(chosen)
-		if err == nil && !wildcard(host) && !strings.Contains(host, "/") && !slices.Contains(p.guessed, chosen) {
-			return host, nil
-		}
-	}
-	addresses, err := machineAddresses()
-	if err != nil {
-		return "", err
-	}
-	endpoint := ""
-	if p.Cluster != nil {
-		endpoint = p.Cluster.Storage.Endpoint
-	}
-	return chooseAddress(addresses, endpoint).String(), nil
-}
-
-// RefreshAddresses recomputes the advertised addresses that were not configured explicitly. A server calls it after
-// reaching its bucket, because the machine may not have had an address when the process started.
-func (p *Process) RefreshAddresses() error {
-	if p.Bucket == "" || len(p.guessed) == 0 {
-		return nil
-	}
-	host, err := p.reachableHost()
-	if err == nil {
-		p.replaceGuesses(host)
-	}
-	return err
-}
-
-func (p *Process) replaceGuesses(host string) {
-	urls, guessed := List(p.Listeners.AdvertiseURLs), []string(nil)
-	for _, old := range p.guessed {
-		_, port, _ := net.SplitHostPort(old) // can't fail, because the address came from net.JoinHostPort
-		address := net.JoinHostPort(host, port)
-		guessed = append(guessed, address)
-		for _, field := range []*string{&p.AdvertiseClient, &p.AdvertisePeer, &p.AdvertiseElection} {
-			if *field == old {
-				*field = address
-			}
-		}
-		for i, url := range urls {
-			if scheme, ok := strings.CutSuffix(url, "://"+old); ok {
-				urls[i] = scheme + "://" + address
-			}
-		}
-	}
-	p.Listeners.AdvertiseURLs, p.guessed = strings.Join(urls, ","), guessed
 }

@@ -1,7 +1,7 @@
 package config
 
 import (
-	"cmp"
+	"context"
 	"math"
 	"net"
 	"net/netip"
@@ -10,14 +10,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // machineAddress is an address of a network interface that is up.
 type machineAddress struct {
 	netip.Prefix
 	device       string
-	defaultRoute bool // the default route uses this device
+	defaultRoute bool // the default route of the address's family uses this device
 	temporary    bool // an IPv6 address that expires within days
+	leased       bool // an IPv6 address from DHCP or a router
 }
 
 func machineAddresses() ([]machineAddress, error) {
@@ -25,75 +27,126 @@ func machineAddresses() ([]machineAddress, error) {
 	if err != nil {
 		return nil, err
 	}
+	return addressesOf(devices...)
+}
+
+func addressesOf(devices ...net.Interface) ([]machineAddress, error) {
 	routes, _ := os.ReadFile("/proc/net/route") // if the routes can't be read, the other criteria choose the address
-	routed := defaultRouteDevice(string(routes))
+	routes6, _ := os.ReadFile("/proc/net/ipv6_route")
+	routed, routed6 := ipv4Routes.defaultDevice(string(routes)), ipv6Routes.defaultDevice(string(routes6))
 	inet6, _ := os.ReadFile("/proc/net/if_inet6")
 	var all []machineAddress
 	for _, d := range devices {
-		addresses, err := d.Addrs()
-		if err != nil || d.Flags&net.FlagUp == 0 {
+		if d.Flags&net.FlagUp == 0 {
 			continue
 		}
-		for _, a := range addresses {
-			if prefix, err := netip.ParsePrefix(a.String()); err == nil {
-				all = append(all, machineAddress{prefix, d.Name, d.Name == routed, isTemporary(prefix.Addr(), string(inet6))})
+		addresses, err := d.Addrs()
+		if err != nil {
+			return nil, err
+		}
+		for _, address := range addresses {
+			prefix, err := netip.ParsePrefix(address.String())
+			if err != nil || !prefix.Addr().IsGlobalUnicast() {
+				continue
 			}
+			a := machineAddress{Prefix: prefix, device: d.Name, defaultRoute: d.Name == routed}
+			if prefix.Addr().Is6() {
+				a.defaultRoute = d.Name == routed6
+				a.readFlags(string(inet6))
+			}
+			all = append(all, a)
 		}
 	}
 	return all, nil
 }
 
-// defaultRouteDevice returns the device of the default route with the lowest metric in the text of /proc/net/route.
-func defaultRouteDevice(routes string) (device string) {
-	lowest := math.MaxInt
+// routeFormat gives the columns of a routing table in /proc/net, and the base of its metrics.
+type routeFormat struct{ device, mask, metric, base int }
+
+var (
+	ipv4Routes = routeFormat{device: 0, mask: 7, metric: 6, base: 10}
+	ipv6Routes = routeFormat{device: 9, mask: 1, metric: 5, base: 16}
+)
+
+// defaultDevice returns the device of the default route with the lowest metric.
+func (r routeFormat) defaultDevice(routes string) (device string) {
+	lowest := uint64(math.MaxUint32) // the metric of IPv6's "unreachable"
 	for line := range strings.Lines(routes) {
-		f := strings.Fields(line) // Iface Destination Gateway Flags RefCnt Use Metric Mask ...
-		if len(f) < 8 || f[1] != "00000000" || f[7] != "00000000" {
+		f := strings.Fields(line)
+		if len(f) <= max(r.device, r.mask) || strings.Trim(f[r.mask], "0") != "" {
 			continue
 		}
-		if metric, err := strconv.Atoi(f[6]); err == nil && metric < lowest {
-			device, lowest = f[0], metric
+		if metric, err := strconv.ParseUint(f[r.metric], r.base, 32); err == nil && metric < lowest {
+			device, lowest = f[r.device], metric
 		}
 	}
 	return device
 }
 
-// isTemporary reports whether the text of /proc/net/if_inet6 marks an address as temporary (RFC 8981) or deprecated.
-func isTemporary(a netip.Addr, inet6 string) bool {
-	const temporary, deprecated = 0x01, 0x20 // IFA_F_TEMPORARY and IFA_F_DEPRECATED
+// readFlags completes a from the text of /proc/net/if_inet6.
+func (a *machineAddress) readFlags(inet6 string) {
+	const temporary, deprecated, permanent = 0x01, 0x20, 0x80 // IFA_F_TEMPORARY and so on
+	hex := strings.ReplaceAll(a.Addr().StringExpanded(), ":", "")
 	for line := range strings.Lines(inet6) {
-		f := strings.Fields(line) // address, device index, prefix length, scope, flags, device
-		if len(f) >= 5 && f[0] == strings.ReplaceAll(a.StringExpanded(), ":", "") {
+		if !strings.HasPrefix(line, hex) {
+			continue
+		}
+		if f := strings.Fields(line); len(f) >= 5 { // address, device index, prefix length, scope, flags
 			flags, _ := strconv.ParseUint(f[4], 16, 32)
-			return flags&(temporary|deprecated) != 0
+			a.temporary = flags&(temporary|deprecated) != 0
+			a.leased = flags&permanent == 0
 		}
 	}
-	return false
 }
 
 // containerDevices lists the name prefixes of devices that are reachable only from this machine and its containers.
 var containerDevices = []string{"docker", "br-", "virbr", "podman", "lxcbr", "lxdbr", "cni", "flannel", "cali", "cilium", "kube-"}
 
-// chooseAddress returns the address at which other machines most likely reach this one. It prefers, in this order, an
-// address outside container networks, not temporary, on the network of the bucket's endpoint, on the default route's
-// device, and IPv4. A machine without a network gets the loopback address.
-func chooseAddress(addresses []machineAddress, endpoint string) netip.Addr {
-	var server netip.Addr
-	if u, err := url.Parse(endpoint); err == nil {
-		server, _ = netip.ParseAddr(u.Hostname()) // a host name is ignored
+func (a machineAddress) forContainers() bool {
+	named := func(prefix string) bool { return strings.HasPrefix(a.device, prefix) }
+	return !a.defaultRoute && slices.ContainsFunc(containerDevices, named)
+}
+
+// floats reports whether a looks like an address that keepalived or kube-vip moves between machines:
+// a single address that was added to a device with a network of its own.
+func (a machineAddress) floats(all []machineAddress) bool {
+	return a.IsSingleIP() && !a.leased && slices.ContainsFunc(all, func(own machineAddress) bool {
+		return own.device == a.device && !own.IsSingleIP() && own.Contains(a.Addr())
+	})
+}
+
+// endpointHost returns the host of the bucket's endpoint, or "" for a provider's default.
+func (p *Process) endpointHost() string {
+	if p.Cluster == nil {
+		return ""
 	}
-	rank := func(a machineAddress) (n int) {
-		forContainers := !a.defaultRoute && slices.ContainsFunc(containerDevices, func(p string) bool { return strings.HasPrefix(a.device, p) })
-		for _, good := range []bool{!forContainers, !a.temporary, a.Contains(server), a.defaultRoute, a.Addr().Is4()} {
-			if n *= 2; good {
-				n++
-			}
+	u, err := url.Parse(p.Cluster.Storage.Endpoint)
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
+}
+
+// lookUpTimeout bounds the wait for a name that perhaps only a proxy can resolve.
+const lookUpTimeout = 2 * time.Second
+
+// lookUp returns a host's addresses, or none if they can't be found.
+func lookUp(ctx context.Context, host string) []netip.Addr {
+	ctx, cancel := context.WithTimeout(ctx, lookUpTimeout)
+	defer cancel()
+	found, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	return found
+}
+
+// sourcesFor asks the kernel from which addresses it reaches the servers. It sends no packet.
+func sourcesFor(servers ...netip.Addr) (sources []netip.Addr) {
+	for _, server := range servers {
+		conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(server, 443)))
+		if err != nil {
+			continue // there is no route
 		}
-		return n
+		sources = append(sources, conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap())
+		conn.Close()
 	}
-	usable := slices.DeleteFunc(slices.Clone(addresses), func(a machineAddress) bool { return !a.Addr().IsGlobalUnicast() })
-	if len(usable) == 0 {
-		return netip.AddrFrom4([4]byte{127, 0, 0, 1})
-	}
-	return slices.MaxFunc(usable, func(a, b machineAddress) int { return cmp.Compare(rank(a), rank(b)) }).Addr()
+	return sources
 }

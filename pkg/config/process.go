@@ -67,6 +67,7 @@ type Process struct {
 	Warnings Problems // likely mistakes and unsafe settings that don't prevent startup
 
 	guessed []string // the advertised addresses whose host was detected automatically
+	guess   guess
 }
 
 // ClientHost is the host of AdvertiseClient.

@@ -222,7 +222,7 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 			if s := err.Error(); s != lastLoggedErr {
 				lastLoggedErr = s
 				e.opt.Logger.Error("the bucket contradicts the cluster's history; to begin a new cluster instead, "+
-					"stop all processes and start them with empty data directories", "event", logevent.HistoryMismatch, "error", err)
+					"stop all processes and move their data directories aside, which may hold the only copy", "event", logevent.HistoryMismatch, "error", err)
 			}
 		case refused:
 			e.setBlocked(err)

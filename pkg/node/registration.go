@@ -184,10 +184,14 @@ func (n *Node) checkRegistration(ctx context.Context) error {
 // id.
 func (n *Node) resolveDuplicateID(ctx context.Context, self registry.Node, d *registry.DisplacedError) error {
 	n.meters.displaced.Inc()
+	c, _ := n.registry.Cluster(ctx) // without the document, neither disk outranks the other
 	at := nobody
-	if n.recentContact() { // electors dial the node's address, and have reached this process
+	switch {
+	case c.Outranks(d.By.Ref(), self.Ref()):
+		at = another
+	case n.recentContact(): // electors dial the node's address, and have reached this process
 		at = this
-	} else if !d.Copy {
+	case !d.Copy:
 		at = n.whoIsAt(ctx, d.By)
 	}
 	say := func(level hclog.Level, what string) {
@@ -199,7 +203,7 @@ func (n *Node) resolveDuplicateID(ctx context.Context, self registry.Node, d *re
 		return n.registry.ReclaimNode(ctx, self, d.By)
 	case giveWay:
 		say(hclog.Error, "another process has taken over this node's id; exiting")
-		n.fail(fmt.Errorf("node: %w; two processes can't be one node: give this one an id and a data directory of its own, or don't start it", d))
+		n.fail(fmt.Errorf("node: %w; two processes can't be one node: stop one, or give it an id and a data directory of its own, and keep its old directory", d))
 	case recheck:
 		say(hclog.Warn, "another process has registered under this node's id, and no process answers at the node's address")
 	}

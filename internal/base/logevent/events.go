@@ -48,7 +48,7 @@ const (
 	HistoryAgrees = "history_agrees"
 	// NodeDisplaced: Another process is using this node's id, so one of the two exits.
 	NodeDisplaced = "node_displaced"
-	// NodeMoved: A node without a CA is starting with addresses that differ from its registration.
+	// NodeMoved: A node is starting with addresses that differ from its registration.
 	NodeMoved = "node_moved"
 	// PeersElsewhere: A new node running as etcd is waiting, because members of --initial-cluster are running without
 	// using its bucket.
@@ -367,6 +367,8 @@ const (
 	ProcessStarting = "process_starting"
 	// AddressChosen: A starting process reports the addresses that it advertises.
 	AddressChosen = "address_chosen"
+	// AddressChanged: The machine has a new address, so the server starts again within its process.
+	AddressChanged = "address_changed"
 	// ProcessReady: A process is ready for the first time since its start.
 	ProcessReady = "process_ready"
 	// CredentialsChanged: The bucket's credential files changed, and were reloaded.

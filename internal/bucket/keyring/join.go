@@ -133,7 +133,7 @@ func openForServer(ctx context.Context, o Options, create func(context.Context, 
 		return r, refuseFork(found, saved, known.signer)
 	}
 	return nil, fmt.Errorf("%w: it doesn't continue %s, which this node used last. If the bucket was restored or replaced on purpose, "+
-		"start with an empty data directory; if not, copy that file to the bucket", ErrForeign, filepath.Join(o.Dir, Key))
+		"move the data directory aside; if not, copy that file to the bucket", ErrForeign, filepath.Join(o.Dir, Key))
 }
 
 // readSaved returns the local copy in dir, or nil if it is missing or invalid.
@@ -160,7 +160,7 @@ func save(dir string, d *Document) error {
 // when this node last ran. dir is as in Options.
 func CheckPlain(ctx context.Context, st objectstore.Store, dir string) error {
 	if saved := readSaved(dir); saved != nil && saved.Encrypting() {
-		return fmt.Errorf("%w (according to %s; for another cluster, start with an empty data directory)",
+		return fmt.Errorf("%w (according to %s; for another cluster, name another data directory)",
 			&WrongKeyError{Needed: saved.Masters}, filepath.Join(dir, Key))
 	}
 	head, err := registry.ReadHead(ctx, st)

@@ -55,7 +55,7 @@ var (
 type BeyondOriginError struct{ Origin, Tail record.Pos }
 
 func (e *BeyondOriginError) Error() string {
-	return fmt.Sprintf("primary: the cluster begins at %v, and the local copy extends to %v: it belongs to the cluster that this one was restored from; remove the data directory", e.Origin, e.Tail)
+	return fmt.Sprintf("primary: the cluster begins at %v, and the local copy extends to %v: it belongs to the cluster that this one was restored from; move the data directory aside", e.Origin, e.Tail)
 }
 
 // HigherEpochError reports where a starting or active Primary found evidence of a later term.

@@ -334,9 +334,9 @@ func nextStep(key string, file, encrypted bool) string {
 	case file:
 		return "to begin a cluster with it, put it alone into an empty bucket or prefix, as " + key
 	case encrypted:
-		return "start electors and nodes there, with the master key and with empty data directories"
+		return "start electors and nodes there, with the master key and with their old data directories moved aside"
 	}
-	return "start electors and nodes there, with empty data directories"
+	return "start electors and nodes there, with their old data directories moved aside"
 }
 
 // checkNewDataFile returns an error if path exists, or if a keyring exists that would be mistaken for the new file's.

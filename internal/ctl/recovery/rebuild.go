@@ -44,7 +44,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 	}
 	if c.Seq == 0 && log.firstSlot == 0 && log.end.Revision > 0 && log.end != tail {
 		return registry.Cluster{}, fmt.Errorf("recovery: %s holds only a snapshot, as after a restore or an import: to begin with it, "+
-			"start the nodes with empty data directories; to keep the nodes' data, start them on an empty prefix and run this there", r.Store)
+			"move the nodes' data directories aside; to keep the nodes' data, start them on an empty prefix and run this there", r.Store)
 	}
 	if !log.whole || log.end.Less(tail) {
 		trusted := trustedAt(ctx, r.Dialer, p.Candidates, tail)

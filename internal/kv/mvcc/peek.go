@@ -11,6 +11,7 @@ import (
 // Peeked is the cluster information stored in a data directory.
 type Peeked struct {
 	ClusterID, NodeID string // the directory's owner
+	Incarnation       string
 
 	Used    bool   // its node has promised an epoch, or has loaded the object log
 	Lineage []byte // as Store.Lineage returns it
@@ -32,8 +33,8 @@ func Peek(ctx context.Context, dir string) (p Peeked, err error) {
 		if _, err := verifyMeta(ctx, tx); err != nil {
 			return err
 		}
-		row := tx.QueryRowContext(ctx, "SELECT cluster_id, node_id, promised > 0 OR logged_revision > 0 FROM meta")
-		if err = row.Scan(&p.ClusterID, &p.NodeID, &p.Used); err == nil {
+		row := tx.QueryRowContext(ctx, "SELECT cluster_id, node_id, incarnation, promised > 0 OR logged_revision > 0 FROM meta")
+		if err = row.Scan(&p.ClusterID, &p.NodeID, &p.Incarnation, &p.Used); err == nil {
 			p.Lineage, err = readLineage(ctx, tx)
 		}
 		return err

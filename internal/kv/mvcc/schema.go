@@ -122,7 +122,7 @@ func readSchemaVersion(ctx context.Context, c *sql.Conn) (version int, err error
 	}
 	switch {
 	case version > schemaVersion:
-		return 0, fmt.Errorf("%w: schema %d, this one knows up to %d; run that version or start with an empty data directory",
+		return 0, fmt.Errorf("%w: schema %d, this one knows up to %d; run that version, or move the data directory aside and keep it",
 			ErrNewerSchema, version, schemaVersion)
 	case tables == 0 && version == 0: // the file is new
 	case version < 1 || tables == 0 || appID != applicationID:

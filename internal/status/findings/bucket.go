@@ -23,7 +23,7 @@ func bucketFindings(s *Observation) []Finding {
 		return nil
 	case s.Filled && len(s.Waiting) == 0:
 		return []Finding{trouble(fmt.Sprintf("%s was filled by a restore, a rescue or an import, and no elector has initialized it.", s.View.Store),
-			"Start the nodes there, with empty data directories, and any separate electors.")}
+			"Start the nodes there, with their old data directories moved aside, and any separate electors.")}
 	case NotBegun(err) && len(s.Waiting) > 0:
 		return []Finding{trouble(fmt.Sprintf("The cluster hasn't begun: no elector is running, and %s %s waiting for one.",
 			strings.Join(s.Waiting, ", "), text.IsAre(len(s.Waiting))), "Start an elector on this bucket. If one is running, its `/readyz` reports why it is blocked.").

@@ -62,7 +62,7 @@ const (
 	wasRestored = "The bucket holds another history than %s: it was filled by a restore, a rescue or an import."
 	beganAnew   = "The bucket holds another history than %s: it is the wrong bucket, or it was emptied and a new cluster has begun in it."
 
-	rescueNext = "If the bucket's name is wrong, correct it. Otherwise copy the old data into an unused prefix, and start the nodes there with empty data directories."
+	rescueNext = "If the bucket's name is wrong, correct it. Otherwise copy the old data into an unused prefix, and start the nodes there with their old data directories moved aside."
 	rescueRisk = "Writes that this disk had not received, and those of the new cluster, which stay in this bucket."
 )
 
@@ -113,7 +113,7 @@ func diskFindings(s *Observation) []Finding {
 	case mismatch.Kind != registry.MismatchOther:
 		return []Finding{trouble(sentence(capital(mismatch.Kind.Cause())+": "+mismatch.Detail),
 			"Start all nodes with their data directories, and check again: together they lose nothing. "+
-				"If only this disk is left, copy it into an unused prefix, and start nodes there with empty data directories.").
+				"If only this disk is left, copy it into an unused prefix, and start nodes there with their old data directories moved aside.").
 			withFix(rescue, "Writes that this disk had not received.")}
 	case !s.Filled && c.Origin == 0:
 		return []Finding{trouble(fmt.Sprintf(beganAnew, d.Dir), rescueNext).withFix(rescue, rescueRisk)}

@@ -3,9 +3,13 @@
 package onecommand
 
 import (
+	"context"
+	"errors"
+	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/netsy-io/netsy/test/internal/cluster"
 )
@@ -72,6 +76,61 @@ func TestThreeMachines(t *testing.T) {
 	}
 	if out := n.Ctl("status"); !strings.Contains(out, "3 of 3 answer") {
 		t.Errorf("status:\n%s", out)
+	}
+}
+
+func TestAddressesChange(t *testing.T) {
+	if !isolate(t) {
+		return
+	}
+	n := newNetwork(t)
+	a, b := n.newMachine("a", "a"), n.newMachine("b", "b")
+	a.Start()
+	b.Start()
+	n.AwaitVoters()
+	a.etcdctl("OK", "put", "before", "1")
+
+	a.ip, b.ip = b.ip, "10.77.0.102" // one gets the other's address
+	for _, m := range []*machine{b, a} {
+		m.shell("ip addr flush dev eth0; ip addr add " + m.ip + "/24 dev eth0")
+		m.HealthAddr = m.ip + ":8080"
+	}
+	command(t, "ip", "neigh", "flush", "dev", "switch")
+	for _, m := range []*machine{a, b} {
+		m.AwaitOutput("node_moved")
+		m.etcdctl("OK", "put", "after", "2")
+		m.etcdctl("before\n1", "get", "before")
+	}
+	n.AwaitVoters()
+}
+
+func TestNeededDiskOutranksNamesake(t *testing.T) {
+	if !isolate(t) {
+		return
+	}
+	n := newNetwork(t)
+	first := n.newMachine("pi", "pi")
+	file := n.Path("window.jsonc")
+	must(t, os.WriteFile(file, []byte(`{"durability": {"window": "30s"}}`), 0o600))
+	first.Env["NETSY_CONFIG"] = file
+	first.Start().AwaitReady()
+	n.Await("the loss window", func(context.Context) error {
+		if out := n.Ctl("--bucket", n.Bucket.URL(), "cluster", "show", "-o", "json"); !strings.Contains(out, `"local"`) {
+			return errors.New(out)
+		}
+		return nil
+	})
+	first.etcdctl("OK", "put", "last", "1")
+	first.Kill()
+
+	clone := n.newMachine("pi", "clone")
+	clone.Start()
+	clone.AwaitOutput("node_serving")
+	first.Start()
+	first.etcdctl("last\n1", "get", "last")
+	clone.Exit(time.Minute)
+	if clone.Run() == 0 || !strings.Contains(clone.Out.String(), "is already running, and answers at "+first.ip) {
+		t.Errorf("want the clone to be refused:\n%s", clone.Out)
 	}
 }
 

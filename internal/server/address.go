@@ -1,0 +1,53 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+)
+
+// ErrAddressChanged stops a server whose machine has a new address. Its next start advertises that.
+var ErrAddressChanged = errors.New("this machine's address has changed")
+
+// addressPoll is the time between two looks at the machine's addresses.
+const addressPoll = 3 * time.Second
+
+// chooseAddresses sets the advertised addresses that were not given.
+func (d *process) chooseAddresses(ctx context.Context) error {
+	if !d.GuessesAddress() {
+		return nil
+	}
+	list := registry.New(d.store, d.Cluster.ClusterID).NewNodeList()
+	nodes, _, err := list.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	registered := map[string]string{}
+	for _, n := range append(nodes, list.Gone()...) {
+		registered[n.NodeID] = n.PeerAddress()
+	}
+	if err := d.ChooseAddresses(ctx, registered); err != nil {
+		return fmt.Errorf("finding this machine's address: %w; name it with --advertise-peer", err)
+	}
+	return nil
+}
+
+// followAddress returns ErrAddressChanged once two polls in a row have found the same new address,
+// because a network that is being reconfigured passes through others. It returns nil when ctx ends.
+func (d *process) followAddress(ctx context.Context) error {
+	for last := ""; d.GuessesAddress() && wait.ForTick(ctx, addressPoll) == nil; {
+		next := d.NewAddress()
+		if next != "" && next == last {
+			d.log.Warn("this machine's address has changed; starting again to advertise it",
+				"event", logevent.AddressChanged, "address", next)
+			return ErrAddressChanged
+		}
+		last = next
+	}
+	return nil
+}

@@ -1,0 +1,170 @@
+package config
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// A guess is the machine's address in the advertised addresses that were not given.
+type guess struct {
+	address netip.Addr // invalid if the host was given
+	device  string     // the device of the first real address with which the process has run
+}
+
+// clues are what is known about the cluster's network. Each may be missing.
+type clues struct {
+	device   string       // see guess
+	previous netip.Addr   // what this process has advertised so far
+	peers    []netip.Addr // what the other nodes advertise
+	toBucket []netip.Addr // the source addresses of the routes to the bucket's endpoint
+}
+
+// merits returns the reasons to advertise a, the weightiest first.
+func (c clues) merits(a machineAddress, all []machineAddress) []bool {
+	sameDevice := a.device == c.device
+	neighbor := func(peer netip.Addr) bool { return peer != a.Addr() && a.Contains(peer) }
+	return []bool{
+		sameDevice || !a.forContainers(),
+		!a.temporary,
+		!a.floats(all),
+		sameDevice,
+		a.Addr() == c.previous && !slices.Contains(c.peers, c.previous), // a shared one doesn't work
+		slices.ContainsFunc(c.peers, neighbor),
+		slices.ContainsFunc(c.toBucket, a.Contains),
+		a.defaultRoute,
+		a.Addr().Is4(),
+	}
+}
+
+// choose returns the address at which other machines most likely reach this one. Of equals it takes
+// the oldest. The result is not real if only this machine can reach it.
+func (c clues) choose(all []machineAddress) (best machineAddress, isReal bool) {
+	best.Prefix = netip.MustParsePrefix("127.0.0.1/8")
+	bestRank := -1
+	for _, a := range all {
+		merits, rank := c.merits(a, all), 0
+		for _, merit := range merits {
+			rank *= 2
+			if merit {
+				rank++
+			}
+		}
+		older := a.Addr().Is6() && a.device == best.device // Linux lists the newest IPv6 address first
+		better := rank > bestRank || (rank == bestRank && older)
+		if better && a.Addr().IsGlobalUnicast() {
+			best, bestRank = a, rank
+			isReal = merits[0]
+		}
+	}
+	return best, isReal
+}
+
+// successor returns the address that should replace the guess, or "".
+func (g guess) successor(all []machineAddress) string {
+	best, isReal := clues{device: g.device, previous: g.address}.choose(all)
+	if !isReal || best.Addr() == g.address {
+		return ""
+	}
+	return best.Addr().String()
+}
+
+// reachableHost returns the default host to advertise. That is the host configured for the peer port
+// if there is one, and otherwise an IP address, because a host name often resolves only on its own
+// machine.
+func (p *Process) reachableHost() (string, error) {
+	for _, chosen := range []string{p.AdvertisePeer, p.BindPeer} {
+		host, _, err := net.SplitHostPort(chosen)
+		if err == nil && !wildcard(host) && !strings.Contains(host, "/") && !slices.Contains(p.guessed, chosen) {
+			return host, nil
+		}
+	}
+	all, err := machineAddresses()
+	if err != nil {
+		return "", err
+	}
+	var c clues
+	if server, err := netip.ParseAddr(p.endpointHost()); err == nil { // ChooseAddresses resolves a name
+		c.toBucket = sourcesFor(server)
+	}
+	best, _ := c.choose(all)
+	p.guess.address = best.Addr()
+	return best.Addr().String(), nil
+}
+
+// GuessesAddress reports whether an advertised address was taken from the machine's interfaces.
+func (p *Process) GuessesAddress() bool { return p.guess.address.IsValid() }
+
+// NewAddress returns the machine's new IP address if the guessed one is outdated, and otherwise "".
+// A machine that has no network keeps its guess.
+func (p *Process) NewAddress() string {
+	if !p.GuessesAddress() {
+		return ""
+	}
+	// Listing all devices is slow on a machine with many containers, and rarely necessary.
+	if usual, err := net.InterfaceByName(p.guess.device); err == nil {
+		own, _ := addressesOf(*usual)
+		if slices.ContainsFunc(own, func(a machineAddress) bool {
+			return a.Addr() == p.guess.address && !a.temporary && !a.floats(own)
+		}) {
+			return ""
+		}
+	}
+	all, _ := machineAddresses() // after an error there is no successor
+	return p.guess.successor(all)
+}
+
+// RefreshAddresses is ChooseAddresses for a cluster without nodes.
+func (p *Process) RefreshAddresses() error { return p.ChooseAddresses(context.Background(), nil) }
+
+// ChooseAddresses recomputes the advertised addresses that were not given. registered has the peer
+// addresses of the cluster's nodes, by id. A server calls it after reaching its bucket, because the
+// machine may not have had an address when the process started.
+func (p *Process) ChooseAddresses(ctx context.Context, registered map[string]string) error {
+	if !p.GuessesAddress() {
+		return nil
+	}
+	all, err := machineAddresses()
+	if err != nil {
+		return err
+	}
+	c := clues{device: p.guess.device, toBucket: sourcesFor(lookUp(ctx, p.endpointHost())...)}
+	for id, address := range registered {
+		switch a, err := netip.ParseAddrPort(address); {
+		case err != nil: // a host name
+		case id == p.NodeID:
+			c.previous = a.Addr()
+		default:
+			c.peers = append(c.peers, a.Addr())
+		}
+	}
+	best, isReal := c.choose(all)
+	p.guess.address = best.Addr()
+	if isReal && p.guess.device == "" {
+		p.guess.device = best.device
+	}
+	p.replaceGuesses(best.Addr().String())
+	return nil
+}
+
+func (p *Process) replaceGuesses(host string) {
+	urls, guessed := List(p.Listeners.AdvertiseURLs), []string(nil)
+	for _, old := range p.guessed {
+		_, port, _ := net.SplitHostPort(old) // can't fail, because the address came from net.JoinHostPort
+		address := net.JoinHostPort(host, port)
+		guessed = append(guessed, address)
+		for _, field := range []*string{&p.AdvertiseClient, &p.AdvertisePeer, &p.AdvertiseElection} {
+			if *field == old {
+				*field = address
+			}
+		}
+		for i, url := range urls {
+			if scheme, ok := strings.CutSuffix(url, "://"+old); ok {
+				urls[i] = scheme + "://" + address
+			}
+		}
+	}
+	p.Listeners.AdvertiseURLs, p.guessed = strings.Join(urls, ","), guessed
+}
