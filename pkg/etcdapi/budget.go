@@ -120,6 +120,8 @@ func isKVCall(ctx context.Context) bool {
 
 func (l *lane) wait(ctx context.Context, n int64) error {
 	defer prometheus.NewTimer(l.waited).ObserveDuration()
+	clock := startStopwatch(ctx)
+	defer clock.lap(awaitingMemory)
 	l.waiters.Add(1)
 	defer l.waiters.Add(-1)
 	l.waiting.Inc()

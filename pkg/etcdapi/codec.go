@@ -22,6 +22,9 @@ func newCodec(l Limits) codec { return codec{encoding.GetCodecV2(proto.Name), l}
 
 func (c codec) Name() string { return proto.Name }
 
+// largestPooled is the size above which gRPC's pool hands out 1 MiB, too much for every stalled watch.
+const largestPooled = 32 << 10
+
 // Marshal encodes v. The result may point into v, which must not be modified afterwards. The values in responses and
 // events are immutable.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
@@ -37,6 +40,10 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	case *pb.WatchResponse:
 		if n := largeWatch(m); n > 0 {
 			return watchPieces(m, n)
+		}
+		if etcdmsg.Size(m) > largestPooled {
+			b, err := etcdmsg.Marshal(m)
+			return mem.BufferSlice{mem.SliceBuffer(b)}, err
 		}
 	}
 	if m, ok := v.(etcdmsg.Message); ok {

@@ -74,8 +74,10 @@ func onPrimary[T any](ctx context.Context, s *Server, f func(context.Context, Pr
 	ctx, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
 	defer cancel()
 	var last Primary
+	clock := startStopwatch(ctx)
 	for {
 		p, err := s.o.Backend.Primary(ctx)
+		clock.lap(findingPrimary)
 		if err != nil {
 			var none T
 			return none, err
@@ -85,6 +87,7 @@ func onPrimary[T any](ctx context.Context, s *Server, f func(context.Context, Pr
 		}
 		last = p
 		v, err := f(ctx, p)
+		clock.lap(atPrimary)
 		if err == nil || errors.Is(err, primary.ErrUnknownOutcome) || ctx.Err() != nil {
 			return v, err
 		}

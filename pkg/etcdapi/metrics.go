@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/mem"
@@ -24,6 +25,9 @@ type metrics struct {
 	pending        prometheus.Gauge
 	failed         prometheus.Counter
 	sent, received prometheus.Counter
+	slow           prometheus.Counter
+
+	ranges, puts, deletes, txns prometheus.Counter
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -31,7 +35,20 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	counter := func(name, help string) prometheus.Counter {
 		return f.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
+	f.NewGauge(prometheus.GaugeOpts{
+		Name: "etcd_server_version", Help: "Always 1; its label is the version of etcd that the node reports.",
+		ConstLabels: prometheus.Labels{"server_version": reportedVersion},
+	}).Set(1)
+	f.NewGauge(prometheus.GaugeOpts{
+		Name: "etcd_cluster_version", Help: "Always 1; its label is the major and minor version of etcd that the node reports.",
+		ConstLabels: prometheus.Labels{"cluster_version": strings.TrimSuffix(reportedCluster, ".0")},
+	}).Set(1)
 	return &metrics{
+		ranges:  counter("etcd_mvcc_range_total", "Ranges by this node's clients, also in transactions."),
+		puts:    counter("etcd_mvcc_put_total", "Puts by this node's clients, also in transactions."),
+		deletes: counter("etcd_mvcc_delete_total", "Deletes by this node's clients, also in transactions."),
+		txns:    counter("etcd_mvcc_txn_total", "Transactions by this node's clients."),
+		slow:    counter("netsy_client_slow_requests_total", "Slow requests, including those that were not logged."),
 		pending: f.NewGauge(prometheus.GaugeOpts{
 			Name: "etcd_server_proposals_pending", Help: "Client writes on this node that are waiting to commit.",
 		}),
@@ -39,6 +56,25 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			"Client writes on this node that failed to commit because of a missing Primary, overload or a timeout."),
 		sent:     counter("etcd_network_client_grpc_sent_bytes_total", "Bytes of the gRPC messages sent to clients."),
 		received: counter("etcd_network_client_grpc_received_bytes_total", "Bytes of the gRPC messages received from clients."),
+	}
+}
+
+// count adds the operations of a successful request.
+func (m *metrics) count(resp any) {
+	switch r := resp.(type) {
+	case *pb.RangeResponse, *pb.ResponseOp_ResponseRange:
+		m.ranges.Inc()
+	case *pb.PutResponse, *pb.ResponseOp_ResponsePut:
+		m.puts.Inc()
+	case *pb.DeleteRangeResponse, *pb.ResponseOp_ResponseDeleteRange:
+		m.deletes.Inc()
+	case *pb.ResponseOp_ResponseTxn:
+		m.count(r.ResponseTxn)
+	case *pb.TxnResponse:
+		m.txns.Inc()
+		for _, op := range r.Responses {
+			m.count(op.Response)
+		}
 	}
 }
 

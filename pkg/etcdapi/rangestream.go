@@ -47,6 +47,7 @@ func (s *kvServer) rangeStream(req *pb.RangeRequest, g grpc.ServerStream) error 
 		last := part.Header != nil
 		if last {
 			s.fill(part.Header)
+			s.metrics.ranges.Inc()
 		}
 		msg := partOf(part)
 		next.keepUntilSent(ctx, msg)

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/time/rate"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
@@ -107,6 +108,7 @@ type Options struct {
 
 	Limits Limits
 	Logins Logins
+	Slow   SlowRequests
 
 	// AnswerBudget limits the memory of large unsent responses, in bytes; 0 means unlimited. Requests wait for their
 	// share of it. A share is held until the response is written only if the gRPC server has the CountBytes option.
@@ -126,6 +128,7 @@ type Server struct {
 	o        Options
 	metrics  *metrics
 	budget   *budget
+	slow     slowLog
 	watch    *WatchServer
 	spooling chan struct{} // semaphore, held while a snapshot file is being written
 	renewals chan struct{} // semaphore; see sharedRenewals
@@ -151,6 +154,7 @@ func New(o Options) *Server {
 	s := &Server{o: o, metrics: newMetrics(o.Metrics), spooling: make(chan struct{}, 1)}
 	s.budget = newBudget(o.AnswerBudget, o.Metrics, o.Logger)
 	s.renewals = make(chan struct{}, sharedRenewals)
+	s.slow.limit = rate.NewLimiter(rate.Every(time.Second), slowBurst)
 	s.contenders = newContenders()
 	s.watch = NewWatchServer(WatchOptions{Hub: o.Backend.Hub, Leader: o.Backend.Leader(), Users: s.users, Logger: o.Logger})
 	s.watch.budget = s.budget
@@ -179,9 +183,9 @@ const (
 	// streamWorkers is the number of goroutines that gRPC reuses for calls, which avoids growing a new stack each time.
 	// Additional calls get new goroutines.
 	streamWorkers = 64
-	// readBuffer is the size of a TLS record, the most that one read returns. Each connection keeps its buffer, and
+	// readBuffer fits most requests, and larger reads bypass it. Each connection keeps its buffer, and
 	// each kube-apiserver has at least one connection per resource type.
-	readBuffer = 16 << 10
+	readBuffer = 8 << 10
 )
 
 // GRPCOptions returns the transport settings that etcd's clients rely on (in etcd: server/etcdserver/api/v3rpc/grpc.go

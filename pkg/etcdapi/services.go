@@ -2,6 +2,7 @@ package etcdapi
 
 import (
 	"context"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -120,6 +121,7 @@ func (s *Server) service(name, file string, rpcs ...rpc) grpc.ServiceDesc {
 func unary[Req, Resp any](name string, who rule, call func(context.Context, *Req) (*Resp, error)) rpc {
 	return func(s *Server, to *grpc.ServiceDesc) {
 		method := "/" + to.ServiceName + "/" + name
+		timed := isTimed(method)
 		handle := func(ctx context.Context, req any) (any, error) {
 			if err := s.checkLeader(ctx); err != nil {
 				return nil, err
@@ -128,7 +130,16 @@ func unary[Req, Resp any](name string, who rule, call func(context.Context, *Req
 			if err != nil {
 				return nil, err
 			}
-			return call(ctx, req.(*Req))
+			if !timed {
+				return call(ctx, req.(*Req))
+			}
+			t := &timing{Context: ctx, start: time.Now()}
+			resp, err := call(t, req.(*Req))
+			if err == nil {
+				s.metrics.count(resp)
+			}
+			s.logIfSlow(t, method, req, resp, err)
+			return resp, err
 		}
 		to.Methods = append(to.Methods, grpc.MethodDesc{MethodName: name, Handler: func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {
 			req := new(Req)

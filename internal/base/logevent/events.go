@@ -12,6 +12,10 @@ const (
 	// SlowClientDropped: A client was disconnected because it didn't read a large response while other requests were
 	// waiting for memory.
 	SlowClientDropped = "slow_client_dropped"
+	// SlowRequest: A request for keys or leases took too long. The fields show where the time went.
+	SlowRequest = "slow_request"
+	// ListenerFull: A client listener has all the connections that it allows, so new clients wait.
+	ListenerFull = "listener_full"
 	// ListenerOpen: A client listener or a metrics listener was opened.
 	ListenerOpen = "listener_open"
 	// NodeStopping: The node is stopping and handing over its roles.
