@@ -110,6 +110,7 @@ func openLogOutputs(targets []string) (w io.Writer, closeAll func(), err error) 
 func applyEtcdSettings(o *node.Options, c *etcdflags.Config) {
 	o.Limits, o.Logins = c.Limits, c.Logins
 	o.Quota, o.ProgressInterval = cmp.Or(c.Quota, o.Quota), cmp.Or(c.ProgressInterval, o.ProgressInterval)
+	o.SlowRequest = cmp.Or(c.SlowRequest, o.SlowRequest)
 	if c.CompactionRevisions > 0 {
 		o.CompactionRevisions, o.CompactionInterval = c.CompactionRevisions, c.Process.Cluster.CompactionInterval
 	}

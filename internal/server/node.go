@@ -194,6 +194,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		DataDir:          d.DataDir,
 		ValueCache:       d.ValueCache(),
 		AnswerBudget:     d.AnswerBudget(),
+		SlowRequest:      d.SlowRequest(),
 		Store:            d.store,
 		Reach:            d.reach,
 		Sleeps:           d.Sleep() > 0,

@@ -33,6 +33,7 @@ type Process struct {
 	ConfigFile, NodeID, DataDir string
 	ValueCacheMB                string // see ValueCache
 	AnswerBudgetMB              string // see AnswerBudget
+	SlowRequestAfter            string // see SlowRequest
 
 	BindClient, AdvertiseClient     string
 	SleepAfter                      string // see Sleep
@@ -94,6 +95,13 @@ func (p *Process) AnswerBudget() int64 {
 // validated by Resolve.
 func (p *Process) Sleep() time.Duration {
 	d, _ := flags.ParseDuration(p.SleepAfter)
+	return d
+}
+
+// SlowRequest returns the duration from which a request is logged, or 0 for the default. p must have
+// been validated by Resolve.
+func (p *Process) SlowRequest() time.Duration {
+	d, _ := flags.ParseDuration(p.SlowRequestAfter)
 	return d
 }
 
@@ -227,6 +235,9 @@ func (r *resolver) checkNames() {
 		available := memory.Available()
 		r.checkMemory("value-cache-mb", &p.ValueCacheMB, available.ValueCache())
 		r.checkMemory("answer-budget-mb", &p.AnswerBudgetMB, available.AnswerBudget())
+		if d, err := flags.ParseDuration(p.SlowRequestAfter); err != nil || d < 0 {
+			r.add("warning-unary-request-duration", "must be a duration, such as 500ms (got %q)", p.SlowRequestAfter)
+		}
 	}
 	if d, err := flags.ParseDuration(p.SleepAfter); r.program&NodeProgram != 0 && (err != nil || d != 0 && d < time.Second) {
 		r.add("sleep-after", "must be a duration of at least 1s, such as 15m, or 0 for never (got %q)", p.SleepAfter)

@@ -90,6 +90,8 @@ var processSettings = []setting{
 		doc: "MiB of memory for values of live keys, up to 1048576, or 0 for no limit; the process may take twice as much. Other values are read from disk. The default follows the lowest of the machine's memory, the container's limit and GOMEMLIMIT."},
 	{flag: "answer-budget-mb", env: "NETSY_ANSWER_BUDGET_MB", defText: "1/8 of the memory", programs: NodeProgram, at: func(p *Process) *string { return &p.AnswerBudgetMB },
 		doc: "MiB of memory for large responses in flight, up to 1048576, or 0 for no limit. Long lists get a quarter of it, and are queued beyond that."},
+	{flag: "warning-unary-request-duration", env: "NETSY_WARNING_UNARY_REQUEST_DURATION", def: "0", programs: NodeProgram, at: func(p *Process) *string { return &p.SlowRequestAfter },
+		doc: "Requests that take this long are logged, such as 500ms. 0 means 300ms, or up to 1s for a request that waits for the Primary."},
 	{flag: "bind-client", env: "NETSY_BIND_CLIENT", def: ":2378", programs: NodeProgram, at: func(p *Process) *string { return &p.BindClient },
 		canonical: canonicalAddress, doc: "The cluster's own client port, for netsyctl and for clients with a certificate of the cluster's CA. Other etcd clients use NETSY_LISTEN_CLIENT_URLS."},
 	{flag: "advertise-client", env: "NETSY_ADVERTISE_CLIENT", defText: "host name, port of NETSY_BIND_CLIENT", programs: NodeProgram, at: func(p *Process) *string { return &p.AdvertiseClient },

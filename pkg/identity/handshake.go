@@ -46,8 +46,9 @@ func (c *sharedCredentials) Clone() credentials.TransportCredentials {
 // ServerHandshake returns credentials.ErrConnDispatched to take over connections that aren't HTTP/2. On any other
 // error, gRPC closes the connection.
 func (c *sharedCredentials) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	conn, info, err := c.handshake(c.source.revocable(raw))
-	if observer, ok := raw.(connection.Observer); ok && err != nil {
+	observer, _ := raw.(connection.Observer)
+	conn, info, err := c.handshake(c.source.revocable(raw), observer)
+	if observer != nil && err != nil {
 		if cause := c.publicCause(err); cause != "" {
 			observer.HandshakeRefused(cause)
 		}
@@ -91,7 +92,7 @@ func distrustf(format string, args ...any) error { return distrustError{fmt.Erro
 // schemeError reports that a client used TLS on a plain-text port, or plain text on a TLS port.
 type schemeError struct{ error }
 
-func (c *sharedCredentials) handshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+func (c *sharedCredentials) handshake(raw net.Conn, observer connection.Observer) (net.Conn, credentials.AuthInfo, error) {
 	conn, speaks, err := sniff(raw)
 	if err != nil {
 		c.report(raw, err)
@@ -111,6 +112,10 @@ func (c *sharedCredentials) handshake(raw net.Conn) (net.Conn, credentials.AuthI
 	}
 	secure := tls.Server(conn, c.tls)
 	if err := secure.Handshake(); err != nil {
+		if !conn.offersALPN && endsCheck(err) {
+			c.refused.check(raw, withAdvice(err))
+			return nil, nil, io.EOF
+		}
 		c.report(raw, err)
 		return nil, nil, err
 	}
@@ -119,7 +124,27 @@ func (c *sharedCredentials) handshake(raw net.Conn) (net.Conn, credentials.AuthI
 		c.report(raw, err)
 		return nil, nil, err
 	}
+	// Certificates that are trusted through the bucket renew themselves.
+	byCA := c.source == nil || !c.source.IsSelfSigned()
+	if observer != nil && byCA && len(state.VerifiedChains) > 0 {
+		chain := state.VerifiedChains[0]
+		observer.Authenticated(chain[:max(len(chain)-1, 1)])
+	}
 	return c.dispatch(secure, state.NegotiatedProtocol == "h2", &state)
+}
+
+// endsCheck reports whether a handshake failed as the TLS checks of load balancers do: they send an
+// ancient hello, or have no certificate. Unlike gRPC clients and curl, they offer no ALPN protocol.
+func endsCheck(err error) bool {
+	texts := []string{"unsupported versions", "no cipher suite", "didn't provide a certificate"}
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(err.Error(), text) })
+}
+
+// noteHello records what a client's hello tells about it.
+func noteHello(hello *tls.ClientHelloInfo) {
+	if conn, ok := hello.Conn.(*sniffedConn); ok {
+		conn.offersALPN = len(hello.SupportedProtos) > 0
+	}
 }
 
 func (c *sharedCredentials) report(conn net.Conn, err error) {
@@ -160,7 +185,7 @@ const (
 )
 
 // sniff reads the first bytes of a connection, and returns a connection from which they can be read again.
-func sniff(conn net.Conn) (net.Conn, protocol, error) {
+func sniff(conn net.Conn) (*sniffedConn, protocol, error) {
 	head := make([]byte, sniffMost)
 	n, err := io.ReadAtLeast(conn, head, sniffLeast)
 	if err != nil {
@@ -184,7 +209,8 @@ func protocolOf(head []byte) protocol {
 
 type sniffedConn struct {
 	net.Conn
-	head []byte // bytes already read from Conn, to be returned first
+	head       []byte // bytes already read from Conn, to be returned first
+	offersALPN bool
 }
 
 func (c *sniffedConn) Read(p []byte) (int, error) {

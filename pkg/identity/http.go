@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 )
 
 // Limits for HTTP on a gRPC port. The first two apply to a connection only until its first authorized request.
@@ -68,6 +70,7 @@ func (s *Source) SharedPortWith(ciphers Ciphers, port Port, p Policy, log hclog.
 	}
 	unrestricted := shared.tls.GetConfigForClient
 	shared.tls.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		noteHello(hello)
 		config, err := unrestricted(hello)
 		if err == nil {
 			ciphers.restrict(config)
@@ -124,6 +127,10 @@ type (
 // admitted authorizes each HTTP request in the same way as the gRPC interceptors.
 func (h *HTTP) admitted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
+			refuseMixed(w)
+			return
+		}
 		state, _ := r.Context().Value(tlsStateKey{}).(tls.ConnectionState)
 		first, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 		method := "/http/" + first
@@ -150,6 +157,16 @@ func (h *HTTP) admitted(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// refuseMixed answers a gRPC call on a connection that began with another request. To serve both
+// orders, every connection would have to pass through net/http, or have all its frames inspected.
+func refuseMixed(w http.ResponseWriter) {
+	w.Header().Set("Connection", "close") // net/http sends GOAWAY, so a retry gets a new connection
+	w.Header().Set("Content-Type", "application/grpc")
+	w.Header().Set("Grpc-Status", strconv.Itoa(int(codes.Unavailable)))
+	w.Header().Set("Grpc-Message", "netsy: gRPC and HTTP requests can't share a connection: "+
+		"give them separate backends in the proxy (docs/client-listeners.md#proxies)")
 }
 
 // give transfers ownership of a connection to the HTTP server.

@@ -52,7 +52,10 @@ func (l *Listener) Server() ([]grpc.ServerOption, *HTTP) {
 	if l.TLS != nil {
 		creds.tls = &tls.Config{
 			SessionTicketsDisabled: true,
-			GetConfigForClient:     func(*tls.ClientHelloInfo) (*tls.Config, error) { return l.TLS.config(), nil },
+			GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+				noteHello(hello)
+				return l.TLS.config(), nil
+			},
 		}
 		creds.anonymous = l.TLS.o.CAFile == ""
 	}

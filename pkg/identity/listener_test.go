@@ -322,3 +322,42 @@ func TestListenerFilesAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestLoadBalancersChecksAreNoRefusals(t *testing.T) {
+	ca := testutil.ForeignCA(t, "etcd-ca")
+	server := ca.Issue(t, "server")
+	for _, version := range []uint16{tls.VersionTLS10, tls.VersionTLS12, tls.VersionTLS13} {
+		s := listenWith(t, Listener{}, &ListenerTLSOptions{CertFile: server.CertFile, KeyFile: server.KeyFile, CAFile: ca.CertFile})
+		for want, protocols := range map[string][]string{"load balancer's check": nil, "refused because": {"h2"}} {
+			config := ca.ClientTLS(t, nil)
+			config.MinVersion, config.MaxVersion = version, version
+			config.NextProtos = protocols
+			if conn, err := tls.Dial("tcp", s.addr, config); err == nil {
+				defer conn.Close()
+			}
+			s.log.await(t, want)
+		}
+		if got := s.log.count("refused because"); got != 1 {
+			t.Errorf("%s: %d refusals, want only the client's", tls.VersionName(version), got)
+		}
+	}
+}
+
+func TestGRPCAfterHTTPNamesTheCause(t *testing.T) {
+	s := listenWith(t, Listener{Plain: true}, nil)
+	proxy := &http.Transport{Protocols: new(http.Protocols)}
+	proxy.Protocols.SetUnencryptedHTTP2(true)
+	defer proxy.CloseIdleConnections()
+	var message string
+	for _, kind := range []string{"application/json", "application/grpc"} {
+		resp, err := (&http.Client{Transport: proxy}).Post("http://"+s.addr+"/a/b", kind, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		message = resp.Header.Get("Grpc-Message")
+	}
+	if !strings.Contains(message, "separate backends") {
+		t.Errorf("got %q, want the proxy's setting", message)
+	}
+}

@@ -28,6 +28,7 @@ type refusals struct {
 	metrics *Metrics
 	limit   *rate.Limiter
 	skipped atomic.Int64
+	checks  rate.Sometimes
 }
 
 func newRefusals(log hclog.Logger, m *Metrics) *refusals {
@@ -37,7 +38,10 @@ func newRefusals(log hclog.Logger, m *Metrics) *refusals {
 	if m == nil {
 		m = NewMetrics(nil)
 	}
-	return &refusals{log: log, metrics: m, limit: rate.NewLimiter(rate.Every(logEvery), logBurst)}
+	return &refusals{
+		log: log, metrics: m, limit: rate.NewLimiter(rate.Every(logEvery), logBurst),
+		checks: rate.Sometimes{First: 3, Interval: 10 * time.Minute},
+	}
 }
 
 // report counts and logs a refusal. A plain disconnect doesn't count, because clients that dial several nodes drop the
@@ -50,6 +54,15 @@ func (r *refusals) report(side string, err error, fields ...any) {
 	if fields, ok := r.count(side, err, fields); ok {
 		r.log.Warn("refused because of the peer's identity", append([]any{"event", logevent.IdentityRefused}, fields...)...)
 	}
+}
+
+// check notes what seems to be a load balancer's check. It isn't counted, but is logged now and
+// then, because a simple HTTP client looks the same.
+func (r *refusals) check(conn net.Conn, err error) {
+	r.checks.Do(func() {
+		r.log.Info("a handshake failed, probably that of a load balancer's check",
+			"event", logevent.IdentityRefused, "peer", conn.RemoteAddr().String(), "error", err)
+	})
 }
 
 // wrongScheme counts and logs a client that uses TLS on a plain-text port, or the reverse. err contains the advice.

@@ -76,7 +76,7 @@ func (n *Node) serveClients(ctx context.Context, g *errgroup.Group, hs *health.S
 			g.Go(func() error {
 				defer failed()
 				n.awaitUse(ctx)
-				return ignoreStopped(s.grpc.Serve(n.activity.clients.Track(s.Listener.Listener, s.MaxConnections)))
+				return ignoreStopped(s.grpc.Serve(n.activity.clients.Track(s.Listener.Listener, s.MaxConnections, n.log)))
 			})
 		}
 		if s.ServeHTTP != nil {

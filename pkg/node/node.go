@@ -116,12 +116,14 @@ func New(ctx context.Context, o Options) (*Node, error) {
 		Metrics: n.o.Metrics, Meter: meter, Clients: &n.activity.clients,
 		Backend: backend{n}, Profile: o.Profile, LikeEtcd: o.LikeEtcd, ClusterID: n.monitor.number.Load, Logger: n.log.Named("etcdapi"),
 		Limits: o.Limits, AnswerBudget: o.AnswerBudget, Logins: o.Logins, Membership: n.memberChanges(),
+		Slow: etcdapi.SlowRequests{Threshold: o.SlowRequest, Delays: n.o.delays},
 	})
 	peers := peerapi.New(peerNode{n}, n.o.HeartbeatInterval)
 	peers.Details = n.addActivity
 	n.peers = copyServer{peers, n}
 	n.registerMetrics()
 	n.registerEtcdMetrics()
+	n.activity.clients.Register(n.o.Metrics)
 	return n, nil
 }
 

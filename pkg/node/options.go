@@ -27,8 +27,9 @@ type Options struct {
 	ClusterID, NodeID string
 	Version           string // the software version, for nodes/{id}.json
 	DataDir           string
-	ValueCache        int64 // see mvcc.Options
-	AnswerBudget      int64 // see etcdapi.Options
+	ValueCache        int64         // see mvcc.Options
+	AnswerBudget      int64         // see etcdapi.Options
+	SlowRequest       time.Duration // see etcdapi.SlowRequests
 	Store             objectstore.Store
 	// Reach tracks the availability of object storage, based on this process's requests. If it is nil, the node learns
 	// of an outage only from its own probes and failed terms.

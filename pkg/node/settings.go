@@ -5,11 +5,18 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/pkg/record"
 )
+
+// delays returns how long a Primary with this node's settings holds writes on purpose.
+func (o *Options) delays() (write, heartbeat time.Duration) {
+	s := o.settings()
+	return s.CommitInterval, s.HeartbeatDelay
+}
 
 // settings returns the current Settings, with the overrides applied.
 func (o *Options) settings() primary.Settings {

@@ -194,3 +194,36 @@ tests:
               summary: 'The TLS files on Netsy instance node-1 are unusable'
               description: 'Netsy prod (storage/prod-netsy): the TLS files on node-1 do not form a valid set of certificate, key and CA. The process keeps using the last valid set until it expires. Check its log for the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytlsfilesunusable'
+  - name: 'a client of netsy node node-1 needs a new certificate'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_client_certificates_due{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '0x20 1x40'}
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: NetsyClientCertificateExpiring
+        exp_alerts: []
+      - eval_time: 40m
+        alertname: NetsyClientCertificateExpiring
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1}
+            exp_annotations:
+              summary: 'A client of Netsy node node-1 needs a new certificate'
+              description: 'Netsy prod (storage/prod-netsy): the certificate of a client of node-1 has expired, or soon will. The client then cannot connect again.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclientcertificateexpiring'
+  - name: 'a client listener of netsy node node-1 is nearly full'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_client_listener_connections{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '80x20 95x40'}
+      - {series: 'netsy_client_listener_connections_limit{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '100x61'}
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: NetsyListenerNearLimit
+        exp_alerts: []
+      - eval_time: 40m
+        alertname: NetsyListenerNearLimit
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-1}
+            exp_annotations:
+              summary: 'A client listener of Netsy node node-1 is nearly full'
+              description: 'Netsy prod (storage/prod-netsy): a client listener of node-1 has at least 90% of the connections that it allows. At the limit, new clients wait.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylistenernearlimit'

@@ -5,6 +5,7 @@ package connection
 
 import (
 	"context"
+	"crypto/x509"
 	"net"
 
 	"google.golang.org/grpc/peer"
@@ -51,7 +52,10 @@ func (c *Conn) Close() error {
 // AfterClose calls f once the connection is closed, as context.AfterFunc does for a context.
 func (c *Conn) AfterClose(f func()) (stop func() bool) { return context.AfterFunc(c.open, f) }
 
-// An Observer is an accepted connection that is told why its handshake failed. The cause doesn't identify the client.
+// An Observer is an accepted connection that is told how its handshake ended.
 type Observer interface {
+	// HandshakeRefused gets a cause that doesn't identify the client.
 	HandshakeRefused(cause string)
+	// Authenticated gets the client's certificate and its issuers, without the root.
+	Authenticated(chain []*x509.Certificate)
 }

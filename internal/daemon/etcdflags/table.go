@@ -72,6 +72,9 @@ var table = []row{
 	{names: "max-txn-ops", apply: (*translator).maxTxnOps, note: "As in etcd, up to 65536. Higher values are capped."},
 	{names: "watch-progress-notify-interval experimental-watch-progress-notify-interval", apply: (*translator).progressInterval,
 		note: "As in etcd, but by default 5s."},
+	{names: "warning-apply-duration experimental-warning-apply-duration warning-unary-request-duration " +
+		"experimental-warning-unary-request-duration", apply: (*translator).slowRequest,
+		note: "Requests that take as long as the lowest of these are logged."},
 	{names: "max-concurrent-streams", apply: (*translator).maxStreams, note: asInEtcd},
 	{names: "grpc-keepalive-min-time grpc-keepalive-interval grpc-keepalive-timeout", apply: (*translator).keepalive, note: asInEtcd},
 	{names: "enable-pprof?", apply: (*translator).pprof,
@@ -106,8 +109,7 @@ var table = []row{
 		names: "enable-v2? experimental-enable-v2v3 v2-deprecation proxy-failure-wait proxy-refresh-interval proxy-dial-timeout " +
 			"proxy-write-timeout proxy-read-timeout"},
 	{treatment: ignored, note: "Netsy has its own log, which it doesn't rotate.",
-		names: "logger log-package-levels enable-log-rotation? log-rotation-config-json warning-apply-duration " +
-			"experimental-warning-apply-duration warning-unary-request-duration experimental-warning-unary-request-duration"},
+		names: "logger log-package-levels enable-log-rotation? log-rotation-config-json"},
 	{treatment: ignored, note: "Netsy always has the same metrics, and sends no traces.",
 		names: "metrics enable-distributed-tracing? distributed-tracing-address distributed-tracing-service-name " +
 			"distributed-tracing-instance-id distributed-tracing-sampling-rate experimental-enable-distributed-tracing? " +

@@ -33,6 +33,7 @@ type Config struct {
 	Logins              etcdapi.Logins
 	Quota               int64         // in bytes; 0 defers to the cluster file
 	CompactionRevisions int64         // 0 defers to Process.Cluster
+	SlowRequest         time.Duration // 0 defers to Process
 	ProgressInterval    time.Duration // 0 selects the default
 
 	// For the client listeners.

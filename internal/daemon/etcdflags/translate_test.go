@@ -93,6 +93,7 @@ func TestValues(t *testing.T) {
 		{"--auth-token-ttl=60 --auth-token=jwt,priv-key=k,ttl=10m", logins, etcdapi.Logins{TokenTTL: 10 * time.Minute}},
 		{"--quota-backend-bytes=4294967296", func(c *Config) any { return c.Quota }, int64(4 << 30)},
 		{"--quota-backend-bytes=-1", func(c *Config) any { return c.Quota }, int64(0)},
+		{"--warning-apply-duration=1s --warning-unary-request-duration=2s", func(c *Config) any { return c.SlowRequest }, time.Second},
 		{"--experimental-watch-progress-notify-interval=1ms", func(c *Config) any { return c.ProgressInterval }, minProgressInterval},
 		{"--grpc-keepalive-min-time=1s", func(c *Config) any { return c.MinPing }, time.Second},
 		{"--log-level=fatal --log-format=json", func(c *Config) any { return c.Process.LogLevel + c.Process.LogFormat }, "errorjson"},

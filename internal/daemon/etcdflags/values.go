@@ -99,6 +99,14 @@ func (t *translator) progressInterval(_, text string) error {
 	return err
 }
 
+func (t *translator) slowRequest(_, text string) error {
+	d, err := duration(text)
+	if d > 0 && (t.SlowRequest == 0 || d < t.SlowRequest) {
+		t.SlowRequest = d
+	}
+	return err
+}
+
 // keepalive parses a keepalive setting. As in etcd, 0 selects gRPC's default.
 func (t *translator) keepalive(name, text string) (err error) {
 	at := map[string]*time.Duration{

@@ -17,6 +17,10 @@ type Clients struct {
 	CertificateExpires  time.Time `json:"certificate_expires_at,omitzero"`
 	CAExpires           time.Time `json:"ca_expires_at,omitzero"`
 
+	DueCertificates int64     `json:"due_certificates,omitempty"`
+	ClientExpires   time.Time `json:"client_expires_at,omitzero"`
+	ExpiringClient  string    `json:"expiring_client,omitempty"`
+
 	RefusedHandshakes int64   `json:"refused_handshakes"`
 	LastRefusal       string  `json:"last_refusal,omitempty"`
 	Writes            int64   `json:"writes"`
@@ -40,6 +44,7 @@ func clientsOf(c *peerpb.Clients) *Clients {
 	return &Clients{
 		Connections: c.Connections, ListenerConnections: c.ListenerConnections, ListenerLimit: c.ListenerLimit,
 		CertificateExpires: unixOrZero(c.CertificateExpiresUnix), CAExpires: unixOrZero(c.CaExpiresUnix),
+		DueCertificates: c.DueCertificates, ClientExpires: unixOrZero(c.ClientExpiresUnix), ExpiringClient: c.ExpiringClient,
 		RefusedHandshakes: c.RefusedHandshakes, LastRefusal: c.LastRefusal, Writes: c.Writes, FailedWrites: c.FailedWrites,
 		WriteMedian: time.Duration(c.WriteMedianNanos).Seconds(), WriteP99: time.Duration(c.WriteP99Nanos).Seconds(),
 	}

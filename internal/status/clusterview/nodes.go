@@ -30,6 +30,9 @@ func redactAnswers(v *View) {
 		s.Reason = redact(s.Reason)
 		s.ReadyReason = redact(s.ReadyReason)
 		s.Warning = redact(s.Warning)
+		if s.Clients != nil {
+			s.Clients.ExpiringClient = ""
+		}
 		if s.Fault != nil {
 			s.Fault.Reason = redact(s.Fault.Reason)
 		}

@@ -80,6 +80,7 @@ func clientFindings(s *Observation) (out []Finding) {
 		if !s.locksClientsOut(&n) {
 			found = append(found, refusedHandshakes(n.NodeID, c)...)
 		}
+		found = append(found, s.clientExpiry(n.NodeID, c)...)
 		if ready(&n) { // if the node isn't ready, another finding already reports the cause
 			found = append(found, poorWrites(n.NodeID, c)...)
 		}
@@ -88,6 +89,31 @@ func clientFindings(s *Observation) (out []Finding) {
 		}
 	}
 	return out
+}
+
+// clientExpiry reports the most urgent certificate of a node's clients. One that isn't due yet gets
+// only a note, because short certificates are usually renewed automatically.
+func (s *Observation) clientExpiry(node string, c clusterview.Clients) []Finding {
+	level := s.expiryLevel(c.ClientExpires)
+	if level == "" {
+		return nil
+	}
+	client := "a client of " + node
+	if c.ExpiringClient != "" { // a backquote would begin a command
+		client += ", " + text.Printable(strings.ReplaceAll(c.ExpiringClient, "`", "'")) + ","
+	}
+	format := "The certificate of %s expires %s."
+	if level == Trouble {
+		format = "The certificate of %s expired %s: it can't connect again."
+	}
+	f := note(fmt.Sprintf(format, client, when(s, c.ClientExpires)), "Renew it, and have the client reconnect.")
+	if c.DueCertificates > 0 {
+		f.Level = Attention
+	}
+	if c.DueCertificates > 1 {
+		f.What += fmt.Sprintf(" In all, %d clients need a new one.", c.DueCertificates)
+	}
+	return []Finding{f}
 }
 
 func connectionLimit(node string, c clusterview.Clients) []Finding {

@@ -104,6 +104,8 @@ func TestVerdictCoversClients(t *testing.T) {
 		"one expired":     {three(reports(clients{CertificateExpires: past}), 2), "degraded: trouble certificate [n2]"},
 		"CA expired":      {all(reports(clients{CertificateExpires: soon, CAExpires: past})), "down: trouble certificate [n0 n1 n2]"},
 		"expiring":        {three(reports(clients{CertificateExpires: soon}), 1), "degraded: attention certificate [n1]"},
+		"a short one":     {three(reports(clients{ClientExpires: soon}), 1), "healthy: note clients [n1]"},
+		"a client's":      {three(reports(clients{ClientExpires: past, DueCertificates: 1}), 1), "degraded: attention clients [n1]"},
 		"one refusal":     {three(reports(clients{RefusedHandshakes: 1}), 1), "healthy: note clients [n1]"},
 		"refusals":        {three(reports(clients{RefusedHandshakes: 3}), 1), "degraded: attention clients [n1]"},
 		"crowded":         {three(reports(clients{ListenerConnections: 95, ListenerLimit: 100}), 1), "degraded: attention clients [n1]"},

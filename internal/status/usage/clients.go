@@ -7,8 +7,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	"golang.org/x/net/netutil"
+	"golang.org/x/time/rate"
 
+	"github.com/netsy-io/netsy/internal/base/connection"
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -33,6 +39,7 @@ type Clients struct {
 	slots       [slotCount]slot
 	newest      int // index of the newest slot
 	lastRefusal string
+	credentials map[Client]credential
 }
 
 type slot struct {
@@ -71,6 +78,7 @@ func (c *Clients) Report() *pb.Clients {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := &pb.Clients{}
+	c.reportCertificates(r)
 	for _, l := range c.listeners {
 		open := l.open.Load()
 		r.Connections += open
@@ -97,6 +105,22 @@ func (c *Clients) Report() *pb.Clients {
 	return r
 }
 
+// Register exports the parts of the report that alerts need.
+func (c *Clients) Register(reg prometheus.Registerer) {
+	gauge := func(name string, field func(*pb.Clients) int64, help string) {
+		promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help},
+			func() float64 { return float64(field(c.Report())) })
+	}
+	gauge("netsy_client_listener_connections", (*pb.Clients).GetListenerConnections,
+		"Connections of the client listener that is closest to its limit.")
+	gauge("netsy_client_listener_connections_limit", (*pb.Clients).GetListenerLimit,
+		"The most connections that this listener allows; 0 without a listener.")
+	gauge("netsy_client_certificates_due", (*pb.Clients).GetDueCertificates,
+		"Clients of the last hour whose certificate has less than 30 days and a quarter of its life left.")
+	gauge("netsy_client_certificate_not_after_timestamp_seconds", (*pb.Clients).GetClientExpiresUnix,
+		"When the first due client certificate expires, or else the first of all; 0 without any.")
+}
+
 type histogram [binCount]int64
 
 func binOf(d time.Duration) int {
@@ -115,11 +139,12 @@ func (h *histogram) at(index int64) time.Duration {
 
 // Track returns a listener that counts l's connections, and keeps their number within the given limit. A limit of 0
 // means unlimited.
-func (c *Clients) Track(l net.Listener, limit int) net.Listener {
+func (c *Clients) Track(l net.Listener, limit int, log hclog.Logger) net.Listener {
 	if limit > 0 {
 		l = netutil.LimitListener(l, limit)
 	}
-	tracked := &listener{Listener: l, clients: c, limit: int64(limit)}
+	tracked := &listener{Listener: l, clients: c, limit: int64(limit), log: log}
+	tracked.warning.Interval = time.Minute
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.listeners = append(c.listeners, tracked)
@@ -131,6 +156,8 @@ type listener struct {
 	clients *Clients
 	limit   int64
 	open    atomic.Int64
+	log     hclog.Logger
+	warning rate.Sometimes
 }
 
 func (l *listener) Accept() (net.Conn, error) {
@@ -138,18 +165,36 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.open.Add(1)
+	open := l.open.Add(1)
+	if open == l.limit {
+		l.warning.Do(func() {
+			l.log.Warn("a client listener is full, so new clients wait: look for a leak, or raise the limit of open files",
+				"event", logevent.ListenerFull, "address", l.Addr().String(), "connections", open)
+		})
+	}
 	return &conn{Conn: c, from: l}, nil
 }
 
 type conn struct {
 	net.Conn
-	from   *listener
-	closed sync.Once
+	from *listener
+
+	// Guarded by Clients.mu.
+	closed bool
+	client Client // zero without a certificate
 }
 
+var _ connection.Observer = (*conn)(nil)
+
 func (c *conn) Close() error {
-	c.closed.Do(func() { c.from.open.Add(-1) })
+	clients := c.from.clients
+	clients.mu.Lock()
+	if !c.closed {
+		c.closed = true
+		c.from.open.Add(-1)
+		clients.disconnected(c.client)
+	}
+	clients.mu.Unlock()
 	return c.Conn.Close()
 }
 

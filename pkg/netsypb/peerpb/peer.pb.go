@@ -587,6 +587,10 @@ type Clients struct {
 	FailedWrites      int64  `protobuf:"varint,9,opt,name=failed_writes,json=failedWrites,proto3" json:"failed_writes,omitempty"` // writes that failed because of a cluster error
 	WriteMedianNanos  int64  `protobuf:"varint,10,opt,name=write_median_nanos,json=writeMedianNanos,proto3" json:"write_median_nanos,omitempty"`
 	WriteP99Nanos     int64  `protobuf:"varint,11,opt,name=write_p99_nanos,json=writeP99Nanos,proto3" json:"write_p99_nanos,omitempty"`
+	// The certificates of the last hour's clients.
+	DueCertificates   int64  `protobuf:"varint,12,opt,name=due_certificates,json=dueCertificates,proto3" json:"due_certificates,omitempty"`         // how many should have been renewed by now
+	ClientExpiresUnix int64  `protobuf:"varint,13,opt,name=client_expires_unix,json=clientExpiresUnix,proto3" json:"client_expires_unix,omitempty"` // the first expiry among those, or else among all; 0 if none
+	ExpiringClient    string `protobuf:"bytes,14,opt,name=expiring_client,json=expiringClient,proto3" json:"expiring_client,omitempty"`             // that certificate's name and address
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -696,6 +700,27 @@ func (x *Clients) GetWriteP99Nanos() int64 {
 		return x.WriteP99Nanos
 	}
 	return 0
+}
+
+func (x *Clients) GetDueCertificates() int64 {
+	if x != nil {
+		return x.DueCertificates
+	}
+	return 0
+}
+
+func (x *Clients) GetClientExpiresUnix() int64 {
+	if x != nil {
+		return x.ClientExpiresUnix
+	}
+	return 0
+}
+
+func (x *Clients) GetExpiringClient() string {
+	if x != nil {
+		return x.ExpiringClient
+	}
+	return ""
 }
 
 // SeenElection records when a node learned of a new Primary.
@@ -4426,7 +4451,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\telections\x18G \x03(\v2\x1b.netsy.peer.v1.SeenElectionR\telections\x120\n" +
 	"\x11elector_connected\x18H \x01(\bH\x01R\x10electorConnected\x88\x01\x01B\x12\n" +
 	"\x10_following_epochB\x14\n" +
-	"\x12_elector_connected\"\xcc\x03\n" +
+	"\x12_elector_connected\"\xd0\x04\n" +
 	"\aClients\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x03R\vconnections\x121\n" +
 	"\x14listener_connections\x18\x02 \x01(\x03R\x13listenerConnections\x12%\n" +
@@ -4439,7 +4464,10 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\rfailed_writes\x18\t \x01(\x03R\ffailedWrites\x12,\n" +
 	"\x12write_median_nanos\x18\n" +
 	" \x01(\x03R\x10writeMedianNanos\x12&\n" +
-	"\x0fwrite_p99_nanos\x18\v \x01(\x03R\rwriteP99Nanos\"[\n" +
+	"\x0fwrite_p99_nanos\x18\v \x01(\x03R\rwriteP99Nanos\x12)\n" +
+	"\x10due_certificates\x18\f \x01(\x03R\x0fdueCertificates\x12.\n" +
+	"\x13client_expires_unix\x18\r \x01(\x03R\x11clientExpiresUnix\x12'\n" +
+	"\x0fexpiring_client\x18\x0e \x01(\tR\x0eexpiringClient\"[\n" +
 	"\fSeenElection\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x18\n" +
 	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x1b\n" +

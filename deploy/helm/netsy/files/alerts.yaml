@@ -459,6 +459,22 @@ groups:
           summary: 'The TLS files on Netsy instance {{ $labels.instance }} are unusable'
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the TLS files on {{ $labels.instance }} do not form a valid set of certificate, key and CA. The process keeps using the last valid set until it expires. Check its log for the cause.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytlsfilesunusable
+      - alert: NetsyClientCertificateExpiring
+        expr: netsy_client_certificates_due > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A client of Netsy node {{ $labels.instance }} needs a new certificate'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the certificate of a client of {{ $labels.instance }} has expired, or soon will. The client then cannot connect again.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyclientcertificateexpiring
+      - alert: NetsyListenerNearLimit
+        expr: netsy_client_listener_connections / netsy_client_listener_connections_limit >= 0.9
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A client listener of Netsy node {{ $labels.instance }} is nearly full'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): a client listener of {{ $labels.instance }} has at least 90% of the connections that it allows. At the limit, new clients wait.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylistenernearlimit
       - alert: NetsyConnectionsRefused
         expr: sum by (cluster, namespace, job, instance, reason) (rate(netsy_identity_refusals_total[5m])) > 0.1
         for: 10m

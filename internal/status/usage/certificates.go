@@ -1,0 +1,94 @@
+package usage
+
+import (
+	"cmp"
+	"crypto/x509"
+	"maps"
+	"net"
+	"time"
+
+	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+const (
+	// A certificate is due in the last quarter of its life, but at most dueWithin before its end.
+	// Automatic renewal comes earlier, also for certificates that last for hours.
+	dueWithin = 30 * 24 * time.Hour
+	// A client without a connection is remembered for a while, because some connect for each request.
+	rememberClient = time.Hour
+	maxRemembered  = 1024
+)
+
+// A credential is the latest certificate that a client has shown. Its older connections don't
+// matter, because it would reconnect with this one.
+type credential struct {
+	expires, due time.Time
+	connections  int
+	left         time.Time // when a connection last closed
+}
+
+// Authenticated implements connection.Observer.
+func (c *conn) Authenticated(chain []*x509.Certificate) {
+	first := chain[0]
+	for _, cert := range chain {
+		if cert.NotAfter.Before(first.NotAfter) {
+			first = cert
+		}
+	}
+	host, _, _ := net.SplitHostPort(c.RemoteAddr().String()) // a Unix socket has none
+	clients := c.from.clients
+	clients.mu.Lock()
+	defer clients.mu.Unlock()
+	if c.closed {
+		return
+	}
+	c.client = Client{Name: cmp.Or(chain[0].Subject.CommonName, "(no common name)"), Address: host}
+	known := clients.credentials[c.client]
+	known.connections++
+	if first.NotAfter.After(known.expires) {
+		known.expires = first.NotAfter
+		known.due = first.NotAfter.Add(-min(first.NotAfter.Sub(first.NotBefore)/4, dueWithin))
+	}
+	if clients.credentials == nil {
+		clients.credentials = map[Client]credential{}
+	}
+	clients.credentials[c.client] = known
+}
+
+// disconnected records the end of a client's connection. The caller must hold c.mu.
+func (c *Clients) disconnected(client Client) {
+	known, ok := c.credentials[client]
+	if !ok {
+		return
+	}
+	known.connections--
+	known.left = time.Now()
+	c.credentials[client] = known
+	if known.connections == 0 && len(c.credentials) > maxRemembered {
+		delete(c.credentials, client)
+	}
+}
+
+// reportCertificates adds the clients' certificates to r. The caller must hold c.mu.
+func (c *Clients) reportCertificates(r *pb.Clients) {
+	now := time.Now()
+	maps.DeleteFunc(c.credentials, func(_ Client, known credential) bool {
+		return known.connections == 0 && now.Sub(known.left) > rememberClient
+	})
+	var first credential
+	for client, known := range c.credentials {
+		due := now.After(known.due)
+		if due {
+			r.DueCertificates++
+		}
+		moreUrgent := known.expires.Before(first.expires)
+		if due != now.After(first.due) {
+			moreUrgent = due
+		}
+		if moreUrgent || first.expires.IsZero() {
+			first = known
+			r.ClientExpiresUnix = known.expires.Unix()
+			r.ExpiringClient = client.Name + " at " + cmp.Or(client.Address, "a Unix socket")
+		}
+	}
+}
