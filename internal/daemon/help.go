@@ -13,7 +13,7 @@ import (
 var helpGroups = []struct{ title, patterns string }{
 	{"COMMON FLAGS", "bucket data-dir listen-client-urls node-id check"},
 	{"CLUSTER AND STORAGE", "config credentials-dir encryption-key backup-bucket accept-*"},
-	{"MONITORING", "bind-health status-page listen-metrics-urls log-* enable-pprof"},
+	{"MONITORING", "bind-health status-page listen-metrics-urls log-* warning-* enable-pprof"},
 	{"CLIENT LISTENERS", "*-urls enable-grpc-gateway cors host-whitelist"},
 	{"TLS ON CLIENT LISTENERS", "*-file auto-tls client-cert-* cipher-suites tls-*-version"},
 	{"THE CLUSTER'S OWN PORTS", "*-peer *-election *-client"},

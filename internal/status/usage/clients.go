@@ -114,7 +114,7 @@ func (c *Clients) Register(reg prometheus.Registerer) {
 	gauge("netsy_client_listener_connections", (*pb.Clients).GetListenerConnections,
 		"Connections of the client listener that is closest to its limit.")
 	gauge("netsy_client_listener_connections_limit", (*pb.Clients).GetListenerLimit,
-		"The most connections that this listener allows; 0 without a listener.")
+		"The limit of the client listener that is closest to it; 0 without a listener.")
 	gauge("netsy_client_certificates_due", (*pb.Clients).GetDueCertificates,
 		"Clients of the last hour whose certificate has less than 30 days and a quarter of its life left.")
 	gauge("netsy_client_certificate_not_after_timestamp_seconds", (*pb.Clients).GetClientExpiresUnix,
