@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/status/usage"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // maxElections is how many elections a node remembers.
@@ -21,10 +22,13 @@ type activity struct {
 }
 
 // recordElection records the new term that the cluster state cs names. The argument last is the previous cluster state.
-func (a *activity) recordElection(cs, last *pb.ClusterState) {
-	if last.Seq == 0 {
+func (n *Node) recordElection(cs, last *pb.ClusterState) {
+	self := cs.Primary.NodeId == n.o.NodeID && cs.Primary.Incarnation == n.mvcc.Incarnation()
+	aboutToServe := self && record.Epoch(cs.Epoch) > n.mvcc.ElectionState().Served
+	if last.Seq == 0 && !aboutToServe {
 		return // the first state after a start may name a Primary that was elected long ago
 	}
+	a := &n.activity
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.elections = append(a.elections, &pb.SeenElection{Epoch: cs.Epoch, Primary: cs.Primary.NodeId, SeenUnix: time.Now().Unix()})

@@ -28,7 +28,7 @@ func (n *Node) learn(cs *pb.ClusterState) {
 		if supersedes(cs, s.cluster) {
 			if isNewTerm(cs, s.cluster) {
 				n.termsSeen.Add(1)
-				n.activity.recordElection(cs, s.cluster)
+				n.recordElection(cs, s.cluster)
 			}
 			s.cluster = cs
 		}

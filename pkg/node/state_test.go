@@ -7,7 +7,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -59,6 +61,27 @@ func TestOlderClusterStatesAreIgnored(t *testing.T) {
 	n.learn(&pb.ClusterState{ClusterId: "c", Seq: 5, Epoch: 2, Members: []*pb.Member{{NodeId: "x"}}}) // the members may change without a new Seq
 	if cs := n.ClusterState(); len(cs.Members) != 1 {
 		t.Fatal(cs)
+	}
+}
+
+// The first state after a start shows an election only if the node has yet to serve that term.
+func TestFirstElectionIsRecorded(t *testing.T) {
+	store, err := mvcc.Open(t.Context(), mvcc.Options{Dir: t.TempDir(), ClusterID: "c", NodeID: "a"})
+	testutil.Must(t, err)
+	defer store.Close()
+	_, err = store.Serve(t.Context(), 2)
+	testutil.Must(t, err)
+	for _, c := range []struct {
+		primary string
+		epoch   int64
+		want    int
+	}{{"a", 3, 1}, {"a", 2, 0}, {"b", 3, 0}} {
+		n := &Node{o: Options{ClusterID: "c", NodeID: "a"}, state: newState(), mvcc: store}
+		named := &pb.NodeRef{NodeId: c.primary, Incarnation: store.Incarnation()}
+		n.learn(&pb.ClusterState{ClusterId: "c", Seq: 5, Epoch: c.epoch, Primary: named})
+		if got := len(n.activity.elections); got != c.want {
+			t.Errorf("%s in epoch %d: %d elections, want %d", c.primary, c.epoch, got, c.want)
+		}
 	}
 }
 
