@@ -15,14 +15,6 @@ const docsMark = "<!-- Written from the commands' help: go test ./internal/ctl -
 // index generates the part of docs/netsyctl.md after docsMark. Each command has an anchor.
 func index(commands []*command.Spec) string {
 	var b strings.Builder
-	var list func(parents []string, c *command.Spec)
-	list = func(parents []string, c *command.Spec) {
-		path := append(parents, c.Name)
-		fmt.Fprintf(&b, "| <a id=\"netsyctl-%s\"></a>`%s` | %s |\n", strings.Join(path, "-"), strings.Join(path, " "), c.Usage)
-		for _, sub := range c.Subcommands {
-			list(path, sub)
-		}
-	}
 	heading := ""
 	for _, c := range commands {
 		if c.Category == command.OlderSpellings {
@@ -30,11 +22,27 @@ func index(commands []*command.Spec) string {
 		}
 		if c.Category != heading {
 			heading = c.Category
-			fmt.Fprintf(&b, "\n| %s | |\n|---|---|\n", heading)
+			fmt.Fprintf(&b, "\n| %s | | subcommands |\n|---|---|---|\n", heading)
 		}
-		list(nil, c)
+		names := anchored(nil, c)
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", names[0], c.Usage, strings.Join(names[1:], ", "))
 	}
 	return b.String()
+}
+
+// anchored returns the names of c and of all commands below it, each with its anchor. Subcommands
+// omit the name of their row's command.
+func anchored(parents []string, c *command.Spec) []string {
+	path := append(parents, c.Name)
+	name := c.Name
+	if len(parents) > 0 {
+		name = strings.Join(path[1:], " ")
+	}
+	names := []string{fmt.Sprintf("<a id=\"netsyctl-%s\"></a>`%s`", strings.Join(path, "-"), name)}
+	for _, sub := range c.Subcommands {
+		names = append(names, anchored(path, sub)...)
+	}
+	return names
 }
 
 func TestDocsAreCurrent(t *testing.T) {

@@ -55,6 +55,8 @@ const settingsHead = `
 Each variable is also a flag, which wins: ` + "`NETSY_NODE_ID` is `--node-id`" + `. An empty variable counts as unset. An unknown ` + "`NETSY_`" + ` variable is refused if its name is very close to a setting that is not set, because it is then probably a typo. Any other unknown variable only causes a warning.
 Spaces, quotes and a carriage return around a value are ignored. Levels, formats and other choices may be written in any case, true and false also as yes and no, or on and off. Numbers are decimal, even with leading zeros.
 
+Each program's ` + "`--help`" + ` describes its variables, as does ` + "`netsyctl config explain NAME`" + `.
+
 `
 
 const settingsTail = `
@@ -105,7 +107,7 @@ func writeFields(b *strings.Builder, prefix string) {
 }
 
 func writeSettings(b *strings.Builder) {
-	b.WriteString("| variable | default | used by | |\n|---|---|---|---|\n")
+	b.WriteString("| variable | default | used by |\n|---|---|---|\n")
 	for i := range settings {
 		s := &settings[i]
 		def := s.defText
@@ -117,7 +119,7 @@ func writeSettings(b *strings.Builder) {
 		case s.def != "":
 			def = "`" + s.def + "`"
 		}
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", s.env, withBucket(s.env, def), s.users(), s.doc)
+		fmt.Fprintf(b, "| `%s` | %s | %s |\n", s.env, withBucket(s.env, def), s.users())
 	}
 }
 

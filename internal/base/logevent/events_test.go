@@ -62,13 +62,23 @@ func declared(t *testing.T) (groups []group) {
 	return groups
 }
 
-// TestPage compares docs/logs.md with the constants.
+// TestPage compares docs/logs.md with the constants. The page only names the routine events,
+// because their messages say as much as their comments.
 func TestPage(t *testing.T) {
+	notable := notableEvents(t)
 	var b strings.Builder
 	for _, g := range declared(t) {
 		fmt.Fprintf(&b, "\n### %s\n\n", g.title)
+		var routine []string
 		for _, e := range g.events {
-			fmt.Fprintf(&b, "- `%s`: %s\n", e.value, e.doc)
+			if notable[e.name] {
+				fmt.Fprintf(&b, "- `%s`: %s\n", e.value, e.doc)
+			} else {
+				routine = append(routine, "`"+e.value+"`")
+			}
+		}
+		if len(routine) > 0 {
+			fmt.Fprintf(&b, "- Routine: %s.\n", strings.Join(routine, ", "))
 		}
 	}
 	want := b.String() + "\n"
@@ -108,10 +118,9 @@ func TestConstants(t *testing.T) {
 	}
 }
 
-// TestUse reads the whole of Netsy's code: every line that is logged at info or above has an
-// event, every event is one of the constants, and every constant is used.
-func TestUse(t *testing.T) {
-	used := map[string]bool{}
+// inspect visits the syntax of the whole of Netsy's code, as ast.Inspect does.
+func inspect(t *testing.T, visit func(*token.FileSet, ast.Node) bool) {
+	t.Helper()
 	for _, dir := range []string{"../../../pkg", "../../../internal", "../../../cmd"} {
 		err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
 			if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || filepath.Base(filepath.Dir(path)) == "logevent" {
@@ -122,25 +131,53 @@ func TestUse(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			ast.Inspect(f, func(n ast.Node) bool {
-				switch n := n.(type) {
-				case *ast.SelectorExpr:
-					if x, ok := n.X.(*ast.Ident); ok && x.Name == "logevent" {
-						used[n.Sel.Name] = true
-					}
-				case *ast.CallExpr:
-					checkCall(t, fset, n)
-				case *ast.CompositeLit:
-					checkFields(t, fset, n.Elts)
-				}
-				return true
-			})
+			ast.Inspect(f, func(n ast.Node) bool { return visit(fset, n) })
 			return nil
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+}
+
+// noteEvent adds the constant that s refers to, if it is an event.
+func noteEvent(names map[string]bool, s *ast.SelectorExpr) {
+	if x, ok := s.X.(*ast.Ident); ok && x.Name == "logevent" {
+		names[s.Sel.Name] = true
+	}
+}
+
+// notableEvents returns the constants that are used outside calls of Info, and so may be warnings.
+func notableEvents(t *testing.T) map[string]bool {
+	notable := map[string]bool{}
+	inspect(t, func(_ *token.FileSet, n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.SelectorExpr:
+			noteEvent(notable, n)
+		case *ast.CallExpr:
+			f, ok := n.Fun.(*ast.SelectorExpr)
+			return !ok || f.Sel.Name != "Info"
+		}
+		return true
+	})
+	return notable
+}
+
+// TestUse checks that every line that is logged at info or above has an event, that every event is
+// one of the constants, and that every constant is used.
+func TestUse(t *testing.T) {
+	used := map[string]bool{}
+	inspect(t, func(fset *token.FileSet, n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.SelectorExpr:
+			noteEvent(used, n)
+		case *ast.CallExpr:
+			checkCall(t, fset, n)
+		case *ast.CompositeLit:
+			checkFields(t, fset, n.Elts)
+		}
+		return true
+	})
 	for _, g := range declared(t) {
 		for _, e := range g.events {
 			if !used[e.name] {

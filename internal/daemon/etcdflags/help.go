@@ -32,7 +32,7 @@ variables too (see netsy-node --help).
 Exit status 0 after SIGTERM or the member's removal, 78 if a setting is wrong, 1 after any other failure.
 `
 
-// headings holds the heading for each treatment in --help and docs/replace-etcd.md.
+// headings holds the heading for each treatment in --help.
 var headings = [...]string{mapped: "Mapped", ignored: "Ignored", refused: "Refused"}
 
 // WriteHelp writes the output of --help.

@@ -33,7 +33,7 @@ const (
 		"and these files are not read."
 )
 
-// table lists every flag of etcd 3.4 to 3.7. docs/replace-etcd.md and --help are generated from it.
+// table lists every flag of etcd 3.4 to 3.7. --help is generated from it.
 var table = []row{
 	{names: "name", note: "The name in the member list. The node id is made from it at the first start."},
 	{names: "data-dir", note: "The node's copy of the data; by default NAME.etcd, or /bitnami/etcd/data if /bitnami/etcd exists. " +

@@ -127,10 +127,18 @@ func (n names) addClusterFile(t *testing.T) {
 
 var listItem = regexp.MustCompile("(?m)^- `([a-z_]+)(?:\\{([a-z_,]+)\\})?`( \\(histogram\\))?:")
 
+// routineEvents matches a list of events that docs/logs.md only names.
+var routineEvents = regexp.MustCompile("(?m)^- Routine: `(.*)`\\.$")
+
 // addLists adds the names in a page's lists: events, and metrics with type and labels.
 func (n names) addLists(t *testing.T, kind, page string) {
 	b, err := os.ReadFile(page)
 	must(t, err)
+	for _, m := range routineEvents.FindAllStringSubmatch(string(b), -1) {
+		for name := range strings.SplitSeq(m[1], "`, `") {
+			n[kind+" "+name] = true
+		}
+	}
 	for _, m := range listItem.FindAllStringSubmatch(string(b), -1) {
 		name := kind + " " + m[1]
 		switch {
