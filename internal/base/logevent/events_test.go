@@ -78,7 +78,7 @@ func TestPage(t *testing.T) {
 			}
 		}
 		if len(routine) > 0 {
-			fmt.Fprintf(&b, "- Routine: %s.\n", strings.Join(routine, ", "))
+			fmt.Fprintf(&b, "- Info: %s.\n", strings.Join(routine, ", "))
 		}
 	}
 	want := b.String() + "\n"

@@ -128,7 +128,7 @@ func (n names) addClusterFile(t *testing.T) {
 var listItem = regexp.MustCompile("(?m)^- `([a-z_]+)(?:\\{([a-z_,]+)\\})?`( \\(histogram\\))?:")
 
 // routineEvents matches a list of events that docs/logs.md only names.
-var routineEvents = regexp.MustCompile("(?m)^- Routine: `(.*)`\\.$")
+var routineEvents = regexp.MustCompile("(?m)^- Info: `(.*)`\\.$")
 
 // addLists adds the names in a page's lists: events, and metrics with type and labels.
 func (n names) addLists(t *testing.T, kind, page string) {
