@@ -85,7 +85,7 @@ var processSettings = []setting{
 	{flag: "node-id", env: "NETSY_NODE_ID", required: overTLS, advice: "set it to this process's name, the one in its certificate, such as node-1", defText: "host name", programs: allPrograms, at: func(p *Process) *string { return &p.NodeID },
 		doc: "This process's name, as in its certificate: lowercase letters, digits, single hyphens, at most 32. A node's id is permanent. A compactor's is only informational."},
 	{flag: "data-dir", env: "NETSY_DATA_DIR", def: "/var/lib/netsy", programs: NodeProgram, at: func(p *Process) *string { return &p.DataDir },
-		doc: "The node's copy of the data, for one process at a time. It may be lost."},
+		doc: "The node's copy of the data, for one process at a time. It can be deleted after the node exits with status 0."},
 	{flag: "value-cache-mb", env: "NETSY_VALUE_CACHE_MB", defText: "1/16 of the memory", programs: NodeProgram, at: func(p *Process) *string { return &p.ValueCacheMB },
 		doc: "MiB of memory for values of live keys, up to 1048576, or 0 for no limit; the process may take twice as much. Other values are read from disk. The default follows the lowest of the machine's memory, the container's limit and GOMEMLIMIT."},
 	{flag: "answer-budget-mb", env: "NETSY_ANSWER_BUDGET_MB", defText: "1/8 of the memory", programs: NodeProgram, at: func(p *Process) *string { return &p.AnswerBudgetMB },

@@ -29,7 +29,8 @@ NETSY_BUCKET names the bucket that holds the data: s3://, gs://, azblob:// or a 
 share it. The default is a directory below --data-dir, which allows only one member. Netsy's other settings are NETSY_
 variables too (see netsy-node --help).
 
-Exit status 0 after SIGTERM or the member's removal, 78 if a setting is wrong, 1 after any other failure.
+Exit status 0 after SIGTERM or the member's removal, 75 if the disk must be kept, 78 if a setting is wrong,
+1 after any other failure.
 `
 
 // headings holds the heading for each treatment in --help.
