@@ -96,7 +96,7 @@ func (t *translator) parseFile(path string, content []byte) (values, error) {
 			if _, twice := given[name]; twice {
 				t.refuse(source, "is set twice: keep the one in its section")
 			}
-			if durationKey.MatchString(s.name) && strings.Trim(content, "0123456789") == "" {
+			if durationKey.MatchString(s.name) && strings.Trim(content, "-0123456789") == "" {
 				content += "ns" // etcd's file gives durations in nanoseconds
 			}
 			given[name] = value{content, source}
@@ -131,7 +131,7 @@ func (t *translator) dropRepeatedKeys(path string, n *yaml.Node) {
 }
 
 var (
-	durationKey = regexp.MustCompile(`^grpc-keepalive-|progress-notify-interval$`)
+	durationKey = regexp.MustCompile(`^grpc-keepalive-|-duration$|progress-notify-interval$`)
 	securityKey = regexp.MustCompile(`secur|auth|cert|tls|crl`)
 )
 

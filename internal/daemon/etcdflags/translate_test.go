@@ -226,6 +226,14 @@ func TestFileReplacesFlagsAndVariables(t *testing.T) {
 	}
 }
 
+func TestWarningDurationsInFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "etcd.yaml", "warning-apply-duration: 200000000\nwarning-unary-request-duration: -1")
+	if got := accepted(t, "--config-file=etcd.yaml").SlowRequest; got != 200*time.Millisecond {
+		t.Errorf("got a threshold of %v, want 200ms", got)
+	}
+}
+
 func TestClusterFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	write(t, "tuning.jsonc", `{"compaction_interval": "1s"}`)

@@ -100,7 +100,7 @@ func (t *translator) progressInterval(_, text string) error {
 }
 
 func (t *translator) slowRequest(_, text string) error {
-	d, err := duration(text)
+	d, err := flags.Duration(text) // etcd accepts a negative one
 	if d > 0 && (t.SlowRequest == 0 || d < t.SlowRequest) {
 		t.SlowRequest = d
 	}
