@@ -15,6 +15,7 @@ const (
 	// Automatic renewal comes earlier, also for certificates that last for hours.
 	dueWithin = 30 * 24 * time.Hour
 	// A client without a connection is remembered for a while, because some connect for each request.
+	// It is forgotten if its certificate becomes due meanwhile, as that of a finished job does.
 	rememberClient = time.Hour
 	maxRemembered  = 1024
 )
@@ -73,7 +74,8 @@ func (c *Clients) disconnected(client Client) {
 func (c *Clients) reportCertificates(r *pb.Clients) {
 	now := time.Now()
 	maps.DeleteFunc(c.credentials, func(_ Client, known credential) bool {
-		return known.connections == 0 && now.Sub(known.left) > rememberClient
+		dueSinceItLeft := known.left.Before(known.due) && now.After(known.due)
+		return known.connections == 0 && (dueSinceItLeft || now.Sub(known.left) > rememberClient)
 	})
 	var first credential
 	for client, known := range c.credentials {

@@ -58,6 +58,9 @@ func TestClientCertificatesAndFullListener(t *testing.T) {
 				t.Errorf("%s: got %v, want %d due, and %s first", when, r, due, name)
 			}
 		}
+		connect("job", 0, 5*time.Minute).Close()
+		time.Sleep(10 * time.Minute)
+		want("a job that ended in time", 0, "")
 		daily := connect("daily", 0, day)
 		want("a new, short certificate", 0, "daily")
 		connect("k3s", 340*day, 25*day)
