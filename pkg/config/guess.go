@@ -11,28 +11,39 @@ import (
 // A guess is the machine's address in the advertised addresses that were not given.
 type guess struct {
 	address netip.Addr // invalid if the host was given
-	device  string     // the device of the first real address with which the process has run
+	// first is the first real address with which the process has run. The guess returns to it, or to
+	// one like it, after a gap in which it had to take another.
+	first machineAddress
 }
 
 // clues are what is known about the cluster's network. Each may be missing.
 type clues struct {
-	device   string       // see guess
-	previous netip.Addr   // what this process has advertised so far
-	peers    []netip.Addr // what the other nodes advertise
-	toBucket []netip.Addr // the source addresses of the routes to the bucket's endpoint
+	first    machineAddress // see guess
+	previous netip.Addr     // what this process has advertised so far
+	peers    []netip.Addr   // what the other nodes advertise
+	toPeers  []netip.Addr   // the source addresses of the routes to them
+	bucket   netip.Addr     // the bucket's endpoint, if that is given as an address
+	toBucket []netip.Addr   // the source addresses of the routes to the bucket's endpoint
 }
 
 // merits returns the reasons to advertise a, the weightiest first.
 func (c clues) merits(a machineAddress, all []machineAddress) []bool {
-	sameDevice := a.device == c.device
+	sameDevice := a.device == c.first.device
+	sameFamily := func(other netip.Addr) bool { return other.BitLen() == a.Addr().BitLen() }
+	unique := !slices.Contains(c.peers, a.Addr())
+	suitsPeers := len(c.peers) == 0 || (unique && slices.ContainsFunc(c.peers, sameFamily))
 	neighbor := func(peer netip.Addr) bool { return peer != a.Addr() && a.Contains(peer) }
 	return []bool{
 		sameDevice || !a.forContainers(),
 		!a.temporary,
 		!a.floats(all),
 		sameDevice,
-		a.Addr() == c.previous && !slices.Contains(c.peers, c.previous), // a shared one doesn't work
+		sameFamily(c.first.Addr()),
+		a.Addr() == c.first.Addr(),
 		slices.ContainsFunc(c.peers, neighbor),
+		suitsPeers && a.Addr() == c.previous,
+		a.Contains(c.bucket),
+		suitsPeers && slices.ContainsFunc(c.toPeers, a.Contains),
 		slices.ContainsFunc(c.toBucket, a.Contains),
 		a.defaultRoute,
 		a.Addr().Is4(),
@@ -64,7 +75,7 @@ func (c clues) choose(all []machineAddress) (best machineAddress, isReal bool) {
 
 // successor returns the address that should replace the guess, or "".
 func (g guess) successor(all []machineAddress) string {
-	best, isReal := clues{device: g.device, previous: g.address}.choose(all)
+	best, isReal := clues{first: g.first, previous: g.address}.choose(all)
 	if !isReal || best.Addr() == g.address {
 		return ""
 	}
@@ -104,11 +115,12 @@ func (p *Process) NewAddress() string {
 		return ""
 	}
 	// Listing all devices is slow on a machine with many containers, and rarely necessary.
-	if usual, err := net.InterfaceByName(p.guess.device); err == nil {
+	if usual, err := net.InterfaceByName(p.guess.first.device); err == nil {
 		own, _ := addressesOf(*usual)
-		if slices.ContainsFunc(own, func(a machineAddress) bool {
+		sound := slices.ContainsFunc(own, func(a machineAddress) bool {
 			return a.Addr() == p.guess.address && !a.temporary && !a.floats(own)
-		}) {
+		})
+		if sound && p.guess.successor(own) == "" {
 			return ""
 		}
 	}
@@ -130,7 +142,7 @@ func (p *Process) ChooseAddresses(ctx context.Context, registered map[string]str
 	if err != nil {
 		return err
 	}
-	c := clues{device: p.guess.device, toBucket: sourcesFor(lookUp(ctx, p.endpointHost())...)}
+	c := clues{first: p.guess.first, toBucket: sourcesFor(lookUp(ctx, p.endpointHost())...)}
 	for id, address := range registered {
 		switch a, err := netip.ParseAddrPort(address); {
 		case err != nil: // a host name
@@ -140,10 +152,12 @@ func (p *Process) ChooseAddresses(ctx context.Context, registered map[string]str
 			c.peers = append(c.peers, a.Addr())
 		}
 	}
+	c.toPeers = sourcesFor(c.peers...)
+	c.bucket, _ = netip.ParseAddr(p.endpointHost())
 	best, isReal := c.choose(all)
 	p.guess.address = best.Addr()
-	if isReal && p.guess.device == "" {
-		p.guess.device = best.device
+	if isReal && !p.guess.first.IsValid() {
+		p.guess.first = best
 	}
 	p.replaceGuesses(best.Addr().String())
 	return nil

@@ -48,6 +48,11 @@ func TestChooseAddress(t *testing.T) {
 		{"a VPN", vpn, clues{toBucket: tunnel}, "100.64.0.1"},
 		{"a registered address stays", vpn, clues{toBucket: tunnel, previous: ip("10.0.0.1")}, "10.0.0.1"},
 		{"unless it is shared", vpn, clues{toBucket: tunnel, previous: ip("10.0.0.1"), peers: ips("10.0.0.1")}, "100.64.0.1"},
+		{"or outside the peers' network", vpn, clues{previous: tunnel[0], peers: ips("10.0.0.2")}, "10.0.0.1"},
+		{"or of another family", "eth0=10.0.0.1/24 eth0=2001:db8::1/64", clues{previous: ip("2001:db8::1"), peers: ips("10.5.0.2")}, "10.0.0.1"},
+		{"a VPN only to the bucket", vpn, clues{toBucket: tunnel, peers: ips("10.5.0.2"), toPeers: ips("10.0.0.1")}, "10.0.0.1"},
+		{"a VPN only to the peers", vpn, clues{peers: ips("100.64.0.2"), toPeers: tunnel}, "100.64.0.1"},
+		{"outdated peers", "*eth0=10.0.0.1/24 eth1=10.1.0.1/24", clues{bucket: ip("10.1.0.9"), peers: ips("10.5.0.2"), toPeers: ips("10.0.0.1")}, "10.1.0.1"},
 		{"the peers' network", vpn, clues{toBucket: tunnel, peers: ips("10.0.0.2")}, "10.0.0.1"},
 	} {
 		all := machineWith(c.devices)
@@ -55,23 +60,28 @@ func TestChooseAddress(t *testing.T) {
 		if got.Addr().String() != c.want {
 			t.Errorf("%s: got %s, want %s", c.name, got.Addr(), c.want)
 		}
-		if next := (guess{got.Addr(), got.device}).successor(all); next != "" {
+		if next := (guess{got.Addr(), got}).successor(all); next != "" {
 			t.Errorf("%s: the guess moves on to %s, want it to stay", c.name, next)
 		}
 	}
 }
 
 func TestGuessFollowsTheMachine(t *testing.T) {
-	for _, c := range []struct{ name, address, device, now, want string }{
-		{"a new lease", "10.0.0.1", "eth0", "*eth1=10.1.0.1/24 eth0=10.0.0.2/24", "10.0.0.2"},
-		{"a new prefix", "2001:db8::b", "eth0", "eth0=2001:db9::1/64 eth0=2001:db8::b/64", "2001:db9::1"},
-		{"another device", "10.0.0.1", "eth0", "wlan0=10.1.0.1/24", "10.1.0.1"},
-		{"and back", "10.1.0.1", "eth0", "*wlan0=10.1.0.1/24 eth0=10.0.0.2/24", "10.0.0.2"},
+	for _, c := range []struct{ name, address, first, now, want string }{
+		{"a new lease", "10.0.0.1", "eth0=10.0.0.1/24", "*eth1=10.1.0.1/24 eth0=10.0.0.2/24", "10.0.0.2"},
+		{"a new prefix", "2001:db8::b", "eth0=2001:db8::b/64", "eth0=2001:db9::1/64 eth0=2001:db8::b/64", "2001:db9::1"},
+		{"another device", "10.0.0.1", "eth0=10.0.0.1/24", "wlan0=10.1.0.1/24", "10.1.0.1"},
+		{"and back", "10.1.0.1", "eth0=10.0.0.1/24", "*wlan0=10.1.0.1/24 eth0=10.0.0.2/24", "10.0.0.2"},
+		{"back from IPv6", "2001:db8::1", "eth0=10.0.0.1/24", "eth0=10.0.0.2/24 eth0=2001:db8::1/64", "10.0.0.2"},
+		{"back from an alias", "10.2.0.1", "eth0=10.0.0.1/24", "eth0=10.2.0.1/24 eth0=10.0.0.1/24", "10.0.0.1"},
 		{"a late network", "127.0.0.1", "", "lo=127.0.0.1/8 eth0=10.0.0.1/24", "10.0.0.1"},
-		{"no network", "10.0.0.1", "eth0", "lo=127.0.0.1/8 docker0=172.17.0.1/16", ""},
-		{"more addresses", "10.0.0.1", "eth0", "*tun0=10.8.0.1/24 eth0=10.2.0.1/24 eth0=10.0.0.1/24", ""},
+		{"no network", "10.0.0.1", "eth0=10.0.0.1/24", "lo=127.0.0.1/8 docker0=172.17.0.1/16", ""},
+		{"more addresses", "10.0.0.1", "eth0=10.0.0.1/24", "*tun0=10.8.0.1/24 eth0=10.2.0.1/24 eth0=10.0.0.1/24", ""},
 	} {
-		g := guess{netip.MustParseAddr(c.address), c.device}
+		g := guess{address: netip.MustParseAddr(c.address)}
+		if c.first != "" {
+			g.first = machineWith(c.first)[0]
+		}
 		if got := g.successor(machineWith(c.now)); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
