@@ -14,8 +14,12 @@ import (
 // ErrAddressChanged stops a server whose machine has a new address. Its next start advertises that.
 var ErrAddressChanged = errors.New("this machine's address has changed")
 
-// addressPoll is the time between two looks at the machine's addresses.
-const addressPoll = 3 * time.Second
+const (
+	// addressPoll is the time between two looks at the machine's addresses.
+	addressPoll = 3 * time.Second
+	// reconnectTimeout bounds one attempt to reach the bucket from a new address.
+	reconnectTimeout = 15 * time.Second
+)
 
 // chooseAddresses sets the advertised addresses that were not given.
 func (d *process) chooseAddresses(ctx context.Context) error {
@@ -39,10 +43,12 @@ func (d *process) chooseAddresses(ctx context.Context) error {
 
 // followAddress returns ErrAddressChanged once two polls in a row have found the same new address,
 // because a network that is being reconfigured passes through others. It returns nil when ctx ends.
+//
+// A start needs the bucket, so during an outage the server goes on serving what it can.
 func (d *process) followAddress(ctx context.Context) error {
 	for last := ""; d.GuessesAddress() && wait.ForTick(ctx, addressPoll) == nil; {
 		next := d.NewAddress()
-		if next != "" && next == last {
+		if next != "" && next == last && d.reachesBucket(ctx) {
 			d.log.Warn("this machine's address has changed; starting again to advertise it",
 				"event", logevent.AddressChanged, "address", next)
 			return ErrAddressChanged
@@ -50,4 +56,19 @@ func (d *process) followAddress(ctx context.Context) error {
 		last = next
 	}
 	return nil
+}
+
+// reachesBucket reports whether the bucket answers a new client. The connections of d.store may
+// still have the old address.
+func (d *process) reachesBucket(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
+	defer cancel()
+	fresh := &process{Process: d.Process, options: d.options, log: d.log}
+	defer fresh.closeStores()
+	st, err := fresh.openStore(ctx)
+	if err != nil {
+		return false
+	}
+	_, _, err = registry.New(st, d.Cluster.ClusterID).NewNodeList().Refresh(ctx)
+	return err == nil
 }

@@ -104,6 +104,26 @@ func TestAddressesChange(t *testing.T) {
 	n.AwaitVoters()
 }
 
+func TestAddressChangesInBucketOutage(t *testing.T) {
+	if !isolate(t) {
+		return
+	}
+	n := newNetwork(t)
+	m := n.newMachine("a", "a")
+	m.Start()
+	m.etcdctl("OK", "put", "before", "1")
+
+	n.Bucket.SetFault(cluster.Down)
+	m.shell("ip addr flush dev eth0; ip addr add 10.77.0.101/24 dev eth0")
+	m.HealthAddr = "10.77.0.101:8080"
+	time.Sleep(8 * time.Second) // more than two polls of the address
+	m.etcdctl("before\n1", "get", "--consistency=s", "before")
+
+	n.Bucket.SetFault(cluster.NoFault)
+	m.AwaitOutput("node_moved")
+	m.etcdctl("OK", "put", "after", "2")
+}
+
 func TestNeededDiskOutranksNamesake(t *testing.T) {
 	if !isolate(t) {
 		return
