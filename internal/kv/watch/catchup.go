@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -212,13 +213,16 @@ func (h *Hub) finishLocked(w *watcher, st *step) {
 	h.work.add(w)
 }
 
-// workQueue is the FIFO queue of lagging watches that wait for a worker. A watch is never queued twice, because a
+// workQueue is the queue of lagging watches that wait for a worker. A watch is never queued twice, because a
 // lagging watch is in exactly one place: in this queue, with a worker, parked (watcher.parked), or in Stream.crowded.
 type workQueue struct {
 	mu     sync.Mutex // last in the lock order
 	more   sync.Cond
-	queue  []*watcher
 	closed bool
+
+	// Each watch takes one step in a round. A round follows the order of the history, so that it
+	// reads each outline once, even if they don't all fit in memory.
+	round, nextRound []*watcher
 
 	// Postponed watches wait until the hub is no longer full. The latest goes first, so that it
 	// doesn't wait for a crowd of stalled clients to be dropped in turn.
@@ -251,7 +255,7 @@ func (q *workQueue) wake() {
 func (q *workQueue) add(w *watcher) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.queue = append(q.queue, w)
+	q.nextRound = append(q.nextRound, w)
 	q.more.Signal()
 }
 
@@ -266,10 +270,14 @@ func (q *workQueue) take() (w *watcher, ok bool) {
 			q.waiting.Store(n > 1)
 			return w, true
 		}
-		if len(q.queue) > 0 {
-			w = q.queue[0]
-			q.queue[0] = nil
-			q.queue = q.queue[1:]
+		if len(q.round) == 0 {
+			q.round, q.nextRound = q.nextRound, nil
+			slices.SortStableFunc(q.round, func(a, b *watcher) int { return cmp.Compare(a.next, b.next) })
+		}
+		if len(q.round) > 0 {
+			w = q.round[0]
+			q.round[0] = nil
+			q.round = q.round[1:]
 			return w, true
 		}
 		q.more.Wait()

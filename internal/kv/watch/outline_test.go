@@ -86,3 +86,23 @@ func TestOutlinesNarrow(t *testing.T) {
 		}
 	})
 }
+
+// Neighbours take their steps together, before their outlines are evicted. Nobody takes two steps
+// in a round.
+func TestRoundsFollowTheHistory(t *testing.T) {
+	var q workQueue
+	q.init(func() bool { return false })
+	for _, next := range []record.Revision{900, 10, 910, 20} {
+		q.add(&watcher{next: next})
+	}
+	var got []record.Revision
+	for range 8 {
+		w, _ := q.take()
+		got = append(got, w.next)
+		w.next++
+		q.add(w)
+	}
+	if want := []record.Revision{10, 20, 900, 910, 11, 21, 901, 911}; !slices.Equal(got, want) {
+		t.Errorf("the steps began at %v, want %v", got, want)
+	}
+}
