@@ -22,7 +22,7 @@ type BodyWriter struct{ w Writer }
 func NewBodyWriter(w io.Writer) *BodyWriter { return NewParallelBodyWriter(w, 1) }
 
 // NewParallelBodyWriter is like NewBodyWriter, but compresses in the given number of goroutines, each
-// of which takes about 25 MiB. The caller must call Discard when it is done, also after a failed Close.
+// of which takes up to 50 MiB. The caller must call Discard when it is done, also after a failed Close.
 func NewParallelBodyWriter(w io.Writer, workers int) *BodyWriter {
 	h := Header{Kind: Snapshot, Compression: Zstd, RecordsCount: unknownCount, Epoch: unknownEpoch}
 	z := newStreamEncoder(w, workers)

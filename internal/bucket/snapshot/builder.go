@@ -71,7 +71,7 @@ func NewBuilder(o BuildOptions) *Builder {
 func workersFor(cores int, available int64) int {
 	const (
 		most      = 8         // one goroutine decodes their input, and can't feed more
-		memoryFor = 256 << 20 // each takes a tenth of this, and as much again in garbage
+		memoryFor = 512 << 20 // with encrypted values, each takes a tenth of this, and more in garbage
 	)
 	if available > 0 {
 		cores = min(cores, int(available/memoryFor))

@@ -80,7 +80,7 @@ func TestWorkers(t *testing.T) {
 		cores     int
 		available int64
 		want      int
-	}{{1, 8 << 30, 1}, {4, 8 << 30, 4}, {4, 0, 4}, {64, 8 << 30, 8}, {64, 512 << 20, 2}, {64, 128 << 20, 1}} {
+	}{{1, 8 << 30, 1}, {4, 8 << 30, 4}, {4, 0, 4}, {64, 8 << 30, 8}, {64, 1 << 30, 2}, {64, 512 << 20, 1}, {64, 128 << 20, 1}} {
 		if got := workersFor(c.cores, c.available); got != c.want {
 			t.Errorf("%d cores and %d bytes: %d workers, want %d", c.cores, c.available, got, c.want)
 		}

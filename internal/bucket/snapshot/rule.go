@@ -30,7 +30,7 @@ type reducer struct {
 	spool  spool                      // holds the records at or below P until the state is known
 	emit   func(*record.Record) error // receives the output, in order
 	held   []record.Record            // records of the latest revision, which is reduced only if another revision follows
-	bytes  []byte                     // the keys and values of the held records
+	bytes  []byte                     // the newest keys and values of the held records
 	done   bool                       // the state has been emitted; later records pass through
 }
 
@@ -77,6 +77,10 @@ func (r *reducer) add(rec *record.Record) error {
 func (r *reducer) keep(b []byte) []byte {
 	if len(b) == 0 {
 		return nil
+	}
+	const block = 64 << 10
+	if len(b) > cap(r.bytes)-len(r.bytes) { // growing would copy bytes that held records still point to
+		r.bytes = make([]byte, 0, max(len(b), block))
 	}
 	r.bytes = append(r.bytes, b...)
 	return r.bytes[len(r.bytes)-len(b):]

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -239,5 +240,19 @@ func TestPurgedBy(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestLargeRevisionIsHeldOnce(t *testing.T) {
+	const size = 16 << 20
+	r, key := &reducer{}, make([]byte, 1000)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range size / len(key) {
+		r.keep(key)
+	}
+	runtime.ReadMemStats(&after)
+	if got := after.TotalAlloc - before.TotalAlloc; got > 2*size {
+		t.Errorf("allocated %d bytes, want about %d", got, size)
 	}
 }

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -43,7 +44,7 @@ func (s *diskSpool) add(r *record.Record) (err error) {
 	bare := *r
 	bare.Value = nil
 	s.buf = datafile.AppendRecord(s.buf[:0], &bare)
-	if err := errors.Join(writeField(s.out, s.buf), writeField(s.out, r.Value)); err != nil {
+	if err := cmp.Or(writeField(s.out, s.buf), writeField(s.out, r.Value)); err != nil {
 		return fmt.Errorf("snapshot: writing a temporary file: %w", err)
 	}
 	s.n++
