@@ -202,6 +202,9 @@ tests:
       - eval_time: 19m
         alertname: NetsyClientCertificateExpiring
         exp_alerts: []
+      - eval_time: 22m
+        alertname: NetsyClientCertificateExpiring
+        exp_alerts: []
       - eval_time: 40m
         alertname: NetsyClientCertificateExpiring
         exp_alerts:
@@ -217,6 +220,9 @@ tests:
       - {series: 'netsy_client_listener_connections_limit{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '100x61'}
     alert_rule_test:
       - eval_time: 19m
+        alertname: NetsyListenerNearLimit
+        exp_alerts: []
+      - eval_time: 22m
         alertname: NetsyListenerNearLimit
         exp_alerts: []
       - eval_time: 40m
