@@ -33,6 +33,7 @@ func (h *Hub) catchUp() {
 			h.read(w, &st)
 			h.finish(w, &st)
 		}
+		h.work.stepped(w)
 	}
 }
 
@@ -228,6 +229,7 @@ type workQueue struct {
 	// doesn't wait for a crowd of stalled clients to be dropped in turn.
 	full      func() bool
 	postponed []*watcher
+	retried   *watcher    // they take their steps one at a time, or others could use up its room
 	waiting   atomic.Bool // whether any watch is postponed
 }
 
@@ -242,6 +244,15 @@ func (q *workQueue) postpone(w *watcher) {
 	defer q.mu.Unlock()
 	q.postponed = append(q.postponed, w)
 	q.waiting.Store(true)
+}
+
+// stepped is called by a worker between its step for w and its next take.
+func (q *workQueue) stepped(w *watcher) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.retried == w {
+		q.retried = nil
+	}
 }
 
 func (q *workQueue) starved() bool { return q.waiting.Load() }
@@ -264,8 +275,9 @@ func (q *workQueue) take() (w *watcher, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for !q.closed {
-		if n := len(q.postponed); n > 0 && !q.full() {
+		if n := len(q.postponed); n > 0 && q.retried == nil && !q.full() {
 			w = q.postponed[n-1]
+			q.retried = w
 			q.postponed = slices.Delete(q.postponed, n-1, n)
 			q.waiting.Store(n > 1)
 			return w, true
