@@ -66,13 +66,17 @@ func (o *outline) narrow(s span, from, to record.Revision) (first, last record.R
 	for ; i < len(o.keys) && s.below(o.keys[i].key); i++ {
 		for _, offset := range o.keys[i].latest {
 			if rev := o.from + record.Revision(offset) - 1; rev >= from {
-				first = min(first, rev)
+				first, last = min(first, rev), max(last, rev)
 				changes++
 			}
 		}
 		if changes >= fewChanges { // also if a key has earlier changes than the latest
 			return from, to
 		}
+	}
+	adjacent := changes > 0 && int(last-first) < changes
+	if adjacent {
+		return first, min(last, to)
 	}
 	return first, min(first, to)
 }

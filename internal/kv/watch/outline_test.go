@@ -75,13 +75,15 @@ func TestOutlinesNarrow(t *testing.T) {
 			first, last := o.narrow(s, from, to)
 			i, _ := slices.BinarySearch(changed[key], from)
 			ahead := changed[key][i:]
+			n := int(last - first)
+			onlyChanges := n < 0 || (n < len(ahead) && ahead[0] == first && ahead[n] == last)
 			switch {
 			case first < from || last < from || last > to || first > last+1:
 				t.Fatalf("[%d, %d], want a part of [%d, %d]", first, last, from, to)
 			case len(ahead) > 0 && ahead[0] < first:
 				t.Fatalf("[%d, %d] from %d, want no skipping of %v", first, last, from, ahead)
-			case len(ahead) < fewChanges && first <= last && (first != last || !slices.Contains(ahead, first)):
-				t.Fatalf("[%d, %d] from %d, want only the first of %v", first, last, from, ahead)
+			case len(ahead) < fewChanges && !onlyChanges:
+				t.Fatalf("[%d, %d] from %d, want only revisions among %v", first, last, from, ahead)
 			}
 		}
 	})
