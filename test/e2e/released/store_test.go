@@ -39,7 +39,8 @@ const (
 	third  = "d3e319c4" // adds a second archive, of an encrypted cluster
 	fourth = "7a3d4743"
 	fifth  = "bd6335c7"
-	latest = "25c01328" // adds compressed values
+	sixth  = "25c01328" // adds compressed values
+	latest = "73ba625b"
 )
 
 // open starts the current version on the stored cluster, with the release's settings.
@@ -82,7 +83,8 @@ func TestStoredCluster(t *testing.T) {
 		withDataDir bool
 	}{
 		{first, true}, {first, false}, {second, true}, {second, false}, {third, true}, {third, false},
-		{fourth, true}, {fourth, false}, {fifth, true}, {fifth, false}, {latest, true}, {latest, false},
+		{fourth, true}, {fourth, false}, {fifth, true}, {fifth, false}, {sixth, true}, {sixth, false},
+		{latest, true}, {latest, false},
 	} {
 		t.Run(fmt.Sprintf("%s, with its data directory: %v", run.release, run.withDataDir), func(t *testing.T) {
 			t.Parallel()
@@ -101,7 +103,7 @@ func TestStoredCluster(t *testing.T) {
 
 // TestRescuedCluster: a released version's data directory alone is enough for a new bucket.
 func TestRescuedCluster(t *testing.T) {
-	for _, release := range []string{first, second, third, fourth, fifth, latest} {
+	for _, release := range []string{first, second, third, fourth, fifth, sixth, latest} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			c := unpack(t, release, cluster.WithCA(), cluster.EtcdAPI())

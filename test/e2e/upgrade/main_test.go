@@ -23,7 +23,8 @@ const (
 	third       version = "d3e319c" // the first release with --bucket
 	fourth      version = "7a3d474" // the last release without reserved revisions
 	fifth       version = "bd6335c" // the last release without compressed values and recorded settings
-	latest      version = "25c0132" // the latest release
+	sixth       version = "25c0132" // the last release whose copiers take no turns
+	latest      version = "73ba625" // the latest release
 	beforeUsers version = "49a5230" // the last commit without users and roles
 	now         version = "this version"
 )
@@ -45,7 +46,7 @@ func TestMain(m *testing.M) {
 // fromEachRelease runs a test once for each release that a cluster may be upgraded from.
 func fromEachRelease(t *testing.T, test func(t *testing.T, old version)) {
 	t.Parallel()
-	for _, old := range []version{latest, fifth, fourth, third, second, first} {
+	for _, old := range []version{latest, sixth, fifth, fourth, third, second, first} {
 		t.Run(string(old), func(t *testing.T) {
 			t.Parallel()
 			test(t, old)
