@@ -11,35 +11,28 @@ import (
 // A guess is the machine's address in the advertised addresses that were not given.
 type guess struct {
 	address netip.Addr // invalid if the host was given
-	// first is the first real address with which the process has run. The guess returns to it, or to
-	// one like it, after a gap in which it had to take another.
-	first machineAddress
+	home    *home      // nil until the process has run with a real address
 }
 
 // clues are what is known about the cluster's network. Each may be missing.
 type clues struct {
-	first    machineAddress // see guess
-	previous netip.Addr     // what this process has advertised so far
-	peers    []netip.Addr   // what the other nodes advertise
-	toPeers  []netip.Addr   // the source addresses of the routes to them
-	bucket   netip.Addr     // the bucket's endpoint, if that is given as an address
-	toBucket []netip.Addr   // the source addresses of the routes to the bucket's endpoint
+	previous netip.Addr   // what this process has advertised so far
+	peers    []netip.Addr // what the other nodes advertise
+	toPeers  []netip.Addr // the source addresses of the routes to them
+	bucket   netip.Addr   // the bucket's endpoint, if that is given as an address
+	toBucket []netip.Addr // the source addresses of the routes to the bucket's endpoint
 }
 
 // merits returns the reasons to advertise a, the weightiest first.
 func (c clues) merits(a machineAddress, all []machineAddress) []bool {
-	sameDevice := a.device == c.first.device
 	sameFamily := func(other netip.Addr) bool { return other.BitLen() == a.Addr().BitLen() }
 	unique := !slices.Contains(c.peers, a.Addr())
 	suitsPeers := len(c.peers) == 0 || (unique && slices.ContainsFunc(c.peers, sameFamily))
 	neighbor := func(peer netip.Addr) bool { return peer != a.Addr() && a.Contains(peer) }
 	return []bool{
-		sameDevice || !a.forContainers(),
+		!a.forContainers(),
 		!a.temporary,
 		!a.floats(all),
-		sameDevice,
-		sameFamily(c.first.Addr()),
-		a.Addr() == c.first.Addr(),
 		slices.ContainsFunc(c.peers, neighbor),
 		suitsPeers && a.Addr() == c.previous,
 		a.Contains(c.bucket),
@@ -73,13 +66,12 @@ func (c clues) choose(all []machineAddress) (best machineAddress, isReal bool) {
 	return best, isReal
 }
 
-// successor returns the address that should replace the guess, or "".
-func (g guess) successor(all []machineAddress) string {
-	best, isReal := clues{first: g.first, previous: g.address}.choose(all)
-	if !isReal || best.Addr() == g.address {
-		return ""
+// next is like c.choose, but respects the address with which the process has run.
+func (g guess) next(c clues, all []machineAddress) (best machineAddress, isReal bool) {
+	if g.home != nil {
+		return g.home.successor(all), true
 	}
-	return best.Addr().String()
+	return c.choose(all)
 }
 
 // reachableHost returns the default host to advertise. That is the host configured for the peer port
@@ -114,18 +106,18 @@ func (p *Process) NewAddress() string {
 	if !p.GuessesAddress() {
 		return ""
 	}
-	// Listing all devices is slow on a machine with many containers, and rarely necessary.
-	if usual, err := net.InterfaceByName(p.guess.first.device); err == nil {
-		own, _ := addressesOf(*usual)
-		sound := slices.ContainsFunc(own, func(a machineAddress) bool {
-			return a.Addr() == p.guess.address && !a.temporary && !a.floats(own)
-		})
-		if sound && p.guess.successor(own) == "" {
+	if home := p.guess.home; home != nil {
+		assigned, err := assignedAddresses()
+		if err != nil || home.remains(assigned) {
 			return ""
 		}
 	}
 	all, _ := machineAddresses() // after an error there is no successor
-	return p.guess.successor(all)
+	best, isReal := p.guess.next(clues{}, all)
+	if !isReal || best.Addr() == p.guess.address {
+		return ""
+	}
+	return best.Addr().String()
 }
 
 // RefreshAddresses is ChooseAddresses for a cluster without nodes.
@@ -142,7 +134,7 @@ func (p *Process) ChooseAddresses(ctx context.Context, registered map[string]str
 	if err != nil {
 		return err
 	}
-	c := clues{first: p.guess.first, toBucket: sourcesFor(lookUp(ctx, p.endpointHost())...)}
+	c := clues{toBucket: sourcesFor(lookUp(ctx, p.endpointHost())...)}
 	for id, address := range registered {
 		switch a, err := netip.ParseAddrPort(address); {
 		case err != nil: // a host name
@@ -154,10 +146,10 @@ func (p *Process) ChooseAddresses(ctx context.Context, registered map[string]str
 	}
 	c.toPeers = sourcesFor(c.peers...)
 	c.bucket, _ = netip.ParseAddr(p.endpointHost())
-	best, isReal := c.choose(all)
+	best, isReal := p.guess.next(c, all)
 	p.guess.address = best.Addr()
-	if isReal && !p.guess.first.IsValid() {
-		p.guess.first = best
+	if isReal {
+		p.guess.home = newHome(best, all)
 	}
 	p.replaceGuesses(best.Addr().String())
 	return nil

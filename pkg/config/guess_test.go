@@ -60,30 +60,38 @@ func TestChooseAddress(t *testing.T) {
 		if got.Addr().String() != c.want {
 			t.Errorf("%s: got %s, want %s", c.name, got.Addr(), c.want)
 		}
-		if next := (guess{got.Addr(), got}).successor(all); next != "" {
-			t.Errorf("%s: the guess moves on to %s, want it to stay", c.name, next)
+		if next := newHome(got, all).successor(all); next.Addr() != got.Addr() {
+			t.Errorf("%s: the guess moves on to %s, want it to stay", c.name, next.Addr())
 		}
 	}
 }
 
 func TestGuessFollowsTheMachine(t *testing.T) {
-	for _, c := range []struct{ name, address, first, now, want string }{
-		{"a new lease", "10.0.0.1", "eth0=10.0.0.1/24", "*eth1=10.1.0.1/24 eth0=10.0.0.2/24", "10.0.0.2"},
-		{"a new prefix", "2001:db8::b", "eth0=2001:db8::b/64", "eth0=2001:db9::1/64 eth0=2001:db8::b/64", "2001:db9::1"},
-		{"another device", "10.0.0.1", "eth0=10.0.0.1/24", "wlan0=10.1.0.1/24", "10.1.0.1"},
-		{"and back", "10.1.0.1", "eth0=10.0.0.1/24", "*wlan0=10.1.0.1/24 eth0=10.0.0.2/24", "10.0.0.2"},
-		{"back from IPv6", "2001:db8::1", "eth0=10.0.0.1/24", "eth0=10.0.0.2/24 eth0=2001:db8::1/64", "10.0.0.2"},
-		{"back from an alias", "10.2.0.1", "eth0=10.0.0.1/24", "eth0=10.2.0.1/24 eth0=10.0.0.1/24", "10.0.0.1"},
-		{"a late network", "127.0.0.1", "", "lo=127.0.0.1/8 eth0=10.0.0.1/24", "10.0.0.1"},
-		{"no network", "10.0.0.1", "eth0=10.0.0.1/24", "lo=127.0.0.1/8 docker0=172.17.0.1/16", ""},
-		{"more addresses", "10.0.0.1", "eth0=10.0.0.1/24", "*tun0=10.8.0.1/24 eth0=10.2.0.1/24 eth0=10.0.0.1/24", ""},
+	const lan, stays = "*eth0=10.0.0.1/24", "10.0.0.1"
+	// The process runs with the first address of before. A poll has seen the others.
+	for _, c := range []struct{ name, before, now, want string }{
+		{"a new lease", lan, "*eth1=10.1.0.1/24 eth0=10.0.0.2/24", "10.0.0.2"},
+		{"a new default route", lan, "*wlan0=10.1.0.1/24", "10.1.0.1"},
+		{"a late network", "", "lo=127.0.0.1/8 eth0=10.0.0.2/24", "10.0.0.2"},
+		{"no network", lan, "docker0=172.17.0.1/16", stays},
+		{"more addresses", lan, "*tun0=10.8.0.1/24 eth0=10.2.0.1/24 eth0=10.0.0.1/24", stays},
+		{"an overlay", lan, "vxlan.calico=192.168.77.1/32", stays},
+		{"another family", lan, "*eth0=2001:db8::1/64", stays},
+		{"a floating address", lan + " *eth0=10.0.0.9/24", "*eth0=10.0.0.9/24", stays},
+		{"one that arrives in the gap", lan, "*eth0=10.0.0.9/32", stays},
+		{"a new lease beside one", lan + " *eth0=10.0.0.9/24", "*eth0=10.0.0.9/24 *eth0=10.0.0.2/24", "10.0.0.2"},
+		{"a standby uplink", lan + " wwan0=10.1.0.1/24", "*wwan0=10.1.0.1/24", stays},
+		{"a deprecated prefix", "eth0=2001:db8::b/64", "eth0=2001:db9::1/64 eth0=2001:db8::b/64", "2001:db8::b"},
+		{"an expired prefix", "eth0=2001:db9::1/64 eth0=2001:db8::d/64", "eth0=2001:db8::a/64 eth0=2001:db8::d/64", "2001:db8::d"},
 	} {
-		g := guess{address: netip.MustParseAddr(c.address)}
-		if c.first != "" {
-			g.first = machineWith(c.first)[0]
+		var g guess
+		if before := machineWith(c.before); before != nil {
+			g.home = newHome(before[0], before[:1])
+			g.home.remains(newHome(before[0], before).beside)
+			g.home.remains(nil) // a poll during the gap
 		}
-		if got := g.successor(machineWith(c.now)); got != c.want {
-			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		if got, _ := g.next(clues{}, machineWith(c.now)); got.Addr().String() != c.want {
+			t.Errorf("%s: got %s, want %s", c.name, got.Addr(), c.want)
 		}
 	}
 }

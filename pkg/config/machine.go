@@ -22,15 +22,22 @@ type machineAddress struct {
 	leased       bool // an IPv6 address from DHCP or a router
 }
 
+// assignedAddresses is much cheaper than machineAddresses on a machine with many containers.
+func assignedAddresses() (assigned []netip.Addr, err error) {
+	addresses, err := net.InterfaceAddrs()
+	for _, address := range addresses {
+		if prefix, err := netip.ParsePrefix(address.String()); err == nil {
+			assigned = append(assigned, prefix.Addr())
+		}
+	}
+	return assigned, err
+}
+
 func machineAddresses() ([]machineAddress, error) {
 	devices, err := net.Interfaces()
 	if err != nil {
 		return nil, err
 	}
-	return addressesOf(devices...)
-}
-
-func addressesOf(devices ...net.Interface) ([]machineAddress, error) {
 	routes, _ := os.ReadFile("/proc/net/route") // if the routes can't be read, the other criteria choose the address
 	routes6, _ := os.ReadFile("/proc/net/ipv6_route")
 	routed, routed6 := ipv4Routes.defaultDevice(string(routes)), ipv6Routes.defaultDevice(string(routes6))
