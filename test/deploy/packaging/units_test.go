@@ -124,6 +124,9 @@ func groupOf(t *testing.T, root, name string) int {
 func TestStopIsNotCutShort(t *testing.T) {
 	own := stoptime.Node(t)
 	u := unit(t, "netsy-node.service")
+	if after := strings.Fields(u.one("Unit", "After")); !slices.Contains(after, "netsy-elector.service") {
+		t.Errorf("the node is ordered after %v, want the elector to outlast it", after)
+	}
 	seconds, err := strconv.Atoi(u.one("Service", "TimeoutStopSec"))
 	if limit := time.Duration(seconds) * time.Second; err != nil || limit < own+30*time.Second {
 		t.Errorf("TimeoutStopSec is %v (%v), want %v, and 30 s for the elector and the database", limit, err, own)

@@ -125,7 +125,7 @@ func TestSplitRoles(t *testing.T) {
 		netsyctl encryption generate new.key
 		netsyctl encryption add new.key
 		install -m 0640 -g netsy new.key /etc/netsy/master.key
-		systemctl restart netsy.target
+		systemctl restart netsy.target netsy-node
 		echo netsy | netsyctl encryption retire --encryption-key new.key $old
 		netsyctl encryption rotate`)
 	works("a new master key, as in docs/encryption.md")
