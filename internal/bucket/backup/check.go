@@ -104,6 +104,7 @@ func (c *Copier) keepChecking(ctx context.Context) {
 	for wait.For(ctx, scrub.TickEvery) == nil {
 		responsible := c.lastEnd().Revision > 0 && c.copying.Load()
 		checker.Tick(ctx, responsible, func(context.Context) error {
+			c.brokenAt.Store(int64(c.lastEnd().Revision))
 			c.refill.Store(true)
 			return nil
 		})

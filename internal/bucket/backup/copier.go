@@ -58,7 +58,8 @@ type Copier struct {
 	o        Options
 	registry *registry.Registry
 	probed   atomic.Bool
-	refill   atomic.Bool // a check has found that the copy can't be restored
+	refill   atomic.Bool  // a check has found that the copy can't be restored
+	brokenAt atomic.Int64 // the copy's end at that time; a later snapshot mends it
 
 	copying      atomic.Bool  // it is this copier's turn
 	advanced     atomic.Bool  // the pass over the log has made progress since the last beat

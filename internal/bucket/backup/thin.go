@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
@@ -55,12 +56,27 @@ func (s *session) dispensable(ctx context.Context, f bucket.File, have []bucket.
 		return false
 	}
 	last := have[len(have)-1]
+	if int64(last.Revision) <= s.brokenAt.Load() {
+		return false
+	}
 	ages, err := bucket.ListAges(ctx, s.o.Copy)
 	if err != nil || r.keeps(ages.Stored(last.Key, last.Modified), f.Modified) {
 		return false
 	}
 	chunks, err := bucket.Slots(ctx, s.o.Copy, last.Revision)
-	return err == nil && !speedsUp(f, chunks)
+	return err == nil && !speedsUp(f, chunks) && s.sameLog(ctx, last, f, chunks)
+}
+
+// sameLog reports whether the copy's chunks include those that the source lists between two snapshots,
+// with the same sizes. Reading them could cost more than sending the snapshot.
+func (s *session) sameLog(ctx context.Context, from, to bucket.File, chunks []bucket.File) bool {
+	sizes := map[string]int64{}
+	for _, c := range chunks {
+		sizes[c.Key] = c.Size
+	}
+	differs := func(c bucket.File) bool { return c.Revision <= to.Revision && c.Size != sizes[c.Key] }
+	source, err := bucket.Slots(ctx, s.o.Source, from.Revision)
+	return err == nil && !slices.ContainsFunc(source, differs)
 }
 
 // sameKey reports whether two snapshots are known to have the same data key, or none. An old key
