@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -16,6 +17,11 @@ import (
 
 // retryingStore makes, and retries, the compactor's direct requests to object storage.
 type retryingStore struct{ store objectstore.Store }
+
+// paced is retry.Request for the requests that a pass makes for each chunk.
+func paced(ctx context.Context, send func(context.Context) error) error {
+	return retry.Request(ctx, func() error { return upkeep.Do(ctx, send) })
+}
 
 // slots lists the slots in (after, upTo], and passes them to fn a page at a time, with slot.next filled in.
 func (b retryingStore) slots(ctx context.Context, after, upTo record.Revision, fn func([]slot) error) error {
@@ -73,7 +79,7 @@ func (e *damagedError) Unwrap() error { return e.err }
 // after a second attempt.
 func (b retryingStore) facts(ctx context.Context, s slot) (f facts, err error) {
 	for range 2 {
-		err = retry.Request(ctx, func() error {
+		err = paced(ctx, func(ctx context.Context) error {
 			f, err = b.factsOnce(ctx, s)
 			return err
 		})
@@ -141,7 +147,7 @@ func (f stepResult) String() string { return [...]string{"done", "overtaken", "u
 
 // execute performs one step, provided that the object still has the version that the step was planned for.
 func (b retryingStore) execute(ctx context.Context, s Step) (stepResult, error) {
-	err := retry.Request(ctx, func() error {
+	err := paced(ctx, func(ctx context.Context) error {
 		if s.Action != Tombstone {
 			return b.store.Delete(ctx, s.Key, objectstore.IfMatch(s.Version))
 		}

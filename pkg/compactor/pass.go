@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -34,6 +35,7 @@ const rounds = 3
 
 // run performs the pass. All its writes are conditional.
 func (p *pass) run(ctx context.Context) error {
+	ctx = upkeep.Job(ctx)
 	err := errPaused
 	for errors.Is(err, errPaused) {
 		err = p.writeAndFree(ctx)

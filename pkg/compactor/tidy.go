@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -15,6 +16,7 @@ import (
 // A refused deletion, as under a retention lock, is not an error. Objects are freed oldest first, so Tidy stops at the
 // first refused chunk and at the first refused snapshot.
 func (c *Compactor) Tidy(ctx context.Context) error {
+	ctx = upkeep.Job(ctx)
 	c.pass.Lock()
 	defer c.pass.Unlock()
 	if err := c.o.check(); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -154,6 +155,7 @@ func lacking(source, have []bucket.File, upTo record.Revision) (files []bucket.F
 // that starts a term, or from that slot's tombstone. So later slots are copied first, and within a batch, the starts of
 // terms.
 func (s *session) backfill(ctx context.Context, end tip) error {
+	ctx = upkeep.Job(ctx)
 	source, err := bucket.Slots(ctx, s.o.Source, 0)
 	if err != nil {
 		return err
@@ -296,7 +298,7 @@ func (s *session) upload(ctx context.Context, key string, body *io.SectionReader
 		}
 	}
 	size := body.Size()
-	created, err := s.create(ctx, key, func() (objectstore.Version, error) {
+	created, err := s.create(ctx, key, func(ctx context.Context) (objectstore.Version, error) {
 		return s.o.Copy.PutStream(ctx, key, io.NewSectionReader(watched{body, s.advance}, 0, size), size, objectstore.IfAbsent())
 	})
 	if created {

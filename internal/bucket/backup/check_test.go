@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/compactor"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -108,6 +110,27 @@ func TestMissingKeyIsNoDamage(t *testing.T) {
 		r, err := scrub.New(scrub.Options{Store: w.Store, ClusterID: "demo"}).Check(context.Background(), scrub.Whole)
 		if !errors.Is(err, datafile.ErrKey) {
 			t.Errorf("%+v, %v", r, err)
+		}
+	})
+}
+
+func TestCopyAndCheckYieldToThrottling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.chunks(600)
+		var refused atomic.Int64
+		o := w.options()
+		o.Source = fault.New(o.Source, buckettest.Throttle(40, &refused))
+		o.Copy = fault.New(o.Copy, buckettest.Throttle(20, &refused))
+		c := backup.New(o)
+		for i, step := range []func(context.Context) error{c.Pass, c.Prove} {
+			must(t, step(t.Context()))
+			if n := refused.Swap(0); n > 400 {
+				t.Errorf("step %d: %d refusals, want at most 400", i, n)
+			}
+		}
+		if got := w.checkCopy(); got != w.end() {
+			t.Errorf("the copy ends at %d, want %d", got, w.end())
 		}
 	})
 }

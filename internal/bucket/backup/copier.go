@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -211,9 +212,12 @@ func (c *Copier) knownDamaged(o objectstore.Info) bool {
 
 // create retries the given create-if-absent write to the copy until the key exists. It returns false if the key already
 // existed, possibly because of an earlier attempt.
-func (c *Copier) create(ctx context.Context, key string, put func() (objectstore.Version, error)) (created bool, err error) {
+func (c *Copier) create(ctx context.Context, key string, put func(context.Context) (objectstore.Version, error)) (created bool, err error) {
 	for n := 1; ; n++ {
-		_, err := put()
+		err := upkeep.Do(ctx, func(ctx context.Context) error {
+			_, err := put(ctx)
+			return err
+		})
 		switch {
 		case err == nil:
 			return true, nil
@@ -235,7 +239,9 @@ func (c *Copier) create(ctx context.Context, key string, put func() (objectstore
 
 // createObject is like the create method, for an object that is in memory.
 func (c *Copier) createObject(ctx context.Context, key string, body []byte) (created bool, err error) {
-	return c.create(ctx, key, func() (objectstore.Version, error) { return c.o.Copy.Put(ctx, key, body, objectstore.IfAbsent()) })
+	return c.create(ctx, key, func(ctx context.Context) (objectstore.Version, error) {
+		return c.o.Copy.Put(ctx, key, body, objectstore.IfAbsent())
+	})
 }
 
 // maxDocument is the size limit for reading JSON documents.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
@@ -203,6 +204,7 @@ func (s *session) copyChain(ctx context.Context) (fenced bool, err error) {
 }
 
 func (s *session) copyFiles(ctx context.Context, files []bucket.File) (fenced bool, err error) {
+	ctx = upkeep.Job(ctx)
 	for all := len(files); err == nil && len(files) > 0 && !fenced; {
 		n := batchLen(files)
 		fenced, err = s.copyBatch(ctx, files[:n])

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -40,10 +41,14 @@ func (s *Slot) Link() Link {
 	return Link{Slot: s.Revision, Epoch: s.Header.Epoch, Last: record.Pos{Revision: s.Header.Last}}
 }
 
-// GetSlot downloads the object in a slot. It does not retry.
+// GetSlot downloads the object in a slot. It retries only the throttled requests of an upkeep.Job.
 func GetSlot(ctx context.Context, st objectstore.Store, slot record.Revision) ([]byte, error) {
 	key := ChunkKey(slot)
-	body, _, err := objectstore.ReadAll(ctx, st, key, maxSlotSize)
+	var body []byte
+	err := upkeep.Do(ctx, func(ctx context.Context) (err error) {
+		body, _, err = objectstore.ReadAll(ctx, st, key, maxSlotSize)
+		return err
+	})
 	if large, ok := errors.AsType[*objectstore.TooLargeError](err); ok {
 		return nil, fmt.Errorf("objectlog: %q: %w: %w", key, datafile.ErrCorrupt, large)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -94,6 +95,7 @@ func New(o Options) *Checker {
 // Check reads the bucket, and returns the stored record updated with its findings. It writes nothing. An error does not
 // imply damage: the store is unavailable, a key is missing, or a later release wrote the objects.
 func (c *Checker) Check(ctx context.Context, depth Depth) (*Record, error) {
+	ctx = upkeep.Job(ctx)
 	c.load(ctx)
 	if err := c.check(ctx, depth); err != nil {
 		return nil, fmt.Errorf("checking %s: %w", c.checked, err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -81,6 +82,7 @@ func (c *Checker) Tick(ctx context.Context, responsible bool, repair func(contex
 }
 
 func (c *Checker) checkAndRepair(ctx context.Context, depth Depth, repair func(context.Context) error) error {
+	ctx = upkeep.Job(ctx)
 	if err := c.check(ctx, depth); err != nil || !c.record.Broken {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -58,6 +59,7 @@ const attempts = 4
 //
 // Run keeps two or three small entries in memory for each live key.
 func Run(ctx context.Context, o Options) (Report, error) {
+	ctx = upkeep.Job(ctx)
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
@@ -87,7 +88,7 @@ func kindOf(r request, status int, code bloberror.Code) error {
 	}
 }
 
-// marked wraps err with the sentinels that this package and objectstore.Probe test for.
+// marked wraps err with the sentinels that this package, upkeep and objectstore.Probe test for.
 func marked(status int, err error) error {
 	switch status {
 	case http.StatusRequestedRangeNotSatisfiable:
@@ -95,7 +96,7 @@ func marked(status int, err error) error {
 	case http.StatusNotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	default:
-		return err
+		return upkeep.Mark(status, err)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/bloberror"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
@@ -124,6 +125,14 @@ func TestOpen(t *testing.T) {
 			}
 		} else if err != nil || s.String() != c.want {
 			t.Errorf("%+v: %v, %v", c, s, err)
+		}
+	}
+}
+
+func TestThrottlingIsMarked(t *testing.T) {
+	for status, want := range map[int]bool{403: false, 429: true, 500: false, 503: true} {
+		if got := errors.Is(marked(status, errors.New("no")), upkeep.ErrThrottled); got != want {
+			t.Errorf("status %d: throttled is %v, want %v", status, got, want)
 		}
 	}
 }

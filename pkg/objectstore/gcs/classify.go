@@ -9,12 +9,13 @@ import (
 	"cloud.google.com/go/auth"
 	"google.golang.org/api/googleapi"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
-// errThrottled marks a request that GCS rejected because of a rate limit.
-var errThrottled = errors.New("throttled")
+// errThrottled marks a request that GCS rejected because of a rate limit. Unlike a 503, it had no effect.
+var errThrottled = fmt.Errorf("%w by a rate limit", upkeep.ErrThrottled)
 
 // errBeyondEnd means that a requested range begins at or beyond the end of the object.
 var errBeyondEnd = errors.New("the range begins beyond the end of the object")
@@ -117,7 +118,7 @@ func bucketMissing(ans answer) bool {
 	return strings.Contains(ans.text, "bucket does not exist") || strings.Contains(ans.text, "NoSuchBucket")
 }
 
-// marked wraps err with the sentinels that this package and objectstore.Probe test for.
+// marked wraps err with the sentinels that this package, upkeep and objectstore.Probe test for.
 func marked(ans answer, err error) error {
 	switch {
 	case throttled(ans):
@@ -127,6 +128,6 @@ func marked(ans answer, err error) error {
 	case ans.status == http.StatusNotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	default:
-		return err
+		return upkeep.Mark(ans.status, err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"cloud.google.com/go/storage"
 
 	"github.com/netsy-io/netsy/internal/base/transport"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
@@ -63,7 +64,10 @@ func (s *Store) put(ctx context.Context, key string, cond objectstore.Condition,
 func (s *Store) retryThrottled(ctx context.Context, write func() error) error {
 	for began := time.Now(); ; {
 		err := write()
-		if !errors.Is(err, errThrottled) || time.Since(began) > cmp.Or(s.cfg.Timeout, transport.DefaultTimeout) || retry.Pause(ctx, 3) != nil { // the pause is 100 to 200 ms
+		if !errors.Is(err, errThrottled) || upkeep.Repeats(ctx, err) {
+			return err
+		}
+		if time.Since(began) > cmp.Or(s.cfg.Timeout, transport.DefaultTimeout) || retry.Pause(ctx, 3) != nil { // the pause is 100 to 200 ms
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/base/transport"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/pause"
 )
@@ -165,7 +166,9 @@ func (r *request[T]) read(ctx context.Context) *attempt[T] {
 		case a := <-r.ended:
 			r.open, a.ended = r.open-1, true
 			next = nil
-			if failures := len(r.attempts) - r.open; failures < readFailures && len(r.attempts) < maxAttempts && ctx.Err() == nil && !r.pacer.isDown() {
+			failures := len(r.attempts) - r.open
+			attemptsLeft := failures < readFailures && len(r.attempts) < maxAttempts
+			if attemptsLeft && ctx.Err() == nil && !r.pacer.isDown() && !upkeep.Repeats(ctx, a.err) {
 				next = time.After(pause.After(failures))
 			}
 			if answered(a.err) || next == nil && r.open == 0 {

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -155,6 +156,25 @@ func TestOutageIsPaced(t *testing.T) {
 		}
 		if loops.Wait(); time.Since(end) > time.Second {
 			t.Errorf("the last loop ended %v after the outage", time.Since(end))
+		}
+	})
+}
+
+func TestUpkeepSeesEachRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		attempts := func(ctx context.Context) int64 {
+			s := script{replies: []reply{{0, errors.Join(objectstore.ErrUnavailable, upkeep.ErrThrottled)}}}
+			_, _ = Read(ctx, new(Pacer), "get", "k", s.send)
+			return s.sent.Load()
+		}
+		job := upkeep.Job(t.Context())
+		var paced int64
+		_ = upkeep.Do(job, func(ctx context.Context) error {
+			paced = attempts(ctx)
+			return nil
+		})
+		if other := attempts(job); paced != 1 || other != readFailures {
+			t.Errorf("%d attempts of a paced read and %d of another, want 1 and %d", paced, other, readFailures)
 		}
 	})
 }

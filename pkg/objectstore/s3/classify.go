@@ -8,6 +8,7 @@ import (
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/smithy-go"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
@@ -161,7 +162,7 @@ func notFound(r request, ans answer) error {
 	}
 }
 
-// marked wraps err with the sentinels that this package and objectstore.Probe test for.
+// marked wraps err with the sentinels that this package, upkeep and objectstore.Probe test for.
 func marked(ans answer, err error) error {
 	switch ans.status {
 	case http.StatusRequestedRangeNotSatisfiable:
@@ -169,6 +170,6 @@ func marked(ans answer, err error) error {
 	case http.StatusNotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	default:
-		return err
+		return upkeep.Mark(ans.status, err)
 	}
 }

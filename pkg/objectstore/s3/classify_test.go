@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -92,4 +93,12 @@ func FuzzTotalSize(f *testing.F) {
 			t.Fatalf("%q: %d", s, n)
 		}
 	})
+}
+
+func TestThrottlingIsMarked(t *testing.T) {
+	for status, want := range map[int]bool{403: false, 429: true, 500: false, 503: true} {
+		if got := errors.Is(marked(answer{status: status}, errors.New("no")), upkeep.ErrThrottled); got != want {
+			t.Errorf("status %d: throttled is %v, want %v", status, got, want)
+		}
+	}
 }
