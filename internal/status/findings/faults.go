@@ -17,9 +17,12 @@ var probed = []struct {
 		"Check what the disks have in common: their size, a limit on IOPS, or a storage server."},
 	{OnBucket, "Check that machine's route to the bucket, its credentials and its clock.",
 		"Check the provider's status, the credentials and the bucket's quota. Keep the nodes and their disks."},
-	{OnNetwork, "Check the firewall and the routes for the peer port in both directions, and the advertised address.",
-		"Check the network and the firewall between the nodes' peer ports."},
+	{OnNetwork, "Check the firewall and the routes for the peer port in both directions. " + nameTheAddress,
+		"Check the network and the firewall between the nodes' peer ports. " + nameTheAddress},
 }
+
+// nameTheAddress is the remedy for a wrong guess, which looks like a firewall.
+const nameTheAddress = "If a node advertises an address that the others can't reach, such as a VPN's, set `--advertise-peer`."
 
 // faultFindings reports the faults detected by the nodes' probes. A fault shared by all nodes yields a single finding.
 func faultFindings(s *Observation) (out []Finding) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -83,7 +84,11 @@ func nodeFinding(s *Observation, n *clusterview.Node) (f Finding, ok bool) {
 	case !n.Registered, st == nil && n.Error == "": // unregistered, or not queried yet
 		return f, false
 	case st == nil:
-		return attention(n.NodeID+" "+noAnswerClause(n), "Check that `netsy-node` is running there, and read its log."), true
+		next := "Check that `netsy-node` is running there, and read its log."
+		if n.Cause == peer.Timeout || n.Cause == peer.NoRoute {
+			next += " " + nameTheAddress
+		}
+		return attention(n.NodeID+" "+noAnswerClause(n), next), true
 	case st.Leaving:
 		return note(n.NodeID+" is shutting down.", ""), true
 	case st.Health == "loading":

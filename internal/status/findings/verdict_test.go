@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -135,6 +136,16 @@ func TestFaultsAreNamed(t *testing.T) {
 			n.Answer.Raw = &peerpb.NodeState{NodeId: id, Vitals: v}
 		})
 	}
+	unreachable := func(v *peerpb.Vitals) {
+		for id := range v.Links {
+			v.Links[id] = slow
+		}
+	}
+	for _, ids := range [][]string{{"n0"}, {"n0", "n1", "n2"}} {
+		if got := fmt.Sprint(faultFindings(probes(unreachable, ids...))); !strings.Contains(got, "--advertise-peer") {
+			t.Errorf("with bad links from %v: %s, want --advertise-peer named", ids, got)
+		}
+	}
 	checkVerdicts(t, map[string]verdictCase{
 		"one slow write": {probes(func(v *peerpb.Vitals) { v.Disk = brief }, "n1"), "healthy"},
 		"a disk":         {probes(func(v *peerpb.Vitals) { v.Disk = slow }, "n1"), "degraded: attention disk [n1]"},
@@ -144,4 +155,12 @@ func TestFaultsAreNamed(t *testing.T) {
 		"inbound":        {probes(func(v *peerpb.Vitals) { v.Links["n2"] = slow }, "n0", "n1"), "degraded: attention network [n2]"},
 		"one link":       {probes(func(v *peerpb.Vitals) { v.Links["n2"] = slow }, "n1"), "degraded: attention network [n1 n2]"},
 	})
+}
+
+func TestUnreachableAddressNamesTheFlag(t *testing.T) {
+	for err, want := range map[error]bool{context.DeadlineExceeded: true, syscall.EHOSTUNREACH: true, syscall.ECONNREFUSED: false} {
+		if got := fmt.Sprint(nodeFindings(three(fails(err), 1))); strings.Contains(got, "--advertise-peer") != want {
+			t.Errorf("%v: %s, want --advertise-peer named: %v", err, got, want)
+		}
+	}
 }
