@@ -50,8 +50,8 @@ func Stranded(candidate *pb.NodeState, states []*pb.NodeState) (surely, possibly
 	for _, s := range states {
 		links[s.NodeId] = Link(s, candidate)
 		follows := s.GetFollowingEpoch() > 0 && s.GetFollowingEpoch() == candidate.ServedEpoch
-		badDisk := s.GetVitals().GetUnfit().GetResource() == string(Disk)
-		if s.NodeId == candidate.NodeId || follows || badDisk || s.Leaving {
+		ownFault := Resource(s.GetVitals().GetUnfit().GetResource()).NeededToVote() // no other Primary would help it
+		if s.NodeId == candidate.NodeId || follows || ownFault || s.Leaving {
 			delete(links, s.NodeId)
 		}
 	}
@@ -69,8 +69,8 @@ func Stranded(candidate *pb.NodeState, states []*pb.NodeState) (surely, possibly
 // Severed reports whether one node's calls to another have failed for some seconds.
 func Severed(from, to *pb.NodeState) bool { return from != to && Network.fails(Link(from, to)) }
 
-// works reports whether all recent probes have succeeded.
-func works(r *pb.Reading) bool { return r.GetCurrent() && r.Error == "" }
+// works reports whether all recent probes have succeeded in time. Over a lossy link they often succeed late.
+func works(r *pb.Reading) bool { return r.GetCurrent() && r.Error == "" && r.LostNanos == 0 }
 
 // fails reports whether the probes have failed or hung for some seconds, and still do.
 func (r Resource) fails(reading *pb.Reading) bool {

@@ -26,6 +26,8 @@ func TestStranded(t *testing.T) {
 		"it follows c all the same":   {lasting, good, good, 7, 0, 0},
 		"only p reaches it":           {nil, lasting, good, 0, 1, 1},
 		"c hasn't tried to reach it":  {nil, nil, good, 0, 0, 1},
+		"it reaches c late":           {slow, good, good, 0, 0, 1},
+		"only p reaches it, and late": {nil, lasting, slow, 0, 0, 0},
 		"it is dead":                  {nil, lasting, lasting, 0, 0, 0},
 		"it is dead, as p finds last": {nil, lasting, brief, 0, 0, 0},
 	} {
@@ -48,5 +50,16 @@ func TestFailingBucketRanksLastWithoutAVerdict(t *testing.T) {
 	c := Judge([]*pb.NodeState{{NodeId: "a", Vitals: &pb.Vitals{Bucket: refused}}}, nil)["a"]
 	if c.Grade != Suspect || c.Rank().Grade != NoBucket {
 		t.Errorf("grade %v and rank %v, want %v and %v", c.Grade, c.Rank().Grade, Suspect, NoBucket)
+	}
+}
+
+func TestUnfitNodeIsNotStranded(t *testing.T) {
+	for resource, want := range map[Resource]int{Disk: 0, Network: 0, Bucket: 1} {
+		states := nodes(3)
+		states[2].Vitals.Links["0"] = failing
+		states[2].Vitals.Unfit = &pb.Unfit{Resource: string(resource)}
+		if got, _ := Stranded(states[0], states); got != want {
+			t.Errorf("with an unfit %s: %d stranded, want %d", resource, got, want)
+		}
 	}
 }
