@@ -2,6 +2,7 @@ package etcdapi
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,18 +32,26 @@ type renewalStream struct {
 	// Semaphores.
 	unanswered  chan struct{}
 	own, shared chan struct{} // a renewal that runs holds either one
-	sending     chan struct{}
 
-	mu      sync.Mutex
-	running map[int64]*renewal // by lease; the oldest, if there are several
+	answers sync.WaitGroup // counts the same as unanswered
+
+	mu        sync.Mutex
+	running   map[int64]*renewal // by lease; the oldest, if there are several
+	queue     []*renewal         // the unanswered ones, in order of arrival
+	overtaken int                // no answer waits for queue[:overtaken]
+	sending   bool               // a goroutine is in flush
+	overdue   *time.Timer        // calls flush when an answer may overtake
 }
 
+// A renewal is a request on its way to an answer. It is guarded by renewalStream.mu.
 type renewal struct {
 	lease   int64
 	arrived time.Time
-	ready   chan struct{} // closed when its answer is known
-	sent    chan struct{} // closed when that has been sent, or never will be
-	repeats int           // later requests for the lease that wait for this one; guarded by mu
+	repeats int // later requests for the lease that share the answer
+
+	finished time.Time // zero until answer or err is set
+	answer   *pb.LeaseKeepAliveResponse
+	err      error
 }
 
 type renewFunc func(ctx context.Context, id int64) (*pb.LeaseKeepAliveResponse, error)
@@ -53,18 +62,18 @@ func serveRenewals(stream pb.Lease_LeaseKeepAliveServer, renew renewFunc, shared
 	ctx, end := context.WithCancelCause(stream.Context())
 	s := &renewalStream{
 		stream: stream, renew: renew, end: end,
-		own: make(chan struct{}, 1), shared: shared, sending: make(chan struct{}, 1),
+		own: make(chan struct{}, 1), shared: shared,
 		unanswered: make(chan struct{}, maxUnanswered), running: map[int64]*renewal{},
 	}
+	s.overdue = time.AfterFunc(overtakeAfter, func() { s.flush(ctx) })
 	go func() { end(s.receive(ctx)) }()
 	return ctx
 }
 
-// receive starts a renewal for each request, and waits for them before it returns.
+// receive starts a renewal for each request, and waits for their answers before it returns.
 func (s *renewalStream) receive(ctx context.Context) error {
-	var renewals sync.WaitGroup
-	defer renewals.Wait()
-	var last *renewal
+	defer s.overdue.Stop()
+	defer s.answers.Wait()
 	for ctx.Err() == nil {
 		req, err := s.stream.Recv()
 		if err != nil {
@@ -75,13 +84,13 @@ func (s *renewalStream) receive(ctx context.Context) error {
 			continue
 		}
 		s.unanswered <- struct{}{}
+		s.answers.Add(1)
 		release := s.acquire()
-		previous := last
-		last = r
-		renewals.Go(func() {
-			s.serve(ctx, r, previous, release)
-			<-s.unanswered
-		})
+		go func() {
+			s.run(ctx, r)
+			release()
+			s.flush(ctx)
+		}()
 	}
 	return ctx.Err()
 }
@@ -97,7 +106,8 @@ func (s *renewalStream) admit(lease int64) *renewal {
 		earlier.repeats++
 		return nil
 	}
-	r := &renewal{lease: lease, arrived: time.Now(), ready: make(chan struct{}), sent: make(chan struct{})}
+	r := &renewal{lease: lease, arrived: time.Now()}
+	s.queue = append(s.queue, r)
 	if earlier == nil {
 		s.running[lease] = r
 	}
@@ -114,36 +124,15 @@ func (s *renewalStream) acquire() (release func()) {
 	}
 }
 
-// serve renews a lease, and answers in its turn.
-func (s *renewalStream) serve(ctx context.Context, r, previous *renewal, release func()) {
+// run renews a lease, and stores the result in r.
+func (s *renewalStream) run(ctx context.Context, r *renewal) {
 	answer, err := s.renew(ctx, r.lease)
-	release()
-	repeats := s.retire(r)
-	close(r.ready)
-	previous.await()
-	s.send(ctx, answer, err)
-	close(r.sent)
-	if repeats == 0 || ctx.Err() != nil {
-		return
+	if repeats := s.retire(r); repeats > 0 && err == nil {
+		answer, err = s.renew(ctx, r.lease) // the first renewal may precede the last repeat
 	}
-	release = s.acquire()
-	answer, err = s.renew(ctx, r.lease) // the first renewal may precede the last repeat
-	release()
-	for range repeats {
-		s.send(ctx, answer, err)
-	}
-}
-
-// await waits until r has been answered, or may be overtaken. r may be nil.
-func (r *renewal) await() {
-	if r == nil {
-		return
-	}
-	select {
-	case <-r.ready:
-		<-r.sent
-	case <-time.After(overtakeAfter):
-	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.finished, r.answer, r.err = time.Now(), answer, err
 }
 
 // retire records that r has run, and returns the number of its repeats.
@@ -156,12 +145,46 @@ func (s *renewalStream) retire(r *renewal) (repeats int) {
 	return r.repeats
 }
 
-// send sends the result of a renewal. Nothing follows an error.
-func (s *renewalStream) send(ctx context.Context, answer *pb.LeaseKeepAliveResponse, err error) {
-	s.sending <- struct{}{}
-	defer func() { <-s.sending }()
-	if err == nil && ctx.Err() == nil {
-		err = s.stream.Send(answer)
+// flush sends the answers whose turn has come, unless another goroutine is doing so. A client that
+// doesn't read thus blocks one goroutine, however many answers wait.
+func (s *renewalStream) flush(ctx context.Context) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.sending {
+		return
+	}
+	s.sending = true
+	for r := s.takeLocked(); r != nil; r = s.takeLocked() {
+		s.mu.Unlock()
+		s.send(ctx, r)
+		<-s.unanswered
+		s.answers.Done()
+		s.mu.Lock()
+	}
+	s.sending = false
+}
+
+// takeLocked removes the next renewal to answer from the queue. It returns nil if there is none yet.
+func (s *renewalStream) takeLocked() *renewal {
+	i := slices.IndexFunc(s.queue, func(r *renewal) bool { return !r.finished.IsZero() })
+	if i < 0 {
+		return nil
+	}
+	r := s.queue[i]
+	if patience := overtakeAfter - time.Since(r.finished); i > s.overtaken && patience > 0 {
+		s.overdue.Reset(patience)
+		return nil
+	}
+	s.queue = slices.Delete(s.queue, i, i+1)
+	s.overtaken = max(s.overtaken-1, i)
+	return r
+}
+
+// send answers a renewal and its repeats. Nothing follows an error.
+func (s *renewalStream) send(ctx context.Context, r *renewal) {
+	err := r.err
+	for sent := 0; sent <= r.repeats && err == nil && ctx.Err() == nil; sent++ {
+		err = s.stream.Send(r.answer)
 	}
 	if err != nil {
 		s.end(err)

@@ -52,7 +52,7 @@ func (t *Term) commitRenewal(ctx context.Context, id int64) error {
 // proposeCheckpoint lets decide write a checkpoint, and waits until that and all earlier proposals
 // are committed.
 func (t *Term) proposeCheckpoint(ctx context.Context, decide func(lease.CheckpointWriter)) error {
-	_, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (_ any, ch *mvcc.Change, _ error) {
+	_, err := t.proposeUncharged(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (_ any, ch *mvcc.Change, _ error) {
 		decide(func(value []byte) record.Revision {
 			ch = w.CheckpointLeases(value, s)
 			return w.Revision()

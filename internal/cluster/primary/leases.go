@@ -275,7 +275,7 @@ func (t *Term) recordLeases(ctx context.Context) error {
 	if err := t.awaitStage(ctx, t.stages.indexed); err != nil {
 		return err
 	}
-	_, err := t.propose(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
+	_, err := t.proposeUncharged(ctx, nil, written(nil), func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
 		if t.leases.Recorded() {
 			return nil, nil, nil
 		}

@@ -21,6 +21,12 @@ func (t *Term) propose(ctx context.Context, values storing, keys iter.Seq[[]byte
 	if err := t.admitTenant(ctx, values); err != nil { // may wait for the tenant's write rate
 		return nil, t.cfg.Metrics.refuse(err)
 	}
+	return t.proposeUncharged(ctx, values, keys, eval)
+}
+
+// proposeUncharged is propose for the Primary's own records, which don't count against the quota of
+// the tenant whose request causes them.
+func (t *Term) proposeUncharged(ctx context.Context, values storing, keys iter.Seq[[]byte], eval evaluator) (any, error) {
 	var size int64
 	if values != nil {
 		size = int64(etcdmsg.Size(values))
