@@ -19,7 +19,7 @@ import (
 // keepUntilSent holds the share until gRPC has written msg, or until the call ends without sending it.
 func (s *share) keepUntilSent(ctx context.Context, msg any) {
 	if s != nil {
-		s.lane.budget.deliver(ctx, msg, func() bool { return s.lane.waiters.Load() > 0 }, s.release)
+		s.lane.budget.deliver(ctx, msg, answerPace, func() bool { return s.lane.waiters.Load() > 0 }, s.release)
 	}
 }
 
@@ -28,14 +28,15 @@ type delivery struct {
 	budget    *budget
 	call      context.Context
 	msg       any
+	rule      paceRule
 	obstructs func() bool // reports whether others wait for the message's memory
 	release   func()      // may be called more than once
 	notEnded  func() bool // cancels the release at the end of the call; see context.AfterFunc
 }
 
 // deliver calls release when gRPC has written msg, or when the call ends without sending it.
-func (b *budget) deliver(ctx context.Context, msg any, obstructs func() bool, release func()) *delivery {
-	d := &delivery{budget: b, call: ctx, msg: msg, obstructs: obstructs, release: release}
+func (b *budget) deliver(ctx context.Context, msg any, rule paceRule, obstructs func() bool, release func()) *delivery {
+	d := &delivery{budget: b, call: ctx, msg: msg, rule: rule, obstructs: obstructs, release: release}
 	b.unsent.Store(msg, d)
 	d.notEnded = context.AfterFunc(ctx, d.abandon)
 	return d
@@ -136,6 +137,20 @@ func tooSlow(sending, stalled time.Duration, written int64) bool {
 	return stalled >= stallTimeout || float64(written) < (sending-rateGrace).Seconds()*minRate
 }
 
+// A paceRule decides when a client that holds memory which others need loses its connection.
+type paceRule struct {
+	// progress returns a number that grows while the client reads, given the message's written bytes.
+	progress func(call context.Context, written int64) int64
+	tooSlow  func(sending, stalled time.Duration, written int64) bool
+	warning  string
+}
+
+var answerPace = paceRule{
+	progress: func(_ context.Context, written int64) int64 { return written },
+	tooSlow:  tooSlow,
+	warning:  "disconnecting a client that doesn't read a large answer while others wait; have it list in pages, or raise NETSY_ANSWER_BUDGET_MB",
+}
+
 // pace tracks the progress of sending one response.
 type pace struct {
 	written atomic.Int64
@@ -160,14 +175,15 @@ func (d *delivery) watch(drop func()) *pace {
 		if p.timer == nil {
 			return
 		}
-		if written := p.written.Load(); written != before {
-			moved, before = time.Now(), written
+		written := p.written.Load()
+		if progress := d.rule.progress(d.call, written); progress != before {
+			moved, before = time.Now(), progress
 		}
-		if !d.obstructs() || !tooSlow(time.Since(began), time.Since(moved), before) {
+		if !d.obstructs() || !d.rule.tooSlow(time.Since(began), time.Since(moved), written) {
 			p.timer.Reset(paceInterval)
 			return
 		}
-		d.reportDropped(time.Since(began), before)
+		d.reportDropped(time.Since(began), written)
 		drop()
 	})
 	return p
@@ -190,6 +206,6 @@ func (d *delivery) reportDropped(after time.Duration, written int64) {
 	}
 	b := d.budget
 	b.dropped.Inc()
-	b.log.Warn("disconnecting a client that doesn't read a large answer while others wait; have it list in pages, or raise NETSY_ANSWER_BUDGET_MB",
+	b.log.Warn(d.rule.warning,
 		"event", logevent.SlowClientDropped, "client", client, "sent_bytes", written, "sending_for", after.Round(time.Second))
 }

@@ -259,7 +259,7 @@ func TestWatchBeforeThereIsAHub(t *testing.T) {
 // A client that doesn't read must hold up neither writers, nor other watches, nor
 // the end of its stream.
 func TestStuckClient(t *testing.T) {
-	r := newWatchRig(t, watch.Options{QueueEvents: 8, QueueBytes: 1 << 20, RingEvents: 4})
+	r := newWatchRig(t, watch.Options{QueueBytes: 1 << 20, RingEvents: 4})
 	stuck, quick, dead := r.open(), r.open(), r.open()
 	for _, w := range []watchClient{stuck, quick, dead} {
 		w.create(&pb.WatchCreateRequest{Key: []byte("a")})
@@ -291,7 +291,7 @@ func TestStuckClient(t *testing.T) {
 
 // Many clients share the same events. With -race this shows that the events are never modified.
 func TestManyStreamsShareEvents(t *testing.T) {
-	r := newWatchRig(t, watch.Options{RingEvents: 3, QueueEvents: 4})
+	r := newWatchRig(t, watch.Options{RingEvents: 3, QueueBytes: 1000})
 	const n, writes = 8, 50
 	var wg sync.WaitGroup
 	for i := range n {

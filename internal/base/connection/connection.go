@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/x509"
 	"net"
+	"sync/atomic"
 
 	"google.golang.org/grpc/peer"
 )
@@ -14,8 +15,9 @@ import (
 // A Conn is a server-side connection that a gRPC handler can retrieve with [Of].
 type Conn struct {
 	net.Conn
-	open   context.Context
-	closed context.CancelFunc
+	open    context.Context
+	closed  context.CancelFunc
+	written atomic.Int64
 }
 
 // Wrap wraps c so that handlers can retrieve it with [Of]. A server's transport credentials must return the wrapped
@@ -42,6 +44,15 @@ type addr struct {
 
 // LocalAddr returns the local address. The address also carries a reference to c, which [Of] extracts.
 func (c *Conn) LocalAddr() net.Addr { return addr{c.Conn.LocalAddr(), c} }
+
+func (c *Conn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	c.written.Add(int64(n))
+	return n, err
+}
+
+// Written returns the bytes that all calls have sent on the connection.
+func (c *Conn) Written() int64 { return c.written.Load() }
 
 // Close closes the connection, which ends all its calls.
 func (c *Conn) Close() error {

@@ -30,7 +30,7 @@ type compacting struct {
 func startCompacting(t *testing.T) *compacting {
 	m := newWorld(t).machine("a")
 	m.hub.Close(nil)
-	m.hub = watch.NewHub(m.st, m.st.Snapshot().Revision(), watch.Options{QueueEvents: 2}) // slow watches fall back at once
+	m.hub = watch.NewHub(m.st, m.st.Snapshot().Revision(), watch.Options{QueueBytes: 500}) // slow watches fall back at once
 	m.quorum = 0
 	m.tune = func(c *Config) { c.CompactionInterval, c.CompactionWindow = time.Minute, time.Minute }
 	m.mustStart()

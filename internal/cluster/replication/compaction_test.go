@@ -26,7 +26,7 @@ func (n *node) slowWatch(start record.Revision) *watch.Stream {
 // smallQueues shrinks n's watch queues, so that slow watches fall behind immediately.
 func (n *node) smallQueues() {
 	n.hub.Close(nil)
-	n.hub = watch.NewHub(n.st, n.st.Snapshot().Revision(), watch.Options{QueueEvents: 2})
+	n.hub = watch.NewHub(n.st, n.st.Snapshot().Revision(), watch.Options{QueueBytes: 500})
 	n.applier = NewApplier(n.st, n.hub)
 }
 

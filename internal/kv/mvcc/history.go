@@ -18,6 +18,11 @@ const (
 	pieceBytes   = 4 << 20 // room for a few values of the maximum size
 )
 
+type pieceLimit struct{ records, bytes int }
+
+// eventPiece is small, because a watch stops reading when its queue is full, and the rest of its piece is wasted.
+var eventPiece = pieceLimit{records: 128, bytes: 64 << 10}
+
 // Records calls fn with each stored record of the revisions from..to (inclusive), published or not, in order of
 // revision and sub. Purged records are omitted. If fn returns an error, Records stops and returns it unchanged.
 func (s *Store) Records(ctx context.Context, from, to record.Revision, fn func(*record.Record) error) error {
@@ -121,7 +126,7 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 		}
 		reader := newRecordReader(ctx, tx, liveTables)
 		defer reader.close()
-		p, err := reader.piece(reader.eachWithoutGap, from, to, keys)
+		p, err := reader.piece(reader.eachWithoutGap, from, to, keys, eventPiece)
 		if err != nil {
 			return err
 		}
@@ -152,14 +157,14 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 }
 
 // recordsBefore maps each of p's records to the record that it superseded, if any. Once the superseded records add up
-// to pieceBytes, it truncates p at the next revision boundary.
+// to a piece, it truncates p at the next revision boundary.
 func recordsBefore(ctx context.Context, tx querier, p *piece, compacted record.Revision) (map[*record.Record]*record.Record, error) {
 	reader := newRecordReader(ctx, tx, liveTables)
 	defer reader.close()
 	before := map[*record.Record]*record.Record{}
 	size, missing := 0, false
 	for i, r := range p.records {
-		if size >= pieceBytes && r.Revision != p.records[i-1].Revision {
+		if size >= eventPiece.bytes && r.Revision != p.records[i-1].Revision {
 			p.records, p.next = p.records[:i], r.Revision
 			break
 		}
@@ -303,17 +308,17 @@ var everything = keyRange{open: true}
 func readPiece(ctx context.Context, q querier, from, to record.Revision, keys keyRange) (piece, error) {
 	reader := newRecordReader(ctx, q, liveTables)
 	defer reader.close()
-	return reader.piece(reader.each, from, to, keys)
+	return reader.piece(reader.each, from, to, keys, pieceLimit{pieceRecords, pieceBytes})
 }
 
 // piece is like readPiece, but uses the given function to iterate over the entries.
-func (r *recordReader) piece(each func(from, to record.Revision, fn func(*entry) error) error, from, to record.Revision, keys keyRange) (piece, error) {
+func (r *recordReader) piece(each func(from, to record.Revision, fn func(*entry) error) error, from, to record.Revision, keys keyRange, limit pieceLimit) (piece, error) {
 	p, size := piece{next: to + 1}, 0
 	err := each(from, to, func(e *entry) error {
 		if !keys.contains(e.key) {
 			return nil
 		}
-		full := len(p.records) >= pieceRecords || size >= pieceBytes
+		full := len(p.records) >= limit.records || size >= limit.bytes
 		if full && e.pos.revision() != p.records[len(p.records)-1].Revision {
 			p.next = e.pos.revision()
 			return errPieceFull

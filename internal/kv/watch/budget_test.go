@@ -1,8 +1,6 @@
 package watch
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,7 +8,7 @@ import (
 )
 
 func TestStalledStreamsShareABudget(t *testing.T) {
-	const streams, writes, value, queue, budget = 100, 200, 200, 16_000, 50_000
+	const streams, writes, value, queue, budget = 100, 200, 200, 64_000, 50_000
 	inBubble(t, Options{RingEvents: 1, QueueBytes: queue, BudgetBytes: budget, CatchUpWorkers: 1}, func(r *rig) {
 		for range writes {
 			r.write("a", strings.Repeat("v", value))
@@ -33,7 +31,7 @@ func TestStalledStreamsShareABudget(t *testing.T) {
 			}
 			held += received[s]*value + s.pending
 		}
-		if most := budget + streams*3*queue/overBudgetDivisor; held > most {
+		if most := budget + streams*3*queue/shortQueueDivisor; held > most {
 			t.Errorf("stalled streams hold %d bytes, want at most %d", held, most)
 		}
 		for s := range received {
@@ -50,7 +48,7 @@ func TestStalledStreamsShareABudget(t *testing.T) {
 }
 
 func TestLargeEventsWaitForMemory(t *testing.T) {
-	const streams, value, budget = 20, 200_000, 450_000
+	const streams, value, budget = 20, 200_000, 590_000 // three values fill the budget, and three are lent
 	inBubble(t, Options{RingEvents: 1, BudgetBytes: budget}, func(r *rig) {
 		large := strings.Repeat("v", value)
 		for i := range streams {
@@ -70,28 +68,59 @@ func TestLargeEventsWaitForMemory(t *testing.T) {
 		if held, most := r.hub.held.Load(), int64(2*budget+value); held > most {
 			r.t.Errorf("stalled streams hold %d bytes, want at most %d", held, most)
 		}
-		first, last := stalled[0], stalled[streams-1]
-		if !first.Obstructs() || last.Obstructs() {
-			r.t.Error("want only streams that hold a value to obstruct")
+		for i, s := range stalled {
+			if got, want := s.Obstructs(), 3 <= i && i < 6; got != want {
+				r.t.Errorf("stream %d obstructs: %v, want only those that have borrowed", i, got)
+			}
 		}
-		live := resume("live")
+
+		live, skipped := resume("live"), resume("skipped")
 		r.write("live", large)
-		for name, s := range map[string]*Stream{"live": live, "small": resume("small"), "held": resume("0")} {
+		r.store.write("skipped", large)
+		r.hub.SkipTo(r.store.rev)
+		for name, s := range map[string]*Stream{"live": live, "skipped": skipped, "small": resume("small"), "held": resume("0")} {
 			if got := len(r.drain(s)); got != 2 {
 				r.t.Errorf("the watch of a %s value got %d responses, want 2", name, got)
 			}
 		}
-		r.drain(last)
-		if _, err := recvIdle(last); !errors.Is(err, context.DeadlineExceeded) {
-			r.t.Fatalf("got %v, want the watch to keep waiting", err)
-		}
-		first.Close()
-		if got := len(r.drain(last)); got != 1 {
-			r.t.Errorf("got %d responses once there was room, want 1", got)
+
+		stalled[6].Close() // it has nothing to repay
+		stalled[3].Close()
+		for i := 7; i < streams-1; i++ {
+			synctest.Wait()
+			if stalled[i+1].pending > 0 || len(r.drain(stalled[i])) != 2 {
+				r.t.Fatalf("want stream %d to get its value next", i)
+			}
 		}
 		r.hub.Close(nil)
-		if held, values := r.hub.held.Load(), len(r.hub.values.held); held != 0 || values != 0 {
-			r.t.Errorf("a closed hub holds %d bytes and %d values, want none", held, values)
+		if held, values := r.hub.held.Load(), len(r.hub.values.held); held != 0 || values != 0 || lentBy(r.hub) != 0 {
+			r.t.Errorf("a closed hub holds %d bytes and %d values, and has lent %d, want none", held, values, lentBy(r.hub))
+		}
+	})
+}
+
+func TestStreamHasOneLimit(t *testing.T) {
+	const watches = 100
+	inBubble(t, Options{QueueBytes: 10 * tinyEvent, BudgetBytes: 10 * tinyEvent}, func(r *rig) {
+		s := r.stream()
+		for range watches {
+			r.create(s, on("a", "", 0))
+		}
+		r.write("a", "1")
+		if len(r.hub.lagging) > 0 {
+			r.t.Error("watches lag, want an empty queue to take the whole revision")
+		}
+		first := s.pending
+		r.write("a", "2")
+		synctest.Wait()
+		if s.pending != first {
+			r.t.Errorf("a full queue grew from %d to %d bytes", first, s.pending)
+		}
+		if !s.Obstructs() || r.stream().Obstructs() {
+			r.t.Error("want only the stream that overdraws the budget to obstruct")
+		}
+		if got := strings.Count(fmt.Sprint(r.drain(s)), "PUT"); got != 2*watches {
+			r.t.Errorf("got %d events, want %d", got, 2*watches)
 		}
 	})
 }

@@ -18,12 +18,8 @@ func TestCatchUpOfManyWatchesIsBounded(t *testing.T) {
 			r.create(s, on("a", "", 2))
 		}
 		synctest.Wait()
-		queued := 0
-		for _, w := range s.watchers {
-			queued += w.pending.bytes
-		}
-		if queued > (streamQueues+1)*queueBytes {
-			t.Errorf("%d bytes are queued", queued)
+		if s.pending > 2*queueBytes {
+			t.Errorf("%d bytes are queued", s.pending)
 		}
 		for events := 0; events < watches*writes; {
 			resp, err := s.Recv(r.t.Context())

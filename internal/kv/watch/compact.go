@@ -49,23 +49,11 @@ func (h *Hub) CompactedAhead(rev record.Revision) {
 		return
 	}
 	h.raiseLocked(rev)
-	for s := range h.streams {
-		for _, w := range s.startingBetween(h.rev+1, rev) {
+	for w := range h.allLocked {
+		if h.rev+1 < w.start && w.start < rev {
 			h.cancelCompactedLocked(w)
 		}
 	}
-}
-
-// startingBetween returns the watches whose start revision is above low and below high.
-func (s *Stream) startingBetween(low, high record.Revision) (ws []*watcher) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, w := range s.watchers {
-		if low < w.start && w.start < high {
-			ws = append(ws, w)
-		}
-	}
-	return ws
 }
 
 func (h *Hub) compactLocked(rev record.Revision) {

@@ -20,7 +20,7 @@ func TestConcurrently(t *testing.T) {
 	const streams = 4
 	s := newStore()
 	s.write("a", "0")
-	h := NewHub(s, 1, Options{RingEvents: 20, QueueEvents: 10, ChunkRevisions: 30, inlineRevisions: 2})
+	h := NewHub(s, 1, Options{RingEvents: 20, QueueBytes: 10 * tinyEvent, ChunkRevisions: 30, inlineRevisions: 2})
 	var wg sync.WaitGroup
 	done := make(chan struct{})
 	var all []*concurrent

@@ -23,14 +23,12 @@ type Hub struct {
 	history History
 	opts    Options
 
-	held        atomic.Int64 // bytes of events that count against Options.BudgetBytes
-	streamCount atomic.Int64 // len(streams), for use without mu
-	values      values
+	held   atomic.Int64 // bytes of events that count against Options.BudgetBytes
+	values values
 
 	ctx    context.Context // for reads of the history; Close cancels it
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // the catch-up workers
-	work   workQueue
 	past   *outlines
 
 	// mu is locked before Stream.mu. It is never held during I/O or while waiting.
@@ -41,6 +39,7 @@ type Hub struct {
 	ring      ring
 	index     index // the synced watches
 	lagging   map[*watcher]struct{}
+	work      workQueue
 	streams   map[*Stream]struct{}
 	watchers  int
 	shares    *limit.Pool // counts each holder's watches
@@ -56,7 +55,7 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	h := &Hub{
 		history: history, opts: opts,
 		rev:     start,
-		ring:    ring{from: start + 1, limit: load{opts.RingEvents, opts.RingBytes}},
+		ring:    ring{from: start + 1, evicted: start, limit: load{opts.RingEvents, opts.RingBytes}},
 		lagging: map[*watcher]struct{}{}, streams: map[*Stream]struct{}{},
 		shares: limit.NewPool(opts.MaxWatches), keyShares: limit.NewPool(opts.MaxKeyBytes),
 	}
@@ -64,7 +63,7 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	h.floor = h.compacted
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.values.held = map[valueID]*heldValue{}
-	h.work.init(func() bool { return h.exceeds(catchUpCeiling) })
+	h.work.more.L = &h.mu
 	h.past = newOutlines(history, opts.ChunkRevisions)
 	for range opts.CatchUpWorkers {
 		h.wg.Go(h.catchUp)
@@ -90,7 +89,7 @@ func (h *Hub) Publish(rev record.Revision, events []*mvccpb.Event) {
 	for i := range revs {
 		h.ring.add(revs[i])
 		if revs[i].lacking {
-			h.ring = ring{from: revs[i].rev + 1, limit: h.ring.limit}
+			h.ring.from = revs[i].rev + 1
 		}
 		h.matchLocked(&revs[i])
 	}
@@ -129,24 +128,23 @@ func (h *Hub) skip(rev record.Revision, changed func(span) bool) {
 	h.compactLocked(known)
 	from := h.rev + 1
 	h.rev = rev
-	h.ring = ring{from: rev + 1, limit: h.ring.limit}
-	for s := range h.streams {
-		for _, w := range s.missed(from, rev, changed) {
-			h.skipLocked(w, max(w.start, from))
+	h.ring.from = rev + 1
+	for w := range h.allLocked {
+		if next := max(w.start, from); w.state == synced && !caughtUp(next, rev) && changed(w.span) {
+			h.skipLocked(w, next)
 		}
 	}
 }
 
-// missed returns the synced watches that want a revision in [from, to], and for which changed(span) is true.
-func (s *Stream) missed(from, to record.Revision, changed func(span) bool) (ws []*watcher) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, w := range s.watchers {
-		if w.state == synced && !caughtUp(max(w.start, from), to) && changed(w.span) {
-			ws = append(ws, w)
+// allLocked yields every watch.
+func (h *Hub) allLocked(yield func(*watcher) bool) {
+	for s := range h.streams {
+		for _, w := range s.watchers {
+			if !yield(w) {
+				return
+			}
 		}
 	}
-	return ws
 }
 
 // skipLocked makes the synced watch w catch up, starting at the given revision. It cancels w if that revision is
@@ -160,7 +158,6 @@ func (h *Hub) skipLocked(w *watcher, next record.Revision) {
 	defer w.stream.mu.Unlock()
 	h.index.remove(w)
 	h.lagLocked(w, next)
-	h.work.add(w)
 }
 
 // Revision returns the last published revision.
@@ -225,39 +222,35 @@ func (h *Hub) matchLocked(r *revision) {
 }
 
 // deliverLocked moves w's batch to its stream's queue. It makes w a lagging watch instead if the batch lacks previous
-// values that w wants, if there is no memory for it, or if w's client is too slow.
+// values that w wants, or if w's client is too slow.
 func (h *Hub) deliverLocked(w *watcher) {
 	b := w.batch
 	w.batch = batch{}
 	s := w.stream
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	first := record.Revision(b.events[0].Kv.ModRevision)
-	switch {
-	case b.lacking, !s.hasRoom(b, liveCeiling):
-		h.index.remove(w)
-		h.lagLocked(w, first)
-		h.work.add(w)
-	case fits(w.pending, b.load, s.queueLimit()):
-		s.pushEventsLocked(w, b)
-	default:
-		h.fallBackLocked(w, first)
+	if s.pending == 0 {
+		s.emptyAt = h.rev
 	}
-}
-
-// fallBackLocked makes w a lagging watch and parks it. When its client has drained the queue, w catches up, starting at
-// the given revision. The caller holds Hub.mu and Stream.mu.
-func (h *Hub) fallBackLocked(w *watcher, next record.Revision) {
+	hasRoom := s.emptyAt == h.rev || s.pending+b.bytes <= h.queueLimit()
+	if hasRoom && !b.lacking {
+		s.pushEventsLocked(w, b)
+		return
+	}
+	if !hasRoom {
+		h.opts.Metrics.fellBack.Inc()
+	}
 	h.index.remove(w)
-	h.lagLocked(w, next)
-	w.parked = true
-	h.opts.Metrics.fellBack.Inc()
+	h.lagLocked(w, record.Revision(b.events[0].Kv.ModRevision))
 }
 
+// lagLocked makes w catch up from the given revision. The caller holds Hub.mu and Stream.mu.
 func (h *Hub) lagLocked(w *watcher, next record.Revision) {
 	w.state, w.next = lagging, next
 	h.lagging[w] = struct{}{}
 	h.opts.Metrics.lagging.Set(float64(len(h.lagging)))
+	h.waitLocked(w, ownStream)
+	h.dispatchLocked(w.stream)
 }
 
 // joinLocked makes w a synced watch, which gets its events from Publish. w must have all events up to the hub's
@@ -280,6 +273,9 @@ func (h *Hub) removeLocked(w *watcher) {
 		h.index.remove(w)
 	case lagging:
 		h.unlagLocked(w)
+		if w.waits == memory {
+			h.withdrawLocked(w)
+		}
 	case gone:
 		return
 	}
@@ -313,6 +309,6 @@ func (h *Hub) Close(err error) {
 	}
 	h.mu.Unlock()
 	h.cancel()
-	h.work.close()
+	h.work.more.Broadcast()
 	h.wg.Wait()
 }

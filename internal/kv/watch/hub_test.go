@@ -16,6 +16,9 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
+// tinyEvent is the most memory of an event whose key and values have a few bytes.
+const tinyEvent = eventOverhead + 40
+
 // rig is a store with its hub, inside a synctest bubble.
 type rig struct {
 	t     *testing.T
@@ -262,7 +265,7 @@ func testCompactedStart(t *testing.T, ring int) {
 }
 
 func TestCompactionOutrunsCatchUp(t *testing.T) {
-	inBubble(t, Options{RingEvents: 1, QueueEvents: 2}, func(r *rig) {
+	inBubble(t, Options{RingEvents: 1, QueueBytes: 2 * tinyEvent}, func(r *rig) {
 		s := r.stream()
 		r.create(s, on("a", "", 0))
 		for i := range 6 {
@@ -356,7 +359,7 @@ func TestSkipBetween(t *testing.T) {
 
 func TestSlowWatchRejoinsWithoutGap(t *testing.T) {
 	for _, ring := range []int{1, 1000} {
-		inBubble(t, Options{RingEvents: ring, QueueEvents: 4}, func(r *rig) {
+		inBubble(t, Options{RingEvents: ring, QueueBytes: 4 * tinyEvent}, func(r *rig) {
 			s, quick := r.stream(), r.stream()
 			r.create(s, on("a", "", 0))
 			r.create(quick, on("a", "", 0))
@@ -393,7 +396,7 @@ func TestSlowWatchRejoinsWithoutGap(t *testing.T) {
 }
 
 func TestRevisionIsNeverSplit(t *testing.T) {
-	inBubble(t, Options{RingEvents: 1, QueueEvents: 2}, func(r *rig) {
+	inBubble(t, Options{RingEvents: 1, QueueBytes: 2 * tinyEvent}, func(r *rig) {
 		r.write("a", "1", "b", "1", "c", "1", "d", "1")
 		s := r.stream()
 		r.create(s, on("a", "\x00", 2))
@@ -405,7 +408,7 @@ func TestRevisionIsNeverSplit(t *testing.T) {
 }
 
 func TestProgressWaitsForTheSlowestWatch(t *testing.T) {
-	inBubble(t, Options{QueueEvents: 2}, func(r *rig) {
+	inBubble(t, Options{QueueBytes: 2 * tinyEvent}, func(r *rig) {
 		s, other := r.stream(), r.stream()
 		s.Progress()
 		r.expect(s) // no watches, so no notification
@@ -521,15 +524,15 @@ func TestInterval(t *testing.T) {
 
 // However far behind a watch is, a stalled client causes little read-ahead and doesn't occupy a worker.
 func TestCatchUpWaitsForTheClient(t *testing.T) {
-	inBubble(t, Options{RingEvents: 1, QueueEvents: 10, CatchUpWorkers: 1}, func(r *rig) {
+	inBubble(t, Options{RingEvents: 1, QueueBytes: 10 * tinyEvent, CatchUpWorkers: 1}, func(r *rig) {
 		for i := range 200 {
 			r.write("a", fmt.Sprint(i))
 		}
 		stuck, other := r.stream(), r.stream()
 		r.create(stuck, on("a", "", 2))
 		synctest.Wait()
-		if w := stuck.watchers[0]; w.pending.events > 10 || !w.parked {
-			t.Errorf("%d events are queued, parked: %v", w.pending.events, w.parked)
+		if w := stuck.watchers[0]; stuck.pending > 10*tinyEvent || w.waits != ownStream {
+			t.Errorf("%d bytes are queued, and the watch waits for %v", stuck.pending, w.waits)
 		}
 		if rev, ok := r.hub.MinNeeded(); !ok || rev > 13 {
 			t.Errorf("needs %d, %v", rev, ok)

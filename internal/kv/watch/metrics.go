@@ -11,6 +11,7 @@ type Metrics struct {
 	streams   prometheus.Gauge
 	watchers  prometheus.Gauge
 	lagging   prometheus.Gauge
+	starved   prometheus.Gauge
 	events    prometheus.Counter
 	progress  prometheus.Counter
 	fellBack  prometheus.Counter
@@ -32,6 +33,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		streams:   gauge("streams", "Open watch streams."),
 		watchers:  gauge("watchers", "Open watches."),
 		lagging:   gauge("lagging_watchers", "Watches that are catching up."),
+		starved:   gauge("watchers_awaiting_memory", "Watches that wait for memory to read a large revision from the history."),
 		events:    counter("events_sent_total", "Events sent to watch streams."),
 		progress:  counter("progress_sent_total", "Progress notifications sent to watch streams."),
 		fellBack:  counter("slow_watchers_total", "Times that a watch fell behind because its client reads slowly."),

@@ -90,7 +90,8 @@ func TestAgainstModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		opts := Options{
 			RingEvents:      rapid.IntRange(1, 8).Draw(rt, "ring"),
-			QueueEvents:     rapid.IntRange(1, 6).Draw(rt, "queue"),
+			QueueBytes:      rapid.IntRange(1, 6).Draw(rt, "queue") * tinyEvent,
+			BudgetBytes:     rapid.IntRange(1, 12).Draw(rt, "budget") * tinyEvent,
 			ChunkRevisions:  rapid.IntRange(1, 5).Draw(rt, "chunk"),
 			CatchUpWorkers:  rapid.IntRange(1, 3).Draw(rt, "workers"),
 			inlineRevisions: rapid.IntRange(1, 10).Draw(rt, "inline"),
@@ -126,7 +127,7 @@ func runModel(o Options, ops []op) (err error) {
 		defer j.stream.Close()
 	}
 	for i, op := range append(ops, op{kind: opSettle}, op{kind: opReserve, n: 2, id: 1}) {
-		if err := w.do(op); err != nil {
+		if err := errors.Join(w.do(op), checkPlaces(w.hub)); err != nil {
 			return fmt.Errorf("op %d (%+v): %w", i, op, err)
 		}
 	}
@@ -246,10 +247,20 @@ func (w *world) settled() bool {
 
 // drainAll reads all responses, and checks that none is missing.
 func (w *world) drainAll() error {
-	for _, j := range w.checkers {
-		if err := j.read(1 << 30); err != nil {
-			return err
+	for range 1000 { // one stream may wait for the memory of another
+		for _, j := range w.checkers {
+			if err := j.read(1 << 30); err != nil {
+				return err
+			}
 		}
+		if w.hub.held.Load() == 0 {
+			break
+		}
+	}
+	if held, lent := w.hub.held.Load(), lentBy(w.hub); held != 0 || lent != 0 {
+		return fmt.Errorf("everything was read, but %d bytes are held and %d lent", held, lent)
+	}
+	for _, j := range w.checkers {
 		if len(j.control) > 0 {
 			return fmt.Errorf("%d requests have no answer", len(j.control))
 		}
@@ -264,6 +275,42 @@ func (w *world) drainAll() error {
 	}
 	if needed, ok := w.hub.MinNeeded(); ok {
 		return fmt.Errorf("everything was read, but %d is still needed", needed)
+	}
+	return nil
+}
+
+func lentBy(h *Hub) int {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.work.lent
+}
+
+// checkPlaces verifies that each lagging watch is in exactly the one place that it names.
+func checkPlaces(h *Hub) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	places := map[*watcher][]waitsFor{}
+	note := func(place waitsFor, r rounds) {
+		for _, w := range slices.Concat(r.this, r.next) {
+			places[w] = append(places[w], place)
+		}
+	}
+	note(worker, h.work.recent)
+	note(worker, h.work.old)
+	for s := range h.streams {
+		note(ownStream, s.behind)
+	}
+	for e := h.work.borrowers.Front(); e != nil; e = e.Next() {
+		w := e.Value.(*watcher)
+		places[w] = append(places[w], memory)
+	}
+	for w := range h.lagging {
+		if w.waits == nothing && (w.stream.turn == w || h.work.retrying == w) {
+			places[w] = append(places[w], nothing)
+		}
+		if !slices.Equal(places[w], []waitsFor{w.waits}) {
+			return fmt.Errorf("watch %d waits for %v, but is in %v", w.id, w.waits, places[w])
+		}
 	}
 	return nil
 }

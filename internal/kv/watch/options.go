@@ -18,12 +18,12 @@ type Options struct {
 	// behind reads the History, so they trade memory for reads of SQLite.
 	RingEvents, RingBytes int
 
-	// QueueEvents and QueueBytes limit the unsent events of one watch (default 1024 events, 1 MiB). A watch that
-	// exceeds them has a slow client. It stops getting events from Publish, and catches up once the client reads again.
-	QueueEvents, QueueBytes int
+	// QueueBytes limits the unsent events of one stream (default 4 MiB). Beyond it, the stream's watches stop getting
+	// events from Publish, and catch up once the client reads again.
+	QueueBytes int
 
-	// BudgetBytes is the total size of unsent events, across all clients, above which QueueBytes is reduced (default 32
-	// MiB). Large responses wait at a multiple of it.
+	// BudgetBytes is the total size of unsent events above which QueueBytes shrinks (default DefaultBudget). Reads from
+	// the history that exceed their stream's limit may take as much again.
 	BudgetBytes int
 
 	// ControlQueue limits the unsent responses to one stream's requests (default 128, as in etcd). Create and Cancel
@@ -59,6 +59,9 @@ type Options struct {
 	Metrics *Metrics
 }
 
+// DefaultBudget suits a node with 512 MiB.
+const DefaultBudget = 32 << 20
+
 // minProgressInterval keeps a mistyped interval from flooding every client. etcd has the same minimum.
 const minProgressInterval = 100 * time.Millisecond
 
@@ -70,9 +73,8 @@ func (o Options) withDefaults() Options {
 	}
 	orInt(&o.RingEvents, 16384)
 	orInt(&o.RingBytes, 8<<20)
-	orInt(&o.QueueEvents, 1024)
-	orInt(&o.QueueBytes, 1<<20)
-	orInt(&o.BudgetBytes, 32<<20)
+	orInt(&o.QueueBytes, 4<<20)
+	orInt(&o.BudgetBytes, DefaultBudget)
 	orInt(&o.ControlQueue, 128)
 	orInt(&o.CatchUpWorkers, 4)
 	orInt(&o.ChunkRevisions, 10000)

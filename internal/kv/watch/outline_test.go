@@ -92,14 +92,13 @@ func TestOutlinesNarrow(t *testing.T) {
 // Neighbours take their steps together, before their outlines are evicted. Nobody takes two steps
 // in a round.
 func TestRoundsFollowTheHistory(t *testing.T) {
-	var q workQueue
-	q.init(func() bool { return false })
+	var q rounds
 	for _, next := range []record.Revision{900, 10, 910, 20} {
 		q.add(&watcher{next: next})
 	}
 	var got []record.Revision
 	for range 8 {
-		w, _ := q.take()
+		w := q.take()
 		got = append(got, w.next)
 		w.next++
 		q.add(w)

@@ -11,10 +11,11 @@ import (
 // order. Responses share their events, so they must not be modified. A response counts against the budget until
 // the next call.
 func (s *Stream) Recv(ctx context.Context) (*pb.WatchResponse, error) {
+	if len(s.ready) > 0 {
+		return s.fragment(), nil
+	}
+	s.sent()
 	for {
-		if r := s.fragment(); r != nil {
-			return r, nil
-		}
 		s.tick()
 		it, ok, err := s.pop()
 		if err != nil {
@@ -22,7 +23,7 @@ func (s *Stream) Recv(ctx context.Context) (*pb.WatchResponse, error) {
 		}
 		if ok {
 			s.ready = s.respond(it)
-			continue
+			return s.fragment(), nil
 		}
 		if err := s.wait(ctx); err != nil {
 			return nil, err
@@ -31,9 +32,6 @@ func (s *Stream) Recv(ctx context.Context) (*pb.WatchResponse, error) {
 }
 
 func (s *Stream) fragment() *pb.WatchResponse {
-	if len(s.ready) == 0 {
-		return nil
-	}
 	r := s.ready[0]
 	s.ready[0] = nil
 	s.ready = s.ready[1:]
@@ -66,10 +64,8 @@ func (s *Stream) tick() {
 func (s *Stream) notify() {
 	s.timer.Reset(s.interval())
 	h := s.hub
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lockWithHub()
+	defer s.unlockWithHub()
 	for _, w := range s.watchers {
 		if !w.notify {
 			continue
@@ -82,6 +78,25 @@ func (s *Stream) notify() {
 	}
 }
 
+// sent frees the memory of the last response. Only a stream with lagging watches needs the hub's lock for that.
+func (s *Stream) sent() {
+	s.mu.Lock()
+	b := s.sending
+	s.sending = batch{}
+	s.releaseLocked(b)
+	unblocks := b.borrowed > 0 || s.mayDispatchLocked()
+	s.mu.Unlock()
+	if !unblocks {
+		return
+	}
+	s.lockWithHub()
+	defer s.unlockWithHub()
+	if s.err == nil { // otherwise it has repaid everything
+		s.hub.repayLocked(s, b.borrowed)
+		s.hub.dispatchLocked(s)
+	}
+}
+
 // pop removes the next item from the queue, and updates the stream's accounting.
 func (s *Stream) pop() (item, bool, error) {
 	s.mu.Lock()
@@ -89,8 +104,8 @@ func (s *Stream) pop() (item, bool, error) {
 	if s.err != nil {
 		return item{}, false, s.err
 	}
-	s.sentLocked()
 	it, ok := s.queue.pop()
+	s.sending = it.batch
 	if ok {
 		s.poppedLocked(it)
 	}
@@ -98,7 +113,6 @@ func (s *Stream) pop() (item, bool, error) {
 }
 
 func (s *Stream) poppedLocked(it item) {
-	s.sending = it.batch
 	switch it.kind {
 	case created, refused, canceled:
 		<-s.control
@@ -110,24 +124,7 @@ func (s *Stream) poppedLocked(it item) {
 	case progress:
 		it.w.notifying = false
 	case events:
-		s.sentEventsLocked(it)
-	}
-}
-
-// sentEventsLocked accounts for sent events, and resumes the lagging watches that were waiting for room.
-func (s *Stream) sentEventsLocked(it item) {
-	w := it.w
-	w.pending = w.pending.minus(it.batch.load)
-	w.quiet = false
-	if w.parked && drained(w.pending, s.queueLimit()) {
-		w.parked = false
-		s.hub.work.add(w)
-	}
-	if s.pending -= it.batch.load.bytes; 2*s.pending <= streamQueues*s.queueLimit().bytes {
-		for _, w := range s.crowded {
-			s.hub.work.add(w)
-		}
-		s.crowded = nil
+		it.w.quiet = false
 	}
 }
 

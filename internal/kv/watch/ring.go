@@ -46,6 +46,12 @@ type revision struct {
 	lacking bool // at least one event lacks its previous value
 }
 
+// load is an amount of events, by count and by size.
+type load struct{ events, bytes int }
+
+func (l load) plus(m load) load  { return load{l.events + m.events, l.bytes + m.bytes} }
+func (l load) minus(m load) load { return load{l.events - m.events, l.bytes - m.bytes} }
+
 // ring holds the most recent revisions. It covers every revision between ring.from and the hub's revision. Revisions
 // without visible events take no space.
 type ring struct {
@@ -54,6 +60,8 @@ type ring struct {
 	revs  []revision // live part: revs[head:]
 	head  int
 	load  load
+
+	evicted record.Revision // the last revision that made room for newer ones
 }
 
 func (r *ring) add(e revision) {
@@ -70,7 +78,8 @@ func (r *ring) add(e revision) {
 
 func (r *ring) evict() {
 	e := &r.revs[r.head]
-	r.from = e.rev + 1
+	r.from = max(r.from, e.rev+1)
+	r.evicted = e.rev
 	r.load = r.load.minus(e.load)
 	*e = revision{} // allow the events to be garbage collected
 	r.head++
@@ -78,6 +87,9 @@ func (r *ring) evict() {
 
 // covers reports whether the ring holds rev and all later revisions.
 func (r *ring) covers(rev record.Revision) bool { return rev >= r.from }
+
+// isRecent reports whether the ring would cover rev, had the hub been given all events whole.
+func (r *ring) isRecent(rev record.Revision) bool { return rev > r.evicted }
 
 // since returns a copy of the revisions starting at rev, up to the given limit.
 func (r *ring) since(rev record.Revision, limit int) []revision {

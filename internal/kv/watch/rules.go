@@ -77,21 +77,6 @@ func mayBroadcast(all iter.Seq[progressState], rev record.Revision) bool {
 	return some
 }
 
-// load is an amount of events, by count and by size.
-type load struct{ events, bytes int }
-
-func (l load) plus(m load) load  { return load{l.events + m.events, l.bytes + m.bytes} }
-func (l load) minus(m load) load { return load{l.events - m.events, l.bytes - m.bytes} }
-
-// fits reports whether a batch can be added to the pending events without exceeding the limit. Any batch fits into an
-// empty queue, because a revision is never split.
-func fits(pending, add, limit load) bool {
-	sum := pending.plus(add)
-	return pending.events == 0 || sum.events <= limit.events && sum.bytes <= limit.bytes
-}
-
-// drained reports whether a lagging watch may read more. Its queue must be at most half full, so that it doesn't
-// overflow again immediately.
-func drained(pending, limit load) bool {
-	return 2*pending.events <= limit.events && 2*pending.bytes <= limit.bytes
-}
+// drained reports whether a lagging watch may read more, beside the given bytes of unsent events. Half of the
+// stream's limit stays free for live events.
+func drained(bytes, limit int) bool { return 2*bytes <= min(limit, maxResponse) }

@@ -98,26 +98,13 @@ func TestMayBroadcast(t *testing.T) {
 	}
 }
 
-func TestFitsAndDrained(t *testing.T) {
-	limit := load{4, 40}
-	for pe := range 6 {
-		for pb := range 6 {
-			pending := load{pe, pb * 10}
-			for ae := 1; ae < 6; ae++ {
-				for ab := range 6 {
-					add := load{ae, ab * 10}
-					over := pe+ae > 4 || pb+ab > 4
-					if got := fits(pending, add, limit); got != (pe == 0 || !over) {
-						t.Errorf("fits(%v, %v) = %v", pending, add, got)
-					}
-				}
-			}
-			if got := drained(pending, limit); got != (pe <= 2 && pb <= 2) {
-				t.Errorf("drained(%v) = %v", pending, got)
-			}
+func TestDrained(t *testing.T) {
+	for limit, most := range map[int]int{0: 0, 1: 0, 40: 20, 8 * maxResponse: maxResponse / 2} {
+		if !drained(0, limit) {
+			t.Error("an empty queue must count as drained, or its watches would wait for ever")
 		}
-	}
-	if !drained(load{}, load{1, 1}) {
-		t.Error("an empty queue must count as drained, or its watch would wait for ever")
+		if !drained(most, limit) || drained(most+1, limit) {
+			t.Errorf("with a limit of %d, want up to %d bytes to count as drained", limit, most)
+		}
 	}
 }

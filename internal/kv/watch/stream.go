@@ -5,7 +5,6 @@ import (
 	"iter"
 	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/record"
@@ -40,7 +39,6 @@ type Stream struct {
 	wake    chan struct{} // signalled when an item is queued
 	control chan struct{} // holds a token for each unsent response to a request
 	done    chan struct{} // closed by fail and Close
-	sent    atomic.Int64  // bytes of all events that were sent
 
 	// Owned by the goroutine that calls Recv.
 	ready []*pb.WatchResponse // fragments to send before anything else
@@ -48,12 +46,15 @@ type Stream struct {
 
 	// mu is locked after Hub.mu.
 	mu         sync.Mutex
-	watchers   map[int64]*watcher
+	watchers   map[int64]*watcher // only changed with Hub.mu held too
 	queue      queue
-	broadcasts int        // number of broadcasts in queue
-	pending    int        // bytes of the events in queue
-	sending    batch      // the events of the last response
-	crowded    []*watcher // lagging watches that wait for the stream's queue to shrink
+	broadcasts int             // number of broadcasts in queue
+	sending    batch           // the events of the last response
+	pending    int             // bytes of the events in queue and sending
+	borrowed   int             // the part of pending that workQueue has lent
+	emptyAt    record.Revision // the last Publish that found nothing pending; the stream takes all of its events
+	behind     rounds          // the watches that wait for ownStream
+	turn       *watcher        // the watch that has left behind, until its step ends
 	nextID     int64
 	err        error // the reason why the stream ended
 }
@@ -71,12 +72,21 @@ func (h *Hub) NewStream() *Stream {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.streams[s] = struct{}{}
-	h.streamCount.Store(int64(len(h.streams)))
 	h.opts.Metrics.streams.Set(float64(len(h.streams)))
 	if h.err != nil {
 		s.fail(h.err)
 	}
 	return s
+}
+
+func (s *Stream) lockWithHub() {
+	s.hub.mu.Lock()
+	s.mu.Lock()
+}
+
+func (s *Stream) unlockWithHub() {
+	s.mu.Unlock()
+	s.hub.mu.Unlock()
 }
 
 // interval returns the time until the next progress tick. It adds up to 10% of jitter, so that streams opened together
@@ -93,7 +103,6 @@ func (s *Stream) Close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.streams, s)
-	h.streamCount.Store(int64(len(h.streams)))
 	h.opts.Metrics.streams.Set(float64(len(h.streams)))
 	s.mu.Lock()
 	for _, w := range s.watchers {
@@ -115,7 +124,7 @@ func (s *Stream) Err() error {
 	return s.err
 }
 
-// fail ends the stream: Recv returns err, and so do Create and Cancel.
+// fail ends the stream: Recv returns err, and so do Create and Cancel. The caller holds Hub.mu.
 func (s *Stream) fail(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,11 +132,17 @@ func (s *Stream) fail(err error) {
 }
 
 func (s *Stream) failLocked(err error) {
-	if s.err == nil {
-		s.err = err
-		s.discardLocked()
-		close(s.done)
+	if s.err != nil {
+		return
 	}
+	s.err = err
+	s.releaseLocked(s.sending)
+	for _, it := range s.queue.items[s.queue.head:] {
+		s.releaseLocked(it.batch)
+	}
+	s.hub.repayLocked(s, s.borrowed)
+	s.sending, s.queue = batch{}, queue{}
+	close(s.done)
 }
 
 // Create handles a create request: it creates the watch, or queues a refusal. It blocks while too many responses are
@@ -175,10 +190,8 @@ func (s *Stream) Refuse(ctx context.Context, reason string) error {
 	if err := s.controlToken(ctx); err != nil {
 		return err
 	}
-	s.hub.mu.Lock()
-	defer s.hub.mu.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lockWithHub()
+	defer s.unlockWithHub()
 	s.pushLocked(item{kind: refused, id: noID, rev: s.hub.rev, reason: reason})
 	return s.err
 }
@@ -226,7 +239,6 @@ func (s *Stream) admitLocked(w *watcher, how admission) {
 		return
 	}
 	h.lagLocked(w, w.start)
-	h.work.add(w)
 }
 
 // Cancel handles a cancel request. It ignores unknown ids, so a watch gets only one cancellation. It blocks and fails
@@ -236,10 +248,8 @@ func (s *Stream) Cancel(ctx context.Context, id int64) error {
 		return err
 	}
 	h := s.hub
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lockWithHub()
+	defer s.unlockWithHub()
 	if s.err != nil {
 		return s.err
 	}
@@ -257,10 +267,8 @@ func (s *Stream) Cancel(ctx context.Context, id int64) error {
 // date with the hub's revision. Otherwise it does nothing, and the client asks again.
 func (s *Stream) Progress() {
 	h := s.hub
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.lockWithHub()
+	defer s.unlockWithHub()
 	if s.err != nil || !mayBroadcast(s.progressStatesLocked(), h.rev) {
 		return
 	}
@@ -292,9 +300,7 @@ func (s *Stream) controlToken(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	case <-s.done:
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		return s.err
+		return s.Err()
 	}
 }
 
@@ -312,18 +318,18 @@ func (s *Stream) pushLocked(it item) {
 // pushEventsLocked queues b for w. It merges b into the last item if that also belongs to w, so a slow client gets
 // fewer, larger responses.
 func (s *Stream) pushEventsLocked(w *watcher, b batch) {
-	if s.err != nil {
+	if s.err != nil || len(b.events) == 0 {
 		return
 	}
+	s.pending += b.bytes
 	s.hub.held.Add(int64(s.hub.values.hold(b)))
-	w.pending = w.pending.plus(b.load)
-	s.pending += b.load.bytes
 	t := s.queue.tail()
-	if t == nil || t.kind != events || t.w != w || !fits(t.batch.load, b.load, s.queueLimit()) {
+	if t == nil || t.kind != events || t.w != w || t.batch.bytes+b.bytes > maxResponse {
 		s.pushLocked(item{kind: events, id: w.id, w: w, rev: b.last, batch: b})
 		return
 	}
 	t.rev, t.batch.last = b.last, b.last
 	t.batch.events = append(t.batch.events, b.events...)
-	t.batch.load = t.batch.load.plus(b.load)
+	t.batch.bytes += b.bytes
+	t.batch.borrowed += b.borrowed
 }

@@ -33,7 +33,7 @@ func idOf(kv *mvccpb.KeyValue) valueID { return valueID{string(kv.Key), kv.ModRe
 // large yields each large value of b with the index of its event, while holding v.mu.
 func (v *values) large(b batch) iter.Seq2[int, *mvccpb.KeyValue] {
 	return func(yield func(int, *mvccpb.KeyValue) bool) {
-		if b.load.bytes < largeValue {
+		if b.bytes < largeValue {
 			return
 		}
 		v.mu.Lock()
@@ -48,11 +48,12 @@ func (v *values) large(b batch) iter.Seq2[int, *mvccpb.KeyValue] {
 	}
 }
 
-// cost returns the most memory that holding b would add.
-func (v *values) cost(b batch) int {
-	bytes := b.load.bytes
+// cost returns the most memory that holding b would add. The large values of recent revisions are
+// free, like those of live events: the ring limits how many there are.
+func (v *values) cost(b batch, recent bool) int {
+	bytes := b.bytes
 	for _, kv := range v.large(b) {
-		if v.held[idOf(kv)] != nil {
+		if recent || v.held[idOf(kv)] != nil {
 			bytes -= len(kv.Value)
 		}
 	}
@@ -61,7 +62,7 @@ func (v *values) cost(b batch) int {
 
 // hold makes b use the values that are already held, and returns the memory that b adds.
 func (v *values) hold(b batch) int {
-	bytes := b.load.bytes
+	bytes := b.bytes
 	for i, kv := range v.large(b) {
 		held := v.held[idOf(kv)]
 		if held == nil {
@@ -83,7 +84,7 @@ func (v *values) hold(b batch) int {
 
 // release undoes hold, and returns the memory that becomes free.
 func (v *values) release(b batch) int {
-	bytes := b.load.bytes
+	bytes := b.bytes
 	for _, kv := range v.large(b) {
 		held := v.held[idOf(kv)]
 		held.refs--

@@ -1,6 +1,8 @@
 package watch
 
 import (
+	"container/list"
+
 	"github.com/netsy-io/netsy/pkg/record"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -28,14 +30,14 @@ type watcher struct {
 
 	// These fields are guarded by Hub.mu. The field state is only changed with Stream.mu held too, so either lock is
 	// enough to read it.
-	state state
-	next  record.Revision // for a lagging watch, the first revision that is not queued yet
-	pos   int             // index in its group, while synced
-	batch batch           // events matched by the current Publish
+	state    state
+	next     record.Revision // for a lagging watch, the first revision that is not queued yet
+	waits    waitsFor
+	borrower *list.Element // its place in workQueue.borrowers
+	pos      int           // index in its group, while synced
+	batch    batch         // events matched by the current Publish
 
 	// Guarded by Stream.mu.
-	pending   load // queued, not sent yet
-	parked    bool // lagging, and waiting for its queue to drain
 	quiet     bool // nothing was sent since the last progress tick
 	notifying bool // a progress notification for this watch is queued
 }
@@ -63,10 +65,11 @@ func (w *watcher) progressState() progressState {
 // batch holds events for one watch: whole revisions, in order.
 type batch struct {
 	events []*mvccpb.Event
-	load   load
+	bytes  int
 	last   record.Revision
 
-	lacking bool // wanted previous values are missing, so the watch must read the history
+	borrowed int  // bytes to repay to the workQueue
+	lacking  bool // wanted previous values are missing, so the watch must read the history
 }
 
 // take adds e to b in the form that w asked for, unless w doesn't want it.
@@ -80,7 +83,7 @@ func (w *watcher) take(b *batch, rev record.Revision, e event) {
 		e = e.withoutPrevious()
 	}
 	b.events = append(b.events, e.full)
-	b.load = b.load.plus(load{1, e.size})
+	b.bytes += e.size + eventOverhead
 	b.last = rev
 }
 
