@@ -33,6 +33,9 @@ var ErrNoCredentials = errors.New("no credentials")
 // ErrNoSpace is the cause of a failed write if the store is full, or its quota is used up.
 var ErrNoSpace = errors.New("no space")
 
+// ErrArchived is the cause of a failed read if the object is in an archive storage class.
+var ErrArchived = errors.New("archived")
+
 // ErrAbandoned is the cause with which a caller cancels a Put because a second Put of the same bytes has succeeded.
 // Metrics don't count such a request as a failure of the store.
 var ErrAbandoned = fmt.Errorf("%w: another request has done the same", context.Canceled)

@@ -94,12 +94,21 @@ type Info struct {
 	Size     int64
 	Version  Version
 	Modified time.Time
+	// Archived is set by List and Get if the object's storage class can't be read without a restore.
+	Archived bool
 }
 
 // Object is an open object. Info.Size is the size of the whole object, even for a range read.
 type Object struct {
 	Info
-	Body io.ReadCloser
+	Body   io.ReadCloser
+	Expiry Expiry // zero unless the provider announces one, which only S3 does
+}
+
+// Expiry is the announcement that a lifecycle rule will delete an object.
+type Expiry struct {
+	At   time.Time
+	Rule string // may be empty
 }
 
 // Page is one page of a listing.

@@ -36,6 +36,12 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	if answer, ok := errors.AsType[*azcore.ResponseError](err); ok {
 		e.Kind, e.Err = kindOf(r, answer.StatusCode, bloberror.Code(answer.ErrorCode)), marked(answer.StatusCode, e.Err)
 		p = report(p, r, answer)
+		switch p.Cause {
+		case provider.Archived:
+			e.Err = fmt.Errorf("%w: %w", objectstore.ErrArchived, e.Err)
+		case provider.WrongCredentials: // not every rejection has a challenge
+			s.tokens.Rejected()
+		}
 	} else if refused, ok := errors.AsType[*azidentity.AuthenticationFailedError](err); ok { // no token, so the request wasn't sent
 		e.Kind = objectstore.ErrUnavailable
 		switch resp := refused.RawResponse; {
@@ -130,6 +136,8 @@ func report(p provider.Report, r request, answer *azcore.ResponseError) provider
 	switch code := bloberror.Code(answer.ErrorCode); {
 	case code == bloberror.ContainerNotFound:
 		p.Cause = provider.NoBucket
+	case code == bloberror.BlobArchived, code == bloberror.BlobBeingRehydrated:
+		p.Cause = provider.Archived
 	case code == bloberror.BlobImmutableDueToPolicy:
 		p.Cause = provider.Retention
 	case answer.StatusCode == http.StatusUnauthorized, code == bloberror.AuthenticationFailed:

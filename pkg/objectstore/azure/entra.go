@@ -43,8 +43,8 @@ func (e *entraID) Do(req *policy.Request) (*http.Response, error) {
 }
 
 // rejected lets the SDK repeat a request once, with a new token.
-func (e *entraID) rejected(_ *policy.Request, _ *http.Response, authorize func(policy.TokenRequestOptions) error) error {
-	e.tokens.Discard()
+func (e *entraID) rejected(req *policy.Request, _ *http.Response, authorize func(policy.TokenRequestOptions) error) error {
+	e.tokens.Replace(req.Raw().Context())
 	return authorize(policy.TokenRequestOptions{})
 }
 
@@ -52,7 +52,7 @@ func (e *entraID) rejected(_ *policy.Request, _ *http.Response, authorize func(p
 func (e *entraID) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azcore.AccessToken, error) {
 	if o.Claims != "" { // continuous access evaluation has revoked the token
 		e.claims.Store(&o.Claims)
-		e.tokens.Discard()
+		e.tokens.Replace(ctx)
 	}
 	return e.tokens.Get(ctx)
 }
@@ -73,3 +73,6 @@ func (e *entraID) fetch(ctx context.Context) (azcore.AccessToken, time.Time, err
 	}
 	return token, token.ExpiresOn, err
 }
+
+// RenewalFailure returns the expiry of the credentials and the last error, if their renewal keeps failing.
+func (s *Store) RenewalFailure() (expires time.Time, err error) { return s.tokens.Failure() }

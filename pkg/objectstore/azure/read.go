@@ -153,7 +153,9 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 		if err != nil {
 			return objectstore.Page{}, objectstore.Errorf(objectstore.ErrUnavailable, "list", prefix, "%s: %w", key, err)
 		}
-		page.Objects = append(page.Objects, infoOf(key, size, item.Properties.ETag, item.Properties.LastModified))
+		info := infoOf(key, size, item.Properties.ETag, item.Properties.LastModified)
+		info.Archived = value(item.Properties.AccessTier) == blob.AccessTierArchive
+		page.Objects = append(page.Objects, info)
 	}
 	return page, nil
 }

@@ -143,3 +143,21 @@ func TestAccessTier(t *testing.T) {
 		}
 	}
 }
+
+func TestArchivedBlob(t *testing.T) {
+	s := storeAt(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get("comp") == "list" {
+			writeListing(w, "", blobXML("p/a", "", "<AccessTier>Archive</AccessTier>"), blobXML("p/b", "", "<AccessTier>Cold</AccessTier>"))
+			return
+		}
+		w.Header().Set("x-ms-error-code", "BlobArchived")
+		w.WriteHeader(http.StatusConflict)
+	})
+	page, err := s.List(t.Context(), "", "", 0)
+	if err != nil || len(page.Objects) != 2 || !page.Objects[0].Archived || page.Objects[1].Archived {
+		t.Errorf("got %+v, %v, want only the first of two archived", page, err)
+	}
+	if _, err := s.Get(t.Context(), "a"); !errors.Is(err, objectstore.ErrArchived) {
+		t.Errorf("got %v, want ErrArchived", err)
+	}
+}

@@ -42,6 +42,9 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 	if ans, ok := answerOf(err); ok {
 		e.Kind, e.Err = kindOf(r, ans), marked(ans, e.Err)
 		p = report(p, r, ans)
+		if p.Cause == provider.WrongCredentials {
+			s.tokens.Rejected()
+		}
 	} else if ae, ok := errors.AsType[*auth.Error](err); ok { // no token, so the request wasn't sent
 		e.Kind = kindOfAuth(ae)
 		p = reportAuth(a, p, ae)

@@ -41,15 +41,25 @@ func usesCertificate(c *auth.Credentials) bool {
 // tokens is an auth.TokenProvider that renews in the background.
 type tokens struct{ *provider.Renewer[*auth.Token] }
 
-func newTokens(source auth.TokenProvider, timeout time.Duration) tokens {
+func newTokens(source auth.TokenProvider, t *transport.Transport) tokens {
+	cached := false // source has a token, which it would return again even after a rejection
 	fetch := func(ctx context.Context) (*auth.Token, time.Time, error) {
+		if cached {
+			if found, err := detect(t); err == nil { // the previous credentials outlast a broken file
+				source, cached = found.TokenProvider, false
+			}
+		}
 		token, err := source.Token(ctx)
 		if err != nil {
 			return nil, time.Time{}, err
 		}
+		cached = true
 		return token, token.Expiry, nil
 	}
-	return tokens{provider.NewRenewer(timeout, fetch)}
+	return tokens{provider.NewRenewer(t.Timeout, fetch)}
 }
 
 func (t tokens) Token(ctx context.Context) (*auth.Token, error) { return t.Get(ctx) }
+
+// RenewalFailure returns the expiry of the credentials and the last error, if their renewal keeps failing.
+func (s *Store) RenewalFailure() (expires time.Time, err error) { return s.tokens.Failure() }

@@ -24,7 +24,7 @@ func (s *Store) connect(ctx context.Context, anonymous bool, options []option.Cl
 	if err != nil {
 		return nil, err
 	}
-	s.tokens = newTokens(found.TokenProvider, s.cfg.Timeout)
+	s.tokens = newTokens(found.TokenProvider, s.transport)
 	client, err = httptransport.NewClient(&httptransport.Options{
 		BaseRoundTripper: s.transport,
 		Credentials:      found,

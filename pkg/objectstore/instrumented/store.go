@@ -49,7 +49,7 @@ func (s *store) opened(start time.Time, o *objectstore.Object, err error) (*obje
 	if err != nil {
 		return nil, err
 	}
-	return &objectstore.Object{Info: o.Info, Body: &countedBody{o.Body, s.m}}, nil
+	return &objectstore.Object{Info: o.Info, Body: &countedBody{o.Body, s.m}, Expiry: o.Expiry}, nil
 }
 
 func (s *store) Put(ctx context.Context, key string, body []byte, cond objectstore.Condition) (objectstore.Version, error) {

@@ -52,6 +52,14 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 		if cause := codes[ans.code].cause; cause == provider.QuotaUsedUp || cause == provider.DiskFull {
 			e.Err = fmt.Errorf("%w: %w", objectstore.ErrNoSpace, e.Err)
 		}
+		switch causeOf(r, ans, s.cfg.Endpoint) {
+		case provider.Archived:
+			e.Err = fmt.Errorf("%w: %w", objectstore.ErrArchived, e.Err)
+		case provider.WrongCredentials, provider.ExpiredCredentials:
+			s.keys.Rejected()
+		case provider.MissingPermission: // AWS revokes sessions with a policy that denies everything
+			s.keys.Denied()
+		}
 	case errors.Is(err, http.ErrSchemeMismatch):
 		e.Kind = objectstore.ErrPermanent
 		fallthrough
@@ -83,7 +91,8 @@ type meaning struct {
 // that a write stored nothing. See https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html and
 // https://docs.aws.amazon.com/AmazonS3/latest/userguide/conditional-writes.html
 var codes = map[string]meaning{
-	"NoSuchBucket": {objectstore.ErrPermanent, provider.NoBucket},
+	"NoSuchBucket":       {objectstore.ErrPermanent, provider.NoBucket},
+	"InvalidObjectState": {objectstore.ErrPermanent, provider.Archived},
 
 	"SlowDown": throttled, "SlowDownRead": throttled, "SlowDownWrite": throttled, "TooManyRequests": throttled, "Throttling": throttled,
 	"ThrottlingException": throttled, "RequestLimitExceeded": throttled, "BandwidthLimitExceeded": throttled,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -46,7 +47,8 @@ func fetchFrom(source aws.CredentialsProvider) provider.Fetch[aws.Credentials] {
 		found, err := source.Retrieve(context.WithValue(ctx, fetchKey{}, ctx))
 		switch {
 		case err != nil && last.HasKeys() && isInstanceRole(source):
-			return last, time.Now().Add(instanceKeyExtension), nil
+			left := max(time.Until(last.Expires), instanceKeyExtension)
+			return last, time.Now().Add(left), fmt.Errorf("%w: %w", provider.ErrExtended, err)
 		case err != nil || !found.CanExpire:
 			return found, time.Time{}, err
 		}
@@ -82,3 +84,20 @@ func metadataEnabled() bool {
 }
 
 func notYetAvailable(err error) error { return fmt.Errorf("%w: %w", objectstore.ErrNoCredentials, err) }
+
+// RenewalFailure returns the expiry of the credentials and the last error, if their renewal keeps failing.
+func (s *Store) RenewalFailure() (expires time.Time, err error) { return s.keys.Failure() }
+
+// acceptances tells a Renewer of the answers that only valid credentials get.
+type acceptances struct {
+	next http.RoundTripper
+	keys *provider.Renewer[aws.Credentials]
+}
+
+func (a acceptances) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := a.next.RoundTrip(r)
+	if err == nil && (resp.StatusCode/100 == 2 || resp.StatusCode == http.StatusNotFound) {
+		a.keys.Accepted()
+	}
+	return resp, err
+}

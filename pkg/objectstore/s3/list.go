@@ -62,6 +62,7 @@ func (s *Store) add(l *listing, o types.Object) {
 	default:
 		l.page.Objects = append(l.page.Objects, objectstore.Info{
 			Key: key, Size: aws.ToInt64(o.Size), Version: objectstore.Version(aws.ToString(o.ETag)), Modified: aws.ToTime(o.LastModified),
+			Archived: isArchive(types.StorageClass(o.StorageClass)),
 		})
 	}
 }

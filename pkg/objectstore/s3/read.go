@@ -79,7 +79,8 @@ func (s *Store) getOnce(ctx context.Context, op, key, rng string) (*objectstore.
 		return nil, errors.Join(objectstore.Errorf(objectstore.ErrPermanent, op, key, "the server ignores ranges"), body.Close())
 	}
 	info := objectstore.Info{Key: key, Size: size, Version: objectstore.Version(aws.ToString(out.ETag)), Modified: aws.ToTime(out.LastModified)}
-	return &objectstore.Object{Info: info, Body: body}, nil
+	info.Archived = isArchive(out.StorageClass) // a restore makes it readable only for some days
+	return &objectstore.Object{Info: info, Body: body, Expiry: parseExpiry(aws.ToString(out.Expiration))}, nil
 }
 
 // totalSize reads the object's size from "bytes 0-9/100".

@@ -119,7 +119,7 @@ func Open(ctx context.Context, cfg Config) (*Store, error) {
 	}
 	client := s3.NewFromConfig(ac, func(o *s3.Options) {
 		o.UsePathStyle = cfg.PathStyle
-		o.APIOptions = append(o.APIOptions, sendThrough(t))
+		o.APIOptions = append(o.APIOptions, sendThrough(acceptances{t, keys}))
 		if cfg.Endpoint != "" {
 			o.BaseEndpoint = &cfg.Endpoint
 		} else {
@@ -215,7 +215,7 @@ func validate(cfg *Config) (prefix string, err error) {
 		return "", errors.New("a KMS key id is given, but encryption isn't kms")
 	case cfg.Timeout < 0:
 		return "", fmt.Errorf("the timeout %v is negative", cfg.Timeout)
-	case types.StorageClass(cfg.Class) == types.StorageClassGlacier, types.StorageClass(cfg.Class) == types.StorageClassDeepArchive:
+	case isArchive(types.StorageClass(cfg.Class)):
 		return "", fmt.Errorf("storage class %s can't be read immediately", cfg.Class)
 	}
 	return objectstore.CleanKeyPrefix(cfg.Prefix)

@@ -37,6 +37,7 @@ const (
 	NoCredentials // the service that issues them fails
 	NoNameServer
 	CertificateTime
+	Archived
 )
 
 // Report holds the information needed to describe a failed request.
@@ -84,6 +85,8 @@ func (r Report) String() string {
 		return fmt.Sprintf("the object storage server%s has no space left: free some", at)
 	case Retention:
 		return fmt.Sprintf("bucket %q has a retention policy or a hold, under which %s can't be replaced or deleted: remove it, or use a bucket without", r.Bucket, r.Object)
+	case Archived:
+		return fmt.Sprintf("%s is in an archive storage class and can't be read: restore it, and remove the lifecycle rule that archives objects", r.Object)
 	case WrongRegion:
 		if r.Region != "" {
 			return fmt.Sprintf("bucket %q is in region %s: set storage.region to it", r.Bucket, r.Region)

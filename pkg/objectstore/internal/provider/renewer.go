@@ -3,6 +3,7 @@ package provider
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -18,7 +19,18 @@ const (
 	firstPatience = 3
 	// expiryMargin keeps credentials from expiring on their way to the bucket.
 	expiryMargin = 5 * time.Second
+	// refetchEvery is the longest pause after a failed fetch, and the shortest between the fetches
+	// that rejections cause.
+	refetchEvery = 30 * time.Second
+	// deniedFor is how long all requests must be denied before the credentials count as rejected.
+	deniedFor = 2 * time.Second
+	// reportedFailures is how many fetches in a row must fail before Failure reports it.
+	reportedFailures = 3
 )
+
+// ErrExtended marks the error of a Fetch whose other results are valid: it has failed, and returns
+// the previous credentials with more time.
+var ErrExtended = errors.New("keeping the previous credentials")
 
 // Fetch gets credentials from an SDK. expires is zero if they last for ever. It must return soon
 // after ctx is done.
@@ -37,6 +49,11 @@ type Renewer[T any] struct {
 	held    *renewal[T] // the last successful one, or nil
 	running *renewal[T] // nil if there is none
 	renewAt time.Time
+
+	failures    int       // failed fetches in a row
+	failure     error     // of the last fetch
+	rejectedAt  time.Time // when a rejection last started a fetch
+	deniedSince time.Time // zero if a request was accepted after the last denial
 }
 
 // renewal is one call of a Fetch.
@@ -112,6 +129,7 @@ func (r *Renewer[T]) run(n *renewal[T]) {
 	ctx, cancel := context.WithTimeoutCause(r.ctx, fetchTimeout, noAnswer(fetchTimeout))
 	defer cancel()
 	n.credentials, n.expires, n.err = r.fetch(ctx)
+	extended := errors.Is(n.err, ErrExtended)
 	if n.err != nil && ctx.Err() != nil {
 		n.err = context.Cause(ctx)
 	}
@@ -123,20 +141,99 @@ func (r *Renewer[T]) run(n *renewal[T]) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.running = nil
-	if n.err == nil {
+	r.failure = n.err
+	if n.err == nil || extended {
+		n.err = nil
 		r.held = n
 	}
 	// This also repeats a fetch that failed, or that got the old credentials from a cache.
 	if r.held != nil {
 		r.renewAt = now.Add(r.held.expires.Sub(now) / 2)
 	}
+	if r.failure == nil {
+		r.failures = 0
+		return
+	}
+	r.failures++
+	if soon := now.Add(refetchEvery); soon.Before(r.renewAt) {
+		r.renewAt = soon
+	}
 }
 
-// Discard forgets the credentials, because the bucket has rejected them.
-func (r *Renewer[T]) Discard() {
+// Failure returns the expiry of the credentials and the last error, if their renewal keeps failing.
+// r may be nil.
+func (r *Renewer[T]) Failure() (expires time.Time, err error) {
+	if r == nil {
+		return time.Time{}, nil
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.held = nil
+	if r.held == nil || r.failure == nil {
+		return time.Time{}, nil
+	}
+	if !time.Now().Before(r.renewAt) { // otherwise the result would never change while the store is idle
+		r.start()
+	}
+	if r.failures < reportedFailures {
+		return time.Time{}, nil
+	}
+	return r.held.expires, r.failure
+}
+
+// Rejected starts a fetch, because the bucket has rejected the credentials. They stay in use until
+// others arrive, since the bucket may be at fault. r may be nil.
+func (r *Renewer[T]) Rejected() {
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.rejectedLocked()
+}
+
+func (r *Renewer[T]) rejectedLocked() {
+	renewable := r.held != nil && !r.held.expires.IsZero()
+	retried := r.running != nil || r.failure != nil
+	if renewable && !retried && time.Since(r.rejectedAt) >= refetchEvery {
+		r.rejectedAt = time.Now()
+		r.start()
+	}
+}
+
+// Replace is like Rejected, but waits for the fetch, up to the store's timeout.
+func (r *Renewer[T]) Replace(ctx context.Context) {
+	r.mu.Lock()
+	r.rejectedLocked()
+	running := r.running
+	r.mu.Unlock()
+	if running == nil {
+		return
+	}
+	select {
+	case <-running.done:
+	case <-ctx.Done():
+	case <-time.After(r.timeout):
+	}
+}
+
+// Denied notes an answer that means either a revoked session or a missing permission. Access
+// policies deny some requests on purpose, so it is a rejection only if none is Accepted for a while.
+func (r *Renewer[T]) Denied() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.deniedSince.IsZero() {
+		r.deniedSince = time.Now()
+	}
+	if time.Since(r.deniedSince) >= deniedFor {
+		r.rejectedLocked()
+	}
+}
+
+// Accepted notes an answer which shows that the credentials work.
+func (r *Renewer[T]) Accepted() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.deniedSince = time.Time{}
 }
 
 // Close ends a running fetch. It does nothing if r is nil.

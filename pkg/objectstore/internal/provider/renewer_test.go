@@ -87,3 +87,48 @@ func TestMissingCredentialsAreReported(t *testing.T) {
 		}
 	})
 }
+
+func TestFailingRenewalsAreReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, _ := issuer(t, 0, fails, fails, fails, 0)
+		held, _ := r.Get(t.Context())
+		time.Sleep(30 * time.Minute)
+		_, _ = r.Get(t.Context()) // the last request
+		for i, want := range []bool{false, false, true, false} {
+			time.Sleep(refetchEvery)
+			expires, err := r.Failure()
+			if (err != nil) != want || want && !expires.Equal(held.Add(-expiryMargin)) {
+				t.Errorf("after renewal %d: got %v, %v, want a report: %t", i+1, expires, err, want)
+			}
+		}
+	})
+}
+
+func TestRejectionsFetchAtABoundedRate(t *testing.T) {
+	type renewer = Renewer[time.Time]
+	for name, c := range map[string]struct {
+		answer func(*renewer)
+		takes  time.Duration
+		want   int32 // fetches in five minutes
+	}{
+		"rejected":                       {(*renewer).Rejected, 0, 11},
+		"rejected, and the issuer fails": {(*renewer).Rejected, fails, 11},
+		"everything denied":              {(*renewer).Denied, 0, 11},
+		"some denied on purpose":         {func(r *renewer) { r.Accepted(); r.Denied(); r.Denied() }, 0, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r, fetches := issuer(t, 0, c.takes)
+			for range 300 {
+				if _, err := r.Get(t.Context()); err != nil {
+					t.Fatalf("%s: %v, want the old credentials", name, err)
+				}
+				synctest.Wait()
+				c.answer(r)
+				time.Sleep(time.Second)
+			}
+			if got := fetches.Load(); got != c.want {
+				t.Errorf("%s: %d fetches, want %d", name, got, c.want)
+			}
+		})
+	}
+}

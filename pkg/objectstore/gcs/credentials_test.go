@@ -1,0 +1,46 @@
+package gcs
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+func TestRejectedTokenIsReplaced(t *testing.T) {
+	var issued atomic.Int32
+	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"access_token": "%d", "expires_in": 3600}`, issued.Add(1))
+	}))
+	defer issuer.Close()
+	file := filepath.Join(t.TempDir(), "credentials.json")
+	account := fmt.Appendf(nil, `{"type": "external_account", "audience": "a", "subject_token_type": "t",
+		"token_url": %q, "credential_source": {"file": %q}}`, issuer.URL, file)
+	if err := os.WriteFile(file, account, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", file)
+	s := open(t, func(w http.ResponseWriter, _ *http.Request) { refuse(w, 401, "authError", "Invalid Credentials") })
+	found, err := detect(s.transport)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.tokens = newTokens(found.TokenProvider, s.transport) // a store on plain HTTP has none
+	defer s.Close()
+	for range 200 {
+		token, err := s.tokens.Token(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if token.Value == "2" {
+			return
+		}
+		_, _ = s.Stat(t.Context(), "k")
+		time.Sleep(20 * time.Millisecond)
+	}
+	t.Errorf("%d tokens were fetched, want the second in use", issued.Load())
+}
