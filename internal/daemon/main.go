@@ -113,7 +113,14 @@ func (p Program) app(begins func()) *cli.App {
 				return strayArgument(p.Settings, c.Args().First())
 			}
 			begins()
-			moved := chooseDefaultPorts(p.Settings, c, portTaken)
+			var claims portClaims
+			defer claims.release()
+			taken := claims.taken
+			onlyChecks := c.Bool("validate") || c.Bool("check")
+			if onlyChecks {
+				taken = portTaken
+			}
+			moved := chooseDefaultPorts(p.Settings, c, taken)
 			proc, err := config.FromFlags(p.Settings, c)
 			proc.Warnings = append(proc.Warnings, moved...)
 			for flag, with := range map[string]*bool{"with-elector": &proc.WithElector, "with-compactor": &proc.WithCompactor} {
@@ -121,7 +128,7 @@ func (p Program) app(begins func()) *cli.App {
 					*with = c.Bool(flag)
 				}
 			}
-			if c.Bool("validate") || c.Bool("check") {
+			if onlyChecks {
 				return p.validate(c, proc, err)
 			}
 			if err == nil {

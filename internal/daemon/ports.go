@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"runtime"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -73,4 +74,32 @@ func portTaken(port int) bool {
 		_ = l.Close() // nothing was sent
 	}
 	return errors.Is(err, syscall.EADDRINUSE)
+}
+
+// portClaims keeps other programs of Netsy from choosing a port that this one has chosen, but opens
+// only once the bucket answers. A claim is an abstract Unix socket: like a port, it belongs to the
+// network namespace, and ends with its process. Only Linux has them.
+type portClaims []net.Listener
+
+// taken reports whether a port is in use or claimed. Otherwise it claims it.
+func (p *portClaims) taken(port int) bool {
+	if runtime.GOOS != "linux" {
+		return portTaken(port)
+	}
+	claim, err := net.Listen("unix", fmt.Sprint("@netsy-port-", port))
+	if err != nil {
+		return errors.Is(err, syscall.EADDRINUSE) || portTaken(port)
+	}
+	if portTaken(port) {
+		_ = claim.Close() // nothing was sent
+		return true
+	}
+	*p = append(*p, claim)
+	return false
+}
+
+func (p *portClaims) release() {
+	for _, claim := range *p {
+		_ = claim.Close() // nothing was sent
+	}
 }
