@@ -2,12 +2,14 @@ package primary
 
 import (
 	"math"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/internal/kv/quota"
@@ -165,8 +167,10 @@ func (t *tenantMetrics) Collect(to chan<- prometheus.Metric) {
 	}
 	for _, u := range *all {
 		if u.Quota.Bytes > 0 {
-			to <- prometheus.MustNewConstMetric(tenantInUse, prometheus.GaugeValue, float64(u.InUse), u.Role)
-			to <- prometheus.MustNewConstMetric(tenantQuota, prometheus.GaugeValue, float64(u.Quota.Bytes), u.Role)
+			// Backslashes are doubled, because two roles with one label would fail the whole scrape.
+			role := text.Printable(strings.ReplaceAll(u.Role, `\`, `\\`))
+			to <- prometheus.MustNewConstMetric(tenantInUse, prometheus.GaugeValue, float64(u.InUse), role)
+			to <- prometheus.MustNewConstMetric(tenantQuota, prometheus.GaugeValue, float64(u.Quota.Bytes), role)
 		}
 	}
 }
