@@ -20,12 +20,24 @@ const (
 	maxRemembered  = 1024
 )
 
-// A credential is the latest certificate that a client has shown. Its older connections don't
-// matter, because it would reconnect with this one.
+// shown identifies a certificate of a client. Two processes on one machine may share a name.
+type shown struct {
+	Client
+	expires int64
+}
+
+// A credential is the use of one certificate.
 type credential struct {
 	expires, due time.Time
 	connections  int
 	left         time.Time // when a connection last closed
+	renewed      bool      // a later certificate has appeared, and this one hasn't been shown since
+}
+
+// replaced reports whether the client would presumably reconnect with a later certificate. Once
+// this one has expired, that guess is too risky for a connection that is still open.
+func (c credential) replaced(now time.Time) bool {
+	return c.renewed && (c.connections == 0 || now.Before(c.expires))
 }
 
 // Authenticated implements connection.Observer.
@@ -43,21 +55,34 @@ func (c *conn) Authenticated(chain []*x509.Certificate) {
 	if c.closed {
 		return
 	}
-	c.client = Client{Name: cmp.Or(chain[0].Subject.CommonName, "(no common name)"), Address: host}
-	known := clients.credentials[c.client]
-	known.connections++
-	if first.NotAfter.After(known.expires) {
-		known.expires = first.NotAfter
-		known.due = first.NotAfter.Add(-min(first.NotAfter.Sub(first.NotBefore)/4, dueWithin))
+	client := Client{Name: cmp.Or(chain[0].Subject.CommonName, "(no common name)"), Address: host}
+	c.client = shown{client, first.NotAfter.Unix()}
+	known, seen := clients.credentials[c.client]
+	if !seen {
+		clients.markRenewed(c.client)
 	}
+	known.connections++
+	known.renewed = false
+	known.expires = first.NotAfter
+	known.due = first.NotAfter.Add(-min(first.NotAfter.Sub(first.NotBefore)/4, dueWithin))
 	if clients.credentials == nil {
-		clients.credentials = map[Client]credential{}
+		clients.credentials = map[shown]credential{}
 	}
 	clients.credentials[c.client] = known
 }
 
+// markRenewed marks a client's earlier certificates. The caller must hold c.mu.
+func (c *Clients) markRenewed(by shown) {
+	for old, known := range c.credentials {
+		if old.Client == by.Client && old.expires < by.expires {
+			known.renewed = true
+			c.credentials[old] = known
+		}
+	}
+}
+
 // disconnected records the end of a client's connection. The caller must hold c.mu.
-func (c *Clients) disconnected(client Client) {
+func (c *Clients) disconnected(client shown) {
 	known, ok := c.credentials[client]
 	if !ok {
 		return
@@ -73,12 +98,15 @@ func (c *Clients) disconnected(client Client) {
 // reportCertificates adds the clients' certificates to r. The caller must hold c.mu.
 func (c *Clients) reportCertificates(r *pb.Clients) {
 	now := time.Now()
-	maps.DeleteFunc(c.credentials, func(_ Client, known credential) bool {
+	maps.DeleteFunc(c.credentials, func(_ shown, known credential) bool {
 		dueSinceItLeft := known.left.Before(known.due) && now.After(known.due)
 		return known.connections == 0 && (dueSinceItLeft || now.Sub(known.left) > rememberClient)
 	})
 	var first credential
 	for client, known := range c.credentials {
+		if known.replaced(now) {
+			continue
+		}
 		due := now.After(known.due)
 		if due {
 			r.DueCertificates++

@@ -39,7 +39,7 @@ type Clients struct {
 	slots       [slotCount]slot
 	newest      int // index of the newest slot
 	lastRefusal string
-	credentials map[Client]credential
+	credentials map[shown]credential
 }
 
 type slot struct {
@@ -181,7 +181,7 @@ type conn struct {
 
 	// Guarded by Clients.mu.
 	closed bool
-	client Client // zero without a certificate
+	client shown // zero without a certificate
 }
 
 var _ connection.Observer = (*conn)(nil)

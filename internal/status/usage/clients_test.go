@@ -63,7 +63,7 @@ func TestClientCertificatesAndFullListener(t *testing.T) {
 		want("a job that ended in time", 0, "")
 		daily := connect("daily", 0, day)
 		want("a new, short certificate", 0, "daily")
-		connect("k3s", 340*day, 25*day)
+		old := connect("k3s", 340*day, 25*day)
 		want("an old one", 1, "k3s")
 		connect("k3s", 0, 365*day)
 		want("renewed", 0, "daily")
@@ -76,5 +76,11 @@ func TestClientCertificatesAndFullListener(t *testing.T) {
 		if strings.Count(log.String(), "listener_full") != 1 {
 			t.Errorf("logged %q, want one listener_full", log.String())
 		}
+		time.Sleep(25 * day)
+		want("expired and connected, beside a renewed one", 1, "k3s")
+		old.Close()
+		want("restarted", 0, "k3s")
+		connect("k3s", 340*day, 25*day)
+		want("an old one that is shown after the renewed one", 1, "k3s")
 	})
 }
