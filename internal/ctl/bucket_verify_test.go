@@ -235,3 +235,18 @@ func TestSnapshotCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestUnusableTempDirIsNamed(t *testing.T) {
+	k, out := keep(t), t.TempDir()
+	t.Setenv("TMPDIR", filepath.Join(out, "missing"))
+	for _, line := range []string{
+		"backup --into OUT/copy", "restore --at now --into OUT/new", "export etcd --out OUT/db",
+		"export keys --prefix / --out OUT/keys", "pin add p", "bucket snapshot create",
+	} {
+		args := append(strings.Fields(strings.ReplaceAll(line, "OUT", out)), "--config", k.config)
+		if _, err := run(t, args...); strings.Count(fmt.Sprint(err), "--temp-dir") != 1 {
+			t.Errorf("%s: got %v, want --temp-dir named once", line, err)
+		}
+	}
+	mustRun(t, "bucket", "verify", "--config", k.config, "--temp-dir", os.TempDir())
+}

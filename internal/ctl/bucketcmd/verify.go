@@ -35,6 +35,7 @@ Exit status: 0 no errors (warnings are possible), 1 errors or no data at all, 2 
 		Shared: command.Cluster | command.Dir | command.Output,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "recent", Usage: "check only what the cluster needs to run: the two newest snapshots, and the log from the older one on"},
+			&cli.StringFlag{Name: "temp-dir", Usage: "directory for a cache of up to 1 GiB, used only if the log must be read again (default: the system's)"},
 		},
 		IsCheck: true,
 		Run:     command.InBucket(runVerify),
@@ -44,7 +45,7 @@ Exit status: 0 no errors (warnings are possible), 1 errors or no data at all, 2 
 func runVerify(c *command.Call, b *command.Bucket) (command.Result, error) {
 	past.WarnIfUnproven(c, b.Store)
 	c.Progress.Step("reading %s", b.Store)
-	spool := replay.NewSpool(b.Store, "") // damage makes it start over
+	spool := replay.NewDormantSpool(b.Store, c.TempDir()) // damage makes it start over
 	defer spool.Discard()
 	r, err := verify.Run(c.Context, verify.Options{
 		Store:     spool,

@@ -1,7 +1,13 @@
 package command
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/flags"
@@ -45,4 +51,17 @@ func Problems(subject string, n int) error {
 		return nil
 	}
 	return fmt.Errorf("%s: %s", subject, text.Plural(n, "problem"))
+}
+
+// tempNames matches the names of all temporary files and directories that commands make.
+var tempNames = regexp.MustCompile(`^(netsy-(scratch|draft|salvage)|etcd-snapshot)-\d`)
+
+// isOfTempFile reports whether err is about a temporary file in dir, which is empty for the system's.
+func isOfTempFile(err error, dir string) bool {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	if !ok {
+		return false
+	}
+	name, err := filepath.Rel(cmp.Or(dir, os.TempDir()), failed.Path)
+	return err == nil && (name == "." || tempNames.MatchString(name))
 }

@@ -89,6 +89,10 @@ func (s *Spec) action(line *cli.Context) error {
 		return err
 	}
 	result, err := s.Run(c)
+	hasTempDir := slices.ContainsFunc(line.Command.Flags, func(f cli.Flag) bool { return f.Names()[0] == "temp-dir" })
+	if hasTempDir && isOfTempFile(err, c.TempDir()) {
+		err = fmt.Errorf("%w; name a writable directory with enough room as --temp-dir", err)
+	}
 	printed := result != nil
 	if printed {
 		printErr := c.Print(result)

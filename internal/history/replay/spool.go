@@ -2,6 +2,7 @@ package replay
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -31,9 +32,11 @@ type Spool struct {
 	file *os.File // nil if it could not be made
 	room int64
 
-	mu   sync.Mutex
-	size int64
-	kept map[string]spooled
+	mu      sync.Mutex
+	size    int64
+	kept    map[string]spooled
+	dormant bool   // nothing is kept until first is downloaded again
+	first   string // the first chunk that was downloaded
 }
 
 type spooled struct {
@@ -50,6 +53,14 @@ func NewSpool(st objectstore.Store, dir string) *Spool {
 		free := int64(disk.Bavail) * int64(disk.Bsize)
 		s.room = min(maxSpool, free/8) // the command's own files need the rest
 	}
+	return s
+}
+
+// NewDormantSpool is like NewSpool, for a command that usually reads the history only once. It keeps
+// nothing until the reader starts over.
+func NewDormantSpool(st objectstore.Store, dir string) *Spool {
+	s := NewSpool(st, dir)
+	s.dormant = true
 	return s
 }
 
@@ -81,7 +92,7 @@ func (s *Spool) Get(ctx context.Context, key string) (*objectstore.Object, error
 	if err != nil || !strings.HasPrefix(key, objectlog.ChunkPrefix) {
 		return o, err
 	}
-	offset, ok := s.reserve(o.Size)
+	offset, ok := s.reserve(key, o.Size)
 	if !ok {
 		return o, nil
 	}
@@ -96,9 +107,14 @@ func (s *Spool) Get(ctx context.Context, key string) (*objectstore.Object, error
 	return objectOf(o.Info, body), nil
 }
 
-func (s *Spool) reserve(size int64) (offset int64, ok bool) {
+func (s *Spool) reserve(key string, size int64) (offset int64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.dormant && key != s.first {
+		s.first = cmp.Or(s.first, key)
+		return 0, false
+	}
+	s.dormant = false
 	room := s.room
 	if size > smallChunk {
 		room -= room / 4

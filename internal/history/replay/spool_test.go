@@ -9,6 +9,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
@@ -40,6 +41,21 @@ func TestSpool(t *testing.T) {
 		s.Discard()
 		if gets != c.gets {
 			t.Errorf("%s: %d downloads, want %d", name, gets, c.gets)
+		}
+	}
+}
+
+func TestDormantSpoolWaitsForASecondPass(t *testing.T) {
+	b := buckettest.Long(t)
+	s := NewDormantSpool(b.Store, t.TempDir())
+	defer s.Discard()
+	for pass, want := range []bool{false, true} {
+		err := objectstore.ListAll(t.Context(), s, objectlog.ChunkPrefix, "", func(o objectstore.Info) error {
+			_, _, err := objectstore.ReadAll(t.Context(), s, o.Key, o.Size)
+			return err
+		})
+		if err != nil || (s.size > 0) != want {
+			t.Errorf("pass %d: %d bytes are kept (%v), want any: %t", pass+1, s.size, err, want)
 		}
 	}
 }

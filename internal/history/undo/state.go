@@ -105,7 +105,7 @@ func containerKeys(k kube.Key) (keys []string) {
 func newState(from origin, sel query.Selection, dir string) (*State, error) {
 	f, err := fsutil.Scratch(dir)
 	if err != nil {
-		return nil, fmt.Errorf("making a temporary file (use --temp-dir for another directory): %w", err)
+		return nil, fmt.Errorf("making a temporary file: %w", err)
 	}
 	return &State{origin: from, sel: sel, keys: map[string]*oldKey{}, file: f, buf: bufio.NewWriterSize(f, 1<<20)}, nil
 }
@@ -185,7 +185,7 @@ func (s *State) spool(r *record.Record) (spooled, error) {
 
 func spoolError(err error) error {
 	if err != nil {
-		return fmt.Errorf("the temporary file (use --temp-dir for another directory): %w", err)
+		return fmt.Errorf("the temporary file: %w", err)
 	}
 	return nil
 }
