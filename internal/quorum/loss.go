@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -40,5 +41,14 @@ func GiveUp(c *registry.Cluster, missing []registry.NodeRef, healthy []Copy, end
 	}
 	survivors, held := Survivors(c.Durability, healthy, end)
 	c.AcceptLoss(lost, survivors, held, now)
+	var others []string
+	for _, n := range missing {
+		if n != lost {
+			others = append(others, n.NodeID)
+		}
+	}
+	if len(others) > 0 { // the loss of a lone node isn't in c.Loss yet
+		c.Loss.Others = strings.Join(others, " ")
+	}
 	return lost, held
 }

@@ -31,7 +31,7 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	if err != nil {
 		return nil, err
 	}
-	second = d.usage.Wrap(second, usage.Second)
+	second = d.usage.Wrap(d.hazards.Wrap(second, usage.Second), usage.Second)
 	log := d.log.Named("backup")
 	rules := d.compactorOptions(dir)
 	rules.Store, rules.Logger = keyring.WithKeysOf(d.store, second), log
@@ -51,6 +51,7 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	return backup.New(backup.Options{
 		Source: d.store, Copy: second, ClusterID: d.Cluster.ClusterID, Report: report, Dir: dir, Logger: log, Metrics: metrics,
 		Tidy: compactor.New(rules).Tidy, Retention: (&retention{d: d}).ofCopy, Name: name, Every: every,
+		Hazards: d.hazards.Check,
 	}), nil
 }
 

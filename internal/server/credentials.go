@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
@@ -154,6 +155,14 @@ func (s *reloadingStore) List(ctx context.Context, prefix, startAfter string, li
 
 func (s *reloadingStore) Stat(ctx context.Context, key string) (objectstore.Info, error) {
 	return do(ctx, s, func(st objectstore.Store) (objectstore.Info, error) { return st.Stat(ctx, key) })
+}
+
+// RenewalFailure implements hazard.Renewing.
+func (s *reloadingStore) RenewalFailure() (expires time.Time, err error) {
+	if r, ok := s.state.Load().store.(hazard.Renewing); ok {
+		return r.RenewalFailure()
+	}
+	return time.Time{}, nil
 }
 
 func (s *reloadingStore) String() string {

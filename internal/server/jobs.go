@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/metric"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/settings"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -32,6 +34,9 @@ var (
 	jobAge = prometheus.NewDesc("netsy_job_age_seconds",
 		"Age of the compactor's last reported pass, or of the oldest chunk that the copy lacks.",
 		[]string{"task"}, nil)
+	jobHazard = prometheus.NewDesc("netsy_job_hazard",
+		"Like netsy_objectstore_hazard, as a copier in another process has reported it.",
+		[]string{"bucket", "kind"}, nil)
 )
 
 // jobMetrics lets the Primary export what the bucket records about compactors and copiers, because
@@ -107,6 +112,10 @@ func (j *jobMetrics) update(doc *policy.Document, epoch record.Epoch) {
 			seen.add(jobAge, j.copy.LagSeconds, "copy")
 		}
 	}
+	for _, c := range hazard.Classes {
+		reported := j.copy != nil && j.copyEpoch == epoch && slices.ContainsFunc(j.copy.Hazards, c.Has)
+		seen.add(jobHazard, metric.Bool(reported), c.Bucket, string(c.Kind))
+	}
 	j.exported.seen.Store(seen)
 }
 
@@ -123,6 +132,7 @@ func (s *jobsSeen) add(desc *prometheus.Desc, value float64, labels ...string) {
 func (j *jobCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- jobState
 	to <- jobAge
+	to <- jobHazard
 }
 
 func (j *jobCollector) Collect(to chan<- prometheus.Metric) {

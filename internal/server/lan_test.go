@@ -69,6 +69,7 @@ type command struct {
 	name, dir, key string
 	ca             string // empty for trust through the bucket
 	store          objectstore.Store
+	second         objectstore.Store // the second bucket, or nil
 	file           map[string]string // the settings in its cluster file; nil without one
 	compacts       bool              // a node with a compactor
 }
@@ -109,6 +110,9 @@ func (h *host) options() Options {
 		h.lan.must(p.Cluster.Set(path, value))
 	}
 	o := silent(p)
+	if h.second != nil {
+		p.Cluster.Backup.Bucket, o.SecondStore = "s3://second", h.second
+	}
 	o.Store, o.Network = h.store, func(*identity.Source) Network { return h }
 	if h.program() == config.NodeProgram {
 		p.DataDir = h.dir

@@ -21,6 +21,7 @@ import (
 	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
@@ -42,6 +43,7 @@ type process struct {
 	log      hclog.Logger
 	metrics  *prometheus.Registry
 	usage    *usage.Meter
+	hazards  *hazard.Monitor
 	store    objectstore.Store
 	source   *identity.Source
 	member   *trust.Member // nil if the cluster has a CA
@@ -112,8 +114,11 @@ func newStoreProcess(ctx context.Context, o Options) (*process, error) {
 	measures := instrumented.NewMetrics(d.metrics)
 	measures.Log = log.Named("objectstore")
 	d.usage = usage.NewMeter(d.metrics)
+	d.hazards = hazard.NewMonitor(measures.Log, d.metrics)
+	st = d.hazards.Wrap(st, usage.First)
 	d.store, d.reach = instrumented.Wrap(d.usage.Wrap(st, usage.First), measures), &measures.Reach
 	d.logStart()
+	d.warnOfSharedDirectory()
 	return d, nil
 }
 

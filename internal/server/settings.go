@@ -102,10 +102,12 @@ func (d *process) follow(r policy.Record) {
 // syncSettings reports this process, lets the cluster files take effect, and follows the result.
 // The optional function makes further changes first.
 func (d *process) syncSettings(ctx context.Context, also func(*policy.Document)) (*policy.Document, error) {
+	hazards := d.hazards.Check(ctx)
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	f := &d.follower
 	defer f.lock()()
+	f.self.Hazards = hazards
 	if f.self.Role != policy.Node && time.Since(f.self.Seen) >= settings.ReportEvery {
 		f.self.Seen = time.Now().UTC()
 	}

@@ -321,7 +321,7 @@ func (g *group) replicas() []*machine {
 
 // leader returns the machine whose elector holds the lock, or nil.
 func (g *group) leader() *machine {
-	holder, _, _ := leaderlock.ReadVersion(g.ctx, g.bucket.view(), elector.LockKey, clusterID)
+	holder, _ := leaderlock.Read(g.ctx, g.bucket.view(), elector.LockKey, clusterID)
 	for _, m := range g.machines() {
 		if holder.Address != "" && m.name == host(holder.Address) {
 			return m

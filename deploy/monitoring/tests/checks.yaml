@@ -44,3 +44,43 @@ tests:
               summary: 'The Netsy bucket is not being checked'
               description: 'Netsy prod (storage/prod-netsy): bucket checks keep failing, so damage may go undetected. See the bucket_check_failed event for the cause.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybucketunchecked'
+  - name: 'A lifecycle rule endangers the objects of Netsy'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_objectstore_hazard{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", bucket="first", kind="expiry"}', values: '0x20 1x30'}
+      - {series: 'netsy_job_hazard{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", bucket="second", kind="expiry"}', values: '0x20 1x30'}
+    alert_rule_test:
+      - {eval_time: 22m, alertname: NetsyLifecycleRule, exp_alerts: []}
+      - eval_time: 40m
+        alertname: NetsyLifecycleRule
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, bucket: first, severity: warning}
+            exp_annotations:
+              summary: 'A lifecycle rule endangers the objects of Netsy'
+              description: 'Netsy prod (storage/prod-netsy): needed objects of the first bucket will be deleted, or are archived. Run netsyctl status.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylifecyclerule'
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, bucket: second, severity: warning}
+            exp_annotations:
+              summary: 'A lifecycle rule endangers the objects of Netsy'
+              description: 'Netsy prod (storage/prod-netsy): needed objects of the second bucket will be deleted, or are archived. Run netsyctl status.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylifecyclerule'
+  - name: 'Netsy cannot renew its credentials'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_objectstore_hazard{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", bucket="first", kind="credentials"}', values: '0x20 1x30'}
+      - {series: 'netsy_job_hazard{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1", bucket="second", kind="credentials"}', values: '0x20 1x30'}
+    alert_rule_test:
+      - {eval_time: 22m, alertname: NetsyCredentialsNotRenewed, exp_alerts: []}
+      - eval_time: 40m
+        alertname: NetsyCredentialsNotRenewed
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, bucket: first, severity: warning}
+            exp_annotations:
+              summary: 'Netsy cannot renew its credentials'
+              description: 'Netsy prod (storage/prod-netsy): requests to the first bucket will fail when the credentials expire. Run netsyctl status for the process, the cause and the time left.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycredentialsnotrenewed'
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, bucket: second, severity: warning}
+            exp_annotations:
+              summary: 'Netsy cannot renew its credentials'
+              description: 'Netsy prod (storage/prod-netsy): requests to the second bucket will fail when the credentials expire. Run netsyctl status for the process, the cause and the time left.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycredentialsnotrenewed'

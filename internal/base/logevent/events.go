@@ -380,6 +380,10 @@ const (
 	// CredentialsUnusable: The bucket's credential files changed and are unusable, so the previous credentials remain
 	// in use.
 	CredentialsUnusable = "credentials_unusable"
+	// HazardFound: A lifecycle rule will delete needed objects or has archived them, or credentials can't be renewed.
+	HazardFound = "hazard_found"
+	// HazardEnded: What hazard_found reported no longer applies.
+	HazardEnded = "hazard_ended"
 	// StorageAwaited: A starting process is waiting for object storage, which is slow or failing; see error for a
 	// failure.
 	StorageAwaited = "storage_awaited"
@@ -414,10 +418,12 @@ const (
 const (
 	// BackupStarted: This process keeps a copy in a second bucket.
 	BackupStarted = "backup_started"
-	// BackupFailed: Copying failed and will be retried. The copy remains intact.
+	// BackupFailed: Copying failed and will be retried.
 	BackupFailed = "backup_failed"
 	// BackupResumed: Copying works again.
 	BackupResumed = "backup_resumed"
+	// BackupMarkerRestored: Something has deleted the copy's marker, and the copier has written it again.
+	BackupMarkerRestored = "backup_marker_restored"
 	// BackupSkipped: The log can't be followed from the end of the copy, so copying resumes from a snapshot.
 	BackupSkipped = "backup_skipped"
 	// BackupDamaged: An object of the source is damaged, and is not copied.

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -43,6 +44,8 @@ type Options struct {
 	Tidy func(context.Context) error
 	// Retention returns the rules that Tidy applies. If it is nil, each new snapshot is sent.
 	Retention func(context.Context) Retention
+	// Hazards returns what the process knows of either bucket, for the report. It may be nil.
+	Hazards func(context.Context) []hazard.Hazard
 	// Name identifies the process in the report. Copiers that report under different names take turns
 	// in Run. It is empty for Pass.
 	Name string
@@ -100,6 +103,9 @@ func New(o Options) *Copier {
 	}
 	if o.Progress == nil {
 		o.Progress = func(string, int64, int64) {}
+	}
+	if o.Hazards == nil {
+		o.Hazards = func(context.Context) []hazard.Hazard { return nil }
 	}
 	o.Copy = keyring.WithKeysOf(o.Source, o.Copy)
 	return &Copier{o: o, registry: registry.New(o.Source, o.ClusterID), damaged: map[string]objectstore.Version{}}

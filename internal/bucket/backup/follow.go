@@ -32,6 +32,7 @@ const fewChunks = 4
 // follow extends the copy to the current end of the source's log. It reports whether that log ends in the fence of a
 // move.
 func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
+	c.settingsSeq.Store(0) // a lifecycle rule may have deleted them
 	s, err := c.begin(ctx)
 	if err != nil {
 		return false, err
@@ -44,10 +45,11 @@ func (c *Copier) follow(ctx context.Context) (fenced bool, err error) {
 		return false, err
 	}
 	c.setEnd(end)
-	if end.Revision == 0 {
-		err = s.guard(ctx)
-	} else {
+	if end.Revision > 0 {
 		err = s.checkEnd(ctx, end)
+	}
+	if err == nil {
+		err = s.guard(ctx)
 	}
 	for err == nil { // the loop terminates, because each iteration starts from a newer snapshot
 		began := time.Now()

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -104,7 +106,7 @@ func (c *Copier) cluster(ctx context.Context) (cluster registry.Cluster, err err
 	return cluster, err
 }
 
-// claim writes the marker to an empty destination, and returns the stored marker.
+// claim writes the marker to a destination that is empty or has lost it, and returns the stored marker.
 func (c *Copier) claim(ctx context.Context, cluster *registry.Cluster) (*Marker, error) {
 	var page objectstore.Page
 	err := retry.Request(ctx, func() (err error) {
@@ -114,18 +116,33 @@ func (c *Copier) claim(ctx context.Context, cluster *registry.Cluster) (*Marker,
 	if err != nil {
 		return nil, err
 	}
-	if len(page.Objects) == 0 {
+	empty, lost := len(page.Objects) == 0, false
+	if !empty {
+		if lost, err = c.lostMarker(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if empty || lost {
 		m := Marker{ID: rand.Text(), Source: c.o.Source.String(), Created: time.Now().UTC(), ClusterID: cluster.ClusterID, HistoryID: cluster.HistoryID}
+		if lost {
+			m.ID = cmp.Or(c.knownID(), m.ID)
+		}
 		if m.FirstChunk, err = c.firstChunk(ctx); err != nil {
 			return nil, err
 		}
 		if _, err := c.createObject(ctx, bucket.CopyKey, document(m)); err != nil {
 			return nil, err
 		}
+		c.settingsSeq.Store(0)
+	}
+	if lost {
+		c.o.Logger.Warn("the copy had lost its marker: look for a lifecycle rule that deletes objects in the second bucket",
+			"event", logevent.BackupMarkerRestored, "copy", c.o.Copy.String())
 	}
 	m, err := ReadMarker(ctx, c.o.Copy) // read the marker back, because another copier may have written it first
 	if err == nil && m == nil {
-		err = fmt.Errorf("%w: %s holds a cluster, or other objects; name an empty bucket or prefix", ErrOccupied, c.o.Copy)
+		err = fmt.Errorf("%w: %s holds a cluster, other objects, or a copy that has lost %s and may not be restorable; "+
+			"name an empty bucket or prefix", ErrOccupied, c.o.Copy, bucket.CopyKey)
 	}
 	return m, err
 }
@@ -189,6 +206,9 @@ func (c *Copier) firstChunk(ctx context.Context) (id string, err error) {
 // guard writes members.json to the copy before any data. No elector of any release creates a cluster in a bucket that
 // has this document but no cluster.json. Without it, a copy with only one snapshot would look like a restore.
 func (s *session) guard(ctx context.Context) error {
+	if there, err := exists(ctx, s.o.Copy, registry.MembersKey); err != nil || there {
+		return err
+	}
 	_, err := s.createObject(ctx, registry.MembersKey, document(map[string]any{
 		"cluster_id": s.marker.ClusterID, "seq": 1, "write_id": s.marker.ID, "members": map[string]int{},
 	}))

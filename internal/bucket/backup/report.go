@@ -3,13 +3,15 @@ package backup
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/usage"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -27,11 +29,31 @@ type Report struct {
 	// Keys lists the data keys that the copy needs. It is nil until encryption has begun.
 	Keys *keyring.CopyUse `json:"keys,omitempty"`
 
+	Hazards []hazard.Hazard `json:"hazards,omitempty"`
+
 	// With these fields, copiers take turns. Earlier releases write none of them.
 	CopyID string `json:"copy_id,omitempty"`     // the id in the copy's marker
 	Copier string `json:"copier,omitempty"`      // whose turn it is
 	Beat   int64  `json:"beat,omitempty"`        // grows while that copier succeeds
 	Lag    int64  `json:"lag_seconds,omitempty"` // its lag metric when it wrote the report
+}
+
+// urgency ranks what a report says of its copy: 0 for nothing, 1 for a hazard, and 2 for a failure.
+func (r *Report) urgency() int {
+	switch {
+	case r.Error != "":
+		return 2
+	case slices.ContainsFunc(r.Hazards, func(h hazard.Hazard) bool { return h.Bucket == usage.Second }):
+		return 1
+	}
+	return 0
+}
+
+// hides reports whether writing r would hide more urgent news of another copy, whose report has the
+// given age. A report that is no longer renewed may be of a destination that was given up.
+func (r *Report) hides(other *Report, age time.Duration) bool {
+	renewed := age.Abs() <= 2*(time.Duration(other.Every)*time.Second+time.Minute)
+	return renewed && other.urgency() > r.urgency()
 }
 
 // ReadReport returns the report in a cluster's bucket, or nil if there is none.
@@ -61,12 +83,13 @@ func Inspect(ctx context.Context, o Options) *Report {
 	s := &session{Copier: New(o)}
 	end, err := End(ctx, o.Copy)
 	if err == nil && end == nil {
-		err = errors.New("it holds no copy")
+		err = fmt.Errorf("it holds no copy, or has lost %s: %s", bucket.CopyKey, runACopier)
 	}
 	if err == nil {
 		s.marker = &end.Marker
 		if err = s.checkSource(ctx); err == nil {
 			r.Revision = end.Revision
+			err = s.checkKeyringKept(ctx)
 		}
 	}
 	if err != nil {

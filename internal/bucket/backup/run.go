@@ -38,6 +38,7 @@ func (c *Copier) Run(ctx context.Context) {
 		mine := turn.take(ctx)
 		if !mine {
 			turn.standBy()
+			c.o.Hazards(ctx) // keeps the process's own metrics current
 			checked = time.Time{}
 			_ = wait.For(ctx, watchEvery)
 			continue

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"reflect"
 	"sync"
 	"time"
 
@@ -32,6 +33,9 @@ type turn struct {
 	readAt  time.Time // when the last successful read began
 	denied  time.Time // when a read was last refused
 	deposed time.Time // when another copier last took over from this one
+
+	other   *Report   // the result of the last read, if that was about another copy
+	otherAt time.Time // when it was written
 }
 
 // take reports whether this copier should make a pass. It takes over if no other makes progress.
@@ -80,6 +84,7 @@ func (t *turn) taken() bool {
 
 // read updates t.last. If the report is known, it returns the condition for replacing it.
 func (t *turn) read(ctx context.Context) (unchanged objectstore.Condition, known bool) {
+	t.other = nil
 	if !t.o.Report || t.o.Name == "" || time.Since(t.denied) < deniedPause {
 		return unchanged, false
 	}
@@ -97,6 +102,9 @@ func (t *turn) read(ctx context.Context) (unchanged objectstore.Condition, known
 		t.last.Copier = ""
 		return objectstore.IfAbsent(), true
 	case !t.sameCopy(ctx, r):
+		if alias := r.CopyID != "" && r.CopyID == t.knownID(); !alias { // one copy may have several URLs
+			t.other, t.otherAt = r, info.Modified
+		}
 		return unchanged, false
 	}
 	switch {
@@ -162,27 +170,34 @@ func (t *turn) hold(ctx context.Context, retrying bool, pass func() error) error
 
 // report writes backup.json if it would change, unless another copier has taken over.
 func (t *turn) report(ctx context.Context, failure error) {
+	hazards := t.o.Hazards(ctx)
 	// Don't write the report to a bucket that was emptied, is retired, or belongs to another cluster.
 	if !t.o.Report || errors.Is(failure, ErrNoCluster) || registry.Retired(failure) ||
 		errors.As(failure, new(*registry.ClusterMismatchError)) {
 		return
 	}
-	_, shared := t.read(ctx)
+	unchanged, shared := t.read(ctx)
 	if t.taken() {
 		return
 	}
 	now := t.last
+	now.Hazards = hazards
 	t.mu.Lock()
 	now.Revision, now.Keys, now.Error = t.result.Revision, t.keyUse, ""
 	t.mu.Unlock()
 	switch {
 	case failure != nil:
 		now.Error = objectstore.Message(failure)
-	case (shared || now != t.last) && !t.archiveFails.Load():
+	case (shared || !reflect.DeepEqual(now, t.last)) && !t.archiveFails.Load():
 		now.Beat++
 	}
-	if now != t.last || now.Store == "" {
-		_ = t.put(ctx, now, objectstore.Always()) // the next pass tries again
+	replaces := t.other != nil && t.other.urgency() != now.urgency()
+	switch { // if a write fails, the next pass tries again
+	case t.other != nil && now.hides(t.other, time.Since(t.otherAt)):
+	case replaces, !reflect.DeepEqual(now, t.last), now.Store == "":
+		_ = t.put(ctx, now, objectstore.Always())
+	case now.urgency() > 0: // renew it, so that the copier of another destination leaves it
+		_ = t.put(ctx, now, unchanged)
 	}
 }
 

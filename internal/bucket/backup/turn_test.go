@@ -254,3 +254,26 @@ func TestSendsOnlyUsefulSnapshots(t *testing.T) {
 		}
 	})
 }
+
+func TestOneDestinationDoesNotHideAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		far := w.run("far")
+		time.Sleep(7 * time.Second)
+		w.copy = memstore.New(nil)
+		w.run("near")
+		far.second.Inject(fault.If(fault.Puts(""), fault.Fail(objectstore.ErrPermanent)))
+		w.load(time.Minute)
+		for range 60 {
+			w.load(5 * time.Second)
+			if r := w.report(); r.Error == "" {
+				t.Fatalf("got %+v, want the failure", r)
+			}
+		}
+		far.stop()
+		time.Sleep(3 * time.Minute)
+		if r := w.report(); r.Error != "" || r.Revision != w.end() {
+			t.Errorf("after the failing destination was given up: got %+v, want the other at revision %d", r, w.end())
+		}
+	})
+}

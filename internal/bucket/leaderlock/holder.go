@@ -92,14 +92,8 @@ func newWriteID() string {
 // Read returns the holder of the lock at key, without competing for it. LeaderID is empty if the lock was released. The
 // error is objectstore.ErrNotFound if it was never held.
 func Read(ctx context.Context, store objectstore.Store, key, clusterID string) (Holder, error) {
-	h, _, err := ReadVersion(ctx, store, key, clusterID)
-	return h, err
-}
-
-// ReadVersion is like Read, but also returns the version token, which changes with each renewal.
-func ReadVersion(ctx context.Context, store objectstore.Store, key, clusterID string) (Holder, objectstore.Version, error) {
 	s, err := ReadStatus(ctx, store, key, clusterID)
-	return s.Holder, s.Version, err
+	return s.Holder, err
 }
 
 // Status describes one version of a lock.

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
 )
 
 // Key is the document's key. All released access policies let every server and the operator write
@@ -93,6 +95,8 @@ type Process struct {
 	Own map[string]string `json:"own,omitempty"`
 	// Taken holds the recorded settings that it took at its start, and can't change while it runs.
 	Taken map[string]string `json:"taken,omitempty"`
+
+	Hazards []hazard.Hazard `json:"hazards,omitempty"`
 
 	// Seen is when it last reported, by its own clock. It is zero for a node, which has a registration.
 	Seen time.Time `json:"seen,omitzero"`

@@ -45,6 +45,9 @@ type Loss struct {
 	Until record.Revision `json:"until"`
 	At    time.Time       `json:"at"` // when the next Primary learned of the loss
 
+	// Others names the other nodes whose disks were lost, separated by spaces. It is only for display.
+	Others string `json:"other_nodes,omitempty"`
+
 	// Epoch is the epoch in which the loss of a quorum was accepted, or 0 for the loss of a lone node (see Local).
 	// Until the object log has a record of that epoch or a later one, the abandoned nodes can still extend it, so After
 	// and Until are provisional.
@@ -78,6 +81,7 @@ func (c *Cluster) RequireJump(lost NodeRef, held record.Revision, now time.Time)
 func (l Loss) AtSeal(d Durability, reserved record.Revision, self NodeRef, end record.Pos) (_ Loss, first bool) {
 	if lone, ok := d.Missing(self, end); ok {
 		l.Node, l.After, l.Until, first = lone.Node, lone.After, max(l.Until, lone.Until), true
+		l.Others = ""
 	}
 	if end.Epoch < l.Epoch {
 		l.After, l.Until, first = end.Revision, max(l.Until, end.Revision+MostAheadByQuorum, reserved), true

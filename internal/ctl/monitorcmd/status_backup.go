@@ -1,7 +1,11 @@
 package monitorcmd
 
 import (
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
+	"github.com/netsy-io/netsy/internal/bucket/usage"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -28,7 +32,9 @@ func inspectBackup(c *command.Call, b *command.Bucket, v *clusterview.View) erro
 		if st, err := target.OpenStore(c.Context, storage.Open(), target.Refuse); err != nil {
 			report.Error = objectstore.Message(err)
 		} else {
-			report = backup.Inspect(c.Context, backup.Options{Source: b.Store, Copy: st, ClusterID: b.ClusterID})
+			hazards := hazard.NewMonitor(hclog.NewNullLogger(), nil)
+			report = backup.Inspect(c.Context, backup.Options{Source: b.Store, Copy: hazards.Wrap(st, usage.Second), ClusterID: b.ClusterID})
+			v.AddHazards("", hazards.Known())
 		}
 	}
 	if v.Backup != nil {

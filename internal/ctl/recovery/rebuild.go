@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
@@ -79,6 +80,7 @@ func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (regis
 	if len(p.Missing) > 0 {
 		c.Reserved = max(c.Reserved, log.end.Revision+registry.MostReserved) // the last reservation may be lost with cluster.json
 		c.RequireJump(registry.NodeRef{NodeID: p.Missing[0]}, log.end.Revision, time.Now())
+		c.Loss.Others = strings.Join(p.Missing[1:], " ")
 	}
 	c.Encrypted = c.Encrypted || encryption.Begun(r.Store)
 	if c, err = r.Registry.ReplaceCluster(ctx, c); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -97,6 +98,8 @@ func (p *pass) findPoints(ctx context.Context) error {
 			p.epoch = max(p.epoch, h.Epoch)
 		case objectlog.Damaged(err) || bucket.Gone(err):
 			p.snapshotDamaged(s, err)
+		case errors.Is(err, objectstore.ErrArchived):
+			p.report.add(archived(s.Key))
 		default:
 			return fmt.Errorf("verify: %w", err)
 		}

@@ -23,6 +23,7 @@ type Kind string
 
 const (
 	KindDamaged   Kind = "damaged"   // an object is corrupt
+	KindArchived  Kind = "archived"  // an object must be restored before it can be read
 	KindMisplaced Kind = "misplaced" // an object's contents don't match its key
 	KindGap       Kind = "gap"       // a chunk is missing
 	KindOverlap   Kind = "overlap"   // chunks overlap

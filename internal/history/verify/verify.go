@@ -167,11 +167,18 @@ func (v *verifier) checkPins(ctx context.Context, r *Report, c *bucket.Contents)
 		case objectlog.Damaged(err):
 			r.add(Finding{Error, kindOf(err), p.Key, err.Error(), "the cluster doesn't need it; restore it from a copy of the bucket, or remove it with " +
 				v.o.Advice.Netsyctl("pin", "remove", p.Name)})
+		case errors.Is(err, objectstore.ErrArchived):
+			r.add(archived(p.Key))
 		case err != nil && !bucket.Gone(err):
 			return fmt.Errorf("verify: %w", err)
 		}
 	}
 	return nil
+}
+
+func archived(key string) Finding {
+	return Finding{Error, KindArchived, key, "it is in an archive storage class, and can't be read",
+		"remove the lifecycle rule that archives objects, and restore it to the standard class"}
 }
 
 func (s Severity) rank() int { return slices.Index([]Severity{Error, Warning, Note}, s) }

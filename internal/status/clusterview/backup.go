@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/settings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -21,6 +22,8 @@ type Backup struct {
 	LagSeconds   float64         `json:"lag_seconds"`             // age of the oldest chunk not copied yet, or 0
 	Error        string          `json:"error,omitempty"`         // why copying fails
 	EverySeconds int64           `json:"every_seconds,omitempty"` // time between the runs of a scheduled copier
+
+	Hazards []hazard.Hazard `json:"-"` // shown in View.Hazards
 }
 
 func (b *Backup) String() string {
@@ -86,7 +89,7 @@ func redactBackup(v *View) {
 // BackupOf measures how far a copy is behind the object log in st. The argument end is the log's last revision.
 func BackupOf(ctx context.Context, st objectstore.Store, report *backup.Report, end record.Revision) (*Backup, error) {
 	b := &Backup{Store: report.Store, Revision: report.Revision, LagRevisions: max(int64(end-report.Revision), 0), Error: report.Error}
-	b.EverySeconds = report.Every
+	b.EverySeconds, b.Hazards = report.Every, report.Hazards
 	if b.LagRevisions == 0 {
 		return b, nil
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -93,8 +92,8 @@ func Certificates(ctx context.Context, src *identity.Source, v *View) []Certific
 		}
 		ask(registry.Address(n.PeerURLs[0]), identity.ExpectNode(v.ClusterID, n.NodeID))
 	}
-	// Skip an elector embedded in a node, recognizable by the slash in its id: it uses the node's certificate.
-	if e := v.Elector; e != nil && e.Address != "" && !strings.Contains(e.LeaderID, "/") {
+	// Skip an elector embedded in a node: it uses the node's certificate.
+	if e := v.Elector; e != nil && e.Address != "" && !e.BuiltIn() {
 		ask(e.Address, identity.ExpectElector(v.ClusterID))
 	}
 	wg.Wait()

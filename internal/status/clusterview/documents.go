@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/transport"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -18,6 +20,7 @@ type Leadership struct {
 	Cluster  registry.Cluster
 	Elector  *Leader
 	Renewed  objectstore.Version // version of the elector's lock, which changes with each renewal
+	LockAge  time.Duration       // the age of that version when it was read, or 0 if unknown
 	Problems []string
 }
 
@@ -27,17 +30,31 @@ func (c *Collector) readLeadership(ctx context.Context, r *Reading) error {
 	if err != nil {
 		return err
 	}
-	h, version, err := leaderlock.ReadVersion(ctx, c.o.Store, bucket.ElectorLockKey, c.o.ClusterID)
-	if r.Leadership == nil || r.Leadership.Renewed != version {
+	lock, age, err := c.readElectorLock(ctx)
+	if r.Leadership == nil || r.Leadership.Renewed != lock.Version {
 		r.Seen.Renewed = time.Now() // the elector has renewed the lock at or before this time
 	}
 	r.Leadership = &Leadership{
 		Cluster:  cluster,
-		Elector:  leaderOf(h, err),
-		Renewed:  version,
+		Elector:  leaderOf(lock.Holder, err),
+		Renewed:  lock.Version,
+		LockAge:  age,
 		Problems: problems(err, objectstore.ErrNotFound),
 	}
 	return nil
+}
+
+// readElectorLock also returns the lock's age. It uses the store's clock if the answer has a date,
+// because the observer's may be wrong.
+func (c *Collector) readElectorLock(ctx context.Context) (leaderlock.Status, time.Duration, error) {
+	var now atomic.Pointer[time.Time] // a hedged request may answer late
+	now.Store(new(time.Now()))
+	ctx = transport.OnDate(ctx, func(date time.Time) { now.Store(&date) })
+	lock, err := leaderlock.ReadStatus(ctx, c.o.Store, bucket.ElectorLockKey, c.o.ClusterID)
+	if lock.Modified.IsZero() {
+		return lock, 0, err
+	}
+	return lock, now.Load().Sub(lock.Modified), err
 }
 
 func redactLeadership(v *View) {

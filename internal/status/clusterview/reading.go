@@ -100,6 +100,7 @@ func (r *Reading) View(clusterID, store string) *View {
 	if r.backupRead && r.policy != nil {
 		v.CopyAwaited = r.policy.Awaited.Copy
 	}
+	v.addHazards()
 	v.computeDerived()
 	return v
 }

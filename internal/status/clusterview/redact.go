@@ -21,6 +21,7 @@ func (v *View) Redact() {
 	for i, p := range v.Problems {
 		v.Problems[i] = redact(p)
 	}
+	redactHazards(v)
 	for _, p := range parts {
 		p.redact(v)
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
+	"github.com/netsy-io/netsy/internal/bucket/usage"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -18,6 +20,13 @@ type RestoreWindow struct {
 	Since     *Moment  `json:"any_moment_since"` // start of the continuous history; nil if there is no history yet
 	Snapshots []Moment `json:"snapshots"`        // individual moments before Since, oldest first
 	Pins      []Pin    `json:"pins"`
+
+	archived []hazard.Hazard // the snapshots and pins that are left out
+}
+
+func (r *RestoreWindow) leaveOut(key string) {
+	class := hazard.Class{Bucket: usage.First, Kind: hazard.Archived}
+	r.archived = append(r.archived, hazard.Hazard{Class: class, Key: key})
 }
 
 // Moment is a revision that can be restored, and a time by which it had been written.
@@ -79,17 +88,28 @@ func restoreWindow(ctx context.Context, st objectstore.Store, origin record.Revi
 		return nil, err
 	}
 	reach := &RestoreWindow{Snapshots: []Moment{}, Pins: []Pin{}}
+	baseless := false // the continuous history would begin at an archived snapshot
 	for _, s := range snapshots {
-		if s.Revision < since {
+		switch {
+		case s.Archived:
+			reach.leaveOut(s.Key)
+			baseless = baseless || s.Revision == since
+		case baseless:
+			since, stored, baseless = s.Revision, s.Modified, false
+		case s.Revision < since:
 			reach.Snapshots = append(reach.Snapshots, storedAt(s.Revision, s.Modified))
 		}
 	}
 	all := slices.Clone(reach.Snapshots)
-	if since > 0 {
+	if since > 0 && !baseless {
 		m := storedAt(since, stored)
 		reach.Since, all = &m, append(all, m)
 	}
 	for _, p := range pins {
+		if p.Archived {
+			reach.leaveOut(p.Key)
+			continue
+		}
 		m := Moment{p.Revision, p.Time}
 		reach.Pins, all = append(reach.Pins, Pin{p.Name, m, p.Expires().UTC()}), append(all, m)
 	}

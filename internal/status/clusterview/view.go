@@ -7,6 +7,7 @@ package clusterview
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/text"
@@ -70,6 +71,8 @@ type View struct {
 	// Mismatch is the most severe conflict between the bucket and a node's history, or nil.
 	Mismatch *registry.MismatchError `json:"-"`
 
+	Hazards []Hazard `json:"hazards,omitempty"`
+
 	Checks Checks   `json:"checks"`
 	Strays []string `json:"strays,omitempty"` // foreign objects under Netsy's prefixes
 
@@ -88,13 +91,14 @@ type Loss struct {
 	After  record.Revision `json:"after_revision"`
 	Until  record.Revision `json:"until_revision"`
 	At     time.Time       `json:"at"`
+	Others []string        `json:"other_node_ids,omitempty"` // further nodes whose disks were lost
 }
 
 func lossOf(l registry.Loss) *Loss {
 	if l.Until == 0 {
 		return nil
 	}
-	return &Loss{l.Node.NodeID, l.After, l.Until, l.At}
+	return &Loss{l.Node.NodeID, l.After, l.Until, l.At, strings.Fields(l.Others)}
 }
 
 func (l *Loss) String() string {
@@ -160,6 +164,9 @@ type Leader struct {
 	LeaderID string `json:"leader_id"`
 	Address  string `json:"address"`
 }
+
+// BuiltIn reports whether an elector runs inside a node, whose incarnation is then part of its id.
+func (l *Leader) BuiltIn() bool { return strings.Contains(l.LeaderID, "/") }
 
 func (l *Leader) String() string {
 	switch {

@@ -20,7 +20,7 @@ func backupFindings(s *Observation) (out []Finding) {
 			"Give the setting to a compactor, and see its log. With `--backup-only`, it needs `--backup-report`."))
 	case state == settings.JobFailed:
 		out = append(out, attention(sentence("Copying to the second bucket fails: "+b.Error),
-			"The copy remains intact, and copying resumes automatically once the cause is fixed. See `backup_failed` in the compactor's log."))
+			"Until that is fixed, don't rely on the copy. Copying then resumes automatically. See `backup_failed` in the compactor's log."))
 	case b.EverySeconds > 0:
 		out = append(out, attention(
 			fmt.Sprintf("The scheduled copy has missed a run: it is %s behind the object log, and a run is expected every %s.", text.Age(b.Lag()), text.Age(b.Every())),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/hazard"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -134,7 +135,7 @@ func logFindings(s *Observation) []Finding {
 		snapshot = int64(v.Snapshot.Revision)
 	}
 	if v.ObjectLog != nil && !s.Snapshots.IsZero() && int64(v.ObjectLog.Revision)-snapshot > longLog {
-		out = append(out, attention(fmt.Sprintf("The object log goes %s revisions beyond the newest snapshot: a new node reads them one by one.", text.Grouped(int64(v.ObjectLog.Revision)-snapshot)),
+		out = append(out, attention(fmt.Sprintf("The object log goes %d revisions beyond the newest snapshot: a new node reads them one by one.", int64(v.ObjectLog.Revision)-snapshot),
 			"Run `netsy-compactor`, or check its log for why it writes no snapshot."))
 	}
 	return out
@@ -163,6 +164,18 @@ func problemFindings(s *Observation) (out []Finding) {
 			out = append(out, attention(sentence("In the bucket: "+p), "Verify the whole bucket to find the fix for each object.").
 				withFix(advice.Netsyctl("bucket", "verify"), ""))
 		}
+	}
+	return out
+}
+
+// hazardFindings reports what will make a bucket fail later.
+func hazardFindings(s *Observation) (out []Finding) {
+	for _, h := range s.View.Hazards {
+		what := h.Describe(s.Now)
+		if h.Kind == hazard.Credentials {
+			what = h.By + ": " + what
+		}
+		out = append(out, attention(sentence(what), h.Next()))
 	}
 	return out
 }

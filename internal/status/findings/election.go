@@ -57,6 +57,9 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 		return electionFinding(s, fmt.Sprintf("The Primary, %s, %s", n.NodeID, noAnswerClause(n))).blames(OnNetwork, n.NodeID), true
 	case n.State.PrimaryState == "active":
 		return f, false
+	case n.State.PrimaryState == "starting" && s.View.Loss != nil && n.State.Committed < s.View.Loss.Until:
+		return note(fmt.Sprintf("%s is becoming Primary: after the accepted loss it skips to revision %d, so that none is used twice, and has reached %d.",
+			n.NodeID, s.View.Loss.Until, n.State.Revision), "Wait: it then serves requests."), true
 	case n.State.PrimaryState == "starting":
 		return note(n.NodeID+" is becoming Primary: it is catching up with the object log.", "If this persists, check its log."), true
 	case n.State.PrimaryState == "draining":
@@ -101,7 +104,7 @@ func electionFinding(s *Observation, what string) Finding {
 	case s.Trouble != nil, blockedOnStorage(s.View) != nil:
 		return trouble(what, "An election needs object storage: fix that first.")
 	case noElector:
-		return trouble(what, "An election needs an elector: start one. With --bucket, every node has one.")
+		return trouble(what, "No elector is at work, so no election begins: start `netsy-elector`, or a node that has one built in.")
 	case s.View.Asked && !slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Registered && mayBeElected(&n) }):
 		return trouble(what, "An election needs a healthy node, and none answers: check that `netsy-node` is running, and read its log.")
 	case s.View.Cluster != nil && s.View.Cluster.LeaseTimeout > SlowFailover && !s.View.Cluster.LeaseFree():
@@ -214,6 +217,10 @@ func lossFindings(s *Observation) []Finding {
 	if l == nil || s.Now.Sub(l.At) > lossShown {
 		return nil
 	}
-	return []Finding{attention(fmt.Sprintf("%s ago the disk of %s was given up: %s.", text.Age(s.Now.Sub(l.At)), l.NodeID, l),
+	disks := "the disk of " + l.NodeID + " was"
+	if len(l.Others) > 0 {
+		disks = "the disks of " + strings.Join(l.Others, ", ") + " and " + l.NodeID + " were"
+	}
+	return []Finding{attention(fmt.Sprintf("%s ago %s given up: %s.", text.Age(s.Now.Sub(l.At)), disks, l),
 		"Check which writes are missing, and repeat them. This is shown for a week.")}
 }

@@ -135,6 +135,7 @@ var checks = []struct {
 	{diskFindings, OnBucket, true},
 	{certificateFindings, OnCertificate, false},
 	{accessFindings, OnBucket, false},
+	{hazardFindings, OnBucket, false},
 	{damageFindings, OnBucket, false},
 	{bucketFindings, OnBucket, false},
 	{unwritableFindings, OnBucket, false},

@@ -113,7 +113,7 @@ func nodeFinding(s *Observation, n *clusterview.Node) (f Finding, ok bool) {
 	case st.Warning != "" && Code(st.WarningCode) != CodeQuota:
 		return attention(sentence(n.NodeID+" serves requests, but "+st.Warning), "See its log and the elector's for details."), true
 	case st.Lag > maxLag && !n.Primary:
-		return attention(fmt.Sprintf("%s lacks the last %s revisions.", n.NodeID, text.Grouped(st.Lag)), "If the lag grows, check its disk and its network."), true
+		return attention(fmt.Sprintf("%s lacks the last %d revisions.", n.NodeID, st.Lag), "If the lag grows, check its disk and its network."), true
 	}
 	return f, false
 }

@@ -95,6 +95,11 @@ func Observe(ctx context.Context, o clusterview.Options) (*Observation, error) {
 	if r.Seen.Trouble != nil {
 		s.Seen = r.Seen
 	}
+	// One look sees no renewal, so it goes by the lock's age. If no node answers, that also explains
+	// the silence of an elector inside one.
+	if e := s.View.Elector; e != nil && (!e.BuiltIn() || s.anyNode(answered)) {
+		s.Renewed = s.Leadership.Add(-r.Leadership.LockAge)
+	}
 	return s, nil
 }
 

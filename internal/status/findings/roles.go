@@ -71,6 +71,9 @@ func standbyFindings(s *Observation) []Finding {
 	if r == nil || !r.Complete || len(r.Electors) != 1 || !r.Electors[0].Leads {
 		return nil
 	}
+	if _, noElector := electorFinding(s); noElector {
+		return nil
+	}
 	if r.Electors[0].BuiltIn && len(s.nodesWhere(func(n *clusterview.Node) bool { return n.Error == "" })) < 2 {
 		return nil
 	}

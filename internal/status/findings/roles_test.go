@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -9,7 +10,9 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 func TestProtectionAndSchedules(t *testing.T) {
@@ -77,6 +80,24 @@ func TestNoRecoveryIsOfferedForANewCluster(t *testing.T) {
 		got, mayBeLost := bucketFindings(&s)[0], s.Waiting == nil && !s.Unused
 		if strings.Contains(got.fix.String(), "recover") != mayBeLost {
 			t.Errorf("got %v; want a recovery: %v", got, mayBeLost)
+		}
+	}
+}
+
+func TestJumpAfterALossIsExplained(t *testing.T) {
+	a, b, c := registry.NodeRef{NodeID: "a"}, registry.NodeRef{NodeID: "b"}, registry.NodeRef{NodeID: "c"}
+	cluster := registry.Cluster{Primary: b, Reserved: 2_500_000}
+	quorum.GiveUp(&cluster, []registry.NodeRef{a, b}, nil, record.Pos{}, time.Now())
+	cluster.Primary = c
+	v := (&clusterview.Reading{Leadership: &clusterview.Leadership{Cluster: cluster}}).View("", "")
+	v.Nodes = []clusterview.Node{{NodeID: "c", Registered: true, Primary: true, State: &clusterview.State{PrimaryState: "starting"}}}
+	v.ObjectLog = &clusterview.LogEnd{Revision: 500_000}
+	s := Fresh(v, time.Now())
+	s.Target = advice.Fixed()
+	got := fmt.Sprint(s.Diagnose())
+	for _, want := range []string{"the disks of a and b were", "skips to revision 2500000", "goes 500000 revisions"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %s, want %q", got, want)
 		}
 	}
 }

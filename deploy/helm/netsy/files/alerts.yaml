@@ -350,6 +350,22 @@ groups:
           summary: Netsy's second bucket cannot be restored
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): objects in the second bucket are missing or damaged, and copying them again has not repaired it.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsybackupunrestorable
+      - alert: NetsyLifecycleRule
+        expr: max by (cluster, namespace, job, bucket) (netsy_objectstore_hazard{kind!="credentials"} > 0 or netsy_job_hazard{kind!="credentials"} > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: A lifecycle rule endangers the objects of Netsy
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): needed objects of the {{ $labels.bucket }} bucket will be deleted, or are archived. Run netsyctl status.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsylifecyclerule
+      - alert: NetsyCredentialsNotRenewed
+        expr: max by (cluster, namespace, job, bucket) (netsy_objectstore_hazard{kind="credentials"} > 0 or netsy_job_hazard{kind="credentials"} > 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Netsy cannot renew its credentials
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): requests to the {{ $labels.bucket }} bucket will fail when the credentials expire. Run netsyctl status for the process, the cause and the time left.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsycredentialsnotrenewed
       - alert: NetsyBucketUnchecked
         expr: sum by (cluster, namespace, job) (increase(netsy_bucket_check_failures_total[5h])) > 0
         for: 8h

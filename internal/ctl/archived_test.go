@@ -1,0 +1,37 @@
+package ctl
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/buckettest"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/history/verify"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+)
+
+func TestArchivedObjectsAreNotRestorable(t *testing.T) {
+	b := buckettest.Long(t)
+	pin, snapshot := bucket.PinKey("secret", 12, time.Now(), time.Hour), objectlog.SnapshotKey(12)
+	b.Put(pin, b.Get(snapshot))
+	for key, pins := range map[string]int{pin: 0, snapshot: 1} {
+		st := buckettest.Rule(b.Store, buckettest.Rules{Archived: key})
+		r, err := verify.Run(t.Context(), verify.Options{Store: st})
+		named := func(f verify.Finding) bool { return f.Kind == verify.KindArchived && f.Key == key }
+		if err != nil || r.Intact() || !slices.ContainsFunc(r.Findings, named) {
+			t.Errorf("verify: got %v, %v, want %s reported as archived", r.Findings, err, key)
+		}
+		v, err := clusterview.Collect(t.Context(), st, "demo", nil)
+		if err != nil || len(v.Hazards) != 1 || v.Hazards[0].Key != key || len(v.Reach.Pins) != pins {
+			t.Fatalf("status: got %+v, %v, want %s as a hazard, and %d pins", v, err, key, pins)
+		}
+		v.Redact()
+		if page, _ := json.Marshal(v); strings.Contains(string(page), "secret") {
+			t.Errorf("the status page names the pin: %s", page)
+		}
+	}
+}
