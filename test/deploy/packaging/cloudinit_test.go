@@ -106,7 +106,7 @@ func TestGroupsRunTheOneCommand(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cmd := exec.Command(built.root+"/usr/bin/netsy-node", "--validate")
+		cmd := exec.Command(built(t).root+"/usr/bin/netsy-node", "--validate")
 		cmd.Env = []string{"NETSY_DATA_DIR=" + t.TempDir()}
 		for _, s := range settings {
 			cmd.Env = append(cmd.Env, s.name+"="+s.value)
@@ -130,7 +130,7 @@ func TestOwnCA(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(built.root+"/usr/bin/netsy-node", "--validate")
+	cmd := exec.Command(built(t).root+"/usr/bin/netsy-node", "--validate")
 	cmd.Env = []string{"NETSY_CONFIG=" + dir + "/cluster.jsonc", "NETSY_TLS_CA=" + dir + "/ca.crt", "NETSY_TLS_CERT=" + dir + "/node.crt", "NETSY_TLS_KEY=" + dir + "/node.key"}
 	for _, s := range all {
 		cmd.Env = append(cmd.Env, s.name+"="+s.value)

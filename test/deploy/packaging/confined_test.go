@@ -65,7 +65,7 @@ func (s *site) start(t *testing.T, program string, env ...string) *proc.Proc {
 		t.Fatal(err)
 	}
 	argv := strings.Fields(u.one("Service", "ExecStart"))
-	argv[0] = built.root + argv[0]
+	argv[0] = built(t).root + argv[0]
 	return proc.Start(t, proc.Config{
 		Name: program, Binary: os.Args[0], Args: argv, LogFile: filepath.Join(s.dir, program+".log"),
 		Env: append([]string{

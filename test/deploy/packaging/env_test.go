@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
 // unused are variables that a program knows and its unit has no use for.
@@ -71,7 +72,7 @@ func readEnv(t *testing.T, name string) []setting {
 func TestEnvironmentFiles(t *testing.T) {
 	for _, program := range []string{"node", "elector", "compactor"} {
 		known := map[string]string{} // and the default, if it is a word
-		for _, m := range helpLine.FindAllStringSubmatch(output(t, built.root+"/usr/bin/netsy-"+program, "--help"), -1) {
+		for _, m := range helpLine.FindAllStringSubmatch(output(t, tools.Path(t, "netsy-"+program), "--help"), -1) {
 			known[m[2]] = m[1]
 		}
 		if len(known) < 5 {
@@ -128,12 +129,12 @@ func TestShownSettingsAreValid(t *testing.T) {
 		root := t.TempDir()
 		env := []string{"PATH=/usr/bin:/bin"}
 		name := ""
-		for _, s := range readEnv(t, built.root+"/etc/netsy/"+program+".env") {
+		for _, s := range readEnv(t, built(t).root+"/etc/netsy/"+program+".env") {
 			if s.name == "NETSY_NODE_ID" {
 				name = s.value
 			}
 			if s.name == "NETSY_CONFIG" {
-				s.value = built.root + s.value
+				s.value = built(t).root + s.value
 			}
 			if strings.HasPrefix(s.name, "NETSY_TLS_") && filepath.IsAbs(s.value) {
 				s.value = root + s.value
@@ -145,7 +146,7 @@ func TestShownSettingsAreValid(t *testing.T) {
 		if role != "" {
 			issue(t, newCA(t, "dev-cluster"), role, name, root+"/etc/netsy/tls", program)
 		}
-		cmd := exec.Command(built.root+"/usr/bin/netsy-"+program, "--validate")
+		cmd := exec.Command(built(t).root+"/usr/bin/netsy-"+program, "--validate")
 		cmd.Env = env
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%s.env: %v\n%s", program, err, out)

@@ -93,11 +93,11 @@ func sameText(a, b []byte) bool {
 
 func packages(t *testing.T) map[string]*pack {
 	t.Helper()
-	deb, err := readDeb(built.deb)
+	deb, err := readDeb(built(t).deb)
 	if err != nil {
 		t.Fatal(err)
 	}
-	rpm, err := readRPM(built.rpm)
+	rpm, err := readRPM(built(t).rpm)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,10 +181,10 @@ func TestProgramsAreStatic(t *testing.T) {
 		if w.source != "" {
 			continue
 		}
-		if out := output(t, "readelf", "-lW", built.root+path); strings.Contains(out, "INTERP") {
+		if out := output(t, "readelf", "-lW", built(t).root+path); strings.Contains(out, "INTERP") {
 			t.Errorf("%s is linked dynamically", path)
 		}
-		output(t, built.root+path, "--help")
+		output(t, built(t).root+path, "--help")
 	}
 }
 
@@ -207,7 +207,7 @@ func TestDpkgUnpacks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	output(t, "dpkg", "--root="+root, "--force-depends", "--unpack", built.deb)
+	output(t, "dpkg", "--root="+root, "--force-depends", "--unpack", built(t).deb)
 	status, err := os.ReadFile(root + "/var/lib/dpkg/status")
 	if err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ import (
 // releaseFile is the one file of the release that matches.
 func releaseFile(t *testing.T, pattern string) string {
 	t.Helper()
-	found, err := filepath.Glob(filepath.Join(filepath.Dir(built.deb), pattern))
+	found, err := filepath.Glob(filepath.Join(filepath.Dir(built(t).deb), pattern))
 	if err != nil || len(found) != 1 {
 		t.Fatalf("want one %s, got %v (%v)", pattern, found, err)
 	}
@@ -44,7 +44,7 @@ func TestChecksums(t *testing.T) {
 			t.Errorf("%s has %s, the list says %s", name, got, sum)
 		}
 	}
-	files, err := filepath.Glob(filepath.Join(filepath.Dir(built.deb), "netsy[_\\-]*"))
+	files, err := filepath.Glob(filepath.Join(filepath.Dir(built(t).deb), "netsy[_\\-]*"))
 	if err != nil || len(files) != 5 || len(listed) != 5 {
 		t.Errorf("the release is %v (%v), its list has %v", files, err, listed)
 	}
@@ -74,7 +74,7 @@ func TestArchive(t *testing.T) {
 	dir := t.TempDir()
 	output(t, "tar", "-C", dir, "-xzf", name)
 	for _, p := range []string{"netsy-node", "netsy-elector", "netsy-compactor", "netsyctl"} {
-		if sha256Of(t, filepath.Join(dir, top, p)) != sha256Of(t, built.root+"/usr/bin/"+p) {
+		if sha256Of(t, filepath.Join(dir, top, p)) != sha256Of(t, built(t).root+"/usr/bin/"+p) {
 			t.Errorf("%s isn't the one of the packages", p)
 		}
 	}
@@ -94,7 +94,7 @@ func TestArchive(t *testing.T) {
 func TestLicenses(t *testing.T) {
 	want := []string{"GNU LESSER GENERAL PUBLIC LICENSE", "The Go Authors", "/NOTICE", "/internal/snapref/LICENSE"}
 	for _, program := range []string{"netsy-node", "netsy-elector", "netsy-compactor", "netsyctl"} {
-		info, err := buildinfo.ReadFile(built.root + "/usr/bin/" + program)
+		info, err := buildinfo.ReadFile(built(t).root + "/usr/bin/" + program)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -102,7 +102,7 @@ func TestLicenses(t *testing.T) {
 			want = append(want, "======== "+m.Path+"@"+m.Version+"/")
 		}
 	}
-	text := output(t, "cat", built.root+licenses)
+	text := output(t, "cat", built(t).root+licenses)
 	for _, part := range want {
 		if !strings.Contains(text, part) {
 			t.Errorf("%s lacks %q", licenses, part)
@@ -113,7 +113,7 @@ func TestLicenses(t *testing.T) {
 // One interface value that can reach a node makes the linker keep 4 MB of its code.
 func TestElectorContainsNoNode(t *testing.T) {
 	for program, want := range map[string]bool{"netsy-node": true, "netsy-elector": false} {
-		code, err := os.ReadFile(built.root + "/usr/bin/" + program)
+		code, err := os.ReadFile(built(t).root + "/usr/bin/" + program)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -149,7 +149,7 @@ func TestVersion(t *testing.T) {
 }
 
 func TestLinksOfPackages(t *testing.T) {
-	checkLinks(t, built.root+"/usr/share/doc/netsy")
+	checkLinks(t, built(t).root+"/usr/share/doc/netsy")
 }
 
 var relativeLink = regexp.MustCompile(`\]\(([^):#\s]+)(#[^)\s]*)?\)`)
@@ -208,7 +208,7 @@ func TestBillOfMaterials(t *testing.T) {
 		t.Errorf("%d components have %d names; %d programs", len(bom.Components), len(refs), len(bom.Dependencies))
 	}
 	for _, d := range bom.Dependencies {
-		path := built.root + "/usr/bin/" + refs[d.Ref].Name
+		path := built(t).root + "/usr/bin/" + refs[d.Ref].Name
 		if len(refs[d.Ref].Hashes) != 1 || refs[d.Ref].Hashes[0].Content != sha256Of(t, path) {
 			t.Errorf("%s is another program", d.Ref)
 		}

@@ -29,7 +29,7 @@ const exposure = "11" // in tenths
 func machine(t *testing.T) string {
 	t.Helper()
 	root := t.TempDir()
-	p, err := readDeb(built.deb)
+	p, err := readDeb(built(t).deb)
 	if err == nil {
 		err = p.install(root)
 	}

@@ -9,7 +9,11 @@ import (
 
 // TestAPI checks that Go programs written against a released commit still compile and run.
 func TestAPI(t *testing.T) {
-	if out, err := exec.CommandContext(t.Context(), "./api.sh").CombinedOutput(); err != nil {
+	releases := "all"
+	if testing.Short() {
+		releases = "latest"
+	}
+	if out, err := exec.CommandContext(t.Context(), "./api.sh", releases).CombinedOutput(); err != nil {
 		t.Fatalf("api.sh: %v\n%s", err, out)
 	}
 }
