@@ -51,8 +51,13 @@ func refuse(format string, args ...any) error { return &RefusedError{fmt.Errorf(
 // ErrMovePending means that the bucket is the target of a move that has not finished.
 var ErrMovePending = errors.New("the cluster has not moved here yet")
 
+// ErrCutoverPending means that the bucket is the target of a cutover from etcd that has not handed
+// over. That includes an aborted one, because it can be repeated.
+var ErrCutoverPending = errors.New("waiting for netsyctl import etcd --cutover")
+
 // Decide returns an error unless p may start in the surveyed bucket. It writes nothing and never waits for a change.
-// After ErrMovePending, ErrPeersElsewhere or an outage of the bucket, call it again later with a new survey.
+// After ErrMovePending, ErrCutoverPending, ErrPeersElsewhere or an outage of the bucket, call it again later with a
+// new survey.
 func Decide(ctx context.Context, s *bucket.State, p Process) (d Decision, err error) {
 	if err := checkBucket(s, p); err != nil {
 		return d, err
@@ -94,6 +99,8 @@ func checkBucket(s *bucket.State, p Process) error {
 			"netsyctl restore, and to move a running one netsyctl cluster move", s.Store())
 	case kind == bucket.MoveTarget:
 		return ErrMovePending
+	case kind == bucket.CutoverTarget:
+		return fmt.Errorf("%w: %v", ErrCutoverPending, clusterErr)
 	case head == nil:
 		return nil
 	case head.ClusterID != p.ClusterID:

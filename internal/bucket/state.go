@@ -16,13 +16,14 @@ import (
 type Kind int
 
 const (
-	Empty      Kind = iota // no history, though there may be leftovers (see IsLeftover)
-	Seeded                 // a snapshot or bootstrap.netsy from which no cluster has started yet
-	Cluster                // a cluster.json that is not retired
-	Orphaned               // a cluster's chunks or members.json, but no cluster.json
-	Copy                   // a backup copy of another bucket
-	MoveTarget             // a copy that a cluster is about to move into
-	Retired                // the cluster has moved to another bucket
+	Empty         Kind = iota // no history, though there may be leftovers (see IsLeftover)
+	Seeded                    // a snapshot or bootstrap.netsy from which no cluster has started yet
+	Cluster                   // a cluster.json that is not retired
+	Orphaned                  // a cluster's chunks or members.json, but no cluster.json
+	Copy                      // a backup copy of another bucket
+	MoveTarget                // a copy that a cluster is about to move into
+	Retired                   // the cluster has moved to another bucket
+	CutoverTarget             // a cutover from etcd is pending, or was aborted
 )
 
 // State is a read-only survey of a bucket. It fetches facts on first use, because not every role may read every object,
@@ -82,6 +83,9 @@ func (s *State) classify() Kind {
 }
 
 func (s *State) kindWithoutCluster() Kind {
+	if registry.UnfinishedCutover(s.cluster.err) != nil {
+		return CutoverTarget
+	}
 	// A move finishes by deleting CopyKey and then CopyMoveKey. Checking them in the opposite order ensures that its
 	// target is never mistaken for an ordinary copy.
 	moving := s.Has(CopyMoveKey)

@@ -21,7 +21,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
-// movePoll is how often a process checks whether a move into its bucket has finished. The cluster is paused until then.
+// movePoll is how often a process checks whether a move or a cutover into its bucket has finished. Writes are paused
+// until then.
 const movePoll = 500 * time.Millisecond
 
 // admit waits until the process is admitted to its bucket or refused, and then opens the keyring. The process must not
@@ -33,6 +34,7 @@ func (d *process) admit(ctx context.Context, role keyring.Role) error {
 		d.setStatus("waiting for netsyctl cluster move")
 		d.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
 	})
+	announced := ""
 	for {
 		err := d.awaitStorage(ctx, func() error { return d.decide(ctx, role) })
 		switch {
@@ -42,6 +44,14 @@ func (d *process) admit(ctx context.Context, role keyring.Role) error {
 			return &Misconfigured{err}
 		case errors.Is(err, admission.ErrMovePending):
 			announceMove()
+			err = wait.For(ctx, movePoll)
+		case errors.Is(err, admission.ErrCutoverPending):
+			d.neverJoined.Store(false)
+			d.setStatus(err.Error())
+			if announced != err.Error() {
+				announced = err.Error()
+				d.log.Info(announced, "event", logevent.CutoverAwaited)
+			}
 			err = wait.For(ctx, movePoll)
 		case errors.Is(err, admission.ErrPeersElsewhere):
 			d.setStatus("waiting: " + err.Error())

@@ -132,14 +132,17 @@ type missingDir struct {
 
 func (m missingDir) String() string { return m.path }
 
-// admitted reports whether a start would be admitted right now. Waiting for a move doesn't count as a failure.
+// admitted reports whether a start would be admitted right now. Waiting for a move or a cutover is no failure.
 func (c *checks) admitted(ctx context.Context, role keyring.Role) bool {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
 	what, err := fmt.Sprintf("this %s in this bucket", role), c.decide(ctx, role)
-	if errors.Is(err, admission.ErrMovePending) {
+	switch {
+	case errors.Is(err, admission.ErrMovePending):
 		c.note(what+", after netsyctl cluster move", nil)
-	} else {
+	case errors.Is(err, admission.ErrCutoverPending):
+		c.note(what+", after netsyctl import etcd --cutover", nil)
+	default:
 		c.note(what, err)
 	}
 	return err == nil

@@ -78,7 +78,7 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 		err = d.readKeys(ctx)
 	}
 	switch {
-	case errors.Is(err, admission.ErrMovePending):
+	case errors.Is(err, admission.ErrMovePending), errors.Is(err, admission.ErrCutoverPending):
 		return compactor.Report{Outcome: compactor.NoCluster}, nil
 	case errors.Is(err, errNoCluster):
 		return compactor.Report{Outcome: compactor.NoCluster}, err

@@ -432,4 +432,6 @@ const (
 	MoveAnnounced = "move_announced"
 	// MoveAwaited: A process waits for a cluster to finish its move into this bucket.
 	MoveAwaited = "move_awaited"
+	// CutoverAwaited: A process waits, because a cutover from etcd into this bucket is pending or was aborted.
+	CutoverAwaited = "cutover_awaited"
 )

@@ -152,8 +152,8 @@ func (c *Cluster) Version() objectstore.Version { return c.version }
 func parseCluster(b []byte, v objectstore.Version, clusterID string) (Cluster, error) {
 	c := Cluster{version: v}
 	var err error
-	if c.raw, err = parseObject(b); err != nil {
-		return Cluster{}, &DamagedError{Key: ClusterKey, Err: err}
+	if c.raw, err = parseClusterObject(b, v); err != nil {
+		return Cluster{}, err
 	}
 	f := &fields{key: ClusterKey, obj: c.raw}
 	f.get("cluster_id", &c.ClusterID)

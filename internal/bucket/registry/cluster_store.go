@@ -58,11 +58,11 @@ func (r *Registry) CreateCluster(ctx context.Context, b Beginning) (Cluster, err
 	if err := c.Durability.validate(); err != nil {
 		return Cluster{}, fmt.Errorf("registry: creating %s: %w", ClusterKey, err)
 	}
-	c, err := r.putCluster(ctx, c, objectstore.IfAbsent())
+	created, err := r.putCluster(ctx, c, objectstore.IfAbsent())
 	if errors.Is(err, ErrConflict) {
-		return r.Cluster(ctx)
+		return r.adoptOrSucceed(ctx, c)
 	}
-	return c, err
+	return created, err
 }
 
 // EnsureCluster reads cluster.json. If it is missing, EnsureCluster creates it for an empty cluster.
@@ -103,8 +103,7 @@ func (r *Registry) putCluster(ctx context.Context, c Cluster, cond objectstore.C
 		return Cluster{}, fmt.Errorf("registry: refusing to write: %w", err)
 	}
 	v, err := r.cas(ctx, ClusterKey, body, c.WriteID, cond, func(ctx context.Context) (document, error) {
-		now, err := r.Cluster(ctx)
-		return document{now.WriteID, now.version}, err
+		return clusterDocument(r.Cluster(ctx))
 	})
 	if err != nil {
 		return Cluster{}, err

@@ -24,11 +24,11 @@ type Head struct {
 
 // ReadHead reads cluster.json without checking the cluster's id. It returns ErrNotFound if the document is missing.
 func ReadHead(ctx context.Context, store objectstore.Store) (Head, error) {
-	b, _, err := objectstore.ReadAll(ctx, store, ClusterKey, maxDocument)
+	b, info, err := objectstore.ReadAll(ctx, store, ClusterKey, maxDocument)
 	if err != nil {
 		return Head{}, readError(ClusterKey, err)
 	}
-	return parseHead(b)
+	return parseHead(b, info.Version)
 }
 
 // ReadAnyCluster reads cluster.json, whatever its cluster id. If only the Head can be decoded, or the cluster is
@@ -38,7 +38,7 @@ func ReadAnyCluster(ctx context.Context, store objectstore.Store) (*Head, Cluste
 	if err != nil {
 		return nil, Cluster{}, readError(ClusterKey, err)
 	}
-	head, err := parseHead(b)
+	head, err := parseHead(b, info.Version)
 	if err != nil {
 		return nil, Cluster{}, err
 	}
@@ -46,10 +46,10 @@ func ReadAnyCluster(ctx context.Context, store objectstore.Store) (*Head, Cluste
 	return &head, c, err
 }
 
-func parseHead(b []byte) (Head, error) {
-	o, err := parseObject(b)
+func parseHead(b []byte, v objectstore.Version) (Head, error) {
+	o, err := parseClusterObject(b, v)
 	if err != nil {
-		return Head{}, &DamagedError{Key: ClusterKey, Err: err}
+		return Head{}, err
 	}
 	var h Head
 	f := &fields{key: ClusterKey, obj: o}

@@ -10,10 +10,18 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// inactiveBucketFindings reports a bucket in which no cluster may run, because it is retired or is a copy.
+// inactiveBucketFindings reports a bucket in which no cluster may run, because it is retired, is a copy, or awaits a
+// cutover.
 func inactiveBucketFindings(s *Observation) []Finding {
 	retired, _ := errors.AsType[*registry.RetiredError](s.Trouble)
+	cutover := registry.UnfinishedCutover(s.Trouble)
 	switch {
+	case cutover != nil && cutover.State == registry.CutoverAborted:
+		return []Finding{trouble("A cutover from etcd into this bucket was aborted, so no cluster can begin here.",
+			"Run the import with `--cutover` again. If etcd still refuses writes, run it with `--abort`.")}
+	case cutover != nil:
+		return []Finding{trouble("A cutover from etcd is pending: etcd may refuse writes, and no cluster can begin here yet.",
+			"If the import was interrupted, run it with `--cutover` again, or free etcd with `--abort`.")}
 	case retired != nil:
 		to := "another bucket"
 		if s.URL != "" {

@@ -1,0 +1,154 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// CutoverState is the progress of a cutover from etcd.
+type CutoverState string
+
+const (
+	CutoverPending CutoverState = "pending" // etcd may be fenced
+	CutoverAborted CutoverState = "aborted" // etcd may accept writes again
+	CutoverDone    CutoverState = "done"    // a cluster may begin, and etcd must stay fenced
+)
+
+// Cutover is one attempt to take over from an etcd. Until a cluster begins, it is the only content
+// of cluster.json, where it excludes every elector's attempt to create that document. Earlier
+// releases take it for a damaged one. The cluster then keeps it as a field.
+type Cutover struct {
+	State   CutoverState    `json:"state"`
+	Fence   uint64          `json:"fence,string"` // the id of etcd's alarm, and of this attempt
+	EtcdID  uint64          `json:"etcd_cluster_id,string"`
+	Members []Member        `json:"etcd_members"`
+	Origin  record.Revision `json:"origin,omitempty"` // the copy's last revision, once it is done
+
+	version objectstore.Version
+	writeID string
+}
+
+const cutoverField = "cutover"
+
+// allows is the safety rule of a cutover: an attempt ends once, as done or as aborted, and only an
+// aborted attempt has a successor. The zero Cutover stands for a bucket without cluster.json.
+func (c Cutover) allows(next Cutover) bool {
+	switch c.State {
+	case "", CutoverAborted:
+		return next.State == CutoverPending && next.Fence != c.Fence
+	case CutoverPending:
+		return (next.State == CutoverDone || next.State == CutoverAborted) && next.Fence == c.Fence
+	}
+	return false
+}
+
+// CutoverError is the result of reading a cluster.json that holds only a Cutover. It matches
+// ErrNotFound, because there is no cluster.
+type CutoverError struct{ Cutover Cutover }
+
+func (e *CutoverError) Error() string {
+	return fmt.Sprintf("no cluster has begun, and the cutover from etcd is %s", e.Cutover.State)
+}
+
+func (e *CutoverError) Unwrap() error { return ErrNotFound }
+
+// UnfinishedCutover returns the Cutover in err if that keeps a cluster from beginning, or else nil.
+func UnfinishedCutover(err error) *Cutover {
+	if e, ok := errors.AsType[*CutoverError](err); ok && e.Cutover.State != CutoverDone {
+		return &e.Cutover
+	}
+	return nil
+}
+
+// parseClusterObject parses cluster.json, and fails with a *CutoverError if it holds no cluster.
+func parseClusterObject(b []byte, v objectstore.Version) (object, error) {
+	o, err := parseObject(b)
+	if err != nil {
+		return nil, &DamagedError{Key: ClusterKey, Err: err}
+	}
+	if o[cutoverField] == nil || o["cluster_id"] != nil || o["epoch"] != nil {
+		return o, nil
+	}
+	c := Cutover{version: v}
+	f := &fields{key: ClusterKey, obj: o}
+	f.get(cutoverField, &c)
+	f.get("write_id", &c.writeID)
+	if c.State != CutoverPending && c.State != CutoverAborted && c.State != CutoverDone {
+		f.fail(cutoverField, fmt.Errorf("unknown state %q", c.State))
+	}
+	if f.err != nil {
+		return nil, f.err
+	}
+	return nil, &CutoverError{c}
+}
+
+// ReadCutover returns the bucket's latest cutover, or the zero Cutover if it has had none.
+func ReadCutover(ctx context.Context, store objectstore.Store) (c Cutover, err error) {
+	b, info, err := objectstore.ReadAll(ctx, store, ClusterKey, maxDocument)
+	if errors.Is(err, objectstore.ErrNotFound) {
+		return c, nil
+	} else if err != nil {
+		return c, readError(ClusterKey, err)
+	}
+	o, err := parseClusterObject(b, info.Version)
+	if e, ok := errors.AsType[*CutoverError](err); ok {
+		return e.Cutover, nil
+	}
+	f := &fields{key: ClusterKey, obj: o, err: err}
+	f.optional(cutoverField, &c)
+	return c, f.err
+}
+
+// SwapCutover replaces from, a result of ReadCutover. It fails like SwapCluster.
+func SwapCutover(ctx context.Context, store objectstore.Store, from, to Cutover) error {
+	if !from.allows(to) {
+		return fmt.Errorf("registry: a cutover that is %q can't become %q", from.State, to.State)
+	}
+	cond := objectstore.IfAbsent()
+	if from.State != "" {
+		cond = objectstore.IfMatch(from.version)
+	}
+	writeID := newWriteID()
+	o := object{}
+	o.set(cutoverField, to)
+	o.set("write_id", writeID)
+	r := New(store, "")
+	_, err := r.cas(ctx, ClusterKey, o.bytes(), writeID, cond, func(ctx context.Context) (document, error) {
+		_, c, err := ReadAnyCluster(ctx, store)
+		return clusterDocument(c, err)
+	})
+	return err
+}
+
+// clusterDocument identifies the version of cluster.json that a read has found.
+func clusterDocument(c Cluster, err error) (document, error) {
+	if e, ok := errors.AsType[*CutoverError](err); ok {
+		return document{e.Cutover.writeID, e.Cutover.version}, nil
+	}
+	return document{c.WriteID, c.version}, err
+}
+
+// adoptOrSucceed follows a failure to create cluster.json. It returns the existing cluster, or
+// writes c in place of a finished cutover whose copy c begins with.
+func (r *Registry) adoptOrSucceed(ctx context.Context, c Cluster) (Cluster, error) {
+	existing, err := r.Cluster(ctx)
+	e, ok := errors.AsType[*CutoverError](err)
+	if !ok || e.Cutover.State != CutoverDone {
+		return existing, err
+	}
+	if c.Origin != e.Cutover.Origin {
+		return Cluster{}, fmt.Errorf("registry: the cutover from etcd has copied up to revision %d, but the bucket's history ends at %d: "+
+			"put its snapshot back", e.Cutover.Origin, c.Origin)
+	}
+	c.raw = object{}
+	c.raw.set(cutoverField, e.Cutover)
+	c, err = r.putCluster(ctx, c, objectstore.IfMatch(e.Cutover.version))
+	if errors.Is(err, ErrConflict) {
+		return r.Cluster(ctx)
+	}
+	return c, err
+}

@@ -1,0 +1,79 @@
+package registry
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+)
+
+func TestCutoverTransitions(t *testing.T) {
+	type step struct {
+		from, to CutoverState
+		fence    uint64 // 1 is the same attempt
+	}
+	allowed := map[step]bool{
+		{"", CutoverPending, 2}:             true,
+		{CutoverAborted, CutoverPending, 2}: true,
+		{CutoverPending, CutoverAborted, 1}: true,
+		{CutoverPending, CutoverDone, 1}:    true,
+	}
+	states := []CutoverState{"", CutoverPending, CutoverAborted, CutoverDone}
+	for _, from := range states {
+		for _, to := range states {
+			for _, s := range []step{{from, to, 1}, {from, to, 2}} {
+				if got := (Cutover{State: from, Fence: 1}).allows(Cutover{State: to, Fence: s.fence}); got != allowed[s] {
+					t.Errorf("%v: allowed is %t", s, got)
+				}
+			}
+		}
+	}
+}
+
+// The abort and the hand-over race for one version, and a cluster begins only after the latter.
+func TestClusterBeginsOnlyAfterCutover(t *testing.T) {
+	for winner, loser := range map[CutoverState]CutoverState{CutoverDone: CutoverAborted, CutoverAborted: CutoverDone} {
+		ctx, st := t.Context(), memstore.New(time.Now)
+		swap := func(from Cutover, to CutoverState) error {
+			return SwapCutover(ctx, st, from, Cutover{State: to, Fence: 1, Origin: 7})
+		}
+		create := func(b Beginning) error {
+			_, err := New(st, "c").CreateCluster(ctx, b)
+			return err
+		}
+		if err := swap(Cutover{}, CutoverPending); err != nil {
+			t.Fatal(err)
+		}
+		if err := create(Beginning{Origin: 7}); UnfinishedCutover(err) == nil {
+			t.Fatalf("creating a cluster while it is pending: %v", err)
+		}
+		pending, err := ReadCutover(ctx, st)
+		if err := errors.Join(err, swap(pending, winner)); err != nil {
+			t.Fatal(err)
+		}
+		if err := swap(pending, loser); !errors.Is(err, ErrConflict) {
+			t.Errorf("%s after %s: %v", loser, winner, err)
+		}
+		if create(Beginning{}) == nil {
+			t.Errorf("%s: an empty cluster has begun", winner)
+		}
+		if err := create(Beginning{Origin: 7}); (err == nil) != (winner == CutoverDone) {
+			t.Errorf("%s: creating a cluster: %v", winner, err)
+		}
+		if got, err := ReadCutover(ctx, st); err != nil || got.State != winner {
+			t.Errorf("%s: the record is %+v, %v", winner, got, err)
+		}
+	}
+}
+
+func FuzzCutoverRecord(f *testing.F) {
+	f.Add([]byte(`{"cutover": {"state": "done", "fence": "1", "origin": 7}, "write_id": "a"}`))
+	f.Add([]byte(`{"cutover": {}, "write_id": "a"}`))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		_, err := parseClusterObject(b, "v")
+		if e, ok := errors.AsType[*CutoverError](err); ok && e.Cutover.State == "" {
+			t.Errorf("%q passes for an empty bucket", b)
+		}
+	})
+}
