@@ -25,7 +25,7 @@ func commandTree() []*command.Spec {
 			historycmd.Undo(), historycmd.Pin()),
 		under("Back up and migrate",
 			backupcmd.Backup(), backupcmd.Restore(), backupcmd.Rescue(),
-			backupcmd.Import(), backupcmd.Export()),
+			backupcmd.Import(), backupcmd.Export(), backupcmd.Compare()),
 		under("Manage",
 			clustercmd.Group(), bucketcmd.Group()),
 		under("Set up",

@@ -25,13 +25,16 @@ func exportEtcdCommand() *command.Spec {
 	return &command.Spec{
 		Name:  "etcd",
 		Usage: "write a cluster's contents as an etcd snapshot",
-		Description: `Writes a file for etcdutl snapshot restore (etcd 3.5 or 3.6). First stop all clients that write. Then
-stop the nodes, so that they upload their last writes. See docs/migration.md for the full procedure.
+		Description: `Writes a file for etcd 3.5 to 3.7, and prints the command that restores it on each member. To return to
+etcd, first stop all nodes, so that they upload their last writes. Clients can keep running. See
+docs/migration.md for the full procedure.
 
   netsyctl export etcd --out backup.db --bucket s3://prod/netsy`,
 		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
+			&cli.StringFlag{Name: "initial-cluster", Usage: "for the printed commands: etcd's members, as `NAME=PEER_URL,...` (default: those at the cutover)"},
+			&cli.StringFlag{Name: "etcd-data-dir", Value: "/var/lib/etcd", Usage: "for the printed commands: etcd's data directory"},
 			past.AtFlag(),
 			past.ToRevisionFlag(),
 		},
@@ -44,9 +47,20 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	members, err := parseInitialCluster(c.String("initial-cluster"))
+	if err != nil {
+		return nil, err
+	}
 	b, err := c.OpenBucket()
 	if err != nil {
 		return nil, err
+	}
+	if members == nil {
+		cutover, err := registry.ReadCutover(c.Context, b.Store)
+		if err != nil {
+			return nil, err
+		}
+		members = cutover.Members
 	}
 	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), advice: c.Advice, dir: c.TempDir()}
 	to, doubts, err := ex.revisionAt(c.Context, at)
@@ -58,6 +72,7 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	result.Warnings = append(result.Warnings, doubts...)
+	result.Restore.Commands = restoreCommands(&result, c.String("etcd-data-dir"), members)
 	return &result, nil
 }
 
@@ -76,6 +91,7 @@ type ExportResult struct {
 	Store    string          `json:"store"`
 	Base     record.Revision `json:"base"` // revision of the base snapshot, or 0 if none
 	Warnings []string        `json:"warnings,omitempty"`
+	Restore  EtcdRestore     `json:"restore"`
 	etcdsnap.ExportSummary
 }
 
@@ -84,6 +100,7 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	if err != nil && !errors.Is(err, registry.ErrNotFound) { // an imported cluster has no cluster.json until it first starts
 		return result, err
 	}
+	isFinal := to == 0 && cluster.Durability.Mode != registry.ModeQuorum && !ex.mayContinue(ctx)
 	d, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
 	if err != nil {
 		return result, err
@@ -91,6 +108,11 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	defer func() { err = errors.Join(err, d.Close()) }()
 	ex.Step("writing %s", out)
 	result = ExportResult{File: out, Store: ex.Store.String(), Base: read.Base.Revision}
+	if !isFinal {
+		if result.Restore.Bump, err = ex.bump(ctx, cluster, read.At.Revision); err != nil {
+			return result, err
+		}
+	}
 	if result.ExportSummary, err = ex.write(ctx, out, d); err != nil {
 		return result, err
 	}
@@ -163,4 +185,5 @@ func (r *ExportResult) Table(w io.Writer) {
 	table.Row(w, "etcd's compaction revision:", table.Int(r.Compacted))
 	table.Row(w, "etcd starts at revision:", table.Int(r.ExportSummary.Revision))
 	table.Rows(w, "warning:", r.Warnings)
+	r.Restore.write(w)
 }

@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
@@ -30,24 +33,27 @@ func importEtcdCommand() *command.Spec {
 	return &command.Spec{
 		Name:  "etcd",
 		Usage: "create a cluster from the data of etcd or a compatible server",
-		Description: `Imports an etcd 3.5 or 3.6 snapshot with its history, or the current state of a running server such as
-etcd or kine. The bucket must be empty. First stop all clients that write to the old server. Repeating
-the import is safe. See docs/migration.md for the full procedure and what is preserved.
+		Description: `The bucket must be empty. Repeating the command is safe. See docs/migration.md for the full procedure
+and what is preserved.
 
+With --cutover, the clients of etcd 3.5 to 3.7 keep running, and their writes only pause. The command
+shows a plan and asks. It then fences etcd, copies it with its revisions, leases and users, compares the
+copy, waits until you have stopped every member, and hands over. An error or Ctrl-C frees etcd again.
+
+Without --cutover, first stop all clients that write. The command then imports a snapshot with its
+history, or the current state of a running server such as etcd or kine.
 If the data contains Kubernetes keys, the new cluster's revisions jump far above the old server's, which
 forces a kube-apiserver that has seen later revisions to relist. For other clients, pass --bump-revision.
 
+  netsyctl import etcd --from http://old:2379 --cutover --bucket s3://prod/netsy
   netsyctl import etcd --snapshot backup.db --bucket s3://prod/netsy
   netsyctl import etcd --from https://old:2379 --cacert ca.crt --cert client.crt --key client.key --bucket s3://prod/netsy
   netsyctl import etcd --from unix:///run/kine.sock --bucket s3://prod/netsy`,
-		Shared: command.Cluster | command.TempDir | command.Output,
+		Shared: command.Cluster | command.TempDir | command.Yes | command.Output,
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "snapshot", Usage: "a file from etcdctl snapshot save, optionally gzipped"},
-			&cli.StringFlag{Name: "from", Usage: "instead of a snapshot: the `URL` of a running server"},
-			&cli.StringFlag{Name: "cacert", Usage: "with --from: its CA (default: the system's)"},
-			&cli.StringFlag{Name: "cert", Usage: "with --from: the client's certificate"},
-			&cli.StringFlag{Name: "key", Usage: "with --from: the key of --cert"},
-			&cli.StringFlag{Name: "user", Usage: "with --from: `NAME:PASSWORD`, if etcd has Auth enabled"},
+			&cli.StringFlag{Name: "from", Usage: "instead of a snapshot: the `URL` of a running server; with --cutover, one or more, with commas"},
+		}, etcdFlags(), cutoverFlags(), []cli.Flag{
 			&cli.Int64Flag{Name: "revision", Usage: "with --from: ignore writes after this revision"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "read and check everything, write nothing"},
 			&cli.BoolFlag{Name: "skip-hash-check", Usage: "accept a file without a hash, such as a stopped member's member/snap/db"},
@@ -61,6 +67,12 @@ func runImportEtcd(c *command.Call) (command.Result, error) {
 	if err := noArgsAfterBump(c); err != nil {
 		return nil, err
 	}
+	if c.Bool("cutover") || c.Bool("abort") {
+		return runCutover(c)
+	}
+	if c.IsSet("assume-stopped") {
+		return nil, command.WrongUse("--assume-stopped is for --cutover")
+	}
 	open, err := etcdSource(c)
 	if err != nil {
 		return nil, err
@@ -73,18 +85,19 @@ func runImportEtcd(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	im := etcdImport{Bucket: b, Progress: c.Progress, now: time.Now(), dir: c.TempDir(), dryRun: c.Bool("dry-run"), jump: jump}
-	if c.Bool("skip-hash-check") {
-		im.memberFile = c.String("snapshot")
-	}
-	if im.keys.master, err = keyring.ParseMaster(b.MasterKey); err != nil {
+	im, err := newEtcdImport(c, b, jump)
+	if err != nil {
 		return nil, err
 	}
 	result, err := im.run(c.Context, open)
 	if err != nil {
 		return nil, err
 	}
-	result.Settings = settingsNotCarried("etcd's data", c.Advice(advice.Netsyctl("config", "set")))
+	if c.String("from") != "" && len(im.apiServers) > 0 {
+		result.Warnings = append(result.Warnings, fmt.Sprintf("kube-apiserver was running at %s seconds ago, and its later writes are not imported: "+
+			"unless this is a rehearsal or it has stopped, start over with --cutover, or stop it first",
+			text.Printable(strings.Join(slices.Sorted(maps.Keys(im.apiServers)), ", "))))
+	}
 	jump.warn(c, result.JumpedTo)
 	return &result, nil
 }
@@ -98,10 +111,27 @@ type etcdImport struct {
 	dryRun bool
 	jump   jumpChoice
 	keys   newKeys
+	advice advice.Target
+
+	keepLeases bool // see etcdsnap.Options
 
 	memberFile   string // source path, if it may be a member's database file
 	kubernetes   bool   // whether the convert method has seen a Kubernetes key
 	plainSecrets bool   // a Secret was seen that kube-apiserver has not encrypted
+
+	apiServers map[string]bool // the addresses that kube-apiservers have announced under a lease
+}
+
+func newEtcdImport(c *command.Call, b *command.Bucket, jump jumpChoice) (im *etcdImport, err error) {
+	im = &etcdImport{
+		Bucket: b, Progress: c.Progress, now: time.Now(), dir: c.TempDir(), dryRun: c.Bool("dry-run"), jump: jump, advice: c.Advice,
+		keepLeases: b.Settings.EtcdAPI == config.APIEtcd, apiServers: map[string]bool{},
+	}
+	if c.Bool("skip-hash-check") {
+		im.memberFile = c.String("snapshot")
+	}
+	im.keys.master, err = keyring.ParseMaster(b.MasterKey)
+	return im, err
 }
 
 // Values of ImportResult.Result.
@@ -160,20 +190,28 @@ func (im *etcdImport) run(ctx context.Context, open opener) (result ImportResult
 	if err != nil {
 		return result, err
 	}
-	if there == 0 {
+	result.Warnings = slices.Concat(f.LeftOut(), doubts)
+	im.complete(&result, there == 0)
+	return result, nil
+}
+
+// complete adds the destination and the warnings. isNew tells whether this command makes the snapshot.
+func (im *etcdImport) complete(result *ImportResult, isNew bool) {
+	if isNew {
 		result.Encrypted = im.keys.String()
 	}
-	result.Store, result.Warnings = im.Store.String(), slices.Concat(warnings(&result.Summary), f.LeftOut(), doubts)
-	if im.plainSecrets && there == 0 && result.Encrypted == "" {
+	result.Store = im.Store.String()
+	result.Settings = settingsNotCarried("etcd's data", im.advice(advice.Netsyctl("config", "set")))
+	result.Warnings = append(warnings(&result.Summary), result.Warnings...)
+	if im.plainSecrets && isNew && result.Encrypted == "" {
 		result.Warnings = append(result.Warnings, "the bucket gets Kubernetes Secrets unencrypted, and keeps them so for days even if the nodes "+
 			"have a master key: for an encrypted cluster, import with --encryption-key, into an empty prefix")
 	}
-	return result, nil
 }
 
 func (im *etcdImport) options() etcdsnap.Options {
 	return etcdsnap.Options{
-		Now: im.now, KeepLeases: im.Settings.EtcdAPI == config.APIEtcd, Progress: func(n, of int64) { im.At("entries", n, of) },
+		Now: im.now, KeepLeases: im.keepLeases, Progress: func(n, of int64) { im.At("entries", n, of) },
 	}
 }
 
@@ -205,6 +243,9 @@ func (im *etcdImport) convert(ctx context.Context, f *etcdsnap.File, plan etcdsn
 			im.plainSecrets = kube.Wrote(r.Key, r.Value) && kube.EncodingOf(r.Value) != kube.Encrypted
 		}
 		im.kubernetes = im.kubernetes || kube.Wrote(r.Key, r.Value)
+		if _, address, ok := bytes.Cut(r.Key, []byte("/masterleases/")); ok && r.Lease != 0 {
+			im.apiServers[string(address)] = true
+		}
 		return emit(r)
 	})
 	return ImportResult{Summary: s}, err
@@ -239,26 +280,33 @@ func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsn
 	if err := objectstore.Probe(ctx, im.Store); err != nil {
 		return result, err
 	}
+	result, d, err := im.draft(ctx, f, plan)
+	if err != nil {
+		return result, err
+	}
+	result.Result = imported
+	return result, errors.Join(fill(ctx, im.Bucket, d, im.keys, policy.Record{}, im.Progress), d.Close())
+}
+
+// draft converts f to a snapshot, which the caller must close.
+func (im *etcdImport) draft(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (ImportResult, *snapshot.Draft, error) {
 	seed := restore.NewSeed(im.jump.when, snapshot.BuildOptions{Dir: im.dir, Progress: im.Building})
 	defer seed.Close()
-	if result, err = im.convertInto(ctx, f, plan, seed); err != nil {
-		return result, err
+	result, err := im.convertInto(ctx, f, plan, seed)
+	if err != nil {
+		return result, nil, err
 	}
 	past := im.past(plan)
 	d, err := seed.Finish(bootstrap.Maker(etcdsnap.LeaderID, past.EpochAbove(im.now)), past, time.Now())
 	if err != nil {
-		return result, err
+		return result, nil, err
 	}
-	if seed.Jumps() {
-		result.jumped(d.Info().Last.Revision)
-	}
-	defer func() { err = errors.Join(err, d.Close()) }()
 	info := d.Info()
-	if err := fill(ctx, im.Bucket, d, im.keys, policy.Record{}, im.Progress); err != nil {
-		return result, err
+	if seed.Jumps() {
+		result.jumped(info.Last.Revision)
 	}
-	result.Result, result.Key, result.Size = imported, info.Key, info.Size
-	return result, nil
+	result.Key, result.Size = info.Key, info.Size
+	return result, d, nil
 }
 
 // warnings describes how this import differs from the etcd source, beyond the general differences in docs/migration.md.

@@ -2,25 +2,16 @@ package backupcmd
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"math"
-	"net"
-	"net/url"
-	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
-	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -59,25 +50,20 @@ const retries = `{"methodConfig": [{"name": [{}], "retryPolicy": {
 
 // liveEtcd returns an opener that reads from a running server.
 func liveEtcd(c *command.Call, from string) (opener, error) {
-	target, creds, err := dialTarget(from, c.String("cacert"), c.String("cert"), c.String("key"))
+	config, err := etcdConfig(c, from)
 	if err != nil {
 		return nil, err
 	}
-	user, password, given := strings.Cut(c.String("user"), ":")
-	if user != "" && !given {
-		return nil, command.WrongUse("--user wants NAME:PASSWORD")
-	}
 	o := etcdsnap.FetchOptions{Dir: c.TempDir(), Revision: record.Revision(c.Int64("revision"))}
 	return func(ctx context.Context, p *command.Progress) (*etcdsnap.File, error) {
-		conn, err := grpc.NewClient(target, grpc.WithTransportCredentials(creds), grpc.WithNoProxy(),
-			grpc.WithDefaultServiceConfig(retries), grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
+		conn, err := config.Dial(from, grpc.WithDefaultServiceConfig(retries))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", from, err)
 		}
 		defer conn.Close()
 		p.Step("reading %s", from)
-		if user != "" {
-			resp, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: user, Password: password})
+		if user := config.User; user != "" {
+			resp, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: user, Password: config.Password})
 			if err != nil {
 				return nil, fmt.Errorf("%s: user %s: %w", from, user, err)
 			}
@@ -93,48 +79,4 @@ func liveEtcd(c *command.Call, from string) (opener, error) {
 		}
 		return f, nil
 	}, nil
-}
-
-// dialTarget returns the gRPC target and transport credentials for a server's URL.
-func dialTarget(from, caFile, certFile, keyFile string) (target string, _ credentials.TransportCredentials, _ error) {
-	u, err := url.Parse(from)
-	switch {
-	case err != nil || u.Host == "" && u.Scheme != "unix":
-		return "", nil, command.WrongUse("--from must be the URL of one server, as https://old:2379, not %q", from)
-	case u.Scheme == "unix":
-		return from, insecure.NewCredentials(), nil
-	case u.Scheme != "http" && u.Scheme != "https":
-		return "", nil, command.WrongUse("--from must be a URL with https, http or unix, not %q", from)
-	case u.Port() == "":
-		u.Host = net.JoinHostPort(u.Hostname(), "2379")
-	}
-	target = "passthrough:///" + u.Host
-	if u.Scheme == "http" {
-		if caFile != "" || certFile != "" {
-			return "", nil, command.WrongUse("%s has no TLS, so --cacert and --cert do nothing: write https", from)
-		}
-		return target, insecure.NewCredentials(), nil
-	}
-	config := &tls.Config{}
-	if caFile != "" {
-		cas, err := identity.ReadCertificates(caFile)
-		if err != nil {
-			return "", nil, command.WrongUse("--cacert: %w", err)
-		}
-		config.RootCAs = x509.NewCertPool()
-		for _, ca := range cas {
-			config.RootCAs.AddCert(ca)
-		}
-	}
-	if (certFile == "") != (keyFile == "") {
-		return "", nil, command.WrongUse("--cert and --key go together")
-	}
-	if certFile != "" {
-		pair, err := identity.ReadPair(certFile, keyFile)
-		if err != nil {
-			return "", nil, command.WrongUse("--cert, --key: %w", err)
-		}
-		config.Certificates = []tls.Certificate{pair}
-	}
-	return target, credentials.NewTLS(config), nil
 }

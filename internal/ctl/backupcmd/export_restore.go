@@ -1,0 +1,124 @@
+package backupcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// EtcdRestore tells how to make one etcd cluster of an exported file.
+type EtcdRestore struct {
+	// Bump is added to etcd's revision, if clients may have seen later ones than the file has.
+	Bump     record.Revision  `json:"bump_revision,omitempty"`
+	Commands []RestoreCommand `json:"commands"`
+}
+
+// RestoreCommand creates the data directory of one member.
+type RestoreCommand struct {
+	Member  string `json:"member"` // empty if the members are unknown, and the command has placeholders
+	Command string `json:"command"`
+}
+
+// parseInitialCluster parses etcd's flag, in which a member appears once for each of its URLs.
+func parseInitialCluster(flag string) (members []registry.Member, err error) {
+	if flag == "" {
+		return nil, nil
+	}
+	for pair := range strings.SplitSeq(flag, ",") {
+		name, peer, _ := strings.Cut(strings.TrimSpace(pair), "=")
+		if u, err := url.Parse(peer); err != nil || name == "" || u.Port() == "" {
+			return nil, command.WrongUse("--initial-cluster must list members as cp-1=https://10.0.0.21:2380, not %q", pair)
+		}
+		i := slices.IndexFunc(members, func(m registry.Member) bool { return m.Name == name })
+		if i < 0 {
+			i = len(members)
+			members = append(members, registry.Member{Name: name})
+		}
+		members[i].PeerURLs = append(members[i].PeerURLs, peer)
+	}
+	return members, nil
+}
+
+func initialCluster(members []registry.Member) string {
+	var pairs []string
+	for _, m := range members {
+		for _, peer := range m.PeerURLs {
+			pairs = append(pairs, m.Name+"="+peer)
+		}
+	}
+	return strings.Join(pairs, ",")
+}
+
+// restoreCommands returns each member's command. A restore fixes the membership, whatever flags
+// etcd later gets. The token gives it a new cluster id, so that no member with an old disk can join.
+func restoreCommands(r *ExportResult, dataDir string, members []registry.Member) (commands []RestoreCommand) {
+	line := func(name, peers, all string) string {
+		words := []string{"etcdutl", "snapshot", "restore", r.File, "--data-dir", dataDir, "--name", name,
+			"--initial-advertise-peer-urls", peers, "--initial-cluster", all, "--initial-cluster-token", fmt.Sprint("netsy-", r.Revision)}
+		if r.Restore.Bump > 0 {
+			words = append(words, "--bump-revision", fmt.Sprint(r.Restore.Bump), "--mark-compacted")
+		}
+		return text.Command(words...)
+	}
+	if len(members) == 0 {
+		return []RestoreCommand{{Command: line("NAME", "PEER_URL", "ALL_MEMBERS")}}
+	}
+	for _, m := range members {
+		commands = append(commands, RestoreCommand{m.Name, line(m.Name, strings.Join(m.PeerURLs, ","), initialCluster(members))})
+	}
+	return commands
+}
+
+// bumpMargin covers the writes that a running cluster accepts after an export: those of eleven days
+// at 1,000 a second.
+const bumpMargin = 1_000_000_000
+
+// bump returns the distance from an exported revision to one that no client has seen.
+func (ex *etcdExport) bump(ctx context.Context, cluster registry.Cluster, exported record.Revision) (record.Revision, error) {
+	seen, err := objectlog.LastSlot(ctx, ex.Store)
+	if err != nil {
+		return 0, err
+	}
+	snapshots, err := bucket.Snapshots(ctx, ex.Store)
+	for _, s := range snapshots {
+		seen = max(seen, s.Revision)
+	}
+	return max(seen, cluster.Reserved, cluster.Loss.Until, exported) - exported + bumpMargin, err
+}
+
+// mayContinue reports whether a node may still run, or the bucket is only a copy of the cluster's.
+// A node that stops cleanly removes its registration.
+func (ex *etcdExport) mayContinue(ctx context.Context) bool {
+	state := bucket.Inspect(ctx, ex.Store)
+	if kind := state.Kind(); kind != bucket.Cluster || state.Err() != nil {
+		return true
+	}
+	nodes, problems, err := ex.Registry.NewNodeList().Refresh(ctx)
+	return len(nodes) > 0 || len(problems) > 0 || err != nil
+}
+
+func (r *EtcdRestore) write(w io.Writer) {
+	fmt.Fprintln(w, "\nTo return to etcd, copy the file to each member, move its old data directory away, and run its command.")
+	fmt.Fprintln(w, "Netsy must be stopped before etcd starts, and stay so.")
+	if r.Bump > 0 {
+		fmt.Fprintln(w, "Clients may have seen later revisions than the file has, so these commands make them list again.")
+	}
+	for _, c := range r.Commands {
+		if c.Member == "" {
+			fmt.Fprintln(w, "\nOn each member, with the values of etcd's own flags (or export with --initial-cluster):")
+		} else {
+			fmt.Fprintf(w, "\nOn %s:\n", text.Printable(c.Member))
+		}
+		fmt.Fprintln(w, "  "+c.Command)
+	}
+}

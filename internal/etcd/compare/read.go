@@ -1,0 +1,118 @@
+package compare
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/cespare/xxhash/v2"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc"
+
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// ReadBucket returns a bucket's state at a revision, or at its end if that is 0.
+func ReadBucket(ctx context.Context, src replay.Source, at record.Revision) (*State, replay.Result, error) {
+	s := newState()
+	read, err := replay.Read(ctx, src, replay.Target{Revision: at}, replay.Visitor{
+		Reset: func(replay.Base) error {
+			s = newState()
+			return nil
+		},
+		Record: func(r *record.Record) error {
+			s.apply(r)
+			return nil
+		},
+	})
+	s.Revision = read.At.Revision
+	return s, read, err
+}
+
+func (s *State) apply(r *record.Record) {
+	id, ttl, isLease := record.ParseLease(r)
+	switch {
+	case isLease && r.Deleted:
+		delete(s.leases, id)
+	case isLease:
+		s.leases[id] = ttl
+	case r.Internal():
+	case r.Deleted:
+		delete(s.keys, string(r.Key))
+	default:
+		s.keys[string(r.Key)] = entry{int64(r.CreateRevision), int64(r.Revision), r.Version, r.Lease, xxhash.Sum64(r.Value)}
+	}
+}
+
+// ReadEtcd returns etcd's state at a revision, or at its current one if that is 0.
+func ReadEtcd(ctx context.Context, etcd *grpc.ClientConn, at record.Revision, progress func(keys, of int64)) (*State, error) {
+	s := newState()
+	s.Revision = at
+	if err := s.readKeys(ctx, pb.NewKVClient(etcd), progress); err != nil {
+		return nil, fmt.Errorf("reading etcd's keys: %w", err)
+	}
+	if err := s.readLeases(ctx, pb.NewLeaseClient(etcd)); err != nil {
+		return nil, fmt.Errorf("reading etcd's leases: %w", err)
+	}
+	return s, nil
+}
+
+const (
+	pageBytes   = 4 << 20 // the aim, to which the number of keys is adjusted
+	maxPageKeys = 1000    // stays below gRPC's 2 GiB even with etcd's largest values
+	// leaseLookups is the number of concurrent requests for TTLs, of which each lease needs one.
+	leaseLookups = 32
+)
+
+func (s *State) readKeys(ctx context.Context, kv pb.KVClient, progress func(keys, of int64)) error {
+	req := &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Limit: 16}
+	for {
+		req.Revision = int64(s.Revision)
+		resp, err := kv.Range(ctx, req)
+		if err != nil {
+			return err
+		}
+		if s.Revision == 0 {
+			s.Revision = record.Revision(resp.GetHeader().GetRevision())
+		}
+		progress(int64(len(s.keys)), int64(len(s.keys))+resp.Count)
+		size := 1
+		for _, kv := range resp.Kvs {
+			s.keys[string(kv.Key)] = entry{kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease, xxhash.Sum64(kv.Value)}
+			size += len(kv.Key) + len(kv.Value)
+		}
+		if !resp.More || len(resp.Kvs) == 0 {
+			return nil
+		}
+		req.Key = append(resp.Kvs[len(resp.Kvs)-1].Key, 0)
+		req.Limit = min(1+req.Limit*pageBytes/int64(size), maxPageKeys)
+	}
+}
+
+func (s *State) readLeases(ctx context.Context, leases pb.LeaseClient) error {
+	list, err := leases.LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
+	if err != nil {
+		return err
+	}
+	s.laterLeases = list.GetHeader().GetRevision() > int64(s.Revision)
+	ttls := make([]int64, len(list.Leases))
+	lookups, ctx := errgroup.WithContext(ctx)
+	lookups.SetLimit(leaseLookups)
+	for i, l := range list.Leases {
+		lookups.Go(func() error {
+			resp, err := leases.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: l.ID})
+			ttls[i] = resp.GetGrantedTTL()
+			return err
+		})
+	}
+	if err := lookups.Wait(); err != nil {
+		return err
+	}
+	for i, l := range list.Leases {
+		if ttls[i] > 0 { // otherwise it has just ended
+			s.leases[l.ID] = ttls[i]
+		}
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/etcd/fence"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+var (
+	// ErrDone means that the bucket has taken over already.
+	ErrDone = errors.New("the cutover is done")
+	// ErrAborted means that a failed run has left etcd without its fence.
+	ErrAborted = errors.New("the cutover is aborted, and its fence is lifted")
+	// ErrNone means that the bucket has no cutover to abort.
+	ErrNone = errors.New("the bucket has no record of a cutover")
+
+	errAbortedElsewhere = errors.New("another command has aborted the cutover")
+)
+
+// abortTimeout bounds the abort that follows a failure. It allows for the retries of both stores.
+const abortTimeout = time.Minute
+
+func (c *Cutover) read(ctx context.Context) (latest registry.Cutover, err error) {
+	err = retry.Request(ctx, func() error {
+		latest, err = registry.ReadCutover(ctx, c.Store)
+		return err
+	})
+	return latest, err
+}
+
+// begin returns the pending attempt, after recording a new one if there was none.
+func (c *Cutover) begin(ctx context.Context, p Plan) (registry.Cutover, error) {
+	if p.Previous.State == registry.CutoverPending {
+		return p.Previous, c.checkPending(ctx, p.Previous)
+	}
+	if p.Fenced { // an abort was interrupted, and the new record would forget its fence
+		if err := fence.ID(p.Previous.Fence).Lift(ctx, c.Etcd.Conn); err != nil {
+			return registry.Cutover{}, err
+		}
+	}
+	attempt := registry.Cutover{State: registry.CutoverPending, Fence: uint64(fence.NewID()), EtcdID: c.Etcd.ClusterID()}
+	for _, m := range p.Members {
+		attempt.Members = append(attempt.Members, registry.Member{Name: m.Name, PeerURLs: m.PeerURLs})
+	}
+	err := registry.SwapCutover(ctx, c.Store, p.Previous, attempt)
+	if errors.Is(err, registry.ErrConflict) {
+		err = fmt.Errorf("a cluster or another cutover has just begun in %s: %w", c.Store, err)
+	}
+	return attempt, err
+}
+
+// outcome returns how an attempt has ended, or nil if it is pending, given the bucket's latest one.
+func outcome(attempt, latest registry.Cutover) error {
+	switch {
+	case latest.State == "":
+		return ErrNone
+	case latest.State == registry.CutoverDone:
+		return ErrDone
+	case latest.State == registry.CutoverAborted, latest.Fence != attempt.Fence:
+		return errAbortedElsewhere
+	}
+	return nil
+}
+
+func (c *Cutover) checkPending(ctx context.Context, attempt registry.Cutover) error {
+	latest, err := c.read(ctx)
+	if err != nil {
+		return err
+	}
+	return outcome(attempt, latest)
+}
+
+// end gives a pending attempt its final state. If it has ended already, end returns its outcome.
+func (c *Cutover) end(ctx context.Context, attempt registry.Cutover, state registry.CutoverState) error {
+	attempt.State = state
+	for n := 1; ; n++ {
+		latest, err := c.read(ctx)
+		if err != nil {
+			return err
+		}
+		if err := outcome(attempt, latest); err != nil {
+			return err
+		}
+		err = registry.SwapCutover(ctx, c.Store, latest, attempt)
+		if err == nil || errors.Is(err, objectstore.ErrPermanent) || n == retry.Attempts || retry.Pause(ctx, n) != nil {
+			return err
+		}
+	}
+}
+
+// abort first makes the hand-over impossible, and only then lifts the fence.
+func (c *Cutover) abort(ctx context.Context, attempt registry.Cutover) error {
+	if err := c.end(ctx, attempt, registry.CutoverAborted); err != nil && !errors.Is(err, errAbortedElsewhere) {
+		return err
+	}
+	return fence.ID(attempt.Fence).Lift(ctx, c.Etcd.Conn)
+}
+
+// Abort ends the bucket's latest attempt and lifts its fence, unless it is done. It is idempotent,
+// and returns the alarms that etcd still has.
+func (c *Cutover) Abort(ctx context.Context) (otherAlarms []string, err error) {
+	attempt, err := c.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := outcome(attempt, attempt); err != nil && !errors.Is(err, errAbortedElsewhere) {
+		return nil, err
+	}
+	alarms, err := fence.ID(attempt.Fence).Alarms(ctx, c.Etcd.Conn)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.checkSameEtcd(attempt); err != nil {
+		return nil, err
+	}
+	return alarms.Others, c.abort(ctx, attempt)
+}

@@ -1,0 +1,133 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"syscall"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/metadata"
+)
+
+// requestTimeout exceeds the 7 s after which etcd fails a request by default.
+const requestTimeout = 15 * time.Second
+
+// ErrOtherCluster means that a server is not a member of the cluster that answered first.
+var ErrOtherCluster = errors.New("the server belongs to another cluster")
+
+// Endpoint is a Client's connection to one URL.
+type Endpoint struct {
+	URL  string
+	Conn *grpc.ClientConn // for etcd's generated clients
+
+	client *Client
+	direct *grpc.ClientConn
+}
+
+func (c *Client) dial(url string) (*Endpoint, error) {
+	conn, err := c.config.Dial(url, grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff:           backoff.Config{BaseDelay: retryPause, Multiplier: 2, MaxDelay: time.Second},
+		MinConnectTimeout: patience,
+	}))
+	if err != nil {
+		return nil, err
+	}
+	e := &Endpoint{URL: url, client: c, direct: conn}
+	if e.Conn, err = facade(e); err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	return e, nil
+}
+
+func (e *Endpoint) close() {
+	_ = e.Conn.Close()
+	_ = e.direct.Close()
+}
+
+// Invoke implements grpc.ClientConnInterface. It logs in if there is no valid token.
+func (e *Endpoint) Invoke(ctx context.Context, method string, req, resp any, options ...grpc.CallOption) error {
+	anonymous := e.client.config.User == ""
+	if anonymous || e.client.currentToken() != "" {
+		err := e.send(e.client.withToken(ctx), method, req, resp, options...)
+		if anonymous || !isStaleToken(err) {
+			return err
+		}
+	}
+	if err := e.login(ctx); err != nil {
+		return err
+	}
+	return e.send(e.client.withToken(ctx), method, req, resp, options...)
+}
+
+// NewStream implements grpc.ClientConnInterface. It uses the token of the last request.
+func (e *Endpoint) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
+	return e.direct.NewStream(e.client.withToken(ctx), desc, method, options...)
+}
+
+func (e *Endpoint) send(ctx context.Context, method string, req, resp any, options ...grpc.CallOption) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	err := e.direct.Invoke(ctx, method, req, resp, options...)
+	if r, ok := resp.(interface{ GetHeader() *pb.ResponseHeader }); ok && err == nil {
+		id := r.GetHeader().GetClusterId()
+		e.client.clusterID.CompareAndSwap(0, id)
+		if id != 0 && id != e.client.ClusterID() {
+			err = ErrOtherCluster
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", e.URL, err)
+	}
+	return nil
+}
+
+func isStaleToken(err error) bool {
+	return errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) || errors.Is(err, rpctypes.ErrGRPCAuthOldRevision)
+}
+
+func (e *Endpoint) login(ctx context.Context) error {
+	c := e.client
+	var resp pb.AuthenticateResponse
+	req := &pb.AuthenticateRequest{Name: c.config.User, Password: c.config.Password}
+	if err := e.send(ctx, "/etcdserverpb.Auth/Authenticate", req, &resp); err != nil {
+		return fmt.Errorf("logging in as %q: %w", c.config.User, err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.token = resp.Token
+	return nil
+}
+
+func (c *Client) currentToken() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.token
+}
+
+func (c *Client) withToken(ctx context.Context) context.Context {
+	if token := c.currentToken(); token != "" {
+		return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token)
+	}
+	return ctx
+}
+
+// Refuses reports whether the endpoint's machine says that nothing listens there. A process that is
+// paused or cut off doesn't refuse.
+func (e *Endpoint) Refuses(ctx context.Context) bool {
+	u, _ := parseURL(e.URL) // dial has checked it
+	network, address := "tcp", u.Host
+	if u.Scheme == "unix" {
+		network, address = "unix", u.Path+u.Opaque
+	}
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
+}
