@@ -78,7 +78,7 @@ func TestStrayRefusalsSlowNothing(t *testing.T) {
 func TestOutageIsReportedAndForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		job := Job(t.Context())
-		if took, err := run(job, 1000, refuse); !errors.Is(err, ErrThrottled) || took > outageAfter+time.Second {
+		if took, err := run(job, 1000, refuse); !errors.Is(err, ErrThrottled) || took.Truncate(time.Second) != outageAfter {
 			t.Errorf("got %v after %v, want the refusal after %v", err, took, outageAfter)
 		}
 		time.Sleep(3 * time.Minute)
