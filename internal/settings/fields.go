@@ -4,7 +4,6 @@ package settings
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -24,53 +23,75 @@ func Of(r policy.Record, path string) string {
 	return Default(path)
 }
 
-// Live reports whether running processes follow a change of the setting.
-func Live(path string) bool {
-	return path == "quota_mb" || path == "durability.heartbeat_delay" ||
-		strings.HasPrefix(path, "compaction_") || strings.HasPrefix(path, "snapshot.")
+// A trait describes how a setting behaves.
+type trait struct {
+	roles       []policy.Role // that use it
+	live        bool          // running processes follow a change
+	risksWrites bool          // any value but the default puts acknowledged writes at risk
+	in050       bool          // 0.5.0 doesn't start with a file that has any other field
+
+	// retention measures a setting that keeps history in the bucket. More is safer.
+	retention func(*config.Snapshot) int64
 }
 
-// losses are the settings for which any value but the default puts acknowledged writes at risk.
-var losses = []string{
-	"durability.window",
-	"durability.accept_loss_after",
-	"durability.accept_quorum_loss_after",
-	"replication.chunk_buffer.threshold_age_minutes",
+var (
+	nodes      = []policy.Role{policy.Node}
+	electors   = []policy.Role{policy.Elector}
+	compactors = []policy.Role{policy.Compactor}
+	retainers  = []policy.Role{policy.Node, policy.Compactor} // the nodes' files decide the retention
+)
+
+// traits has a row for each of config.SharedFields.
+var traits = map[string]trait{
+	"etcd_api":             {roles: nodes, in050: true},
+	"quota_mb":             {roles: nodes, in050: true, live: true},
+	"compaction_interval":  {roles: nodes, in050: true, live: true},
+	"compaction_retention": {roles: nodes, in050: true, live: true},
+	"heartbeat_interval":   {roles: []policy.Role{policy.Node, policy.Elector}, in050: true},
+
+	"elector.degradation_count":      {roles: electors, in050: true},
+	"elector.deregistration_timeout": {roles: electors, in050: true},
+	"elector.primary_prior_timeout":  {roles: electors, in050: true},
+
+	"replication.quorum":                             {roles: nodes, in050: true},
+	"replication.degradation_count":                  {roles: nodes, in050: true},
+	"replication.quorum_timeout":                     {roles: nodes, in050: true},
+	"replication.chunk_buffer.threshold_size_mb":     {roles: nodes, in050: true},
+	"replication.chunk_buffer.threshold_age_minutes": {roles: nodes, in050: true, risksWrites: true},
+
+	"durability.window":                   {roles: nodes, in050: true, risksWrites: true},
+	"durability.accept_loss_after":        {roles: nodes, in050: true, risksWrites: true},
+	"durability.accept_quorum_loss_after": {roles: electors, in050: true, risksWrites: true},
+	"durability.commit_interval":          {roles: nodes, in050: true},
+	"durability.heartbeat_delay":          {roles: nodes, live: true},
+
+	"snapshot.threshold_records":     {roles: compactors, in050: true, live: true},
+	"snapshot.threshold_size_mb":     {roles: compactors, in050: true, live: true},
+	"snapshot.threshold_age_minutes": {roles: compactors, in050: true, live: true},
+
+	"snapshot.restore_window": {roles: retainers, in050: true, live: true, retention: func(s *config.Snapshot) int64 { return int64(s.RestoreWindow) }},
+	"snapshot.keep_daily":     {roles: retainers, in050: true, live: true, retention: func(s *config.Snapshot) int64 { return int64(s.KeepDaily) }},
+	"snapshot.retention":      {roles: retainers, in050: true, live: true, retention: func(s *config.Snapshot) int64 { return int64(s.Retention) }},
+	"snapshot.keep":           {roles: retainers, in050: true, live: true, retention: func(s *config.Snapshot) int64 { return int64(s.Keep) }},
 }
+
+// Live reports whether running processes follow a change of the setting.
+func Live(path string) bool { return traits[path].live }
 
 // IsRetention reports whether a setting keeps history in the bucket.
-func IsRetention(path string) bool { return retentions[path] != nil }
+func IsRetention(path string) bool { return traits[path].retention != nil }
 
-// retentions measures each setting that keeps history in the bucket. More is safer.
-var retentions = map[string]func(*config.Snapshot) int64{
-	"snapshot.restore_window": func(s *config.Snapshot) int64 { return int64(s.RestoreWindow) },
-	"snapshot.keep_daily":     func(s *config.Snapshot) int64 { return int64(s.KeepDaily) },
-	"snapshot.retention":      func(s *config.Snapshot) int64 { return int64(s.Retention) },
-	"snapshot.keep":           func(s *config.Snapshot) int64 { return int64(s.Keep) },
-}
+// In050 reports whether 0.5.0, the last release that ignores recorded settings, knows the setting.
+func In050(path string) bool { return traits[path].in050 }
 
 // Shortens reports whether changing a setting between two values lets the compactor delete more.
 // It is false if either value is invalid.
 func Shortens(path, from, to string) bool {
-	measure := retentions[path]
+	measure := traits[path].retention
 	var a, b config.Cluster
 	return measure != nil && a.Set(path, from) == nil && b.Set(path, to) == nil &&
 		measure(&b.Snapshot) < measure(&a.Snapshot)
 }
 
-// Uses reports whether a setting matters to a process. The retention matters to every node,
-// because their files decide it.
-func Uses(p policy.Process, path string) bool {
-	roles := []policy.Role{policy.Node}
-	switch {
-	case IsRetention(path):
-		roles = append(roles, policy.Compactor)
-	case strings.HasPrefix(path, "snapshot."):
-		roles = []policy.Role{policy.Compactor}
-	case strings.HasPrefix(path, "elector."), path == "durability.accept_quorum_loss_after":
-		roles = []policy.Role{policy.Elector}
-	case path == "heartbeat_interval":
-		roles = append(roles, policy.Elector)
-	}
-	return slices.ContainsFunc(roles, p.Has)
-}
+// Uses reports whether a setting matters to a process.
+func Uses(p policy.Process, path string) bool { return slices.ContainsFunc(traits[path].roles, p.Has) }

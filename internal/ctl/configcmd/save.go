@@ -76,9 +76,6 @@ func runSave(c *command.Call, b *command.Bucket) (command.Result, error) {
 	}), nil
 }
 
-// laterFields were added after 0.5.0, which doesn't start with a file that has one of them.
-var laterFields = []string{"durability.heartbeat_delay"}
-
 // withRecorded returns a cluster file that also sets what a node with that file inherits from r.
 func withRecorded(content []byte, r policy.Record) (_ []byte, added []string, err error) {
 	fields, err := flatten(content)
@@ -107,7 +104,7 @@ func withRecorded(content []byte, r policy.Record) (_ []byte, added []string, er
 		v := settings.Effective(p, r, path)
 		own, isOwn := p.Own[path]
 		needed := isOwn || v != settings.Default(path) || (hasRetention && settings.IsRetention(path))
-		if !needed || v == own || slices.Contains(laterFields, path) {
+		if !needed || v == own || !settings.In050(path) {
 			continue
 		}
 		added = append(added, path+"="+v)
