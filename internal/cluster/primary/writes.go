@@ -19,10 +19,9 @@ func (t *Term) Txn(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, er
 	if err := t.awaitLeasesOf(ctx, req); err != nil {
 		return nil, err
 	}
-	return evaluated[pb.TxnResponse](t.propose(ctx, valuesOf(req), replaced(req), authorize(ctx, func(a auth.Access) error { return a.Txn(req, t.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
-		resp, change, err := w.Txn(req, s)
-		return resp, change, err
-	})))
+	eval := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) { return w.Txn(req, s) }
+	allowed := func(a auth.Access) error { return a.Txn(req, t.leases) }
+	return evaluated[pb.TxnResponse](t.propose(ctx, valuesOf(req), replaced(req), authorize(ctx, allowed, eval)))
 }
 
 // valuesOf returns req if it may store a value, else nil.
@@ -78,10 +77,9 @@ func (t *Term) Put(ctx context.Context, req *pb.PutRequest) (*pb.PutResponse, er
 	if err := t.awaitLeaseOf(ctx, req); err != nil {
 		return nil, err
 	}
-	return evaluated[pb.PutResponse](t.propose(ctx, req, slices.Values([][]byte{req.Key}), authorize(ctx, func(a auth.Access) error { return a.Put(req, t.leases) }, func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) {
-		resp, change, err := w.Put(req, s)
-		return resp, change, err
-	})))
+	eval := func(w *mvcc.Working, s mvcc.Stamp) (any, *mvcc.Change, error) { return w.Put(req, s) }
+	allowed := func(a auth.Access) error { return a.Put(req, t.leases) }
+	return evaluated[pb.PutResponse](t.propose(ctx, req, slices.Values([][]byte{req.Key}), authorize(ctx, allowed, eval)))
 }
 
 // DeleteRange evaluates and commits the deletion of a key or a range of keys.
