@@ -2,6 +2,7 @@ package hazard
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"sync"
@@ -83,10 +84,18 @@ func (m *Monitor) checkCredentials(s *store) {
 	h := Hazard{Class: Class{s.which, Credentials}}
 	expires, err := r.RenewalFailure()
 	if err != nil {
-		h.Cause = fmt.Sprintf("%.500s", redact.Text(err.Error()))
+		h.Cause = rootCause(err)
 		h.Deadline = expires.UTC().Truncate(time.Second)
 	}
 	m.note(h, err != nil)
+}
+
+// rootCause leaves out the outer errors, in which AWS's SDK quotes the output of a credential_process.
+func rootCause(err error) string {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return fmt.Sprintf("%.500s", redact.Text(err.Error()))
 }
 
 // Known is like Check, but asks no store.

@@ -1,6 +1,8 @@
 package hazard_test
 
 import (
+	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -39,5 +41,13 @@ func TestRuleIsLoggedOnceAndExportedUntilItIsRemoved(t *testing.T) {
 	ruled.Lift()
 	if left := m.Check(t.Context()); len(left) > 0 || exported() != [2]int64{} {
 		t.Errorf("without the rule: got %v and %v, want nothing", left, exported())
+	}
+}
+
+func TestOnlyTheRootCauseOfARenewalIsReported(t *testing.T) {
+	m := hazard.NewMonitor(hclog.NewNullLogger(), nil)
+	m.Wrap(buckettest.Rule(nil, buckettest.Rules{Renewal: fmt.Errorf("parsing half a key: %w", io.EOF)}), usage.Second)
+	if got := m.Check(t.Context()); len(got) != 1 || got[0].Cause != "EOF" {
+		t.Errorf("got %v, want one hazard with the cause EOF", got)
 	}
 }

@@ -57,7 +57,7 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 		return electionFinding(s, fmt.Sprintf("The Primary, %s, %s", n.NodeID, noAnswerClause(n))).blames(OnNetwork, n.NodeID), true
 	case n.State.PrimaryState == "active":
 		return f, false
-	case n.State.PrimaryState == "starting" && s.View.Loss != nil && n.State.Committed < s.View.Loss.Until:
+	case s.jumps(n):
 		return note(fmt.Sprintf("%s is becoming Primary: after the accepted loss it skips to revision %d, so that none is used twice, and has reached %d.",
 			n.NodeID, s.View.Loss.Until, n.State.Revision), "Wait: it then serves requests."), true
 	case n.State.PrimaryState == "starting":
@@ -66,6 +66,12 @@ func primaryFinding(s *Observation) (f Finding, ok bool) {
 		return note(n.NodeID+" is handing over: it uploads its remaining records, and then another node becomes Primary.", ""), true
 	}
 	return electionFinding(s, n.NodeID+" is named Primary and isn't: "+wait+".").blames(resourceOf(n), n.NodeID), true
+}
+
+// jumps reports whether n is a starting Primary that skips the revisions of an accepted loss.
+func (s *Observation) jumps(n *clusterview.Node) bool {
+	starting := answered(n) && n.State.PrimaryState == "starting"
+	return starting && s.View.Loss != nil && n.State.Committed < s.View.Loss.Until
 }
 
 // NamedPrimary returns the node that cluster.json names as Primary, or nil.

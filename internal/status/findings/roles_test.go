@@ -94,8 +94,8 @@ func TestJumpAfterALossIsExplained(t *testing.T) {
 	v.ObjectLog = &clusterview.LogEnd{Revision: 500_000}
 	s := Fresh(v, time.Now())
 	s.Target = advice.Fixed()
-	got := fmt.Sprint(s.Diagnose())
-	for _, want := range []string{"the disks of a and b were", "skips to revision 2500000", "goes 500000 revisions"} {
+	got := fmt.Sprint(s.Report())
+	for _, want := range []string{"c is skipping", "the disks of a and b were", "skips to revision 2500000", "goes 500000 revisions"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %s, want %q", got, want)
 		}

@@ -131,6 +131,8 @@ func summary(s *Observation) string {
 		leads = n.NodeID + " is named Primary and doesn't answer"
 	case n != nil && n.State != nil && n.State.PrimaryState == "replica":
 		leads = n.NodeID + " is named Primary and isn't"
+	case n != nil && s.jumps(n):
+		leads = n.NodeID + " is skipping the revisions of the accepted loss, and then serves"
 	case n != nil && !n.Registered && (s.TooFewVoters() || registered == 0 && !s.Registered.IsZero()):
 		leads = "There is no Primary"
 	case !s.answersAreFresh():

@@ -72,7 +72,7 @@ func TestStatusNamesStoppedRoles(t *testing.T) {
 // ageLastPass saves waiting until the compactor is overdue.
 func ageLastPass(t *testing.T, c *cluster.Cluster) {
 	_, err := policy.Update(t.Context(), c.Bucket.Open(), func(d *policy.Document) error {
-		d.LastPass.At = time.Now().Add(-time.Hour)
+		d.LastPass = &policy.Pass{Kind: policy.Service, At: time.Now().Add(-time.Hour), Every: 300}
 		return nil
 	})
 	if err != nil {
