@@ -124,9 +124,6 @@ func groupOf(t *testing.T, root, name string) int {
 func TestStopIsNotCutShort(t *testing.T) {
 	own := stoptime.Node(t)
 	u := unit(t, "netsy-node.service")
-	if after := strings.Fields(u.one("Unit", "After")); !slices.Contains(after, "netsy-elector.service") {
-		t.Errorf("the node is ordered after %v, want the elector to outlast it", after)
-	}
 	seconds, err := strconv.Atoi(u.one("Service", "TimeoutStopSec"))
 	if limit := time.Duration(seconds) * time.Second; err != nil || limit < own+30*time.Second {
 		t.Errorf("TimeoutStopSec is %v (%v), want %v, and 30 s for the elector and the database", limit, err, own)
@@ -201,4 +198,13 @@ func (u unitFile) one(section, name string) string {
 		return v[0]
 	}
 	return ""
+}
+
+// A role may wait for its bucket or key without limit, and systemd would not start the node meanwhile.
+func TestNodeWaitsForNoOtherRole(t *testing.T) {
+	for after := range strings.FieldsSeq(unit(t, "netsy-node.service").one("Unit", "After")) {
+		if slices.Contains(services, after) {
+			t.Errorf("the node is ordered after %s, want it to start independently", after)
+		}
+	}
 }
