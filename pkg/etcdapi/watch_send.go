@@ -40,7 +40,7 @@ func connectionProgress(call context.Context, written int64) int64 {
 // send forwards the stream's responses to the client. It is the only caller of g.Send.
 //
 // The hub counts a response only until the next Recv, and gRPC would queue 64 KiB and one message
-// of any size. So send waits for the transport whenever it has queued that much.
+// of any size. So send waits for the transport whenever it has queued that much, or the stream's share.
 func (s *WatchServer) send(
 	ctx context.Context, g pb.Watch_WatchServer, stream *watch.Stream, watched *watched,
 ) error {
@@ -57,7 +57,7 @@ func (s *WatchServer) send(
 			return errAuthorizeAgain
 		}
 		queued += etcdmsg.Size(r) + queuedMessage
-		if s.budget != nil && (viaGateway || queued >= smallAnswer) {
+		if s.budget != nil && (viaGateway || queued >= min(stream.Share(), smallAnswer)) {
 			queued = 0
 			err = s.sendAndWait(ctx, g, r, stream.Obstructs)
 		} else {

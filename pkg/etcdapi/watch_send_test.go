@@ -86,6 +86,33 @@ func TestWatchersShareALargeValue(t *testing.T) {
 	})
 }
 
+func TestStalledStreamsEncodeOnlyTheirShare(t *testing.T) {
+	const streams, window, value = 256, 64 << 10, 2 << 10
+	withBudget(t, 1<<20, func(b *budgeted) {
+		client := pb.NewWatchClient(b.dial())
+		create := &pb.WatchRequest_CreateRequest{CreateRequest: &pb.WatchCreateRequest{Key: []byte("small")}}
+		for range streams {
+			s, err := client.Watch(b.Context())
+			must(b.T, err)
+			must(b.T, s.Send(&pb.WatchRequest{RequestUnion: create}))
+		}
+		synctest.Wait()
+		heapAfterWindow := func() int64 {
+			for range window / value {
+				_, err := b.kv.Put(b.Context(), &pb.PutRequest{Key: []byte("small"), Value: make([]byte, value)})
+				must(b.T, err)
+				synctest.Wait()
+			}
+			runtime.GC() // it takes two collections to empty a sync.Pool
+			return liveHeap()
+		}
+		before := heapAfterWindow() // the client buffers the first
+		if each := (heapAfterWindow() - before) / streams; each > window/4 {
+			b.Errorf("a stalled stream takes %d bytes, want at most %d", each, window/4)
+		}
+	})
+}
+
 func TestStalledWatchersMakeRoom(t *testing.T) {
 	withBudget(t, 1<<20, func(b *budgeted) {
 		for i := 1; i < largeKeys; i++ {

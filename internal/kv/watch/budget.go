@@ -4,7 +4,7 @@ package watch
 
 const (
 	// shortQueueDivisor is the factor by which the streams' limit shrinks while the hub is over
-	// budget. The default shrinks to 64 KiB, which gRPC buffers for every stream anyway.
+	// budget. The default shrinks to 64 KiB, a usual flow-control window.
 	shortQueueDivisor = 64
 	// maxResponse limits a response of several revisions. Many clients accept only 4 MiB.
 	maxResponse = 1 << 20
@@ -20,6 +20,12 @@ func (h *Hub) queueLimit() int {
 		return h.opts.QueueBytes / shortQueueDivisor
 	}
 	return h.opts.QueueBytes
+}
+
+// Share returns the stream's equal part of the budget. The caller of Recv should buffer no more than
+// that: the streams share their events, but each has its own encoding of them.
+func (s *Stream) Share() int {
+	return s.hub.opts.BudgetBytes / int(max(s.hub.streamCount.Load(), 1))
 }
 
 // Obstructs reports whether the stream holds memory that the hub needs back. The caller should then

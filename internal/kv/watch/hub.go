@@ -23,8 +23,9 @@ type Hub struct {
 	history History
 	opts    Options
 
-	held   atomic.Int64 // bytes of events that count against Options.BudgetBytes
-	values values
+	held        atomic.Int64 // bytes of events that count against Options.BudgetBytes
+	streamCount atomic.Int64 // len(streams), for use without mu
+	values      values
 
 	ctx    context.Context // for reads of the history; Close cancels it
 	cancel context.CancelFunc

@@ -72,6 +72,7 @@ func (h *Hub) NewStream() *Stream {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.streams[s] = struct{}{}
+	h.streamCount.Store(int64(len(h.streams)))
 	h.opts.Metrics.streams.Set(float64(len(h.streams)))
 	if h.err != nil {
 		s.fail(h.err)
@@ -103,6 +104,7 @@ func (s *Stream) Close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.streams, s)
+	h.streamCount.Store(int64(len(h.streams)))
 	h.opts.Metrics.streams.Set(float64(len(h.streams)))
 	s.mu.Lock()
 	for _, w := range s.watchers {
