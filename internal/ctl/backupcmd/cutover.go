@@ -190,6 +190,10 @@ func (cmd *cutoverCommand) describePlan(rehearsed *ImportResult) *cutoverResult 
 	if cmd.plan.Fenced {
 		r.Warnings = append([]string{"an earlier run has fenced etcd: finish the cutover, or end it with --abort"}, r.Warnings...)
 	}
+	is35 := func(m remote.Member) bool { return strings.HasPrefix(m.Version, "3.5.") }
+	if rehearsed != nil && rehearsed.Auth && slices.ContainsFunc(cmd.plan.Members, is35) {
+		r.Warnings = append(r.Warnings, "during any alarm, etcd 3.5 doesn't check who changes users and roles: keep untrusted clients away")
+	}
 	for _, m := range cmd.plan.Members {
 		shown := cutoverMember{Name: m.Name, Version: m.Version}
 		if m.Endpoint != nil {

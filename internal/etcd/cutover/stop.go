@@ -28,7 +28,7 @@ const (
 type liveness int
 
 const (
-	silent liveness = iota // it may be stopped, paused or cut off
+	silent liveness = iota // it may be stopped, stopping, paused or cut off
 	running
 	stopped
 )
@@ -39,7 +39,7 @@ func (c *Cutover) awaitStop(ctx context.Context, attempt registry.Cutover, fence
 	if err := c.checkPending(ctx, attempt); err != nil {
 		return err
 	}
-	c.Progress.Step("the copy equals etcd. Now stop every member of etcd, and start Netsy")
+	c.Progress.Step("the copy equals etcd. Now stop every member of etcd, and start Netsy. SIGKILL is safe, and saves up to 8 s")
 	// These checks run apart from the probes, because they hang once etcd has lost its quorum.
 	checks, ctx := errgroup.WithContext(ctx)
 	repeat := func(check func() error) {
@@ -94,7 +94,7 @@ func probeAll(ctx context.Context, members []remote.Member) map[liveness][]strin
 	found := make([]liveness, len(members))
 	var probes sync.WaitGroup
 	for i, m := range members {
-		probes.Go(func() { found[i] = probe(ctx, m.Endpoint) })
+		probes.Go(func() { found[i] = probe(ctx, m) })
 	}
 	probes.Wait()
 	names := map[liveness][]string{}
@@ -104,17 +104,17 @@ func probeAll(ctx context.Context, members []remote.Member) map[liveness][]strin
 	return names
 }
 
-func probe(ctx context.Context, e *remote.Endpoint) liveness {
-	if e == nil { // a refusal would prove nothing where the member has never answered
+func probe(ctx context.Context, m remote.Member) liveness {
+	if m.Endpoint == nil { // a refusal would prove nothing where the member has never answered
 		return silent
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	_, err := pb.NewMaintenanceClient(e.Conn).Status(ctx, &pb.StatusRequest{})
+	_, err := pb.NewMaintenanceClient(m.Endpoint.Conn).Status(ctx, &pb.StatusRequest{})
 	switch code := status.Code(err); {
 	case code != codes.Unavailable && code != codes.DeadlineExceeded:
 		return running
-	case e.Refuses(ctx):
+	case m.HasExited(ctx):
 		return stopped
 	}
 	return silent

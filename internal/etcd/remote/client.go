@@ -70,7 +70,7 @@ func (c *Client) ClusterID() uint64 { return c.clusterID.Load() }
 func (c *Client) Refuses(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return !slices.ContainsFunc(c.known(), func(e *Endpoint) bool { return !e.Refuses(ctx) })
+	return !slices.ContainsFunc(c.known(), func(e *Endpoint) bool { return !refuses(ctx, e.URL) })
 }
 
 func (c *Client) known() []*Endpoint {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
@@ -12,7 +13,9 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 )
 
 // requestTimeout exceeds the 7 s after which etcd fails a request by default.
@@ -87,8 +90,14 @@ func (e *Endpoint) send(ctx context.Context, method string, req, resp any, optio
 	return nil
 }
 
+var staleToken = []error{
+	rpctypes.ErrGRPCInvalidAuthToken,
+	rpctypes.ErrGRPCAuthOldRevision,
+	status.Error(codes.Unknown, "auth: invalid auth token"), // from the maintenance service of etcd 3.5
+}
+
 func isStaleToken(err error) bool {
-	return errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) || errors.Is(err, rpctypes.ErrGRPCAuthOldRevision)
+	return slices.ContainsFunc(staleToken, func(target error) bool { return errors.Is(err, target) })
 }
 
 func (e *Endpoint) login(ctx context.Context) error {
@@ -117,17 +126,26 @@ func (c *Client) withToken(ctx context.Context) context.Context {
 	return ctx
 }
 
-// Refuses reports whether the endpoint's machine says that nothing listens there. A process that is
-// paused or cut off doesn't refuse.
-func (e *Endpoint) Refuses(ctx context.Context) bool {
-	u, _ := parseURL(e.URL) // dial has checked it
+// refuses reports whether a URL's machine says that nothing listens there. A process that is paused
+// or cut off doesn't refuse.
+func refuses(ctx context.Context, url string) bool {
+	err := knock(ctx, url)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
+}
+
+// knock opens a connection to a URL, and closes it.
+func knock(ctx context.Context, url string) error {
+	u, err := parseURL(url)
+	if err != nil {
+		return err
+	}
 	network, address := "tcp", u.Host
 	if u.Scheme == "unix" {
 		network, address = "unix", u.Path+u.Opaque
 	}
 	conn, err := new(net.Dialer).DialContext(ctx, network, address)
-	if err == nil {
-		_ = conn.Close() // nothing was sent
+	if err != nil {
+		return err
 	}
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
+	return conn.Close()
 }

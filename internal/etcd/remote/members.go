@@ -22,6 +22,15 @@ type Member struct {
 	Endpoint *Endpoint // where it has answered, or nil
 	Version  string
 	Err      error // why Endpoint is nil
+
+	openPeerURL string // empty if this machine reaches none
+}
+
+// HasExited reports whether each port at which the member was reached now refuses connections.
+// After SIGTERM, etcd closes its client port at once, but serves open streams for another 7 s. Only
+// then does it close its peer port.
+func (m Member) HasExited(ctx context.Context) bool {
+	return m.Endpoint != nil && refuses(ctx, m.Endpoint.URL) && (m.openPeerURL == "" || refuses(ctx, m.openPeerURL))
 }
 
 // Members lists the members by name, and looks for each at its advertised URLs and then at the
@@ -50,6 +59,11 @@ func (c *Client) find(ctx context.Context, listed *pb.Member) Member {
 			break
 		}
 		m.Err = cmp.Or(m.Err, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if m.Endpoint != nil && len(m.PeerURLs) > 0 && knock(ctx, m.PeerURLs[0]) == nil {
+		m.openPeerURL = m.PeerURLs[0]
 	}
 	return m
 }
