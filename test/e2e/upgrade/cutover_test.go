@@ -1,0 +1,40 @@
+//go:build linux
+
+package upgrade
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	harness "github.com/netsy-io/netsy/test/internal/cluster"
+)
+
+// No release begins a cluster in a bucket whose cutover from etcd is pending or aborted.
+func TestUnfinishedCutover(t *testing.T) {
+	if why := skip(); why != "" {
+		t.Skip(why)
+	}
+	fromEachRelease(t, func(t *testing.T, old version) {
+		c := harness.New(t, harness.WithCA(), harness.Nodes(1), harness.NodeArgs("--with-elector"), harness.Unverified())
+		node, elector, store := c.Node("node-1"), c.Elector("elector-1"), c.Bucket.Open()
+		node.Binary, elector.Binary = old.binary(t, "netsy-node"), old.binary(t, "netsy-elector")
+		var found registry.Cutover
+		for _, state := range []registry.CutoverState{registry.CutoverPending, registry.CutoverAborted} {
+			if err := registry.SwapCutover(t.Context(), store, found, registry.Cutover{State: state, Fence: 1}); err != nil {
+				t.Fatal(err)
+			}
+			for _, m := range []*harness.Member{node, elector} {
+				if m.Run() == 0 || !strings.Contains(m.Out.String(), registry.ClusterKey) {
+					t.Errorf("%s: %s doesn't refuse the bucket:\n%s", state, m.ID, m.Out)
+				}
+			}
+			_, err := registry.ReadHead(t.Context(), store)
+			unfinished := registry.UnfinishedCutover(err)
+			if unfinished == nil {
+				t.Fatalf("%s: the record is gone: %v", state, err)
+			}
+			found = *unfinished
+		}
+	})
+}
