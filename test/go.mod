@@ -232,5 +232,6 @@ replace github.com/netsy-io/netsy => ..
 tool (
 	github.com/versity/versitygw/cmd/versitygw
 	go.etcd.io/etcd/etcdctl/v3
+	go.etcd.io/etcd/etcdutl/v3
 	go.etcd.io/etcd/server/v3
 )

@@ -36,7 +36,7 @@ kubeadm() {
 func TestMove(t *testing.T) {
 	t.Parallel()
 	guide.Run(t, guide.Options{
-		Page: page, Section: "Migrate an existing cluster", Path: programs(t, "etcd"), Own: []string{"/var"},
+		Page: page, Section: "Migrate to an external cluster", Path: programs(t, "etcd"), Own: []string{"/var"},
 		Hosts:  guide.NetsyHosts("cp-1=10.0.0.21"),
 		Hidden: "move-hidden.md",
 		Before: guide.ThreeStoppedNodes + guide.Script(t, "move-before.sh"), After: guide.Script(t, "move-after.sh"), Timeout: 10 * time.Minute,

@@ -39,6 +39,23 @@ func TestStacked(t *testing.T) {
 	})
 }
 
+// TestCutover replaces the stacked etcd of three control planes in place, and cutover/after.sh rolls that back. It logs
+// how long writes have paused.
+func TestCutover(t *testing.T) {
+	guide.LogPauses(t, guide.Run(t, guide.Options{
+		Env:  append(machines(t, "cp-1", "cp-2", "cp-3"), "OTHERS=2 3", "ETCD_IMAGE=registry.example.com/netsy/etcd", "REAL_ETCD=yes"),
+		Page: page, Section: "Migrate an existing cluster", Own: []string{"/var"},
+		Path: programs(t, append(withKubelets, "etcd", "etcdctl", "etcdutl", "versitygw")...),
+		Hosts: []guide.Host{
+			{Name: "s3.example.com", IP: "10.0.0.10"}, {Name: "k8s.example.com", IP: "10.0.0.20"}, {Name: "cp-1", IP: "10.0.0.21"},
+		},
+		Hidden: "cutover/hidden.md",
+		Before: "mkdir logs\n" + guide.Script(t, "machines/before.sh") + guide.Script(t, "stacked/before.sh") + guide.Witness +
+			guide.Script(t, "cutover/before.sh"),
+		After: guide.Script(t, "cutover/after.sh"), Timeout: 30 * time.Minute,
+	}))
+}
+
 var withKubelets = []string{"kubelet@1.34", "kube-controller-manager@1.34", "kube-scheduler@1.34"}
 
 // machines prepares a long test with kubelets on these machines, and returns the variables of machines/before.sh.

@@ -20,6 +20,7 @@ var programs = map[string]source{
 	"etcd@3.5":       compiled{"test/tools/etcd-3.5", "go.etcd.io/etcd/server/v3"},
 	"etcd@3.7":       compiled{"test/kubernetes", "go.etcd.io/etcd/server/v3"},
 	"etcdutl@3.7":    compiled{"test/kubernetes", "go.etcd.io/etcd/etcdutl/v3"},
+	"etcdutl":        compiled{"test", "go.etcd.io/etcd/etcdutl/v3"},
 	"etcdctl":        compiled{"test", "go.etcd.io/etcd/etcdctl/v3"},
 	"etcd-devserver": compiled{"test/kubernetes", "./conformance/etcdserver"},
 	"kine":           compiled{"test/kubernetes", "github.com/k3s-io/kine"},
