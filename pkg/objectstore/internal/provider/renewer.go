@@ -22,6 +22,8 @@ const (
 	// refetchEvery is the longest pause after a failed fetch, and the shortest between the fetches
 	// that rejections cause.
 	refetchEvery = 30 * time.Second
+	// replaceEvery is the shortest pause between the fetches that Replace starts.
+	replaceEvery = time.Second
 	// deniedFor is how long all requests must be denied before the credentials count as rejected.
 	deniedFor = 2 * time.Second
 	// reportedFailures is how many fetches in a row must fail before Failure reports it.
@@ -200,10 +202,14 @@ func (r *Renewer[T]) rejectedLocked() {
 	}
 }
 
-// Replace is like Rejected, but waits for the fetch, up to the store's timeout.
+// Replace is like Rejected, for a bucket that has asked for new credentials. No request succeeds
+// without them, so it repeats a fetch sooner, and waits for it, up to the store's timeout.
 func (r *Renewer[T]) Replace(ctx context.Context) {
 	r.mu.Lock()
-	r.rejectedLocked()
+	if time.Since(r.rejectedAt) >= replaceEvery {
+		r.rejectedAt = time.Now()
+		r.start()
+	}
 	running := r.running
 	r.mu.Unlock()
 	if running == nil {

@@ -132,3 +132,17 @@ func TestRejectionsFetchAtABoundedRate(t *testing.T) {
 		})
 	}
 }
+
+func TestReplaceRepeatsAFailedFetchSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, fetches := issuer(t, 0, fails, 0)
+		revoked, _ := r.Get(t.Context())
+		for range 20 {
+			r.Replace(t.Context())
+			time.Sleep(100 * time.Millisecond)
+		}
+		if got, err := r.Get(t.Context()); err != nil || !got.After(revoked) || fetches.Load() != 3 {
+			t.Errorf("got %v, %v after %d fetches, want new credentials after 3", got, err, fetches.Load())
+		}
+	})
+}
