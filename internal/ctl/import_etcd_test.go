@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
@@ -196,6 +197,32 @@ func TestImportFromWhere(t *testing.T) {
 		_, err := run(t, append([]string{"import", "etcd", "--config", config}, strings.Fields(args)...)...)
 		if err == nil || !strings.Contains(err.Error(), want) || ExitStatus(err) != exitInconclusive {
 			t.Errorf("%q: %v", args, err)
+		}
+	}
+}
+
+func TestReadersWarnOfAnUnfinishedCutover(t *testing.T) {
+	config, st := emptyPlace(t)
+	mustRun(t, "import", "etcd", "--snapshot", etcdFile(t, "a"), "--config", config)
+	for _, next := range []registry.Cutover{
+		{State: registry.CutoverPending, Fence: 1},
+		{State: registry.CutoverAborted, Fence: 1},
+		{State: registry.CutoverPending, Fence: 2},
+		{State: registry.CutoverDone, Fence: 2},
+	} {
+		last := orPanic(registry.ReadCutover(t.Context(), st))
+		if err := registry.SwapCutover(t.Context(), st, last, next); err != nil {
+			t.Fatal(err)
+		}
+		for _, args := range [][]string{
+			{"export", "etcd", "--out", filepath.Join(t.TempDir(), "db")},
+			{"restore", "--at", "now", "--dry-run"},
+			{"bucket", "verify"},
+		} {
+			out := mustRun(t, append(args, "--config", config)...)
+			if want := next.State != registry.CutoverDone; strings.Contains(out, "cutover from etcd") != want {
+				t.Errorf("%s, %s: got\n%s\nwant a warning: %t", args[0], next.State, out, want)
+			}
 		}
 	}
 }

@@ -278,3 +278,14 @@ func (r *cutoverResult) Table(w io.Writer) {
 	table.Rows(w, "warning:", r.Warnings)
 	table.Rows(w, "next:", r.Next)
 }
+
+// unfinishedCutoverWarnings returns what the reader of a bucket must know, given the error from its
+// cluster.json. It is no refusal, because the copy may be all that is left of etcd.
+func unfinishedCutoverWarnings(clusterErr error) []string {
+	c := registry.UnfinishedCutover(clusterErr)
+	if c == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("the cutover from etcd is %s, so etcd may have later writes than this copy: "+
+		"use it only if etcd's disks are lost; to return to etcd, run the import with --abort", c.State)}
+}

@@ -100,6 +100,7 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	if err != nil && !errors.Is(err, registry.ErrNotFound) { // an imported cluster has no cluster.json until it first starts
 		return result, err
 	}
+	outdated := unfinishedCutoverWarnings(err)
 	isFinal := to == 0 && cluster.Durability.Mode != registry.ModeQuorum && !ex.mayContinue(ctx)
 	d, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
 	if err != nil {
@@ -119,6 +120,7 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	if to == 0 && !read.FromNode {
 		result.Warnings = past.OnNodesOnly(ex.advice, cluster, "export")
 	}
+	result.Warnings = append(result.Warnings, outdated...)
 	if cluster.Encrypted || encryption.Begun(ex.Store) {
 		result.Warnings = append(result.Warnings, "the bucket is encrypted, but this file is not: it shows every key, value and password hash")
 	}

@@ -250,6 +250,7 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 		return result, err
 	}
 	cluster, unknown := command.SourceCluster(ctx, r.source, r.clusterID)
+	outdated := unfinishedCutoverWarnings(unknown)
 	if errors.Is(unknown, registry.ErrNotFound) {
 		unknown = nil // the source was imported but never started
 	}
@@ -287,7 +288,7 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 	case atEnd:
 		result.Warnings = past.OnNodesOnly(r.advice, cluster, "restore")
 	}
-	result.Warnings = append(result.Warnings, made.Warnings...)
+	result.Warnings = slices.Concat(result.Warnings, made.Warnings, outdated)
 	switch paths := slices.Sorted(maps.Keys(r.into.settings.Values)); {
 	case settingsErr != nil:
 		result.Warnings = append(result.Warnings, "the new cluster gets the default settings: "+objectstore.Message(settingsErr))

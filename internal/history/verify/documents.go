@@ -20,6 +20,7 @@ import (
 type documents struct {
 	clusterID  string
 	cluster    *registry.Cluster // nil if missing or damaged
+	cutover    *registry.Cutover // nil unless one is pending or aborted
 	members    *registry.Members
 	nodes      []registry.Node
 	findings   []Finding
@@ -44,6 +45,7 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 		if d.cluster = &c; err != nil {
 			d.cluster = nil
 		}
+		d.cutover = registry.UnfinishedCutover(err)
 		return d.note(registry.ClusterKey, err)
 	})
 	if err != nil {
@@ -188,6 +190,9 @@ func checkPresence(r *Report, d *documents, c *bucket.Contents) {
 		r.add(Finding{Note, KindBootstrap, bucket.CopyKey, "marks this bucket as a copy: no cluster can run in it", "netsyctl restore begins a cluster from it"})
 	case begun:
 		r.add(Finding{Error, KindDocument, registry.ClusterKey, "is missing, but there was a cluster", "restore it from an older version of the object; without it no elector can continue"})
+	case d.cutover != nil:
+		r.add(Finding{Warning, KindBootstrap, registry.ClusterKey, fmt.Sprintf("holds a cutover from etcd that is %s: no cluster can begin here", d.cutover.State),
+			"finish it by running the import with --cutover"})
 	case len(c.Snapshots) > 0:
 		r.add(Finding{Note, KindBootstrap, registry.ClusterKey, "does not exist yet: the cluster that is started here begins with the snapshot", ""})
 	default:
