@@ -69,7 +69,7 @@ func TestReadChunks(t *testing.T) {
 	}
 	b.Remove(objectlog.ChunkKey(60))
 	next := record.Revision(1)
-	err = bucket.ReadChunks(t.Context(), b.Store, c.Chunks, func(ch *bucket.Chunk) error {
+	err = bucket.ReadChunks(t.Context(), b.Store, c.Chunks, func(ch *objectlog.Slot) error {
 		var want error
 		switch next {
 		case 40:
@@ -105,7 +105,7 @@ func TestReadChunksEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	enough := errors.New("enough")
-	if err := bucket.ReadChunks(t.Context(), b.Store, c.Chunks, func(ch *bucket.Chunk) error {
+	if err := bucket.ReadChunks(t.Context(), b.Store, c.Chunks, func(ch *objectlog.Slot) error {
 		if ch.Revision == 20 {
 			return enough
 		}
@@ -114,7 +114,7 @@ func TestReadChunksEnds(t *testing.T) {
 		t.Errorf("by its reader: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	if err := bucket.ReadChunks(ctx, b.Store, c.Chunks, func(*bucket.Chunk) error { cancel(); return nil }); !errors.Is(err, context.Canceled) {
+	if err := bucket.ReadChunks(ctx, b.Store, c.Chunks, func(*objectlog.Slot) error { cancel(); return nil }); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}
 	st := fault.New(b.Store, func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
@@ -123,7 +123,7 @@ func TestReadChunksEnds(t *testing.T) {
 		}
 		return next(ctx, r)
 	})
-	if err := bucket.ReadChunks(t.Context(), st, c.Chunks, func(*bucket.Chunk) error { return nil }); !errors.Is(err, objectstore.ErrPermanent) {
+	if err := bucket.ReadChunks(t.Context(), st, c.Chunks, func(*objectlog.Slot) error { return nil }); !errors.Is(err, objectstore.ErrPermanent) {
 		t.Errorf("forbidden: %v", err)
 	}
 }

@@ -18,13 +18,10 @@ const (
 	prefetchBytes = 32 << 20
 )
 
-// Chunk is the decoded content of a slot.
-type Chunk = objectlog.Slot
-
 // download is a chunk in the pipeline.
 type download struct {
-	*objectlog.Download[File]
-	chunk   Chunk
+	*objectlog.Download[objectlog.File]
+	chunk   objectlog.Slot
 	decoded chan struct{} // closed when chunk is complete
 	decoder *datafile.ChunkDecoder
 }
@@ -32,17 +29,17 @@ type download struct {
 // ReadChunks calls fn for each chunk, in order, on the caller's goroutine. It stops at the first error from fn or
 // object storage, or at datafile.ErrKey. It downloads and decodes several chunks in parallel, and waits for its
 // goroutines before it returns.
-func ReadChunks(ctx context.Context, st objectstore.Store, files []File, fn func(*Chunk) error) error {
+func ReadChunks(ctx context.Context, st objectstore.Store, files []objectlog.File, fn func(*objectlog.Slot) error) error {
 	return readChunks(ctx, st, files, false, fn)
 }
 
 // ScanChunks is ReadChunks without an allocation for each record: a chunk's records, with
 // their keys and values, are valid only until fn returns.
-func ScanChunks(ctx context.Context, st objectstore.Store, files []File, fn func(*Chunk) error) error {
+func ScanChunks(ctx context.Context, st objectstore.Store, files []objectlog.File, fn func(*objectlog.Slot) error) error {
 	return readChunks(ctx, st, files, true, fn)
 }
 
-func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse bool, fn func(*Chunk) error) error {
+func readChunks(ctx context.Context, st objectstore.Store, files []objectlog.File, reuse bool, fn func(*objectlog.Slot) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	keys := encryption.Keys(ctx, st)
 	p := &pipeline{keys: keys, idle: make(chan *datafile.ChunkDecoder, decoders), decoding: make(chan *download, decoders)}
@@ -69,7 +66,7 @@ func readChunks(ctx context.Context, st objectstore.Store, files []File, reuse b
 type pipeline struct {
 	keys     datafile.Keys
 	wg       sync.WaitGroup
-	fetching *objectlog.Prefetcher[File]
+	fetching *objectlog.Prefetcher[objectlog.File]
 	idle     chan *datafile.ChunkDecoder // the idle decoders; a nil decoder means that each record is allocated separately
 	decoding chan *download
 }
@@ -77,7 +74,7 @@ type pipeline struct {
 func (p *pipeline) decode(ctx context.Context) {
 	defer close(p.decoding)
 	for fetch := range p.fetching.All() {
-		d := &download{Download: fetch, chunk: Chunk{File: fetch.Object}, decoded: make(chan struct{})}
+		d := &download{Download: fetch, chunk: objectlog.Slot{File: fetch.Object}, decoded: make(chan struct{})}
 		select {
 		case d.decoder = <-p.idle:
 		case <-ctx.Done():
@@ -94,7 +91,7 @@ func (p *pipeline) decode(ctx context.Context) {
 	}
 }
 
-func (p *pipeline) consume(fn func(*Chunk) error) error {
+func (p *pipeline) consume(fn func(*objectlog.Slot) error) error {
 	for d := range p.decoding {
 		<-d.decoded
 		if err := d.chunk.Err; err != nil && !Gone(err) && !objectlog.Damaged(err) {
@@ -110,9 +107,9 @@ func (p *pipeline) consume(fn func(*Chunk) error) error {
 }
 
 // Prefetch starts downloading chunks. The caller must close the result.
-func Prefetch(ctx context.Context, st objectstore.Store, files []File) *objectlog.Prefetcher[File] {
-	return objectlog.Prefetch(ctx, objectlog.PrefetchSource[File]{
-		List: func(_ context.Context, add func(File, int64) error) error {
+func Prefetch(ctx context.Context, st objectstore.Store, files []objectlog.File) *objectlog.Prefetcher[objectlog.File] {
+	return objectlog.Prefetch(ctx, objectlog.PrefetchSource[objectlog.File]{
+		List: func(_ context.Context, add func(objectlog.File, int64) error) error {
 			for _, f := range files {
 				if err := add(f, f.Size); err != nil {
 					return err
@@ -120,12 +117,12 @@ func Prefetch(ctx context.Context, st objectstore.Store, files []File) *objectlo
 			}
 			return nil
 		},
-		Get:    func(ctx context.Context, f File) ([]byte, error) { return get(ctx, st, f) },
+		Get:    func(ctx context.Context, f objectlog.File) ([]byte, error) { return get(ctx, st, f) },
 		Memory: prefetchBytes,
 	})
 }
 
-func get(ctx context.Context, st objectstore.Store, f File) (body []byte, err error) {
+func get(ctx context.Context, st objectstore.Store, f objectlog.File) (body []byte, err error) {
 	err = retry.Request(ctx, func() error {
 		body, err = objectlog.GetSlot(ctx, st, f.Revision)
 		return err

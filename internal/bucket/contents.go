@@ -22,13 +22,10 @@ const (
 	probePrefix      = "probe/" // temporary objects of storage probes, and the records of package scrub
 )
 
-// File is the listing entry of a chunk or a snapshot. Its contents have not been verified.
-type File = objectlog.File
-
 // Contents is a bucket's listing, grouped by type of object. Chunks and snapshots are sorted by revision.
 type Contents struct {
-	Snapshots []File
-	Chunks    []File
+	Snapshots []objectlog.File
+	Chunks    []objectlog.File
 	Pins      []Pin
 	Nodes     []objectstore.Info
 	Documents []objectstore.Info // all other objects that Netsy writes
@@ -106,14 +103,14 @@ func ListRecent(ctx context.Context, st objectstore.Store) (Contents, error) {
 }
 
 // Snapshots lists the snapshots in ascending order. It skips foreign keys.
-func Snapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
+func Snapshots(ctx context.Context, st objectstore.Store) ([]objectlog.File, error) {
 	listed, err := ListSnapshots(ctx, st)
 	return listed.Files, err
 }
 
 // DatedSnapshots is like Snapshots, but dates each snapshot by when it was first stored, even if that was in another
 // bucket.
-func DatedSnapshots(ctx context.Context, st objectstore.Store) ([]File, error) {
+func DatedSnapshots(ctx context.Context, st objectstore.Store) ([]objectlog.File, error) {
 	files, err := Snapshots(ctx, st)
 	if err != nil || len(files) == 0 {
 		return nil, err
@@ -140,12 +137,12 @@ func (c *Contents) add(o objectstore.Info) {
 	switch {
 	case strings.HasPrefix(o.Key, objectlog.SnapshotPrefix):
 		if rev, err := objectlog.ParseSnapshotKey(o.Key); err == nil {
-			c.Snapshots = append(c.Snapshots, File{Revision: rev, Info: o})
+			c.Snapshots = append(c.Snapshots, objectlog.File{Revision: rev, Info: o})
 			return
 		}
 	case strings.HasPrefix(o.Key, objectlog.ChunkPrefix):
 		if rev, err := objectlog.ParseChunkKey(o.Key); err == nil {
-			c.Chunks = append(c.Chunks, File{Revision: rev, Info: o})
+			c.Chunks = append(c.Chunks, objectlog.File{Revision: rev, Info: o})
 			return
 		}
 	case strings.HasPrefix(o.Key, PinPrefix):

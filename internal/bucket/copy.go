@@ -54,7 +54,7 @@ func (c *Contents) CopyOrigin() record.Revision {
 // trim takes the chunks listed above the given revision, and removes those that are not part of the log. These are the
 // fence of a retired log and, in a copy, the chunks that follow an unfinished upload. The snapshots are used only for a
 // copy, and must have been listed before the chunks.
-func trim(ctx context.Context, st objectstore.Store, chunks, snapshots []File, after record.Revision, isCopy bool) ([]File, error) {
+func trim(ctx context.Context, st objectstore.Store, chunks, snapshots []objectlog.File, after record.Revision, isCopy bool) ([]objectlog.File, error) {
 	n := len(chunks)
 	if n == 0 {
 		return chunks, nil
@@ -74,18 +74,18 @@ func trim(ctx context.Context, st objectstore.Store, chunks, snapshots []File, a
 		after = max(after, snapshots[len(snapshots)-1].Revision)
 	}
 	tail, err := finished(ctx, st, after, chunks[n-1].Revision)
-	return append(slices.DeleteFunc(chunks, func(f File) bool { return f.Revision > after }), tail...), err
+	return append(slices.DeleteFunc(chunks, func(f objectlog.File) bool { return f.Revision > after }), tail...), err
 }
 
 // ChunksAfter lists the chunks of the log that begin after a revision, ascending.
-func ChunksAfter(ctx context.Context, st objectstore.Store, after record.Revision) ([]File, error) {
+func ChunksAfter(ctx context.Context, st objectstore.Store, after record.Revision) ([]objectlog.File, error) {
 	listed, err := ListLog(ctx, st, after)
 	return listed.Files, err
 }
 
 // ListLog is like ChunksAfter, and also returns the strays among those chunks.
 func ListLog(ctx context.Context, st objectstore.Store, after record.Revision) (objectlog.Listing, error) {
-	var snapshots []File
+	var snapshots []objectlog.File
 	isCopy := false
 	err := retry.Request(ctx, func() error {
 		// A bucket with a cluster.json is not a copy. Check that first, because a node's policy doesn't let it read
@@ -112,7 +112,7 @@ func ListLog(ctx context.Context, st objectstore.Store, after record.Revision) (
 }
 
 // Slots lists every slot above a revision that holds an object, ascending.
-func Slots(ctx context.Context, st objectstore.Store, after record.Revision) ([]File, error) {
+func Slots(ctx context.Context, st objectstore.Store, after record.Revision) ([]objectlog.File, error) {
 	listed, err := objectlog.ListChunks(ctx, st, after)
 	return listed.Files, err
 }
@@ -122,7 +122,7 @@ func Slots(ctx context.Context, st objectstore.Store, after record.Revision) ([]
 //
 // The batch notes must be read before the new listing. A slot in the range that is still empty then belongs to a batch
 // that started before the earlier listing and hasn't finished, so the batch's note existed when the notes were read.
-func finished(ctx context.Context, st objectstore.Store, after, last record.Revision) ([]File, error) {
+func finished(ctx context.Context, st objectstore.Store, after, last record.Revision) ([]objectlog.File, error) {
 	if last <= after {
 		return nil, nil
 	}
@@ -136,8 +136,8 @@ func finished(ctx context.Context, st objectstore.Store, after, last record.Revi
 
 // beforeHole returns the listed chunks up to the end of the range (after, last]. It stops early at the first slot in
 // that range that a batch has announced but that is still empty.
-func beforeHole(listed []File, announced []record.Revision, after, last record.Revision) []File {
-	bySlot := func(f File, slot record.Revision) int { return cmp.Compare(f.Revision, slot) }
+func beforeHole(listed []objectlog.File, announced []record.Revision, after, last record.Revision) []objectlog.File {
+	bySlot := func(f objectlog.File, slot record.Revision) int { return cmp.Compare(f.Revision, slot) }
 	for _, slot := range announced {
 		if _, there := slices.BinarySearchFunc(listed, slot, bySlot); !there && slot > after {
 			last = min(last, slot-1)

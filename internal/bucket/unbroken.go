@@ -16,10 +16,10 @@ import (
 //
 // The compactor frees the oldest chunks first. So if the chunk right after a snapshot exists, all later ones do, and a
 // binary search finds the first such snapshot without listing the chunks.
-func UnbrokenSince(ctx context.Context, st objectstore.Store, snapshots []File, origin record.Revision) (record.Revision, time.Time, error) {
-	var starts []File
+func UnbrokenSince(ctx context.Context, st objectstore.Store, snapshots []objectlog.File, origin record.Revision) (record.Revision, time.Time, error) {
+	var starts []objectlog.File
 	if origin == 0 {
-		starts = append(starts, File{}) // the beginning of history
+		starts = append(starts, objectlog.File{}) // the beginning of history
 	}
 	for _, s := range snapshots {
 		if s.Revision >= origin { // snapshots before the origin are leftovers in a bucket that was rebuilt

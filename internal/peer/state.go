@@ -6,6 +6,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // NodeDialer is implemented by Dialer, and by the simulated networks of tests.
@@ -37,4 +38,14 @@ func State(ctx context.Context, d NodeDialer, n registry.Node, request *pb.GetNo
 	}
 	defer conn.Close()
 	return ask(client)
+}
+
+// RefOf returns the incarnation that reported s.
+func RefOf(s *pb.NodeState) registry.NodeRef {
+	return registry.NodeRef{NodeID: s.GetNodeId(), Incarnation: s.GetIncarnation()}
+}
+
+// TailOf returns the position of a node's last durable record.
+func TailOf(s *pb.NodeState) record.Pos {
+	return record.Pos{Epoch: record.Epoch(s.GetTail().GetEpoch()), Revision: record.Revision(s.GetTail().GetRevision())}
 }

@@ -63,12 +63,11 @@ func (d *process) followAddress(ctx context.Context) error {
 func (d *process) reachesBucket(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
 	defer cancel()
-	fresh := &process{Process: d.Process, options: d.options, log: d.log}
-	defer fresh.closeStores()
-	st, err := fresh.openStore(ctx)
+	st, err := openStore(ctx, d.options)
 	if err != nil {
 		return false
 	}
+	defer closeStore(st)
 	_, _, err = registry.New(st, d.Cluster.ClusterID).NewNodeList().Refresh(ctx)
 	return err == nil
 }

@@ -46,7 +46,8 @@ var programRoles = map[config.Program]keyring.Role{
 // and deletes them again.
 func Check(ctx context.Context, o Options, program config.Program, once bool, out io.Writer) (err error) {
 	p, role := o.Settings, programRoles[program]
-	c := &checks{process: &process{Process: p, options: o, log: o.Logger, scheduled: once}, out: out}
+	c := &checks{process: newBareProcess(o), out: out}
+	c.scheduled = once
 	defer c.closeStores()
 	if role == keyring.RoleNode {
 		c.note("data directory "+p.DataDir, checkDataDir(p.DataDir, unix.Access))
@@ -112,8 +113,9 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 		c.note("bucket "+storage.BucketName+", which doesn't exist yet", nil)
 		return missingDir{memstore.New(time.Now), storage.BucketName}
 	}
-	store, err := c.openStore(ctx)
+	store, err := openStore(ctx, c.options)
 	if err == nil {
+		c.opened = append(c.opened, store)
 		err = retry.Probe(ctx, store, c.log)
 	}
 	c.note("bucket "+storage.BucketName, err)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
@@ -15,12 +14,12 @@ import (
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
-	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 )
 
 // progressInterval is how often an idle watch gets a progress notification, if it requested them. kubeadm sets the same
@@ -48,7 +47,7 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 	}
 	d, err := newProcess(ctx, o)
 	if s.hadData && s.health == nil && bucket.IsFault(err) { // the bucket can't even be opened
-		if err := s.serveHealth(&process{Process: o.Settings, options: o, metrics: prometheus.NewRegistry(), reach: &instrumented.Availability{}}); err != nil {
+		if err := s.serveHealth(newBareProcess(o)); err != nil {
 			return err
 		}
 	}
@@ -99,16 +98,16 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 	defer stop(nil)
 	g, ctx := errgroup.WithContext(ctx)
 	// A stopping node hands its data over. For that it needs the elector, and its peers' latest certificates and keys.
-	untilStopped, stopped := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopped()
-	electing, endElecting := context.WithCancel(untilStopped)
+	supporting, endSupport := context.WithCancel(context.WithoutCancel(ctx))
+	defer endSupport()
+	electing, endElecting := context.WithCancel(supporting)
 	defer endElecting()
 
 	var err error
 	if d.WithElector {
 		// The data directory is locked, so no other running process has this leader id. After a crash the elector can
 		// therefore take its lock back without waiting.
-		if d.elector, err = d.newElector("node-"+d.NodeID+"/"+n.Incarnation(), n.PeerServer()); err != nil {
+		if d.elector, err = d.newElector(leaderlock.NodeLeaderID(d.NodeID, n.Incarnation()), n.PeerServer()); err != nil {
 			stop(nil) // make n.Run return at once; calling it is the only way to close the node
 			return errors.Join(err, n.Run(ctx), health.close())
 		}
@@ -123,10 +122,10 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 	}
 	pages, closePage := d.withStatusPage(n.HealthHandler(electorState), config.NodeProgram, n.ClusterState, nil)
 	defer closePage()
-	g.Go(func() error { return health.serve(untilStopped, pages) })
-	g.Go(func() error { return d.followKeys(untilStopped) })
+	g.Go(func() error { return health.serve(supporting, pages) })
+	g.Go(func() error { return d.followKeys(supporting) })
 	g.Go(func() error {
-		err := d.watchCertificates(untilStopped, n.ClusterState)
+		err := d.watchCertificates(supporting, n.ClusterState)
 		if err != nil {
 			endElecting() // no node accepts this elector any more, so release the lock for another elector immediately
 		}
@@ -146,7 +145,7 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 	}
 	// Only the leading elector knows that the node has left, and it deregisters no node while there is no Primary.
 	wasLeading := d.elector != nil && d.elector.IsLeader()
-	stopped()
+	endSupport()
 	if err = errors.Join(g.Wait(), err); err == nil && wasLeading && d.Bucket != "" {
 		n.Deregister(context.WithoutCancel(ctx))
 	}

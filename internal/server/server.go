@@ -100,19 +100,19 @@ func newProcess(ctx context.Context, o Options) (*process, error) {
 
 // newStoreProcess is like newProcess, for a server that only uses object storage and so needs no certificate.
 func newStoreProcess(ctx context.Context, o Options) (*process, error) {
-	p, log := o.Settings, o.Logger
-	d := &process{Process: p, options: o, log: log, metrics: prometheus.NewRegistry(), manager: cmp.Or(o.Manager, &sdnotify.Notifier{})}
+	d := newBareProcess(o)
 	d.setStatus("opening object storage")
 	d.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	promauto.With(d.metrics).NewGauge(prometheus.GaugeOpts{
 		Name: "netsy_build_info", Help: "Always 1; the labels identify the build.", ConstLabels: prometheus.Labels{"version": version.String(), "goversion": runtime.Version()},
 	}).Set(1)
-	st, err := d.openStore(ctx)
+	st, err := openStore(ctx, o)
 	if err != nil {
 		return nil, err
 	}
+	d.opened = append(d.opened, st)
 	measures := instrumented.NewMetrics(d.metrics)
-	measures.Log = log.Named("objectstore")
+	measures.Log = d.log.Named("objectstore")
 	d.usage = usage.NewMeter(d.metrics)
 	d.hazards = hazard.NewMonitor(measures.Log, d.metrics)
 	st = d.hazards.Wrap(st, usage.First)
@@ -122,20 +122,33 @@ func newStoreProcess(ctx context.Context, o Options) (*process, error) {
 	return d, nil
 }
 
-func (d *process) openStore(ctx context.Context) (objectstore.Store, error) {
-	if d.options.Store != nil {
-		return d.options.Store, nil
+// newBareProcess returns a process that has opened nothing yet, but can log, count and report its status.
+func newBareProcess(o Options) *process {
+	return &process{
+		Process: o.Settings,
+		options: o,
+		log:     o.Logger,
+		metrics: prometheus.NewRegistry(),
+		manager: cmp.Or(o.Manager, &sdnotify.Notifier{}),
+		reach:   &instrumented.Availability{},
 	}
-	missing := d.Cluster.Storage.Open().MissingDir()
-	st, err := openReloadingStore(ctx, withCredentials(d.Cluster.Storage, d.Process), d.log)
+}
+
+// openStore opens the cluster's bucket. The caller passes the result to closeStore.
+func openStore(ctx context.Context, o Options) (objectstore.Store, error) {
+	if o.Store != nil {
+		return o.Store, nil
+	}
+	storage := o.Settings.Cluster.Storage
+	missing := storage.Open().MissingDir()
+	st, err := openReloadingStore(ctx, withCredentials(storage, o.Settings), o.Logger)
 	if err != nil {
 		return nil, err
 	}
-	d.opened = append(d.opened, st)
 	if missing {
-		d.log.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name. "+
+		o.Logger.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name. "+
 			"A bucket in object storage begins with s3://, gs:// or azblob://",
-			"event", logevent.BucketCreated, "directory", d.Cluster.Storage.BucketName)
+			"event", logevent.BucketCreated, "directory", storage.BucketName)
 	}
 	return st, nil
 }

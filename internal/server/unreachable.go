@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -87,7 +86,7 @@ func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
 // showsRunning reports whether a renewed lock shows that the node is running. An unreachable node indicates a network
 // problem only if the node is known to be running.
 func showsRunning(lock *leaderlock.Status, nodeID string) bool {
-	return lock != nil && (strings.HasPrefix(lock.LeaderID, "node-"+nodeID+"/") || lock.Connectivity != nil && slices.Contains(lock.Connectivity.Nodes, nodeID))
+	return lock != nil && (leaderlock.NodeOf(lock.LeaderID) == nodeID || lock.Connectivity != nil && slices.Contains(lock.Connectivity.Nodes, nodeID))
 }
 
 // whyUnreachable returns the likely cause and fix if the node doesn't answer at address, and otherwise "".

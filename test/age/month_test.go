@@ -22,6 +22,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/internal/history/verify"
@@ -232,7 +233,7 @@ func (m *month) checkBucket(name string, st objectstore.Store, slack time.Durati
 			m.Errorf("%s bucket: pin %s has expired at %v, want it gone", name, p.Name, p.Expires())
 		}
 	}
-	m.must(bucket.ScanChunks(m.Context(), st, contents.Chunks, func(c *bucket.Chunk) error {
+	m.must(bucket.ScanChunks(m.Context(), st, contents.Chunks, func(c *objectlog.Slot) error {
 		if age := now.Sub(c.Modified); len(c.Records) > 0 && age > window+window/4+slack {
 			return fmt.Errorf("%s bucket: %s is %v old, want it freed", name, c.Key, age)
 		}

@@ -129,7 +129,7 @@ func (s *session) copyPins(ctx context.Context, end tip) error {
 		if slices.ContainsFunc(have, func(h bucket.Pin) bool { return h.Key == p.Key }) {
 			continue
 		}
-		if _, err := s.copySnapshot(ctx, bucket.File{Revision: p.Revision, Info: p.Info}, end.agrees, ""); err != nil {
+		if _, err := s.copySnapshot(ctx, objectlog.File{Revision: p.Revision, Info: p.Info}, end.agrees, ""); err != nil {
 			return err
 		}
 	}
@@ -137,7 +137,7 @@ func (s *session) copyPins(ctx context.Context, end tip) error {
 }
 
 // lacking returns the source's files up to revision upTo that the copy doesn't have, newest first.
-func lacking(source, have []bucket.File, upTo record.Revision) (files []bucket.File) {
+func lacking(source, have []objectlog.File, upTo record.Revision) (files []objectlog.File) {
 	for _, f := range slices.Backward(source) {
 		for len(have) > 0 && have[len(have)-1].Revision > f.Revision {
 			have = have[:len(have)-1]
@@ -176,9 +176,9 @@ func (s *session) backfill(ctx context.Context, end tip) error {
 	return s.removeOldNotes(ctx, end)
 }
 
-func (s *session) backfillBatch(ctx context.Context, files []bucket.File) error {
+func (s *session) backfillBatch(ctx context.Context, files []objectlog.File) error {
 	var starts, others []object
-	err := bucket.ReadChunks(ctx, s.o.Source, files, func(c *bucket.Chunk) error {
+	err := bucket.ReadChunks(ctx, s.o.Source, files, func(c *objectlog.Slot) error {
 		switch {
 		case bucket.Gone(c.Err), objectlog.IsFence(&c.Header):
 		case c.Err != nil:
@@ -220,7 +220,7 @@ func (s *session) removeOldNotes(ctx context.Context, end tip) error {
 // copySnapshot downloads a snapshot or a pin, verifies it, and uploads it. It passes each record to the callback. If
 // the argument note is not empty, it first creates a note with that key. It returns the snapshot's last position, or
 // zero if the snapshot is damaged or missing.
-func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*record.Record) error, note string) (last record.Pos, err error) {
+func (s *session) copySnapshot(ctx context.Context, f objectlog.File, check func(*record.Record) error, note string) (last record.Pos, err error) {
 	if s.knownDamaged(f.Info) {
 		return record.Pos{}, nil
 	}
@@ -267,7 +267,7 @@ func (s *session) copySnapshot(ctx context.Context, f bucket.File, check func(*r
 const freshFor = 10 * time.Minute
 
 // noteAge records in the copy when a snapshot or pin was first stored.
-func (s *session) noteAge(ctx context.Context, f bucket.File) error {
+func (s *session) noteAge(ctx context.Context, f objectlog.File) error {
 	notes, err := bucket.ListAges(ctx, s.o.Source)
 	stored := notes.Stored(f.Key, f.Modified)
 	if err != nil || stored.IsZero() || time.Since(stored) < freshFor && !strings.HasPrefix(f.Key, bucket.PinPrefix) {

@@ -89,7 +89,7 @@ func (c *Copier) resume(ctx context.Context) error {
 }
 
 // extend copies files, if both buckets still have the chunk at end, and the copy lacks the next.
-func (c *Copier) extend(ctx context.Context, end tip, files []bucket.File) error {
+func (c *Copier) extend(ctx context.Context, end tip, files []objectlog.File) error {
 	s, err := c.begin(ctx)
 	if err != nil {
 		return err
@@ -118,8 +118,8 @@ func (c *Copier) sourceHas(ctx context.Context, end tip) (same bool) {
 	if err != nil {
 		return false
 	}
-	files := []bucket.File{{Revision: end.slot, Info: info}}
-	err = bucket.ReadChunks(ctx, c.o.Source, files, func(chunk *bucket.Chunk) error {
+	files := []objectlog.File{{Revision: end.slot, Info: info}}
+	err = bucket.ReadChunks(ctx, c.o.Source, files, func(chunk *objectlog.Slot) error {
 		n := len(chunk.Records)
 		same = n > 0 && chunk.Last() == end.Pos && end.agrees(&chunk.Records[n-1]) == nil
 		return chunk.Err
@@ -149,7 +149,7 @@ func findEnd(ctx context.Context, st objectstore.Store, slot record.Revision) (e
 	case err != nil:
 		return tip{}, err
 	case len(chunks) > 0:
-		err = bucket.ReadChunks(ctx, st, chunks[len(chunks)-1:], func(c *bucket.Chunk) error {
+		err = bucket.ReadChunks(ctx, st, chunks[len(chunks)-1:], func(c *objectlog.Slot) error {
 			if len(c.Records) == 0 {
 				return fmt.Errorf("the last chunk in %s, %s, can't be read; delete it, and it is copied again: %w", st, c.Key, c.Err)
 			}
@@ -205,7 +205,7 @@ func (s *session) copyChain(ctx context.Context) (fenced bool, err error) {
 	return fenced, err
 }
 
-func (s *session) copyFiles(ctx context.Context, files []bucket.File) (fenced bool, err error) {
+func (s *session) copyFiles(ctx context.Context, files []objectlog.File) (fenced bool, err error) {
 	ctx = upkeep.Job(ctx)
 	for all := len(files); err == nil && len(files) > 0 && !fenced; {
 		n := batchLen(files)
@@ -219,10 +219,10 @@ func (s *session) copyFiles(ctx context.Context, files []bucket.File) (fenced bo
 var errPassed = fmt.Errorf("%w: two snapshots are beyond the copy's end, so the chunks before them may have been freed", errBroken)
 
 // copyBatch copies files for as long as they continue the copy's log.
-func (s *session) copyBatch(ctx context.Context, files []bucket.File) (fenced bool, err error) {
+func (s *session) copyBatch(ctx context.Context, files []objectlog.File) (fenced bool, err error) {
 	from := s.lastEnd()
 	end, batch := from, []object(nil)
-	stopped := bucket.ReadChunks(ctx, s.o.Source, files, func(c *bucket.Chunk) error {
+	stopped := bucket.ReadChunks(ctx, s.o.Source, files, func(c *objectlog.Slot) error {
 		if fenced = c.Revision == end.Revision+1 && objectlog.IsFence(&c.Header); fenced {
 			return nil
 		}
@@ -257,7 +257,7 @@ func (s *session) copyBatch(ctx context.Context, files []bucket.File) (fenced bo
 
 // object is a verified chunk or tombstone of the source.
 type object struct {
-	bucket.File
+	objectlog.File
 	body       []byte
 	id         string
 	startsTerm bool
@@ -265,7 +265,7 @@ type object struct {
 	last       record.Revision // revision of the last record
 }
 
-func objectOf(c *bucket.Chunk) object {
+func objectOf(c *objectlog.Slot) object {
 	starts := len(c.Records) == 0 || objectlog.StartsTerm(&c.Header, &c.Records[0])
 	o := object{File: c.File, body: c.Body, id: string(c.Header.ChunkID), startsTerm: starts}
 	if len(c.Records) > 0 {

@@ -9,7 +9,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -168,7 +167,7 @@ func snapshotHeader(ctx context.Context, st objectstore.Store, rev record.Revisi
 }
 
 // tipByHeader reads the end of a chunk from its header, for when the data key is unavailable.
-func tipByHeader(ctx context.Context, st objectstore.Store, f bucket.File) (tip, error) {
+func tipByHeader(ctx context.Context, st objectstore.Store, f objectlog.File) (tip, error) {
 	h, err := objectlog.ReadHeader(ctx, st, f.Key)
 	return tip{Pos: record.Pos{Epoch: h.Epoch, Revision: h.Last}, slot: f.Revision}, err
 }

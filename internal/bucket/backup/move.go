@@ -292,7 +292,7 @@ func (m *Mover) raceForSlot(ctx context.Context, deadline time.Time) error {
 	for last, fenced := m.lastEnd().Revision, false; time.Now().Before(deadline); {
 		files, err := bucket.Slots(ctx, m.o.Source, last)
 		if err == nil && len(files) > 0 {
-			err = bucket.ReadChunks(ctx, m.o.Source, files[len(files)-1:], func(c *bucket.Chunk) error {
+			err = bucket.ReadChunks(ctx, m.o.Source, files[len(files)-1:], func(c *objectlog.Slot) error {
 				if fenced = objectlog.IsFence(&c.Header); len(c.Records) > 0 {
 					last = c.Last().Revision
 				}

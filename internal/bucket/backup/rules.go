@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -24,13 +23,13 @@ type tip struct {
 	record *record.Record
 }
 
-func tipOf(c *bucket.Chunk) tip {
+func tipOf(c *objectlog.Slot) tip {
 	last := c.Records[len(c.Records)-1]
 	return tip{last.Pos(), c.Revision, string(c.Header.ChunkID), &record.Record{LeaderID: last.LeaderID, CreatedAt: last.CreatedAt}}
 }
 
 // next checks that chunk c of the source continues the copy.
-func (t tip) next(c *bucket.Chunk) error { return objectlog.Chain{Last: t.Pos}.Check(c.Link()) }
+func (t tip) next(c *objectlog.Slot) error { return objectlog.Chain{Last: t.Pos}.Check(c.Link()) }
 
 // agrees checks that a record of the source is consistent with the copy's history. The timestamp distinguishes two
 // histories that used the same epoch, which can happen after a bucket is rolled back.
@@ -56,12 +55,12 @@ func (t tip) foundIn(source objectlog.Lookup) error {
 
 // trusted reports whether the source's slots after the tip can't have been freed, and so can't hold the chunk of a
 // deposed Primary. snapshots must have been listed after those slots were read.
-func (t tip) trusted(snapshots []bucket.File) bool {
+func (t tip) trusted(snapshots []objectlog.File) bool {
 	return objectlog.FreedUpTo(snapshots, 0) <= t.Revision
 }
 
 // newest returns the revision of the last of the snapshots, or 0.
-func newest(snapshots []bucket.File) record.Revision { return objectlog.Newest(snapshots).Revision }
+func newest(snapshots []objectlog.File) record.Revision { return objectlog.Newest(snapshots).Revision }
 
 // Limits of a batch, which the copier holds in memory.
 const (
@@ -70,7 +69,7 @@ const (
 )
 
 // batchLen returns how many of the files form the next batch. The result is at least 1 unless the list is empty.
-func batchLen(files []bucket.File) (n int) {
+func batchLen(files []objectlog.File) (n int) {
 	for size := int64(0); n < min(len(files), batchChunks) && (n == 0 || size+files[n].Size <= batchBytes); n++ {
 		size += files[n].Size
 	}

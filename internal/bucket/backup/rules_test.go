@@ -4,7 +4,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -21,7 +20,7 @@ func TestTipRules(t *testing.T) {
 				if err := end.foundIn(objectlog.Lookup{Record: &r}); (err == nil) != possible {
 					t.Errorf("record %v by %s: %v", r.Pos(), leader, err)
 				}
-				chunk := bucket.Chunk{File: bucket.File{Revision: rev}, Records: []record.Record{r}}
+				chunk := objectlog.Slot{File: objectlog.File{Revision: rev}, Records: []record.Record{r}}
 				if err := end.next(&chunk); (err == nil) != (rev == 4 && epoch >= 2) {
 					t.Errorf("chunk at %v: %v", r.Pos(), err)
 				}
@@ -29,11 +28,11 @@ func TestTipRules(t *testing.T) {
 		}
 	}
 	for set := range 1 << 5 {
-		var snapshots []bucket.File
+		var snapshots []objectlog.File
 		above := 0
 		for rev := record.Revision(1); rev <= 5; rev++ {
 			if set>>(rev-1)&1 == 1 {
-				snapshots = append(snapshots, bucket.File{Revision: rev})
+				snapshots = append(snapshots, objectlog.File{Revision: rev})
 				if rev > 3 {
 					above++
 				}

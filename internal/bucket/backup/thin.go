@@ -29,7 +29,7 @@ const (
 )
 
 // speedsUp reports whether a restore gains enough from snapshot f, given the chunks since the last.
-func speedsUp(f bucket.File, chunks []bucket.File) bool {
+func speedsUp(f objectlog.File, chunks []objectlog.File) bool {
 	var count, size int64
 	for _, c := range chunks {
 		if c.Revision <= f.Revision {
@@ -46,7 +46,7 @@ func WorthSending(size, chunks, logSize int64) bool {
 
 // dispensable reports whether the copy, whose log has passed the source's snapshot f, can do without
 // it. The copy has the given snapshots. If anything is unknown, the answer is no.
-func (s *session) dispensable(ctx context.Context, f bucket.File, have []bucket.File) bool {
+func (s *session) dispensable(ctx context.Context, f objectlog.File, have []objectlog.File) bool {
 	if s.o.Retention == nil {
 		return false
 	}
@@ -69,19 +69,19 @@ func (s *session) dispensable(ctx context.Context, f bucket.File, have []bucket.
 
 // sameLog reports whether the copy's chunks include those that the source lists between two snapshots,
 // with the same sizes. Reading them could cost more than sending the snapshot.
-func (s *session) sameLog(ctx context.Context, from, to bucket.File, chunks []bucket.File) bool {
+func (s *session) sameLog(ctx context.Context, from, to objectlog.File, chunks []objectlog.File) bool {
 	sizes := map[string]int64{}
 	for _, c := range chunks {
 		sizes[c.Key] = c.Size
 	}
-	differs := func(c bucket.File) bool { return c.Revision <= to.Revision && c.Size != sizes[c.Key] }
+	differs := func(c objectlog.File) bool { return c.Revision <= to.Revision && c.Size != sizes[c.Key] }
 	source, err := bucket.Slots(ctx, s.o.Source, from.Revision)
 	return err == nil && !slices.ContainsFunc(source, differs)
 }
 
 // sameKey reports whether two snapshots are known to have the same data key, or none. An old key
 // can't be retired until newer snapshots have displaced those that use it.
-func (s *session) sameKey(ctx context.Context, inSource, inCopy bucket.File) bool {
+func (s *session) sameKey(ctx context.Context, inSource, inCopy objectlog.File) bool {
 	a, err := objectlog.ReadHeader(ctx, s.o.Source, inSource.Key)
 	if err != nil {
 		return false

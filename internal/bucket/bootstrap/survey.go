@@ -15,7 +15,7 @@ import (
 type found struct {
 	Holds
 	bootstrap objectstore.Info // zero if the object doesn't exist
-	snapshots []bucket.File    // in the order of Holds.Snapshots
+	snapshots []objectlog.File // in the order of Holds.Snapshots
 }
 
 // survey inspects everything but cluster.json. The result is not atomic, and a cluster may start meanwhile. So a caller

@@ -83,10 +83,10 @@ func (w *world) chunkErrors(st objectstore.Store) map[string]error {
 	_, errs["Read"] = log.Read(ctx, 4, func(objectlog.Chunk) error { return nil })
 	_, errs["Lookup"] = log.Lookup(ctx, 5)
 	_, errs["Holds"] = log.Holds(ctx, 5, w.Recs[5].Pos())
-	var file bucket.File
+	var file objectlog.File
 	file.Key, file.Revision, file.Size = objectlog.ChunkKey(5), 5, 1
-	errs["ReadChunks"] = bucket.ReadChunks(ctx, st, []bucket.File{file}, func(c *bucket.Chunk) error { return c.Err })
-	errs["ScanChunks"] = bucket.ScanChunks(ctx, st, []bucket.File{file}, func(c *bucket.Chunk) error { return c.Err })
+	errs["ReadChunks"] = bucket.ReadChunks(ctx, st, []objectlog.File{file}, func(c *objectlog.Slot) error { return c.Err })
+	errs["ScanChunks"] = bucket.ScanChunks(ctx, st, []objectlog.File{file}, func(c *objectlog.Slot) error { return c.Err })
 	return errs
 }
 

@@ -154,7 +154,7 @@ func (f *fixture) write(r *Ring) string {
 func (f *fixture) readLog(r *Ring) error {
 	chunks, err := bucket.Slots(f.ctx, f.store, 0)
 	f.ok(err)
-	return bucket.ReadChunks(f.ctx, encryption.With(f.store, r), chunks, func(c *bucket.Chunk) error { return c.Err })
+	return bucket.ReadChunks(f.ctx, encryption.With(f.store, r), chunks, func(c *objectlog.Slot) error { return c.Err })
 }
 
 // process is a simulated server that has joined the keyring.

@@ -7,41 +7,78 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// chain is a Chain that also keeps the End of a read.
-type chain struct {
-	next record.Revision // the slot that comes next
-	end  End             // the end so far; end.Last is zero until a chunk or snapshot has been read
+// Link is what a Chain needs to know about one slot.
+type Link struct {
+	Slot  record.Revision
+	Epoch record.Epoch // of the first record, or an upper bound
+	Last  record.Pos   // of the last record; each field is zero if it is unknown
+	Err   error        // why the slot has no records
 }
 
-// add appends a chunk, or returns why it does not continue the chain.
-func (c *chain) add(s *Slot) (Chunk, error) {
-	rule := Chain{Last: record.Pos{Epoch: c.end.Last.Epoch, Revision: c.next - 1}}
-	if err := rule.Check(s.Link()); err != nil {
-		return Chunk{}, err
+// LinkOf returns the Link of an intact slot. A slot without records holds a tombstone.
+func LinkOf(slot record.Revision, recs []record.Record) Link {
+	if len(recs) == 0 {
+		return Link{Slot: slot, Err: &ChainError{Kind: ErrGap, Key: ChunkKey(slot), Err: ErrTombstone}}
 	}
-	ch := chunkOf(s)
-	c.advance(ch.Info)
-	return ch, nil
+	return Link{Slot: slot, Epoch: recs[0].Epoch, Last: recs[len(recs)-1].Pos()}
 }
 
-// advance moves the end of the chain to the end of a chunk.
-func (c *chain) advance(info ChunkInfo) {
-	c.next = info.Last.Revision + 1
-	c.end.Last, c.end.Chunk = info.Last, info
-	c.end.HeaderEpoch = max(c.end.HeaderEpoch, info.Epoch)
+// Chain is the rule by which every reader decides whether a chunk continues the log. It does no
+// I/O. The zero value is at the beginning of the history.
+type Chain struct {
+	// Last is the position of the last record so far. Its epoch is zero if it is unknown.
+	Last record.Pos
+	// Open means that the last slot may reach beyond Last, so that no gap after it can be proven.
+	Open bool
 }
 
-// chunkOf returns the chunk in a slot that has records.
-func chunkOf(s *Slot) Chunk {
-	return Chunk{Header: s.Header, Info: infoOf(s.Header, s.Records, len(s.Body)), Records: s.Records}
-}
+// Next returns the slot that continues the chain.
+func (c Chain) Next() record.Revision { return c.Last.Revision + 1 }
 
-func infoOf(h datafile.Header, recs []record.Record, size int) ChunkInfo {
-	first, last := recs[0].Revision, &recs[len(recs)-1]
-	return ChunkInfo{
-		Key: ChunkKey(first), First: first, Last: last.Pos(), Epoch: h.Epoch, LeaderID: h.LeaderID, ID: h.ChunkID,
-		Records: len(recs), Size: int64(size), CreatedAt: h.CreatedAt, KeyID: h.KeyID,
+// Check returns nil if l continues the chain. Otherwise it returns l.Err, or a *ChainError with
+// ErrGap, ErrOverlap or ErrEpochBack.
+func (c Chain) Check(l Link) error {
+	switch {
+	case c.Lacks(l.Slot - 1):
+		return gap(c.Next(), ChunkKey(l.Slot))
+	case l.Slot < c.Next():
+		return faultAt(l.Slot, ErrOverlap, "the chain continues at revision %d", c.Next())
+	case l.Err != nil:
+		return l.Err
+	case l.Epoch < c.Last.Epoch:
+		first := record.Pos{Epoch: l.Epoch, Revision: l.Slot}
+		return faultAt(l.Slot, ErrEpochBack, "%v follows %v", first, c.Last)
 	}
+	return nil
+}
+
+// Lacks reports whether the chain is known to end before rev.
+func (c Chain) Lacks(rev record.Revision) bool { return rev >= c.Next() && !c.Open }
+
+// Add is like Check, and moves the chain past l. It does so after a fault too, so that a reader can
+// go on to report the later ones.
+func (c *Chain) Add(l Link) error {
+	err := c.Check(l)
+	switch {
+	case l.Slot < c.Next(): // the earlier of two overlapping chunks counts
+	case l.Last.Revision == 0:
+		*c = Chain{Last: record.Pos{Revision: l.Slot}, Open: true}
+	default:
+		*c = Chain{Last: l.Last}
+	}
+	return err
+}
+
+// End returns ErrGap if the chain, to which all slots were added, ends before the newest snapshot.
+func (c Chain) End(snapshot record.Revision) error {
+	if c.Lacks(snapshot) {
+		return gap(c.Next(), SnapshotKey(snapshot))
+	}
+	return nil
+}
+
+func faultAt(slot record.Revision, kind error, format string, args ...any) error {
+	return &ChainError{Kind: kind, Key: ChunkKey(slot), Err: fmt.Errorf(format, args...)}
 }
 
 // The pure functions below decide where the chain begins and ends. They take the revisions of all listed snapshots, in

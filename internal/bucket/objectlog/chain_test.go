@@ -27,7 +27,7 @@ func TestChainExhaustively(t *testing.T) {
 
 func tryChain(t *testing.T, next record.Revision, last record.Epoch, first record.Revision, n int, e, header record.Epoch) {
 	t.Helper()
-	before := chain{next: next, end: End{Last: record.Pos{Epoch: last, Revision: next - 1}, HeaderEpoch: last}}
+	before := cursor{next: next, end: End{Last: record.Pos{Epoch: last, Revision: next - 1}, HeaderEpoch: last}}
 	c := before
 	recs := run(e, first, n)
 	ch, err := c.add(&Slot{File: File{Revision: first}, Header: datafile.Header{Epoch: header}, Records: recs})

@@ -1,5 +1,5 @@
 // Package objectlog reads and extends the chain of chunks in object storage. The chain is the system of record, and
-// decides every race between Primaries. See DESIGN.md for the reasoning, and link.go and chain.go for the rules.
+// decides every race between Primaries. See DESIGN.md for the reasoning, and chain.go for the rules.
 package objectlog
 
 import (

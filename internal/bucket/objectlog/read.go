@@ -34,30 +34,30 @@ func (l *Log) Read(ctx context.Context, after record.Revision, fn func(Chunk) er
 	if err := checkStart(after, snapshots); err != nil {
 		return End{}, err
 	}
-	r := &reading{log: l, after: after, floor: after, fn: fn, chain: chain{next: after + 1}}
+	r := &reading{log: l, after: after, floor: after, fn: fn, cursor: cursor{next: after + 1}}
 	if err := r.start(ctx, newestUpTo(after, snapshots)); err != nil {
-		return r.chain.end, err
+		return r.cursor.end, err
 	}
 	if err := r.follow(ctx); err != nil {
-		return r.chain.end, err
+		return r.cursor.end, err
 	}
-	// Slot r.chain.next was empty. Only a later listing can distinguish the end of the log from a freed slot.
+	// Slot r.cursor.next was empty. Only a later listing can distinguish the end of the log from a freed slot.
 	if snapshots, err = l.snapshots(ctx); err != nil {
-		return r.chain.end, err
+		return r.cursor.end, err
 	}
-	if err := checkEnd(r.floor, r.chain.next, snapshots); err != nil {
-		return r.chain.end, err
+	if err := checkEnd(r.floor, r.cursor.next, snapshots); err != nil {
+		return r.cursor.end, err
 	}
-	return r.chain.end, r.deliver()
+	return r.cursor.end, r.deliver()
 }
 
 // reading is the state of one call of Read.
 type reading struct {
-	log   *Log
-	after record.Revision
-	floor record.Revision // all slots read so far are above this revision
-	fn    func(Chunk) error
-	chain chain
+	log    *Log
+	after  record.Revision
+	floor  record.Revision // all slots read so far are above this revision
+	fn     func(Chunk) error
+	cursor cursor
 
 	page Listing // slots that were listed and not yet read
 
@@ -83,7 +83,7 @@ func (r *reading) start(ctx context.Context, snapshot record.Revision) (err erro
 	case snapshot > 0:
 		return r.joinSnapshot(ctx, snapshot)
 	default:
-		r.chain.next = 1
+		r.cursor.next = 1
 		return nil
 	}
 }
@@ -96,7 +96,7 @@ func (r *reading) join(ctx context.Context, first record.Revision) error {
 	if err != nil {
 		return r.classifyFailure(ctx, missing(first, err))
 	}
-	r.chain.advance(ch.Info)
+	r.cursor.advance(ch.Info)
 	if ch.Info.Last.Revision > r.after {
 		return r.hold(ctx, ch)
 	}
@@ -113,9 +113,9 @@ func (r *reading) joinSnapshot(ctx context.Context, last record.Revision) error 
 	if err != nil {
 		return r.classifyFailure(ctx, err)
 	}
-	r.chain.next = last + 1
-	r.chain.end.Last = record.Pos{Epoch: h.Epoch, Revision: last}
-	r.chain.end.HeaderEpoch = h.Epoch
+	r.cursor.next = last + 1
+	r.cursor.end.Last = record.Pos{Epoch: h.Epoch, Revision: last}
+	r.cursor.end.HeaderEpoch = h.Epoch
 	return nil
 }
 
@@ -165,7 +165,7 @@ func (r *reading) link(ctx context.Context, d *Download[record.Revision]) (Chunk
 		return Chunk{}, missing(first, err)
 	}
 	s := Decode(File{Revision: first}, body, encryption.Keys(ctx, r.log.store), nil)
-	return r.chain.add(&s)
+	return r.cursor.add(&s)
 }
 
 // missing turns ErrNotFound for a listed slot into ErrGap: the slot was freed after the listing.
@@ -267,7 +267,7 @@ func (l *Log) EndsAt(ctx context.Context, first record.Revision, pos record.Pos)
 	if n := len(snapshots); err != nil || n > 0 && snapshots[n-1] >= first {
 		return End{}, false, err
 	}
-	var c chain
+	var c cursor
 	c.advance(ch.Info)
 	return c.end, true, nil
 }

@@ -74,7 +74,7 @@ type verifiedFile struct {
 
 func (s verifiedFile) last() record.Pos { return record.Pos{Epoch: s.lastEpoch, Revision: s.holds.To} }
 
-func (s verifiedFile) is(f bucket.File) bool { return s.version == f.Version && s.size == f.Size }
+func (s verifiedFile) is(f objectlog.File) bool { return s.version == f.Version && s.size == f.Size }
 
 // New returns a Checker.
 func New(o Options) *Checker {
@@ -139,7 +139,7 @@ func (c *Checker) check(ctx context.Context, depth Depth) error {
 func newest[T any](all []T, n int) []T { return all[max(len(all)-n, 0):] }
 
 // note records err if it means that f is damaged, and ignores it if f no longer exists. It returns any other error.
-func (h *holdings) note(f bucket.File, err error) error {
+func (h *holdings) note(f objectlog.File, err error) error {
 	switch {
 	case objectlog.Corrupt(err):
 		h.damaged = append(h.damaged, Damage{f.Key, f.Revision, f.Version, fmt.Sprintf("%.500s", err)})

@@ -37,9 +37,9 @@ func (c *Checker) readPast(ctx context.Context, base record.Revision) ([]Damage,
 
 // readOldChunks reads a page at a time, because the restore window may hold millions of chunks.
 func (c *Checker) readOldChunks(ctx context.Context, h *holdings, base record.Revision) error {
-	return objectlog.EachPage(ctx, c.checked, 0, func(page []bucket.File) (more bool, err error) {
-		old := slices.DeleteFunc(page, func(f bucket.File) bool { return f.Revision > base })
-		return len(old) == len(page), bucket.ScanChunks(ctx, c.checked, old, func(ch *bucket.Chunk) error {
+	return objectlog.EachPage(ctx, c.checked, 0, func(page []objectlog.File) (more bool, err error) {
+		old := slices.DeleteFunc(page, func(f objectlog.File) bool { return f.Revision > base })
+		return len(old) == len(page), bucket.ScanChunks(ctx, c.checked, old, func(ch *objectlog.Slot) error {
 			if len(ch.Records) > 0 {
 				h.addChunk(Span{ch.Revision, ch.Last().Revision})
 			}
@@ -68,7 +68,7 @@ func (c *Checker) readOldSnapshots(ctx context.Context, h *holdings, base record
 	}
 	pins, err := bucket.ListPins(ctx, c.checked)
 	for _, p := range pins {
-		if _, err := c.readSnapshot(ctx, h, bucket.File{Revision: p.Revision, Info: p.Info}); err != nil {
+		if _, err := c.readSnapshot(ctx, h, objectlog.File{Revision: p.Revision, Info: p.Info}); err != nil {
 			return err
 		}
 	}

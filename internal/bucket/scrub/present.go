@@ -84,7 +84,7 @@ func (c *Checker) readPresent(ctx context.Context, depth Depth) (p present, err 
 
 // follow adds the next listed chunk to the chain. It returns the chunk's last position, or zero if
 // the chunk is damaged or contradicts the chunks before it.
-func (p *present) follow(chain *objectlog.Chain, f bucket.File, v verifiedFile, trusted bool) record.Pos {
+func (p *present) follow(chain *objectlog.Chain, f objectlog.File, v verifiedFile, trusted bool) record.Pos {
 	link := objectlog.Link{Slot: f.Revision, Epoch: v.firstEpoch, Last: v.last()}
 	if v.holds.To == 0 {
 		link.Err = ErrBroken // readChanged or noteGaps records the cause
@@ -104,7 +104,7 @@ func (p *present) follow(chain *objectlog.Chain, f bucket.File, v verifiedFile, 
 }
 
 // readBase is like readSnapshot, but reuses the result of an earlier check.
-func (c *Checker) readBase(ctx context.Context, h *holdings, f bucket.File, depth Depth) (verifiedFile, error) {
+func (c *Checker) readBase(ctx context.Context, h *holdings, f objectlog.File, depth Depth) (verifiedFile, error) {
 	if s, seen := c.verified[f.Key]; seen && s.is(f) {
 		return s, nil
 	}
@@ -118,7 +118,7 @@ func (c *Checker) readBase(ctx context.Context, h *holdings, f bucket.File, dept
 }
 
 // readSnapshot verifies a whole snapshot or pin. The result is zero if it is damaged or missing.
-func (c *Checker) readSnapshot(ctx context.Context, h *holdings, f bucket.File) (verifiedFile, error) {
+func (c *Checker) readSnapshot(ctx context.Context, h *holdings, f objectlog.File) (verifiedFile, error) {
 	info, err := c.snapshots.At(f.Key).Verify(ctx, f.Revision, nil)
 	if err != nil {
 		return verifiedFile{}, h.note(f, err)
@@ -129,8 +129,8 @@ func (c *Checker) readSnapshot(ctx context.Context, h *holdings, f bucket.File) 
 
 // readChanged adds the intact chunks to the given map. It doesn't read a chunk again if its listed version is already
 // verified.
-func (c *Checker) readChanged(ctx context.Context, h *holdings, chunks []bucket.File, found map[string]verifiedFile) error {
-	var changed []bucket.File
+func (c *Checker) readChanged(ctx context.Context, h *holdings, chunks []objectlog.File, found map[string]verifiedFile) error {
+	var changed []objectlog.File
 	for _, f := range chunks {
 		if s, seen := c.verified[f.Key]; seen && s.is(f) {
 			found[f.Key] = s
@@ -138,7 +138,7 @@ func (c *Checker) readChanged(ctx context.Context, h *holdings, chunks []bucket.
 			changed = append(changed, f)
 		}
 	}
-	return bucket.ScanChunks(ctx, c.checked, changed, func(ch *bucket.Chunk) error {
+	return bucket.ScanChunks(ctx, c.checked, changed, func(ch *objectlog.Slot) error {
 		if len(ch.Records) > 0 {
 			found[ch.Key] = verifiedFile{ch.Version, ch.Size, Span{ch.Revision, ch.Last().Revision}, ch.Records[0].Epoch, ch.Last().Epoch}
 		}

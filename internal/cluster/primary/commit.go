@@ -265,7 +265,7 @@ func (c *committer) proveNext() {
 	waiting := c.unproven
 	switch {
 	case len(waiting) == 0:
-	case c.r.lease.holds(c.r.cfg.Epoch, time.Now()):
+	case c.r.readLease.holds(c.r.cfg.Epoch, time.Now()):
 		c.unproven = nil
 		answerProven(waiting, nil)
 	case !c.proving:

@@ -296,7 +296,7 @@ func (c *committer) listsDismissedVoter() bool {
 func (c *committer) swap(d registry.Durability) {
 	c.swapping = true
 	if d.HasQuorum() {
-		c.r.lease.waived.Store(true)
+		c.r.readLease.waived.Store(true)
 	}
 	c.ledger.sending(d)
 	c.publishRules()
@@ -325,7 +325,7 @@ func (c *committer) swapped(d registry.Durability, err error) error {
 	}
 	c.noteDrops(d, now)
 	c.recorded, c.known = d, true
-	c.r.lease.waived.Store(d.HasQuorum())
+	c.r.readLease.waived.Store(d.HasQuorum())
 	c.r.allLogged.Store(d.Mode == registry.ModeObjectStorage)
 	if next := now.Add(swapSpacing); next.After(c.pause) {
 		c.pause = next

@@ -16,14 +16,14 @@ import (
 // RenewLease installs a read lease granted by the elector.
 func (t *Term) RenewLease(l ReadLease) {
 	if l.Epoch == t.cfg.Epoch && t.ctx.Err() == nil {
-		t.lease.renew(l)
+		t.readLease.renew(l)
 	}
 }
 
 // Confirm proves that the term was current at some moment during the call, using the read lease or confirmTerm. If the
 // Primary turns out to be deposed, the term ends.
 func (t *Term) Confirm(ctx context.Context) error {
-	if t.ctx.Err() == nil && t.lease.holds(t.cfg.Epoch, time.Now()) {
+	if t.ctx.Err() == nil && t.readLease.holds(t.cfg.Epoch, time.Now()) {
 		return nil
 	}
 	if t.ctx.Err() != nil {
@@ -66,7 +66,7 @@ const peerProofRetry = 50 * time.Millisecond
 func (t *Term) awaitProofByPeers(ctx context.Context) bool {
 	for began := time.Now(); wait.For(ctx, peerProofRetry) == nil; {
 		patience := 2*t.cfg.QuorumTimeout + time.Since(began)
-		if t.lease.holds(t.cfg.Epoch, time.Now()) || t.provenByVoters(ctx, patience) {
+		if t.readLease.holds(t.cfg.Epoch, time.Now()) || t.provenByVoters(ctx, patience) {
 			return true
 		}
 	}
@@ -119,7 +119,7 @@ func (t *Term) Snapshot(ctx context.Context) (*mvcc.Snapshot, error) {
 	// Load the snapshot first. If the lease still holds afterwards, no other Primary can have acknowledged a write that
 	// the snapshot lacks.
 	sn := t.cfg.Store.Snapshot()
-	if t.ctx.Err() == nil && t.lease.holds(t.cfg.Epoch, time.Now()) {
+	if t.ctx.Err() == nil && t.readLease.holds(t.cfg.Epoch, time.Now()) {
 		return sn, nil
 	}
 	if err := t.Confirm(ctx); err != nil {

@@ -129,11 +129,11 @@ func (c *Config) complete() {
 // Term is one epoch of an active Primary. It begins with Start, ends with Stop or a failure, and never resumes. Its
 // methods are safe for concurrent use.
 type Term struct {
-	cfg    Config
-	leases *lease.Expirer
-	stages leaseStages
-	lease  leaseSlot
-	proof  *coalesce.Group[struct{}]
+	cfg       Config
+	leases    *lease.Expirer
+	stages    leaseStages
+	readLease leaseSlot
+	proof     *coalesce.Group[struct{}]
 
 	feed *replication.Feed
 
@@ -342,7 +342,7 @@ func (t *Term) Epoch() record.Epoch { return t.cfg.Epoch }
 
 // Status returns the durability mode, the voters if acks commit writes, and whether the read lease is valid.
 func (t *Term) Status() (mode registry.Mode, voters []registry.NodeRef, lease bool) {
-	lease = t.lease.valid(t.cfg.Epoch, time.Now())
+	lease = t.readLease.valid(t.cfg.Epoch, time.Now())
 	if rules := t.rules.Load(); rules != nil && len(*rules) > 0 {
 		return (*rules)[0].Shown(), (*rules)[0].Voters, lease
 	}
@@ -381,7 +381,7 @@ func (t *Term) End(cause error) { t.EndFor(ReasonOf(cause), cause) }
 
 // EndFor ends the term for the given reason, unless it has ended already. Every term ends here.
 func (t *Term) EndFor(reason Reason, cause error) {
-	t.lease.drop()
+	t.readLease.drop()
 	t.cancel(&endError{reason, cmp.Or(cause, context.Canceled)})
 }
 

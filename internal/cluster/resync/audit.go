@@ -34,14 +34,14 @@ var errUnproven = errors.New("the audit doesn't show that the bucket has this co
 // audit states that a snapshot and the chunks after it were intact, and had the same data as the
 // local copy, up to a revision. The zero value states nothing.
 type audit struct {
-	base    bucket.File // zero if the log was read from its first chunk
+	base    objectlog.File // zero if the log was read from its first chunk
 	through record.Revision
 	epoch   record.Epoch // of the record at that revision
 	chunks  uint64       // the fingerprint of the chunks in between
 }
 
 // fingerprint changes if one of the objects is added, removed or written again.
-func fingerprint(files ...bucket.File) (sum uint64) {
+func fingerprint(files ...objectlog.File) (sum uint64) {
 	for _, f := range files {
 		sum += xxhash.Sum64(fmt.Appendf(nil, "%q %q %d", f.Key, f.Version, f.Size))
 	}
@@ -51,13 +51,13 @@ func fingerprint(files ...bucket.File) (sum uint64) {
 // holds reports whether the audited objects are unchanged, and a new node could still load them. It
 // takes the listings of all snapshots, and of the chunks after the base. A new node falls back from
 // a damaged snapshot to the one before it, but no further.
-func (a audit) holds(snapshots, chunks []bucket.File) bool {
-	audited := slices.DeleteFunc(slices.Clone(chunks), func(f bucket.File) bool { return f.Revision > a.through })
+func (a audit) holds(snapshots, chunks []objectlog.File) bool {
+	audited := slices.DeleteFunc(slices.Clone(chunks), func(f objectlog.File) bool { return f.Revision > a.through })
 	return a.through > 0 && fingerprint(audited...) == a.chunks &&
 		slices.ContainsFunc(objectlog.Bases(snapshots), a.startsAt)
 }
 
-func (a audit) startsAt(f bucket.File) bool { return fingerprint(f) == fingerprint(a.base) }
+func (a audit) startsAt(f objectlog.File) bool { return fingerprint(f) == fingerprint(a.base) }
 
 // audits reports whether the copy is checked by audits.
 func (h *Healer) audits() bool {
@@ -127,7 +127,7 @@ func (h *Healer) finishAudit(ctx context.Context) error {
 	}
 	newest := objectlog.Newest(snapshots.Files)
 	_, logged, _ := h.cfg.Store.Logged()
-	continues := func(f bucket.File) bool { return f.Revision == newest.Revision+1 }
+	continues := func(f objectlog.File) bool { return f.Revision == newest.Revision+1 }
 	joinsLog := newest.Revision == logged.Revision || slices.ContainsFunc(chunks.Files, continues)
 	if !joinsLog || !a.holds(snapshots.Files, chunks.Files) {
 		a = audit{base: newest}
@@ -184,7 +184,7 @@ func (h *Healer) readAfter(ctx context.Context, a audit, rev record.Revision, ad
 		return a, err
 	}
 	chain := objectlog.Chain{Last: record.Pos{Epoch: a.epoch, Revision: a.through}}
-	err = bucket.ScanChunks(ctx, h.cfg.Bucket, chunks.Files, func(c *bucket.Chunk) error {
+	err = bucket.ScanChunks(ctx, h.cfg.Bucket, chunks.Files, func(c *objectlog.Slot) error {
 		if err := chain.Add(c.Link()); err != nil || chain.Last.Revision > rev {
 			return err
 		}

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -18,14 +17,14 @@ import (
 // Each of four snapshots and three chunks is absent, unchanged or rewritten.
 func TestAuditHolds(t *testing.T) {
 	const absent, same = "", "1"
-	file := func(i int, v objectstore.Version) bucket.File {
+	file := func(i int, v objectstore.Version) objectlog.File {
 		rev := record.Revision(i + 1)
-		return bucket.File{Revision: rev, Info: objectstore.Info{Key: rev.Key(), Version: v}}
+		return objectlog.File{Revision: rev, Info: objectstore.Info{Key: rev.Key(), Version: v}}
 	}
 	a := audit{base: file(1, same), through: 6, chunks: fingerprint(file(4, same), file(5, same))}
 	for n := range 3 * 3 * 3 * 3 * 3 * 3 * 3 {
 		var v [7]objectstore.Version
-		var listed [2][]bucket.File
+		var listed [2][]objectlog.File
 		for i := range v {
 			if v[i], n = []objectstore.Version{absent, same, "2"}[n%3], n/3; v[i] != absent {
 				listed[i/4] = append(listed[i/4], file(i, v[i]))

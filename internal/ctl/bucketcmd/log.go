@@ -179,7 +179,7 @@ func originOf(ctx context.Context, st objectstore.Store, clusterID string) recor
 
 // readSlots verifies the listed objects, or only their headers if it lacks the key. It skips the
 // fence, and objects deleted since the listing.
-func readSlots(ctx context.Context, st objectstore.Store, listed []bucket.File) (rows []SlotRow, err error) {
+func readSlots(ctx context.Context, st objectstore.Store, listed []objectlog.File) (rows []SlotRow, err error) {
 	keys := encryption.Keys(ctx, st)
 	downloads := bucket.Prefetch(ctx, st, listed)
 	defer downloads.Close()

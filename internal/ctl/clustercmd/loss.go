@@ -8,6 +8,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/ctl/table"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -69,7 +70,7 @@ func lossOf(f recovery.Survey) *Loss {
 	if held != f.End.Last {
 		l.Held.On = f.Decision.Best.NodeID
 		l.Held.Healthy = slices.ContainsFunc(f.Nodes, func(n clusterview.Asked) bool {
-			return n.Answer != nil && n.Answer.Node == f.Decision.Best && n.Answer.Health == peerpb.Health_HEALTH_HEALTHY
+			return n.Answer != nil && peer.RefOf(n.Answer) == f.Decision.Best && n.Answer.Health == peerpb.Health_HEALTH_HEALTHY
 		})
 	}
 	return l
@@ -81,9 +82,9 @@ func asked(n clusterview.Asked, d registry.Durability) askedRow {
 		a.Error = n.Failure()
 	} else {
 		s := n.Answer
-		a.Answers, a.Incarnation = true, s.Node.Incarnation
+		a.Answers, a.Incarnation = true, s.Incarnation
 		a.Health, a.Primary = clusterview.HealthName(s.Health), clusterview.PrimaryStateName(s.PrimaryState)
-		a.Revision, a.Epoch = s.Tail.Revision, s.Tail.Epoch
+		a.Revision, a.Epoch = peer.TailOf(s).Revision, peer.TailOf(s).Epoch
 	}
 	a.Voter = slices.Contains(d.Voters, registry.NodeRef{NodeID: a.NodeID, Incarnation: a.Incarnation})
 	return a

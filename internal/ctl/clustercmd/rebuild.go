@@ -10,6 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/ctl/table"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -26,7 +27,7 @@ type rebuildResult struct {
 // rebuild prints the plan, and executes it if the flags allow.
 func rebuild(c *command.Call, b *command.Bucket, p *findings.RebuildPlan) (command.Result, error) {
 	result := rebuildResult{
-		Cause: p.Cause.Kind.Cause() + ": " + p.Cause.Detail, Source: p.Source.Registered.NodeID, Revision: p.Source.Answer.Tail.Revision,
+		Cause: p.Cause.Kind.Cause() + ": " + p.Cause.Detail, Source: p.Source.Registered.NodeID, Revision: peer.TailOf(p.Source.Answer).Revision,
 		Missing: append([]string{}, p.Missing...),
 	}
 	agreed := c.Bool("accept-data-loss") || c.Bool("from-nodes") && len(p.Missing) == 0

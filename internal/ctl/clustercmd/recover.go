@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/ctl/target"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 )
@@ -188,7 +189,7 @@ func refusal(f recovery.Survey) error {
 			f.Cluster.Durability.Mode)
 	case findings.PrimaryAnswers:
 		for _, n := range f.Nodes {
-			if n.Answer != nil && n.Answer.Node == d.Primary {
+			if n.Answer != nil && peer.RefOf(n.Answer) == d.Primary {
 				return fmt.Errorf("nothing to recover: %s reports that it is the %s Primary of epoch %d; if it shouldn't be, stop it first", d.Primary, clusterview.PrimaryStateName(n.Answer.PrimaryState), n.Answer.ServedEpoch)
 			}
 		}

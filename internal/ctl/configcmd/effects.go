@@ -48,7 +48,7 @@ func readFacts(c *command.Call, b *command.Bucket, doc *policy.Document) (*setti
 			delete(up, a.Registered.NodeID)
 			continue
 		}
-		f.inUse = max(f.inUse, a.Answer.Raw.GetCopy().GetBytesInUse())
+		f.inUse = max(f.inUse, a.Answer.GetCopy().GetBytesInUse())
 		if u := a.Answer.Users; u != nil && u.Enabled {
 			f.users = u.Users
 		}

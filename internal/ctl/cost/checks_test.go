@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -12,10 +13,10 @@ import (
 // Thirteen snapshots of 1 GB, and a chunk every five seconds for 30 hours.
 func TestChecksOfOneGB(t *testing.T) {
 	var c bucket.Contents
-	add := func(to *[]bucket.File, n int, size int64, every time.Duration) {
+	add := func(to *[]objectlog.File, n int, size int64, every time.Duration) {
 		for i := n; i > 0; i-- {
 			stored := time.Now().Add(-time.Duration(i) * every)
-			*to = append(*to, bucket.File{Revision: record.Revision(stored.Unix()), Info: objectstore.Info{Size: size, Modified: stored}})
+			*to = append(*to, objectlog.File{Revision: record.Revision(stored.Unix()), Info: objectstore.Info{Size: size, Modified: stored}})
 			c.Objects, c.Bytes = c.Objects+1, c.Bytes+size
 		}
 	}

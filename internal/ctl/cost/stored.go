@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -62,7 +63,7 @@ func ByKind(c bucket.Contents) []Stored {
 		}
 		return s
 	}
-	files := func(kind string, all []bucket.File) Stored {
+	files := func(kind string, all []objectlog.File) Stored {
 		s := Stored{Kind: kind, Objects: len(all)}
 		for _, f := range all {
 			s.Bytes += f.Size

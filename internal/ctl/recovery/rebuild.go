@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -38,7 +39,7 @@ type Rebuilder struct {
 // election requires all nodes that hold the data. If members are missing, revisions jump. Rebuild deletes nothing, and
 // can be retried after any error.
 func (r *Rebuilder) Rebuild(ctx context.Context, p *findings.RebuildPlan) (registry.Cluster, error) {
-	c, tail := p.Cluster, p.Source.Answer.Tail
+	c, tail := p.Cluster, peer.TailOf(p.Source.Answer)
 	log, err := r.readLog(ctx)
 	if err != nil {
 		return registry.Cluster{}, err
@@ -137,8 +138,8 @@ func (r *Rebuilder) copySnapshot(ctx context.Context, from clusterview.Asked) er
 	if err := r.putKeyringBack(ctx, keys); err != nil {
 		return err
 	}
-	if b.Last() != from.Answer.Tail {
-		return fmt.Errorf("it ended at %v, and now ends at %v: run the command again", from.Answer.Tail, b.Last())
+	if b.Last() != peer.TailOf(from.Answer) {
+		return fmt.Errorf("it ended at %v, and now ends at %v: run the command again", peer.TailOf(from.Answer), b.Last())
 	}
 	draft, err := b.Finish(from.Registered.NodeID)
 	if err != nil {

@@ -35,7 +35,7 @@ func DiskOf(dialer clusterview.Dialer, node clusterview.Asked, all []clusterview
 			return nil
 		},
 		Vouch: func(c *registry.Cluster) error {
-			history := node.Answer.History
+			history := registry.HistoryReportOf(node.Answer)
 			if mismatch := cmp.Or(history.Mismatch, registry.CompareVersions(history.Seen, c.ClusterVersion())); mismatch != nil {
 				return mismatch
 			}

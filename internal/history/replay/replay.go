@@ -75,7 +75,7 @@ func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done
 	}
 	files := w.files()
 	w.ofChunks = len(files)
-	err := bucket.ScanChunks(ctx, w.s.src.Store, files, func(c *bucket.Chunk) error {
+	err := bucket.ScanChunks(ctx, w.s.src.Store, files, func(c *objectlog.Slot) error {
 		if err := w.chunk(c, fn); err != nil {
 			return err
 		}
@@ -166,9 +166,9 @@ func baseError(err error) error {
 
 // files returns the chunks that start after the base. It also includes the preceding chunk if that chunk may extend
 // beyond the base.
-func (w *replay) files() []bucket.File {
+func (w *replay) files() []objectlog.File {
 	all := w.s.contents.Chunks
-	i := slices.IndexFunc(all, func(f bucket.File) bool { return f.Revision > w.base.pos.Revision })
+	i := slices.IndexFunc(all, func(f objectlog.File) bool { return f.Revision > w.base.pos.Revision })
 	if i < 0 {
 		i = len(all)
 	}
@@ -179,7 +179,7 @@ func (w *replay) files() []bucket.File {
 }
 
 // chunk adds the next slot to the run, and passes its records to fn.
-func (w *replay) chunk(c *bucket.Chunk, fn func(*record.Record) error) error {
+func (w *replay) chunk(c *objectlog.Slot, fn func(*record.Record) error) error {
 	switch {
 	case c.Err != nil:
 		w.broken = c.Err

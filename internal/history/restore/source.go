@@ -27,7 +27,7 @@ func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.T
 	if err != nil {
 		return end, now, err
 	}
-	var last bucket.File
+	var last objectlog.File
 	if n := len(snapshots); n > 0 {
 		last = snapshots[n-1]
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
-	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -26,7 +25,7 @@ func newChain(from record.Revision, add func(Finding)) *chain {
 }
 
 // take checks the next chunk. It ignores slots at or below c.from. The caller reports ch.Err.
-func (c *chain) take(ch *bucket.Chunk) {
+func (c *chain) take(ch *objectlog.Slot) {
 	if ch.Revision <= c.from {
 		return
 	}
@@ -67,7 +66,7 @@ func (c *chain) skipTo(rev record.Revision, witness string) {
 
 // checkTerms checks what no load depends on: that the uploaders' epochs never decrease, and that
 // each epoch has exactly one epoch start.
-func (c *chain) checkTerms(ch *bucket.Chunk, last record.Pos) {
+func (c *chain) checkTerms(ch *objectlog.Slot, last record.Pos) {
 	if ch.Header.Epoch < c.header {
 		c.add(Finding{Error, KindEpochs, ch.Key, fmt.Sprintf("was written in epoch %d, after chunks of epoch %d", ch.Header.Epoch, c.header), nextHistory})
 	}

@@ -44,7 +44,7 @@ func (v *verifier) checkKeyring(ctx context.Context, docs *documents) (*keyring.
 
 // header is the part of a data file that is readable without a key.
 type header struct {
-	bucket.File
+	objectlog.File
 	datafile.Header
 	err error
 }
@@ -57,7 +57,7 @@ func (v *verifier) checkHeaders(ctx context.Context, c *bucket.Contents, docs *d
 	r.Totals = Totals{Objects: c.Objects, Bytes: c.Bytes, Chunks: len(c.Chunks), Snapshots: len(c.Snapshots)}
 	files := slices.Concat(c.Chunks, c.Snapshots)
 	for _, p := range c.Pins {
-		files = append(files, bucket.File{Revision: p.Revision, Info: p.Info})
+		files = append(files, objectlog.File{Revision: p.Revision, Info: p.Info})
 	}
 	headers, err := readHeaders(ctx, v.o.Store, files)
 	if err != nil {
@@ -84,7 +84,7 @@ func (v *verifier) checkHeaders(ctx context.Context, c *bucket.Contents, docs *d
 	}
 	log := newChain(objectlog.FreedUpTo(c.Snapshots, docs.origin(c)), r.add)
 	for _, h := range headers[:len(c.Chunks)] {
-		log.take(&bucket.Chunk{File: h.File, Header: h.Header, Err: h.err})
+		log.take(&objectlog.Slot{File: h.File, Header: h.Header, Err: h.err})
 	}
 	log.end(objectlog.Newest(c.Snapshots).Revision)
 	checkPresence(&r, docs, c)
@@ -100,7 +100,7 @@ func (h *header) check(isChunk bool, keys datafile.Keys) error {
 	return objectlog.CheckSnapshotHeader(h.Key, &h.Header, h.Revision, keys)
 }
 
-func readHeaders(ctx context.Context, st objectstore.Store, files []bucket.File) ([]header, error) {
+func readHeaders(ctx context.Context, st objectstore.Store, files []objectlog.File) ([]header, error) {
 	headers := make([]header, len(files))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(headersAtOnce)

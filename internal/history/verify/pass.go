@@ -65,7 +65,7 @@ func (p *pass) run(ctx context.Context) error {
 		return err
 	}
 	defer func() { p.now.close() }()
-	err := bucket.ReadChunks(ctx, p.v.o.Store, p.contents.Chunks, func(c *bucket.Chunk) error { return p.chunk(ctx, c) })
+	err := bucket.ReadChunks(ctx, p.v.o.Store, p.contents.Chunks, func(c *objectlog.Slot) error { return p.chunk(ctx, c) })
 	if err != nil {
 		return fmt.Errorf("verify: reading chunks: %w", err)
 	}
@@ -120,7 +120,7 @@ func (p *pass) skipDeleted(ctx context.Context) error {
 	return nil
 }
 
-func (p *pass) snapshotDamaged(s bucket.File, err error) {
+func (p *pass) snapshotDamaged(s objectlog.File, err error) {
 	p.report.add(Finding{Error, kindOf(err), s.Key, err.Error(),
 		"the cluster uses the snapshot before it, if the chunks since are there; delete this one only once " +
 			p.v.o.Advice.Netsyctl("bucket", "snapshot", "create") + " has made another"})
@@ -139,7 +139,7 @@ func kindOf(err error) Kind {
 }
 
 // chunk checks the next slot.
-func (p *pass) chunk(ctx context.Context, c *bucket.Chunk) error {
+func (p *pass) chunk(ctx context.Context, c *objectlog.Slot) error {
 	for p.now.target != nil && c.Revision > p.now.target.rev() {
 		if err := p.now.finish(ctx); err != nil {
 			return err
@@ -158,7 +158,7 @@ func (p *pass) chunk(ctx context.Context, c *bucket.Chunk) error {
 }
 
 // count adds a chunk to the totals, and reports it if it is missing or damaged.
-func (p *pass) count(c *bucket.Chunk) {
+func (p *pass) count(c *objectlog.Slot) {
 	p.done.Objects, p.done.Bytes = p.done.Objects+1, p.done.Bytes+c.Size
 	p.v.o.Progress(p.done)
 	t := &p.report.Totals

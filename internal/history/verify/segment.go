@@ -33,7 +33,7 @@ type segment struct {
 	more   int
 	broken error // why the chunks don't connect
 	joined bool  // at least one chunk was applied
-	carry  *bucket.Chunk
+	carry  *objectlog.Slot
 
 	load       objectlog.Chain // as a node follows it from the base
 	unloadable error           // the first fault of that chain
@@ -58,7 +58,7 @@ func (p *pass) advance(ctx context.Context) error {
 
 // enter starts the segment that follows the given base. The argument carry is a chunk that has records on both sides of
 // the base, or nil.
-func (p *pass) enter(ctx context.Context, base point, known bool, carry *bucket.Chunk) error {
+func (p *pass) enter(ctx context.Context, base point, known bool, carry *objectlog.Slot) error {
 	p.now.close()
 	s := &segment{p: p, base: base, known: known, trusted: base.rev() >= p.freed, carry: carry}
 	s.load.Last = base.pos
@@ -167,7 +167,7 @@ func (s *segment) unreadable(p point, err error) error {
 }
 
 // take processes the chunk in the next slot.
-func (s *segment) take(ctx context.Context, c *bucket.Chunk) error {
+func (s *segment) take(ctx context.Context, c *objectlog.Slot) error {
 	if s.carry != nil && c.Revision > s.run.Next() {
 		if err := s.add(s.carry); err != nil {
 			return err
@@ -177,7 +177,7 @@ func (s *segment) take(ctx context.Context, c *bucket.Chunk) error {
 	return s.add(c)
 }
 
-func (s *segment) add(c *bucket.Chunk) error {
+func (s *segment) add(c *objectlog.Slot) error {
 	if s.broken != nil || !s.known {
 		return nil
 	}
@@ -205,7 +205,7 @@ func (s *segment) add(c *bucket.Chunk) error {
 }
 
 // breaks records why the run broke, and reports the errors that the chain checker doesn't detect.
-func (s *segment) breaks(c *bucket.Chunk, err error) {
+func (s *segment) breaks(c *objectlog.Slot, err error) {
 	s.broken = err
 	switch {
 	case !s.trusted:

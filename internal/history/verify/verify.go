@@ -148,7 +148,7 @@ func (v *verifier) checkContents(ctx context.Context, contents bucket.Contents, 
 	if v.o.Recent {
 		now = now[max(len(now)-2, 0):]
 	}
-	same := slices.EqualFunc(now, contents.Snapshots, func(a, b bucket.File) bool { return a.Revision == b.Revision && a.Version == b.Version })
+	same := slices.EqualFunc(now, contents.Snapshots, func(a, b objectlog.File) bool { return a.Revision == b.Revision && a.Version == b.Version })
 	return r, !same, nil
 }
 

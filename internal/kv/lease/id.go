@@ -66,15 +66,12 @@ func (l ID) hasTTL() bool { return l > 0 && l.second() != 0 && l.seconds() >= Mi
 // TTL returns the lease's time to live.
 func (l ID) TTL() time.Duration { return time.Duration(l.seconds()) * time.Second }
 
-// GrantedAt interprets the upper bits as a time. For an id from a Minter, that is when the lease was imported.
-func (l ID) GrantedAt() time.Time { return idEpoch.Add(time.Duration(l.second()) * time.Second) }
-
 func (l ID) String() string { return fmt.Sprintf("%016x", int64(l)) }
 
 func (l ID) second() int64  { return int64(l) >> (ttlBits + sequenceBits) }
 func (l ID) seconds() int64 { return int64(l) >> sequenceBits & MaxTTL }
 
-// secondAt converts now to an id's upper bits, clamped to their range. A wrong clock only makes GrantedAt wrong.
+// secondAt converts now to an id's upper bits, clamped to their range. Nothing reads them as a time, so a wrong clock is harmless.
 func secondAt(now time.Time) int64 {
 	return min(max(now.Unix()-idEpoch.Unix(), 1), maxSecond)
 }

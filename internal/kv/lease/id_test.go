@@ -16,8 +16,8 @@ func TestIDCarriesItsTerms(t *testing.T) {
 				if err != nil || got != id || id <= 0 {
 					t.Fatalf("%d, %d, %d: %v, %v", second, ttl, seq, got, err)
 				}
-				if want := idEpoch.Add(time.Duration(second) * time.Second); !got.GrantedAt().Equal(want) {
-					t.Errorf("granted at %s, want %s", got.GrantedAt(), want)
+				if want := idEpoch.Add(time.Duration(second) * time.Second); !grantedAt(got).Equal(want) {
+					t.Errorf("granted at %s, want %s", grantedAt(got), want)
 				}
 				if got.TTL() != time.Duration(ttl)*time.Second || uint8(got) != seq {
 					t.Errorf("%d: TTL %s, sequence %d", id, got.TTL(), uint8(got))
@@ -65,8 +65,10 @@ func FuzzParse(f *testing.F) {
 		if back := makeID(l.second(), l.seconds(), uint8(l)); int64(back) != id {
 			t.Errorf("%d is made of parts of %d", id, back)
 		}
-		if l.TTL() < time.Duration(MinTTL)*time.Second || l.GrantedAt().Before(idEpoch) {
-			t.Errorf("%d: TTL %s from %s", id, l.TTL(), l.GrantedAt())
+		if l.TTL() < time.Duration(MinTTL)*time.Second || grantedAt(l).Before(idEpoch) {
+			t.Errorf("%d: TTL %s from %s", id, l.TTL(), grantedAt(l))
 		}
 	})
 }
+
+func grantedAt(l ID) time.Time { return idEpoch.Add(time.Duration(l.second()) * time.Second) }

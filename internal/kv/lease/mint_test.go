@@ -24,7 +24,7 @@ func TestMint(t *testing.T) {
 		if want := time.Duration(max(ttl, MinTTL)) * time.Second; l.TTL() != want {
 			t.Errorf("TTL %v of %d s", l.TTL(), ttl)
 		}
-		if at := l.GrantedAt(); at.After(now) || i < 256 && now.Sub(at) > time.Second {
+		if at := grantedAt(l); at.After(now) || i < 256 && now.Sub(at) > time.Second {
 			t.Errorf("id %d was granted at %v", i, at)
 		}
 	}

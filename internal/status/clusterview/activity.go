@@ -66,7 +66,7 @@ type Election struct {
 
 // electionsOf merges the elections that the nodes report, newest first. It keeps the earliest time reported for each
 // election, because a partitioned node learns of it late.
-func electionsOf(answers []Answer) (all []Election) {
+func electionsOf(answers []*peerpb.NodeState) (all []Election) {
 	for _, a := range answers {
 		for _, e := range a.Elections {
 			all = append(all, Election{record.Epoch(e.Epoch), e.Primary, unixOrZero(e.SeenUnix)})

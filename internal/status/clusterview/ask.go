@@ -15,11 +15,9 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // AskTimeout bounds the state request to one node. A healthy node responds much sooner.
@@ -94,46 +92,8 @@ func Dial(ctx context.Context, d Dialer, n registry.Node) (peerpb.PeerClient, io
 // Asked is a registered node with its response, or the error that the request returned.
 type Asked struct {
 	Registered registry.Node
-	Answer     *Answer
+	Answer     *peerpb.NodeState
 	Err        error
-}
-
-// Answer is the current state of a node, as reported by the node.
-type Answer struct {
-	Node         registry.NodeRef
-	Health       peerpb.Health
-	HealthReason string
-	PrimaryState peerpb.PrimaryState
-	ServedEpoch  record.Epoch
-	Tail         record.Pos // position of the node's last durable record
-	Committed    record.Revision
-	Started      time.Time  // when the node started, according to its own clock
-	Leaving      bool       // the node is shutting down gracefully
-	Unflushed    *Unflushed // nil unless the node is the active Primary and its version reports this
-	Readiness    Readiness
-	Quota        quota.Use // set by the active Primary; zero if there is no quota
-	Users        *Users    // nil if users were never configured
-	History      registry.HistoryReport
-	Clients      *Clients
-	Raw          *peerpb.NodeState // the original response, which fitness.Judge needs
-	Elections    []*peerpb.SeenElection
-	Copy         *peerpb.Copy // nil if the node's version doesn't report it
-}
-
-// Readiness is the result of a node's /readyz. It is zero if the node's version doesn't report readiness.
-type Readiness struct {
-	Code    string // "ok", or the code for why the node isn't ready
-	Reason  string
-	Warning string // set only if the node is ready
-
-	WarningCode string
-}
-
-// Unflushed describes the records that a Primary has accepted but not yet written to the object log.
-type Unflushed struct {
-	Revisions, Bytes int64
-	OldestAge        time.Duration // age of the oldest record, or 0 if there is none
-	TimeLeft         time.Duration // time until puts are refused, or 0 unless uploads are overdue
 }
 
 // AskAll queries all nodes concurrently and returns the results sorted by node id. A silent node takes AskTimeout.
@@ -150,7 +110,7 @@ func AskAll(ctx context.Context, nodes []registry.Node, ask Ask) []Asked {
 				err = peer.WithCause(peer.OtherNode, fmt.Errorf("%q answers at its address", s.GetNodeId()))
 			}
 			if out[i].Err = err; err == nil {
-				out[i].Answer = answerOf(s)
+				out[i].Answer = s
 			}
 		})
 	}
@@ -160,35 +120,11 @@ func AskAll(ctx context.Context, nodes []registry.Node, ask Ask) []Asked {
 }
 
 // Answers returns the answers of the nodes that responded.
-func Answers(asked []Asked) (answers []Answer) {
+func Answers(asked []Asked) (answers []*peerpb.NodeState) {
 	for _, n := range asked {
 		if n.Answer != nil {
-			answers = append(answers, *n.Answer)
+			answers = append(answers, n.Answer)
 		}
 	}
 	return answers
-}
-
-func answerOf(s *peerpb.NodeState) *Answer {
-	a := &Answer{
-		Node:   registry.NodeRef{NodeID: s.NodeId, Incarnation: s.Incarnation},
-		Health: s.Health, HealthReason: s.HealthReason, PrimaryState: s.PrimaryState, ServedEpoch: record.Epoch(s.ServedEpoch),
-		Tail:      record.Pos{Epoch: record.Epoch(s.GetTail().GetEpoch()), Revision: record.Revision(s.GetTail().GetRevision())},
-		Committed: record.Revision(s.CommittedRevision), Started: time.Unix(0, s.StartTimeUnixNano), Leaving: s.Leaving,
-		Readiness: Readiness{s.GetReadiness().GetCode(), s.GetReadiness().GetReason(), s.GetReadiness().GetWarning(), s.GetReadiness().GetWarningCode()},
-		Quota:     quota.Of(s.Quota),
-		History:   registry.HistoryReportOf(s),
-		Copy:      s.Copy,
-		Clients:   clientsOf(s.Clients), Elections: s.Elections, Raw: s,
-	}
-	if u := s.Users; u != nil {
-		a.Users = &Users{Enabled: u.Enabled, Users: u.Users, Roles: u.Roles, Quotas: []RoleQuota{}}
-		for _, q := range u.Quotas {
-			a.Users.Quotas = append(a.Users.Quotas, RoleQuota{Role: q.Role, InUse: q.InUse, Bytes: q.Bytes, Writes: q.Writes})
-		}
-	}
-	if u := s.Unflushed; u != nil {
-		a.Unflushed = &Unflushed{u.Revisions, u.Bytes, time.Duration(u.OldestAgeNanos), time.Duration(u.TimeLeftNanos)}
-	}
-	return a
 }

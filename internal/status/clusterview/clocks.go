@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
@@ -38,7 +37,7 @@ func (c *Collector) readClocks(ctx context.Context, r *Reading) error {
 		id := a.Registered.NodeID
 		node := identity.Identity{ClusterID: c.o.ClusterID, Role: identity.RolePeer, Name: id}
 		r.Clocks.ClockAhead[id], _ = trust.ClockAhead(ctx, st, node)
-		if strings.HasPrefix(lock.LeaderID, "node-"+id+"/") {
+		if leaderlock.NodeOf(lock.LeaderID) == id {
 			r.Clocks.ClockAheadNow = map[string]time.Duration{id: lock.ClockAhead()}
 		}
 	}

@@ -3,8 +3,10 @@ package clusterview
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/kv/quota"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -57,8 +59,8 @@ func mismatchOf(asked []Asked) (gravest *registry.MismatchError) {
 		if a.Answer == nil {
 			continue
 		}
-		if m := a.Answer.History.Mismatch; m != nil && (gravest == nil || m.Kind.StopsCluster() && !gravest.Kind.StopsCluster()) {
-			gravest = registry.Mismatchf(m.Kind, "%s (says %s)", m.Detail, a.Answer.Node.NodeID)
+		if m := registry.HistoryReportOf(a.Answer).Mismatch; m != nil && (gravest == nil || m.Kind.StopsCluster() && !gravest.Kind.StopsCluster()) {
+			gravest = registry.Mismatchf(m.Kind, "%s (says %s)", m.Detail, a.Answer.NodeId)
 		}
 	}
 	return gravest
@@ -70,7 +72,7 @@ func unreportedMismatch(c *registry.Cluster, asked []Asked) *registry.MismatchEr
 	mark := c.ClusterVersion()
 	for _, a := range asked {
 		if a.Answer != nil {
-			if objection := a.Answer.History.ElectionBlocker(&mark); objection != nil {
+			if objection := registry.HistoryReportOf(a.Answer).ElectionBlocker(&mark); objection != nil {
 				return objection
 			}
 		}
@@ -114,8 +116,8 @@ func (v *View) addStates(asked []Asked) {
 			case !n.Registered || n.NodeID != a.Registered.NodeID:
 			case a.Err != nil:
 				n.Error, n.Cause = a.Failure(), a.Cause()
-			case a.Answer.Node.Incarnation != n.Incarnation:
-				n.Error = "incarnation " + a.Answer.Node.Incarnation + " answers at its address"
+			case a.Answer.Incarnation != n.Incarnation:
+				n.Error = "incarnation " + a.Answer.Incarnation + " answers at its address"
 				n.Cause = peer.OtherNode
 			default:
 				n.State = stateOf(a.Answer)
@@ -124,12 +126,39 @@ func (v *View) addStates(asked []Asked) {
 	}
 }
 
-func stateOf(a *Answer) *State {
-	return &State{Health: HealthName(a.Health), Reason: a.HealthReason, PrimaryState: PrimaryStateName(a.PrimaryState), ServedEpoch: a.ServedEpoch,
-		Revision: a.Tail.Revision, Epoch: a.Tail.Epoch, Committed: a.Committed, Started: a.Started, Leaving: a.Leaving, unflushed: a.Unflushed,
-		ReadyCode: a.Readiness.Code, ReadyReason: a.Readiness.Reason, Warning: a.Readiness.Warning, WarningCode: a.Readiness.WarningCode,
-		Copy: a.Copy.GetState(), SetAside: a.Copy.GetSetAsideCommitted(),
-		Clients: a.Clients, HeartbeatUploads: a.Raw.GetHeartbeatUploads(), raw: a.Raw, quota: a.Quota, users: a.Users}
+func stateOf(s *peerpb.NodeState) *State {
+	tail := peer.TailOf(s)
+	return &State{
+		Health:           HealthName(s.Health),
+		Reason:           s.HealthReason,
+		PrimaryState:     PrimaryStateName(s.PrimaryState),
+		ServedEpoch:      record.Epoch(s.ServedEpoch),
+		Revision:         tail.Revision,
+		Epoch:            tail.Epoch,
+		Committed:        record.Revision(s.CommittedRevision),
+		Started:          time.Unix(0, s.StartTimeUnixNano),
+		Leaving:          s.Leaving,
+		ReadyCode:        s.Readiness.GetCode(),
+		ReadyReason:      s.Readiness.GetReason(),
+		Warning:          s.Readiness.GetWarning(),
+		WarningCode:      s.Readiness.GetWarningCode(),
+		Copy:             s.Copy.GetState(),
+		SetAside:         s.Copy.GetSetAsideCommitted(),
+		Clients:          clientsOf(s.Clients),
+		HeartbeatUploads: s.HeartbeatUploads,
+		raw:              s,
+	}
+}
+
+func usersOf(u *peerpb.Users) *Users {
+	if u == nil {
+		return nil
+	}
+	users := &Users{Enabled: u.Enabled, Users: u.Users, Roles: u.Roles, Quotas: []RoleQuota{}}
+	for _, q := range u.Quotas {
+		users.Quotas = append(users.Quotas, RoleQuota{Role: q.Role, InUse: q.InUse, Bytes: q.Bytes, Writes: q.Writes})
+	}
+	return users
 }
 
 // HealthName returns the display name of h, such as "healthy" or "degraded".
@@ -154,19 +183,19 @@ func (v *View) computeDerived() {
 			v.Nodes[i].Asleep = v.Nodes[i].sleeps && v.Elector == nil
 			continue
 		}
-		if q := s.quota; v.Nodes[i].Primary && q.Limit > 0 {
+		if q := quota.Of(s.raw.GetQuota()); v.Nodes[i].Primary && q.Limit > 0 {
 			v.Quota = &Quota{InUse: q.InUse, Limit: q.Limit, Near: q.Near(), Reached: q.Reached()}
 		}
 		if v.Nodes[i].Primary {
-			v.Users = s.users
+			v.Users = usersOf(s.raw.GetUsers())
 		}
-		switch u := s.unflushed; {
+		switch u := s.raw.GetUnflushed(); {
 		case !v.Nodes[i].Primary:
 		case u != nil:
-			age := u.OldestAge.Seconds()
+			age := time.Duration(u.OldestAgeNanos).Seconds()
 			v.Unflushed, v.UnflushedBytes, v.OldestUnflushedSeconds = &u.Revisions, &u.Bytes, &age
-			if u.TimeLeft > 0 {
-				v.TimeLeftSeconds = new(u.TimeLeft.Seconds())
+			if u.TimeLeftNanos > 0 {
+				v.TimeLeftSeconds = new(time.Duration(u.TimeLeftNanos).Seconds())
 			}
 		case v.ObjectLog != nil:
 			n := max(int64(s.Committed-log), 0)

@@ -10,6 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
 func TestRedact(t *testing.T) {
@@ -103,7 +104,7 @@ func TestEachPartIsRedacted(t *testing.T) {
 	node := registry.Node{NodeID: "a", Incarnation: "i", ClientURLs: urls, PeerURLs: urls, ListenerURLs: urls}
 	silent := node
 	silent.NodeID = "b"
-	answer := &Answer{Node: node.Ref(), HealthReason: secret, Readiness: Readiness{Reason: secret, Warning: secret}}
+	answer := &peerpb.NodeState{NodeId: node.NodeID, Incarnation: node.Incarnation, HealthReason: secret, Readiness: &peerpb.Readiness{Reason: secret, Warning: secret}}
 	check := &scrub.Record{Error: secret, Damaged: []scrub.Damage{{Key: "pins/private", Problem: secret}}}
 	r := Reading{
 		Leadership: &Leadership{Elector: &Leader{"e", secret}, Problems: urls},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -110,7 +111,7 @@ func (v *View) addRoles(doc *policy.Document, nodes []registry.Node) {
 // is reports whether the leading elector, which may be nil, is the one in h.
 func (l *Leader) is(h Holder) bool {
 	if l != nil && h.BuiltIn {
-		return strings.HasPrefix(l.LeaderID, "node-"+h.Name+"/")
+		return leaderlock.NodeOf(l.LeaderID) == h.Name
 	}
 	name, _, _ := strings.Cut(h.Name, " #")
 	return l != nil && l.LeaderID == "elector-"+name && l.Address == h.address

@@ -36,7 +36,7 @@ func (r *Reading) sawStrays() bool { return r.knownEnd().Strays || r.straySnapsh
 
 // suspectsStrays reports whether anything is wrong that a foreign object could explain.
 func (r *Reading) suspectsStrays() bool {
-	degraded := func(a Answer) bool { return a.Health == peerpb.Health_HEALTH_DEGRADED }
+	degraded := func(a *peerpb.NodeState) bool { return a.Health == peerpb.Health_HEALTH_DEGRADED }
 	return r.sawStrays() || len(r.problems()) > 0 || slices.ContainsFunc(Answers(r.Asked), degraded)
 }
 

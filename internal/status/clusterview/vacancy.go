@@ -6,6 +6,8 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 )
 
 // Vacancy describes a bucket without a cluster.
@@ -39,7 +41,7 @@ func (c *Collector) vacancy(ctx context.Context, asked []Asked) (v Vacancy) {
 // newNodes returns the nodes' names if all answer that they have never had any data.
 func newNodes(asked []Asked) (names []string) {
 	for _, a := range asked {
-		if a.Answer == nil || a.Answer.Tail.Revision > 0 || a.Answer.History.Mismatch != nil {
+		if a.Answer == nil || peer.TailOf(a.Answer).Revision > 0 || registry.HistoryReportOf(a.Answer).Mismatch != nil {
 			return nil
 		}
 		names = append(names, a.Registered.NodeID)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -166,7 +167,7 @@ type Leader struct {
 }
 
 // BuiltIn reports whether an elector runs inside a node, whose incarnation is then part of its id.
-func (l *Leader) BuiltIn() bool { return strings.Contains(l.LeaderID, "/") }
+func (l *Leader) BuiltIn() bool { return leaderlock.NodeOf(l.LeaderID) != "" }
 
 func (l *Leader) String() string {
 	switch {
@@ -248,10 +249,7 @@ type State struct {
 	// HeartbeatUploads counts the uploads a minute that durability.heartbeat_delay would merge.
 	HeartbeatUploads int64 `json:"heartbeat_uploads,omitempty"`
 
-	raw       *peerpb.NodeState
-	unflushed *Unflushed // exposed as View.Unflushed
-	quota     quota.Use  // exposed as View.Quota
-	users     *Users     // exposed as View.Users
+	raw *peerpb.NodeState
 }
 
 // Healthy reports whether the node is healthy, and reports neither a fault nor a readiness failure.

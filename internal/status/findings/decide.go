@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/quorum"
-	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -44,23 +44,23 @@ type Decision struct {
 //
 // An unhealthy voter that responds still counts, because its data isn't lost and the right action is to repair it. A
 // voter that returns as a new incarnation has lost its data and doesn't count.
-func Decide(d registry.Durability, answers []clusterview.Answer) Decision {
+func Decide(d registry.Durability, answers []*peerpb.NodeState) Decision {
 	var dec Decision
 	for _, a := range answers {
 		if a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA && dec.Primary.IsZero() {
-			dec.Primary = a.Node
+			dec.Primary = peer.RefOf(a)
 		}
-		if dec.Best.IsZero() || dec.BestTail.Less(a.Tail) {
-			dec.Best, dec.BestTail = a.Node, a.Tail
+		if dec.Best.IsZero() || dec.BestTail.Less(peer.TailOf(a)) {
+			dec.Best, dec.BestTail = peer.RefOf(a), peer.TailOf(a)
 		}
 		if a.Health == peerpb.Health_HEALTH_HEALTHY {
-			dec.Healthy = append(dec.Healthy, quorum.Copy{Node: a.Node, Tail: a.Tail})
+			dec.Healthy = append(dec.Healthy, quorum.Copy{Node: peer.RefOf(a), Tail: peer.TailOf(a)})
 		}
 	}
 	if d.Mode == registry.ModeQuorum {
 		dec.Promises = quorum.NeededPromises(d)
 		for _, v := range d.Voters {
-			if slices.ContainsFunc(answers, func(a clusterview.Answer) bool { return a.Node == v }) {
+			if slices.ContainsFunc(answers, func(a *peerpb.NodeState) bool { return peer.RefOf(a) == v }) {
 				dec.Answering = append(dec.Answering, v)
 			} else {
 				dec.Missing = append(dec.Missing, v)

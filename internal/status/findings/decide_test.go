@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -51,22 +51,22 @@ func ref(i int, incarnation string) registry.NodeRef {
 func checkDecision(t *testing.T, d registry.Durability, code int) {
 	t.Helper()
 	// A node that was never a voter always answers: it must never count.
-	as := []clusterview.Answer{{Node: ref(9, "1"), Health: peerpb.Health_HEALTH_HEALTHY, PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA}}
+	as := []*peerpb.NodeState{healthyReplica(ref(9, "1"), 0, 0)}
 	var left uint
 	busy := registry.NodeRef{}
 	for i, c := 0, code; i < len(d.Voters); i, c = i+1, c/kinds {
-		a := clusterview.Answer{Node: d.Voters[i], Health: peerpb.Health_HEALTH_HEALTHY, PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA}
+		a := healthyReplica(d.Voters[i], 0, 0)
 		switch c % kinds {
 		case silent:
 			continue
 		case answersIll:
 			a.Health = peerpb.Health_HEALTH_LOADING
 		case answersNew:
-			a.Node.Incarnation = "2"
+			a.Incarnation = "2"
 		case answersBusy:
 			a.PrimaryState = peerpb.PrimaryState_PRIMARY_STATE_DRAINING
 			if busy.IsZero() {
-				busy = a.Node
+				busy = peer.RefOf(a)
 			}
 		}
 		if c%kinds != answersNew {
@@ -117,17 +117,30 @@ func someCommitLost(d registry.Durability, left uint) bool {
 
 // Tails are compared as in an election, by epoch first.
 func TestBestTail(t *testing.T) {
-	at := func(i int, epoch record.Epoch, rev record.Revision) clusterview.Answer {
-		return clusterview.Answer{Node: ref(i, "1"), Tail: record.Pos{Epoch: epoch, Revision: rev}, PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA}
+	at := func(i int, epoch record.Epoch, rev record.Revision) *peerpb.NodeState {
+		s := healthyReplica(ref(i, "1"), epoch, rev)
+		s.Health = peerpb.Health_HEALTH_UNSPECIFIED
+		return s
 	}
 	d := registry.Durability{Mode: registry.ModeQuorum, Quorum: -1, Voters: []registry.NodeRef{ref(1, "1"), ref(2, "1"), ref(3, "1")}}
-	if got := Decide(d, []clusterview.Answer{at(5, 2, 90), at(1, 3, 10), at(6, 3, 12), at(7, 1, 99)}); got.Best != ref(6, "1") || got.BestTail.Revision != 12 {
+	if got := Decide(d, []*peerpb.NodeState{at(5, 2, 90), at(1, 3, 10), at(6, 3, 12), at(7, 1, 99)}); got.Best != ref(6, "1") || got.BestTail.Revision != 12 {
 		t.Errorf("%+v", got)
 	}
-	if got := Decide(d, []clusterview.Answer{at(1, 0, 0)}); got.Best != ref(1, "1") || got.Promises != 2 || len(got.Missing) != 2 {
+	if got := Decide(d, []*peerpb.NodeState{at(1, 0, 0)}); got.Best != ref(1, "1") || got.Promises != 2 || len(got.Missing) != 2 {
 		t.Errorf("%+v", got)
 	}
 	if got := Decide(d, nil); !got.Best.IsZero() || got.Verdict != Needed {
 		t.Errorf("%+v", got)
+	}
+}
+
+func healthyReplica(r registry.NodeRef, epoch record.Epoch, rev record.Revision) *peerpb.NodeState {
+	return &peerpb.NodeState{
+		NodeId:       r.NodeID,
+		Incarnation:  r.Incarnation,
+		Health:       peerpb.Health_HEALTH_HEALTHY,
+		PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA,
+		Tail:         &peerpb.Pos{Epoch: int64(epoch), Revision: int64(rev)},
+		Readiness:    &peerpb.Readiness{},
 	}
 }

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -195,11 +197,7 @@ func mayBeElected(n *clusterview.Node) bool {
 // ElectorName returns an elector's display name. For an embedded elector that is the node's id, without the incarnation
 // that its leader id includes.
 func ElectorName(e *clusterview.Leader) string {
-	id, _, within := strings.Cut(e.LeaderID, "/")
-	if within {
-		return strings.TrimPrefix(id, "node-")
-	}
-	return strings.TrimPrefix(id, "elector-")
+	return cmp.Or(leaderlock.NodeOf(e.LeaderID), strings.TrimPrefix(e.LeaderID, "elector-"))
 }
 
 // termFindings reports problems with the elector and the Primary.

@@ -11,7 +11,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
-	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // observe makes an observation of cluster c, whose log ends at revision 5.
@@ -30,8 +29,7 @@ func replica(i int) clusterview.Asked {
 	r := ref(i, "1")
 	return clusterview.Asked{
 		Registered: registry.Node{NodeID: r.NodeID, Incarnation: r.Incarnation, PeerURLs: []string{"https://" + r.NodeID + ":2381"}},
-		Answer: &clusterview.Answer{Node: r, Health: peerpb.Health_HEALTH_HEALTHY, PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA,
-			Tail: record.Pos{Epoch: 1, Revision: 9}},
+		Answer:     healthyReplica(r, 1, 9),
 	}
 }
 
@@ -64,7 +62,7 @@ func TestLossIsAdvisedOnlyForDeadVoters(t *testing.T) {
 func TestRunningNodeWithAnotherHistory(t *testing.T) {
 	primary, old := replica(0), replica(1)
 	primary.Answer.PrimaryState = peerpb.PrimaryState_PRIMARY_STATE_ACTIVE
-	old.Answer.History.Mismatch = registry.Mismatchf(registry.MismatchOther, "another id")
+	old.Answer.History = &peerpb.History{Mismatch: string(registry.MismatchOther), Detail: "another id"}
 	c := registry.Cluster{Epoch: 1, Primary: ref(0, "1")}
 	if f := observe(c, primary, old).Diagnose(); len(f) != 1 || f[0].Level != Trouble ||
 		f[0].Command != "netsyctl rescue --from-node n1:2381 --into s3://b/p-rescued --bucket s3://b/p" {

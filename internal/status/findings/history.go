@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -47,7 +48,7 @@ func historyFindings(s *Observation) []Finding {
 		missing := strings.Join(plan.Missing, ", ")
 		f.Next = fmt.Sprintf("Keep the nodes running. Start %s with the old data, and check again after 30 s. "+
 			"Only if that data is permanently lost, rebuild the bucket without it.", missing)
-		f = f.withFix(advice.Netsyctl("cluster", "recover", "--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", plan.Source.Answer.Tail.Revision, missing))
+		f = f.withFix(advice.Netsyctl("cluster", "recover", "--accept-data-loss"), fmt.Sprintf("Writes after revision %d that are only on %s.", peer.TailOf(plan.Source.Answer).Revision, missing))
 	case mismatch.Kind == registry.MismatchShort:
 		f.Next = "Keep all nodes running: the next Primary uploads what is missing."
 	default:
@@ -71,8 +72,8 @@ func otherHistoryFindings(s *Observation) []Finding {
 	var names []string
 	var best clusterview.Asked
 	for _, n := range s.View.Answers {
-		if a := n.Answer; a != nil && a.History.Mismatch != nil && a.History.Mismatch.Kind == registry.MismatchOther {
-			if names = append(names, a.Node.NodeID); best.Answer == nil || best.Answer.Tail.Less(a.Tail) {
+		if a := n.Answer; registry.Mismatch(a.GetHistory().GetMismatch()) == registry.MismatchOther {
+			if names = append(names, a.NodeId); best.Answer == nil || peer.TailOf(best.Answer).Less(peer.TailOf(a)) {
 				best = n
 			}
 		}
@@ -87,7 +88,7 @@ func otherHistoryFindings(s *Observation) []Finding {
 	}
 	// A stale disk is not Trouble while the cluster is serving, unless the cluster started empty and has fewer
 	// revisions than the disk.
-	if s.serves() && (s.View.Origin > 0 || log != nil && log.Revision >= best.Answer.Tail.Revision) {
+	if s.serves() && (s.View.Origin > 0 || log != nil && log.Revision >= peer.TailOf(best.Answer).Revision) {
 		f.Level = Attention
 	}
 	return []Finding{f}

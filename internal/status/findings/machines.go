@@ -18,7 +18,7 @@ func (s *Observation) machineOf(nodeID string) (clockAhead, cpuWait time.Duratio
 		if a.Answer == nil {
 			continue
 		}
-		m := a.Answer.Raw.GetVitals().GetMachines()[nodeID]
+		m := a.Answer.GetVitals().GetMachines()[nodeID]
 		clockAhead = cmp.Or(clockAhead, time.Duration(m.GetClockAheadNanos()))
 		cpuWait = max(cpuWait, time.Duration(m.GetCpuWaitNanos()))
 	}
@@ -71,7 +71,7 @@ func (s *Observation) delayExplains(f Finding, nodeID string, cpuWait time.Durat
 func (s *Observation) diskWithin(nodeID string, d time.Duration) bool {
 	for _, a := range s.View.Answers {
 		if a.Answer != nil && a.Registered.NodeID == nodeID {
-			r := a.Answer.Raw.GetVitals().GetDisk()
+			r := a.Answer.GetVitals().GetDisk()
 			return r.GetBad() && r.GetError() == "" && time.Duration(r.GetWorstNanos()) <= d
 		}
 	}

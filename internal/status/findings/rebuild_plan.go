@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -46,7 +47,7 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 			members = append(members, n.Registered.NodeID)
 			continue
 		}
-		h := a.History
+		h := registry.HistoryReportOf(a)
 		if h.Mismatch != nil && h.Mismatch.Kind == registry.MismatchOther && !unused {
 			continue
 		}
@@ -56,12 +57,12 @@ func PlanRebuild(c *registry.Cluster, end record.Pos, nodes []clusterview.Asked)
 			ID: cmp.Or(p.Seen.ID, h.Seen.ID), Epoch: max(p.Seen.Epoch, h.Seen.Epoch, h.Promised),
 			ElectorTerm: max(p.Seen.ElectorTerm, h.Seen.ElectorTerm), Seq: max(p.Seen.Seq, h.Seen.Seq),
 		}
-		if a.Tail.Revision > 0 {
-			p.Holders = append(p.Holders, a.Node)
-			if p.Source.Answer == nil || p.Source.Answer.Tail.Less(a.Tail) {
+		if peer.TailOf(a).Revision > 0 {
+			p.Holders = append(p.Holders, peer.RefOf(a))
+			if p.Source.Answer == nil || peer.TailOf(p.Source.Answer).Less(peer.TailOf(a)) {
 				p.Source, p.Candidates = n, nil
 			}
-			if a.Tail == p.Source.Answer.Tail {
+			if peer.TailOf(a) == peer.TailOf(p.Source.Answer) {
 				p.Candidates = append(p.Candidates, n)
 			}
 		}
@@ -83,12 +84,12 @@ func (p *RebuildPlan) check(nodes []clusterview.Asked) error {
 	}
 	for _, n := range nodes {
 		switch a := n.Answer; {
-		case a == nil || !slices.Contains(p.Holders, a.Node):
+		case a == nil || !slices.Contains(p.Holders, peer.RefOf(a)):
 		case a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA:
-			return fmt.Errorf("%s is still Primary, and notices within 30 s: run the command again then", a.Node.NodeID)
-		case a.History.Seen.ID != "" && a.History.Seen.ID != p.Seen.ID:
+			return fmt.Errorf("%s is still Primary, and notices within 30 s: run the command again then", a.NodeId)
+		case a.GetHistory().GetId() != "" && a.GetHistory().GetId() != p.Seen.ID:
 			return fmt.Errorf("the nodes hold different histories, %s and %s (%s): stop those that don't belong to this cluster",
-				p.Seen.ID, a.History.Seen.ID, a.Node.NodeID)
+				p.Seen.ID, a.GetHistory().GetId(), a.NodeId)
 		}
 	}
 	return nil

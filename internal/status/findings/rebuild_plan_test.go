@@ -13,14 +13,9 @@ import (
 
 func TestPlanRebuild(t *testing.T) {
 	holder := func(id, history string, epoch record.Epoch, rev record.Revision, kind registry.Mismatch) clusterview.Asked {
-		a := &clusterview.Answer{
-			Node: registry.NodeRef{NodeID: id, Incarnation: "i"}, Tail: record.Pos{Epoch: epoch, Revision: rev},
-			PrimaryState: peerpb.PrimaryState_PRIMARY_STATE_REPLICA,
-			History:      registry.HistoryReport{NodeID: id, Seen: registry.ClusterVersion{ID: history, Epoch: epoch}, Promised: epoch, Members: []string{"a", "b"}},
-		}
-		if kind != "" {
-			a.History.Mismatch = &registry.MismatchError{Kind: kind}
-		}
+		a := healthyReplica(registry.NodeRef{NodeID: id, Incarnation: "i"}, epoch, rev)
+		a.PromisedEpoch = int64(epoch)
+		a.History = &peerpb.History{Id: history, Epoch: int64(epoch), Members: []string{"a", "b"}, Mismatch: string(kind)}
 		return clusterview.Asked{Registered: registry.Node{NodeID: id}, Answer: a}
 	}
 	type nodes = []clusterview.Asked

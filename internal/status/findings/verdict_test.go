@@ -96,24 +96,24 @@ func TestWhyNodesRefuseTheObserver(t *testing.T) {
 }
 
 func TestVerdictCoversClients(t *testing.T) {
-	type clients = clusterview.Clients
-	reports := func(c clients) func(*node) { return func(n *node) { n.Answer.Clients = &c } }
+	type clients = peerpb.Clients
+	reports := func(c *clients) func(*node) { return func(n *node) { n.Answer.Clients = c } }
 	advertises := func(url string) func(*node) { return func(n *node) { n.Registered.ListenerURLs = []string{url} } }
-	past, soon := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	past, soon := time.Now().Add(-time.Hour).Unix(), time.Now().Add(time.Hour).Unix()
 	checkVerdicts(t, map[string]verdictCase{
-		"all expired":     {all(reports(clients{CertificateExpires: past})), "down: trouble certificate [n0 n1 n2]"},
-		"one expired":     {three(reports(clients{CertificateExpires: past}), 2), "degraded: trouble certificate [n2]"},
-		"CA expired":      {all(reports(clients{CertificateExpires: soon, CAExpires: past})), "down: trouble certificate [n0 n1 n2]"},
-		"expiring":        {three(reports(clients{CertificateExpires: soon}), 1), "degraded: attention certificate [n1]"},
-		"a short one":     {three(reports(clients{ClientExpires: soon}), 1), "healthy: note clients [n1]"},
-		"a client's":      {three(reports(clients{ClientExpires: past, DueCertificates: 1}), 1), "degraded: attention clients [n1]"},
-		"one refusal":     {three(reports(clients{RefusedHandshakes: 1}), 1), "healthy: note clients [n1]"},
-		"refusals":        {three(reports(clients{RefusedHandshakes: 3}), 1), "degraded: attention clients [n1]"},
-		"crowded":         {three(reports(clients{ListenerConnections: 95, ListenerLimit: 100}), 1), "degraded: attention clients [n1]"},
-		"at the limit":    {three(reports(clients{ListenerConnections: 100, ListenerLimit: 100}), 1), "degraded: trouble clients [n1]"},
-		"few writes fail": {all(reports(clients{Writes: 1000, FailedWrites: 5})), "healthy"},
-		"writes fail":     {three(reports(clients{Writes: 10, FailedWrites: 5}), 1), "degraded: attention clients [n1]"},
-		"slow writes":     {three(reports(clients{Writes: 10, WriteMedian: 2}), 1), "degraded: attention clients [n1]"},
+		"all expired":     {all(reports(&clients{CertificateExpiresUnix: past})), "down: trouble certificate [n0 n1 n2]"},
+		"one expired":     {three(reports(&clients{CertificateExpiresUnix: past}), 2), "degraded: trouble certificate [n2]"},
+		"CA expired":      {all(reports(&clients{CertificateExpiresUnix: soon, CaExpiresUnix: past})), "down: trouble certificate [n0 n1 n2]"},
+		"expiring":        {three(reports(&clients{CertificateExpiresUnix: soon}), 1), "degraded: attention certificate [n1]"},
+		"a short one":     {three(reports(&clients{ClientExpiresUnix: soon}), 1), "healthy: note clients [n1]"},
+		"a client's":      {three(reports(&clients{ClientExpiresUnix: past, DueCertificates: 1}), 1), "degraded: attention clients [n1]"},
+		"one refusal":     {three(reports(&clients{RefusedHandshakes: 1}), 1), "healthy: note clients [n1]"},
+		"refusals":        {three(reports(&clients{RefusedHandshakes: 3}), 1), "degraded: attention clients [n1]"},
+		"crowded":         {three(reports(&clients{ListenerConnections: 95, ListenerLimit: 100}), 1), "degraded: attention clients [n1]"},
+		"at the limit":    {three(reports(&clients{ListenerConnections: 100, ListenerLimit: 100}), 1), "degraded: trouble clients [n1]"},
+		"few writes fail": {all(reports(&clients{Writes: 1000, FailedWrites: 5})), "healthy"},
+		"writes fail":     {three(reports(&clients{Writes: 10, FailedWrites: 5}), 1), "degraded: attention clients [n1]"},
+		"slow writes":     {three(reports(&clients{Writes: 10, WriteMedianNanos: 2e9}), 1), "degraded: attention clients [n1]"},
 		"default URL":     {all(advertises("http://127.0.0.1:2379")), "healthy"},
 		"socket":          {all(advertises("unix://etcd:0")), "healthy"},
 		"load balancer":   {all(advertises("https://etcd:2379")), "healthy: note clients [n0 n1 n2]"},
@@ -133,7 +133,7 @@ func TestFaultsAreNamed(t *testing.T) {
 			if delete(v.Links, id); slices.Contains(changed, id) {
 				change(v)
 			}
-			n.Answer.Raw = &peerpb.NodeState{NodeId: id, Vitals: v}
+			n.Answer.Vitals = v
 		})
 	}
 	unreachable := func(v *peerpb.Vitals) {

@@ -37,8 +37,8 @@ func (p *Page) collect(ctx context.Context) pageData {
 	b.Asked, b.Handshakes = a.asked, a.handshakes
 	for _, x := range a.asked {
 		for i := range b.Registered.Nodes {
-			if n := &b.Registered.Nodes[i]; n.Incarnation == "" && x.Answer != nil && x.Answer.Node.NodeID == n.NodeID {
-				n.Incarnation = x.Answer.Node.Incarnation // the node's incarnation was unknown, so take it from the response
+			if n := &b.Registered.Nodes[i]; n.Incarnation == "" && x.Answer != nil && x.Answer.NodeId == n.NodeID {
+				n.Incarnation = x.Answer.Incarnation // the node's incarnation was unknown, so take it from the response
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -178,7 +179,7 @@ func electorFact(s *pageData) fact {
 		return f
 	}
 	f.Value, f.Detail = findings.ElectorName(e), fmt.Sprintf("elector term %d", s.View.ElectorTerm)
-	if strings.Contains(e.LeaderID, "/") {
+	if leaderlock.NodeOf(e.LeaderID) != "" {
 		f.Detail += ", within the node"
 	}
 	if r := s.View.Roles; r != nil {

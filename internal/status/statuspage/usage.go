@@ -1,6 +1,7 @@
 package statuspage
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -40,11 +41,11 @@ func (p *Page) askUsage(ctx context.Context, asked []clusterview.Asked) *usage {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
 	asked = slices.DeleteFunc(slices.Clone(asked), func(a clusterview.Asked) bool { return a.Answer == nil })
-	ready := func(a clusterview.Asked) bool { return a.Answer.Readiness.Code == "ok" }
+	ready := func(a clusterview.Asked) bool { return a.Answer.Readiness.GetCode() == "ok" }
 	slices.SortStableFunc(asked, func(a, b clusterview.Asked) int {
 		switch {
 		case ready(a) == ready(b):
-			return a.Answer.Started.Compare(b.Answer.Started)
+			return cmp.Compare(a.Answer.StartTimeUnixNano, b.Answer.StartTimeUnixNano)
 		case ready(a):
 			return -1
 		}

@@ -60,7 +60,7 @@ func TestUsageIsAskedOfTheOldestNode(t *testing.T) {
 	node := func(id, ready string, up time.Duration) clusterview.Asked {
 		return clusterview.Asked{
 			Registered: registry.Node{NodeID: id},
-			Answer:     &clusterview.Answer{Started: t0.Add(-up), Readiness: clusterview.Readiness{Code: ready}},
+			Answer:     &peerpb.NodeState{StartTimeUnixNano: t0.Add(-up).UnixNano(), Readiness: &peerpb.Readiness{Code: ready}},
 		}
 	}
 	p := &Page{o: Options{Overview: func(_ context.Context, n registry.Node) (*peerpb.Overview, error) {

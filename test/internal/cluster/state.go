@@ -5,10 +5,10 @@ package cluster
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 )
 
@@ -52,11 +52,10 @@ func (c *Cluster) Primary() *Member {
 // LeadingNode returns the node whose elector holds the electors' lock right now, or nil. That node may be dead.
 func (c *Cluster) LeadingNode() *Member {
 	var lock struct {
-		Leader string `json:"leader_id"` // node-ID/INCARNATION
+		Leader string `json:"leader_id"`
 	}
 	_ = c.Bucket.ReadJSON("leader/elector.json", &lock) // without the lock nobody leads
-	id, _, _ := strings.Cut(strings.TrimPrefix(lock.Leader, "node-"), "/")
-	return c.members[id]
+	return c.members[leaderlock.NodeOf(lock.Leader)]
 }
 
 // Disk returns the disk that the node has registered. It fails if that disk has been wiped since.
@@ -78,7 +77,7 @@ func (c *Cluster) Chunks() (chunks []objectlog.Chunk) {
 	store := keyring.OpenReadOnly(ctx, c.Bucket.Open(), c.Key)
 	contents, err := bucket.List(ctx, store)
 	must(c.t, err)
-	must(c.t, bucket.ReadChunks(ctx, store, contents.Chunks, func(ch *bucket.Chunk) error {
+	must(c.t, bucket.ReadChunks(ctx, store, contents.Chunks, func(ch *objectlog.Slot) error {
 		chunks = append(chunks, objectlog.Chunk{Header: ch.Header, Records: ch.Records})
 		return ch.Err
 	}))
