@@ -39,6 +39,12 @@ something to free.
 With --backup-bucket, or backup.bucket in the cluster file, it also keeps a copy in that
 second bucket. With --backup-only it does nothing else, and only reads the first.
 
+With --follow-etcd it keeps a continuous backup of an etcd, which it only reads, in a bucket
+or prefix that is empty at first. It then makes a pass every five minutes, unless --interval
+is set. See docs/guides/follow-etcd.md.
+
+   netsy-compactor --bucket s3://my-bucket/etcd --follow-etcd http://127.0.0.1:2379
+
 Exit status of --once and --dry-run: 0 if the pass completed, even if there was nothing
 to do or another compactor has or took the lock; 1 after any failure, even one that the
 pass worked around, such as a corrupt snapshot, and in a bucket without a cluster. A service: 0 after SIGTERM
@@ -50,7 +56,7 @@ func main() {
 		Settings:    config.CompactorProgram,
 		Usage:       "turn the object log into snapshots and free superseded objects",
 		Description: description,
-		Flags: []cli.Flag{
+		Flags: append(followFlags(),
 			&cli.BoolFlag{Name: "once", Usage: "make one pass and exit"},
 			&cli.DurationFlag{Name: "interval", EnvVars: []string{"NETSY_COMPACTOR_INTERVAL"}, Value: compactor.DefaultInterval, Usage: "time between the passes of a service; with --once, how often the timer runs it, so that status notices a missed run"},
 			&cli.BoolFlag{Name: "backup-only", EnvVars: []string{"NETSY_BACKUP_ONLY"}, Usage: "only keep the copy in the second bucket; the cluster's bucket is only read"},
@@ -58,8 +64,9 @@ func main() {
 			&cli.BoolFlag{Name: "dry-run", Usage: "print what a pass would do, and change nothing"},
 			flags.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "output format of --once and --dry-run: table or json"}),
 			&cli.StringFlag{Name: "dir", EnvVars: []string{"NETSY_COMPACTOR_DIR"}, Usage: "directory for the snapshot being built (default: the system's temporary directory)"},
-		},
-		Run: run,
+		),
+		Run:   run,
+		Check: checkStart,
 	}))
 }
 
@@ -71,6 +78,12 @@ func run(c *cli.Context, o server.Options) error {
 		o.Interval = c.Duration("interval")
 	}
 	switch {
+	case follows(c):
+		f, err := following(c, o)
+		if err != nil {
+			return err
+		}
+		return server.RunFollower(c.Context, o, f)
 	case c.Bool("backup-only") && c.Bool("once"):
 		result, err := server.CopyOnce(c.Context, o, c.String("dir"), c.Bool("backup-report"))
 		if err != nil {

@@ -20,7 +20,13 @@ const (
 	KeyringKey       = "keyring.json"
 	KeyHolderPrefix  = "keyholders/"
 	probePrefix      = "probe/" // temporary objects of storage probes, and the records of package scrub
+
+	FollowerReportKey = probePrefix + "follower"
+	HandoverPrefix    = probePrefix + "handover-"
 )
+
+// FollowerID is the leader id in what a follower copies from etcd. No chunk leads to such a snapshot.
+const FollowerID = "etcd follower"
 
 // Contents is a bucket's listing, grouped by type of object. Chunks and snapshots are sorted by revision.
 type Contents struct {

@@ -23,7 +23,7 @@ const (
 	Copy                      // a backup copy of another bucket
 	MoveTarget                // a copy that a cluster is about to move into
 	Retired                   // the cluster has moved to another bucket
-	CutoverTarget             // a cutover from etcd is pending, or was aborted
+	CutoverTarget             // it follows an etcd, or a cutover from one has not finished
 )
 
 // State is a read-only survey of a bucket. It fetches facts on first use, because not every role may read every object,
@@ -84,6 +84,12 @@ func (s *State) classify() Kind {
 
 func (s *State) kindWithoutCluster() Kind {
 	if registry.UnfinishedCutover(s.cluster.err) != nil {
+		return CutoverTarget
+	}
+	if done := registry.CutoverOf(s.Cluster()); !done.Followed.IsZero() && !s.Has(registry.MembersKey) {
+		if s.Has(objectlog.ChunkKey(done.Origin)) {
+			return Seeded
+		}
 		return CutoverTarget
 	}
 	// A move finishes by deleting CopyKey and then CopyMoveKey. Checking them in the opposite order ensures that its

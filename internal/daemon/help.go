@@ -19,6 +19,7 @@ var helpGroups = []struct{ title, patterns string }{
 	{"THE CLUSTER'S OWN PORTS", "*-peer *-election *-client"},
 	{"SPLIT ROLES", "with-*"},
 	{"YOUR OWN CA", "tls-*"},
+	{"FOLLOWING AN ETCD", "follow-* cacert cert key user"},
 	{"RESOURCES", "*-mb sleep-after"},
 	{"OTHER FLAGS", "*"},
 }

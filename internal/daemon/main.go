@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -32,6 +33,7 @@ type Program struct {
 	Usage, Description string
 	Flags              []cli.Flag // flags in addition to the settings
 	Run                func(*cli.Context, server.Options) error
+	Check              func(*cli.Context, server.Options, io.Writer) error // replaces the usual --check; may be nil
 }
 
 // Exit statuses. After StatusFailure a service manager may restart the process, because the failure may be transient.
@@ -69,7 +71,7 @@ func Main(p Program) int {
 	defer stop()
 	err := p.run(ctx, os.Args)
 	if err != nil && !errors.As(err, new(*logged)) {
-		fmt.Fprintf(os.Stderr, "%s: %s\n", p.Settings, redact.Text(objectstore.Message(err)))
+		fmt.Fprintf(os.Stderr, "%s: %s\n", p.Settings, flags.RedactPasswords(redact.Text(objectstore.Message(err)), os.Args))
 	}
 	return statusOf(err)
 }
@@ -187,7 +189,11 @@ func (p Program) validate(c *cli.Context, proc *config.Process, err error) error
 			proc.BindHealth = ""
 		}
 		o := server.Options{Settings: proc, Logger: proc.NewLogger("check", os.Stderr)}
-		return server.Check(c.Context, o, p.Settings, c.Bool("once") && !c.Bool("backup-only"), redact.Writer(c.App.Writer))
+		out := redact.Writer(c.App.Writer)
+		if p.Check != nil {
+			return p.Check(c, o, out)
+		}
+		return server.Check(c.Context, o, p.Settings, false, out)
 	}
 	return nil
 }

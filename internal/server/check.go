@@ -71,6 +71,10 @@ func Check(ctx context.Context, o Options, program config.Program, once bool, ou
 	if role == keyring.RoleCompactor || p.WithCompactor {
 		c.secondBucket(ctx)
 	}
+	return c.result()
+}
+
+func (c *checks) result() error {
 	if c.bad > 0 {
 		return fmt.Errorf("%d of %d checks failed", c.bad, c.tried)
 	}

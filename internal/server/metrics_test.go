@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/etcd/follow"
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -104,6 +105,7 @@ func ranCompactor(t *testing.T, settings *config.Process) *prometheus.Registry {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	backup.NewMetrics(d.metrics)
+	follow.NewMetrics(d.metrics)
 	keyring.NewMetrics(d.metrics)
 	return d.metrics
 }
@@ -113,13 +115,14 @@ var described = regexp.MustCompile(`^Desc\{fqName: "([^"]*)", help: "(.*?)", (?:
 
 // presence documents when the metrics of each role are exported. TestRoles verifies it.
 var presence = map[string]string{
-	"netsy_backup":  "Only in a process that keeps a second bucket.\n\n",
-	"netsy_elector": "Only while the elector leads.\n\n",
-	"netsy_job":     "Only while the node is the Primary, for [jobs](monitoring.md#scheduled-jobs) that it doesn't run itself.\n\n",
-	"netsy_keyring": "Only in a process with a [master key](encryption.md).\n\n",
-	"netsy_primary": "Only while the node is the Primary.\n\n",
-	"netsy_replica": "Only while the node follows a Primary, or tries to.\n\n",
-	"netsy_office":  "Only in a process with an elector.\n\n",
+	"netsy_backup":   "Only in a process that keeps a second bucket.\n\n",
+	"netsy_elector":  "Only while the elector leads.\n\n",
+	"netsy_follower": "Only with `--follow-etcd`.\n\n",
+	"netsy_job":      "Only while the node is the Primary, for [jobs](monitoring.md#scheduled-jobs) that it doesn't run itself.\n\n",
+	"netsy_keyring":  "Only in a process with a [master key](encryption.md).\n\n",
+	"netsy_primary":  "Only while the node is the Primary.\n\n",
+	"netsy_replica":  "Only while the node follows a Primary, or tries to.\n\n",
+	"netsy_office":   "Only in a process with an elector.\n\n",
 }
 
 // plainer replaces the gRPC library's help texts with shorter ones.

@@ -55,7 +55,8 @@ type Options struct {
 	// caller must then run it again, because the node keeps its vote.
 	ExitIfAddressChanges bool
 
-	created func(*process) // set by StartNode
+	followsEtcd bool           // set by RunFollower
+	created     func(*process) // set by StartNode
 }
 
 // Sockets holds the listeners that the caller has already opened for a node. RunNode opens any that are nil, and closes

@@ -49,6 +49,8 @@ type Options struct {
 	Policy  Policy
 	keepAll bool // the Policy doesn't know the retention
 
+	followed *registry.Followed // from the last reading of cluster.json; may be nil
+
 	// Node reports the cluster's revision without a request. If it is set, Run skips passes while there are few writes,
 	// and snapshots are compressed on one core.
 	Node interface{ Revision() record.Revision }
@@ -214,6 +216,7 @@ func (c *Compactor) begin(ctx context.Context, p *pass) error {
 		return err
 	}
 	p.compaction = cluster.CompactionRevision
+	c.o.followed = new(registry.CutoverOf(cluster, nil).Followed)
 	return c.locked(ctx, p)
 }
 

@@ -54,7 +54,7 @@ func (p *pass) free(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	now, err := p.bucket.modified(ctx, LockKey)
+	now, err := p.storeTime(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the store's time: %w", err)
 	}

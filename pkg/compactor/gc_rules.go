@@ -36,6 +36,9 @@ func (o *Options) limits(list []classified, now time.Time) limits {
 		}
 	}
 	kept := retentionPolicy{Window: o.RestoreWindow, Days: o.KeepDaily}.Keep(usable, now)
+	if o.followed != nil {
+		kept.keepBounds(o.followed.Gaps)
+	}
 	return limits{second: secondIntact(list), now: now, retention: o.Retention, keep: o.Keep, kept: &kept}
 }
 

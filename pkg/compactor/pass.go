@@ -21,6 +21,7 @@ import (
 type pass struct {
 	*Compactor
 	compaction    record.Revision // the cluster's compaction revision, which may be out of date
+	inFollower    bool
 	report        Report
 	problems      []error // errors that don't stop the pass, and are returned at its end
 	lastProgress  time.Time
@@ -153,7 +154,7 @@ func (p *pass) write(ctx context.Context, compaction record.Revision) error {
 	if err != nil {
 		return err
 	}
-	now, err := p.bucket.modified(ctx, LockKey)
+	now, err := p.storeTime(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the store's time: %w", err)
 	}
@@ -187,7 +188,7 @@ func (p *pass) merge(ctx context.Context, list []classified, compaction record.R
 	for {
 		base, _ := newestUsable(list)
 		draft, info, err := p.snapshots.Merge(ctx, p.log, snapshot.MergeOptions{
-			Base: base.Revision, Compaction: compaction, OneCore: p.o.Node != nil, Progress: p.progress(logevent.SnapshotMerging),
+			Base: base.Revision, Compaction: compaction, OneCore: p.o.Node != nil || p.inFollower, Progress: p.progress(logevent.SnapshotMerging),
 		})
 		if errors.Is(err, snapshot.ErrBase) && objectlog.Damaged(err) {
 			i := slices.IndexFunc(list, func(s classified) bool { return s.Revision == base.Revision })

@@ -435,3 +435,23 @@ const (
 	// CutoverAwaited: A process waits, because a cutover from etcd into this bucket is pending or was aborted.
 	CutoverAwaited = "cutover_awaited"
 )
+
+// Following an etcd.
+const (
+	// EtcdFollowTurn: This follower has become the one that writes, or stands by.
+	EtcdFollowTurn = "etcd_follow_turn"
+	// EtcdFollowSnapshot: The follower takes a snapshot of etcd, at the beginning or after a gap.
+	EtcdFollowSnapshot = "etcd_follow_snapshot"
+	// EtcdFollowSynced: The bucket has caught up with etcd.
+	EtcdFollowSynced = "etcd_follow_synced"
+	// EtcdFollowFailed: Copying or comparing has failed, and will be retried.
+	EtcdFollowFailed = "etcd_follow_failed"
+	// EtcdFollowGap: The bucket lacks some of etcd's revisions, and continues after them.
+	EtcdFollowGap = "etcd_follow_gap"
+	// EtcdFollowCompared: All keys are equal in the bucket and in etcd.
+	EtcdFollowCompared = "etcd_follow_compared"
+	// EtcdFollowStopped: etcd contradicts the bucket, so nothing more is added or deleted.
+	EtcdFollowStopped = "etcd_follow_stopped"
+	// EtcdFollowEnded: A cutover has finished, and the follower exits.
+	EtcdFollowEnded = "etcd_follow_ended"
+)

@@ -65,7 +65,7 @@ func (s *Bootstrapper) EnsureCluster(ctx context.Context) (registry.Cluster, err
 		c, err := s.o.Registry.Cluster(ctx)
 		before := c.Version()
 		if errors.Is(err, registry.ErrNotFound) {
-			c, err = s.create(ctx)
+			c, err = s.create(ctx, registry.CutoverOf(c, err))
 		}
 		if err == nil && c.ElectorTerm == 0 {
 			err = s.complete(ctx, &c)
@@ -86,16 +86,8 @@ func (s *Bootstrapper) EnsureCluster(ctx context.Context) (registry.Cluster, err
 }
 
 // create writes cluster.json for the history that the bucket holds.
-func (s *Bootstrapper) create(ctx context.Context) (registry.Cluster, error) {
-	f, err := survey(ctx, s.o.Store)
-	if err != nil {
-		return registry.Cluster{}, err
-	}
-	from, err := Begin(f.Holds)
-	if err != nil {
-		return registry.Cluster{}, err
-	}
-	b, err := s.validate(ctx, from, f)
+func (s *Bootstrapper) create(ctx context.Context, cutover registry.Cutover) (registry.Cluster, error) {
+	from, b, err := s.choose(ctx, cutover)
 	if err != nil {
 		return registry.Cluster{}, err
 	}
@@ -112,10 +104,28 @@ func (s *Bootstrapper) create(ctx context.Context) (registry.Cluster, error) {
 	return c, err
 }
 
+// choose returns the initial history.
+func (s *Bootstrapper) choose(ctx context.Context, cutover registry.Cutover) (from Source, b registry.Beginning, err error) {
+	f, err := survey(ctx, s.o.Store)
+	if err != nil {
+		return from, b, err
+	}
+	if isHandedOver(cutover, f.Holds) { // the cutover has read it all
+		h := cutover.Followed.Handover
+		_, err := s.o.Store.Stat(ctx, objectlog.ChunkKey(cutover.Origin))
+		return Followed, registry.Beginning{Origin: cutover.Origin, Epoch: h.Epoch, CompactionRevision: h.Compaction}, err
+	}
+	if from, err = Begin(f.Holds); err != nil {
+		return from, b, err
+	}
+	b, err = s.validate(ctx, from, f)
+	return from, b, err
+}
+
 // complete ensures that the initial history recorded in c is in place.
 func (s *Bootstrapper) complete(ctx context.Context, c *registry.Cluster) error {
 	f, err := survey(ctx, s.o.Store)
-	if err != nil {
+	if err != nil || isHandedOver(registry.CutoverOf(*c, nil), f.Holds) {
 		return err
 	}
 	from, err := Resume(c.Origin, f.Holds)

@@ -23,9 +23,18 @@ const (
 	Nothing   Source = iota // the cluster begins empty
 	Snapshot                // the cluster begins with the bucket's only snapshot
 	Bootstrap               // the cluster begins with bootstrap.netsy
+	Followed                // the cluster continues the log that was copied from an etcd
 )
 
-func (s Source) String() string { return [...]string{"nothing", "snapshot", "bootstrap"}[s] }
+func (s Source) String() string {
+	return [...]string{"nothing", "snapshot", "bootstrap", "followed"}[s]
+}
+
+// isHandedOver reports whether a followed history awaits its first elector. Only then are chunks no
+// trace of an earlier cluster.
+func isHandedOver(c registry.Cutover, h Holds) bool {
+	return c.State == registry.CutoverDone && !c.Followed.IsZero() && !h.Members
+}
 
 // Begin chooses the initial history while there is no cluster.json. It refuses a bucket with objects that only a
 // running cluster writes, because a new cluster there could fork the old one's history.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -13,9 +14,10 @@ import (
 type CutoverState string
 
 const (
-	CutoverPending CutoverState = "pending" // etcd may be fenced
-	CutoverAborted CutoverState = "aborted" // etcd may accept writes again
-	CutoverDone    CutoverState = "done"    // a cluster may begin, and etcd must stay fenced
+	CutoverFollowing CutoverState = "following" // a follower copies etcd, and there has been no attempt
+	CutoverPending   CutoverState = "pending"   // etcd may be fenced
+	CutoverAborted   CutoverState = "aborted"   // etcd may accept writes again
+	CutoverDone      CutoverState = "done"      // a cluster may begin, and etcd must stay fenced
 )
 
 // Cutover is one attempt to take over from an etcd. Until a cluster begins, it is the only content
@@ -28,6 +30,8 @@ type Cutover struct {
 	Members []Member        `json:"etcd_members"`
 	Origin  record.Revision `json:"origin,omitempty"` // the copy's last revision, once it is done
 
+	Followed Followed `json:"followed,omitzero"`
+
 	version objectstore.Version
 	writeID string
 }
@@ -35,11 +39,15 @@ type Cutover struct {
 const cutoverField = "cutover"
 
 // allows is the safety rule of a cutover: an attempt ends once, as done or as aborted, and only an
-// aborted attempt has a successor. The zero Cutover stands for a bucket without cluster.json.
+// aborted attempt has a successor. Between attempts, followers may change their part. The zero
+// Cutover stands for a bucket without cluster.json.
 func (c Cutover) allows(next Cutover) bool {
+	begins := next.State == CutoverPending && next.Fence != c.Fence
 	switch c.State {
-	case "", CutoverAborted:
-		return next.State == CutoverPending && next.Fence != c.Fence
+	case "":
+		return begins || next.State == CutoverFollowing
+	case CutoverFollowing, CutoverAborted:
+		return begins || c.Follows() && next.State == c.State && next.Fence == c.Fence
 	case CutoverPending:
 		return (next.State == CutoverDone || next.State == CutoverAborted) && next.Fence == c.Fence
 	}
@@ -51,6 +59,9 @@ func (c Cutover) allows(next Cutover) bool {
 type CutoverError struct{ Cutover Cutover }
 
 func (e *CutoverError) Error() string {
+	if e.Cutover.State == CutoverFollowing {
+		return "the bucket follows an etcd, and holds no cluster"
+	}
 	return fmt.Sprintf("no cluster has begun, and the cutover from etcd is %s", e.Cutover.State)
 }
 
@@ -77,7 +88,7 @@ func parseClusterObject(b []byte, v objectstore.Version) (object, error) {
 	f := &fields{key: ClusterKey, obj: o}
 	f.get(cutoverField, &c)
 	f.get("write_id", &c.writeID)
-	if c.State != CutoverPending && c.State != CutoverAborted && c.State != CutoverDone {
+	if !slices.Contains([]CutoverState{CutoverFollowing, CutoverPending, CutoverAborted, CutoverDone}, c.State) {
 		f.fail(cutoverField, fmt.Errorf("unknown state %q", c.State))
 	}
 	if f.err != nil {
@@ -143,6 +154,9 @@ func (r *Registry) adoptOrSucceed(ctx context.Context, c Cluster) (Cluster, erro
 	if c.Origin != e.Cutover.Origin {
 		return Cluster{}, fmt.Errorf("registry: the cutover from etcd has copied up to revision %d, but the bucket's history ends at %d: "+
 			"put its snapshot back", e.Cutover.Origin, c.Origin)
+	}
+	if followed := e.Cutover.Followed; !followed.IsZero() {
+		c.Origin = followed.Origin(c.Origin)
 	}
 	c.raw = object{}
 	c.raw.set(cutoverField, e.Cutover)

@@ -14,17 +14,26 @@ func TestCutoverTransitions(t *testing.T) {
 		fence    uint64 // 1 is the same attempt
 	}
 	allowed := map[step]bool{
-		{"", CutoverPending, 2}:             true,
-		{CutoverAborted, CutoverPending, 2}: true,
-		{CutoverPending, CutoverAborted, 1}: true,
-		{CutoverPending, CutoverDone, 1}:    true,
+		{"", CutoverPending, 2}:               true,
+		{"", CutoverFollowing, 1}:             true,
+		{"", CutoverFollowing, 2}:             true,
+		{CutoverFollowing, CutoverPending, 2}: true,
+		{CutoverAborted, CutoverPending, 2}:   true,
+		{CutoverPending, CutoverAborted, 1}:   true,
+		{CutoverPending, CutoverDone, 1}:      true,
 	}
-	states := []CutoverState{"", CutoverPending, CutoverAborted, CutoverDone}
+	byFollower := map[step]bool{{CutoverFollowing, CutoverFollowing, 1}: true, {CutoverAborted, CutoverAborted, 1}: true}
+	states := []CutoverState{"", CutoverFollowing, CutoverPending, CutoverAborted, CutoverDone}
 	for _, from := range states {
 		for _, to := range states {
 			for _, s := range []step{{from, to, 1}, {from, to, 2}} {
-				if got := (Cutover{State: from, Fence: 1}).allows(Cutover{State: to, Fence: s.fence}); got != allowed[s] {
+				c, next := Cutover{State: from, Fence: 1}, Cutover{State: to, Fence: s.fence}
+				if got := c.allows(next); got != allowed[s] {
 					t.Errorf("%v: allowed is %t", s, got)
+				}
+				c.Followed.Since = time.Now()
+				if got := c.allows(next); got != (allowed[s] || byFollower[s]) {
+					t.Errorf("%v, in a followed bucket: allowed is %t", s, got)
 				}
 			}
 		}

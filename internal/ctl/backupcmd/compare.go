@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/past"
 	"github.com/netsy-io/netsy/internal/ctl/table"
@@ -26,7 +28,8 @@ func Compare() *command.Spec {
 		Usage: "list the differences between a bucket and a running etcd",
 		Description: `Compares keys, values, revisions, versions and leases, and changes nothing. If either side has had writes
 since the import or the export, pass the revision of etcd that it printed. etcd keeps no history of
-leases, so those granted or ended since then are not reported.
+leases, so those granted or ended since then are not reported. A bucket that follows the etcd is compared
+at its last revision.
 
 Exits with 0 if the two are equal, 1 if they differ, and 2 if they couldn't be compared.
 
@@ -35,7 +38,7 @@ Exits with 0 if the two are equal, 1 if they differ, and 2 if they couldn't be c
 		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "from", Required: true, Usage: "the `URL` of a member of etcd"},
-		}, etcdFlags(), []cli.Flag{
+		}, command.EtcdFlags("from"), []cli.Flag{
 			&cli.Int64Flag{Name: "revision", Usage: "compare at this revision", DefaultText: "the latest of each side",
 				Action: command.AtLeast[int64]("revision", 1)},
 			command.LimitFlag(100, "maximum number of table rows; 0 shows all"),
@@ -60,7 +63,7 @@ type comparedSide struct {
 }
 
 func runCompare(c *command.Call) (command.Result, error) {
-	etcd, err := connectEtcd(c)
+	etcd, err := c.ConnectEtcd("from")
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +73,14 @@ func runCompare(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	at := record.Revision(c.Int64("revision"))
+	diff := compare.Diff
+	if store := history.Source.Store; followsEtcd(c.Context, store) {
+		end, err := objectlog.FindEnd(c.Context, store)
+		if err != nil {
+			return nil, err
+		}
+		diff, at = compare.DiffKeys, cmp.Or(at, end.Last.Revision)
+	}
 	inEtcd, err := compare.ReadEtcd(c.Context, etcd.Conn, at, func(n, of int64) { c.Progress.At("keys of etcd", n, of) })
 	if err != nil {
 		return nil, err
@@ -81,7 +92,7 @@ func runCompare(c *command.Call) (command.Result, error) {
 	r := &compareResult{
 		Etcd:        comparedSide{inEtcd.Revision, inEtcd.Keys()},
 		Bucket:      comparedSide{inBucket.Revision, inBucket.Keys()},
-		Differences: compare.Diff(inEtcd, inBucket),
+		Differences: diff(inEtcd, inBucket),
 		Warnings:    past.Warnings(read),
 		limit:       c.Int("limit"),
 	}

@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/etcd/cutover"
+	"github.com/netsy-io/netsy/internal/etcd/follow"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -45,6 +47,8 @@ type cutoverResult struct {
 	Store   string          `json:"store"`
 	Members []cutoverMember `json:"members,omitempty"`
 	Copy    *ImportResult   `json:"copy,omitempty"`
+
+	Compared *comparedSide `json:"compared,omitempty"` // instead of Copy, for a followed bucket
 
 	Warnings []string `json:"warnings,omitempty"`
 	Next     []string `json:"next,omitempty"`
@@ -76,7 +80,7 @@ func runCutover(c *command.Call) (command.Result, error) {
 	if err := checkCutoverFlags(c); err != nil {
 		return nil, err
 	}
-	etcd, err := connectEtcd(c)
+	etcd, err := c.ConnectEtcd("from")
 	if err != nil {
 		return nil, err
 	}
@@ -95,6 +99,12 @@ func runCutover(c *command.Call) (command.Result, error) {
 		return cmd.abort()
 	}
 	result, err := cmd.run(b)
+	handedOver := err == nil || errors.Is(err, cutover.ErrDone)
+	if handedOver && !cmd.plan.Previous.Followed.IsZero() && !c.Bool("dry-run") {
+		if err := follow.Finish(context.WithoutCancel(c.Context), b.Store); err != nil {
+			return nil, fmt.Errorf("the cutover has handed over, but the nodes wait for its last chunk: %w; leave etcd stopped, and run this command again", err)
+		}
+	}
 	switch {
 	case errors.Is(err, cutover.ErrDone):
 		return &cutoverResult{Result: "already handed over", Store: b.Store.String(), Next: afterCutover}, nil
@@ -131,12 +141,10 @@ func (cmd *cutoverCommand) run(b *command.Bucket) (command.Result, error) {
 		return nil, err
 	}
 	cmd.mayBeFenced = cmd.plan.Fenced
-	im, err := newEtcdImport(cmd.Call, b, jumpChoice{when: restore.JumpNever})
+	copier, err := cmd.newCopier(b)
 	if err != nil {
 		return nil, err
 	}
-	im.keepLeases = true // running clients go on using their ids
-	copier := &snapshotCopier{etcdImport: im, etcd: cmd.cutover.Etcd}
 	if err := cmd.checkAssumptions(); err != nil {
 		return nil, err
 	}
@@ -145,7 +153,7 @@ func (cmd *cutoverCommand) run(b *command.Bucket) (command.Result, error) {
 			return nil, err
 		}
 	}
-	plan := cmd.describePlan(copier.result)
+	plan := cmd.describePlan(copier)
 	if cmd.Bool("dry-run") {
 		plan.Result = command.DryRun
 		return plan, nil
@@ -165,7 +173,29 @@ func (cmd *cutoverCommand) run(b *command.Bucket) (command.Result, error) {
 	if err := cmd.cutover.Run(cmd.Context, cmd.plan); err != nil {
 		return nil, err
 	}
-	return &cutoverResult{Result: "handed over", Store: b.Store.String(), Copy: copier.result, Next: afterCutover}, nil
+	result := &cutoverResult{Result: "handed over", Store: b.Store.String(), Next: afterCutover}
+	copier.describe(result)
+	return result, nil
+}
+
+// copier is a cutover.Copier that also serves the plan.
+type copier interface {
+	cutover.Copier
+	check(ctx context.Context, previous registry.Cutover) error
+	describe(*cutoverResult)
+}
+
+func (cmd *cutoverCommand) newCopier(b *command.Bucket) (copier, error) {
+	etcd := cmd.cutover.Etcd
+	if cmd.plan.Previous.Follows() {
+		return &followedCopier{call: cmd.Call, Copier: follow.Copier{Etcd: etcd, Store: b.Store, Dir: cmd.TempDir(), Progress: cmd.Progress}}, nil
+	}
+	im, err := newEtcdImport(cmd.Call, b, jumpChoice{when: restore.JumpNever})
+	if err != nil {
+		return nil, err
+	}
+	im.keepLeases = true // running clients go on using their ids
+	return &snapshotCopier{etcdImport: im, etcd: etcd}, nil
 }
 
 // checkAssumptions refuses a run that would fence etcd, and then wait for a word that can't come.
@@ -185,13 +215,15 @@ func (cmd *cutoverCommand) checkAssumptions() error {
 	return nil
 }
 
-func (cmd *cutoverCommand) describePlan(rehearsed *ImportResult) *cutoverResult {
-	r := &cutoverResult{Result: "cutover into", Store: cmd.cutover.Store.String(), Copy: rehearsed, Warnings: cutoverWarnings, Next: cutoverSteps}
+func (cmd *cutoverCommand) describePlan(checked copier) *cutoverResult {
+	r := &cutoverResult{Result: "cutover into", Store: cmd.cutover.Store.String(), Warnings: cutoverWarnings, Next: cutoverSteps}
+	checked.describe(r)
 	if cmd.plan.Fenced {
 		r.Warnings = append([]string{"an earlier run has fenced etcd: finish the cutover, or end it with --abort"}, r.Warnings...)
 	}
 	is35 := func(m remote.Member) bool { return strings.HasPrefix(m.Version, "3.5.") }
-	if rehearsed != nil && rehearsed.Auth && slices.ContainsFunc(cmd.plan.Members, is35) {
+	hasUsers := r.Copy != nil && r.Copy.Auth || cmd.String("user") != ""
+	if hasUsers && slices.ContainsFunc(cmd.plan.Members, is35) {
 		r.Warnings = append(r.Warnings, "during any alarm, etcd 3.5 doesn't check who changes users and roles: keep untrusted clients away")
 	}
 	for _, m := range cmd.plan.Members {
@@ -234,15 +266,15 @@ func (cmd *cutoverCommand) withWayOut(err error) error {
 // abortCommand ends a sentence with the command, on a line of its own.
 func (cmd *cutoverCommand) abortCommand() string {
 	abort := advice.Netsyctl("import", "etcd", "--cutover", "--abort", "--from", cmd.endpoints())
-	line := ":\n  " + cmd.Advice.Line(append(abort, etcdCredentials(cmd.Call)...))
+	line := ":\n  " + cmd.Advice.Line(append(abort, cmd.EtcdCredentials()...))
 	if cmd.String("user") != "" {
-		return " this, and the password in " + passwordVariable + line
+		return " this, and the password in " + remote.PasswordVariable + line
 	}
 	return line
 }
 
 func (cmd *cutoverCommand) lastResort() string {
-	words := append([]string{"etcdctl", "alarm", "disarm", "--endpoints", cmd.endpoints()}, etcdCredentials(cmd.Call)...)
+	words := append([]string{"etcdctl", "alarm", "disarm", "--endpoints", cmd.endpoints()}, cmd.EtcdCredentials()...)
 	return "Only if the bucket stays unavailable, no cutover is running, you have stopped no member, and etcd has no other alarm:\n  " + text.Command(words...)
 }
 
@@ -266,6 +298,9 @@ func (r *cutoverResult) Table(w io.Writer) {
 		}
 		table.Row(w, "member:", text.Printable(line))
 	}
+	if c := r.Compared; c != nil {
+		table.Row(w, "data:", fmt.Sprintf("%s were equal at revision %d, so only later writes are copied", text.Plural(c.Keys, "key"), c.Revision))
+	}
 	if c := r.Copy; c != nil {
 		table.Row(w, "data:", fmt.Sprintf("%s, %s and %s at revision %d; %s in the bucket",
 			text.Plural(c.Keys, "key"), text.Plural(c.Leases, "lease"), text.Plural(c.Users, "user"), c.Revision, text.Size(c.Size)))
@@ -285,6 +320,10 @@ func unfinishedCutoverWarnings(clusterErr error) []string {
 	c := registry.UnfinishedCutover(clusterErr)
 	if c == nil {
 		return nil
+	}
+	if c.Follows() {
+		return []string{"the bucket follows an etcd: it may lack the last seconds of writes and the leases without keys, " +
+			"and its users and roles are as old as the follower's last snapshot of etcd"}
 	}
 	return []string{fmt.Sprintf("the cutover from etcd is %s, so etcd may have later writes than this copy: "+
 		"use it only if etcd's disks are lost; to return to etcd, run the import with --abort", c.State)}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
@@ -13,7 +15,9 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/etcd/compare"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -26,8 +30,9 @@ type snapshotCopier struct {
 	*etcdImport
 	etcd *remote.Client
 
-	first     bool     // the bucket has had no earlier attempt
-	leftovers []string // see staleClaims
+	first     bool              // the bucket has had no earlier attempt
+	leftovers []string          // see staleClaims
+	readable  objectstore.Store // the bucket with its keys
 	snapshots *snapshot.Store
 	result    *ImportResult // of the last conversion
 }
@@ -88,32 +93,65 @@ func (sc *snapshotCopier) withDraft(ctx context.Context, outcome string, use fun
 }
 
 // Prepare implements cutover.Copier.
-func (sc *snapshotCopier) Prepare(ctx context.Context) (objectstore.Store, error) {
+func (sc *snapshotCopier) Prepare(ctx context.Context, _ registry.Cutover) error {
 	if err := deleteClaims(ctx, sc.Bucket, sc.leftovers, sc.Progress); err != nil {
-		return nil, err
+		return err
 	}
 	if sc.first {
 		if err := policy.Seed(ctx, sc.Store, policy.Record{}); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	revision, err := remote.Revision(ctx, sc.etcd.Conn)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := sc.deleteOutdated(ctx, revision); err != nil {
-		return nil, err
+		return err
 	}
 	st, err := sc.keys.install(ctx, sc.Store)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	sc.snapshots = snapshot.New(st, snapshot.Options{})
-	return st, nil
+	sc.readable = st
+	return nil
 }
 
-// Copy implements cutover.Copier.
-func (sc *snapshotCopier) Copy(ctx context.Context) (record.Revision, error) {
+// Copy implements cutover.Copier. It reads etcd for the comparison while the copy is made, to
+// shorten the pause.
+func (sc *snapshotCopier) Copy(ctx context.Context, fenced record.Revision) (none registry.Handover, _ error) {
+	var inEtcd, inBucket *compare.State
+	both, ctx := errgroup.WithContext(ctx)
+	both.Go(func() (err error) {
+		inEtcd, err = compare.ReadEtcd(ctx, sc.etcd.Conn, fenced, func(n, of int64) { sc.At("keys of etcd", n, of) })
+		return err
+	})
+	both.Go(func() (err error) {
+		if err := sc.upload(ctx); err != nil {
+			return err
+		}
+		sc.Step("comparing the bucket with etcd")
+		progress := func(p replay.Progress) { sc.At("records of the bucket", p.Records, 0) }
+		inBucket, _, err = compare.ReadBucket(ctx, replay.Source{Store: sc.readable, Progress: progress}, sc.result.Start)
+		return err
+	})
+	if err := both.Wait(); err != nil {
+		return none, err
+	}
+	if found := compare.Diff(inEtcd, inBucket); len(found) > 0 {
+		return none, fmt.Errorf("the copy has %s from etcd, the first in %q (%s): check that etcdctl endpoint hashkv --cluster shows equal hashes",
+			text.Plural(len(found), "difference"), found[0].Subject(), found[0].Field)
+	}
+	if sc.result.Revision != fenced {
+		return none, fmt.Errorf("etcd was fenced at revision %d, but its snapshot ends at %d", fenced, sc.result.Revision)
+	}
+	return none, nil
+}
+
+func (sc *snapshotCopier) describe(r *cutoverResult) { r.Copy = sc.result }
+
+func (sc *snapshotCopier) upload(ctx context.Context) error {
 	err := sc.withDraft(ctx, imported, func(f *etcdsnap.File, d *snapshot.Draft) error {
 		sc.Step("writing %s into %s, %s", d.Info().Key, sc.Store, text.Size(d.Info().Size))
 		created, err := sc.snapshots.Publish(ctx, d, sc.Bytes)
@@ -123,9 +161,9 @@ func (sc *snapshotCopier) Copy(ctx context.Context) (record.Revision, error) {
 		return sc.checkExisting(ctx, f)
 	})
 	if err != nil {
-		return 0, err
+		return err
 	}
-	return sc.result.Start, sc.deleteOutdated(ctx, sc.result.Revision)
+	return sc.deleteOutdated(ctx, sc.result.Revision)
 }
 
 // checkExisting checks the snapshot that another run has stored for the same revision. etcd's

@@ -101,6 +101,7 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 		return result, err
 	}
 	outdated := unfinishedCutoverWarnings(err)
+	followed := registry.CutoverOf(cluster, err).Follows()
 	isFinal := to == 0 && cluster.Durability.Mode != registry.ModeQuorum && !ex.mayContinue(ctx)
 	d, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
 	if err != nil {
@@ -108,7 +109,7 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
 	ex.Step("writing %s", out)
-	result = ExportResult{File: out, Store: ex.Store.String(), Base: read.Base.Revision}
+	result = ExportResult{File: out, Store: ex.Store.String(), Base: read.Base.Revision, Restore: EtcdRestore{followed: followed}}
 	if !isFinal {
 		if result.Restore.Bump, err = ex.bump(ctx, cluster, read.At.Revision); err != nil {
 			return result, err

@@ -21,6 +21,8 @@ type EtcdRestore struct {
 	// Bump is added to etcd's revision, if clients may have seen later ones than the file has.
 	Bump     record.Revision  `json:"bump_revision,omitempty"`
 	Commands []RestoreCommand `json:"commands"`
+
+	followed bool // the data has never left etcd
 }
 
 // RestoreCommand creates the data directory of one member.
@@ -108,8 +110,13 @@ func (ex *etcdExport) mayContinue(ctx context.Context) bool {
 }
 
 func (r *EtcdRestore) write(w io.Writer) {
-	fmt.Fprintln(w, "\nTo return to etcd, copy the file to each member, move its old data directory away, and run its command.")
-	fmt.Fprintln(w, "Netsy must be stopped before etcd starts, and stay so.")
+	if r.followed {
+		fmt.Fprintln(w, "\nTo restore etcd, stop all members. Copy the file to each, move its old data directory away, and run its command.")
+		fmt.Fprintln(w, "Afterwards, follow it into a new prefix.")
+	} else {
+		fmt.Fprintln(w, "\nTo return to etcd, copy the file to each member, move its old data directory away, and run its command.")
+		fmt.Fprintln(w, "Netsy must be stopped before etcd starts, and stay so.")
+	}
 	if r.Bump > 0 {
 		fmt.Fprintln(w, "Clients may have seen later revisions than the file has, so these commands make them list again.")
 	}

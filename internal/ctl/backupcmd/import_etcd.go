@@ -39,6 +39,7 @@ and what is preserved.
 With --cutover, the clients of etcd 3.5 to 3.7 keep running, and their writes only pause. The command
 shows a plan and asks. It then fences etcd, copies it with its revisions, leases and users, compares the
 copy, waits until you have stopped every member, and hands over. An error or Ctrl-C frees etcd again.
+The bucket may also be one that follows this etcd. Then only the last writes are copied under the fence.
 
 Without --cutover, first stop all clients that write. The command then imports a snapshot with its
 history, or the current state of a running server such as etcd or kine.
@@ -53,7 +54,7 @@ forces a kube-apiserver that has seen later revisions to relist. For other clien
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "snapshot", Usage: "a file from etcdctl snapshot save, optionally gzipped"},
 			&cli.StringFlag{Name: "from", Usage: "instead of a snapshot: the `URL` of a running server; with --cutover, one or more, with commas"},
-		}, etcdFlags(), cutoverFlags(), []cli.Flag{
+		}, command.EtcdFlags("from"), cutoverFlags(), []cli.Flag{
 			&cli.Int64Flag{Name: "revision", Usage: "with --from: ignore writes after this revision"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "read and check everything, write nothing"},
 			&cli.BoolFlag{Name: "skip-hash-check", Usage: "accept a file without a hash, such as a stopped member's member/snap/db"},

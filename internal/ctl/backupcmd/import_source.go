@@ -50,7 +50,7 @@ const retries = `{"methodConfig": [{"name": [{}], "retryPolicy": {
 
 // liveEtcd returns an opener that reads from a running server.
 func liveEtcd(c *command.Call, from string) (opener, error) {
-	config, err := etcdConfig(c, from)
+	config, err := c.EtcdConfig("from", from)
 	if err != nil {
 		return nil, err
 	}

@@ -251,6 +251,9 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 	}
 	cluster, unknown := command.SourceCluster(ctx, r.source, r.clusterID)
 	outdated := unfinishedCutoverWarnings(unknown)
+	if registry.CutoverOf(cluster, unknown).Follows() && r.jump.when == restore.JumpIfKubernetes {
+		r.jump.when = restore.JumpAlways // as for any copy
+	}
 	if errors.Is(unknown, registry.ErrNotFound) {
 		unknown = nil // the source was imported but never started
 	}

@@ -11,14 +11,14 @@ import (
 	"github.com/netsy-io/netsy/internal/history/restore"
 )
 
-// sourceIsCopy reports whether the chosen bucket holds a copy of another bucket, or is the file of an earlier restore.
+// sourceIsCopy reports whether the chosen bucket holds a copy of another bucket or of an etcd, or is the file of an earlier restore.
 func sourceIsCopy(c *command.Call) (bool, error) {
 	b, err := c.OpenBucket()
 	if err != nil {
 		return false, err
 	}
 	marker, err := backup.ReadMarker(c.Context, b.Store)
-	return marker != nil || target.IsSnapshotFile(b.Settings.Storage.Open()), err
+	return marker != nil || followsEtcd(c.Context, b.Store) || target.IsSnapshotFile(b.Settings.Storage.Open()), err
 }
 
 // fromCopy returns the source's copy marker, or nil if the source is not a copy. Clients may have seen revisions that

@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -141,7 +142,7 @@ func ReadLog(ctx context.Context, st objectstore.Store, clusterID string, from r
 	for _, s := range snapshots.Files {
 		l.Snapshots = append(l.Snapshots, s.Revision)
 	}
-	freed := objectlog.FreedUpTo(snapshots.Files, originOf(ctx, st, clusterID))
+	freed := objectlog.FreedUpTo(snapshots.Files, originOf(ctx, st, clusterID, objectlog.Newest(snapshots.Files).Revision))
 	for _, s := range chainOf(slots, from, freed, objectlog.Newest(snapshots.Files).Revision) {
 		if l.Next == 0 || s.First < l.Next {
 			l.Slots = append(l.Slots, s)
@@ -169,8 +170,11 @@ func (l *LogOutput) addStrays(ctx context.Context, st objectstore.Store, strays 
 
 // originOf returns the origin revision from cluster.json, after which the log begins. It returns -1 if cluster.json is
 // unreadable; netsyctl status reports that error.
-func originOf(ctx context.Context, st objectstore.Store, clusterID string) record.Revision {
+func originOf(ctx context.Context, st objectstore.Store, clusterID string, newest record.Revision) record.Revision {
 	c, err := command.SourceCluster(ctx, st, clusterID)
+	if doc := registry.CutoverOf(c, err); doc.Follows() {
+		return doc.Followed.Origin(newest)
+	}
 	if err != nil {
 		return -1
 	}

@@ -20,8 +20,20 @@ func (b *Bucket) ReadCluster(ctx context.Context) (registry.Cluster, error) {
 	return c, b.ExplainNotFound(ctx, err)
 }
 
+// ReadClusterOrFollowed is like ReadCluster, but returns the zero Cluster if the bucket follows an etcd.
+func (b *Bucket) ReadClusterOrFollowed(ctx context.Context) (registry.Cluster, error) {
+	c, err := b.ReadCluster(ctx)
+	if registry.CutoverOf(c, err).Follows() {
+		return c, nil
+	}
+	return c, err
+}
+
 // ExplainNotFound adds the likely cause to an error about a missing document.
 func (b *Bucket) ExplainNotFound(ctx context.Context, err error) error {
+	if doc := registry.UnfinishedCutover(err); doc != nil && doc.Follows() {
+		return advice.Errorf("%s: %w: see %s", b.Store, err, advice.Netsyctl("status"))
+	}
 	if errors.Is(err, registry.ErrNotFound) {
 		if marker, _ := backup.ReadMarker(ctx, b.Store); marker != nil {
 			return advice.Errorf("%s holds a copy of %s, and no cluster: %s shows the next step",

@@ -156,7 +156,7 @@ func changeSettings(c *command.Call, values map[string]policy.Value) (command.Re
 		return nil, err
 	}
 	if bucket.Inspect(c.Context, b.Store).Kind() != bucket.Seeded { // a restored cluster can be prepared before its start
-		if _, err := b.ReadCluster(c.Context); err != nil {
+		if _, err := b.ReadClusterOrFollowed(c.Context); err != nil {
 			return nil, err
 		}
 	}

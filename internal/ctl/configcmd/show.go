@@ -72,7 +72,7 @@ func runShow(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	if state := bucket.Inspect(c.Context, b.Store); state.Kind() == bucket.Empty && state.Err() == nil {
-		if _, err := b.ReadCluster(c.Context); err != nil {
+		if _, err := b.ReadClusterOrFollowed(c.Context); err != nil {
 			return nil, err
 		}
 	}

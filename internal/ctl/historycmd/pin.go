@@ -141,7 +141,7 @@ func runPinAdd(c *command.Call) (command.Result, error) {
 // either captures exactly the requested moment or fails.
 func addPin(c *command.Call, b *command.Bucket, name string, at replay.Moment, lifetime time.Duration) (_ bucket.Pin, warnings []string, err error) {
 	ctx, p := c.Context, c.Progress
-	cluster, err := b.ReadCluster(ctx)
+	cluster, err := b.ReadClusterOrFollowed(ctx)
 	if err != nil {
 		return bucket.Pin{}, nil, err
 	}

@@ -36,6 +36,7 @@ it is interrupted, run it again to resume. See docs/guides/undo.md.
 
   netsyctl undo
   netsyctl undo --namespace shop
+  netsyctl undo --namespace shop --endpoints http://etcd-1:2379
   netsyctl undo deployment/web -n shop
   netsyctl undo crd/certificates.cert-manager.io
   netsyctl undo --prefix /tenant-a/ --at "10m ago" --overwrite --dry-run`,
@@ -48,7 +49,8 @@ it is interrupted, run it again to resume. See docs/guides/undo.md.
 			&cli.StringFlag{Name: "take-back", Usage: "reverse the writes of an undo or an import, given the `REVISIONS` or the @FILE that it printed"},
 			&cli.StringFlag{Name: "to-time", Category: command.OlderSpellings, Usage: "like --at"},
 			&cli.Int64Flag{Name: "to-revision", Category: command.OlderSpellings, Usage: "like --at with a revision"},
-		}, PlanFlags()),
+			&cli.StringFlag{Name: "endpoints", Usage: "for a bucket that follows an etcd: the `URLS` of that etcd, with commas"},
+		}, command.EtcdFlags("endpoints"), PlanFlags()),
 		Run: runUndo,
 	}
 }
@@ -87,6 +89,13 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 		return nil, err
 	}
 	p := past.In(c, b)
+	etcd, err := connectFollowed(c, b, p.Source)
+	if err != nil {
+		return nil, err
+	}
+	if etcd != nil {
+		defer etcd.close()
+	}
 	var (
 		state *undo.State
 		out   planOutput
@@ -105,7 +114,7 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
-	return planAndApply(c, b, state, out, "run "+out.Again)
+	return planAndApply(c, b, etcd, state, out, "run "+out.Again)
 }
 
 func beforeDeletion(c *command.Call, p *past.Reader, sel query.Selection) (_ *undo.State, out planOutput, err error) {
@@ -181,7 +190,7 @@ func beforeWrites(c *command.Call, p *past.Reader) (_ *undo.State, out planOutpu
 // undoLine returns an undo command line for a selection. It carries over the current command's planning flags, such as
 // --overwrite.
 func undoLine(c *command.Call, sel query.Selection, flags ...string) string {
-	words := advice.Netsyctl("undo")
+	words := advice.Netsyctl(undoCommand(c)...)
 	for _, flag := range []string{"overwrite", "delete-new", "cancel-deletion"} {
 		if c.Bool(flag) {
 			flags = append(flags, "--"+flag)
@@ -215,7 +224,7 @@ func takeBackLine(c *command.Call, writes undo.Revisions) string {
 			text = "@" + path
 		}
 	}
-	return c.Advice.Netsyctl("undo", "--take-back", text)
+	return c.Advice.Netsyctl(append(undoCommand(c), "--take-back", text)...)
 }
 
 func saveTemporary(dir, text string) (string, error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/past"
 	"github.com/netsy-io/netsy/internal/ctl/table"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/undo"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -40,12 +41,16 @@ func PlanFlags() []cli.Flag {
 type keyWriter struct {
 	cluster *undo.Cluster
 	conns   []*grpc.ClientConn
+	etcd    *remote.Client // instead of conns
 }
 
 // connectWriter connects to the nodes' client ports and checks that at least one is serving. The caller must close the
 // result.
 func connectWriter(c *command.Call, b *command.Bucket) (*keyWriter, error) {
 	cluster, err := b.ReadCluster(c.Context)
+	if registry.CutoverOf(cluster, err).Follows() {
+		return nil, command.WrongUse("%s follows an etcd, to which only undo writes: name that etcd in its --endpoints", b.Store)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -77,6 +82,9 @@ func connectWriter(c *command.Call, b *command.Bucket) (*keyWriter, error) {
 }
 
 func (w *keyWriter) close() {
+	if w.etcd != nil {
+		w.etcd.Close()
+	}
 	for _, conn := range w.conns {
 		_ = conn.Close() // fails only if the connection is already closed
 	}
@@ -105,17 +113,18 @@ type planOutput struct {
 
 // Import writes the keys of a file into the running cluster, in the same steps as undo.
 func Import(c *command.Call, b *command.Bucket, state *undo.State, file string) (command.Result, error) {
-	return planAndApply(c, b, state, planOutput{File: file}, "run the same command again")
+	return planAndApply(c, b, nil, state, planOutput{File: file}, "run the same command again")
 }
 
 // planAndApply updates the cluster's keys to match the given state. The argument resume is a message that tells the
-// user how to continue after an error.
-func planAndApply(c *command.Call, b *command.Bucket, state *undo.State, out planOutput, resume string) (_ command.Result, err error) {
-	w, err := connectWriter(c, b)
-	if err != nil {
-		return nil, err
+// user how to continue after an error. If w is nil, it writes to the nodes.
+func planAndApply(c *command.Call, b *command.Bucket, w *keyWriter, state *undo.State, out planOutput, resume string) (_ command.Result, err error) {
+	if w == nil {
+		if w, err = connectWriter(c, b); err != nil {
+			return nil, err
+		}
+		defer w.close()
 	}
-	defer w.close()
 	c.Progress.Step("comparing %s with the cluster", text.Plural(state.Len(), "key"))
 	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), CancelDeletion: c.Bool("cancel-deletion"), Progress: c.Progress.At}
 	o.Advice = c.Advice

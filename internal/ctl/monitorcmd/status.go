@@ -14,6 +14,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/observe"
@@ -30,7 +31,8 @@ func Status() *command.Spec {
 		Name:  "status",
 		Usage: "show the cluster's health, problems and nodes",
 		Description: `The first line is the verdict: healthy, degraded, down or unknown. It is followed by each problem with
-its cause and fix, then the nodes and the details.
+its cause and fix, then the nodes and the details. For a bucket that follows an etcd, it shows the lag
+and the gaps, and down means that etcd's writes don't reach the bucket.
 
 Querying the nodes requires an admin certificate or, in a cluster without a CA, write access to the
 bucket. Otherwise the command only reads the bucket, and never reports healthy.
@@ -79,6 +81,9 @@ func readStatus(c *command.Call) (command.Result, error) {
 	o, err := observe.Cluster(c, b)
 	if err != nil {
 		return nil, unobserved(c, err)
+	}
+	if doc := registry.UnfinishedCutover(o.Trouble); doc != nil && doc.Follows() && doc.State != registry.CutoverPending {
+		return readFollowedStatus(c, b, *doc)
 	}
 	if c.Bool("check") && o.Trouble == nil {
 		if o.View.Checks.Bucket, err = b.Checker("").Check(c.Context, scrub.Present); err != nil {

@@ -57,6 +57,11 @@ func Diff(etcd, bucket *State) []Difference {
 	return c.found
 }
 
+// DiffKeys is Diff for a followed bucket, which knows a lease only through its keys.
+func DiffKeys(etcd, bucket *State) []Difference {
+	return slices.DeleteFunc(Diff(etcd, bucket), func(d Difference) bool { return d.Lease != "" })
+}
+
 type comparison struct {
 	etcd, bucket *State
 	renamed      map[int64]int64 // the bucket's id for each lease of etcd that has no record there

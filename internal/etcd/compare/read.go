@@ -6,9 +6,9 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
+	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -52,17 +52,14 @@ func ReadEtcd(ctx context.Context, etcd *grpc.ClientConn, at record.Revision, pr
 	if err := s.readKeys(ctx, pb.NewKVClient(etcd), progress); err != nil {
 		return nil, fmt.Errorf("reading etcd's keys: %w", err)
 	}
-	if err := s.readLeases(ctx, pb.NewLeaseClient(etcd)); err != nil {
-		return nil, fmt.Errorf("reading etcd's leases: %w", err)
-	}
-	return s, nil
+	leases, listedAt, err := remote.Leases(ctx, etcd)
+	s.leases, s.laterLeases = leases, listedAt > s.Revision
+	return s, err
 }
 
 const (
 	pageBytes   = 4 << 20 // the aim, to which the number of keys is adjusted
 	maxPageKeys = 1000    // stays below gRPC's 2 GiB even with etcd's largest values
-	// leaseLookups is the number of concurrent requests for TTLs, of which each lease needs one.
-	leaseLookups = 32
 )
 
 func (s *State) readKeys(ctx context.Context, kv pb.KVClient, progress func(keys, of int64)) error {
@@ -88,31 +85,4 @@ func (s *State) readKeys(ctx context.Context, kv pb.KVClient, progress func(keys
 		req.Key = append(resp.Kvs[len(resp.Kvs)-1].Key, 0)
 		req.Limit = min(1+req.Limit*pageBytes/int64(size), maxPageKeys)
 	}
-}
-
-func (s *State) readLeases(ctx context.Context, leases pb.LeaseClient) error {
-	list, err := leases.LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
-	if err != nil {
-		return err
-	}
-	s.laterLeases = list.GetHeader().GetRevision() > int64(s.Revision)
-	ttls := make([]int64, len(list.Leases))
-	lookups, ctx := errgroup.WithContext(ctx)
-	lookups.SetLimit(leaseLookups)
-	for i, l := range list.Leases {
-		lookups.Go(func() error {
-			resp, err := leases.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: l.ID})
-			ttls[i] = resp.GetGrantedTTL()
-			return err
-		})
-	}
-	if err := lookups.Wait(); err != nil {
-		return err
-	}
-	for i, l := range list.Leases {
-		if ttls[i] > 0 { // otherwise it has just ended
-			s.leases[l.ID] = ttls[i]
-		}
-	}
-	return nil
 }

@@ -26,9 +26,9 @@ var (
 // abortTimeout bounds the abort that follows a failure. It allows for the retries of both stores.
 const abortTimeout = time.Minute
 
-func (c *Cutover) read(ctx context.Context) (latest registry.Cutover, err error) {
+func read(ctx context.Context, store objectstore.Store) (latest registry.Cutover, err error) {
 	err = retry.Request(ctx, func() error {
-		latest, err = registry.ReadCutover(ctx, c.Store)
+		latest, err = registry.ReadCutover(ctx, store)
 		return err
 	})
 	return latest, err
@@ -37,7 +37,7 @@ func (c *Cutover) read(ctx context.Context) (latest registry.Cutover, err error)
 // begin returns the pending attempt, after recording a new one if there was none.
 func (c *Cutover) begin(ctx context.Context, p Plan) (registry.Cutover, error) {
 	if p.Previous.State == registry.CutoverPending {
-		return p.Previous, c.checkPending(ctx, p.Previous)
+		return p.Previous, CheckPending(ctx, c.Store, p.Previous)
 	}
 	if p.Fenced { // an abort was interrupted, and the new record would forget its fence
 		if err := fence.ID(p.Previous.Fence).Lift(ctx, c.Etcd.Conn); err != nil {
@@ -45,12 +45,14 @@ func (c *Cutover) begin(ctx context.Context, p Plan) (registry.Cutover, error) {
 		}
 	}
 	attempt := registry.Cutover{State: registry.CutoverPending, Fence: uint64(fence.NewID()), EtcdID: c.Etcd.ClusterID()}
+	attempt.Followed = p.Previous.Followed
+	attempt.Followed.Writer = ""
 	for _, m := range p.Members {
 		attempt.Members = append(attempt.Members, registry.Member{Name: m.Name, PeerURLs: m.PeerURLs})
 	}
 	err := registry.SwapCutover(ctx, c.Store, p.Previous, attempt)
 	if errors.Is(err, registry.ErrConflict) {
-		err = fmt.Errorf("a cluster or another cutover has just begun in %s: %w", c.Store, err)
+		err = fmt.Errorf("a cluster, a follower or another cutover has just begun in %s: %w", c.Store, err)
 	}
 	return attempt, err
 }
@@ -58,7 +60,7 @@ func (c *Cutover) begin(ctx context.Context, p Plan) (registry.Cutover, error) {
 // outcome returns how an attempt has ended, or nil if it is pending, given the bucket's latest one.
 func outcome(attempt, latest registry.Cutover) error {
 	switch {
-	case latest.State == "":
+	case latest.State == "", latest.State == registry.CutoverFollowing:
 		return ErrNone
 	case latest.State == registry.CutoverDone:
 		return ErrDone
@@ -68,8 +70,9 @@ func outcome(attempt, latest registry.Cutover) error {
 	return nil
 }
 
-func (c *Cutover) checkPending(ctx context.Context, attempt registry.Cutover) error {
-	latest, err := c.read(ctx)
+// CheckPending returns an error unless the attempt is still pending.
+func CheckPending(ctx context.Context, store objectstore.Store, attempt registry.Cutover) error {
+	latest, err := read(ctx, store)
 	if err != nil {
 		return err
 	}
@@ -80,7 +83,7 @@ func (c *Cutover) checkPending(ctx context.Context, attempt registry.Cutover) er
 func (c *Cutover) end(ctx context.Context, attempt registry.Cutover, state registry.CutoverState) error {
 	attempt.State = state
 	for n := 1; ; n++ {
-		latest, err := c.read(ctx)
+		latest, err := read(ctx, c.Store)
 		if err != nil {
 			return err
 		}
@@ -105,7 +108,7 @@ func (c *Cutover) abort(ctx context.Context, attempt registry.Cutover) error {
 // Abort ends the bucket's latest attempt and lifts its fence, unless it is done. It is idempotent,
 // and returns the alarms that etcd still has.
 func (c *Cutover) Abort(ctx context.Context) (otherAlarms []string, err error) {
-	attempt, err := c.read(ctx)
+	attempt, err := read(ctx, c.Store)
 	if err != nil {
 		return nil, err
 	}

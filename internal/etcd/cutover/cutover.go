@@ -8,14 +8,9 @@ import (
 	"fmt"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/etcd/compare"
 	"github.com/netsy-io/netsy/internal/etcd/fence"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
-	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -35,11 +30,11 @@ type Cutover struct {
 
 // Copier fills the bucket.
 type Copier interface {
-	// Prepare does what need not wait for the fence. By then no cluster can begin in the bucket. It
-	// returns the bucket with the keys that will read the copy.
-	Prepare(context.Context) (objectstore.Store, error)
-	// Copy brings the bucket up to a fenced etcd, and returns the bucket's last revision.
-	Copy(context.Context) (record.Revision, error)
+	// Prepare does what need not wait for the fence. By then no cluster can begin in the bucket.
+	Prepare(ctx context.Context, attempt registry.Cutover) error
+	// Copy makes sure that the bucket equals a fenced etcd. The copy ends one revision above etcd's.
+	// The result is zero unless the bucket is followed.
+	Copy(ctx context.Context, fenced record.Revision) (registry.Handover, error)
 }
 
 // Progress receives messages for the operator.
@@ -57,7 +52,7 @@ type Plan struct {
 
 // Check examines etcd, and changes nothing. It returns ErrDone if there is nothing left to do.
 func (c *Cutover) Check(ctx context.Context) (p Plan, err error) {
-	if p.Previous, err = c.read(ctx); err != nil {
+	if p.Previous, err = read(ctx, c.Store); err != nil {
 		return p, err
 	}
 	if p.Previous.State == registry.CutoverDone {
@@ -100,7 +95,7 @@ func (c *Cutover) checkSameEtcd(attempt registry.Cutover) error {
 	if attempt.State == "" || attempt.EtcdID == c.Etcd.ClusterID() {
 		return nil
 	}
-	return fmt.Errorf("%w: the cutover in %s is from the etcd with cluster id %x, and this one has %x: name that etcd, or another bucket",
+	return fmt.Errorf("%w: the copy in %s is from the etcd with cluster id %x, and this one has %x: name that etcd, or another bucket",
 		remote.ErrOtherCluster, c.Store, attempt.EtcdID, c.Etcd.ClusterID())
 }
 
@@ -138,15 +133,14 @@ func (c *Cutover) Run(ctx context.Context, p Plan) error {
 }
 
 func (c *Cutover) advance(ctx context.Context, attempt registry.Cutover, members []remote.Member) error {
-	readable, err := c.Copier.Prepare(ctx)
-	if err != nil {
+	if err := c.Copier.Prepare(ctx, attempt); err != nil {
 		return err
 	}
 	id := fence.ID(attempt.Fence)
 	if err := id.Raise(ctx, c.Etcd.Conn); err != nil {
 		return err
 	}
-	if err := c.checkPending(ctx, attempt); err != nil { // an abort may have come before the fence
+	if err := CheckPending(ctx, c.Store, attempt); err != nil { // an abort may have come before the fence
 		return err
 	}
 	fenced, err := observe(ctx, c.Etcd.Conn, id)
@@ -157,7 +151,8 @@ func (c *Cutover) advance(ctx context.Context, attempt registry.Cutover, members
 		return err
 	}
 	c.Progress.Step("etcd is fenced at revision %d, and refuses writes; leave it running", fenced.revision)
-	if attempt.Origin, err = c.copyAndCompare(ctx, readable, fenced.revision); err != nil {
+	attempt.Origin = fenced.revision + 1
+	if attempt.Followed.Handover, err = c.Copier.Copy(ctx, fenced.revision); err != nil {
 		return err
 	}
 	now, err := observe(ctx, c.Etcd.Conn, id)
@@ -171,31 +166,4 @@ func (c *Cutover) advance(ctx context.Context, attempt registry.Cutover, members
 		return err
 	}
 	return c.end(ctx, attempt, registry.CutoverDone)
-}
-
-// copyAndCompare reads etcd for the comparison while the copy is made, to shorten the pause.
-func (c *Cutover) copyAndCompare(ctx context.Context, readable objectstore.Store, at record.Revision) (origin record.Revision, err error) {
-	var inEtcd, inBucket *compare.State
-	both, ctx := errgroup.WithContext(ctx)
-	both.Go(func() (err error) {
-		inEtcd, err = compare.ReadEtcd(ctx, c.Etcd.Conn, at, func(n, of int64) { c.Progress.At("keys of etcd", n, of) })
-		return err
-	})
-	both.Go(func() (err error) {
-		if origin, err = c.Copier.Copy(ctx); err != nil {
-			return err
-		}
-		c.Progress.Step("comparing the bucket with etcd")
-		progress := func(p replay.Progress) { c.Progress.At("records of the bucket", p.Records, 0) }
-		inBucket, _, err = compare.ReadBucket(ctx, replay.Source{Store: readable, Progress: progress}, origin)
-		return err
-	})
-	if err := both.Wait(); err != nil {
-		return 0, err
-	}
-	if found := compare.Diff(inEtcd, inBucket); len(found) > 0 {
-		return 0, fmt.Errorf("the copy has %s from etcd, the first in %q (%s): check that etcdctl endpoint hashkv --cluster shows equal hashes",
-			text.Plural(len(found), "difference"), found[0].Subject(), found[0].Field)
-	}
-	return origin, nil
 }

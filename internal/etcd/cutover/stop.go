@@ -36,7 +36,7 @@ const (
 // awaitStop waits until all members are stopped at once. The fence is not enough, because a client
 // that stays on etcd could still read and renew, and would believe that it holds its lock.
 func (c *Cutover) awaitStop(ctx context.Context, attempt registry.Cutover, fenced observation, members []remote.Member) error {
-	if err := c.checkPending(ctx, attempt); err != nil {
+	if err := CheckPending(ctx, c.Store, attempt); err != nil {
 		return err
 	}
 	c.Progress.Step("the copy equals etcd. Now stop every member of etcd, and start Netsy. SIGKILL is safe, and saves up to 8 s")
@@ -55,7 +55,7 @@ func (c *Cutover) awaitStop(ctx context.Context, attempt registry.Cutover, fence
 		})
 	}
 	repeat(func() error {
-		if latest, err := c.read(ctx); err == nil { // an outage matters only to the hand-over
+		if latest, err := read(ctx, c.Store); err == nil { // an outage matters only to the hand-over
 			return outcome(attempt, latest)
 		}
 		return nil

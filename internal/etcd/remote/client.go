@@ -3,20 +3,17 @@ package remote
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/base/wait"
-	"github.com/netsy-io/netsy/pkg/record"
 )
 
 const (
@@ -58,7 +55,7 @@ func New(config Config) (_ *Client, err error) {
 // Close closes all connections.
 func (c *Client) Close() {
 	_ = c.Conn.Close() // it fails only if it is closed already
-	for _, e := range c.known() {
+	for _, e := range c.Endpoints() {
 		e.close()
 	}
 }
@@ -70,10 +67,11 @@ func (c *Client) ClusterID() uint64 { return c.clusterID.Load() }
 func (c *Client) Refuses(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return !slices.ContainsFunc(c.known(), func(e *Endpoint) bool { return !refuses(ctx, e.URL) })
+	return !slices.ContainsFunc(c.Endpoints(), func(e *Endpoint) bool { return !refuses(ctx, e.URL) })
 }
 
-func (c *Client) known() []*Endpoint {
+// Endpoints returns the connections to the single members.
+func (c *Client) Endpoints() []*Endpoint {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.endpoints)
@@ -84,7 +82,7 @@ func (c *Client) known() []*Endpoint {
 func (c *Client) Do(ctx context.Context, fn func(*Endpoint) error) error {
 	var giveUp time.Time
 	for attempt := 1; ; attempt++ {
-		endpoints := c.known()
+		endpoints := c.Endpoints()
 		err := fn(endpoints[0])
 		if !isOutage(err) {
 			return err
@@ -125,15 +123,5 @@ func (c *Client) Invoke(ctx context.Context, method string, req, resp any, optio
 
 // NewStream implements grpc.ClientConnInterface. A stream is not repeated: use Do for that.
 func (c *Client) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, options ...grpc.CallOption) (grpc.ClientStream, error) {
-	return c.known()[0].NewStream(ctx, desc, method, options...)
-}
-
-// Revision returns etcd's current revision. The member that answers has then applied every change
-// that was acknowledged before the call.
-func Revision(ctx context.Context, conn *grpc.ClientConn) (record.Revision, error) {
-	resp, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("/"), CountOnly: true})
-	if err != nil {
-		return 0, fmt.Errorf("reading etcd's revision: %w", err)
-	}
-	return record.Revision(resp.GetHeader().GetRevision()), nil
+	return c.Endpoints()[0].NewStream(ctx, desc, method, options...)
 }

@@ -10,6 +10,8 @@ import (
 	"math"
 	"net"
 	"net/url"
+	"os"
+	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -23,6 +25,22 @@ type Config struct {
 	Endpoints         []string
 	CACert, Cert, Key string // files
 	User, Password    string
+}
+
+// PasswordVariable supplies the password if --user has none, as it does for etcdctl.
+const PasswordVariable = "ETCDCTL_PASSWORD"
+
+// SetUser takes the value of etcdctl's --user, which may be empty.
+func (c *Config) SetUser(flag string) error {
+	var given bool
+	c.User, c.Password, given = strings.Cut(flag, ":")
+	if !given {
+		c.Password, given = os.LookupEnv(PasswordVariable)
+	}
+	if c.User != "" && !given {
+		return fmt.Errorf("--user wants NAME:PASSWORD, or the password in %s", PasswordVariable)
+	}
+	return nil
 }
 
 // Check reports a wrong URL, or an unusable certificate, without contacting a server.
@@ -96,7 +114,12 @@ func (c Config) credentials(u *url.URL) (credentials.TransportCredentials, error
 		if err != nil {
 			return nil, fmt.Errorf("--cert, --key: %w", err)
 		}
-		config.Certificates = []tls.Certificate{pair}
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			if renewed, err := identity.ReadPair(c.Cert, c.Key); err == nil { // a follower outlives its certificate
+				return &renewed, nil
+			}
+			return &pair, nil
+		}
 	}
 	return credentials.NewTLS(config), nil
 }

@@ -34,8 +34,9 @@ type Comparer struct {
 	states bool // the two states have been compared at revision q
 	over   bool // the streams are out of step above q, so records are no longer compared
 
-	faults []error
-	more   int
+	faults    []error
+	ownFaults []error
+	more      int
 }
 
 // CompareTarget is a snapshot to be compared.
@@ -85,6 +86,9 @@ func (c *Comparer) take(fn func(*record.Record)) error {
 	rec := c.ahead
 	if err := c.own.Add(rec); err != nil {
 		c.fault(err)
+		if len(c.ownFaults) < maxDifferences {
+			c.ownFaults = append(c.ownFaults, err)
+		}
 	}
 	if fn != nil {
 		fn(rec)
@@ -174,6 +178,9 @@ func (c *Comparer) Finish() (faults []error, complete bool, err error) {
 	}
 	return c.faults, complete, err
 }
+
+// OwnFaults returns, after Finish, the contradictions among the target's own records.
+func (c *Comparer) OwnFaults() []error { return c.ownFaults }
 
 // withoutChunks checks the target's records up to revision c.q. It is used when the history ends before c.q, at the
 // given revision.

@@ -33,6 +33,7 @@ type search struct {
 	listed    record.Revision // the chunks after this revision have been listed into s.contents
 	points    []point         // the snapshots whose headers are intact, ascending
 	freed     record.Revision // slots at or below this revision may have been freed
+	resumed   record.Revision // the newest snapshot that a follower took of etcd, after a gap
 	times     *storeTimes
 	misplaced []record.Pos // points whose headers have turned out to belong to other revisions
 	faults    []error
@@ -133,6 +134,9 @@ func newSearch(ctx context.Context, src Source) (*search, error) {
 		if !h.CreatedAt.IsZero() && h.CreatedAt.Before(made) { // in a copy, the store's time is when the object was copied
 			made = h.CreatedAt
 		}
+		if h.LeaderID == bucket.FollowerID {
+			s.resumed = f.Revision
+		}
 		s.points = append(s.points, point{pos: record.Pos{Epoch: h.Epoch, Revision: f.Revision}, purged: h.Purged, made: made})
 	}
 	return s, nil
@@ -141,7 +145,7 @@ func newSearch(ctx context.Context, src Source) (*search, error) {
 // chunksFrom returns the revision after which an intact bucket has every chunk. Earlier chunks may have been freed, or
 // never existed because the cluster was restored from its first snapshot.
 func (s *search) chunksFrom() record.Revision {
-	return objectlog.FreedUpTo(s.contents.Snapshots, -1)
+	return max(objectlog.FreedUpTo(s.contents.Snapshots, -1), s.resumed)
 }
 
 func (s *search) freedNow(ctx context.Context) (record.Revision, error) {
@@ -215,7 +219,7 @@ func (s *search) listAfter(ctx context.Context, rev record.Revision) (err error)
 		}
 		freed = min(freed, unbroken)
 	}
-	s.listed, s.times = rev, newStoreTimes(s.contents, freed)
+	s.listed, s.times = rev, newStoreTimes(s.contents, max(freed, s.resumed))
 	return nil
 }
 

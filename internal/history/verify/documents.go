@@ -20,7 +20,8 @@ import (
 type documents struct {
 	clusterID  string
 	cluster    *registry.Cluster // nil if missing or damaged
-	cutover    *registry.Cutover // nil unless one is pending or aborted
+	cutover    *registry.Cutover // nil unless it keeps a cluster from beginning
+	followed   registry.Followed
 	members    *registry.Members
 	nodes      []registry.Node
 	findings   []Finding
@@ -46,6 +47,7 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 			d.cluster = nil
 		}
 		d.cutover = registry.UnfinishedCutover(err)
+		d.followed = registry.CutoverOf(c, err).Followed
 		return d.note(registry.ClusterKey, err)
 	})
 	if err != nil {
@@ -152,6 +154,8 @@ func (d *documents) origin(c *bucket.Contents) record.Revision {
 	switch {
 	case d.cluster != nil:
 		return d.cluster.Origin
+	case !d.followed.IsZero():
+		return d.followed.Origin(objectlog.Newest(c.Snapshots).Revision)
 	case c.IsCopy():
 		return c.CopyOrigin()
 	case len(c.Chunks) == 0 && len(c.Snapshots) == 1:
@@ -188,6 +192,8 @@ func checkPresence(r *Report, d *documents, c *bucket.Contents) {
 	case d.cluster != nil || d.unreadable[registry.ClusterKey]:
 	case c.IsCopy():
 		r.add(Finding{Note, KindBootstrap, bucket.CopyKey, "marks this bucket as a copy: no cluster can run in it", "netsyctl restore begins a cluster from it"})
+	case !d.followed.IsZero() && d.members == nil:
+		r.add(Finding{Note, KindBootstrap, registry.ClusterKey, "marks this history as copied from an etcd: a cluster begins with it only after a cutover", ""})
 	case begun:
 		r.add(Finding{Error, KindDocument, registry.ClusterKey, "is missing, but there was a cluster", "restore it from an older version of the object; without it no elector can continue"})
 	case d.cutover != nil:
@@ -227,6 +233,9 @@ func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end reco
 	// The two newest snapshots are never deleted, so with fewer than two, the origin snapshot must still exist.
 	if n := len(b.Snapshots); n == 0 || n == 1 && b.Snapshots[0].Revision != c.Origin {
 		r.add(Finding{Error, KindSnapshot, objectlog.SnapshotKey(c.Origin), "is missing: the cluster began with it, and fewer than two newer ones exist", "something other than Netsy removed it: look for lifecycle rules on the bucket, and restore it"})
+	}
+	if !registry.CutoverOf(*c, nil).Followed.IsZero() { // it has chunks from before a gap
+		return
 	}
 	for _, ch := range b.Chunks {
 		if ch.Revision <= c.Origin {

@@ -56,7 +56,7 @@ func (c *Collector) readRestoreWindow(ctx context.Context, r *Reading) error {
 	if r.Leadership != nil {
 		origin = r.Leadership.Cluster.Origin
 	}
-	r.view.Reach, _ = restoreWindow(ctx, c.o.Store, origin)
+	r.view.Reach, _ = ReadRestoreWindow(ctx, c.o.Store, origin)
 	return nil
 }
 
@@ -73,8 +73,8 @@ func redactRestoreWindow(v *View) {
 	v.Reach = &r
 }
 
-// restoreWindow costs up to four listings and 2*log2(snapshots) + 2 small reads.
-func restoreWindow(ctx context.Context, st objectstore.Store, origin record.Revision) (*RestoreWindow, error) {
+// ReadRestoreWindow costs up to four listings and 2*log2(snapshots) + 2 small reads.
+func ReadRestoreWindow(ctx context.Context, st objectstore.Store, origin record.Revision) (*RestoreWindow, error) {
 	snapshots, err := bucket.DatedSnapshots(ctx, st)
 	if err != nil {
 		return nil, err

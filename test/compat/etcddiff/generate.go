@@ -76,6 +76,11 @@ var genSteps = rapid.Map(rapid.SliceOfN(rapid.SliceOfN(pickOf(
 	as(genCompact), as(genWatch), as(genWatch),
 ), 1, 10), 1, 8), func(parts [][]request) []request { return slices.Concat(parts...) })
 
+// Writes generates writes for other suites, each as a transaction. They use the leases with the ids 1 and 2.
+var Writes = pickOf(genTxn, rapid.Map(genMutation, func(op *pb.RequestOp) *pb.TxnRequest {
+	return &pb.TxnRequest{Success: []*pb.RequestOp{op}}
+}))
+
 func as[T request](g *rapid.Generator[T]) *rapid.Generator[request] {
 	return rapid.Map(g, func(r T) request { return r })
 }

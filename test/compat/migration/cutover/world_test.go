@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package cutover runs netsyctl import etcd --cutover between real processes of etcd and Netsy.
+// Package cutover runs netsyctl import etcd --cutover, and the follower, between real processes of etcd and Netsy.
 package cutover
 
 import (

@@ -1,0 +1,71 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/etcd/follow"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/internal/server"
+	"github.com/netsy-io/netsy/pkg/config"
+)
+
+func followFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "follow-etcd", EnvVars: []string{"NETSY_FOLLOW_ETCD"},
+			Usage: "the URLs of etcd's members, with commas: copy each of its revisions into the bucket"},
+		&cli.DurationFlag{Name: "follow-interval", EnvVars: []string{"NETSY_FOLLOW_INTERVAL"}, Value: follow.DefaultInterval,
+			Usage: "time between two uploads, from 100ms to 1m"},
+		&cli.StringFlag{Name: "cacert", EnvVars: []string{"ETCDCTL_CACERT"}, Usage: "etcd's CA (default: the system's)"},
+		&cli.StringFlag{Name: "cert", EnvVars: []string{"ETCDCTL_CERT"}, Usage: "a client certificate for etcd"},
+		&cli.StringFlag{Name: "key", EnvVars: []string{"ETCDCTL_KEY"}, Usage: "the key of --cert"},
+		&cli.StringFlag{Name: "user", EnvVars: []string{"ETCDCTL_USER"},
+			Usage: "for etcd's Auth, a user with the role root: NAME:PASSWORD, or NAME with " + remote.PasswordVariable},
+	}
+}
+
+func follows(c *cli.Context) bool { return c.String("follow-etcd") != "" }
+
+// following reads followFlags.
+func following(c *cli.Context, o server.Options) (server.Following, error) {
+	f := server.Following{
+		Etcd:     remote.Config{CACert: c.String("cacert"), Cert: c.String("cert"), Key: c.String("key")},
+		Interval: c.Duration("follow-interval"),
+		Dir:      c.String("dir"),
+	}
+	for endpoint := range strings.SplitSeq(c.String("follow-etcd"), ",") {
+		f.Etcd.Endpoints = append(f.Etcd.Endpoints, strings.TrimSpace(endpoint))
+	}
+	var err error
+	switch {
+	case c.Bool("once"), c.Bool("dry-run"):
+		err = errors.New("it keeps running, so it has no --once or --dry-run: --check tests the settings")
+	case c.Bool("backup-only"), o.Settings.Cluster.Backup.Bucket != "":
+		err = errors.New("it keeps no second bucket: run another follower for that")
+	case f.Interval < 100*time.Millisecond, f.Interval > time.Minute:
+		err = fmt.Errorf("--follow-interval must be between 100ms and 1m (got %v)", f.Interval)
+	default:
+		err = errors.Join(f.Etcd.Check(), f.Etcd.SetUser(c.String("user")))
+	}
+	if err != nil {
+		return f, &server.Misconfigured{Err: fmt.Errorf("--follow-etcd: %w", err)}
+	}
+	return f, nil
+}
+
+// checkStart implements --check.
+func checkStart(c *cli.Context, o server.Options, out io.Writer) error {
+	if !follows(c) {
+		return server.Check(c.Context, o, config.CompactorProgram, c.Bool("once") && !c.Bool("backup-only"), out)
+	}
+	f, err := following(c, o)
+	if err != nil {
+		return err
+	}
+	return server.CheckFollower(c.Context, o, f, out)
+}

@@ -1,0 +1,118 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/etcd/compare"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// everyKey selects all keys, as both bounds of a range.
+var everyKey = []byte{0}
+
+// sampleKeys is the number of keys in each of checkSame's two samples.
+const sampleKeys = 16
+
+// checkNotBehind returns etcd's revision, which must not be below the state's.
+func (s *state) checkNotBehind(ctx context.Context, etcd *grpc.ClientConn) (record.Revision, error) {
+	current, err := remote.Revision(ctx, etcd)
+	if err == nil && current < s.revision {
+		err = diverged("etcd is back at revision %d, after %d", current, s.revision)
+	}
+	return current, err
+}
+
+// checkSame is a cheap test for another history: by the number of keys, the first keys, and those
+// that were changed last. If etcd has compacted the state's revision, it reads the current one.
+func (s *state) checkSame(ctx context.Context, etcd *grpc.ClientConn) error {
+	if _, err := s.checkNotBehind(ctx, etcd); err != nil {
+		return err
+	}
+	err := s.checkSamples(ctx, pb.NewKVClient(etcd), s.revision)
+	if errors.Is(err, rpctypes.ErrGRPCCompacted) {
+		return s.checkSamples(ctx, pb.NewKVClient(etcd), 0)
+	}
+	return err
+}
+
+func (s *state) checkSamples(ctx context.Context, etcd pb.KVClient, at record.Revision) error {
+	samples := []*pb.RangeRequest{{Key: everyKey, RangeEnd: everyKey, Limit: sampleKeys, Revision: int64(at)}}
+	for key := range s.changed {
+		if len(samples) <= sampleKeys && !record.IsReserved([]byte(key)) {
+			samples = append(samples, &pb.RangeRequest{Key: []byte(key), Revision: int64(at)})
+		}
+	}
+	for i, req := range samples {
+		resp, err := etcd.Range(ctx, req)
+		if err != nil {
+			return fmt.Errorf("reading etcd's keys: %w", err)
+		}
+		if i == 0 && at > 0 && resp.Count != int64(len(s.keys)) {
+			return diverged("at revision %d, etcd has %s, and the bucket %d", at, text.Plural(resp.Count, "key"), len(s.keys))
+		}
+		for _, kv := range resp.Kvs {
+			if err := s.checkDescends(stateOf(kv), kv.Key, kv.Value); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// CheckCluster checks that an etcd has the followed one's id, and that following has not stopped.
+func CheckCluster(ctx context.Context, etcd *remote.Client, doc registry.Cutover) error {
+	if _, err := remote.Revision(ctx, etcd.Conn); err != nil {
+		return err
+	}
+	if err := checkID(etcd, doc); err != nil {
+		return err
+	}
+	if doc.Followed.Stopped != "" {
+		return stopped(doc)
+	}
+	return nil
+}
+
+func checkID(etcd *remote.Client, doc registry.Cutover) error {
+	if etcd.ClusterID() == doc.EtcdID {
+		return nil
+	}
+	return fmt.Errorf("%w: the bucket follows the etcd with cluster id %x, and this one has %x: name that etcd, or another bucket",
+		remote.ErrOtherCluster, doc.EtcdID, etcd.ClusterID())
+}
+
+// CheckHistory checks by samples that an etcd has the bucket's history. The cluster id doesn't prove
+// that, because etcd derives it from its flags.
+func CheckHistory(ctx context.Context, etcd *remote.Client, src replay.Source) error {
+	s, err := loadState(ctx, src)
+	if err != nil {
+		return err
+	}
+	return s.checkSame(ctx, etcd.Conn)
+}
+
+// Compare reads all keys of etcd and of the bucket at one revision, and returns their number.
+func Compare(ctx context.Context, etcd *remote.Client, src replay.Source, at record.Revision, progress func(keys, of int64)) (int, error) {
+	inEtcd, err := compare.ReadEtcd(ctx, etcd.Conn, at, progress) // first, before it is compacted
+	if err != nil {
+		return 0, err
+	}
+	inBucket, _, err := compare.ReadBucket(ctx, src, at)
+	if err != nil {
+		return 0, err
+	}
+	if found := compare.DiffKeys(inEtcd, inBucket); len(found) > 0 {
+		return 0, diverged("they have %s at revision %d", text.Plural(len(found), "difference"), at)
+	}
+	return inEtcd.Keys(), nil
+}

@@ -1,0 +1,136 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+var (
+	// ErrRefused means that the server or the bucket is not one to follow with these settings.
+	ErrRefused = errors.New("can't follow")
+	// ErrDone means that a cutover has ended the following.
+	ErrDone = errors.New("the bucket has taken over from etcd, so there is nothing to follow: remove the follower")
+
+	errStopped   = errors.New("following has stopped")
+	errNotWriter = errors.New("another follower or a cutover writes to the bucket")
+)
+
+func refuse(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrRefused, fmt.Sprintf(format, args...))
+}
+
+func stopped(doc registry.Cutover) error {
+	return fmt.Errorf("%w, because %s. The bucket keeps what it has: follow into a new prefix", errStopped, doc.Followed.Stopped)
+}
+
+// checkOpen returns why no follower may take the turn, or nil.
+func checkOpen(doc registry.Cutover) error {
+	switch {
+	case doc.State == registry.CutoverDone:
+		return ErrDone
+	case doc.Followed.IsZero():
+		return refuse("the bucket's %s is no longer the follower's: put it back, or name an empty prefix", registry.ClusterKey)
+	case doc.Followed.Stopped != "":
+		return stopped(doc)
+	case doc.State == registry.CutoverPending:
+		return errNotWriter
+	}
+	return nil
+}
+
+// checkWriter is the rule that precedes each of a follower's writes to the history.
+func checkWriter(doc registry.Cutover, id string) error {
+	if err := checkOpen(doc); err != nil {
+		return err
+	}
+	if doc.Followed.Writer != id {
+		return errNotWriter
+	}
+	return nil
+}
+
+// Admit checks that an etcd may be followed into a bucket, and writes nothing. For an empty bucket,
+// it returns the zero Cutover.
+func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, hasKey bool) (registry.Cutover, error) {
+	// The listing comes first, so that the objects of a follower that has just begun are explained.
+	state := bucket.Inspect(ctx, store)
+	keys, _ := state.Keys(3)
+	doc := registry.CutoverOf(state.Cluster())
+	hasNodes := state.InUse()
+	switch isNew := doc.Followed.IsZero(); {
+	case state.Err() != nil:
+		return doc, state.Err()
+	case isNew && len(keys) > 0:
+		return doc, refuse("%s is not empty (%s): name a bucket or prefix of its own", store, strings.Join(keys, ", "))
+	case isNew && hasNodes:
+		return doc, refuse("a node has started in %s: name a bucket or prefix of its own", store)
+	case isNew:
+		return registry.Cutover{}, checkServer(ctx, etcd)
+	case doc.State == registry.CutoverDone:
+		return doc, ErrDone
+	}
+	if err := CheckKey(doc, hasKey); err != nil {
+		return doc, refuse("%v", err)
+	}
+	if err := checkServer(ctx, etcd); err != nil {
+		return doc, err
+	}
+	return doc, checkID(etcd, doc)
+}
+
+// CheckKey keeps a followed history either encrypted or plain. Only nodes can switch.
+func CheckKey(doc registry.Cutover, hasKey bool) error {
+	switch {
+	case doc.Followed.Encrypted && !hasKey:
+		return errors.New("the bucket is encrypted: give its master key in --encryption-key")
+	case !doc.Followed.Encrypted && hasKey:
+		return errors.New("the bucket is not encrypted: leave out --encryption-key, or follow into a new prefix with it")
+	}
+	return nil
+}
+
+func checkServer(ctx context.Context, etcd *remote.Client) error {
+	resp, err := pb.NewMaintenanceClient(etcd.Conn).Status(ctx, &pb.StatusRequest{})
+	if err != nil {
+		return fmt.Errorf("asking for etcd's status: %w", err)
+	}
+	const next = "it takes etcd 3.5 or later; netsyctl import etcd --from copies other servers once"
+	var minor int
+	_, err = fmt.Sscanf(resp.Version, "3.%d", &minor)
+	switch {
+	case resp.RaftIndex == 0:
+		return refuse("the server has no Raft log, so it is kine or another substitute for etcd: %s", next)
+	case err != nil || minor < 5:
+		return refuse("the server has version %q: %s", resp.Version, next)
+	}
+	_, err = remote.Revision(ctx, etcd.Conn) // anybody may ask for the status
+	return err
+}
+
+// Claim is like Admit, and marks an empty bucket as followed, so that no cluster can begin in it.
+func Claim(ctx context.Context, etcd *remote.Client, store objectstore.Store, hasKey bool) error {
+	doc, err := Admit(ctx, etcd, store, hasKey)
+	if err != nil || doc.Follows() {
+		return err
+	}
+	return registry.SwapCutover(ctx, store, doc, registry.Cutover{
+		State:    registry.CutoverFollowing,
+		EtcdID:   etcd.ClusterID(),
+		Followed: registry.Followed{Since: time.Now().UTC(), Encrypted: hasKey},
+	})
+}
+
+// IsFinal reports whether trying again can't overcome an error.
+func IsFinal(err error) bool {
+	return errors.Is(err, ErrRefused) || errors.Is(err, ErrDone) || errors.Is(err, remote.ErrOtherCluster)
+}

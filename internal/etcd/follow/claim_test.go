@@ -1,0 +1,77 @@
+package follow
+
+import (
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func TestOnlyTheWriterWrites(t *testing.T) {
+	states := map[registry.CutoverState]bool{
+		registry.CutoverFollowing: true, registry.CutoverAborted: true, registry.CutoverPending: false, registry.CutoverDone: false,
+	}
+	for state, isOpen := range states {
+		for _, since := range []time.Time{{}, time.Now()} {
+			for _, writer := range []string{"", "me", "other"} {
+				for _, stopped := range []string{"", "why"} {
+					doc := registry.Cutover{State: state, Followed: registry.Followed{Since: since, Writer: writer, Stopped: stopped}}
+					want := isOpen && !since.IsZero() && writer == "me" && stopped == ""
+					if err := checkWriter(doc, "me"); (err == nil) != want {
+						t.Errorf("%+v: %v", doc, err)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestTurn(t *testing.T) {
+	now := time.Now()
+	long := now.Add(-time.Hour)
+	for name, c := range map[string]struct {
+		report Report
+		writer string
+		taken  time.Time
+		holds  bool
+	}{
+		"working":        {Report{At: now, Synced: now}, "a", long, true},
+		"copying":        {Report{At: now}, "a", long, true},
+		"a short fault":  {Report{At: now, Synced: now, Error: "x"}, "a", long, true},
+		"a long fault":   {Report{At: now, Synced: long, Error: "x"}, "a", long, false},
+		"inherited":      {Report{At: now, Synced: long, Error: "x"}, "a", now, true},
+		"dead":           {Report{At: long, Synced: long}, "a", long, false},
+		"exited":         {Report{At: now, Synced: now, Exited: true}, "a", now, false},
+		"new":            {Report{At: long}, "b", now, true},
+		"never reported": {Report{At: now, Synced: now}, "b", long, false},
+		"after an abort": {Report{At: now, Synced: now}, "", now, false},
+	} {
+		c.report.Writer = "a"
+		doc := registry.Cutover{Followed: registry.Followed{Writer: c.writer, Taken: c.taken}}
+		if got := c.report.holdsTurn(doc, DefaultInterval, now); got != c.holds {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}
+
+// No revision leaves the gaps, however many there are, and whether or not their snapshots arrive.
+func TestGaps(t *testing.T) {
+	var history registry.Followed
+	for end := record.Revision(0); end < 1000; end += 10 {
+		for _, before := range []record.Revision{end + 3, end + 5} { // the first snapshot is never stored
+			history.AddGap(registry.Gap{After: end, Before: before})
+			if openGap(history, end) == nil || openGap(history, before-1) == nil || openGap(history, before) != nil {
+				t.Fatalf("the gap after %d: %v", end, history.Gaps)
+			}
+		}
+		if was, is := history.Origin(end), history.Origin(end+7); was != max(end-5, 0) || is != end+5 {
+			t.Fatalf("the origin is %d and then %d: %v", was, is, history.Gaps)
+		}
+		for lost := record.Revision(4); lost < end+5; lost += 10 {
+			if !history.Separates(lost, lost) || history.Separates(end, end) || len(history.Gaps) > 16 {
+				t.Fatalf("revision %d: %v", lost, history.Gaps)
+			}
+		}
+	}
+}

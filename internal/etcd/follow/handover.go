@@ -1,0 +1,249 @@
+package follow
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/etcd/cutover"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/internal/history/restore"
+	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// handoverEpoch is the epoch of the one revision that a cutover adds to etcd's.
+const handoverEpoch = etcdsnap.Epoch + 1
+
+// Copier is the cutover.Copier for a followed bucket. It takes the follower's place.
+type Copier struct {
+	Etcd     *remote.Client
+	Store    objectstore.Store
+	Dir      string
+	Progress cutover.Progress
+
+	attempt registry.Cutover
+	log     *log
+	auth    authVersion       // of users
+	users   map[string][]byte // by the keys of their records; nil while the bucket's are current
+}
+
+type authVersion struct {
+	enabled  bool
+	revision uint64
+}
+
+// Prepare implements cutover.Copier.
+func (c *Copier) Prepare(ctx context.Context, attempt registry.Cutover) error {
+	c.attempt = attempt
+	c.Progress.Step("taking over from the follower, while etcd keeps working")
+	if err := c.catchUp(ctx); err != nil {
+		return err
+	}
+	c.auth = authVersion{c.log.users.Enabled(), c.log.users.Revision()}
+	if err := c.refreshUsers(ctx); err != nil {
+		return err
+	}
+	return c.catchUp(ctx)
+}
+
+func (c *Copier) mayWrite(ctx context.Context) error {
+	return cutover.CheckPending(ctx, c.Store, c.attempt)
+}
+
+// catchUp starts over if the follower's last chunk, or another run's, has won a slot.
+func (c *Copier) catchUp(ctx context.Context) (err error) {
+	for range retry.Attempts {
+		if c.log == nil {
+			if c.log, err = openLog(ctx, c.Store, objectlog.Options{}, c.mayWrite); err != nil {
+				return err
+			}
+		}
+		if openGap(c.attempt.Followed, c.log.revision) != nil {
+			return errors.New("the bucket needs a snapshot of etcd: let the follower catch up first")
+		}
+		err = c.log.withWatch(ctx, c.Etcd, func(w *watch) error { return w.sync(ctx) })
+		if !errors.As(err, new(*objectlog.SlotLostError)) && !errors.Is(err, objectlog.ErrSlotFreed) {
+			break
+		}
+		c.log = nil
+	}
+	if errors.As(err, new(*gapError)) {
+		return fmt.Errorf("%w: let the follower catch up first", err)
+	}
+	return err
+}
+
+// refreshUsers reads the users and roles if they have changed. Only a snapshot has the passwords.
+func (c *Copier) refreshUsers(ctx context.Context) error {
+	status, err := pb.NewAuthClient(c.Etcd.Conn).AuthStatus(ctx, &pb.AuthStatusRequest{})
+	if err != nil {
+		return fmt.Errorf("reading the state of etcd's Auth: %w", err)
+	}
+	current := authVersion{status.Enabled, status.AuthRevision}
+	if current == c.auth {
+		return nil
+	}
+	c.Progress.Step("users or roles have changed, so reading them from a snapshot of etcd")
+	file, err := c.Etcd.Snapshot(ctx, c.Dir, func(n, of int64) { c.Progress.At("bytes of etcd's snapshot", n, of) })
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	c.auth, c.users = current, map[string][]byte{}
+	withoutKeys := etcdsnap.Plan{Start: 1}
+	_, err = file.Convert(ctx, withoutKeys, etcdsnap.Options{Now: time.Now()}, func(r *record.Record) error {
+		if auth.Concerns(r.Key) {
+			c.users[string(r.Key)] = bytes.Clone(r.Value)
+		}
+		return nil
+	})
+	return err
+}
+
+// Copy implements cutover.Copier.
+func (c *Copier) Copy(ctx context.Context, fenced record.Revision) (h registry.Handover, err error) {
+	if err := c.catchUp(ctx); err != nil {
+		return h, err
+	}
+	if c.log.revision != fenced {
+		return h, fmt.Errorf("etcd has moved from revision %d to %d, so its fence was lifted for a while", fenced, c.log.revision)
+	}
+	if err := c.log.checkSame(ctx, c.Etcd.Conn); err != nil {
+		return h, err
+	}
+	if err := c.refreshUsers(ctx); err != nil {
+		return h, err
+	}
+	ttls, _, err := remote.Leases(ctx, c.Etcd.Conn)
+	if err != nil {
+		return h, err
+	}
+	if h.Compaction, err = c.compaction(ctx); err != nil {
+		return h, err
+	}
+	now := time.Now()
+	h.Epoch = restore.Past{}.With(record.Pos{Epoch: handoverEpoch}).EpochAbove(now)
+	h.Key, err = c.setAside(ctx, c.log.conclude(ttls, c.users, now))
+	return h, err
+}
+
+// compaction returns a revision that no snapshot's history begins above.
+func (c *Copier) compaction(ctx context.Context) (record.Revision, error) {
+	compacted, err := remote.Compacted(ctx, c.Etcd.Conn)
+	return max(compacted, c.attempt.Followed.Origin(c.log.revision)), err
+}
+
+// conclude returns the revision that gives the history what a watch doesn't show: all leases, and
+// the users, unless those are nil.
+func (s *state) conclude(ttls map[int64]int64, users map[string][]byte, now time.Time) []record.Record {
+	c := s.begin(handoverEpoch, now)
+	c.put([]byte(record.EpochStartKey), nil, 0)
+	wanted := map[string][]byte{}
+	maps.Copy(wanted, users)
+	for id, ttl := range ttls {
+		wanted[string(record.LeaseKey(id))] = leaseValue(ttl)
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.unused)) {
+		if _, lives := ttls[id]; !lives {
+			c.delete(record.LeaseKey(id))
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(s.internal)) {
+		if _, stays := users[key]; users != nil && !stays && auth.Concerns([]byte(key)) {
+			c.delete([]byte(key))
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(wanted)) {
+		if was, exists := s.internal[key]; !exists || was.valueHash != xxhash.Sum64(wanted[key]) {
+			c.put([]byte(key), wanted[key], 0)
+		}
+	}
+	return c.records
+}
+
+// setAside stores a chunk outside the log. After an abort, its revision would be etcd's again.
+func (c *Copier) setAside(ctx context.Context, records []record.Record) (key string, err error) {
+	var size int64
+	for i := range records {
+		size += limit.RecordSize(&records[i])
+	}
+	if size > limit.Revision {
+		return "", fmt.Errorf("etcd's users, and its leases without keys, exceed %s: cut over into an empty prefix", text.Size(limit.Revision))
+	}
+	dataKey, err := encryption.WriteKey(ctx, c.Store, retry.Attempts)
+	if err != nil {
+		return "", err
+	}
+	var id [16]byte
+	rand.Read(id[:]) // it never fails
+	header := datafile.Header{
+		Kind: datafile.Chunk, LeaderID: bucket.FollowerID, CreatedAt: time.Now().UTC(), Epoch: handoverEpoch, ChunkID: datafile.ChunkID(id[:]),
+	}
+	body, err := datafile.EncryptChunk(dataKey, header, records)
+	if err != nil {
+		return "", err
+	}
+	key = bucket.HandoverPrefix + strings.ToLower(rand.Text())
+	return key, create(ctx, c.Store, key, body)
+}
+
+// create writes an object that has only one possible content.
+func create(ctx context.Context, store objectstore.Store, key string, body []byte) (err error) {
+	for n := 1; ; n++ {
+		_, err = store.Put(ctx, key, body, objectstore.IfAbsent())
+		if err == nil || errors.Is(err, objectstore.ErrPreconditionFailed) {
+			return nil
+		}
+		if errors.Is(err, objectstore.ErrPermanent) || n == retry.Attempts || retry.Pause(ctx, n) != nil {
+			return err
+		}
+	}
+}
+
+// Finish moves the chunk that a finished cutover has set aside into the log, which lets the cluster
+// begin. It is idempotent, and does nothing in a bucket that was not followed.
+func Finish(ctx context.Context, store objectstore.Store) error {
+	return retry.Request(ctx, func() error {
+		doc, err := registry.ReadCutover(ctx, store)
+		if err != nil || doc.State != registry.CutoverDone || doc.Followed.IsZero() {
+			return err
+		}
+		aside, slot := doc.Followed.Handover.Key, objectlog.ChunkKey(doc.Origin)
+		body, _, err := objectstore.ReadAll(ctx, store, aside, datafile.MaxChunkSize)
+		if bucket.Gone(err) { // another run has finished; a term begins in the slot, so it is never freed
+			_, err = store.Stat(ctx, slot)
+			return err
+		}
+		if err == nil {
+			err = create(ctx, store, slot, body)
+		}
+		if err != nil {
+			return err
+		}
+		// Leftovers are harmless, and include the chunks of aborted attempts.
+		_ = objectstore.ListAll(ctx, store, bucket.HandoverPrefix, "", func(o objectstore.Info) error {
+			return store.Delete(ctx, o.Key, objectstore.Always())
+		})
+		return nil
+	})
+}

@@ -1,0 +1,166 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/etcd/follow"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
+)
+
+// Following holds the settings of --follow-etcd.
+type Following struct {
+	Etcd     remote.Config
+	Interval time.Duration // between two chunks
+	Dir      string
+}
+
+// RunFollower follows an etcd, and serves the health port, until ctx is done or a cutover has finished.
+func RunFollower(ctx context.Context, o Options, f Following) error {
+	o.followsEtcd = true
+	switch err := runFollower(ctx, o, f); {
+	case errors.Is(err, follow.ErrDone):
+		o.Logger.Info(follow.ErrDone.Error(), "event", logevent.EtcdFollowEnded)
+		return nil
+	case follow.IsFinal(err):
+		return &Misconfigured{err}
+	default:
+		return unlessStopped(ctx, o.Logger, err)
+	}
+}
+
+func runFollower(ctx context.Context, o Options, settings Following) error {
+	etcd, err := remote.New(settings.Etcd)
+	if err != nil {
+		return err
+	}
+	defer etcd.Close()
+	d, err := newStoreProcess(ctx, o)
+	if err != nil {
+		return err
+	}
+	metrics := follow.NewMetrics(d.metrics)
+	health, err := d.openHealth()
+	if err != nil {
+		return err
+	}
+	defer d.leave(ctx)
+	if err := d.admitFollower(ctx, etcd); err != nil {
+		return errors.Join(err, health.close())
+	}
+	d.readRecord = readWithoutNodes
+	f := follow.New(follow.Options{
+		Etcd:           etcd,
+		Store:          d.store,
+		Name:           d.compactorID(),
+		Dir:            settings.Dir,
+		Interval:       settings.Interval,
+		UpkeepInterval: cmp.Or(o.Interval, follow.DefaultUpkeepInterval),
+		Compact:        d.newCompactor(settings.Dir).OnceFollowed,
+		Hazards:        d.hazards.Check,
+		Logger:         d.log,
+		Metrics:        metrics,
+	})
+	poll := func() (bool, string) {
+		_, line := followerState(f.Report())
+		return true, line
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return f.Run(ctx) })
+	g.Go(func() error { return d.followKeys(ctx) })
+	g.Go(func() error { return d.notifyManager(ctx, poll) })
+	g.Go(func() error { return health.serve(ctx, d.followerHealth(f)) })
+	return g.Wait()
+}
+
+// admitFollower waits for etcd and the bucket, claims the latter, and opens its keyring.
+func (d *process) admitFollower(ctx context.Context, etcd *remote.Client) error {
+	master, err := d.masterKey()
+	if err != nil {
+		return err
+	}
+	if err := retry.Prove(ctx, d.store, d.log); err != nil {
+		return err
+	}
+	for backoff := (wait.Backoff{First: time.Second, Longest: 10 * time.Second}); ; {
+		switch err := follow.Claim(ctx, etcd, d.store, master != nil); {
+		case err == nil:
+			return d.openKeys(ctx, keyring.RoleCompactor)
+		case follow.IsFinal(err):
+			return err
+		case ctx.Err() == nil:
+			d.setStatus("waiting: " + objectstore.Message(err))
+			d.log.Warn("following can't begin; if this lasts, check the endpoints and the credentials", "event", logevent.EtcdFollowFailed, "error", err)
+		}
+		if err := backoff.Wait(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// readWithoutNodes returns the record of a bucket in which no node can have other settings.
+func readWithoutNodes(ctx context.Context, st objectstore.Store) (policy.Record, error) {
+	r, err := readDocument(ctx, st)
+	r.Complete = true
+	return r, err
+}
+
+// followerState returns a readiness code, and a line for people.
+func followerState(r follow.Report) (code, line string) {
+	switch {
+	case r.Error != "":
+		return "lagging", r.Error
+	case r.Lags(time.Now()):
+		return "lagging", "the bucket has not caught up with etcd"
+	case r.Writer == "":
+		return "ok", "standing by"
+	}
+	return "ok", fmt.Sprintf("the bucket is at revision %d", r.Revision)
+}
+
+// followerHealth serves the follower's health port. It is always live, and ready while the bucket keeps up.
+func (d *process) followerHealth(f *follow.Follower) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		writeHealth(w, true, map[string]any{"ok": true, "code": "ok", "reason": ""})
+	})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		r := f.Report()
+		code, line := followerState(r)
+		writeHealth(w, code == "ok", map[string]any{"ok": code == "ok", "code": code, "reason": line, "revision": r.Revision})
+	})
+	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
+	return mux
+}
+
+// CheckFollower is Check for a follower.
+func CheckFollower(ctx context.Context, o Options, f Following, out io.Writer) error {
+	etcd, err := remote.New(f.Etcd)
+	if err != nil {
+		return err
+	}
+	defer etcd.Close()
+	c := &checks{process: newBareProcess(o), out: out}
+	defer c.closeStores()
+	c.ports(keyring.RoleCompactor)
+	if c.store = c.bucket(ctx); c.store != nil {
+		_, err := follow.Admit(ctx, etcd, c.store, c.Cluster.Encryption.Key != "")
+		c.note("this etcd and this bucket", err)
+		c.keyring(ctx)
+	}
+	return c.result()
+}
