@@ -105,8 +105,8 @@ func whyNotFollowing(doc registry.Cutover, r follow.Report, now time.Time) (what
 	const start = "Start `netsy-compactor --follow-etcd`, or see its log. Revisions that etcd compacts meanwhile become a gap."
 	switch {
 	case doc.Followed.Stopped != "":
-		return "Following has stopped, because " + doc.Followed.Stopped + ". Probably etcd was restored.",
-			"Follow into a new prefix. This one keeps the old history until you delete it."
+		return "Following has stopped, because " + doc.Followed.Stopped + ". Either etcd was restored, or its members differ.",
+			"Check `etcdctl endpoint hashkv --cluster`, and follow into a new prefix. This one keeps the old history until you delete it."
 	case r.At.IsZero():
 		return "No follower has reported.", start
 	case r.Exited:

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -119,6 +120,17 @@ func (w *witness) check(end int64) {
 	w.ends(w.inBucket("bucket verify"), 0, "")
 }
 
+// inThePresent removes the revisions from a transaction's ranges. Only the member that answers
+// evaluates ranges, so one that fails makes etcd's own members diverge.
+func inThePresent(txn *pb.TxnRequest) *pb.TxnRequest {
+	for _, op := range slices.Concat(txn.Success, txn.Failure) {
+		if r := op.GetRequestRange(); r != nil {
+			r.Revision = 0
+		}
+	}
+	return txn
+}
+
 // writeAtRandom ignores errors: many requests are invalid, and the witness learns the outcomes.
 func (w *world) writeAtRandom(rng *rand.Rand) {
 	conn := w.etcd.ActiveConnection()
@@ -130,7 +142,7 @@ func (w *world) writeAtRandom(rng *rand.Rand) {
 		case 1, 2:
 			_, _ = pb.NewLeaseClient(conn).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: 2 * id})
 		default:
-			_, _ = pb.NewKVClient(conn).Txn(ctx, etcddiff.Writes.Example(rng.IntN(1<<30)))
+			_, _ = pb.NewKVClient(conn).Txn(ctx, inThePresent(etcddiff.Writes.Example(rng.IntN(1<<30))))
 		}
 		cancel()
 	}

@@ -199,7 +199,7 @@ func TestCommandsOnFollowedBucket(t *testing.T) {
 	for line, says := range map[string]string{
 		"history /app/a":                          "precious",
 		"get /app/a " + at:                        "precious",
-		fmt.Sprint("diff --from=", before+3):      "",
+		fmt.Sprint("diff --since=", before+3):      "",
 		"du":                                      "/app",
 		"pin add old " + at:                       "old",
 		"bucket verify":                           "follows a gap",
