@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/text"
-	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -179,7 +178,7 @@ func electorFact(s *pageData) fact {
 		return f
 	}
 	f.Value, f.Detail = findings.ElectorName(e), fmt.Sprintf("elector term %d", s.View.ElectorTerm)
-	if leaderlock.NodeOf(e.LeaderID) != "" {
+	if e.BuiltIn() {
 		f.Detail += ", within the node"
 	}
 	if r := s.View.Roles; r != nil {
