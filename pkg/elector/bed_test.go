@@ -82,7 +82,8 @@ type modelNode struct {
 	stuck            bool               // neither answers nor sends heartbeats, like a crashed host
 	removed          []registry.NodeRef // voters that it was asked to remove, as Primary
 	steppedDown      *peerpb.Resignation
-	slowAsPrimary    bool // its disk is slow while it is Primary
+	slowAsPrimary    bool           // its disk is slow while it is Primary
+	probes           *peerpb.Vitals // if set, its readings in every role
 }
 
 // add registers a new node, healthy and up.

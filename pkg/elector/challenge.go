@@ -9,7 +9,6 @@ import (
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -35,23 +34,12 @@ func (e *Elector) connectivity() *leaderlock.Connectivity {
 	if l == nil {
 		return nil
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	r := reachOf(&l.cluster, l.heard())
-	if l.members.Seq == 0 || len(r.Nodes) > maxReached {
+	v := l.view()
+	r := reachOf(&v.cluster, v.heard)
+	if v.members.Seq == 0 || len(r.Nodes) > maxReached {
 		return nil
 	}
 	return &r
-}
-
-// heard returns the last heartbeats of the nodes that are sending them. mu is held.
-func (l *leader) heard() (states []*peerpb.NodeState) {
-	for _, n := range l.nodes {
-		if n.state != nil {
-			states = append(states, n.state)
-		}
-	}
-	return states
 }
 
 // advantage is an unbroken run of comparisons that a waiting elector has won against one leader.
@@ -112,7 +100,7 @@ func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own lea
 // doubtsLeader reports whether another elector leads, and that leader either doesn't answer this elector or can't reach
 // a node that this elector can reach. It makes no request to the bucket.
 func (e *Elector) doubtsLeader(ctx context.Context) bool {
-	if e.lock.Leads() || e.lock.Holder().LeaderID == "" || e.Blocked() != nil || shouldStandAside(e.ownState(ctx).GetVitals()) {
+	if e.lock.Leads() || e.lock.Holder().LeaderID == "" || e.Blocked() != nil || e.standing(ctx).standsAside() {
 		return false
 	}
 	answer := e.asker.last.Load()

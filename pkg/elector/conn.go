@@ -7,10 +7,8 @@ import (
 	"math"
 	"regexp"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
@@ -30,30 +28,22 @@ type conn struct {
 	id     string // node id
 	cancel context.CancelFunc
 	ended  chan struct{} // closed when both goroutines have exited
-	notify chan struct{} // signals that the cluster state may have changed; capacity 1
+	notify signal        // signals that the cluster state may have changed
 	tried  chan struct{} // closed when the node was dialled for the first time
 	try    sync.Once
 
-	expired atomic.Bool // the last session failed because a certificate has expired
-
 	// Guarded by leader.mu.
-	reg         registry.Node
-	client      peerpb.PeerClient    // nil while disconnected
-	state       *peerpb.NodeState    // from the last heartbeat; nil while the stream is down
-	lastState   *peerpb.NodeState    // the state from the last heartbeat, kept even after the stream ends
-	missing     bool                 // a session has failed, and no heartbeat has come since
-	unreachable bool                 // the node has fallen silent, or a new connection to it has failed too
-	refused     record.Epoch         // the epoch in which the node, as Primary, last refused a connection
-	lastContact time.Time            // when the last heartbeat arrived, or when the registration was first seen
-	reconnected time.Time            // when a heartbeat last ended a silence; see endsSilence
-	leaves      bool                 // the last heartbeat under this registration announced a graceful shutdown
-	pushed      *peerpb.ClusterState // the last state delivered on this connection
+	contact
+	client  peerpb.PeerClient    // nil while disconnected
+	refused record.Epoch         // the epoch in which the node, as Primary, last refused a connection
+	pushed  *peerpb.ClusterState // the last state delivered on this connection
 }
 
 // connect starts a connection that lives until ctx ends or close is called.
 func (l *leader) connect(ctx context.Context, n registry.Node) *conn {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &conn{leader: l, id: n.NodeID, cancel: cancel, reg: n, lastContact: time.Now(), ended: make(chan struct{}), notify: make(chan struct{}, 1), tried: make(chan struct{})}
+	c := &conn{leader: l, id: n.NodeID, cancel: cancel, ended: make(chan struct{}), notify: make(signal, 1), tried: make(chan struct{})}
+	c.contact = contact{reg: n, lastContact: time.Now()}
 	pushed := make(chan struct{})
 	l.wg.Go(func() {
 		defer close(pushed)
@@ -72,13 +62,6 @@ func (c *conn) close() {
 	<-c.ended
 }
 
-func (c *conn) nudge() {
-	select {
-	case c.notify <- struct{}{}:
-	default:
-	}
-}
-
 // listen keeps one heartbeat stream open, and opens it again when it breaks.
 func (c *conn) listen(ctx context.Context) {
 	var last string
@@ -91,11 +74,10 @@ func (c *conn) listen(ctx context.Context) {
 			continue
 		}
 		err := c.session(ctx)
-		retryNow := c.lost(errors.Is(err, errSilent))
+		retryNow := c.lost(err)
 		if ctx.Err() != nil {
 			return
 		}
-		c.expired.Store(peer.CauseOf(err).IsExpiry())
 		if s := failureKind(err); s != last { // a lasting failure is logged once
 			last = s
 			c.leader.e.opt.Logger.Info("node is unreachable", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
@@ -113,27 +95,24 @@ var localPort = regexp.MustCompile(`:\d+->`) // matches the format of net.OpErro
 
 // lost marks the node as missing after a session has ended. It reports whether to connect again at
 // once: only a second attempt tells a dead Primary from a reset connection.
-func (c *conn) lost(silent bool) (retryNow bool) {
-	l := c.leader
+func (c *conn) lost(err error) (retryNow bool) {
+	l, silent := c.leader, errors.Is(err, errSilent)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	heard, primary := c.state != nil, c.id == l.cluster.Primary.NodeID
 	// A node that another elector takes over again and again must not make this loop spin.
 	retryNow = heard && primary && !silent && time.Since(c.reconnected) > l.e.opt.RetryEvery
-	if heard || primary && !c.unreachable {
-		l.nudge()
+	if heard && c.leaves {
+		l.requestPoll()
+	} else if heard || primary && !c.unreachable {
+		l.wake.send()
 	}
 	if c.unreachable = silent || !heard; c.unreachable && primary && !silent {
 		c.refused = l.cluster.Epoch
 	}
 	c.client, c.state, c.pushed, c.missing = nil, nil, nil, true
-	l.pollNow = l.pollNow || heard && c.leaves
+	c.expired = peer.CauseOf(err).IsExpiry()
 	return retryNow
-}
-
-// endsSilence reports whether s comes from a missing node that has not restarted meanwhile. The caller holds mu.
-func (c *conn) endsSilence(s *peerpb.NodeState) bool {
-	return c.missing && c.lastState != nil && c.lastState.StartTimeUnixNano == s.StartTimeUnixNano
 }
 
 // session dials the node and answers its heartbeats, until the stream breaks or too many are missed.
@@ -142,7 +121,9 @@ func (c *conn) session(ctx context.Context) error {
 	defer cancel(nil)
 	defer c.try.Do(func() { close(c.tried) })
 	ctx, connecting := progress.Track(ctx)
-	reg := c.registration()
+	c.leader.mu.Lock()
+	reg := c.reg
+	c.leader.mu.Unlock()
 	addr := reg.PeerAddress()
 	client, closer, err := c.leader.e.opt.Dialer.Dial(ctx, reg.Ref(), addr)
 	if err != nil {
@@ -152,7 +133,7 @@ func (c *conn) session(ctx context.Context) error {
 	c.leader.mu.Lock()
 	c.client = client
 	if c.id == c.leader.cluster.Primary.NodeID {
-		c.leader.nudge() // an election that is waiting for this node's lease to expire can now query the node
+		c.leader.wake.send() // an election that is waiting for this node's lease to expire can now query the node
 	}
 	c.leader.mu.Unlock()
 	c.try.Do(func() { close(c.tried) })
@@ -178,7 +159,12 @@ func (c *conn) session(ctx context.Context) error {
 		}
 		connected()
 		silence.Reset(c.leader.e.opt.missedAfter() + 2*peer.RoundTrip(closer))
-		if err := c.answer(stream, hb); err != nil {
+		reply, err := c.recordHeartbeat(hb.GetState())
+		if err == nil {
+			reply.Seq = hb.Seq
+			err = stream.Send(reply)
+		}
+		if err != nil {
 			return fmt.Errorf("elector: answering %s: %w", addr, err)
 		}
 	}
@@ -186,9 +172,8 @@ func (c *conn) session(ctx context.Context) error {
 
 var errSilent = errors.New("too many heartbeats missed")
 
-// register updates the node's registration. A new start or incarnation counts as contact with the node. The caller
-// holds mu.
-func (c *conn) register(n registry.Node) (changed bool) {
+// registerLocked updates the node's registration. A new start or incarnation counts as contact with the node.
+func (c *conn) registerLocked(n registry.Node) (changed bool) {
 	if n.Ref() == c.reg.Ref() && n.StartCount == c.reg.StartCount {
 		c.reg = n
 		return false
@@ -197,33 +182,14 @@ func (c *conn) register(n registry.Node) (changed bool) {
 	return true
 }
 
-func (c *conn) registration() registry.Node {
-	c.leader.mu.Lock()
-	defer c.leader.mu.Unlock()
-	return c.reg
-}
-
-// answer records a heartbeat, and replies with the fitness verdict and, if allowed, a read lease.
-func (c *conn) answer(stream grpc.BidiStreamingClient[peerpb.HeartbeatReply, peerpb.Heartbeat], hb *peerpb.Heartbeat) error {
-	reply, first, err := c.recordHeartbeat(hb.GetState())
-	if err != nil {
-		return err
-	}
-	if first {
-		c.nudge() // the node may have restarted, so push the state again
-	}
-	reply.Seq = hb.Seq
-	return stream.Send(reply)
-}
-
-// recordHeartbeat stores a node's state and decides on its lease. It holds mu throughout, so that no lease is granted
-// once an election has begun.
-func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatReply, first bool, err error) {
+// recordHeartbeat stores a node's state, and returns the fitness verdict and, if allowed, a read lease.
+// It holds mu throughout, so that no lease is granted once an election has begun.
+func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatReply, err error) {
 	l := c.leader
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s == nil || s.NodeId != c.id || s.Incarnation == "" {
-		return nil, false, fmt.Errorf("the heartbeat is from node %q, not from %q: check advertise addresses", s.GetNodeId(), c.id)
+		return nil, fmt.Errorf("the heartbeat is from node %q, not from %q: check advertise addresses", s.GetNodeId(), c.id)
 	}
 	old, now := c.state, time.Now()
 	if c.endsSilence(s) {
@@ -235,23 +201,22 @@ func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatRepl
 	c.state, c.lastState, c.lastContact, c.leaves, c.missing = s, s, now, s.Leaving, false
 	if old == nil || old.Health != s.Health || old.PrimaryState != s.PrimaryState || old.Incarnation != s.Incarnation ||
 		old.GetFollowingEpoch() != s.GetFollowingEpoch() {
-		l.nudge()
+		l.wake.send()
 	}
 	if seq := s.GetHistory().GetSeq(); c.id == l.cluster.Primary.NodeID && seq > l.cluster.Seq && seq != old.GetHistory().GetSeq() {
-		l.pollNow = true // read the Primary's change to cluster.json and push it, so that the replicas remember it too
-		l.nudge()
+		l.requestPoll() // read the Primary's change to cluster.json and push it, so that the replicas remember it too
 	}
-	conds := l.assess()
-	reply = &peerpb.HeartbeatReply{Verdict: fitness.Verdict(conds)}
-	if l.testsSuccessors() {
+	v := l.viewLocked()
+	reply = &peerpb.HeartbeatReply{Verdict: fitness.Verdict(v.conds)}
+	if v.testsSuccessors() {
 		reply.Verdict.Probe = append(reply.Verdict.Probe, string(fitness.Bucket))
 	}
-	if conds[l.cluster.Primary.NodeID].Flawless() {
+	if v.conds[l.cluster.Primary.NodeID].Flawless() {
 		l.replacements.sawFitPrimary(now)
 	}
-	switch primary := l.outranked(conds); {
+	switch primary := v.replacement(); {
 	case primary.Grade.Unfit():
-		l.nudge()
+		l.wake.send()
 	case primary.Resource == fitness.Disk:
 		// Grant no lease while the Primary's disk is suspect. All writes are waiting for that disk anyway, and an
 		// election then need not wait for the lease to expire.
@@ -260,7 +225,10 @@ func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatRepl
 		l.e.opt.Metrics.leases.Inc()
 		reply.Lease = &peerpb.ReadLease{Epoch: int64(l.cluster.Epoch), DurationNanos: int64(l.e.opt.LeaseDuration)}
 	}
-	return reply, old == nil, nil
+	if old == nil {
+		c.notify.send() // the node may have restarted, so push the state again
+	}
+	return reply, nil
 }
 
 // push sends the cluster state to the node after each change and each reconnection, retrying until it succeeds.
@@ -282,7 +250,7 @@ func (c *conn) push(ctx context.Context) {
 			if wait.For(ctx, c.leader.e.opt.RetryEvery) != nil {
 				return
 			}
-			c.nudge()
+			c.notify.send()
 		}
 	}
 }
@@ -314,15 +282,15 @@ func (c *conn) tell(ctx context.Context, s *peerpb.ClusterState) error {
 var errNoConnection = errors.New("elector: no connection to the node")
 
 // askState requests the node's current state, because the last heartbeat may be stale.
-func (c *conn) askState(ctx context.Context) (*peerpb.NodeState, error) {
-	return c.ask(ctx, func(ctx context.Context, p peerpb.PeerClient) (*peerpb.NodeState, error) {
+func (c *conn) askState(ctx context.Context, timeout time.Duration) (*peerpb.NodeState, error) {
+	return c.ask(ctx, min(timeout, c.leader.e.opt.RequestTimeout), func(ctx context.Context, p peerpb.PeerClient) (*peerpb.NodeState, error) {
 		return p.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
 	})
 }
 
 // askPromise asks the node to promise epoch. The returned state comes from the same transaction as the promise.
 func (c *conn) askPromise(ctx context.Context, epoch record.Epoch, adoptFrom string) (*peerpb.NodeState, error) {
-	s, err := c.ask(ctx, func(ctx context.Context, p peerpb.PeerClient) (*peerpb.NodeState, error) {
+	s, err := c.ask(ctx, c.leader.e.opt.RequestTimeout, func(ctx context.Context, p peerpb.PeerClient) (*peerpb.NodeState, error) {
 		r, err := p.PrepareEpoch(ctx, &peerpb.PrepareEpochRequest{Epoch: int64(epoch), AdoptFrom: adoptFrom})
 		return r.GetState(), err
 	})
@@ -332,8 +300,8 @@ func (c *conn) askPromise(ctx context.Context, epoch record.Epoch, adoptFrom str
 	return s, err
 }
 
-func (c *conn) ask(ctx context.Context, call func(context.Context, peerpb.PeerClient) (*peerpb.NodeState, error)) (*peerpb.NodeState, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.leader.e.opt.RequestTimeout)
+func (c *conn) ask(ctx context.Context, timeout time.Duration, call func(context.Context, peerpb.PeerClient) (*peerpb.NodeState, error)) (*peerpb.NodeState, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	select { // wait for the first dial, so that a newly discovered node isn't skipped
 	case <-c.tried:

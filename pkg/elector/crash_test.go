@@ -196,12 +196,12 @@ func TestPausedElectorWakes(t *testing.T) {
 		b.mu.Lock()
 		s := old.stateLocked()
 		b.mu.Unlock()
-		if reply, _, err := conn.recordHeartbeat(s); reply.GetLease() != nil || err != nil {
+		if reply, err := conn.recordHeartbeat(s); reply.GetLease() != nil || err != nil {
 			t.Errorf("a paused elector granted %v (%v)", reply, err)
 		}
 		swapped := make(chan error, 1)
 		go func() {
-			_, err := stale.e.reg.SwapCluster(t.Context(), stale.clusterNow(), func(c *registry.Cluster) error {
+			_, err := stale.e.reg.SwapCluster(t.Context(), stale.view().cluster, func(c *registry.Cluster) error {
 				c.Epoch++
 				c.Primary = registry.NodeRef{}
 				return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -110,24 +111,20 @@ const removalTimeout = 30 * time.Second
 // deregister applies Deregistration after a poll. Its argument is cluster.json as of the previous poll. Requests to the
 // Primary run in the background, one at a time, and the next poll sees their results.
 func (l *leader) deregister(ctx context.Context, before *registry.Cluster) error {
-	l.mu.Lock()
-	p := l.nodes[l.cluster.Primary.NodeID]
-	if p == nil || !activePrimary(p.state, &l.cluster) {
-		l.mu.Unlock()
+	v := l.view()
+	if !activePrimary(v.primary().state, &v.cluster) {
 		return nil
 	}
-	c, nodeStatuses := l.cluster, l.nodeStatuses()
-	l.mu.Unlock()
-	voters, nodes := Deregistration(before, &c, nodeStatuses, time.Now(), l.e.opt.DeregistrationTimeout)
+	voters, nodes := Deregistration(before, &v.cluster, v.nodeStatuses(), v.now, l.e.opt.DeregistrationTimeout)
 	if len(voters) > 0 {
-		l.askRemoval(ctx, p, voters[0])
+		l.askRemoval(ctx, l.nodes[v.cluster.Primary.NodeID], voters[0])
 	}
 	for _, n := range nodes {
 		if err := l.deregisterNode(ctx, n); err != nil {
 			return err
 		}
 	}
-	for _, n := range Forgettable(l.list.Gone(), &c, time.Now()) {
+	for _, n := range Forgettable(l.list.Gone(), &v.cluster, time.Now()) {
 		if err := l.e.reg.DeleteNode(ctx, n); err != nil && !errors.Is(err, registry.ErrConflict) {
 			return fmt.Errorf("elector: forgetting %s: %w", n.Ref(), err)
 		}
@@ -135,18 +132,13 @@ func (l *leader) deregister(ctx context.Context, before *registry.Cluster) error
 	return nil
 }
 
-// activePrimary reports whether s is the Primary that c names, and is active.
-func activePrimary(s *peerpb.NodeState, c *registry.Cluster) bool {
-	return isPrimary(s, c) && s.PrimaryState == peerpb.PrimaryState_PRIMARY_STATE_ACTIVE
-}
-
-// nodeStatuses lists the registered nodes. mu is held.
-func (l *leader) nodeStatuses() []NodeStatus {
+// nodeStatuses lists the registered nodes.
+func (v *view) nodeStatuses() []NodeStatus {
 	var out []NodeStatus
-	for _, n := range l.nodes {
-		s := NodeStatus{Node: n.reg, LastContact: n.silentSince(), Leaving: n.leaves}
+	for _, n := range v.nodes {
+		s := NodeStatus{Node: n.reg, LastContact: v.silentSince(n), Leaving: n.leaves}
 		if n.state != nil {
-			s.Answers = refOf(n.state)
+			s.Answers = peer.RefOf(n.state)
 		}
 		out = append(out, s)
 	}
@@ -168,10 +160,7 @@ func (l *leader) deregisterNode(ctx context.Context, n registry.Node) error {
 	}
 	l.e.opt.Metrics.deregistrations.Inc()
 	l.e.opt.Logger.Info("node deregistered", "event", logevent.NodeDeregistered, "node", n.Ref())
-	l.mu.Lock()
-	l.pollNow = true // poll now, to close the node's connection promptly
-	l.mu.Unlock()
-	l.nudge()
+	l.requestPoll() // to close the node's connection promptly
 	return nil
 }
 
@@ -189,12 +178,13 @@ func (l *leader) askRemoval(ctx context.Context, p *conn, voter registry.NodeRef
 		ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 		defer cancel()
 		_, err := client.RemoveVoter(ctx, &peerpb.RemoveVoterRequest{Node: &peerpb.NodeRef{NodeId: voter.NodeID, Incarnation: voter.Incarnation}})
+		l.mu.Lock()
+		l.asking = false
+		l.mu.Unlock()
 		if err != nil {
 			l.e.opt.Logger.Warn("voter not removed, asking again at the next poll", "event", logevent.VoterRemovalFailed, "voter", voter, "primary", primary, "error", err)
+			return
 		}
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.asking, l.pollNow = false, l.pollNow || err == nil // poll after a success, because cluster.json has changed
-		l.nudge()
+		l.requestPoll() // cluster.json has changed
 	})
 }

@@ -1,11 +1,11 @@
 package elector
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -46,15 +47,20 @@ const (
 // attempt runs the four steps of an election, which DESIGN.md describes.
 func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	defer l.openLeases() // also resumes leases that an earlier attempt had to leave suspended
-	if err := l.resolveUnknownWrite(ctx); err != nil {
-		return failed, err
+	// After a rewrite of the current version, an earlier write can no longer take effect.
+	if l.writeUnknown {
+		if err := l.update(ctx, func(*registry.Cluster) {}); err != nil {
+			return failed, err
+		}
 	}
-	l.closeLeases()
+	l.mu.Lock()
+	l.leases.closed = true
+	l.mu.Unlock()
 	step := l.askPrior(ctx)
-	for end := time.Now().Add(l.e.opt.RetryEvery); step == Wait; step = l.askPrior(ctx) {
+	for end := time.Now().Add(l.e.opt.RetryEvery); step == hold; step = l.askPrior(ctx) {
 		// Wait here for a while, instead of reading the bucket again: the leases may expire, the
 		// Primary may return, or the voters may report that they have lost it.
-		left := l.leasesLeft()
+		left := l.view().leases.left(time.Now())
 		if left == 0 || left > l.e.opt.RetryEvery {
 			left = time.Until(end)
 		}
@@ -66,118 +72,46 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 		}
 	}
 	switch step {
-	case Wait:
+	case hold:
 		return waiting, nil
-	case Tell:
-		return deferred, l.tellPrior(ctx)
-	case Defer:
+	case tell:
+		if err := l.nodes[l.cluster.Primary.NodeID].tell(ctx, l.state); err != nil {
+			return failed, transientError{err}
+		}
+		l.noteAnnounced(l.cluster.Seq)
+		return deferred, nil
+	case keep:
 		return deferred, nil
 	}
-	b := l.newBallot()
-	var reports nodeReports
-	answers, err := l.survey(ctx, b, &reports)
-	c := l.clusterNow()
-	if blocker := reports.blocker(&c); blocker != nil {
-		return failed, blocker
+	v := l.view()
+	s, b := l.survey(ctx, v)
+	switch surveyRules.decide(s) {
+	case refuse:
+		return failed, transientError{s.objection()}
+	case fallShort:
+		return failed, l.acceptLoss(ctx, notEnough("to begin an election", b.rule, s.answers, s.silent))
+	case skip:
+		return failed, l.skipTo(ctx, s.promised())
+	case hold:
+		if l.primaryReconnects(ctx) {
+			return deferred, nil
+		}
 	}
-	if err != nil {
-		return failed, l.acceptLoss(ctx, err)
-	}
-	if promised := reports.promised(); promised > max(c.Epoch, l.asked) {
-		return failed, l.skipTo(ctx, promised)
-	}
-	if l.wasCutOff(b, answers) && l.primaryReconnects(ctx) {
-		return deferred, nil
-	}
-	if c.Epoch == 0 { // the last chance to report a late bootstrap.netsy before the history begins
-		if err := l.e.reportLate(ctx, &c); err != nil {
+	if v.firstTerm() { // the last chance to report a late bootstrap.netsy before the history begins
+		if err := l.e.reportLate(ctx, &v.cluster); err != nil {
 			return failed, err
 		}
 	}
-	if b.replaces.Grade.Unfit() {
-		l.replacing(b.replaces)
+	if flaw := v.replacement(); flaw.Grade.Unfit() {
+		l.replacing(flaw)
 	}
-	candidates, err := l.collect(ctx, l.connsOf(answers), b)
+	best, err := l.collect(ctx, s.answers, b)
 	if err != nil {
 		return failed, err
 	}
-	best, _ := Choose(candidates, b.hint) // there is a candidate, because the promises were enough
 	// Clear the blockers first, so that no cluster state names both a blocker and the new Primary.
 	l.publishBlockers(nil)
 	return elected, l.appoint(ctx, best, b.hint)
-}
-
-// ballot holds the criteria by which one attempt evaluates the nodes' answers.
-type ballot struct {
-	rule     registry.Durability // the rule in the version of cluster.json that step 4 replaces
-	hint     TransferHint
-	conds    conditions
-	lost     *conn             // the previous Primary, if it is not worth waiting for
-	expected fitness.Rank      // the best rank that could be elected, according to the heartbeats
-	replaces fitness.Condition // the previous Primary's condition, if a fitter node is to take over
-}
-
-// newBallot returns the ballot of the next election, according to the nodes' last heartbeats.
-func (l *leader) newBallot() *ballot {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var reports []*peerpb.NodeState
-	for _, n := range l.nodes {
-		reports = append(reports, n.lastState)
-	}
-	b := &ballot{rule: l.cluster.Durability, hint: HintFor(reports, l.cluster.Epoch+1), conds: l.assess()}
-	b.expected = b.rankOf(b.prospects(l.heard()))
-	b.replaces = l.outranked(b.conds)
-	if c := l.nodes[l.cluster.Primary.NodeID]; l.lost(c) {
-		b.lost = c
-	}
-	if b.hint.Epoch > 0 { // an operator's choice of successor takes precedence over a suspected fault
-		maps.DeleteFunc(b.conds, func(_ string, c fitness.Condition) bool { return !c.Grade.Unfit() })
-	}
-	return b
-}
-
-func (b *ballot) contenders(answers []*peerpb.NodeState) []*peerpb.NodeState {
-	return contenders(b.rule, answers, b.conds)
-}
-
-func (b *ballot) prospects(answers []*peerpb.NodeState) []*peerpb.NodeState {
-	return prospects(b.rule, answers, b.conds)
-}
-
-// rankOf returns the rank of equally fit nodes, or the worst rank if there are none.
-func (b *ballot) rankOf(nodes []*peerpb.NodeState) fitness.Rank {
-	if len(nodes) == 0 {
-		return fitness.Rank{Grade: fitness.NoBucket, Strands: math.MaxInt}
-	}
-	return b.conds[nodes[0].NodeId].Rank()
-}
-
-// decided reports whether the answers allow an election, and no missing answer is worth a long wait.
-func (b *ballot) decided(answers []*peerpb.NodeState) bool {
-	best := b.prospects(answers)
-	return len(best) > 0 && b.hint.met(electable(answers)) && !b.expected.Better(b.rankOf(best))
-}
-
-// resolveUnknownWrite resolves an earlier write to cluster.json whose outcome is unknown, by rewriting the current
-// version. Once that succeeds, the earlier write can no longer take effect.
-func (l *leader) resolveUnknownWrite(ctx context.Context) error {
-	if !l.writeUnknown {
-		return nil
-	}
-	c, err := l.swap(ctx, func(*registry.Cluster) {})
-	if err != nil {
-		return err
-	}
-	l.setCluster(c)
-	return nil
-}
-
-// closeLeases stops the granting of read leases at the start of an election.
-func (l *leader) closeLeases() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.leases.closed = true
 }
 
 // openLeases resumes the granting of read leases after an attempt. Leases stay suspended while a write to cluster.json
@@ -185,57 +119,21 @@ func (l *leader) closeLeases() {
 func (l *leader) openLeases() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.leases.closed = l.writeUnknown || l.promisedNext()
-}
-
-// promisedNext reports whether a node has promised the next epoch in an attempt that did not finish. That node can no
-// longer follow the Primary, so an election is due even if the Primary is working. The caller holds mu.
-func (l *leader) promisedNext() bool {
-	for _, n := range l.nodes {
-		if n.state != nil && record.Epoch(n.state.PromisedEpoch) == l.cluster.Epoch+1 {
-			return true
-		}
-	}
-	return false
+	l.leases.closed = l.writeUnknown || l.viewLocked().promisedNext()
 }
 
 // askPrior is step 1 of an election. It asks the previous Primary for its state, and returns how to proceed.
-func (l *leader) askPrior(ctx context.Context) Step {
-	l.mu.Lock()
-	p := Prior{Epoch: l.cluster.Epoch, Primary: l.cluster.Primary}
-	seq, c := l.cluster.Seq, l.nodes[l.cluster.Primary.NodeID]
-	l.mu.Unlock()
-	if c != nil {
-		p.Answer = l.priorAnswer(ctx, c)
-	}
-	p.Announced = l.announced.seq == seq
-	p.Patience = p.Announced && time.Since(l.announced.at) < l.e.opt.PrimaryPriorTimeout
-
+func (l *leader) askPrior(ctx context.Context) action {
+	answer := l.priorAnswer(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	p.LeasesOver, p.PromisedNext = l.leases.over(time.Now()), l.promisedNext()
-	p.Unfit, p.LeaseFree = l.outranked(l.assess()).Grade.Unfit(), l.cluster.LeaseFree()
-	p.Followed, p.Lost = followed(&l.cluster, l.heard()), l.lost(c)
-	step := Judge(p)
+	p := prior{l.viewLocked(), answer}
+	step := p.judge()
 	// Leases that are only waived still count if the election fails, and the Primary resumes them.
-	if step == Go && (!p.LeaseFree || p.LeasesOver || steppedDown(p)) {
+	if step == proceed && (!p.cluster.LeaseFree() || p.leasesOver() || p.steppedDown()) {
 		l.leases.clear()
 	}
 	return step
-}
-
-// hastePause is how long the leader gives refusing Primaries the leases' timeout, after one that it
-// had deposed turned out to be running.
-const hastePause = 10 * time.Minute
-
-// lost reports whether a lease-free Primary, whose connection is c, is lost to both the leader and
-// the voters. The caller holds mu.
-func (l *leader) lost(c *conn) bool {
-	if c == nil || !l.cluster.LeaseFree() {
-		return false
-	}
-	neverHeard := c.lastState == nil && time.Since(c.lastContact) >= lateGrace // a new leader
-	return (c.unreachable || neverHeard) && time.Since(l.hasty) >= hastePause && lostByVoters(&l.cluster, l.heard())
 }
 
 // priorAnswer returns the previous Primary's state, or nil if that node doesn't answer.
@@ -243,125 +141,68 @@ func (l *leader) lost(c *conn) bool {
 // If its last heartbeat said that it has stepped down, priorAnswer returns that heartbeat: the statement stays true,
 // and the node may be gone by now. A node that sends no heartbeats is still asked, but only until the read leases have
 // expired, because the election can then proceed without its answer.
-func (l *leader) priorAnswer(ctx context.Context, c *conn) *peerpb.NodeState {
-	l.mu.Lock()
-	heartbeat, heard := c.lastState, c.state != nil
-	last := Prior{Epoch: l.cluster.Epoch, Primary: l.cluster.Primary, Answer: heartbeat}
-	left := l.leases.left(time.Now())
-	if l.cluster.LeaseFree() {
-		left = 0
-	}
-	lost := l.lost(c)
-	l.mu.Unlock()
-	switch {
-	case steppedDown(last):
-		return heartbeat
-	case lost:
+func (l *leader) priorAnswer(ctx context.Context) *peerpb.NodeState {
+	v, c := l.view(), l.nodes[l.cluster.Primary.NodeID]
+	switch last := (prior{v, v.primary().lastState}); {
+	case last.steppedDown():
+		return last.answer
+	case c == nil, v.lost():
 		return nil
 	}
-	if !heard {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, max(left, lateGrace))
-		defer cancel()
+	timeout := v.opt.RequestTimeout
+	if silent := v.primary().state == nil; silent && v.cluster.LeaseFree() {
+		timeout = lateGrace
+	} else if silent {
+		timeout = max(v.leases.left(v.now), lateGrace)
 	}
-	answer, err := c.askState(ctx)
+	answer, err := c.askState(ctx, timeout)
 	if err != nil {
 		l.e.opt.Logger.Debug("the previous Primary doesn't respond", "node_id", c.id, "reason", err)
 	}
 	return answer
 }
 
-// leasesLeft returns how long a read lease may still be valid.
-func (l *leader) leasesLeft() time.Duration {
+func (l *leader) noteAnnounced(seq int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.leases.left(time.Now())
-}
-
-// tellPrior announces the election to a Primary that has been chosen but has not started its term. The elector that
-// chose it may have died before telling it.
-func (l *leader) tellPrior(ctx context.Context) error {
-	l.mu.Lock()
-	s, c := l.state, l.nodes[l.cluster.Primary.NodeID]
-	seq := l.cluster.Seq
-	l.mu.Unlock()
-	if c == nil {
-		return nil // the node's connection was dropped after askPrior used it
-	}
-	if err := c.tell(ctx, s); err != nil {
-		return transientError{err}
-	}
 	l.announced = announcement{seq: seq, at: time.Now()}
-	return nil
 }
 
-// survey is step 2 of an election. It checks that enough nodes answer to finish the election, before anything is
-// changed, and returns the answers of the nodes that may promise. It also waits for the successor that the transfer
-// hint prefers, and replaces the hint if the answers carry a newer one. It adds every answer to reports.
-func (l *leader) survey(ctx context.Context, b *ballot, reports *nodeReports) ([]*peerpb.NodeState, error) {
-	c := l.clusterNow()
-	next := c.Epoch + 1
-	nodes := slices.DeleteFunc(l.all(), func(n *conn) bool { return n == b.lost })
-	answers, silent := l.askAll(ctx, nodes, b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
-		ctx, cancel := context.WithTimeout(ctx, l.surveyTimeout(n))
-		defer cancel()
-		s, err := n.askState(ctx)
-		if err != nil {
-			return nil, err
+// survey is step 2 of an election. It asks the nodes for their states, before anything is changed,
+// and returns them with the ballot for step 3.
+func (l *leader) survey(ctx context.Context, v *view) (survey, *ballot) {
+	next, hint := v.cluster.Epoch+1, v.hint()
+	lost := func(id string) bool { return id == v.cluster.Primary.NodeID && v.lost() }
+	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(v.nodes)), lost)
+	decided := func(answers []*peerpb.NodeState) bool { return v.with(answers).ballot(hint).decided(answers) }
+	r := l.askAll(ctx, ids, decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
+		// A missing node gets little time even if its answer is needed: a stopping voter may meanwhile
+		// lower the number of answers needed, which only the next attempt sees.
+		timeout := v.opt.RequestTimeout
+		if v.nodes[n.id].missing {
+			timeout = lateGrace
 		}
-		if reports.add(s); record.Epoch(s.PromisedEpoch) > next {
-			return nil, fmt.Errorf("elector: %s has promised epoch %d, but %s is at epoch %d",
-				s.NodeId, s.PromisedEpoch, registry.ClusterKey, c.Epoch)
+		s, err := n.askState(ctx, timeout)
+		if record.Epoch(s.GetPromisedEpoch()) > next {
+			err = fmt.Errorf("elector: %s has promised epoch %d, but %s is at epoch %d",
+				s.NodeId, s.PromisedEpoch, registry.ClusterKey, v.cluster.Epoch)
 		}
-		return s, nil
+		return s, err
 	})
-	if len(b.prospects(answers)) == 0 {
-		return nil, notEnough("to begin an election", c.Durability, answers, silent)
+	if told := HintFor(r.answers, next); told.Epoch > hint.Epoch {
+		hint = told
 	}
-	if told := HintFor(answers, next); told.Epoch > b.hint.Epoch {
-		b.hint = told
-	}
-	return answers, nil
-}
-
-// surveyTimeout returns how long the survey waits for a node. A missing node gets little time even if its answer is
-// needed: a stopping voter may meanwhile lower the number of answers needed, which only the next attempt sees. If the
-// node comes back, its first heartbeat starts another attempt.
-func (l *leader) surveyTimeout(n *conn) time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if n.missing {
-		return lateGrace
-	}
-	return l.e.opt.RequestTimeout
-}
-
-// wasCutOff reports whether the election depends on nodes that kept running, but that the leader could not reach until
-// just now. The leader's own network may then be the reason for the Primary's silence.
-func (l *leader) wasCutOff(b *ballot, answers []*peerpb.NodeState) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	steady := slices.DeleteFunc(slices.Clone(answers), func(s *peerpb.NodeState) bool {
-		n := l.nodes[s.NodeId]
-		return n.endsSilence(s) || time.Since(n.reconnected) < l.e.opt.reconnectWithin()
-	})
-	return len(b.prospects(steady)) == 0
+	return survey{l.view(), r, l.asked}, v.with(r.answers).ballot(hint)
 }
 
 // primaryReconnects gives a silent Primary time to reconnect, and reports whether it is still serving its term.
 func (l *leader) primaryReconnects(ctx context.Context) bool {
-	expected := func() bool {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		n := l.nodes[l.cluster.Primary.NodeID]
-		return n != nil && n.state == nil && isPrimary(n.lastState, &l.cluster) && !l.promisedNext()
-	}
-	for end := time.Now().Add(l.e.opt.reconnectWithin()); expected(); {
+	for end := time.Now().Add(l.e.opt.reconnectWithin()); l.view().primaryMayReturn(); {
 		if left := time.Until(end); left <= 0 || l.awaitChange(ctx, left) != nil {
 			return false
 		}
 	}
-	return l.hasPrimary()
+	return l.view().hasPrimary()
 }
 
 // notEnough returns the error for an election with too few answers. The error says which nodes are needed.
@@ -379,58 +220,44 @@ func notEnough(what string, d registry.Durability, answers []*peerpb.NodeState, 
 		count, voters = len(d.Voters)-len(missing), fmt.Sprintf(" of the %d voters (missing: %v)", len(d.Voters), missing)
 	}
 	err := fmt.Errorf("elector: not enough nodes %s: %d answer and are healthy, %d needed%s", what, count, quorum.NeededPromises(d), voters)
-	return transientError{errors.Join(append([]error{err}, silent...)...)}
+	return transientError{errors.Join(err, errors.Join(silent...))}
 }
 
-// collect is step 3 of an election. It asks the nodes to promise the next epoch, and returns those that may win. It counts
-// the promises by the durability rule in the version of cluster.json that step 4 replaces. It uses neither heartbeats
-// nor earlier answers.
-func (l *leader) collect(ctx context.Context, willing []*conn, b *ballot) ([]Candidate, error) {
-	c := l.clusterNow()
-	next := c.Epoch + 1
+// collect is step 3 of an election. It asks the willing nodes to promise the next epoch, and returns
+// the winner. Neither heartbeats nor earlier answers count as promises.
+func (l *leader) collect(ctx context.Context, willing []*peerpb.NodeState, b *ballot) (*peerpb.NodeState, error) {
+	next := l.cluster.Epoch + 1
 	if l.asked != next {
 		l.asked = next
 		l.askedAt = time.Now()
 	}
-	answers, silent := l.askAll(ctx, willing, b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
+	var ids []string
+	for _, s := range willing {
+		ids = append(ids, s.NodeId)
+	}
+	r := l.askAll(ctx, ids, b.decided, func(ctx context.Context, n *conn) (*peerpb.NodeState, error) {
 		return n.askPromise(ctx, next, "")
 	})
-	if err := l.adopt(ctx, b, answers); err != nil {
-		silent = append(silent, err)
-	}
-	winners := b.contenders(answers)
-	if len(winners) == 0 {
-		return nil, notEnough(fmt.Sprintf("promise epoch %d", next), c.Durability, answers, silent)
-	}
-	inVain := !b.rankOf(winners).CanLead() && b.expected.CanLead()
-	if inVain && time.Since(l.askedAt) < slowSuccessorWithin {
-		return nil, transientError{errors.Join(append([]error{errSlowSuccessor}, silent...)...)}
-	}
-	cs := make([]Candidate, len(winners))
-	for i, a := range winners {
-		cs[i] = Candidate{
-			Node:      refOf(a),
-			Tail:      tailOf(a),
-			StartTime: a.StartTimeUnixNano,
+	for adopted := false; ; adopted = true {
+		t := tally{ballot: b, answers: r.answers, adopted: adopted, waited: time.Since(l.askedAt)}
+		switch promiseRules.decide(t) {
+		case adopt:
+			r.silent = append(r.silent, l.adopt(ctx, longest(t.heirs()), r.answers))
+		case fallShort:
+			return nil, notEnough(fmt.Sprintf("promise epoch %d", next), b.rule, r.answers, r.silent)
+		case hold:
+			return nil, transientError{errors.Join(errSlowSuccessor, errors.Join(r.silent...))}
+		default:
+			return choose(t.winners(), b.hint), nil
 		}
 	}
-	return cs, nil
 }
-
-// slowSuccessorWithin is how long a node with a slow disk may take to promise and to adopt a
-// history, if the only other choice is a node that could not start its term.
-const slowSuccessorWithin = 10 * time.Second
 
 var errSlowSuccessor = errors.New("elector: waiting for a slow node, because the others lack a working disk or the bucket")
 
-// adopt lets a fitter node win than the promises allow so far. That node copies the longest history
-// within its reach and promises again, and its new answer replaces its first one in answers.
-func (l *leader) adopt(ctx context.Context, b *ballot, answers []*peerpb.NodeState) error {
-	winners, best := b.contenders(answers), b.prospects(answers)
-	if !b.rankOf(best).Better(b.rankOf(winners)) {
-		return nil
-	}
-	heir := longest(best)
+// adopt has heir copy the longest history within its reach, and promise again. Its new answer
+// replaces its first one in answers.
+func (l *leader) adopt(ctx context.Context, heir *peerpb.NodeState, answers []*peerpb.NodeState) error {
 	s, err := l.node(heir.NodeId).askPromise(ctx, l.asked, source(heir, answers).NodeId)
 	if err != nil {
 		return err
@@ -442,55 +269,33 @@ func (l *leader) adopt(ctx context.Context, b *ballot, answers []*peerpb.NodeSta
 	return nil
 }
 
-// longest returns a node with the newest last record. The list must not be empty.
-func longest(nodes []*peerpb.NodeState) *peerpb.NodeState {
-	best := nodes[0]
-	for _, s := range nodes {
-		if tailOf(best).Less(tailOf(s)) {
-			best = s
-		}
-	}
-	return best
-}
-
 // appoint is step 4 of an election. It writes the next epoch and its Primary to cluster.json, and leaves the mode and
 // the voters as they are. The write is conditional on the version by whose rule step 3 counted the promises.
 //
 // appoint tells the new Primary first, and then the other nodes. A failure to reach the Primary is not an error, because
 // the connection to that node keeps retrying.
-func (l *leader) appoint(ctx context.Context, best Candidate, w TransferHint) error {
-	over := l.leasesLeft() == 0 // includes the leases of earlier leaders, which may be longer
+func (l *leader) appoint(ctx context.Context, best *peerpb.NodeState, w TransferHint) error {
+	over := l.view().leasesOver() // includes the leases of earlier leaders, which may be longer
 	c, err := l.swap(ctx, func(c *registry.Cluster) {
 		c.Epoch++
-		c.Primary = best.Node
+		c.Primary = peer.RefOf(best)
 		c.LeaseTimeout = leaseTimeout(c.LeaseTimeout, l.e.opt.PrimaryPriorTimeout, over)
 	})
 	if err != nil {
 		return err
 	}
 	l.e.opt.Logger.Info("new epoch started", "event", logevent.ElectionReign, "epoch", c.Epoch, "mode", c.Durability.Shown())
-	l.e.opt.Logger.Info("primary elected", "event", logevent.ElectionDone, "epoch", c.Epoch, "primary", best.Node, "tail", best.Tail)
+	l.e.opt.Logger.Info("primary elected", "event", logevent.ElectionDone, "epoch", c.Epoch, "primary", c.Primary, "tail", peer.TailOf(best))
 	if w.Epoch > 0 {
 		l.e.opt.Logger.Info("the previous Primary stepped down on request", "event", logevent.ElectionWish, "epoch", c.Epoch,
-			"resigned", w.SteppedDown, "successor", w.Successor, "granted", w.granted(best.Node.NodeID))
+			"resigned", w.SteppedDown, "successor", w.Successor, "granted", w.granted(best.NodeId))
 	}
-	l.mu.Lock()
-	s, n := l.clusterState(&c), l.nodes[best.Node.NodeID]
-	l.mu.Unlock()
-	if n != nil {
-		if err := n.tell(ctx, s); err != nil {
-			l.e.opt.Logger.Info("could not notify the new Primary, trying again", "event", logevent.ElectionUntold, "primary", best.Node, "reason", err)
-		}
+	if err := l.nodes[best.NodeId].tell(ctx, l.clusterState(&c)); err != nil {
+		l.e.opt.Logger.Info("could not notify the new Primary, trying again", "event", logevent.ElectionUntold, "primary", c.Primary, "reason", err)
 	}
-	l.announced = announcement{seq: c.Seq, at: time.Now()}
+	l.noteAnnounced(c.Seq)
 	l.setCluster(c)
 	return nil
-}
-
-func (l *leader) clusterNow() registry.Cluster {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.cluster
 }
 
 // transientError marks an error that another attempt may resolve.
@@ -505,18 +310,16 @@ const lateGrace = 250 * time.Millisecond
 
 var errLate = errors.New("no answer in time; enough other nodes answered")
 
-// askAll asks the nodes in parallel. It returns the answers of the nodes whose promises count (see mayPromise),
-// in the order of conns, and an error for each other node. Once the answers are enough, it waits at most lateGrace for
-// the rest.
-func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerpb.NodeState) bool,
-	ask func(context.Context, *conn) (*peerpb.NodeState, error)) (answers []*peerpb.NodeState, silent []error) {
+// askAll asks the nodes in parallel. Once the answers are enough, it waits at most lateGrace for the rest.
+func (l *leader) askAll(ctx context.Context, ids []string, enough func([]*peerpb.NodeState) bool,
+	ask func(context.Context, *conn) (*peerpb.NodeState, error)) replies {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	states, errs := make([]*peerpb.NodeState, len(conns)), make([]error, len(conns))
-	done := make(chan int, len(conns))
-	for i, c := range conns {
+	states, errs := make([]*peerpb.NodeState, len(ids)), make([]error, len(ids))
+	done := make(chan int, len(ids))
+	for i, id := range ids {
 		go func() { // the loop below waits for every goroutine
-			if states[i], errs[i] = ask(ctx, c); errs[i] == nil && !mayPromise(states[i]) {
+			if states[i], errs[i] = ask(ctx, l.node(id)); errs[i] == nil && !mayPromise(states[i]) {
 				errs[i] = ineligible(states[i])
 			}
 			done <- i
@@ -524,7 +327,7 @@ func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerp
 	}
 	var good []*peerpb.NodeState
 	var late *time.Timer
-	for range conns {
+	for range ids {
 		i := <-done
 		if errs[i] != nil {
 			continue
@@ -534,43 +337,9 @@ func (l *leader) askAll(ctx context.Context, conns []*conn, enough func([]*peerp
 			defer late.Stop()
 		}
 	}
-	for i, err := range errs {
-		if err != nil {
-			silent = append(silent, err)
-		} else {
-			answers = append(answers, states[i])
-		}
-	}
-	return answers, silent
-}
-
-// mayPromise reports whether a node's promise counts. The promise of a degraded node counts, because the node's history
-// is known even if the node can't lead. There are two exceptions: a stopping voter gives up its vote by itself, and a
-// node whose history the bucket contradicts refuses to promise.
-func mayPromise(s *peerpb.NodeState) bool {
-	return ineligible(s) == nil || s.Health == peerpb.Health_HEALTH_DEGRADED && !s.Leaving && s.GetHistory().GetMismatch() == ""
-}
-
-// ineligible returns the reason why a node would not begin a term, or nil.
-func ineligible(s *peerpb.NodeState) error {
-	switch {
-	case s.Health != peerpb.Health_HEALTH_HEALTHY:
-		return fmt.Errorf("elector: %s is not healthy (%v): %s", s.NodeId, s.Health, s.HealthReason)
-	case s.Leaving:
-		return fmt.Errorf("elector: %s is shutting down", s.NodeId)
-	}
-	return nil
-}
-
-// all returns the connections to all nodes, sorted by node id.
-func (l *leader) all() []*conn {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var cs []*conn
-	for _, id := range slices.Sorted(maps.Keys(l.nodes)) {
-		cs = append(cs, l.nodes[id])
-	}
-	return cs
+	slices.SortFunc(good, func(a, b *peerpb.NodeState) int { return cmp.Compare(a.NodeId, b.NodeId) })
+	all := filter(states, func(s *peerpb.NodeState) bool { return s != nil })
+	return replies{all: all, answers: good, silent: errs}
 }
 
 func (l *leader) node(id string) *conn {
@@ -579,22 +348,16 @@ func (l *leader) node(id string) *conn {
 	return l.nodes[id]
 }
 
-// connsOf returns the connections to the nodes that gave these answers. No connection is dropped during an attempt.
-func (l *leader) connsOf(answers []*peerpb.NodeState) (conns []*conn) {
-	for _, a := range answers {
-		conns = append(conns, l.node(a.NodeId))
+// replacing records that an election is about to replace an unfit Primary.
+func (l *leader) replacing(c fitness.Condition) {
+	l.mu.Lock()
+	l.replacements.made(time.Now())
+	l.mu.Unlock()
+	why := []any{"node_id", l.cluster.Primary.NodeID, "resource", c.Resource, "reason", c.Reason}
+	if c.Resource == fitness.Network {
+		l.e.opt.Logger.With(why...).Warn("replacing a Primary that other nodes or this elector can't reach: check its firewall and its advertised peer address",
+			"event", logevent.PrimaryOutOfReach)
+		return
 	}
-	return conns
-}
-
-func refsOf(states []*peerpb.NodeState) []registry.NodeRef {
-	refs := make([]registry.NodeRef, len(states))
-	for i, s := range states {
-		refs[i] = refOf(s)
-	}
-	return refs
-}
-
-func tailOf(s *peerpb.NodeState) record.Pos {
-	return record.Pos{Epoch: record.Epoch(s.GetTail().GetEpoch()), Revision: record.Revision(s.GetTail().GetRevision())}
+	l.e.opt.Logger.With(why...).Warn("replacing an unfit Primary", "event", logevent.PrimaryUnfit)
 }

@@ -53,7 +53,7 @@ func TestNoLeaseDuringAnElection(t *testing.T) {
 					return nil
 				}
 				leader := e.leader.Load()
-				if !strings.HasPrefix(call, "state") || leader == nil || leader.clusterNow().Primary.IsZero() {
+				if !strings.HasPrefix(call, "state") || leader == nil || leader.view().cluster.Primary.IsZero() {
 					return nil
 				}
 				asked.Add(1)
@@ -65,7 +65,7 @@ func TestNoLeaseDuringAnElection(t *testing.T) {
 				leader.mu.Lock()
 				before := c.state
 				leader.mu.Unlock()
-				if reply, _, err := c.recordHeartbeat(s); reply.GetLease() != nil || err != nil {
+				if reply, err := c.recordHeartbeat(s); reply.GetLease() != nil || err != nil {
 					t.Errorf("%s: granted %v (%v)", call, reply, err)
 				}
 				leader.mu.Lock()

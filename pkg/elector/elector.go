@@ -39,6 +39,7 @@ type Elector struct {
 	leader   atomic.Pointer[leader]  // nil unless leading
 	blocked  atomic.Pointer[error]   // see Blocked
 	served   atomic.Bool             // this elector has led at least once
+	blindFor chan time.Duration      // from leader.notePoll to watchStanding
 }
 
 // New returns an Elector. Call Run to start it.
@@ -46,7 +47,7 @@ func New(opt Options) (*Elector, error) {
 	if err := opt.complete(); err != nil {
 		return nil, err
 	}
-	e, keys := &Elector{opt: opt}, encryption.Of(opt.Store)
+	e, keys := &Elector{opt: opt, blindFor: make(chan time.Duration)}, encryption.Of(opt.Store)
 	e.reg = registry.ForServer(opt.Store, opt.ClusterID, keys).WithWitness(&e.lastSeen)
 	var ask func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error)
 	var roundTrip func() time.Duration
@@ -109,11 +110,11 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 	}
 	for lastLoggedErr := ""; ; {
 		delay := e.opt.RetryEvery
-		err := e.whileFit(ctx, e.compete)
+		err := e.competeWhileAble(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case errors.Is(err, errUnfitMachine), errors.Is(err, errBlind):
+		case errors.Is(err, errStandsAside):
 			e.opt.Logger.Warn("leaving the elections to the other electors", "event", logevent.ElectorStandsAside, "reason", err)
 		case errors.Is(err, errSuperseded), contradicted(err): // becomeLeader waits until the bucket is repaired
 			e.opt.Logger.Warn("lost leadership", "event", logevent.ElectorLeftOffice, "reason", err)
@@ -315,18 +316,16 @@ const deregistrationWait = 3 * time.Second
 // because a successor wouldn't know that the node is not coming back.
 func (e *Elector) AwaitDeregistration(ctx context.Context, nodeID string) {
 	l := e.leader.Load()
-	if l == nil || len(l.all()) < 2 {
+	if l == nil || len(l.view().nodes) < 2 {
 		return
 	}
 	n := l.node(nodeID)
 	if n == nil {
 		return
 	}
-	t := time.NewTimer(deregistrationWait)
-	defer t.Stop()
 	select {
 	case <-n.ended: // the node has been deregistered
-	case <-t.C:
+	case <-time.After(deregistrationWait):
 	case <-ctx.Done():
 	}
 }

@@ -3,11 +3,13 @@ package elector
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/fitness"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
@@ -21,7 +23,7 @@ func TestContendersExhaustively(t *testing.T) {
 		conds := conditions{}
 		for i, x := range []int{n % 12, n / 12 % 12, n / 144} {
 			s := &peerpb.NodeState{NodeId: fmt.Sprint(i), Incarnation: "1", Health: peerpb.Health_HEALTH_HEALTHY, Tail: &peerpb.Pos{Revision: int64(x % 3)}}
-			d.Voters, tails = append(d.Voters, refOf(s)), append(tails, s.Tail.Revision)
+			d.Voters, tails = append(d.Voters, peer.RefOf(s)), append(tails, s.Tail.Revision)
 			switch x / 3 {
 			case fit:
 			case slow:
@@ -74,7 +76,32 @@ func TestReplacementsBackOff(t *testing.T) {
 	})
 }
 
+// A new leader may get the answers to its survey before the first heartbeats.
+func TestElectionBeforeTheFirstHeartbeat(t *testing.T) {
+	for _, slowCall := range []string{"state slow", "promise slow"} {
+		inBubble(t, func(t *testing.T, b *bed) {
+			good := &peerpb.Reading{Current: true}
+			b.add("slow").probes = &peerpb.Vitals{Disk: slowProbes(time.Minute), Bucket: good}
+			b.add("cut-off").probes = &peerpb.Vitals{Disk: good, Bucket: failingProbes()}
+			delay := func(call string) error {
+				if call == slowCall || strings.HasPrefix(call, "heartbeats") {
+					time.Sleep(3 * lateGrace)
+				}
+				return nil
+			}
+			defer b.elector("e1", func(o *Options) { o.Dialer = &dialer{b: b, fault: delay} }).stop(t)
+			b.awaitActiveAbove(0)
+			if c := b.cluster(); c.Epoch != 1 || c.Primary.NodeID != "slow" {
+				t.Errorf("with a late %q, epoch %d went to %v", slowCall, c.Epoch, c.Primary)
+			}
+		})
+	}
+}
+
 func (n *modelNode) vitals() *peerpb.Vitals {
+	if n.probes != nil {
+		return n.probes
+	}
 	if n.slowAsPrimary && n.primary != replica {
 		return &peerpb.Vitals{Disk: &peerpb.Reading{Bad: true, LostNanos: int64(5 * time.Second), WorstNanos: int64(time.Second)}}
 	}

@@ -138,44 +138,6 @@ func (e *Elector) askEach(ctx context.Context, nodes []registry.Node) []*peerpb.
 	return slices.DeleteFunc(states, func(s *peerpb.NodeState) bool { return s == nil })
 }
 
-// nodeReports collects the history reports of all nodes that answer in an election, healthy or not.
-type nodeReports struct {
-	mu      sync.Mutex
-	reports []registry.HistoryReport
-}
-
-func (t *nodeReports) add(s *peerpb.NodeState) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.reports = append(t.reports, registry.HistoryReportOf(s))
-}
-
-// blocker returns the reason why no epoch may begin on c, or nil. If there are several, it picks one deterministically.
-func (t *nodeReports) blocker(c *registry.Cluster) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	slices.SortFunc(t.reports, func(a, b registry.HistoryReport) int { return cmp.Compare(a.NodeID, b.NodeID) })
-	mark := c.ClusterVersion()
-	for _, r := range t.reports {
-		if objection := r.ElectionBlocker(&mark); objection != nil {
-			return transientError{objection}
-		}
-	}
-	return nil
-}
-
-// promised returns the highest epoch that a node of this history has promised.
-func (t *nodeReports) promised() (highest record.Epoch) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, r := range t.reports {
-		if r.Mismatch == nil || r.Mismatch.Kind != registry.MismatchOther {
-			highest = max(highest, r.Promised)
-		}
-	}
-	return highest
-}
-
 // awaited returns the nodes whose answers an election needs in addition to the answers that the durability rule
 // requires. That rule assumes that the object log is intact. If a node reports that the newest chunks are missing, the
 // writes in those chunks may be on any single disk, so all members must answer. The argument counted holds the answers
@@ -199,45 +161,41 @@ var errEpochSkipped = errors.New("a node had promised an epoch that this elector
 // node has promised an epoch that this elector didn't ask for. Either an earlier elector died during an election, or
 // the bucket has lost the record of that epoch's Primary.
 func (l *leader) skipTo(ctx context.Context, epoch record.Epoch) error {
-	c, err := l.swap(ctx, func(c *registry.Cluster) { c.Epoch, c.Primary = epoch, registry.NodeRef{} })
-	if err != nil {
+	if err := l.update(ctx, func(c *registry.Cluster) { c.Epoch, c.Primary = epoch, registry.NodeRef{} }); err != nil {
 		return err
 	}
-	l.setCluster(c)
 	return transientError{fmt.Errorf("elector: skipping epoch %d: %w", epoch, errEpochSkipped)}
 }
 
 // publishBlockers shows a history mismatch in err at /readyz, and sends it to all nodes, because lagging or empty nodes
 // can't detect it themselves. It also sends them the advice about missing voters. Any other err clears both.
 func (l *leader) publishBlockers(err error) {
-	var objection *registry.MismatchError
-	text, advice := "", adviceOf(err)
-	if errors.As(err, &objection) {
+	var text, advice string
+	if s, ok := errors.AsType[*shortage](err); ok {
+		advice = s.advice
+	}
+	if objection, ok := errors.AsType[*registry.MismatchError](err); ok {
 		text = objection.Error()
 	} else {
 		err = nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if advice != l.shortage {
-		l.shortage = advice
-		l.rebuild()
-	}
 	if text != l.objection {
 		l.e.setBlocked(err)
-		l.objection = text
-		l.rebuild()
+	}
+	if text != l.objection || advice != l.shortage {
+		l.objection, l.shortage = text, advice
+		l.rebuildLocked()
 	}
 }
 
 // clusterStale reports whether cluster.json must be read again in a stable cluster. In such a cluster only the Primary
 // changes the document, and it reports each change in its heartbeats. A Primary of an earlier version doesn't report
 // changes, so the document is then read at the interval clusterEvery.
-func (l *leader) clusterStale() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if n := l.nodes[l.cluster.Primary.NodeID]; n != nil && n.state.GetHistory() != nil {
-		return n.state.History.Seq > l.cluster.Seq
+func (v *view) clusterStale(lastRead time.Time) bool {
+	if h := v.primary().state.GetHistory(); h != nil {
+		return h.Seq > v.cluster.Seq
 	}
-	return time.Since(l.read) >= clusterEvery
+	return v.now.Sub(lastRead) >= clusterEvery
 }

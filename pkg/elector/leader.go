@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -23,12 +24,14 @@ import (
 )
 
 // leader is one term of the leading elector. Only its main loop, run, accesses object storage and holds elections. Each
-// node's conn has its own goroutines, which share the fields below mu.
+// node's conn has its own goroutines, which share the fields below mu. Only the main loop changes cluster, members,
+// nodes, their registrations and state, so it reads those without mu.
 type leader struct {
-	e      *Elector
-	number int64
-	wake   chan struct{} // wakes the main loop; capacity 1
-	wg     sync.WaitGroup
+	e       *Elector
+	number  int64
+	wake    signal      // wakes the main loop
+	pollNow atomic.Bool // an immediate poll was requested
+	wg      sync.WaitGroup
 
 	// Owned by the main loop.
 	list          *registry.NodeList
@@ -38,7 +41,6 @@ type leader struct {
 	pollInterval  time.Duration // time between polls while a Primary is active
 	conflicts     int           // number of consecutive conflicts
 	writeUnknown  bool          // a write to cluster.json has an unknown outcome
-	announced     announcement
 	absent        absence
 	asked         record.Epoch // the last epoch that nodes were asked to promise in this term
 	askedAt       time.Time    // when they were first asked for that epoch
@@ -46,37 +48,23 @@ type leader struct {
 	checkedLate   bool         // this term has looked for a late bootstrap.netsy
 	lastLoggedErr string       // the last error logged, so that a persistent error is logged only once
 
-	mu            sync.Mutex
-	cluster       registry.Cluster
-	members       registry.Members
+	mu sync.Mutex
+	knowledge
 	nodes         map[string]*conn     // by node id
 	state         *peerpb.ClusterState // the state to push to every node; replaced, never modified
-	leases        leaseBook
-	objection     string    // see publishBlockers
-	shortage      string    // see publishBlockers
-	pollNow       bool      // an immediate poll was requested
-	unheardPollAt time.Time // when pollIfUnheard last requested a poll
-	asking        bool      // a Primary is being asked to remove a voter
-
-	replacements replacements
-	hasty        time.Time // when a Primary that had refused connections came back deposed
-}
-
-// announcement remembers which Primary was told of its election, and when.
-type announcement struct {
-	seq int64 // seq of the cluster.json that names the Primary, or 0
-	at  time.Time
+	objection     string               // see publishBlockers
+	shortage      string               // see publishBlockers
+	unheardPollAt time.Time            // when pollIfUnheardLocked last requested a poll
+	asking        bool                 // a Primary is being asked to remove a voter
 }
 
 // newLeader begins a term as the leading elector. The argument vacant is a time after which no other elector has
 // granted a read lease.
 func newLeader(e *Elector, c registry.Cluster, vacant time.Time) *leader {
-	l := &leader{
-		e: e, number: c.ElectorTerm, wake: make(chan struct{}, 1),
-		list: e.reg.NewNodeList(), cluster: c, nodes: map[string]*conn{},
-		leases: leaseBook{own: e.opt.PrimaryPriorTimeout, earlier: c.LeaseTimeout, vacant: vacant},
-	}
-	l.rebuild()
+	l := &leader{e: e, number: c.ElectorTerm, wake: make(signal, 1), list: e.reg.NewNodeList(), nodes: map[string]*conn{}}
+	l.cluster = c
+	l.leases = leaseBook{own: e.opt.PrimaryPriorTimeout, earlier: c.LeaseTimeout, vacant: vacant}
+	l.rebuildLocked()
 	return l
 }
 
@@ -91,7 +79,7 @@ func (l *leader) run(ctx context.Context, known *roster) error {
 		l.syncConns(ctx, known.nodes, known.members)
 	}
 	for {
-		epoch := l.cluster.Epoch // no lock is needed, because only this goroutine changes l.cluster
+		epoch := l.cluster.Epoch
 		err := l.tick(ctx)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -127,53 +115,49 @@ func (l *leader) retryNow(err error, epochUsed bool) bool {
 
 // tick polls the bucket if that is due, and runs an election if one is needed.
 func (l *leader) tick(ctx context.Context) error {
-	l.countNodes()
+	v := l.view()
+	l.e.opt.Metrics.countNodes(v)
 	if l.fresh {
 		l.fresh = false
-	} else if hasPrimary := l.hasPrimary(); !hasPrimary || l.pollDue() {
-		if err := l.pollOrResign(ctx, hasPrimary); err != nil {
+	} else if hasPrimary := v.hasPrimary(); !hasPrimary || l.pollNow.Load() || time.Since(l.lastPoll) >= l.pollInterval {
+		err := l.poll(ctx, hasPrimary)
+		l.notePoll(ctx, v.now, err)
+		if err != nil {
 			return err
 		}
 	}
-	if l.hasPrimary() && !l.writeUnknown {
+	if l.view().hasPrimary() && !l.writeUnknown {
 		l.absent = absence{}
 		return nil
 	}
 	return l.elect(ctx)
 }
 
-// blindLimit is how long a leader that needs an election may fail to read the bucket. Renewing the
-// lock takes only writes, but taking it again takes a read.
-const blindLimit = 8 * time.Second
-
-var errBlind = errors.New("elector: an election is due, and this elector can't read the bucket")
-
-// pollOrResign is poll. It returns errBlind, which is not transient, if another elector should try.
-func (l *leader) pollOrResign(ctx context.Context, hasPrimary bool) error {
-	began := time.Now()
-	err := l.poll(ctx, hasPrimary)
+// notePoll tells watchStanding how long the polls have failed, if an election is due.
+func (l *leader) notePoll(ctx context.Context, began time.Time, err error) {
 	if !errors.Is(err, objectstore.ErrUnavailable) {
 		l.blindSince = time.Time{}
-		return err
+		return
 	}
 	l.blindSince = cmp.Or(l.blindSince, began)
-	if time.Since(l.blindSince) >= blindLimit && !l.hasPrimary() {
-		return fmt.Errorf("%w: %v", errBlind, err)
+	if !l.view().hasPrimary() {
+		select {
+		case l.e.blindFor <- time.Since(l.blindSince):
+		case <-ctx.Done():
+		}
 	}
-	return err
 }
 
 // poll reads nodes/ and, if necessary, cluster.json, and deregisters nodes that are gone.
 func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
-	l.mu.Lock()
-	l.pollNow = false
+	l.pollNow.Store(false)
 	before := l.cluster
-	l.mu.Unlock()
 	found, err := l.discover(ctx)
 	if err != nil {
 		return err
 	}
-	quiet := hasPrimary && !found.changed && !found.damaged && l.allHeard() && len(l.list.Gone()) == 0 && !l.clusterStale()
+	v := l.view()
+	quiet := hasPrimary && !found.changed && !found.damaged && v.allHeard() && len(l.list.Gone()) == 0 && !v.clusterStale(l.read)
 	if !quiet {
 		if err := l.readCluster(ctx); err != nil {
 			return err
@@ -194,7 +178,7 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 			return err
 		}
 	}
-	if l.hasPrimary() { // skip these steps without a Primary, so that they can't delay an election or make it fail
+	if l.view().hasPrimary() { // skip these steps without a Primary, so that they can't delay an election or make it fail
 		if !l.checkedLate {
 			l.checkedLate = l.e.reportLate(ctx, &before) == nil
 		}
@@ -208,36 +192,21 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 // clusterEvery is the interval between reads of cluster.json if the Primary doesn't report its changes.
 const clusterEvery = time.Minute
 
-// allHeard reports whether every registered node, and every voter, answers.
-func (l *leader) allHeard() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	heard := map[registry.NodeRef]bool{}
-	for _, n := range l.nodes {
-		if n.state == nil || n.leaves {
-			return false
-		}
-		heard[refOf(n.state)] = true
-	}
-	return !slices.ContainsFunc(l.cluster.Durability.Voters, func(v registry.NodeRef) bool { return !heard[v] })
-}
-
 // unheardPollEvery rate-limits the polls caused by a node that can call the elector, but that the elector can't reach.
 const unheardPollEvery = 2 * time.Second
 
-// pollIfUnheard requests an immediate poll if a calling node sends no heartbeats. It has probably just registered, and
-// would otherwise wait for up to DiscoverEvery. A node's own elector calls as soon as it starts. The caller holds mu.
-func (l *leader) pollIfUnheard(nodeID string) {
+// pollIfUnheardLocked requests an immediate poll if a calling node sends no heartbeats. It has probably just registered, and
+// would otherwise wait for up to DiscoverEvery. A node's own elector calls as soon as it starts.
+func (l *leader) pollIfUnheardLocked(nodeID string) {
 	if n := l.nodes[nodeID]; (n == nil || n.state == nil) && time.Since(l.unheardPollAt) >= unheardPollEvery {
-		l.unheardPollAt, l.pollNow = time.Now(), true
-		l.nudge()
+		l.unheardPollAt = time.Now()
+		l.requestPoll()
 	}
 }
 
-func (l *leader) pollDue() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return time.Since(l.lastPoll) >= l.pollInterval || l.pollNow
+func (l *leader) requestPoll() {
+	l.pollNow.Store(true)
+	l.wake.send()
 }
 
 // discover lists nodes/, ensures that each node has a member id, and updates the connections.
@@ -251,11 +220,7 @@ func (l *leader) discover(ctx context.Context) (found discovery, err error) {
 		l.e.opt.Metrics.problems.Inc()
 		l.report(fmt.Errorf("elector: a node's registration is left out: %w", p))
 	}
-	ids := make([]string, len(nodes))
-	for i, n := range nodes {
-		ids[i] = n.NodeID
-	}
-	members, err := l.ensureMembers(ctx, ids, l.memberStarted(nodes))
+	members, err := l.ensureMembers(ctx, nodes)
 	if err != nil {
 		return found, err
 	}
@@ -297,26 +262,21 @@ type discovery struct {
 }
 
 // ensureMembers assigns member ids to new nodes. An elector that has unknowingly lost the lock does no harm here,
-// because the ids are stored only in members.json, and the id of a registered node never changes. If the argument
-// reread is true, it reads members.json even if every node already has an id.
-func (l *leader) ensureMembers(ctx context.Context, ids []string, reread bool) (registry.Members, error) {
-	l.mu.Lock()
-	have := l.members
-	l.mu.Unlock()
-	if !reread && !slices.ContainsFunc(ids, func(id string) bool { return have.IDs[id] == 0 }) || !l.e.lock.MayAct() {
-		return have, nil
+// because the ids are stored only in members.json, and the id of a registered node never changes.
+func (l *leader) ensureMembers(ctx context.Context, nodes []registry.Node) (registry.Members, error) {
+	var ids []string
+	stale := false
+	for _, n := range nodes {
+		known := l.nodes[n.NodeID]
+		started := known == nil || known.reg.StartID != n.StartID
+		added := started && n.Member != nil // it may have taken its id from a MemberAdd
+		stale = stale || added || l.members.IDs[n.NodeID] == 0
+		ids = append(ids, n.NodeID)
+	}
+	if !stale || !l.e.lock.MayAct() {
+		return l.members, nil
 	}
 	return l.e.reg.AssignMembers(ctx, ids)
-}
-
-// memberStarted reports whether a node that may have taken its id from a MemberAdd has started since the last poll.
-func (l *leader) memberStarted(nodes []registry.Node) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.ContainsFunc(nodes, func(n registry.Node) bool {
-		known := l.nodes[n.NodeID]
-		return n.Member != nil && (known == nil || known.reg.StartID != n.StartID)
-	})
 }
 
 // syncConns opens and closes connections to match the registered nodes, and reports whether anything changed.
@@ -325,37 +285,28 @@ func (l *leader) syncConns(ctx context.Context, nodes []registry.Node, members r
 	for _, n := range nodes {
 		keep[n.NodeID] = n
 	}
-	for _, gone := range l.dropped(keep) {
-		changed = true
-		gone.close()
+	for id, c := range l.nodes {
+		if n, ok := keep[id]; !ok || !slices.Equal(n.PeerURLs, c.reg.PeerURLs) {
+			l.mu.Lock()
+			delete(l.nodes, id)
+			l.mu.Unlock()
+			c.close() // waits for goroutines that need mu
+			changed = true
+		}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.members = members
 	for id, n := range keep {
 		if c := l.nodes[id]; c != nil {
-			changed = c.register(n) || changed
+			changed = c.registerLocked(n) || changed
 			continue
 		}
 		changed = true
 		l.nodes[id] = l.connect(ctx, n)
 	}
-	l.rebuild()
+	l.rebuildLocked()
 	return changed
-}
-
-// dropped removes and returns the connections of nodes that are gone or have a new address.
-func (l *leader) dropped(keep map[string]registry.Node) []*conn {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var gone []*conn
-	for id, c := range l.nodes {
-		if n, ok := keep[id]; !ok || !slices.Equal(n.PeerURLs, c.reg.PeerURLs) {
-			gone = append(gone, c)
-			delete(l.nodes, id)
-		}
-	}
-	return gone
 }
 
 // awaitNextTick waits until a tick is due or something changes. After an attempt that used up an epoch it always waits
@@ -364,7 +315,7 @@ func (l *leader) awaitNextTick(ctx context.Context, failed, epochUsed bool) erro
 	if epochUsed {
 		return wait.For(ctx, l.e.opt.RetryEvery)
 	}
-	if !failed && l.hasPrimary() {
+	if !failed && l.view().hasPrimary() {
 		return l.awaitChange(ctx, l.pollInterval-time.Since(l.lastPoll))
 	}
 	if err := wait.For(ctx, changePause); err != nil {
@@ -389,9 +340,12 @@ func (l *leader) awaitChange(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-func (l *leader) nudge() {
+// signal wakes a goroutine, and never blocks. Its capacity must be 1.
+type signal chan struct{}
+
+func (s signal) send() {
 	select {
-	case l.wake <- struct{}{}:
+	case s <- struct{}{}:
 	default:
 	}
 }
@@ -405,32 +359,11 @@ func (l *leader) report(err error) {
 	if s := err.Error(); s != l.lastLoggedErr {
 		l.lastLoggedErr = s
 		level := hclog.Warn
-		if l.stopped() {
+		if l.view().stopped() {
 			level = hclog.Info
 		}
 		l.e.opt.Logger.Log(level, "elector is blocked, trying again", "event", logevent.ElectorHeldUp, "error", err)
 	}
-}
-
-// stopped reports whether all nodes have shut down gracefully, in which case the lack of a Primary is expected.
-func (l *leader) stopped() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, n := range l.nodes {
-		if !n.leaves {
-			return false
-		}
-	}
-	return len(l.nodes) > 0
-}
-
-// hasPrimary reports whether cluster.json names a Primary that is serving its term, according to its heartbeats, and
-// need not be replaced.
-func (l *leader) hasPrimary() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := l.nodes[l.cluster.Primary.NodeID]
-	return n != nil && isPrimary(n.state, &l.cluster) && !l.promisedNext() && !l.outranked(l.assess()).Grade.Unfit()
 }
 
 // readCluster reads cluster.json again. It returns errSuperseded if another elector has become leader. In that case,
@@ -452,16 +385,22 @@ func (l *leader) setCluster(c registry.Cluster) {
 	defer l.mu.Unlock()
 	l.cluster = c
 	l.e.opt.Metrics.show(&c)
-	l.rebuild()
+	l.rebuildLocked()
+}
+
+// update is like swap, and pushes the new version to the nodes.
+func (l *leader) update(ctx context.Context, fn func(*registry.Cluster)) error {
+	c, err := l.swap(ctx, fn)
+	if err == nil {
+		l.setCluster(c)
+	}
+	return err
 }
 
 // swap makes one compare-and-swap on the last known version of cluster.json. After an unknown outcome, the leader
-// grants no lease and makes no other change until resolveUnknownWrite has succeeded.
+// grants no lease and makes no other change until it has rewritten the document.
 func (l *leader) swap(ctx context.Context, fn func(*registry.Cluster)) (registry.Cluster, error) {
-	l.mu.Lock()
-	from := l.cluster
-	l.mu.Unlock()
-	c, err := l.e.reg.SwapCluster(ctx, from, func(c *registry.Cluster) error {
+	c, err := l.e.reg.SwapCluster(ctx, l.cluster, func(c *registry.Cluster) error {
 		fn(c)
 		return nil
 	})
@@ -474,39 +413,8 @@ func (l *leader) swap(ctx context.Context, fn func(*registry.Cluster)) (registry
 	return c, err
 }
 
-// countNodes updates the metric of nodes by health.
-func (l *leader) countNodes() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	count := map[string]int{}
-	for _, n := range l.nodes {
-		count[healthLabel(n.state)]++
-	}
-	for _, c := range healthLabels {
-		l.e.opt.Metrics.nodes.WithLabelValues(c).Set(float64(count[c]))
-	}
-}
-
-// healthLabels are the values by which the metrics count nodes.
-var healthLabels = [...]string{"healthy", "degraded", "loading", "unreachable"}
-
-// healthLabel returns the label of a node whose last heartbeat was s. s is nil if the node is unreachable.
-func healthLabel(s *peerpb.NodeState) string {
-	switch {
-	case s == nil:
-		return "unreachable"
-	case s.Health == peerpb.Health_HEALTH_HEALTHY:
-		return "healthy"
-	case s.Health == peerpb.Health_HEALTH_LOADING:
-		return "loading"
-	default:
-		return "degraded"
-	}
-}
-
-// rebuild recomputes the cluster state, and triggers a push if it has changed. The caller holds mu, unless l is not
-// shared yet.
-func (l *leader) rebuild() {
+// rebuildLocked recomputes the cluster state, and triggers a push if it has changed.
+func (l *leader) rebuildLocked() {
 	s := l.clusterState(&l.cluster)
 	s.Objection, s.Shortage = l.objection, l.shortage
 	if l.state != nil && proto.Equal(l.state, s) {
@@ -514,11 +422,11 @@ func (l *leader) rebuild() {
 	}
 	l.state = s
 	for _, n := range l.nodes {
-		n.nudge()
+		n.notify.send()
 	}
 }
 
-// clusterState builds the state that is pushed to nodes. The caller holds mu.
+// clusterState builds the state that is pushed to nodes.
 func (l *leader) clusterState(c *registry.Cluster) *peerpb.ClusterState {
 	var nodes []registry.Node
 	for _, n := range l.nodes {

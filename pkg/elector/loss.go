@@ -2,7 +2,6 @@ package elector
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -36,7 +36,6 @@ func awaitedDisks(d registry.Durability, heard []*peerpb.NodeState) []registry.N
 // lossTimeout returns how long to wait for missing disks before accepting their loss; 0 means forever. ofQuorum is the
 // operator's setting for a cluster of several voters.
 func lossTimeout(d registry.Durability, heard []*peerpb.NodeState, ofQuorum time.Duration) time.Duration {
-	inTerm := func(s *peerpb.NodeState) bool { return s.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA }
 	switch {
 	case d.Alone() != nil:
 		return d.Local.AcceptLossAfter
@@ -52,7 +51,7 @@ func lossTimeout(d registry.Durability, heard []*peerpb.NodeState, ofQuorum time
 
 func healthyCopies(heard []*peerpb.NodeState) (copies []quorum.Copy) {
 	for _, s := range electable(heard) {
-		copies = append(copies, quorum.Copy{Node: refOf(s), Tail: tailOf(s)})
+		copies = append(copies, quorum.Copy{Node: peer.RefOf(s), Tail: peer.TailOf(s)})
 	}
 	return copies
 }
@@ -65,14 +64,6 @@ type shortage struct {
 
 func (s *shortage) Error() string { return s.cause.Error() + "; " + s.advice }
 func (s *shortage) Unwrap() error { return s.cause }
-
-// adviceOf returns the advice of the shortage in err, or "".
-func adviceOf(err error) string {
-	if s, ok := errors.AsType[*shortage](err); ok {
-		return s.advice
-	}
-	return ""
-}
 
 func advise(d registry.Durability, missing []registry.NodeRef, wait time.Duration) string {
 	text := fmt.Sprintf("an election needs %d of the %d voters, and these don't answer: %v; bring them back with their disks, "+
@@ -91,16 +82,16 @@ func advise(d registry.Durability, missing []registry.NodeRef, wait time.Duratio
 // All read leases must have expired. If the disks have been missing for the configured time, acceptLoss accepts their
 // loss and returns nil. Otherwise it returns the error that blocks the election.
 func (l *leader) acceptLoss(ctx context.Context, cause error) error {
-	l.mu.Lock()
-	c, heard := l.cluster, l.heard()
-	l.mu.Unlock()
+	v := l.view()
+	c, heard := v.cluster, v.heard
 	was := l.absent
 	l.absent = absence{}
 	missing := awaitedDisks(c.Durability, heard)
 	if len(missing) == 0 {
 		return cause
 	}
-	if i := slices.IndexFunc(missing, l.certificateExpired); i >= 0 { // the node is running, so its disk is not lost
+	expired := func(n registry.NodeRef) bool { return v.nodes[n.NodeID].state == nil && v.nodes[n.NodeID].expired }
+	if i := slices.IndexFunc(missing, expired); i >= 0 { // the node is running, so its disk is not lost
 		return fmt.Errorf("%w; %s can't be reached because a certificate has expired: renew it (docs/guides/tls.md#an-expired-certificate)", cause, missing[i])
 	}
 	if i := slices.IndexFunc(missing, l.unresolved); i >= 0 { // nothing is known about the node yet
@@ -130,10 +121,8 @@ func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 
 // unresolved reports whether the leader can't dial a node for lack of an answer from the name server.
 func (l *leader) unresolved(ref registry.NodeRef) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c := l.nodes[ref.NodeID]
-	if c == nil {
+	c, ok := l.view().nodes[ref.NodeID]
+	if !ok {
 		return false
 	}
 	host, _, _ := net.SplitHostPort(c.reg.PeerAddress()) // an invalid address has no lookup
@@ -142,7 +131,7 @@ func (l *leader) unresolved(ref registry.NodeRef) bool {
 
 // giveUp begins the next epoch without a Primary and without the missing disks, as netsyctl cluster recover does.
 func (l *leader) giveUp(ctx context.Context, heard []*peerpb.NodeState, missing []registry.NodeRef, end record.Pos) error {
-	c, healthy := l.clusterNow(), healthyCopies(heard)
+	c, healthy := l.cluster, healthyCopies(heard)
 	setting, more := "durability.accept_quorum_loss_after", []any{"missing", fmt.Sprint(missing)}
 	if lone := c.Durability.Alone(); lone != nil {
 		// Don't make any surviving node a voter, because accept_loss_after would not limit how long elections wait for
@@ -152,20 +141,11 @@ func (l *leader) giveUp(ctx context.Context, heard []*peerpb.NodeState, missing 
 	}
 	var lost registry.NodeRef
 	var held record.Revision
-	next, err := l.swap(ctx, func(c *registry.Cluster) { lost, held = quorum.GiveUp(c, missing, healthy, end, time.Now()) })
+	err := l.update(ctx, func(c *registry.Cluster) { lost, held = quorum.GiveUp(c, missing, healthy, end, time.Now()) })
 	if err != nil {
 		return err
 	}
 	l.e.opt.Logger.With(more...).Warn("continuing without the disks that have been gone for "+setting+": acknowledged writes may be lost",
-		"event", logevent.LossAccepted, "node", lost, "epoch", next.Epoch, "kept_up_to", held)
-	l.setCluster(next)
+		"event", logevent.LossAccepted, "node", lost, "epoch", l.cluster.Epoch, "kept_up_to", held)
 	return nil
-}
-
-// certificateExpired reports whether an expired certificate is why a node sends no heartbeats.
-func (l *leader) certificateExpired(node registry.NodeRef) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := l.nodes[node.NodeID]
-	return n != nil && n.state == nil && n.expired.Load()
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/metric"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
 
 // Metrics holds an elector's metrics. Those named netsy_elector_* are exported only while it leads.
@@ -78,5 +79,33 @@ func (m *Metrics) leave() {
 	m.held.Set(0)
 	for _, c := range healthLabels {
 		m.nodes.WithLabelValues(c).Set(0)
+	}
+}
+
+// countNodes updates the metric of nodes by health.
+func (m *Metrics) countNodes(v *view) {
+	count := map[string]int{}
+	for _, n := range v.nodes {
+		count[healthLabel(n.state)]++
+	}
+	for _, c := range healthLabels {
+		m.nodes.WithLabelValues(c).Set(float64(count[c]))
+	}
+}
+
+// healthLabels are the values by which the metrics count nodes.
+var healthLabels = [...]string{"healthy", "degraded", "loading", "unreachable"}
+
+// healthLabel returns the label of a node whose last heartbeat was s. s is nil if the node is unreachable.
+func healthLabel(s *peerpb.NodeState) string {
+	switch {
+	case s == nil:
+		return "unreachable"
+	case s.Health == peerpb.Health_HEALTH_HEALTHY:
+		return "healthy"
+	case s.Health == peerpb.Health_HEALTH_LOADING:
+		return "loading"
+	default:
+		return "degraded"
 	}
 }

@@ -28,23 +28,23 @@ const (
 
 // silentSince returns when the node fell silent, based on this leader's observations and on the times that earlier
 // leaders recorded. The recorded times come from wall clocks. At worst a wrong clock causes a silent node to be
-// deregistered early, and the node then registers again. The caller holds mu.
-func (c *conn) silentSince() time.Time {
-	s, ok := c.leader.members.Silent[c.id]
-	if ok && c.lastState == nil && s.StartID == c.reg.StartID && time.Since(c.lastContact) >= silentAfter && s.Since.Before(c.lastContact) {
+// deregistered early, and the node then registers again.
+func (v *view) silentSince(c contact) time.Time {
+	s, ok := v.members.Silent[c.reg.NodeID]
+	if ok && c.lastState == nil && s.StartID == c.reg.StartID && v.now.Sub(c.lastContact) >= silentAfter && s.Since.Before(c.lastContact) {
 		return s.Since
 	}
 	return c.lastContact
 }
 
-// silences returns the entries for silent nodes that members.json should have. The caller holds mu.
-func (l *leader) silences() map[string]registry.Silence {
+// silences returns the entries for silent nodes that members.json should have.
+func (v *view) silences() map[string]registry.Silence {
 	silent := map[string]registry.Silence{}
-	for id, n := range l.nodes {
-		switch was, ok := l.members.Silent[id]; {
+	for id, n := range v.nodes {
+		switch was, ok := v.members.Silent[id]; {
 		case n.state != nil:
-		case time.Since(n.lastContact) >= silentAfter:
-			silent[id] = registry.Silence{StartID: n.reg.StartID, Since: n.silentSince().UTC().Round(0)}
+		case v.now.Sub(n.lastContact) >= silentAfter:
+			silent[id] = registry.Silence{StartID: n.reg.StartID, Since: v.silentSince(n).UTC().Round(0)}
 		case ok: // keep an earlier leader's entry until this leader has observed the node for long enough
 			silent[id] = was
 		}
@@ -75,9 +75,7 @@ func named(c *registry.Cluster, nodeID string) bool {
 
 // tidyMembers records the silent nodes in members.json, and drops former members. It makes no request if neither has changed.
 func (l *leader) tidyMembers(ctx context.Context) error {
-	l.mu.Lock()
-	c, have, silent, present := l.cluster, l.members, l.silences(), slices.Collect(maps.Keys(l.nodes))
-	l.mu.Unlock()
+	c, have, silent, present := l.cluster, l.members, l.view().silences(), slices.Collect(maps.Keys(l.nodes))
 	for _, n := range l.list.Gone() {
 		present = append(present, n.NodeID)
 	}

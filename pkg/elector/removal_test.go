@@ -472,8 +472,8 @@ func TestNewRegistrationIsASignOfLife(t *testing.T) {
 		"the same": {node("i", 1, "a"), false}, "another version": {node("i", 1, "b"), false},
 		"a start": {node("i", 2, "a"), true}, "a disk": {node("j", 1, "a"), true},
 	} {
-		conn := &conn{reg: node("i", 1, "a"), lastContact: long, leaves: true}
-		if got := conn.register(c.now); got != c.life || conn.lastContact.Equal(long) == c.life || conn.leaves == c.life || conn.reg.Version != c.now.Version {
+		conn := &conn{contact: contact{reg: node("i", 1, "a"), lastContact: long, leaves: true}}
+		if got := conn.registerLocked(c.now); got != c.life || conn.lastContact.Equal(long) == c.life || conn.leaves == c.life || conn.reg.Version != c.now.Version {
 			t.Errorf("%s: changed %v, heard %v ago, leaves %v", name, got, time.Since(conn.lastContact), conn.leaves)
 		}
 	}

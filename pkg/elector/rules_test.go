@@ -3,10 +3,12 @@ package elector
 import (
 	"fmt"
 	"math/bits"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -24,15 +26,30 @@ func refs(mask uint) (rs []registry.NodeRef) {
 	return rs
 }
 
-// For every pair and triple of candidates in a small domain, and every hint, Choose picks the best one regardless of
+type candidate struct {
+	Node      registry.NodeRef
+	Tail      record.Pos
+	StartTime int64
+}
+
+func chooseAmong(cs []candidate, w TransferHint) candidate {
+	var states []*peerpb.NodeState
+	for _, c := range cs {
+		tail := &peerpb.Pos{Epoch: int64(c.Tail.Epoch), Revision: int64(c.Tail.Revision)}
+		states = append(states, &peerpb.NodeState{NodeId: c.Node.NodeID, Tail: tail, StartTimeUnixNano: c.StartTime})
+	}
+	return cs[slices.Index(states, choose(states, w))]
+}
+
+// For every pair and triple of candidates in a small domain, and every hint, choose picks the best one regardless of
 // order. The hint never outweighs a longer history.
 func TestChooseExhaustively(t *testing.T) {
-	var all []Candidate
+	var all []candidate
 	for e := range 3 {
 		for r := range 2 {
 			for s := range 2 {
 				for n := range 3 {
-					all = append(all, Candidate{Node: ref(n), Tail: record.Pos{Epoch: record.Epoch(e), Revision: record.Revision(r)}, StartTime: int64(s)})
+					all = append(all, candidate{Node: ref(n), Tail: record.Pos{Epoch: record.Epoch(e), Revision: record.Revision(r)}, StartTime: int64(s)})
 				}
 			}
 		}
@@ -44,7 +61,7 @@ func TestChooseExhaustively(t *testing.T) {
 		}
 	}
 	for _, w := range hints {
-		rank := func(c Candidate) int {
+		rank := func(c candidate) int {
 			hinted := 0
 			if w.Epoch > 0 && c.Tail.Epoch == w.Epoch {
 				switch c.Node.NodeID {
@@ -59,8 +76,8 @@ func TestChooseExhaustively(t *testing.T) {
 		for _, a := range all {
 			for _, b := range all {
 				for _, c := range all {
-					got, ok := Choose([]Candidate{a, b, c}, w)
-					if want := max(rank(a), rank(b), rank(c)); !ok || rank(got) != want {
+					got := chooseAmong([]candidate{a, b, c}, w)
+					if want := max(rank(a), rank(b), rank(c)); rank(got) != want {
 						t.Fatalf("of %v, %v, %v chose %v by %+v", a, b, c, got, w)
 					}
 					if got.Tail.Less(a.Tail) || got.Tail.Less(b.Tail) || got.Tail.Less(c.Tail) {
@@ -69,11 +86,8 @@ func TestChooseExhaustively(t *testing.T) {
 				}
 			}
 		}
-		if _, ok := Choose(nil, w); ok {
-			t.Error("chose from nobody")
-		}
 		for _, a := range all { // a lone candidate is chosen, whatever the hint
-			if got, ok := Choose([]Candidate{a}, w); !ok || got != a {
+			if got := chooseAmong([]candidate{a}, w); got != a {
 				t.Errorf("%v alone: chose %v by %+v", a, got, w)
 			}
 		}
@@ -100,7 +114,39 @@ func allAnswers() []*peerpb.NodeState {
 	return out
 }
 
-// The test checks the invariants of each Step, for every input.
+// priorFacts describes a scene in the terms of the first step's specification.
+type priorFacts struct {
+	Primary registry.NodeRef
+	Answer  *peerpb.NodeState
+
+	Announced, Patience, LeasesOver, LeaseFree, Lost, Followed, PromisedNext, Unfit bool
+}
+
+func (p priorFacts) judge() action {
+	s := newScene()
+	s.cluster.Primary = p.Primary
+	for _, c := range []struct {
+		applies bool
+		change  change
+	}{
+		{p.Announced, toldAgo(time.Minute)},
+		{p.Announced && p.Patience, toldAgo(0)},
+		{!p.LeasesOver, leased},
+		{p.LeaseFree, leaseFree},
+		{p.Lost, portClosed},
+		{!p.Followed, abandoned},
+		{p.PromisedNext, promised(1, 5)},
+		{p.Unfit, slowDisk(0)},
+		{!p.Unfit, silentFor(time.Second)},
+	} {
+		if c.applies {
+			c.change(s)
+		}
+	}
+	return prior{s.view(), p.Answer}.judge()
+}
+
+// The test checks the invariants of each action, for every input.
 func TestJudgeExhaustively(t *testing.T) {
 	bools := []bool{false, true}
 	for _, a := range allAnswers() {
@@ -109,48 +155,48 @@ func TestJudgeExhaustively(t *testing.T) {
 				for _, patience := range bools {
 					for _, primary := range []registry.NodeRef{{}, ref(0)} {
 						for _, next := range bools {
-							p := Prior{Epoch: 4, Primary: primary, Answer: a, Announced: told, Patience: patience, LeasesOver: over, PromisedNext: next}
-							checkVerdict(t, p, Judge(p))
+							p := priorFacts{Primary: primary, Answer: a, Announced: told, Patience: patience, LeasesOver: over, PromisedNext: next}
+							checkVerdict(t, p, p.judge())
 						}
 					}
 				}
 			}
 		}
 	}
-	if Judge(Prior{}) != Go {
+	if (prior{view: &view{}}).judge() != proceed {
 		t.Error("the first term waits for something")
 	}
 }
 
-func checkVerdict(t *testing.T, p Prior, got Step) {
+func checkVerdict(t *testing.T, p priorFacts, got action) {
 	t.Helper()
 	a := p.Answer
-	genuine := a != nil && refOf(a) == p.Primary && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_UNSPECIFIED
+	genuine := a != nil && peer.RefOf(a) == p.Primary && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_UNSPECIFIED
 	isLeader := genuine && a.ServedEpoch == 4 && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_REPLICA
 	steppedDown := genuine && a.ServedEpoch == 4 && !isLeader
 	notBegun := genuine && a.ServedEpoch < 4 && a.PromisedEpoch <= 4
 	degraded := genuine && a.Health == peerpb.Health_HEALTH_DEGRADED && a.PrimaryState != peerpb.PrimaryState_PRIMARY_STATE_DRAINING
-	want := Wait
+	want := hold
 	switch {
 	case steppedDown:
-		want = Go
+		want = proceed
 	case p.PromisedNext:
 		if p.LeasesOver {
-			want = Go
+			want = proceed
 		}
 	case isLeader && !degraded:
-		want = Defer
+		want = keep
 	case notBegun && !p.Announced:
-		want = Tell
+		want = tell
 	case notBegun && p.Patience:
-		want = Defer
+		want = keep
 	case p.LeasesOver:
-		want = Go
+		want = proceed
 	}
 	if got != want {
 		t.Errorf("%+v: %v, expected %v", p, got, want)
 	}
-	if got == Go && !p.LeasesOver && !steppedDown {
+	if got == proceed && !p.LeasesOver && !steppedDown {
 		t.Errorf("%+v: a new term while a lease may be valid", p)
 	}
 }
@@ -166,7 +212,7 @@ func TestMayGrantExhaustively(t *testing.T) {
 						b := leaseBook{closed: closed}
 						c := registry.Cluster{Epoch: epoch, Primary: primary}
 						got := b.mayGrant(held, &c, a)
-						want := held && !closed && refOf(a) == primary && a.ServedEpoch == int64(epoch) && a.PromisedEpoch == int64(epoch) &&
+						want := held && !closed && peer.RefOf(a) == primary && a.ServedEpoch == int64(epoch) && a.PromisedEpoch == int64(epoch) &&
 							a.PrimaryState == peerpb.PrimaryState_PRIMARY_STATE_ACTIVE && a.Health == peerpb.Health_HEALTH_HEALTHY
 						if got != want {
 							t.Fatalf("held %v, closed %v, %+v, %v: %v", held, closed, c, a, got)
@@ -378,9 +424,8 @@ func TestHintMet(t *testing.T) {
 // against the view of the nodes only once the Primary is unfit.
 func TestJudgeWithoutAnAnswer(t *testing.T) {
 	for bits := range 1 << 6 {
-		p := Prior{
-			Epoch:        2,
-			Primary:      registry.NodeRef{NodeID: "p", Incarnation: "i"},
+		p := priorFacts{
+			Primary:      ref(0),
 			LeasesOver:   bits&1 != 0,
 			LeaseFree:    bits&2 != 0,
 			Lost:         bits&4 != 0,
@@ -390,7 +435,7 @@ func TestJudgeWithoutAnAnswer(t *testing.T) {
 		}
 		safe := p.LeasesOver || p.LeaseFree
 		needed := p.PromisedNext || p.Unfit || !p.Followed && (p.Lost || p.LeasesOver)
-		if got := Judge(p); (got == Go) != (safe && needed) || got != Go && got != Wait {
+		if got := p.judge(); (got == proceed) != (safe && needed) || got != proceed && got != hold {
 			t.Errorf("%+v: %v, want go: %t", p, got, safe && needed)
 		}
 	}
@@ -416,13 +461,14 @@ func TestViewOfTheNodes(t *testing.T) {
 				s.FollowingEpoch = new(int64(0))
 			case released:
 			}
-			heard, c.Durability.Voters = append(heard, s), append(c.Durability.Voters, refOf(s))
+			heard, c.Durability.Voters = append(heard, s), append(c.Durability.Voters, peer.RefOf(s))
 		}
 		if len(replicas) == 1 { // a third voter is silent
 			c.Durability.Voters = append(c.Durability.Voters, registry.NodeRef{NodeID: "z", Incarnation: "i"})
 		}
-		if followed(&c, heard) != want.followed || lostByVoters(&c, heard) != want.lost {
-			t.Errorf("%s: followed: %t, lost: %t, want %+v", replicas, followed(&c, heard), lostByVoters(&c, heard), want)
+		v := view{knowledge: knowledge{cluster: c}, heard: heard}
+		if v.followed() != want.followed || v.lostByVoters() != want.lost {
+			t.Errorf("%s: followed: %t, lost: %t, want %+v", replicas, v.followed(), v.lostByVoters(), want)
 		}
 	}
 }

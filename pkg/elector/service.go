@@ -45,7 +45,7 @@ func (s *electionService) ListMembers(ctx context.Context, r *peerpb.ListMembers
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if caller, ok := identity.FromContext(ctx); ok && caller.Role == identity.RolePeer {
-		l.pollIfUnheard(caller.Name)
+		l.pollIfUnheardLocked(caller.Name)
 	}
 	if l.members.Seq == 0 {
 		return nil, status.Error(codes.Unavailable, "elector: leading, but the members are not known yet: try again")

@@ -31,24 +31,24 @@ func reachOf(c *registry.Cluster, states []*peerpb.NodeState) leaderlock.Connect
 	return r
 }
 
-// electable returns the states of the nodes that could be elected.
-func electable(states []*peerpb.NodeState) []*peerpb.NodeState {
-	return slices.DeleteFunc(slices.Clone(states), func(s *peerpb.NodeState) bool { return ineligible(s) != nil })
+// sides is the input of sideRules.
+type sides struct{ waiting, leading leaderlock.Connectivity }
+
+// outreaches reports whether a waiting elector should take the leader's place.
+func outreaches(waiting, leading leaderlock.Connectivity) bool {
+	return sideRules.decide(sides{waiting, leading}) == giveWay
 }
 
-// outreaches reports whether a waiting elector should take the leader's place. A side that has a Primary, or can elect
-// one, beats a side that can't. Otherwise the nodes that only the waiting elector reaches must outnumber the leader's.
-// Nodes that both reach count for the leader, so a firewalled machine that can only make outbound connections never
-// wins.
-func outreaches(waiting, leading leaderlock.Connectivity) bool {
-	stranded := 0
-	for _, id := range waiting.Nodes {
-		if !slices.Contains(leading.Nodes, id) {
-			stranded++
-		}
-	}
-	if works := waiting.Serving || waiting.CanElect; works != (leading.Serving || leading.CanElect) {
-		return works && stranded > 0
-	}
-	return stranded > len(leading.Nodes)
+func works(c leaderlock.Connectivity) bool { return c.Serving || c.CanElect }
+
+func (s sides) onlyLeaderWorks() bool { return works(s.leading) && !works(s.waiting) }
+func (s sides) onlyOtherWorks() bool {
+	return works(s.waiting) && !works(s.leading) && s.stranded() > 0
+}
+func (s sides) otherIsLarger() bool { return s.stranded() > len(s.leading.Nodes) }
+
+// stranded counts the nodes that only the waiting elector reaches.
+func (s sides) stranded() int {
+	shared := func(id string) bool { return slices.Contains(s.leading.Nodes, id) }
+	return len(slices.DeleteFunc(slices.Clone(s.waiting.Nodes), shared))
 }

@@ -178,3 +178,18 @@ func TestSlowDiskBeatsLostBucket(t *testing.T) {
 		g.eachMember(func(m *machine) { g.setDefect(m, defect{}) })
 	})
 }
+
+// TestUnfitElectorStandsAside checks that the lock moves before an election needs it. The leader
+// can still renew it, and the Primary is fine.
+func TestUnfitElectorStandsAside(t *testing.T) {
+	play(t, "bucket-reads-hang", 3, func(g *group) {
+		m := g.machineAs(asElector)
+		g.setDefect(m, defect{ofBucketReads, isHung})
+		g.wait(keepzWithin)
+		g.expectUnfit(m)
+		if g.leader() == m {
+			_ = g.fail("the unfit %s still leads the electors", m.name)
+		}
+		g.setDefect(m, defect{})
+	})
+}

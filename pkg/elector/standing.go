@@ -1,0 +1,88 @@
+package elector
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/fitness"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+)
+
+const (
+	// blindLimit is how long a leader that needs an election may fail to read the bucket.
+	blindLimit = 8 * time.Second
+	// vacancyLimit is how long an elector on an unfit machine leaves a vacant lock to the others.
+	vacancyLimit = 5 * time.Second
+	// lastResortFor is how long it then competes for the lock, before it withdraws again.
+	lastResortFor = time.Minute
+)
+
+var errStandsAside = errors.New("this elector can't read the bucket, or the network or the bucket works better on other machines")
+
+// standing is the input of lockRules: the evidence on whether this elector could hold an election.
+type standing struct {
+	own       *peerpb.Vitals // of the node in the same process, if there is one
+	blindFor  time.Duration  // how long the leader's polls have failed, if an election is due
+	steppedIn bool           // the elector began to compete although it was unfit, less than lastResortFor ago
+}
+
+func (s standing) standsAside() bool { return lockRules.decide(s) == giveWay }
+func (s standing) blind() bool       { return s.blindFor >= blindLimit }
+
+func (s standing) lastResort() bool {
+	return s.steppedIn || time.Duration(s.own.GetUnheardNanos()) >= vacancyLimit
+}
+
+func (s standing) unfit() bool {
+	return s.own.GetUnfit() != nil && s.own.Unfit.Resource != string(fitness.Disk)
+}
+
+func (e *Elector) standing(ctx context.Context) standing {
+	return standing{own: e.ownState(ctx).GetVitals()}
+}
+
+// ownState returns the state of the node in this elector's process, or nil.
+func (e *Elector) ownState(ctx context.Context) *peerpb.NodeState {
+	if e.opt.OwnNode == nil {
+		return nil
+	}
+	s, _ := e.opt.OwnNode.GetNodeState(ctx, &peerpb.GetNodeStateRequest{})
+	return s
+}
+
+// competeWhileAble waits until lockRules let this elector compete for the lock, and competes until they don't.
+func (e *Elector) competeWhileAble(ctx context.Context) error {
+	first := e.standing(ctx)
+	for first.standsAside() && wait.ForTick(ctx, e.opt.RetryEvery) == nil {
+		first = e.standing(ctx)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel(nil)
+	wg.Go(func() { cancel(e.watchStanding(ctx, first.own.GetUnfit() != nil)) })
+	err := e.compete(ctx)
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// watchStanding returns errStandsAside as soon as lockRules say so, or nil when ctx ends.
+func (e *Elector) watchStanding(ctx context.Context, beganUnfit bool) error {
+	for began := time.Now(); ; {
+		var s standing
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-wait.Tick(e.opt.RetryEvery):
+		case s.blindFor = <-e.blindFor:
+		}
+		s.own = e.ownState(ctx).GetVitals()
+		s.steppedIn = beganUnfit && time.Since(began) < lastResortFor
+		if s.standsAside() {
+			return errStandsAside
+		}
+	}
+}
