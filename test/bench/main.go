@@ -106,12 +106,12 @@ func parse(args []string) (o options, err error) {
 	f.StringVar(&o.json, "json", "", "`file` for the samples of every round")
 	f.StringVar(&o.logs, "logs", "", "`directory` that keeps the members' logs, Netsy's at level info")
 	f.StringVar(&o.profiles, "profiles", "", "`directory` for profiles of Netsy's nodes; don't quote the figures of such a run")
-	f.StringVar(&o.programs, "programs", "", "`directory` of programs that need no building: netsy-node, netsyctl, etcd@3.7, etcdutl@3.7, t4, kine, versitygw, exemplar")
+	f.StringVar(&o.programs, "programs", "", "`directory` of programs that need no building: netsy-node, netsy-compactor, netsyctl, etcd@3.7, etcdutl@3.7, t4, kine, versitygw, exemplar")
 
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
 	names("peers", "stores to compare with (default etcd, and in most studies T4)", []string{etcdName, t4Name, kineName}, &o.peers)
 	f.StringVar(&o.beside, "beside", "", "kubernetes, failover, recovery, steady, speed, distant: `path` of another netsy-node to compare with")
-	numbers("nodes", "steady, speed, encryption, distant: sizes of the clusters (default 3,1)", &o.nodes)
+	numbers("nodes", "steady, speed, encryption, distant, follow: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
 	number("keys", "steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
 	number("value", "steady, speed, encryption, distant, cluster: bytes of a value (default 2048)", &o.size)
@@ -122,9 +122,9 @@ func parse(args []string) (o options, err error) {
 
 	names("stores", "kubernetes, failover, recovery: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
 	names("phases", "kubernetes: phases (default all)", phaseNames(), &o.phases)
-	number("pods", "kubernetes, recovery: pods, with any other objects in proportion (default 150000)", &o.pods)
-	number("rate", "kubernetes: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
-	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a profile in large (default 45s)")
+	number("pods", "kubernetes, recovery, follow: pods, with any other objects in proportion (default 150000)", &o.pods)
+	number("rate", "kubernetes, follow: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
+	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a measurement in follow, and of a profile in large (default 45s)")
 	f.DurationVar(&o.patience, "patience", 3*time.Minute, "kubernetes: by how much a phase may exceed the period; the fill may take twice this")
 
 	names("recoveries", "recovery: what to measure (default all)", recoveryNames, &o.recoveries)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -78,6 +79,41 @@ func (p *process) stop() error {
 		return fmt.Errorf("it didn't stop cleanly within %v (%v)\n%s", timeout, p.cmd.ProcessState, p.lastLines())
 	}
 	return nil
+}
+
+// wait waits for the process to succeed.
+func (p *process) wait(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-p.ended:
+	}
+	if !p.cmd.ProcessState.Success() {
+		return p.exitError()
+	}
+	return nil
+}
+
+// until polls a condition for as long as the process runs.
+func (p *process) until(ctx context.Context, every time.Duration, holds func() bool) error {
+	for !holds() {
+		if !p.running() {
+			return p.exitError()
+		}
+		if err := pause(ctx, every); err != nil {
+			return fmt.Errorf("%w\n%s", err, p.lastLines())
+		}
+	}
+	return nil
+}
+
+func (p *process) exitError() error {
+	return fmt.Errorf("%s has exited (%v)\n%s", p.cmd.Path, p.cmd.ProcessState, p.lastLines())
+}
+
+func (p *process) hasLogged(text string) bool {
+	b, _ := os.ReadFile(p.log)
+	return strings.Contains(string(b), text)
 }
 
 // lastLines returns the end of the log, which is removed with the data.

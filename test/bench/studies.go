@@ -13,6 +13,7 @@ var studies = []study{
 	{"kubernetes", measureKubernetes},
 	{"failover", measureFailover},
 	{"recovery", measureRecovery},
+	{"follow", measureFollow},
 	{"steady", measureSteady},
 	{"speed", measureSpeed},
 	{"encryption", measureEncryption},

@@ -1,0 +1,288 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sync/errgroup"
+
+	prices "github.com/netsy-io/netsy/internal/ctl/cost"
+)
+
+// followRun follows an etcd with the objects and the load of a large cluster, and cuts over.
+type followRun struct {
+	kubernetesRun
+	b      *builds
+	o      options
+	bucket storage
+
+	follower *process // the latest
+	health   string   // its URL
+	started  []*process
+}
+
+func measureFollow(ctx context.Context, b *builds, o options, r *results) error {
+	for _, members := range o.nodes {
+		f := &followRun{b: b, o: o}
+		r.attempt(ctx, o, "follow", func() error { return f.measure(ctx, members) })
+	}
+	return nil
+}
+
+func (f *followRun) measure(ctx context.Context, members int) error {
+	resources, err := clusterResources(ctx, f.b, f.o.pods)
+	if err != nil {
+		return err
+	}
+	if f.t, err = f.b.fresh(ctx, kind{etcdName, "etcd", etcdMembers(members)}); err != nil {
+		return err
+	}
+	defer f.end()
+	if f.bucket, err = onS3(ctx, f.b, f.t.dir); err != nil {
+		return err
+	}
+	f.t.bucket = f.bucket.bucket
+	if f.controlPlane, err = newControlPlane(f.t, resources); err != nil {
+		return err
+	}
+	defer f.close()
+	ctx, stop := untilShortage(ctx, f.t.dir)
+	defer stop()
+	table := newTable(f.o.out, nodesText(members)+" of etcd, and a follower", "step", "result")
+	for _, s := range []step{
+		{"fill", f.fillEtcd},
+		{"the first copy", f.copyAll},
+		{"a comparison of all keys, and a snapshot", f.upkeep},
+		{fmt.Sprintf("%d writes a second", f.o.rate), f.alternate},
+		{"a cutover to one node", f.cutOver},
+	} {
+		logf("follow: %s", s.what)
+		var figures string
+		err := f.t.within(ctx, largeTimeout, func(ctx context.Context) (err error) {
+			figures, err = s.do(ctx)
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.what, err)
+		}
+		table.row(s.what, figures)
+	}
+	return nil
+}
+
+func (f *followRun) end() {
+	for _, p := range f.started {
+		p.kill()
+	}
+	f.t.end()
+}
+
+// start runs one of Netsy's programs on the bucket.
+func (f *followRun) start(ctx context.Context, program string, args ...string) (*process, error) {
+	bin, err := f.b.netsy(ctx, program)
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.Command(bin, append([]string{"--bucket", f.bucket.url()}, args...)...)
+	cmd.Env = slices.Concat(cmd.Environ(), f.bucket.env, []string{"TMPDIR=" + f.t.dir})
+	p, err := launch(cmd, fmt.Sprintf("%s.%s-%d.log", f.t.logs, program, len(f.started)))
+	if err == nil {
+		f.started = append(f.started, p)
+	}
+	return p, err
+}
+
+// etcdFlags names the first member in a flag, with its CA.
+func (f *followRun) etcdFlags(flag string) []string {
+	return []string{flag, "https://" + f.t.endpoints[0], "--cacert", f.t.flag("--cert-file")}
+}
+
+// followUntil starts a follower, waits until a metric is positive, and returns what that has cost.
+func (f *followRun) followUntil(ctx context.Context, metric string, args ...string) (string, error) {
+	addrs, err := freeAddrs(1)
+	if err != nil {
+		return "", err
+	}
+	f.health = "http://" + addrs[0]
+	args = slices.Concat(args, f.etcdFlags("--follow-etcd"), []string{"--bind-health", addrs[0]})
+	if f.follower, err = f.start(ctx, "netsy-compactor", args...); err != nil {
+		return "", err
+	}
+	begun := time.Now()
+	peak := watchMemory(ctx, 50*time.Millisecond, f.follower)
+	err = f.follower.until(ctx, 250*time.Millisecond, func() bool {
+		m, _ := scrape(ctx, f.health) // it may not listen yet
+		hasCaughtUp := m[lagMetric] < 1 && f.follower.hasLogged("etcd_follow_synced")
+		return hasCaughtUp && m[metric] > 0
+	})
+	return fmt.Sprintf("%s, with %s", seconds(time.Since(begun)), peakText(peak())), err
+}
+
+const lagMetric, writerMetric = "netsy_follower_lag_seconds", "netsy_follower_writer"
+
+func peakText(r residence) string {
+	return fmt.Sprintf("at most **%s** resident, %s of it anonymous", mib(r.RSS), mib(r.Anon))
+}
+
+func (f *followRun) fillEtcd(ctx context.Context) (string, error) {
+	size, err := f.create(ctx)
+	if err != nil {
+		return "", err
+	}
+	return gb(size) + " of objects", f.renewLeases(ctx, min(snapshotAfter, f.o.pods))
+}
+
+func (f *followRun) copyAll(ctx context.Context) (string, error) {
+	return f.followUntil(ctx, writerMetric)
+}
+
+// upkeep makes the follower do now what it does daily, and when its log has grown.
+func (f *followRun) upkeep(ctx context.Context) (string, error) {
+	const setting = "snapshot.threshold_age_minutes"
+	if err := errors.Join(f.follower.stop(), f.renewLeases(ctx, 1), f.configure(ctx, setting+"=1")); err != nil {
+		return "", err
+	}
+	figures, err := f.followUntil(ctx, snapshotsMetric, "--interval", "5s")
+	return figures, errors.Join(err, f.configure(ctx, setting+"=0"))
+}
+
+func (f *followRun) configure(ctx context.Context, setting string) error {
+	p, err := f.start(ctx, "netsyctl", "config", "set", "--yes", setting)
+	if err != nil {
+		return err
+	}
+	return p.wait(ctx)
+}
+
+// followCost is what the follower has used in the periods with traffic.
+type followCost struct {
+	took   time.Duration
+	usd    float64
+	lag    float64 // the largest, in seconds
+	memory residence
+}
+
+// alternate sends the traffic without and with a follower, which catches up between the two.
+func (f *followRun) alternate(ctx context.Context) (string, error) {
+	var without, with []time.Duration
+	var c followCost
+	for range f.o.rounds {
+		if err := f.follower.stop(); err != nil {
+			return "", err
+		}
+		alone, err := f.etcdCPU(ctx, func(ctx context.Context) error { return pause(ctx, f.o.period) })
+		if err != nil {
+			return "", err
+		}
+		if _, err := f.followUntil(ctx, writerMetric); err != nil {
+			return "", err
+		}
+		followed, err := f.etcdCPU(ctx, func(ctx context.Context) error { return f.observe(ctx, &c) })
+		if err != nil {
+			return "", err
+		}
+		without = append(without, alone)
+		with = append(with, followed)
+	}
+	const month = 730 * time.Hour
+	return fmt.Sprintf("etcd's CPU in %v: %s alone, %s followed, **× %s**; the follower has %s; **%.2f USD** a month; largest lag **%.1f s**",
+		f.o.period, spreadOf(without, seconds), spreadOf(with, seconds), ratios(with, without),
+		peakText(c.memory), c.usd*month.Seconds()/c.took.Seconds(), c.lag), nil
+}
+
+// etcdCPU sends the traffic during do, and returns the members' processor time for a period's writes.
+func (f *followRun) etcdCPU(ctx context.Context, do func(context.Context) error) (time.Duration, error) {
+	before, err := f.t.used()
+	if err != nil {
+		return 0, err
+	}
+	s, err := f.during(ctx, busyTraffic(f.o.rate), do)
+	if err != nil {
+		return 0, err
+	}
+	if s.Failed > 0 {
+		return 0, fmt.Errorf("%d writes have failed: lower -rate", s.Failed)
+	}
+	after, err := f.t.used()
+	periods := float64(s.Writes) / (float64(f.o.rate) * f.o.period.Seconds())
+	return time.Duration(float64(after.servers()-before.servers()) / periods), err
+}
+
+// observe samples the follower for a period.
+func (f *followRun) observe(ctx context.Context, c *followCost) error {
+	first, err := scrape(ctx, f.health)
+	last := first
+	begun := time.Now()
+	for err == nil && time.Since(begun) < f.o.period {
+		_ = pause(ctx, 200*time.Millisecond) // the scrape fails too
+		last, err = scrape(ctx, f.health)
+		now := residenceOf(f.follower.cmd.Process.Pid)
+		c.memory = residence{max(c.memory.RSS, now.RSS), max(c.memory.Anon, now.Anon)}
+		c.lag = max(c.lag, last[lagMetric])
+	}
+	c.took += time.Since(begun)
+	c.usd += priceOf(last) - priceOf(first)
+	return err
+}
+
+// priceOf returns S3's price in USD for the requests in a process's metrics.
+func priceOf(metrics map[string]float64) (usd float64) {
+	p := prices.Examples
+	per1000 := map[string]float64{"put": p.PutPer1000, "list": p.ListPer1000, "get": p.GetPer1000, "stat": p.GetPer1000}
+	for series, n := range metrics {
+		if labels, ok := strings.CutPrefix(series, `netsy_objectstore_operations_total{op="`); ok {
+			op, _, _ := strings.Cut(labels, `"`)
+			usd += n / 1000 * per1000[op]
+		}
+	}
+	return usd
+}
+
+// cutOver kills etcd and starts a node as soon as the command asks for it.
+func (f *followRun) cutOver(ctx context.Context) (string, error) {
+	ctl, err := f.start(ctx, "netsyctl", append([]string{"import", "etcd", "--cutover", "--yes"}, f.etcdFlags("--from")...)...)
+	if err != nil {
+		return "", err
+	}
+	begun := time.Now()
+	lastWrite := begun
+	err = ctl.until(ctx, 20*time.Millisecond, func() bool {
+		if _, err := f.pods().kv(0).Put(ctx, &pb.PutRequest{Key: []byte("/registry/last")}); err == nil {
+			lastWrite = time.Now()
+		}
+		return ctl.hasLogged("Now stop every member")
+	})
+	if err != nil {
+		return "", err
+	}
+	for _, member := range f.t.procs {
+		member.retire()
+	}
+	var handedOver, firstWrite time.Time
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		err := ctl.wait(ctx)
+		handedOver = time.Now()
+		return err
+	})
+	g.Go(func() error {
+		followed := func(context.Context, *builds, string) (storage, error) { return f.bucket, nil }
+		node, err := f.b.fresh(ctx, kind{"netsy", "netsy-node --bucket", bucketNodes("", 1, followed)})
+		if err != nil {
+			return err
+		}
+		defer node.end()
+		_, err = node.firstWrite(ctx, 0)
+		firstWrite = time.Now()
+		return errors.Join(err, node.checkPods(ctx, f.o.pods), ctl.wait(ctx))
+	})
+	err = g.Wait()
+	return fmt.Sprintf("after %s of preparation, writes pause for **%s**: %s from the fence to the hand-over, and %s from there to the first write",
+		seconds(lastWrite.Sub(begun)), seconds(firstWrite.Sub(lastWrite)), seconds(handedOver.Sub(lastWrite)), seconds(firstWrite.Sub(handedOver))), err
+}
