@@ -169,6 +169,7 @@ func TestApart(t *testing.T) {
 		{"compactor", "s3:DeleteObject", "storage.objects.delete", "nodes/node-1.json"},
 		{oneCommand, "s3:PutObject", "storage.objects.create", "trust/admin/x"},
 		{oneCommand, "s3:PutObject", "storage.objects.create", "bootstrap.netsy"},
+		{follower, "s3:PutObject", "storage.objects.create", "trust/peer/x"},
 		{"operator-readonly", "s3:PutObject", "storage.objects.create", "probe/x"},
 		{"operator-admin", "s3:DeleteObject", "storage.objects.delete", "chunks/0000000000000000001.netsy"},
 		{"operator-admin", "s3:DeleteObject", "storage.objects.delete", "cluster.json?"},
@@ -177,7 +178,7 @@ func TestApart(t *testing.T) {
 			t.Errorf("%s: %s of %s", c.role, c.s3, c.key)
 		}
 	}
-	for _, role := range append([]string{oneCommand}, roles...) {
+	for _, role := range append([]string{oneCommand, follower}, roles...) {
 		for _, n := range []Need{
 			{"s3:GetObject", "arn:aws:s3:::netsy/production/chunks/1", nil}, {"s3:GetObject", "arn:aws:s3:::netsy2/prod/chunks/1", nil},
 			{"s3:ListBucket", "arn:aws:s3:::netsy", map[string]string{"s3:prefix": "other/"}}, {"s3:ListBucket", "arn:aws:s3:::netsy", nil},

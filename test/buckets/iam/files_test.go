@@ -22,7 +22,7 @@ var roles = []string{"node", "elector", "compactor", "operator-readonly", "opera
 
 // kmsOf maps each role to the additional policy that it needs if objects are encrypted with KMS.
 var kmsOf = map[string]string{
-	"backup-source": "kms-write", "backup-copy": "kms-write", "move": "kms-write", oneCommand: "kms-write",
+	"backup-source": "kms-write", "backup-copy": "kms-write", "move": "kms-write", oneCommand: "kms-write", follower: "kms-write",
 	"node": "kms-write", "elector": "kms-write", "compactor": "kms-write", "operator-admin": "kms-write", "operator-readonly": "kms-read",
 }
 

@@ -92,11 +92,9 @@ func gcsStorage(t *testing.T, g *gate, without ...string) func(role, prefix stri
 	}
 }
 
-// TestGCS is TestS3 for Google Cloud.
-func TestGCS(t *testing.T) {
-	t.Parallel()
+func lifetimeOnGCS(t *testing.T) *lifetime {
 	g, c := startGCS(t)
-	l := &lifetime{gate: g, site: newSite(t, gcsStorage(t, g)),
+	return &lifetime{gate: g, site: newSite(t, gcsStorage(t, g)),
 		growOld: func() { c.growOld(t) },
 		get: func(key string) ([]byte, bool) {
 			o, err := c.server.GetObject(bucketName, key)
@@ -105,6 +103,12 @@ func TestGCS(t *testing.T) {
 		put: func(key string, body []byte) {
 			c.server.CreateObject(fakestorage.Object{ObjectAttrs: fakestorage.ObjectAttrs{BucketName: bucketName, Name: key}, Content: body})
 		}}
+}
+
+// TestGCS is TestS3 for Google Cloud.
+func TestGCS(t *testing.T) {
+	t.Parallel()
+	l := lifetimeOnGCS(t)
 	l.live()
-	judgeAll(t, g, func(role string) []Grant { return gcsGrants(t, role, keyPrefix) })
+	judgeAll(t, l.gate, func(role string) []Grant { return gcsGrants(t, role, keyPrefix) }, roles...)
 }

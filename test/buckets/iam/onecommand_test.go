@@ -18,7 +18,7 @@ const oneCommand = "one-command"
 // TestOneCommandCoversItsRoles checks that the policy for netsy-node --bucket includes those of its embedded roles.
 func TestOneCommandCoversItsRoles(t *testing.T) {
 	s3, gcs := s3Grants(t, oneCommand, keyPrefix), gcsGrants(t, oneCommand, keyPrefix)
-	for _, role := range []string{"node", "elector", "compactor", "backup-source"} {
+	for _, role := range []string{"node", "elector", "compactor", "backup-source", follower} {
 		var needs []Need
 		p, err := ParsePolicy(render(t, "s3/"+role+".json", keyPrefix))
 		must(t, err)

@@ -45,11 +45,9 @@ func except(grants []Grant, without []string) []Grant {
 	})
 }
 
-// TestS3 runs a cluster's whole life cycle under the policies. No request may be denied, and no grant may be unused.
-func TestS3(t *testing.T) {
-	t.Parallel()
+func lifetimeOnS3(t *testing.T) *lifetime {
 	g, c := startS3(t)
-	l := &lifetime{gate: g, site: newSite(t, s3Storage(t, g)),
+	return &lifetime{gate: g, site: newSite(t, s3Storage(t, g)),
 		growOld: func() { c.growOld(t) },
 		get: func(key string) ([]byte, bool) {
 			b, err := os.ReadFile(filepath.Join(c.dir, key))
@@ -61,14 +59,20 @@ func TestS3(t *testing.T) {
 			_, err := s.Put(t.Context(), key, body, objectstore.Always())
 			must(t, err)
 		}}
+}
+
+// TestS3 runs a cluster's whole life cycle under the policies. No request may be denied, and no grant may be unused.
+func TestS3(t *testing.T) {
+	t.Parallel()
+	l := lifetimeOnS3(t)
 	l.live()
-	inParts(t, g, l.site)
-	judgeAll(t, g, func(role string) []Grant { return s3Grants(t, role, keyPrefix) })
+	inParts(t, l.gate, l.site, roles...)
+	judgeAll(t, l.gate, func(role string) []Grant { return s3Grants(t, role, keyPrefix) }, roles...)
 }
 
 // inParts repeats each role's streamed uploads as multipart uploads, which bodies above 256 MiB would use. It then
 // fails a part, so that an upload is aborted.
-func inParts(t *testing.T, g *gate, c *site) {
+func inParts(t *testing.T, g *gate, c *site, roles ...string) {
 	for _, role := range roles {
 		var streamed []string
 		for _, r := range g.of(role) {
@@ -161,7 +165,7 @@ func hedged(g *gate, r request) bool {
 }
 
 // judgeAll checks that no request was denied and no grant is unused.
-func judgeAll(t *testing.T, g *gate, grantsFor func(role string) []Grant) {
+func judgeAll(t *testing.T, g *gate, grantsFor func(role string) []Grant, roles ...string) {
 	t.Helper()
 	noneDenied(t, g)
 	for _, role := range roles {
