@@ -32,6 +32,7 @@ contents:
   - {src: systemd/netsy-compactor.service, dst: /usr/lib/systemd/system/netsy-compactor.service, file_info: {mode: 0644}}
   - {src: systemd/netsy-compactor.timer, dst: /usr/lib/systemd/system/netsy-compactor.timer, file_info: {mode: 0644}}
   - {src: systemd/netsy-backup.service, dst: /usr/lib/systemd/system/netsy-backup.service, file_info: {mode: 0644}}
+  - {src: systemd/netsy-follower.service, dst: /usr/lib/systemd/system/netsy-follower.service, file_info: {mode: 0644}}
   - {src: systemd/netsy.sysusers, dst: /usr/lib/sysusers.d/netsy.conf, file_info: {mode: 0644}}
   - {src: systemd/netsy.tmpfiles, dst: /usr/lib/tmpfiles.d/netsy.conf, file_info: {mode: 0644}}
 
@@ -43,6 +44,7 @@ contents:
   - {src: systemd/elector.env, dst: /etc/netsy/elector.env, type: config|noreplace, file_info: {mode: 0600}}
   - {src: systemd/compactor.env, dst: /etc/netsy/compactor.env, type: config|noreplace, file_info: {mode: 0600}}
   - {src: systemd/backup.env, dst: /etc/netsy/backup.env, type: config|noreplace, file_info: {mode: 0600}}
+  - {src: systemd/follower.env, dst: /etc/netsy/follower.env, type: config|noreplace, file_info: {mode: 0600}}
 
   - {src: LICENSE, dst: /usr/share/doc/netsy/copyright, file_info: {mode: 0644}}
   # The whole manual and the files it refers to, because a machine in trouble may have no network.

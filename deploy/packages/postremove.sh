@@ -3,7 +3,7 @@
 # latest acknowledged writes may exist only on the nodes' disks.
 set -e
 if [ "$1" = purge ]; then
-    rm -rf /var/cache/netsy-compactor /var/cache/netsy-backup
+    rm -rf /var/cache/netsy-compactor /var/cache/netsy-backup /var/cache/netsy-follower
 fi
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload

@@ -2,12 +2,15 @@ package migration
 
 import (
 	"fmt"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
@@ -28,6 +31,16 @@ func TestKine(t *testing.T) {
 		t.Errorf("the key %q was not taken over: %v", outside, err)
 	}
 	equal(t, "keys", uncounted(stateAt(t, n.Client, 0)), want)
+}
+
+func TestKineIsNotFollowed(t *testing.T) {
+	program := tools.Path(t, "netsy-compactor")
+	endpoint := startKine(t).Endpoints()[0]
+	cmd := exec.CommandContext(within(t), program, "--bucket", t.TempDir(), "--follow-etcd", endpoint, "--bind-health", testutil.FreeAddr(t))
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != 78 || !strings.Contains(string(out), "it is kine") {
+		t.Errorf("%v, want a refusal with status 78:\n%s", err, out)
+	}
 }
 
 func startKine(t *testing.T) *clientv3.Client {

@@ -40,7 +40,9 @@ var want = map[string]struct {
 	"/etc/netsy/elector.env":                          {0o600, true, "systemd/elector.env"},
 	"/etc/netsy/compactor.env":                        {0o600, true, "systemd/compactor.env"},
 	"/etc/netsy/backup.env":                           {0o600, true, "systemd/backup.env"},
+	"/etc/netsy/follower.env":                         {0o600, true, "systemd/follower.env"},
 	"/usr/lib/systemd/system/netsy-backup.service":    {0o644, false, "systemd/netsy-backup.service"},
+	"/usr/lib/systemd/system/netsy-follower.service":  {0o644, false, "systemd/netsy-follower.service"},
 	"/usr/share/doc/netsy/copyright":                  {0o644, false, "LICENSE"},
 	"/usr/share/doc/netsy/LICENSE":                    {0o644, false, "LICENSE"},
 }
@@ -222,7 +224,7 @@ func TestDpkgUnpacks(t *testing.T) {
 // The packages start and enable nothing, stop the services on removal, and restart nothing on an upgrade. The scripts
 // run against stubs.
 func TestScripts(t *testing.T) {
-	const stop = "systemctl disable --now netsy.target netsy-node.socket netsy-backup.service netsy-compactor.timer netsy-compactor.service netsy-elector.service netsy-node.service"
+	const stop = "systemctl disable --now netsy.target netsy-node.socket netsy-follower.service netsy-backup.service netsy-compactor.timer netsy-compactor.service netsy-elector.service netsy-node.service"
 	prepare := []string{"systemd-sysusers netsy.conf", "systemd-tmpfiles --create netsy.conf", "systemctl daemon-reload"}
 	reload := []string{"systemctl daemon-reload"}
 	all := packages(t)

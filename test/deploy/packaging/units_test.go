@@ -19,7 +19,7 @@ import (
 
 const unitDir = "/usr/lib/systemd/system/"
 
-var services = []string{"netsy-node.service", "netsy-elector.service", "netsy-compactor.service", "netsy-backup.service"}
+var services = []string{"netsy-node.service", "netsy-elector.service", "netsy-compactor.service", "netsy-backup.service", "netsy-follower.service"}
 
 // exposure is the highest accepted score of systemd-analyze security (10 is the worst). The units score 1.1, for their
 // access to the network, the root directory and /proc.
@@ -158,6 +158,12 @@ func TestRestarts(t *testing.T) {
 	}
 	if u := unit(t, "netsy-compactor.service"); len(u["Service"]["Restart"]) != 0 || u.one("Service", "Type") != "oneshot" || u.one("Service", "ExecStart") != "/usr/bin/netsy-compactor --once" {
 		t.Errorf("the compactor is to make one pass")
+	}
+	follower := unit(t, "netsy-follower.service")
+	for name, want := range map[string]string{"Type": "simple", "Restart": "on-failure", "RestartPreventExitStatus": "78"} {
+		if got := follower.one("Service", name); got != want {
+			t.Errorf("the follower has %s=%s, want %s: a cutover or a refusal must end it", name, got, want)
+		}
 	}
 }
 

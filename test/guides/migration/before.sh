@@ -29,6 +29,9 @@ systemctl() {
   local flags=(--listen-client-urls "https://$ip:2379" --advertise-client-urls "https://$machine:2379"
     --cert-file server.crt --key-file server.key --trusted-ca-file ca.crt --client-cert-auth)
   case "$1 $unit" in
+    *netsy-follower)
+      follower_unit "$1"
+      return ;;
     disable*)
       pid=$(< "$machine/$unit.pid")
       kill "$pid"
@@ -85,8 +88,7 @@ kubectl config use-context test
 
 # It exits if it loses its lead, as on a slow machine. A kubelet would start it again.
 while echo >> controller-starts; do
-  kube-controller-manager --kubeconfig "$KUBECONFIG" --secure-port 0 --controllers deployment,replicaset >> logs/controllers.log 2>&1 || sleep 1
+  kube-controller-manager --kubeconfig "$KUBECONFIG" --secure-port 0 --controllers "$CONTROLLERS" >> logs/controllers.log 2>&1 || sleep 1
 done &
 report_leads() { echo "pause has cost the controller-manager its lead $(($(wc -l < controller-starts) - 1)) times so far"; }
 controllers_work before
-start_witness

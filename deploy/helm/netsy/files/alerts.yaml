@@ -5,6 +5,8 @@
 # contain "netsy". deploy/monitoring/prometheus.yml and the chart's PodMonitor meet both requirements. The
 # cluster and namespace labels are optional. There are no recording rules, because every query here and in the
 # dashboard reads at most a few dozen series.
+#
+# The followers of an etcd have no Primary and no elector, so they need a job whose name ends in "netsy-follower".
 groups:
   - name: netsy-availability
     rules:
@@ -26,7 +28,7 @@ groups:
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytargetdown
       - alert: NetsyNoPrimary
         expr: |-
-          group by (cluster, namespace, job) (up{job=~".*netsy.*"})
+          group by (cluster, namespace, job) (up{job=~".*netsy.*", job!~".*netsy-follower"})
           unless
           group by (cluster, namespace, job) (netsy_node_primary == 1)
         for: 1m
@@ -45,7 +47,7 @@ groups:
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsytwoprimaries
       - alert: NetsyNoElector
         expr: |-
-          group by (cluster, namespace, job) (up{job=~".*netsy.*"})
+          group by (cluster, namespace, job) (up{job=~".*netsy.*", job!~".*netsy-follower"})
           unless
           group by (cluster, namespace, job) (netsy_office_held == 1)
         for: 2m
@@ -499,3 +501,20 @@ groups:
           summary: 'Netsy instance {{ $labels.instance }} is rejecting connections'
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $labels.instance }} is rejecting {{ $value | printf "%.1f" }} connections or calls per second because of failed identity checks ({{ $labels.reason }}).'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyconnectionsrefused
+  - name: netsy-following
+    rules:
+      - alert: NetsyEtcdBackupLagging
+        expr: min by (cluster, namespace, job) (netsy_follower_lag_seconds) > 120
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Netsy's backup of etcd is lagging
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): the bucket was last up to date {{ $value | humanizeDuration }} ago. Later writes would be lost with etcd, and those that etcd compacts meanwhile become a gap in the history.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackuplagging
+      - alert: NetsyEtcdBackupStopped
+        expr: max by (cluster, namespace, job) (netsy_follower_stopped) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Netsy's backup of etcd has stopped
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): etcd contradicts the bucket, probably because it was restored. Nothing is copied until you follow it into a new prefix.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackupstopped
