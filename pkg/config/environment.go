@@ -17,6 +17,8 @@ var otherVariables = map[string]Program{
 	"NETSY_COMPACTOR_DIR":      CompactorProgram,
 	"NETSY_BACKUP_ONLY":        CompactorProgram,
 	"NETSY_BACKUP_REPORT":      CompactorProgram,
+	"NETSY_FOLLOW_ETCD":        CompactorProgram,
+	"NETSY_FOLLOW_INTERVAL":    CompactorProgram,
 	"NETSY_CONTEXT":            0,
 	"NETSY_CONTEXTS":           0,
 }
