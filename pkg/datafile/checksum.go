@@ -5,8 +5,6 @@ import "hash/crc64"
 // crcTable selects CRC-64/XZ, the checksum of data files.
 var crcTable = crc64.MakeTable(crc64.ECMA)
 
-func checksum(b []byte) uint64 { return crc64.Checksum(b, crcTable) }
-
 // extendChecksum returns the checksum of some earlier bytes followed by b, given the checksum of the earlier bytes and
 // the checksum of b. This avoids a second pass over each record to compute the footer's checksum (see
 // BenchmarkExtendChecksum).

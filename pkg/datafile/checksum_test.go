@@ -1,9 +1,27 @@
 package datafile
 
 import (
+	"hash/crc64"
 	"math/rand/v2"
 	"testing"
 )
+
+func TestChecksumIsTheStandardLibrarys(t *testing.T) {
+	data := make([]byte, 1<<20)
+	rand.NewChaCha8([32]byte{}).Read(data)
+	check := func(b []byte) {
+		if got, want := checksum(b), crc64.Checksum(b, crcTable); got != want {
+			t.Fatalf("%d bytes: %016x, want %016x", len(b), got, want)
+		}
+	}
+	for n := range 1100 {
+		check(make([]byte, n))
+		for offset := range 17 {
+			check(data[offset:][:n])
+		}
+	}
+	check(data)
+}
 
 func TestExtendChecksum(t *testing.T) {
 	data := make([]byte, 1<<24+1000)
