@@ -17,14 +17,20 @@ type recordPacker struct {
 
 // add packs r, and returns the size of its key and its stored value.
 func (p *recordPacker) add(r *record.Record) (bytes int, err error) {
+	p.scratch, _ = compress.Append(p.scratch[:0], r.Value)
+	return p.addCompressed(r, p.scratch)
+}
+
+// addCompressed is like add, given what compress.Append has made of r's value, which may be nothing.
+func (p *recordPacker) addCompressed(r *record.Record, compressed []byte) (bytes int, err error) {
 	e, err := entryOf(r)
 	if err != nil {
 		return 0, err
 	}
 	if e.hasValue() {
-		f := fragment{pos: e.pos, bytes: r.Value}
-		if p.scratch, f.compressed = compress.Append(p.scratch[:0], r.Value); f.compressed {
-			f.bytes, e.saved = p.scratch, e.size-len(p.scratch)
+		f := fragment{pos: e.pos, bytes: r.Value, compressed: len(compressed) > 0}
+		if f.compressed {
+			f.bytes, e.saved = compressed, e.size-len(compressed)
 		}
 		p.values.add(f)
 	}

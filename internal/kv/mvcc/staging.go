@@ -28,11 +28,12 @@ const (
 // staging writes the staged records, under the writer's mutex. It has its own connection so that it never changes the
 // writer's settings, on which the durability of promises depends.
 type staging struct {
-	s      *Store
-	conn   *inplace.Conn
-	since  int          // bytes staged since the last checkpoint
-	packer recordPacker // its open blocks are not in the tables yet
-	counts blockCounts
+	s          *Store
+	conn       *inplace.Conn
+	since      int          // bytes staged since the last checkpoint
+	packer     recordPacker // its open blocks are not in the tables yet
+	counts     blockCounts
+	compressed [2]compressedPart // reused in turn
 
 	insertKeys, insertValues *inplace.Stmt
 }
@@ -110,7 +111,8 @@ func (st *staging) add(ctx context.Context, recs []record.Record) error {
 }
 
 func (st *staging) addThroughWAL(ctx context.Context, recs []record.Record) error {
-	if err := st.write(func() error { return st.insert(recs) }); err != nil {
+	part := st.compressed[0].fill(recs)
+	if err := st.write(func() error { return st.insert(part) }); err != nil {
 		return err
 	}
 	for i := range recs {
@@ -130,7 +132,7 @@ func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error 
 		return err
 	}
 	return st.write(func() error {
-		for part := range parts(recs, stageBytes) {
+		for part := range compressAhead(parts(recs, stageBytes), &st.compressed) {
 			if err := st.insert(part); err != nil {
 				return err
 			}
@@ -140,10 +142,10 @@ func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error 
 	})
 }
 
-// insert packs recs, and stores each block as soon as it is full.
-func (st *staging) insert(recs []record.Record) error {
-	for i := range recs {
-		if _, err := st.packer.add(&recs[i]); err != nil {
+// insert packs a part, and stores each block as soon as it is full.
+func (st *staging) insert(part *compressedPart) error {
+	for i := range part.records {
+		if _, err := st.packer.addCompressed(&part.records[i], part.value(i)); err != nil {
 			return err
 		}
 		if err := st.store(st.packer.keys.drain(), st.packer.values.drain()); err != nil {

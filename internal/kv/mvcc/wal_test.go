@@ -168,7 +168,7 @@ func TestJournalOfALoadIsRolledBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := l.stage.write(func() error {
-		return errors.Join(l.stage.insert(crashLoad(1)), os.CopyFS(crashed, os.DirFS(dir)), os.CopyFS(aside, os.DirFS(dir)))
+		return errors.Join(l.stage.insert(new(compressedPart).fill(crashLoad(1))), os.CopyFS(crashed, os.DirFS(dir)), os.CopyFS(aside, os.DirFS(dir)))
 	})
 	if err != nil {
 		t.Fatal(err)
