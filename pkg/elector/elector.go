@@ -175,6 +175,9 @@ func (e *Elector) lead(ctx context.Context) error {
 		}
 	}
 	l := newLeader(e, c, e.lock.Vacant())
+	if neverServed := c.ElectorTerm == 1 && c.Primary.IsZero(); neverServed {
+		l.leases.clear() // the epochs of an initial history were another cluster's
+	}
 	e.served.Store(true)
 	e.leader.Store(l)
 	e.opt.Metrics.enter(&c)

@@ -73,9 +73,13 @@ func TestFirstElectionAboveAHistory(t *testing.T) {
 			inBubble(t, func(t *testing.T, b *bed) {
 				b.holding(key, history(t))
 				n := b.add("node-1")
+				began := time.Now()
 				e1, e2 := b.elector("e1"), b.elector("e2")
 				if got := b.awaitPrimary(n); got != int64(historyEnd.Epoch)+1 {
 					t.Errorf("active in epoch %d, expected %d", got, historyEnd.Epoch+1)
+				}
+				if took := time.Since(began); took >= defaultPrimaryPriorTimeout {
+					t.Errorf("active after %v, want no wait for read leases", took)
 				}
 				if c := b.cluster(); c.Origin != historyEnd.Revision || c.CompactionRevision != 0 || c.ElectorTerm != 1 {
 					t.Errorf("cluster.json: %+v", c)
