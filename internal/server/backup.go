@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/bucket/usage"
 	"github.com/netsy-io/netsy/internal/settings"
 	"github.com/netsy-io/netsy/pkg/compactor"
@@ -35,6 +36,7 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	log := d.log.Named("backup")
 	rules := d.compactorOptions(dir)
 	rules.Store, rules.Logger = keyring.WithKeysOf(d.store, second), log
+	rules.Handoff = new(snapshot.Handoff)
 	var every time.Duration
 	if d.scheduled && report {
 		previous, _ := d.store.List(ctx, bucket.BackupReportKey, "", 1) // older policies don't let a copier read it
@@ -51,7 +53,7 @@ func (d *process) newCopier(ctx context.Context, dir string, report bool, metric
 	return backup.New(backup.Options{
 		Source: d.store, Copy: second, ClusterID: d.Cluster.ClusterID, Report: report, Dir: dir, Logger: log, Metrics: metrics,
 		Tidy: compactor.New(rules).Tidy, Retention: (&retention{d: d}).ofCopy, Name: name, Every: every,
-		Hazards: d.hazards.Check,
+		Hazards: d.hazards.Check, Compacted: &d.handoff, Tidied: rules.Handoff,
 	}), nil
 }
 
@@ -90,6 +92,8 @@ func (d *process) keepCopy(ctx context.Context, dir string) error {
 	if d.Cluster.Backup.Bucket == "" {
 		return nil
 	}
+	stop := d.handoff.KeepBytes()
+	defer stop()
 	metrics := backup.NewMetrics(d.metrics) // the lag metric starts growing now, even if the bucket can't be opened
 	for logged := ""; ; {
 		c, err := d.newCopier(ctx, dir, true, metrics)

@@ -88,6 +88,8 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	if err := objectstore.Recheck(ctx, d.store); err != nil { // the cluster's nodes have probed the store
 		return compactor.Report{}, err
 	}
+	stop := d.handoff.KeepBytes()
+	defer stop()
 	report, err := d.newCompactor(dir).Once(ctx)
 	if report.Outcome == compactor.NoCluster {
 		return report, err
@@ -133,6 +135,7 @@ func (d *process) compactorOptions(dir string) compactor.Options {
 		ClusterID: d.Cluster.ClusterID,
 		ID:        d.compactorID(),
 		Policy:    &retention{d: d},
+		Handoff:   &d.handoff,
 		Dir:       dir,
 		Logger:    d.log,
 	}.WithRules(d.cluster().Snapshot)

@@ -195,6 +195,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		AnswerBudget:     d.AnswerBudget(),
 		SlowRequest:      d.SlowRequest(),
 		Store:            d.store,
+		Handoff:          &d.handoff,
 		Reach:            d.reach,
 		Sleeps:           d.Sleep() > 0,
 		AdvertiseClient:  []string{"https://" + d.AdvertiseClient},

@@ -24,6 +24,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/hazard"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/bucket/usage"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
@@ -67,6 +68,8 @@ type process struct {
 	scheduled bool // the process makes one pass and exits
 	// readRecord is set for a compactor that must not write to the cluster's bucket.
 	readRecord func(context.Context, objectstore.Store) (policy.Record, error)
+
+	handoff snapshot.Handoff // from the compactor to the check and the copier
 
 	opened []objectstore.Store // the buckets to close
 

@@ -55,6 +55,9 @@ type Options struct {
 	// and snapshots are compressed on one core.
 	Node interface{ Revision() record.Revision }
 
+	// Handoff, if set, passes verified snapshots to the check and the copier of the same process.
+	Handoff *snapshot.Handoff
+
 	Dir    string       // for temporary snapshots; the default is os.TempDir()
 	Logger hclog.Logger // optional
 
@@ -124,11 +127,13 @@ func New(o Options) *Compactor {
 	}
 	return &Compactor{
 		o: o, leaderID: o.ID + "-" + randomSuffix(), logger: o.Logger, metrics: o.Metrics, bucket: retryingStore{o.Store},
-		registry:  registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store)),
-		log:       objectlog.New(o.Store, objectlog.Options{Logger: o.Logger.Named("log"), Metrics: o.LogMetrics, ReadAhead: readAhead}),
-		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger.Named("snapshot"), Metrics: o.SnapshotMetrics, Dir: o.Dir, ReadAhead: readAhead}),
-		surveyor:  keyring.NewRekeySurveyor(o.Store),
-		known:     map[record.Revision]verification{}, tombs: map[record.Revision]objectstore.Version{},
+		registry: registry.ForServer(o.Store, o.ClusterID, encryption.Of(o.Store)),
+		log:      objectlog.New(o.Store, objectlog.Options{Logger: o.Logger.Named("log"), Metrics: o.LogMetrics, ReadAhead: readAhead}),
+		snapshots: snapshot.New(o.Store, snapshot.Options{
+			Logger: o.Logger.Named("snapshot"), Metrics: o.SnapshotMetrics, Dir: o.Dir, ReadAhead: readAhead, Handoff: o.Handoff,
+		}),
+		surveyor: keyring.NewRekeySurveyor(o.Store),
+		known:    map[record.Revision]verification{}, tombs: map[record.Revision]objectstore.Version{},
 	}
 }
 

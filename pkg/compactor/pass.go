@@ -103,6 +103,7 @@ func (c *Compactor) classifySnapshots(listed []snapshot.Listed) []classified {
 func (p *pass) learn(s classified, err error) state {
 	k := verification{version: s.Version, state: intact}
 	if err != nil {
+		p.o.Handoff.Forget()
 		k.state, k.err = corrupt, &CorruptError{s.Revision, err}
 		p.logger.Error("a snapshot is corrupt; it is left in place and the one before it is used", "event", logevent.SnapshotCorrupt,
 			"key", objectlog.SnapshotKey(s.Revision), "error", err)

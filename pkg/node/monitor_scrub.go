@@ -8,13 +8,16 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 )
 
 // scrubBucket checks the bucket's objects until ctx ends, and repairs the bucket from the node's copy. Normally only
 // the Primary does this. Nodes without a Primary also do it, because the damage may be the reason why no term can
 // begin. Nodes whose copy is disputed do it too, because the Primary's copy may be wrong.
-func (b *bucketMonitor) scrubBucket(ctx context.Context) {
-	c := b.newChecker()
+func (b *bucketMonitor) scrubBucket(ctx context.Context, compacted *snapshot.Handoff) {
+	o := b.checkOptions()
+	o.Handoff = compacted
+	c := scrub.New(o)
 	tick := time.NewTicker(scrub.TickEvery)
 	defer tick.Stop()
 	for {
@@ -37,10 +40,13 @@ func (b *bucketMonitor) repairable() bool {
 	return kind == "" || kind == registry.MismatchHole
 }
 
-func (b *bucketMonitor) newChecker() *scrub.Checker {
-	return scrub.New(scrub.Options{
+// newChecker returns a Checker that reads everything itself, because a disk may be deleted on its word.
+func (b *bucketMonitor) newChecker() *scrub.Checker { return scrub.New(b.checkOptions()) }
+
+func (b *bucketMonitor) checkOptions() scrub.Options {
+	return scrub.Options{
 		Store: b.bucket, ClusterID: b.clusterID, Dir: b.mvcc.Dir(), Logger: b.log.Named("scrub"), Metrics: b.scrubMetrics,
-	})
+	}
 }
 
 func (b *bucketMonitor) repair(ctx context.Context, c *scrub.Checker) error {

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -34,6 +35,8 @@ type Options struct {
 	// Reach tracks the availability of object storage, based on this process's requests. If it is nil, the node learns
 	// of an outage only from its own probes and failed terms.
 	Reach *instrumented.Availability
+	// Handoff, if set, comes from a compactor in the same process.
+	Handoff *snapshot.Handoff
 
 	// Client and Peer are the node's listeners, which Run closes. If they are nil, nothing is served on the network,
 	// and the embedding program uses API and PeerServer. Advertised URLs go into nodes/{id}.json.

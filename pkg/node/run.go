@@ -108,7 +108,7 @@ func (n *Node) loops(serving, following context.Context) []loop {
 		{"registration", serving, n.stayRegistered},
 		{"find-primary", serving, n.findPrimary},
 		{"check-bucket", serving, n.monitor.watch},
-		{"scrub-bucket", serving, n.monitor.scrubBucket},
+		{"scrub-bucket", serving, func(ctx context.Context) { n.monitor.scrubBucket(ctx, n.o.Handoff) }},
 		{"preload", serving, n.loadAhead},
 		{"usage", serving, n.usage.Run},
 		{"expire-values", serving, n.mvcc.ExpireValues},

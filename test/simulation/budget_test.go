@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket/usage"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
@@ -64,33 +65,50 @@ var (
 	})
 )
 
+// layout is a way to run a quiet cluster, and what it may ask of its buckets.
+type layout struct {
+	name                     string
+	nodes                    int
+	split, production, write bool // production adds encryption and a second bucket
+
+	budget    requests // nil if other layouts cover them
+	traffic   traffic
+	downloads int // of any one snapshot, from the first bucket
+}
+
+var layouts = []layout{
+	{name: "one-idle", nodes: 1, budget: oneIdle, traffic: oneIdleTraffic},
+	{name: "one", nodes: 1, write: true, budget: oneWriting, traffic: oneTraffic, downloads: 2},
+	{name: "one-production", nodes: 1, production: true, write: true, traffic: oneProductionTraffic, downloads: 2},
+	// The compactor, the Primary and the copier may be three different nodes.
+	{name: "three-idle", nodes: 3, budget: threeIdle, traffic: threeIdleTraffic},
+	{name: "three", nodes: 3, write: true, budget: threeWriting, traffic: threeTraffic, downloads: 3},
+	{name: "split-roles", nodes: 3, split: true, write: true, budget: splitRoles, traffic: splitTraffic, downloads: 3},
+	{name: "production", nodes: 3, production: true, write: true, budget: production, traffic: productionTraffic, downloads: 4},
+}
+
+func (c layout) swarm() swarm {
+	s := groupSwarm(1)
+	s.API = etcdapi.ProfileKubernetes
+	s.Clients, s.Watchers = 0, 0
+	s.Store, s.OneWriteASecond = delays{}, false
+	s.Encrypted, s.Copied = c.production, c.production
+	if c.split {
+		s.Electors, s.Snapshots.Compactors = 2, 1
+	}
+	return s
+}
+
 // TestRequestBudget counts what a quiet cluster asks of its buckets. Users pay for each request: on
 // S3, one PUT or LIST a minute costs 0.22 USD a month.
 func TestRequestBudget(t *testing.T) {
-	for _, c := range []struct {
-		name                     string
-		nodes                    int
-		split, production, write bool // production adds encryption and a second bucket
-		budget                   requests
-	}{
-		{name: "one-idle", nodes: 1, budget: oneIdle},
-		{name: "one", nodes: 1, write: true, budget: oneWriting},
-		{name: "three-idle", nodes: 3, budget: threeIdle},
-		{name: "three", nodes: 3, write: true, budget: threeWriting},
-		{name: "split-roles", nodes: 3, split: true, write: true, budget: splitRoles},
-		{name: "production", nodes: 3, production: true, write: true, budget: production},
-	} {
-		s := groupSwarm(1)
-		s.API = etcdapi.ProfileKubernetes
-		s.Clients, s.Watchers = 0, 0
-		s.Store, s.OneWriteASecond = delays{}, false
-		s.Encrypted, s.Copied = c.production, c.production
-		if c.split {
-			s.Electors, s.Snapshots.Compactors = 2, 1
+	for _, c := range layouts {
+		if c.budget == nil {
+			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
 			var got requests
-			simulate(t, s, asCluster(c.nodes, func(g *group) { got = g.countRequests(c.write) }))
+			simulate(t, c.swarm(), asCluster(c.nodes, func(g *group) { got = g.countRequests(c.write) }))
 			t.Logf("requests a minute: %v", got)
 			for _, kind := range slices.Sorted(maps.Keys(got)) {
 				if got[kind] > c.budget[kind]+budgetSlack {
@@ -106,6 +124,14 @@ func TestRequestBudget(t *testing.T) {
 
 // countRequests returns the requests of a settled cluster, which takes a write every second or none.
 func (g *group) countRequests(write bool) requests {
+	counts := g.measure(settleFor, countFor, write).requests
+	for kind := range counts {
+		counts[kind] /= countFor.Minutes()
+	}
+	return counts
+}
+
+func (g *group) measure(settle, count time.Duration, write bool) reading {
 	live := func(d time.Duration) {
 		for end := time.Now().Add(d); time.Now().Before(end); g.wait(time.Second) {
 			if write {
@@ -113,40 +139,64 @@ func (g *group) countRequests(write bool) requests {
 			}
 		}
 	}
-	live(settleFor)
+	live(settle)
 	g.bucket.meter.take()
-	live(countFor)
-	counts := g.bucket.meter.take()
-	for kind := range counts {
-		counts[kind] /= countFor.Minutes()
-	}
-	return counts
+	live(count)
+	return g.bucket.meter.take()
 }
 
-// meter counts requests by their operation, and by the first part of their key.
+// meter counts the use of the buckets, from the first call of take.
 type meter struct {
-	mu     sync.Mutex
-	counts requests
+	mu sync.Mutex
+	reading
+}
+
+type reading struct {
+	requests  requests       // by operation, and the first part of the key
+	bytes     traffic        // by operation, and kind of object
+	downloads map[string]int // by snapshot; each fits into one range
 }
 
 // count returns middleware that counts, and puts label before each kind.
 func (m *meter) count(label string) fault.Fault {
 	return func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
-		place, _, _ := strings.Cut(r.Key, "/")
+		resp, err := next(ctx, r)
 		m.mu.Lock()
-		if m.counts != nil {
-			m.counts[strings.TrimSpace(label+" "+r.Op+" "+place)]++
+		defer m.mu.Unlock()
+		if m.requests != nil {
+			m.add(label, r, resp)
 		}
-		m.mu.Unlock()
-		return next(ctx, r)
+		return resp, err
+	}
+}
+
+func (m *reading) add(label string, r *fault.Request, resp fault.Response) {
+	labelled := func(s string) string { return strings.TrimSpace(label + " " + s) }
+	place, _, _ := strings.Cut(r.Key, "/")
+	m.requests[labelled(r.Op+" "+place)]++
+
+	size, object := int64(len(r.Body)), usage.ObjectOf(r.Key)
+	if resp.Object != nil {
+		size = resp.Object.Size - r.Offset
+	}
+	if r.Length > 0 {
+		size = min(size, r.Length)
+	}
+	onlyHeader := r.Length > 0 && r.Length < 1<<20
+	switch {
+	case size == 0:
+	case r.Op == "get" && object == usage.Snapshot && !onlyHeader:
+		m.downloads[labelled(r.Key)]++
+	default:
+		m.bytes[labelled(r.Op+" "+object)] += float64(size)
 	}
 }
 
 // take returns the counts since its last call.
-func (m *meter) take() requests {
+func (m *meter) take() reading {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	counts := m.counts
-	m.counts = requests{}
-	return counts
+	taken := m.reading
+	m.reading = reading{requests{}, traffic{}, map[string]int{}}
+	return taken
 }

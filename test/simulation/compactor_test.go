@@ -25,6 +25,7 @@ type compaction struct {
 	Compactors int
 	Every      time.Duration // between passes
 	Records    int64         // records since the last snapshot that trigger a new one
+	Minutes    int           // in a group, the age that triggers one
 	Retention  time.Duration
 	Keep       int
 }

@@ -3,6 +3,7 @@ package simulation
 import (
 	"context"
 	"maps"
+	"strconv"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/peer"
@@ -33,6 +34,10 @@ func (m *machine) bucketOptions(p *party) server.Options {
 	o := m.serverOptions(p)
 	o.Settings.Bucket = "simulated"
 	o.Settings.Cluster.Replication.Quorum = m.w.swarm.Quorum
+	if minutes := m.w.swarm.Snapshots.Minutes; minutes > 0 {
+		o.Settings.Cluster.Snapshot.ThresholdAgeMinutes = minutes
+		o.Settings.FileSettings = map[string]string{"snapshot.threshold_age_minutes": strconv.Itoa(minutes)}
+	}
 	if m.w.swarm.Copied {
 		o.Settings.Cluster.Backup.Bucket = "s3://second"
 		o.SecondStore = fault.New(m.w.bucket.second, m.w.bucket.meter.count("second"))

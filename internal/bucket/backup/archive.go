@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
@@ -217,20 +216,16 @@ func (s *session) removeOldNotes(ctx context.Context, end tip) error {
 	return err
 }
 
-// copySnapshot downloads a snapshot or a pin, verifies it, and uploads it. It passes each record to the callback. If
+// copySnapshot fetches a snapshot or a pin, verifies it, and uploads it. It passes each record to the callback. If
 // the argument note is not empty, it first creates a note with that key. It returns the snapshot's last position, or
 // zero if the snapshot is damaged or missing.
 func (s *session) copySnapshot(ctx context.Context, f objectlog.File, check func(*record.Record) error, note string) (last record.Pos, err error) {
 	if s.knownDamaged(f.Info) {
 		return record.Pos{}, nil
 	}
-	file, err := fsutil.Scratch(s.o.Dir)
-	if err != nil {
-		return record.Pos{}, fmt.Errorf("making a temporary file for %s: %w", f.Key, err)
-	}
-	defer func() { err = errors.Join(err, file.Close()) }()
 	what, first := "bytes of "+f.Key, record.Revision(0)
-	err = snapshot.New(s.o.Source, snapshot.Options{Logger: s.o.Logger}).Download(ctx, f.Key, f.Revision, fsutil.Steady(file), func(r *record.Record, p snapshot.Progress) error {
+	source := snapshot.New(s.o.Source, snapshot.Options{Logger: s.o.Logger, Dir: s.o.Dir, Handoff: s.o.Compacted})
+	file, err := source.Fetch(ctx, f.Info, f.Revision, func(r *record.Record, p snapshot.Progress) error {
 		s.advance()
 		first = cmp.Or(first, r.Revision)
 		if last = r.Pos(); p.Records%progressRecords == 0 {
@@ -249,6 +244,7 @@ func (s *session) copySnapshot(ctx context.Context, f objectlog.File, check func
 	case err != nil:
 		return record.Pos{}, err
 	}
+	defer file.Close()
 	if err := s.beforeWrite(ctx); err != nil {
 		return record.Pos{}, err
 	}

@@ -75,6 +75,7 @@ func (c *Copier) unfit(lack error) error {
 func (c *Copier) newChecker() *scrub.Checker {
 	return scrub.New(scrub.Options{
 		Store: c.o.Source, Copy: c.o.Copy, ClusterID: c.o.ClusterID, ReadOnly: !c.o.Report, Logger: c.o.Logger, Metrics: c.o.Metrics.checks,
+		Handoff: c.o.Tidied,
 	})
 }
 

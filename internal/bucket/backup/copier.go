@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/hazard"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -49,6 +50,10 @@ type Options struct {
 	// Name identifies the process in the report. Copiers that report under different names take turns
 	// in Run. It is empty for Pass.
 	Name string
+
+	// Compacted and Tidied, if set, pass on what this process has verified: its compactor in the
+	// source, and Tidy in the copy.
+	Compacted, Tidied *snapshot.Handoff
 
 	Dir      string                            // temporary directory for one snapshot at a time; the default is os.TempDir()
 	Progress func(what string, done, of int64) // optional

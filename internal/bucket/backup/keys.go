@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
@@ -79,11 +78,8 @@ func (s *session) storedChunk(o object) ([]byte, error) {
 
 // storedSnapshot is like storedChunk, for a verified snapshot in a file. The other arguments are the snapshot's first
 // and last revision.
-func (s *session) storedSnapshot(file *os.File, first, last record.Revision) (*io.SectionReader, error) {
-	size, err := file.Seek(0, io.SeekEnd)
-	if err != nil {
-		return nil, err
-	}
+func (s *session) storedSnapshot(file *snapshot.Local, first, last record.Revision) (*io.SectionReader, error) {
+	size := file.Size()
 	head := make([]byte, min(size, datafile.MaxHeaderSize))
 	if _, err := file.ReadAt(head, 0); err != nil {
 		return nil, err

@@ -95,7 +95,10 @@ func (w *world) snapshotErrors(st objectstore.Store) map[string]error {
 	ctx, s, errs := w.t.Context(), snapshot.New(st, snapshot.Options{}), map[string]error{}
 	_, errs["Header"] = s.Header(ctx, 4)
 	_, errs["Verify"] = s.Verify(ctx, 4, nil)
-	errs["Download"] = s.Download(ctx, objectlog.SnapshotKey(4), 4, new(bytes.Buffer), func(*record.Record, snapshot.Progress) error { return nil })
+	local, err := s.Fetch(ctx, objectstore.Info{Key: objectlog.SnapshotKey(4)}, 4, func(*record.Record, snapshot.Progress) error { return nil })
+	if errs["Fetch"] = err; err == nil {
+		local.Close()
+	}
 	w.Remove(objectlog.ChunkKey(5)) // so that the log ends with the snapshot, and takes its epoch from the header
 	_, errs["Read"] = objectlog.New(st, objectlog.Options{}).Read(ctx, 4, func(objectlog.Chunk) error { return nil })
 	return errs

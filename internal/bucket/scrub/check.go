@@ -29,6 +29,9 @@ type Options struct {
 	Copy      objectstore.Store // if set, this copy of Store is checked instead
 	ReadOnly  bool              // the record is kept in memory, and not in Store
 
+	// Handoff, if set, spares a check of Changes the snapshot that a compactor has just verified.
+	Handoff *snapshot.Handoff
+
 	Dir     string       // for temporary snapshots; the default is os.TempDir()
 	Logger  hclog.Logger // optional
 	Metrics *Metrics     // optional

@@ -7,6 +7,8 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -23,7 +25,7 @@ const maxRechecks = 4
 // confirmedPresent reports damage only if two consecutive reads agree, because a single read can race with a compactor.
 func (c *Checker) confirmedPresent(ctx context.Context, depth Depth) (present, error) {
 	if depth > Changes {
-		c.verified = nil
+		c.forget()
 	}
 	var last present
 	for range maxRechecks {
@@ -34,6 +36,12 @@ func (c *Checker) confirmedPresent(ctx context.Context, depth Depth) (present, e
 		last = p
 	}
 	return last, errors.New("objects keep changing while they are read")
+}
+
+// forget makes the next check read every object again.
+func (c *Checker) forget() {
+	c.verified = nil
+	c.o.Handoff.Forget()
 }
 
 // readPresent reads the same objects as a new node, and judges them by the same rules.
@@ -103,7 +111,7 @@ func (p *present) follow(chain *objectlog.Chain, f objectlog.File, v verifiedFil
 	return link.Last
 }
 
-// readBase is like readSnapshot, but reuses the result of an earlier check.
+// readBase is like readSnapshot, but reuses the result of an earlier check, or of a compactor.
 func (c *Checker) readBase(ctx context.Context, h *holdings, f objectlog.File, depth Depth) (verifiedFile, error) {
 	if s, seen := c.verified[f.Key]; seen && s.is(f) {
 		return s, nil
@@ -114,6 +122,9 @@ func (c *Checker) readBase(ctx context.Context, h *holdings, f objectlog.File, d
 			return verifiedFile{}, nil
 		}
 	}
+	if info, ok := c.o.Handoff.Verified(ctx, f.Info); ok {
+		return verifiedSnapshot(f.Version, info), nil
+	}
 	return c.readSnapshot(ctx, h, f)
 }
 
@@ -123,8 +134,12 @@ func (c *Checker) readSnapshot(ctx context.Context, h *holdings, f objectlog.Fil
 	if err != nil {
 		return verifiedFile{}, h.note(f, err)
 	}
-	holds := Span{info.Purged + 1, f.Revision}
-	return verifiedFile{version: f.Version, size: f.Size, holds: holds, lastEpoch: info.Last.Epoch}, nil
+	return verifiedSnapshot(f.Version, info), nil
+}
+
+func verifiedSnapshot(version objectstore.Version, info snapshot.Info) verifiedFile {
+	holds := Span{info.Purged + 1, info.Last.Revision}
+	return verifiedFile{version: version, size: info.Size, holds: holds, lastEpoch: info.Last.Epoch}
 }
 
 // readChanged adds the intact chunks to the given map. It doesn't read a chunk again if its listed version is already

@@ -43,7 +43,8 @@ func (c *Checker) Suspect() {
 		c.suspectPause = 0
 	}
 	c.suspected, c.suspectPause = time.Now(), min(max(2*c.suspectPause, time.Second), c.schedule.Changes)
-	c.due, c.verified = c.suspected, nil
+	c.due = c.suspected
+	c.forget()
 }
 
 // Tick runs the checks that are due, and runs the repair callback if the current state can't be restored. It reports

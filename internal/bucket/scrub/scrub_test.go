@@ -14,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/verify"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -201,4 +202,32 @@ func TestSchedule(t *testing.T) {
 			t.Errorf("an emptied bucket got %+v", r)
 		}
 	})
+}
+
+// A compactor's verification spares a download, but hides no damage from a check that rereads.
+func TestHandoff(t *testing.T) {
+	for _, c := range []struct {
+		depth          scrub.Depth
+		suspect, reads bool
+	}{
+		{depth: scrub.Changes},
+		{depth: scrub.Changes, suspect: true, reads: true},
+		{depth: scrub.Present, reads: true},
+		{depth: scrub.Whole, reads: true},
+	} {
+		b, handoff := buckettest.Long(t), new(snapshot.Handoff)
+		_, err := snapshot.New(b.Store, snapshot.Options{Handoff: handoff}).Verify(t.Context(), 12, nil)
+		must(t, err)
+		var read atomic.Bool
+		watched := fault.New(b.Store, fault.If(fault.Ops(snap(12), "get"), fault.Hook(func(*fault.Request) { read.Store(true) })))
+		checker := scrub.New(scrub.Options{Store: watched, ClusterID: "demo", Handoff: handoff})
+		if c.suspect {
+			checker.Suspect()
+		}
+		r, err := checker.Check(t.Context(), c.depth)
+		must(t, err)
+		if r.Broken || read.Load() != c.reads {
+			t.Errorf("%+v: broken is %t, and the snapshot was read: %t", c, r.Broken, read.Load())
+		}
+	}
 }

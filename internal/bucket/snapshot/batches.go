@@ -14,17 +14,39 @@ type BatchReader struct{ r *Reader }
 // OpenBatches is like Open, but returns a BatchReader. The arguments records and bytes must be positive, and limit each
 // batch as in datafile.Batch.Fill.
 func (s *Store) OpenBatches(ctx context.Context, rev record.Revision, records, bytes int) (*BatchReader, error) {
-	lent, next := new(datafile.Batch), new(datafile.Batch)
-	// The channel is unbuffered, so the decoder reuses a buffer only after the consumer has moved on to the other one.
-	r, err := s.open(ctx, rev, 0, func(r *Reader) batch {
-		err := next.Fill(r.file, records, bytes)
-		lent, next = next, lent
-		return batch{lent.Records, err}
-	})
+	src, err := s.download(ctx, s.key(rev))
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.lend(ctx, src, rev, records, bytes)
 	if err != nil {
 		return nil, err
 	}
 	return &BatchReader{r}, nil
+}
+
+// Borrow is like Open, but a record's key and value are valid only until the next call of Next.
+func (s *Store) Borrow(ctx context.Context, rev record.Revision) (*Reader, error) {
+	src, err := s.download(ctx, s.key(rev))
+	if err != nil {
+		return nil, err
+	}
+	return s.borrow(ctx, src, rev)
+}
+
+func (s *Store) borrow(ctx context.Context, src *source, rev record.Revision) (*Reader, error) {
+	return s.lend(ctx, src, rev, batchRecords, batchBytes)
+}
+
+// lend starts a Reader that decodes into two buffers in turn.
+func (s *Store) lend(ctx context.Context, src *source, rev record.Revision, records, bytes int) (*Reader, error) {
+	lent, next := new(datafile.Batch), new(datafile.Batch)
+	// The channel is unbuffered, so the decoder reuses a buffer only after the consumer has moved on to the other one.
+	return s.open(ctx, src, rev, 0, func(r *Reader) batch {
+		err := next.Fill(r.file, records, bytes)
+		lent, next = next, lent
+		return batch{lent.Records, err}
+	})
 }
 
 // Header returns the snapshot's verified header.

@@ -3,6 +3,8 @@ package snapshot
 import (
 	"bufio"
 	"fmt"
+	"hash"
+	"hash/crc32"
 	"io"
 	"os"
 	"time"
@@ -18,9 +20,10 @@ import (
 // The file holds only the body. The header contains the number of records, so it is built last, and prepended when the
 // draft is read.
 type Draft struct {
-	file *os.File
-	buf  *bufio.Writer
-	body *datafile.BodyWriter
+	file    *os.File // nil once a Handoff has taken it over
+	buf     *bufio.Writer
+	body    *datafile.BodyWriter
+	written hash.Hash32 // of the file
 
 	head   []byte // the encoded header
 	header datafile.Header
@@ -36,8 +39,9 @@ func newDraft(dir string, workers int) (*Draft, error) {
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: making a temporary file: %w", err)
 	}
-	buf := bufio.NewWriterSize(fsutil.Steady(f), draftBuffer)
-	return &Draft{file: f, buf: buf, body: datafile.NewParallelBodyWriter(buf, workers)}, nil
+	written := crc32.NewIEEE()
+	buf := bufio.NewWriterSize(io.MultiWriter(fsutil.Steady(f), written), draftBuffer)
+	return &Draft{file: f, buf: buf, written: written, body: datafile.NewParallelBodyWriter(buf, workers)}, nil
 }
 
 // finish completes the draft. Its records must be reduced up to purged.
@@ -98,6 +102,9 @@ func (d *Draft) Each(fn func(*record.Record) error) error {
 // Close removes the draft.
 func (d *Draft) Close() error {
 	d.body.Discard()
+	if d.file == nil {
+		return nil
+	}
 	return d.file.Close()
 }
 

@@ -21,8 +21,10 @@ import (
 
 var (
 	large        = flag.Bool("large", false, "merge a snapshot of large.keys with a log of large.records and report time and memory; takes minutes and gigabytes of disk")
-	largeKeys    = flag.Int("large.keys", 1_000_000, "keys of the snapshot, with values of 1 KiB")
+	largeKeys    = flag.Int("large.keys", 1_000_000, "keys of the snapshot")
 	largeRecords = flag.Int("large.records", 5_000_000, "records of the log")
+	largeMemory  = flag.Int64("large.memory", 0, "MiB that the peak must stay below, as in a container with that limit")
+	largeValue   = flag.Int("large.value", 1024, "bytes of a value, of which a quarter is incompressible")
 	largeDir     = flag.String("large.dir", "", "directory for the bucket and the drafts; default: the test's own")
 )
 
@@ -30,10 +32,16 @@ var (
 //
 //	go test ./internal/bucket/snapshot -run TestLarge -large -v -timeout 30m
 //
-// Memory is the peak resident size (VmHWM), including the runtime.
+// Memory is the peak resident size (VmHWM), including the runtime. This runs ten gigabytes under the limit of the
+// Helm chart's compactor, and needs 12 GB of disk:
+//
+//	go test ./internal/bucket/snapshot -run 'TestLarge$' -large -large.value 10000 -large.records 100000 -large.memory 1024 -v -timeout 30m
 func TestLarge(t *testing.T) {
 	if !*large {
 		t.Skip("-large")
+	}
+	if *largeMemory > 0 { // as the servers do
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(*largeMemory << 20 * 7 / 8))
 	}
 	dir := *largeDir
 	if dir == "" {
@@ -74,33 +82,37 @@ func measure(t *testing.T, what string, fn func() error) {
 	if err := fn(); err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}
-	t.Logf("%-8s %6.1f s, peak %s, before %s", what, time.Since(began).Seconds(), peak(t), before)
+	t.Logf("%-8s %6.1f s, peak %d MiB, before %d MiB", what, time.Since(began).Seconds(), peak(t), before)
+	if *largeMemory > 0 && peak(t) >= *largeMemory {
+		t.Errorf("%s: want a peak below %d MiB", what, *largeMemory)
+	}
 }
 
-func peak(t *testing.T) string {
+func peak(t *testing.T) (mib int64) {
 	b, err := os.ReadFile("/proc/self/status")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for line := range strings.Lines(string(b)) {
-		if rest, ok := strings.CutPrefix(line, "VmHWM:"); ok {
-			return strings.TrimSpace(rest)
+		var kib int64
+		if _, err := fmt.Sscanf(line, "VmHWM: %d", &kib); err == nil {
+			return kib >> 10
 		}
 	}
-	return "unknown"
+	t.Fatal("the peak is unknown")
+	return 0
 }
 
 // makeLarge fills a bucket: a snapshot that creates each key, and chunks that change them
 // in any order.
 func makeLarge(t *testing.T, st objectstore.Store, s *Store) (end record.Revision) {
-	rng := rand.New(rand.NewPCG(1, 2))
+	random := rand.NewChaCha8([32]byte{})
+	rng := rand.New(random)
 	versions, revs := make([]int64, *largeKeys), make([]record.Revision, *largeKeys)
-	value := make([]byte, 1024)
-	copy(value, strings.Repeat(`{"kind":"Pod","apiVersion":"v1","metadata":{"namespace":"default"}}`, 20))
+	value := make([]byte, *largeValue)
+	copy(value, strings.Repeat(`{"kind":"Pod","apiVersion":"v1","metadata":{"namespace":"default"}}`, len(value)))
 	make1 := func(rev record.Revision, key int) record.Record {
-		for i := range 256 { // the incompressible part
-			value[700+i] = byte(rng.Uint32())
-		}
+		_, _ = random.Read(value[len(value)*3/4:])
 		versions[key]++
 		r := record.Record{
 			Revision: rev, Epoch: 1, Key: fmt.Appendf(nil, "/registry/pods/default/pod-%09d", key), Value: append([]byte(nil), value...),

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"syscall"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -30,39 +32,65 @@ type MergeOptions struct {
 func (s *Store) Merge(ctx context.Context, log *objectlog.Log, o MergeOptions) (d *Draft, info Info, err error) {
 	began := time.Now()
 	defer func() { s.metrics.took("merge", began, err) }()
-	b := NewBuilder(BuildOptions{Dir: s.dir, Compaction: o.Compaction, Strict: true, OneCore: o.OneCore, Progress: o.Progress})
-	defer b.Close()
-	m := &merge{store: s, o: o, to: b}
-	if err := m.readBase(ctx); err != nil {
-		return nil, Info{}, err
+	m := &merge{store: s, o: o, mayKeep: true}
+	d, err = m.run(ctx, log)
+	if m.kept != nil && mayBeLocal(err) {
+		s.handoff.dropBytes()
+		m = &merge{store: s, o: o}
+		d, err = m.run(ctx, log)
 	}
-	if _, err := log.Read(ctx, o.Base, m.takeChunk); err != nil {
-		return nil, Info{}, err
-	}
-	if m.records == 0 {
-		return nil, Info{}, fmt.Errorf("snapshot: %w", ErrEmpty)
-	}
-	if d, err = b.Finish(o.LeaderID); err != nil {
+	if err != nil {
 		return nil, Info{}, err
 	}
 	return d, d.Info(), nil
 }
 
-// merge is the state of one call of Merge.
+// mayBeLocal reports whether a merge may have failed only because it kept its base on the disk.
+func mayBeLocal(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, ErrBase)
+}
+
+// merge is the state of one attempt of Merge.
 type merge struct {
 	store *Store
 	o     MergeOptions
 	to    *Builder
 
+	mayKeep bool
+	kept    *Local // the base, if it is read from the disk
+
 	records int64
 	bytes   int64 // total size of the chunks read
+}
+
+func (m *merge) run(ctx context.Context, log *objectlog.Log) (*Draft, error) {
+	o := m.o
+	m.to = NewBuilder(BuildOptions{Dir: m.store.dir, Compaction: o.Compaction, Strict: true, OneCore: o.OneCore, Progress: o.Progress})
+	defer m.close()
+	if err := m.readBase(ctx); err != nil {
+		return nil, err
+	}
+	if _, err := log.Read(ctx, o.Base, m.takeChunk); err != nil {
+		return nil, err
+	}
+	if m.records == 0 {
+		return nil, fmt.Errorf("snapshot: %w", ErrEmpty)
+	}
+	return m.to.Finish(o.LeaderID)
+}
+
+func (m *merge) close() {
+	m.to.Close()
+	if m.kept != nil {
+		m.kept.Close()
+	}
 }
 
 func (m *merge) readBase(ctx context.Context) error {
 	if m.o.Base == 0 {
 		return m.to.Begin(Base{})
 	}
-	r, err := m.store.Open(ctx, m.o.Base)
+	r, err := m.openBase(ctx)
 	if err != nil {
 		return baseFailed(m.o.Base, err)
 	}
@@ -70,11 +98,44 @@ func (m *merge) readBase(ctx context.Context) error {
 	if err := m.to.Begin(Base{Revision: m.o.Base, Purged: r.Header().Purged}); err != nil {
 		return err
 	}
-	if r.ranges.info.Size > m.store.rereadAbove {
-		reopen := func() (*Reader, error) { return m.store.Open(ctx, m.o.Base) }
+	if m.rereads(r.src) {
+		reopen := func() (*Reader, error) { return m.reopenBase(ctx) }
 		m.to.reducer.spool = &rereadSpool{first: r, reopen: reopen, rest: m.to.spool, report: m.o.Progress}
 	}
 	return m.takeBase(r)
+}
+
+// rereads reports whether the base may be decoded twice.
+func (m *merge) rereads(base *source) bool {
+	return m.o.Compaction > 0 && base.object.Size > m.store.rereadAbove
+}
+
+// openBase starts the first read of the base. If there may be a second, and the disk has room, it
+// downloads the base into a file, because the second read can begin before the first has ended.
+func (m *merge) openBase(ctx context.Context) (*Reader, error) {
+	s := m.store
+	src, err := s.download(ctx, s.key(m.o.Base))
+	if err != nil {
+		return nil, err
+	}
+	if m.mayKeep && m.rereads(src) {
+		m.kept = s.roomFor(src.object)
+	}
+	if m.kept == nil {
+		return s.borrow(ctx, src, m.o.Base)
+	}
+	defer src.close()
+	if _, err := io.Copy(fsutil.Steady(m.kept.file), src); err != nil {
+		return nil, fmt.Errorf("snapshot: downloading %q: %w", src.object.Key, err)
+	}
+	return m.reopenBase(ctx)
+}
+
+func (m *merge) reopenBase(ctx context.Context) (*Reader, error) {
+	if m.kept == nil {
+		return m.store.Borrow(ctx, m.o.Base)
+	}
+	return m.store.borrow(ctx, m.kept.source(ctx), m.o.Base)
 }
 
 func (m *merge) takeBase(r *Reader) error {

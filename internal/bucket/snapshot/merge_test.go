@@ -6,10 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -302,26 +306,60 @@ func TestMergeEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// A large base is downloaded twice instead of being spooled, wherever the reduction ends.
+// A large base is decoded twice instead of being spooled, wherever the reduction ends. It is
+// downloaded once if the disk has room for it.
 func TestMergeRereadsALargeBase(t *testing.T) {
 	h, st := randomHistory(rand.New(rand.NewPCG(1, 7)), 1200), memstore.New(nil)
 	h.chunks(t, st, 0, 100)
 	plantSnapshot(t, st, 0, h.recs[:len(h.recs)-len(since(h.recs, 1000))])
-	for _, compaction := range []record.Revision{2, 500, 1000, 1001, 1002, 1100, 1300} {
-		var opened atomic.Int64
-		counted := fault.New(st, fault.Hook(func(r *fault.Request) {
-			if r.Key == objectlog.SnapshotKey(1000) && r.Offset == 1000 {
-				opened.Add(1)
+	for name, c := range map[string]struct {
+		spare     func(*os.File) int64
+		downloads int64
+	}{
+		"room":    {plenty, 1},
+		"no room": {noRoom, 2},
+		"the disk damages it": {func(f *os.File) int64 {
+			_, _ = f.WriteString("garbage")
+			return plenty(f)
+		}, 3},
+	} {
+		for _, compaction := range []record.Revision{2, 500, 1000, 1001, 1002, 1100, 1300} {
+			var opened atomic.Int64
+			counted := fault.New(st, fault.Hook(func(r *fault.Request) {
+				if r.Key == objectlog.SnapshotKey(1000) && r.Offset == 1000 {
+					opened.Add(1)
+				}
+			}))
+			store := smallRanges(t, counted, 1000)
+			store.rereadAbove, store.spare = 0, c.spare
+			s, _, err := mergedBy(t, store, MergeOptions{Base: 1000, Compaction: compaction})
+			if err == nil {
+				err = checkReduced(s, h.recs, 1200, wantPurged(0, compaction, 1200))
 			}
-		}))
-		store := smallRanges(t, counted, 1000)
-		store.rereadAbove = 0
-		s, _, err := mergedBy(t, store, MergeOptions{Base: 1000, Compaction: compaction})
-		if err == nil {
-			err = checkReduced(s, h.recs, 1200, wantPurged(0, compaction, 1200))
-		}
-		if err != nil || opened.Load() != 2 {
-			t.Errorf("compaction %d: %d downloads and error %v, want 2 and none", compaction, opened.Load(), err)
+			if err != nil || opened.Load() != c.downloads {
+				t.Errorf("%s, compaction %d: %d downloads and error %v, want %d and none", name, compaction, opened.Load(), err, c.downloads)
+			}
 		}
 	}
 }
+
+func TestMergeDropsItsBaseWhenTheDiskFills(t *testing.T) {
+	full, err := os.OpenFile("/dev/full", os.O_RDWR, 0)
+	if err != nil {
+		t.Skip(err)
+	}
+	defer full.Close()
+	st := memstore.New(nil)
+	plantSnapshot(t, st, 0, longHistory(50).recs)
+	s := testStore(t, st)
+	s.rereadAbove = 0
+	s.spare = func(f *os.File) int64 {
+		testutil.Must(t, unix.Dup2(int(full.Fd()), int(f.Fd())))
+		return plenty(f)
+	}
+	_, _, err = mergedBy(t, s, MergeOptions{Base: 50, Compaction: 40})
+	testutil.Must(t, err)
+}
+
+func plenty(*os.File) int64 { return 1 << 40 }
+func noRoom(*os.File) int64 { return 0 }

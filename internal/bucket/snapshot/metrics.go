@@ -44,3 +44,8 @@ func (m *Metrics) took(op string, began time.Time, err error) {
 		m.durations.WithLabelValues(op).Observe(time.Since(began).Seconds())
 	}
 }
+
+func (m *Metrics) wrote(bytes, records int64) {
+	m.writtenBytes.Add(float64(bytes))
+	m.writtenRecords.Add(float64(records))
+}

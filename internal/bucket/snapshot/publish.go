@@ -39,20 +39,28 @@ func (s *Store) PublishAs(ctx context.Context, d *Draft, key string, progress fu
 	if err != nil {
 		return false, err
 	}
+	done := s.handoff.announce(key)
+	defer done()
 	won, err := s.upload(ctx, key, &uploading{ctx: ctx, SectionReader: body, progress: progress})
 	if err != nil {
 		return false, err
 	}
-	info, found, err := s.At(key).verify(ctx, d.info.Last.Revision, progress)
+	if s.readBack == CompareBytes && s.holds(ctx, key, body, progress) && d.unchanged() {
+		s.metrics.wrote(body.Size(), d.info.Records)
+		return true, nil
+	}
+	found, err := s.At(key).verify(ctx, d.info.Last.Revision, progress)
 	if err != nil {
 		return false, fmt.Errorf("snapshot: verifying %q after it was written: %w", key, err)
 	}
-	if created, err = checkPublished(won, sum{header, d.footer}, found); err != nil {
+	if created, err = checkPublished(won, sum{header, d.footer}, found.sum); err != nil {
 		return false, fmt.Errorf("snapshot: %q: %w", key, err)
 	}
 	if created {
-		s.metrics.writtenBytes.Add(float64(info.Size))
-		s.metrics.writtenRecords.Add(float64(info.Records))
+		s.metrics.wrote(found.Size, found.Records)
+	}
+	if created && found.Size <= s.spare(d.file) {
+		s.handoff.offer(d, body, found.object)
 	}
 	return created, nil
 }

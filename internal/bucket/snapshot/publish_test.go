@@ -34,6 +34,11 @@ func flip(b []byte) []byte {
 
 // However the PUT fails, Publish finds out which snapshot is stored.
 func TestPublishSettlesOutcomes(t *testing.T) {
+	t.Run("by decoding", func(t *testing.T) { settlesOutcomes(t, DecodeRecords) })
+	t.Run("by comparing", func(t *testing.T) { settlesOutcomes(t, CompareBytes) })
+}
+
+func settlesOutcomes(t *testing.T, readBack ReadBack) {
 	h := longHistory(50)
 	older := newHistory(2)
 	older.recs = h.recs[: len(h.recs)-1 : len(h.recs)-1]
@@ -85,7 +90,9 @@ func TestPublishSettlesOutcomes(t *testing.T) {
 				}
 				d := draftBy(t, "node-b", 0, h.recs)
 				var phases []string
-				created, err := smallRanges(t, st, 1000).Publish(t.Context(), d, func(p Progress) {
+				s := smallRanges(t, st, 1000)
+				s.readBack = readBack
+				created, err := s.Publish(t.Context(), d, func(p Progress) {
 					if n := len(phases); n == 0 || phases[n-1] != p.Phase {
 						phases = append(phases, p.Phase)
 					}
@@ -161,5 +168,24 @@ func remove(t *testing.T, st objectstore.Store, key string) {
 	t.Helper()
 	if err := st.Delete(t.Context(), key, objectstore.Always()); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestComparingDecodesOnlyInDoubt(t *testing.T) {
+	d := draftOf(t, 0, longHistory(50).recs)
+	var decoded int64
+	publish := func() error {
+		s := New(memstore.New(nil), Options{ReadBack: CompareBytes})
+		_, err := s.Publish(t.Context(), d, func(p Progress) { decoded += p.Records })
+		return err
+	}
+	if err := publish(); err != nil || decoded > 0 {
+		t.Errorf("decoded %d records with error %v, want neither", decoded, err)
+	}
+	if _, err := d.file.WriteAt([]byte("damage"), 100); err != nil {
+		t.Fatal(err)
+	}
+	if err := publish(); !errors.Is(err, datafile.ErrCorrupt) {
+		t.Errorf("got %v for a draft that the disk has damaged, want ErrCorrupt", err)
 	}
 }

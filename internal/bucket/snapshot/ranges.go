@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"sync"
-	"sync/atomic"
 
 	"github.com/netsy-io/netsy/internal/base/progress"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -32,7 +31,7 @@ type ranges struct {
 	free    chan []byte
 	current *part
 	rest    []byte
-	read    atomic.Int64 // bytes returned by Read
+	read    int64 // bytes returned by Read
 }
 
 // part is the download of one range.
@@ -43,17 +42,24 @@ type part struct {
 	err    error
 }
 
-// openRanges downloads the first range, and starts goroutines in wg for the others. They exit when the download is
-// complete or ctx is cancelled.
-func (s *Store) openRanges(ctx context.Context, wg *sync.WaitGroup, key string) (*ranges, error) {
+// download fetches the first range, and starts goroutines for the others. The caller must close the source.
+func (s *Store) download(ctx context.Context, key string) (*source, error) {
+	ctx, cancel := context.WithCancel(ctx)
 	r := &ranges{ctx: ctx, store: s, key: key, size: s.rangeSize, queue: make(chan *part, s.rangesAhead-1), free: make(chan []byte, s.rangesAhead)}
 	first := &part{}
 	if err := s.retry(ctx, "get", func() error { return r.download(first) }); err != nil {
+		cancel()
 		return nil, err
 	}
 	r.current, r.rest = first, first.body
-	wg.Go(func() { r.prefetch(wg) })
-	return r, nil
+	r.info.Key = key
+	var wg sync.WaitGroup
+	wg.Go(func() { r.prefetch(&wg) })
+	stop := func() {
+		cancel()
+		wg.Wait()
+	}
+	return &source{object: r.info, body: r, close: stop}, nil
 }
 
 // prefetch starts the downloads in order. Each part is queued before its download begins, so at most rangesAhead are in
@@ -119,7 +125,7 @@ func (r *ranges) Read(b []byte) (int, error) {
 	}
 	n := copy(b, r.rest)
 	r.rest = r.rest[n:]
-	r.read.Add(int64(n))
+	r.read += int64(n)
 	progress.Advance(r.ctx)
 	return n, nil
 }
@@ -135,8 +141,8 @@ func (r *ranges) next() error {
 	}
 	p, ok := <-r.queue
 	if !ok {
-		if read := r.read.Load(); read < r.info.Size { // ctx was cancelled
-			return fmt.Errorf("downloading stopped after %d bytes of %d: %w", read, r.info.Size, context.Cause(r.ctx))
+		if r.read < r.info.Size { // ctx was cancelled
+			return fmt.Errorf("downloading stopped after %d bytes of %d: %w", r.read, r.info.Size, context.Cause(r.ctx))
 		}
 		return io.EOF
 	}

@@ -24,14 +24,15 @@ const (
 // Reader streams the records of one snapshot. It downloads ranges in parallel, and decodes in a background goroutine.
 // It is not safe for concurrent use, and must be closed.
 type Reader struct {
-	key    string
-	rev    record.Revision
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
-	ranges *ranges
-	file   *datafile.Reader
-	header datafile.Header
+	key     string
+	rev     record.Revision
+	ctx     context.Context
+	cancel  context.CancelFunc
+	wg      sync.WaitGroup
+	src     *source
+	metrics *Metrics
+	file    *datafile.Reader
+	header  datafile.Header
 
 	batches chan batch
 	batch   []record.Record
@@ -49,31 +50,28 @@ type batch struct {
 // Open starts reading the snapshot at rev, and verifies its header. ctx applies to the whole read. The Reader's
 // goroutines exit at the end of the snapshot, on cancellation, or on Close.
 func (s *Store) Open(ctx context.Context, rev record.Revision) (*Reader, error) {
-	return s.open(ctx, rev, batchesAhead, (*Reader).fill)
+	src, err := s.download(ctx, s.key(rev))
+	if err != nil {
+		return nil, err
+	}
+	return s.open(ctx, src, rev, batchesAhead, (*Reader).fill)
 }
 
-// open starts a Reader that decodes each batch with the given function. The argument queued is the number of batches
-// that may wait for the consumer.
-func (s *Store) open(ctx context.Context, rev record.Revision, queued int, fill func(*Reader) batch) (*Reader, error) {
-	r := &Reader{key: s.key(rev), rev: rev, batches: make(chan batch, queued)}
+// open starts a Reader that takes over src, and decodes each batch with the given function. The argument queued is the
+// number of batches that may wait for the consumer.
+func (s *Store) open(ctx context.Context, src *source, rev record.Revision, queued int, fill func(*Reader) batch) (*Reader, error) {
+	r := &Reader{key: src.object.Key, rev: rev, src: src, metrics: s.metrics, batches: make(chan batch, queued)}
 	r.ctx, r.cancel = context.WithCancel(ctx)
-	if err := r.begin(s); err != nil {
+	if err := r.readHeader(encryption.Keys(r.ctx, s.store)); err != nil {
 		return nil, errors.Join(err, r.Close())
 	}
 	r.wg.Go(func() { r.decode(fill) })
 	return r, nil
 }
 
-func (r *Reader) begin(s *Store) (err error) {
-	if r.ranges, err = s.openRanges(r.ctx, &r.wg, r.key); err != nil {
-		return err
-	}
-	return r.readHeader(r.ranges, encryption.Keys(r.ctx, s.store))
-}
-
-// readHeader starts decoding src. On success, the caller must close r.file.
-func (r *Reader) readHeader(src io.Reader, keys datafile.Keys) (err error) {
-	if r.file, err = datafile.NewReaderWithKeys(src, keys); err != nil {
+// readHeader starts decoding. On success, the caller must close r.file.
+func (r *Reader) readHeader(keys datafile.Keys) (err error) {
+	if r.file, err = datafile.NewReaderWithKeys(r.src, keys); err != nil {
 		return r.explain(err)
 	}
 	r.header = r.file.Header()
@@ -87,8 +85,8 @@ func (r *Reader) readHeader(src io.Reader, keys datafile.Keys) (err error) {
 // Header returns the snapshot's verified header.
 func (r *Reader) Header() datafile.Header { return r.header }
 
-// Next returns the next record, which the caller may keep. io.EOF means that the whole snapshot is intact, and ends at
-// the revision in its name. Only then can the caller be sure that no record is missing.
+// Next returns the next record, which the caller of Open may keep. io.EOF means that the whole snapshot is intact, and
+// ends at the revision in its name. Only then can the caller be sure that no record is missing.
 func (r *Reader) Next() (record.Record, error) {
 	if err := r.await(); err != nil {
 		return record.Record{}, err
@@ -121,12 +119,13 @@ func (r *Reader) stopped() error {
 
 // Progress returns the bytes decoded and the records returned so far. Phase is empty.
 func (r *Reader) Progress() Progress {
-	return Progress{Records: r.count, OfRecords: r.header.RecordsCount, Bytes: r.ranges.read.Load(), OfBytes: r.ranges.info.Size}
+	return Progress{Records: r.count, OfRecords: r.header.RecordsCount, Bytes: r.src.read.Load(), OfBytes: r.src.object.Size}
 }
 
 // Close stops the Reader, and waits for its goroutines. Later calls of Next fail. Close is idempotent.
 func (r *Reader) Close() error {
 	r.cancel()
+	r.src.close()
 	r.wg.Wait()
 	if r.err == nil {
 		r.err = fmt.Errorf("snapshot: reader of %q is closed", r.key)
@@ -138,6 +137,7 @@ func (r *Reader) Close() error {
 // decode sends batches to Next until the snapshot ends or an error occurs.
 func (r *Reader) decode(fill func(*Reader) batch) {
 	defer close(r.batches)
+	defer r.src.close()
 	defer r.file.Close()
 	for {
 		b := fill(r)
@@ -147,7 +147,7 @@ func (r *Reader) decode(fill func(*Reader) batch) {
 		if b.err != nil {
 			b.err = r.ended(b.err)
 		}
-		r.ranges.store.metrics.readRecords.Add(float64(len(b.records)))
+		r.metrics.readRecords.Add(float64(len(b.records)))
 		select {
 		case <-r.ctx.Done():
 			return

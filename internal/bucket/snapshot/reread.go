@@ -6,8 +6,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// rereadAbove is the size of a base above which a merge downloads it again instead of
-// spooling it. That halves the bytes written and the temporary disk space.
+// rereadAbove is the size of a base above which a merge decodes it again instead of
+// spooling its records, which can take many times the space of its stored bytes.
 const rereadAbove = 32 << 20
 
 // rereadSpool is a spool that stores only the records that follow the base snapshot.
@@ -40,7 +40,7 @@ func (s *rereadSpool) eachInBase(fn func(*record.Record) error) error {
 		return baseFailed(s.first.rev, err)
 	}
 	defer r.Close()
-	if r.ranges.info.Version != s.first.ranges.info.Version {
+	if r.src.object.Version != s.first.src.object.Version {
 		return fmt.Errorf("snapshot: %q: %w", r.key, ErrChanged)
 	}
 	for i := range s.inBase {

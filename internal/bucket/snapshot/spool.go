@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"bufio"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -58,7 +57,7 @@ func (s *diskSpool) each(fn func(*record.Record) error) error {
 	if err := s.rewind(); err != nil {
 		return fmt.Errorf("snapshot: writing a temporary file: %w", err)
 	}
-	in := bufio.NewReaderSize(s2.NewReader(s.file), spoolBlock)
+	in := s2.NewReader(s.file)
 	var msg, value []byte
 	for i := range s.n {
 		if i%progressEvery == 0 {
@@ -105,7 +104,7 @@ func writeField(w io.Writer, b []byte) error {
 }
 
 // readField reads what writeField wrote, into buf if that is large enough.
-func readField(r *bufio.Reader, buf []byte) ([]byte, error) {
+func readField(r *s2.Reader, buf []byte) ([]byte, error) {
 	size, err := binary.ReadUvarint(r)
 	if err != nil {
 		return nil, err

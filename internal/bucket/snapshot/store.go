@@ -5,10 +5,12 @@ package snapshot
 import (
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -19,22 +21,31 @@ import (
 
 // Store gives access to the snapshots of one bucket. It is stateless and safe for concurrent use.
 type Store struct {
-	store   objectstore.Store
-	logger  hclog.Logger
-	metrics *Metrics
-	dir     string
-	key     func(record.Revision) string
+	store    objectstore.Store
+	logger   hclog.Logger
+	metrics  *Metrics
+	handoff  *Handoff
+	readBack ReadBack
+	dir      string
+	key      func(record.Revision) string
 
 	rangesAhead int
 	rangeSize   int64 // size of one range request; tests set a smaller size
 	rereadAbove int64 // likewise
+	spare       func(*os.File) int64
 }
 
 // Options configures a Store. The zero value is valid.
 type Options struct {
 	Logger  hclog.Logger // optional
 	Metrics *Metrics     // optional
-	Dir     string       // for Merge's temporary files; the default is os.TempDir()
+	Dir     string       // for temporary files; the default is os.TempDir()
+
+	// Handoff, if set, receives what this Store verifies and publishes, and serves Fetch. A draft
+	// can then only be closed once it has been published.
+	Handoff *Handoff
+
+	ReadBack ReadBack
 
 	// ReadAhead limits the bytes that a Reader downloads ahead of its caller. The default is 64 MiB, and the minimum 16.
 	ReadAhead int64
@@ -43,8 +54,8 @@ type Options struct {
 // New returns a Store backed by st.
 func New(st objectstore.Store, o Options) *Store {
 	s := &Store{
-		store: st, logger: o.Logger, metrics: o.Metrics, dir: o.Dir, key: objectlog.SnapshotKey,
-		rangeSize: rangeSize, rangesAhead: rangesAhead, rereadAbove: rereadAbove,
+		store: st, logger: o.Logger, metrics: o.Metrics, handoff: o.Handoff, readBack: o.ReadBack, dir: o.Dir, key: objectlog.SnapshotKey,
+		rangeSize: rangeSize, rangesAhead: rangesAhead, rereadAbove: rereadAbove, spare: fsutil.Spare,
 	}
 	if o.ReadAhead > 0 {
 		s.rangesAhead = max(2, int(o.ReadAhead/rangeSize))

@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -16,11 +15,11 @@ import (
 // objectlog.ErrMisplaced, and an unknown format as datafile.ErrUnsupported. Any other error is datafile.ErrKey or comes
 // from object storage. progress may be nil.
 func (s *Store) Verify(ctx context.Context, rev record.Revision, progress func(Progress)) (Info, error) {
-	info, _, err := s.verify(ctx, rev, progress)
-	return info, err
+	v, err := s.verify(ctx, rev, progress)
+	return v.Info, err
 }
 
-func (s *Store) verify(ctx context.Context, rev record.Revision, progress func(Progress)) (info Info, sum sum, err error) {
+func (s *Store) verify(ctx context.Context, rev record.Revision, progress func(Progress)) (_ verified, err error) {
 	began := time.Now()
 	defer func() {
 		s.metrics.took("verify", began, err)
@@ -28,37 +27,48 @@ func (s *Store) verify(ctx context.Context, rev record.Revision, progress func(P
 			s.metrics.damaged.Inc()
 		}
 	}()
-	batches, err := s.OpenBatches(ctx, rev, batchRecords, batchBytes)
+	r, err := s.Borrow(ctx, rev)
 	if err != nil {
-		return Info{}, sum, err
+		return verified{}, err
 	}
-	r := batches.r
-	defer func() { err = errors.Join(err, r.Close()) }()
+	defer r.Close()
 	if err := r.drain(progress); err != nil {
-		return Info{}, sum, err
+		return verified{}, err
 	}
-	sum.header, sum.footer = r.header, r.file.Footer()
-	return infoOf(&r.header, rev, r.ranges.info.Size), sum, nil
+	object := r.src.object
+	v := verified{Info: infoOf(&r.header, rev, object.Size), object: object, sum: sum{r.header, r.file.Footer()}}
+	s.handoff.note(v)
+	return v, nil
 }
 
 // Scan is like Verify, and passes each record to fn. The record is valid only during the call.
 func (s *Store) Scan(ctx context.Context, rev record.Revision, fn func(*record.Record)) error {
-	r, err := s.OpenBatches(ctx, rev, batchRecords, batchBytes)
+	src, err := s.download(ctx, s.key(rev))
+	if err != nil {
+		return err
+	}
+	return s.each(ctx, src, rev, func(r *record.Record, _ Progress) error {
+		fn(r)
+		return nil
+	})
+}
+
+// each verifies and closes src, and lends each record to visit.
+func (s *Store) each(ctx context.Context, src *source, rev record.Revision, visit func(*record.Record, Progress) error) error {
+	r, err := s.borrow(ctx, src, rev)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	for {
-		recs, err := r.Next()
-		if err == io.EOF {
+	var rec record.Record // outside the loop, because it escapes
+	for err == nil {
+		if rec, err = r.Next(); err == io.EOF {
 			return nil
-		} else if err != nil {
-			return err
-		}
-		for i := range recs {
-			fn(&recs[i])
+		} else if err == nil {
+			err = visit(&rec, r.Progress())
 		}
 	}
+	return err
 }
 
 // sum identifies a snapshot's contents.

@@ -48,7 +48,8 @@ type store struct {
 	which string
 }
 
-func kind(key string) string {
+// ObjectOf returns the label "object" of a key.
+func ObjectOf(key string) string {
 	switch {
 	case strings.HasPrefix(key, objectlog.ChunkPrefix):
 		return Chunk
@@ -58,12 +59,14 @@ func kind(key string) string {
 	return Other
 }
 
-func (s *store) count(op, key string) { s.meter.requests.WithLabelValues(s.which, kind(key), op).Inc() }
+func (s *store) count(op, key string) {
+	s.meter.requests.WithLabelValues(s.which, ObjectOf(key), op).Inc()
+}
 
 // transfer counts a request with a body, and returns the counter for its bytes.
 func (s *store) transfer(op, key string) prometheus.Counter {
 	s.count(op, key)
-	return s.meter.bytes.WithLabelValues(s.which, kind(key), op)
+	return s.meter.bytes.WithLabelValues(s.which, ObjectOf(key), op)
 }
 
 func (s *store) Unwrap() objectstore.Store { return s.Store }

@@ -113,7 +113,7 @@ func (sc *snapshotCopier) Prepare(ctx context.Context, _ registry.Cutover) error
 	if err != nil {
 		return err
 	}
-	sc.snapshots = snapshot.New(st, snapshot.Options{})
+	sc.snapshots = snapshot.New(st, snapshot.Options{ReadBack: snapshot.CompareBytes}) // the comparison with etcd decodes it
 	sc.readable = st
 	return nil
 }

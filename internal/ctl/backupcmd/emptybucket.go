@@ -21,8 +21,9 @@ import (
 // ErrNotEmpty means that the bucket can't be seeded because it already contains objects.
 var ErrNotEmpty = errors.New("the bucket is not empty")
 
-// fill publishes a finished draft as the only snapshot of an empty bucket, whose cluster gets the given settings.
-func fill(ctx context.Context, b *command.Bucket, d *snapshot.Draft, keys newKeys, settings policy.Record, p *command.Progress) error {
+// fill publishes a finished draft as the only snapshot of the destination's empty bucket.
+func fill(ctx context.Context, to destination, d *snapshot.Draft, p *command.Progress) error {
+	b := to.bucket
 	claims, err := checkEmpty(ctx, b) // check again, because the bucket may have changed while the draft was built
 	if err != nil {
 		return err
@@ -30,16 +31,16 @@ func fill(ctx context.Context, b *command.Bucket, d *snapshot.Draft, keys newKey
 	if err := deleteClaims(ctx, b, claims, p); err != nil {
 		return err
 	}
-	st, err := keys.install(ctx, b.Store)
+	st, err := to.keys.install(ctx, b.Store)
 	if err != nil {
 		return err
 	}
-	if err := policy.Seed(ctx, b.Store, settings); err != nil {
+	if err := policy.Seed(ctx, b.Store, to.settings); err != nil {
 		return err
 	}
 	info := d.Info()
 	p.Step("writing %s into %s, %s, and reading it back", info.Key, b.Store, text.Size(info.Size))
-	created, err := snapshot.New(st, snapshot.Options{}).Publish(ctx, d, p.Bytes)
+	created, err := snapshot.New(st, snapshot.Options{ReadBack: to.readBack}).Publish(ctx, d, p.Bytes)
 	if err != nil {
 		return err
 	}

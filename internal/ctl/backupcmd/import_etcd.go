@@ -17,7 +17,6 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/bootstrap"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
-	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/table"
@@ -286,7 +285,7 @@ func (im *etcdImport) publish(ctx context.Context, f *etcdsnap.File, plan etcdsn
 		return result, err
 	}
 	result.Result = imported
-	return result, errors.Join(fill(ctx, im.Bucket, d, im.keys, policy.Record{}, im.Progress), d.Close())
+	return result, errors.Join(fill(ctx, destination{bucket: im.Bucket, keys: im.keys}, d, im.Progress), d.Close())
 }
 
 // draft converts f to a snapshot, which the caller must close.

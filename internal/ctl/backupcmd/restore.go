@@ -102,6 +102,7 @@ type destination struct {
 	keys   newKeys
 
 	settings policy.Record // for a bucket; a file has none
+	readBack snapshot.ReadBack
 }
 
 // RestoreResult is the output of restore.
@@ -301,6 +302,7 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 	if result.Into = r.into.String(); result.Into != "" {
 		result.Result, result.Key = "restored", made.Key
 	}
+	r.into.readBack = snapshot.CompareBytes // the source stays, and the elector decodes the result
 	return result, r.into.put(ctx, d, r.Progress)
 }
 
@@ -326,7 +328,7 @@ func (p destination) put(ctx context.Context, d *snapshot.Draft, progress *comma
 	if err := objectstore.Probe(ctx, into.Store); err != nil {
 		return err
 	}
-	return fill(ctx, into, d, p.keys, p.settings, progress)
+	return fill(ctx, p, d, progress)
 }
 
 // nextStep explains how to start a cluster from the snapshot with the given key.

@@ -100,7 +100,7 @@ func (w *replay) readBase(ctx context.Context, fn func(*record.Record) error) er
 	if w.base.pin != "" {
 		snapshots = snapshots.At(w.base.pin)
 	}
-	r, err := snapshots.Open(ctx, w.base.pos.Revision)
+	r, err := snapshots.Borrow(ctx, w.base.pos.Revision)
 	if err != nil {
 		return baseError(err)
 	}

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -48,10 +46,8 @@ type spooled struct {
 func NewSpool(st objectstore.Store, dir string) *Spool {
 	s := &Spool{Store: st, kept: map[string]spooled{}}
 	s.file, _ = fsutil.Scratch(dir)
-	var disk unix.Statfs_t
-	if s.file != nil && unix.Fstatfs(int(s.file.Fd()), &disk) == nil {
-		free := int64(disk.Bavail) * int64(disk.Bsize)
-		s.room = min(maxSpool, free/8) // the command's own files need the rest
+	if s.file != nil {
+		s.room = min(maxSpool, fsutil.Spare(s.file))
 	}
 	return s
 }
