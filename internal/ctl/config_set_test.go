@@ -32,6 +32,7 @@ func TestConfigSetAndUnset(t *testing.T) {
 	is("24h default")
 	l.says(l.run("config set", window+"=30d", "quota_mb", "64"), "720h (30d)", "netsyctl config set")
 	is("720h command")
+	l.says(l.run("config set", "--dry-run", "snapshot.retention=30d"), "will store about", "keeps every snapshot")
 
 	for _, command := range [][]string{{"config set", window + "=2d"}, {"config unset", window}} {
 		_, asked, err := l.try(command[0], command[1])

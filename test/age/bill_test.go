@@ -41,6 +41,7 @@ func TestBill(t *testing.T) {
 		settle, billed time.Duration
 	}{
 		{"month", 1, "7", 8 * day, billedMonth},
+		{"one node", 1, "0", 30 * time.Hour, day},
 		{"three nodes", 3, "0", 30 * time.Hour, day}, // their probes take ten times as long to simulate
 	} {
 		t.Run(run.name, func(t *testing.T) {
@@ -137,12 +138,13 @@ func (a *account) estimate() estimate {
 		samples = append(samples, a.sample())
 	}
 	rules := a.via.options().Settings.Cluster.Snapshot
-	return estimate{samples, cost.Cluster{Contents: a.contents(a.buckets[0]), Rules: rules, BuiltIn: true, Copied: true}}
+	return estimate{samples, cost.Cluster{Contents: a.contents(a.buckets[0]), Rules: rules, BuiltIn: true, Compactors: a.made, Copied: true}}
 }
 
 // total returns the estimate from the window between two minutes.
 func (e estimate) total(from, to int, p cost.Prices) float64 {
-	return cost.Settle([]cost.Measured{cost.Between(e.samples[from], e.samples[to])}, e.cluster, p).Total
+	month := cost.Settle([]cost.Measured{cost.Between(e.samples[from], e.samples[to])}, e.cluster, p)
+	return month.Total - month.Overhead // a bucket in memory has no headers
 }
 
 // bill holds what a provider would charge for.
@@ -177,6 +179,8 @@ func (b bill) total(p cost.Prices) float64 {
 			sum += a.Bytes / gb * p.TransferGB
 		case kind.Op == "get":
 			sum += a.Bytes / gb * p.ReadGB
+		case kind.Op == "put":
+			sum += a.Bytes / gb * p.WriteGB
 		}
 	}
 	return sum*billedMonth.Seconds()/b.Seconds + b.stored/gb*p.StorageGBMonth
@@ -194,6 +198,7 @@ var items = []struct {
 	{"thousand DELETEs", cost.Prices{DeletePer1000: 1}},
 	{"MiB stored", cost.Prices{StorageGBMonth: 1024}},
 	{"MiB read", cost.Prices{ReadGB: 1024}},
+	{"MiB written", cost.Prices{WriteGB: 1024}},
 	{"MiB between regions", cost.Prices{TransferGB: 1024}},
 }
 

@@ -39,7 +39,8 @@ durability.heartbeat_delay within 15 s, and snapshot.… at the next pass. They 
 next start. A process whose own file or flag has the setting keeps its value, except that the longer
 retention always applies.
 
-If the change shortens the retention, the command says what will be deleted, and asks. It warns if
+If the change lengthens the retention, the command estimates what the bucket will store.
+If it shortens the retention, the command says what will be deleted, and asks. It warns if
 writes would be refused, slowed or put at risk, if users would be locked out, or if a process keeps
 another value; on a terminal it then asks, too. Sizes and durations can have units: 8GiB, 30d, 2w.
 
@@ -148,6 +149,7 @@ type settingsChange struct {
 	Result string `json:"result"` // "dry run" or "done"
 	*ShownSettings
 	Deletes []string `json:"deletes,omitempty"` // the history that the change gives up
+	Stores  string   `json:"stores,omitempty"`  // what a longer retention will keep
 }
 
 func changeSettings(c *command.Call, values map[string]policy.Value) (command.Result, error) {
@@ -177,6 +179,7 @@ func changeSettings(c *command.Call, values map[string]policy.Value) (command.Re
 	if change.Deletes, err = historyGivenUp(c.Context, b, before, after); err != nil {
 		return nil, err
 	}
+	change.Stores = historyAdded(c.Context, b, before, after)
 	warnings := facts.warnings(before, after, values)
 	for _, line := range warnings {
 		fmt.Fprintln(c.Stderr, "warning:", text.Printable(line))
@@ -275,6 +278,9 @@ func describeOutlook(o compactor.Outlook) string {
 
 func (s *settingsChange) Table(w io.Writer) {
 	s.ShownSettings.Table(w)
+	if s.Stores != "" {
+		fmt.Fprintf(w, "\n%s\n", s.Stores)
+	}
 	if s.Result == command.DryRun {
 		fmt.Fprintln(w)
 		for _, line := range s.Deletes {

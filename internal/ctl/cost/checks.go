@@ -9,12 +9,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-const rangeSize = 8 << 20 // number of bytes per snapshot read request
+const (
+	rangeSize = 8 << 20 // number of bytes per snapshot read request
+	page      = 1000    // number of keys per page of a listing
+)
 
 // Checks estimates the monthly cost of the Primary's bucket checks, assuming that the bucket's size and the last day's
 // write volume stay constant. A measurement shorter than a day misses most of this cost.
 func Checks(c bucket.Contents, p Prices) float64 {
-	const page = 1000 // number of keys per page of a listing
 	read := func(objects int, size int64) float64 {
 		return (float64(objects)+float64(size)/rangeSize)/1000*p.GetPer1000 + float64(size)/gb*p.ReadGB
 	}

@@ -22,6 +22,9 @@ type Estimate struct {
 	WrittenBytes float64     `json:"written_bytes"` // as measured, not projected to a month
 	ReadMonth    float64     `json:"read_bytes_month"`
 	ReadCost     float64     `json:"read_cost_month"`
+	WrittenMonth float64     `json:"written_bytes_month"`
+	WrittenCost  float64     `json:"written_cost_month"`
+	Overhead     float64     `json:"overhead_cost_month"` // the first bucket's traffic of headers and listings
 	Stored       []Stored    `json:"stored"`
 	Further      []Item      `json:"further,omitempty"` // included in the sums below
 	Transfer     float64     `json:"transfer_cost_month"`
@@ -65,12 +68,16 @@ func Project(did []Measured, stored []Stored, p Prices) Estimate {
 				continue
 			}
 			month[kind.Op] = max(month[kind.Op]-a.Requests/m.Seconds*monthSeconds, 0)
-			if kind.Op == "get" {
+			switch kind.Op {
+			case "get":
 				e.ReadMonth -= a.Bytes / m.Seconds * monthSeconds
+			case "put":
+				e.WrittenMonth -= a.Bytes / m.Seconds * monthSeconds
 			}
 		}
 		e.ReadBytes += m.Bytes["get"]
 		e.WrittenBytes += m.Bytes["put"]
+		e.WrittenMonth += m.Bytes["put"] / m.Seconds * monthSeconds
 		e.ReadMonth += m.Bytes["get"] / m.Seconds * monthSeconds
 	}
 	for _, op := range slices.Sorted(maps.Keys(measured)) {
@@ -87,7 +94,13 @@ func Project(did []Measured, stored []Stored, p Prices) Estimate {
 		s.Cost = p.stored(s.Bytes)
 		e.Storage += s.Cost
 	}
-	e.ReadCost = e.ReadMonth / gb * p.ReadGB
-	e.Total = e.Requests + e.Storage + e.ReadCost
+	e.sum(p)
 	return e
+}
+
+// sum prices the first bucket's traffic, and sets the total.
+func (e *Estimate) sum(p Prices) {
+	e.ReadCost = e.ReadMonth / gb * p.ReadGB
+	e.WrittenCost = e.WrittenMonth / gb * p.WriteGB
+	e.Total = e.Requests + e.Storage + e.ReadCost + e.WrittenCost + e.Overhead + e.Transfer
 }

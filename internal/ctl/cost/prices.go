@@ -14,7 +14,8 @@ type Prices struct {
 	GetPer1000     float64 `json:"get_per_1000"` // also applies to stat (a HEAD or metadata request)
 	DeletePer1000  float64 `json:"delete_per_1000"`
 	StorageGBMonth float64 `json:"storage_gb_month"` // per 2^30 bytes
-	ReadGB         float64 `json:"read_gb"`          // per 2^30 bytes of egress; 0 within a region
+	ReadGB         float64 `json:"read_gb"`          // per 2^30 bytes from the first bucket
+	WriteGB        float64 `json:"write_gb"`         // per 2^30 bytes to it
 	TransferGB     float64 `json:"transfer_gb"`      // per 2^30 bytes to or from the second bucket
 }
 
@@ -27,7 +28,7 @@ func ParsePrices(b []byte, p Prices) (Prices, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&p); err != nil {
-		return p, fmt.Errorf("prices: %w (known: put_per_1000, list_per_1000, get_per_1000, delete_per_1000, storage_gb_month, read_gb, transfer_gb)", err)
+		return p, fmt.Errorf("prices: %w (known: put_per_1000, list_per_1000, get_per_1000, delete_per_1000, storage_gb_month, read_gb, write_gb, transfer_gb)", err)
 	}
 	if d.More() {
 		return p, fmt.Errorf("prices: more than one JSON object")
@@ -38,7 +39,8 @@ func ParsePrices(b []byte, p Prices) (Prices, error) {
 // Validate rejects negative, infinite and NaN prices.
 func (p Prices) Validate() error {
 	for name, v := range map[string]float64{"put_per_1000": p.PutPer1000, "list_per_1000": p.ListPer1000, "get_per_1000": p.GetPer1000,
-		"delete_per_1000": p.DeletePer1000, "storage_gb_month": p.StorageGBMonth, "read_gb": p.ReadGB, "transfer_gb": p.TransferGB} {
+		"delete_per_1000": p.DeletePer1000, "storage_gb_month": p.StorageGBMonth, "read_gb": p.ReadGB,
+		"write_gb": p.WriteGB, "transfer_gb": p.TransferGB} {
 		if v < 0 || math.IsNaN(v) || math.IsInf(v, 0) {
 			return fmt.Errorf("prices: %s can't be %v", name, v)
 		}

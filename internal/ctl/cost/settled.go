@@ -16,13 +16,16 @@ import (
 
 // Cluster holds what an estimate needs besides the counters.
 type Cluster struct {
-	Contents bucket.Contents
-	Retained []Stored
-	Rules    config.Snapshot
-	BuiltIn  bool // no compactor runs as a service, so passes are skipped as inside a node
+	Contents   bucket.Contents
+	Retained   []Stored
+	Rules      config.Snapshot
+	BuiltIn    bool // no compactor runs as a service, so passes are skipped as inside a node
+	Compactors int  // those that keep running; 0 with a timer
 
 	Copied        bool // there is a second bucket at a provider
+	CopiedToDisk  bool // there is one in a directory
 	CopyScheduled bool
+	Encrypted     bool
 }
 
 // Item is a cost that the measured operations and today's storage leave out.
@@ -54,14 +57,14 @@ func Settle(did []Measured, c Cluster, p Prices) Estimate {
 	switch {
 	case len(month) > 0:
 		h := historyOf(month[logWrite], c)
-		e.addUpkeep(h, c, p)
+		e.addUpkeep(h, month, c, p)
 		if c.Copied {
 			e.addCopy(h, month, c, p)
 		}
 	case len(e.Operations) > 0:
 		e.add(&e.Requests, "checks (upgrade the nodes for merges and a second bucket)", Checks(c.Contents, p))
 	}
-	e.Total = e.Requests + e.Storage + e.ReadCost + e.Transfer
+	e.sum(p)
 	return e
 }
 
@@ -70,41 +73,47 @@ func (e *Estimate) add(sum *float64, what string, cost float64) {
 	e.Further = append(e.Further, Item{what, cost})
 }
 
-func (e *Estimate) addUpkeep(h history, c Cluster, p Prices) {
-	// A merge reads the log and its base, and the result is verified. Freeing reads each chunk.
-	reads := h.checks(scrub.OfBucket).plus(h.log, 2).plus(h.snapshot, 2*times(h.every))
-	if c.Copied {
+func (e *Estimate) addUpkeep(h history, month map[Kind]Amount, c Cluster, p Prices) {
+	// A merge reads each chunk, and so does freeing.
+	reads := h.checks(scrub.OfBucket).plus(h.log, 2).plus(h.snapshot, h.downloads(c, copierMeasured(month)))
+	if c.hasCopier() {
 		reads = reads.plus(h.log, 1).plus(h.lastChunks(c), 1)
 	}
 	e.add(&e.Requests, "checks, merges and deletions", h.price(reads, p))
 	e.ReadMonth += reads.Bytes
-	e.ReadCost = e.ReadMonth / gb * p.ReadGB
+	e.WrittenMonth += h.snapshot.Bytes * times(h.every)
+	e.addOverhead(h, reads, p)
 	growth := max(int64(h.stored().Bytes)-c.Contents.Bytes, 0)
 	e.add(&e.Storage, "history that is yet to be stored", p.stored(growth))
 }
 
 // A running copier makes about this many requests a minute, apart from those for data.
-const copierPuts, copierLists, copierGets = 4, 13, 45
+const copierPuts, copierLists, copierGets = 4, 12, 36
+
+// With encryption, it also reads the keyring, and checks that the copy has it.
+const copierKeyringGets = 14
 
 func (e *Estimate) addCopy(h history, month map[Kind]Amount, c Cluster, p Prices) {
 	var polling, polledBytes float64
-	measured := false
 	for kind, a := range month {
 		if kind.Bucket == usage.Second && !kind.derived() {
 			polling += a.Requests / 1000 * p.per1000(classes[kind.Op])
 			polledBytes += a.Bytes
-			measured = true
 		}
 	}
-	if !measured && !c.CopyScheduled { // as with --backup-only, which doesn't announce itself
+	if !copierMeasured(month) && !c.CopyScheduled { // as with --backup-only, which doesn't announce itself
 		minute := copierPuts*p.PutPer1000 + copierLists*p.ListPer1000 + copierGets*p.GetPer1000
-		polling = minute / 1000 * times(time.Minute)
+		if c.Encrypted {
+			minute += copierKeyringGets * p.GetPer1000
+		}
+		polling = (minute*times(time.Minute) + h.comparisons()*p.ListPer1000) / 1000
 	}
 	h = h.thinned()
 	verified := min(times(h.every), 2*times(time.Hour)) // by the hourly tidying
 	headers := h.lastChunks(c)
 	headers.Bytes = min(headers.Bytes, headers.Requests*datafile.MaxHeaderSize)
-	reads := h.checks(scrub.OfCopy).plus(h.log, 1).plus(h.snapshot, verified).plus(headers, 1)
+	checked := h.checked(scrub.OfCopy) / 2 // the tidying comes first for the others
+	reads := h.checks(scrub.OfCopy).plus(h.log, 1).plus(h.snapshot, verified+checked).plus(headers, 1)
 	sent := h.log.plus(h.snapshot, times(h.every))
 	uploads := h.log.Requests / 1000 * p.PutPer1000
 	e.add(&e.Requests, "second bucket: requests", polling+uploads+h.price(reads, p))
@@ -163,6 +172,13 @@ func (h history) thinned() history {
 	return h
 }
 
+// comparisons returns the listings with which a copier compares both logs, before it omits a snapshot.
+func (h history) comparisons() float64 {
+	sentEvery := h.thinned().every
+	pages := 1 + h.logOf(sentEvery/2).Requests/page
+	return 2 * pages * (times(h.every) - times(sentEvery))
+}
+
 // lastChunks returns the chunks that a running copier compares in both buckets before it continues.
 func (h history) lastChunks(c Cluster) Amount {
 	if c.CopyScheduled || h.log.Requests == 0 {
@@ -174,16 +190,38 @@ func (h history) lastChunks(c Cluster) Amount {
 func (h history) logOf(d time.Duration) Amount { return Amount{}.plus(h.log, 1/times(d)) }
 
 // stored returns what the retention keeps on average.
-func (h history) stored() Amount {
-	r := h.rules
-	period := max(r.CheckpointEvery(), h.every)
-	kept := float64(r.Keep+r.KeepDaily) + float64(r.RestoreWindow/period)
-	kept += float64(r.Retention / h.every)
-	life := max(r.RestoreWindow+period/2, r.Retention, h.every*3/2)
-	return h.logOf(life).plus(h.snapshot, min(kept, times(h.every)))
+func (h history) stored() Amount { return h.keptLog().plus(h.snapshot, h.keptSnapshots()) }
+
+// period returns the time between two checkpoints.
+func (h history) period() time.Duration { return max(h.rules.CheckpointEvery(), h.every) }
+
+func (h history) keptLog() Amount {
+	return h.logOf(max(h.rules.RestoreWindow+h.period()/2, h.rules.Retention, h.every*3/2))
 }
 
-// checks returns what the checks read in a month.
+func (h history) keptSnapshots() float64 {
+	const day = 24 * time.Hour
+	r := h.rules
+	if h.log.Requests == 0 {
+		return 1
+	}
+	// Each rule counts only beyond the time that the previous ones cover.
+	covered := max(float64(r.Keep)*h.every.Hours(), r.Retention.Hours())
+	kept := covered / h.every.Hours()
+	extend := func(hours float64, every time.Duration) {
+		kept += max(hours-covered, 0) / every.Hours()
+		covered = max(covered, hours)
+	}
+	if r.RestoreWindow > 0 {
+		extend((r.RestoreWindow + h.period()).Hours(), h.period())
+	}
+	if r.KeepDaily > 0 {
+		extend(float64(r.KeepDaily+1)*day.Hours(), max(day, h.every))
+	}
+	return kept
+}
+
+// checks returns what the checks read in a month, apart from new snapshots.
 func (h history) checks(s scrub.Schedule) Amount {
 	// The frequent check reads a chunk only if no snapshot has covered it yet.
 	ratio := h.every.Seconds() / s.Changes.Seconds()
@@ -191,9 +229,11 @@ func (h history) checks(s scrub.Schedule) Amount {
 	if ratio > 1 {
 		share = 1 - 1/(2*ratio)
 	}
-	fresh := Amount{}.plus(h.log, share).plus(h.snapshot, times(max(h.every, s.Changes)))
-	return fresh.plus(h.stored(), times(s.Whole))
+	return Amount{}.plus(h.log, share).plus(h.stored(), times(s.Whole))
 }
+
+// checked returns how many new snapshots the frequent check meets in a month.
+func (h history) checked(s scrub.Schedule) float64 { return times(max(h.every, s.Changes)) }
 
 // price returns the cost of the reads, of writing the snapshots, and of deleting everything.
 func (h history) price(reads Amount, p Prices) float64 {

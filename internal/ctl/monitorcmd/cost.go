@@ -52,6 +52,9 @@ The default prices are those of S3 in us-east-1, in US dollars. A price file is 
 objects are included if the credentials can list them (s3:ListBucketVersions). Not included: the polls
 of scheduled jobs, retries, minimum sizes and durations of storage classes, KMS, and cross-zone traffic.
 
+Traffic of the cluster's bucket is free by default, as within its region. Behind a NAT gateway, or outside
+the region, give --price-read-gb and --price-write-gb.
+
   netsyctl cost --bucket s3://prod/netsy --window 1h
   netsyctl cost --bucket s3://prod/netsy --since-start --prices prices.json`,
 		Shared: command.Cluster | command.Output,
@@ -66,7 +69,8 @@ of scheduled jobs, retries, minimum sizes and durations of storage classes, KMS,
 			price("price-get-per-1000", cost.Examples.GetPer1000, "price per 1000 reads, including metadata reads"),
 			price("price-delete-per-1000", cost.Examples.DeletePer1000, "price per 1000 deletions"),
 			price("price-storage-gb-month", cost.Examples.StorageGBMonth, "price per GB stored for a month"),
-			price("price-read-gb", cost.Examples.ReadGB, "price per GB read; usually free within a region"),
+			price("price-read-gb", cost.Examples.ReadGB, "price per GB from the cluster's bucket"),
+			price("price-write-gb", cost.Examples.WriteGB, "price per GB to the cluster's bucket"),
 			price("price-transfer-gb", cost.Examples.TransferGB, "price per GB to or from the second bucket; use 0 within a region"),
 		},
 		Run: runCost,
@@ -136,12 +140,14 @@ func runCost(c *command.Call) (command.Result, error) {
 	if err != nil {
 		x.Uncounted = err.Error()
 	}
-	cluster := cost.Cluster{Contents: contents, Retained: retained, Rules: snapshotRules(v)}
+	cluster := cost.Cluster{Contents: contents, Retained: retained, Rules: snapshotRules(v), Encrypted: v.Encryption != nil}
 	if r := v.Roles; r != nil {
+		cluster.Compactors = len(r.Compactors)
 		cluster.BuiltIn = !slices.ContainsFunc(r.Compactors, func(h clusterview.Holder) bool { return !h.BuiltIn })
 	}
 	if v.Backup != nil {
-		cluster.Copied = !strings.HasPrefix(v.Backup.Store, "file:")
+		cluster.CopiedToDisk = strings.HasPrefix(v.Backup.Store, "file:")
+		cluster.Copied = !cluster.CopiedToDisk
 		cluster.CopyScheduled = v.Backup.Every() > 0
 	}
 	x.Estimate = cost.Settle(did, cluster, prices)
@@ -180,7 +186,7 @@ func pricesOf(c *command.Call) (cost.Prices, error) {
 	for flag, v := range map[string]*float64{
 		"price-put-per-1000": &p.PutPer1000, "price-list-per-1000": &p.ListPer1000, "price-get-per-1000": &p.GetPer1000,
 		"price-delete-per-1000": &p.DeletePer1000, "price-storage-gb-month": &p.StorageGBMonth, "price-read-gb": &p.ReadGB,
-		"price-transfer-gb": &p.TransferGB,
+		"price-write-gb": &p.WriteGB, "price-transfer-gb": &p.TransferGB,
 	} {
 		if c.IsSet(flag) {
 			*v = c.Float64(flag)
@@ -355,7 +361,7 @@ func (x *CostOutput) Table(w io.Writer) {
 		for _, o := range x.Operations {
 			table.Row(w, o.Operation, o.Class, count(o.Measured), count(o.Month), money(o.Cost))
 		}
-		table.Row(w, "bytes written", "-", text.Size(x.WrittenBytes), "-", "-")
+		table.Row(w, "bytes written", "write", text.Size(x.WrittenBytes), text.Size(x.WrittenMonth), money(x.WrittenCost))
 		table.Row(w, "bytes read", "read", text.Size(x.ReadBytes), text.Size(x.ReadMonth), money(x.ReadCost))
 		table.Row(w)
 	}
@@ -376,8 +382,8 @@ func (x *CostOutput) Table(w io.Writer) {
 		table.Row(w, item.What, money(item.Cost))
 	}
 	table.Row(w)
-	table.Row(w, "a month", fmt.Sprintf("%s: requests %s, stored %s, read %s, between regions %s",
-		money(x.Total), money(x.Requests), money(x.Storage), money(x.ReadCost), money(x.Transfer)))
+	table.Row(w, "a month", fmt.Sprintf("%s: requests %s, stored %s, traffic %s, between regions %s",
+		money(x.Total), money(x.Requests), money(x.Storage), money(x.ReadCost+x.WrittenCost+x.Overhead), money(x.Transfer)))
 }
 
 func (x *CostOutput) howMeasured() string {
