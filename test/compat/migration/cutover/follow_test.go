@@ -189,6 +189,7 @@ func TestCommandsOnFollowedBucket(t *testing.T) {
 	before := w.caughtUp()
 	f.Kill()
 	w.statusSays(3, "has died")
+	inGap := time.Now().Format(time.RFC3339Nano)
 	w.overtake()
 	f = w.follower()
 	w.statusSays(3, "write any key")
@@ -199,7 +200,7 @@ func TestCommandsOnFollowedBucket(t *testing.T) {
 	for line, says := range map[string]string{
 		"history /app/a":                          "precious",
 		"get /app/a " + at:                        "precious",
-		fmt.Sprint("diff --since=", before+3):      "",
+		fmt.Sprint("diff --since=", before+3):     "",
 		"du":                                      "/app",
 		"pin add old " + at:                       "old",
 		"bucket verify":                           "follows a gap",
@@ -212,6 +213,7 @@ func TestCommandsOnFollowedBucket(t *testing.T) {
 		w.ends(w.inBucket(line), 0, says)
 	}
 	w.ends(w.inBucket(fmt.Sprint("get /app/a --at ", before+1)), 1, "nearest moments")
+	w.ends(w.inBucket("get /app/a --at "+inGap), 1, "nearest moments")
 	w.ends(w.ctl("compare"), 0, "0 differences")
 
 	w.ok(w.etcd.Delete(ctx, "/app/a"))
