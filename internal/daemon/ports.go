@@ -49,8 +49,9 @@ func chooseDefaultPorts(program config.Program, c *cli.Context, taken func(port 
 	// An elector that shares the environment file of nodes leaves the health port to a node, whichever starts first.
 	withElector, err := flags.Bool(os.Getenv("NETSY_WITH_ELECTOR"))
 	besideNode := program == config.ElectorProgram && err == nil && !withElector
+	beforeNode := c.String("follow-etcd") != "" // a cutover starts a node beside it
 	for _, p := range sharedPorts(program, c) {
-		yields := besideNode && p.flag == "bind-health"
+		yields := (besideNode || beforeNode) && p.flag == "bind-health"
 		if c.String(p.flag) != "" || !yields && !taken(p.usual) {
 			continue
 		}

@@ -26,7 +26,7 @@ func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
 	}
 	o := keyring.Options{
 		Store: d.store, Master: master, Role: role, Name: d.compactorID(), Dir: d.DataDir, Logger: d.log.Named("keyring"),
-		Waiting: d.setKeyWait,
+		Waiting: d.setKeyWait, WithoutNodes: d.options.followsEtcd,
 	}
 	if master != nil {
 		o.Metrics = keyring.NewMetrics(d.metrics)

@@ -62,7 +62,10 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 	if err := d.admitFollower(ctx, etcd); err != nil {
 		return errors.Join(err, health.close())
 	}
-	d.readRecord = readWithoutNodes
+	d.readRecord = readDocument
+	if d.FileSettings == nil {
+		d.readRecord = readWithoutFiles
+	}
 	f := follow.New(follow.Options{
 		Etcd:           etcd,
 		Store:          d.store,
@@ -112,8 +115,8 @@ func (d *process) admitFollower(ctx context.Context, etcd *remote.Client) error 
 	}
 }
 
-// readWithoutNodes returns the record of a bucket in which no node can have other settings.
-func readWithoutNodes(ctx context.Context, st objectstore.Store) (policy.Record, error) {
+// readWithoutFiles returns the record of a bucket in which no node has a cluster file to report.
+func readWithoutFiles(ctx context.Context, st objectstore.Store) (policy.Record, error) {
 	r, err := readDocument(ctx, st)
 	r.Complete = true
 	return r, err

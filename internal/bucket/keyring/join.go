@@ -27,6 +27,8 @@ type Options struct {
 	Master Master
 	Role   Role
 	Name   string
+	// WithoutNodes makes the process take the steps that nodes otherwise do.
+	WithoutNodes bool
 
 	Dir     string        // optional directory for a local copy of the keyring: a node's data directory
 	Poll    time.Duration // interval between reads while the keyring is stable; the default is a minute

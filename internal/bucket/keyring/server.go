@@ -66,7 +66,7 @@ func (r *Ring) Run(ctx context.Context) error {
 		if errors.Is(err, ErrForeign) || errors.Is(err, ErrUnsupported) {
 			fault = err
 		}
-		if err = errors.Join(err, r.report(ctx, fault)); err == nil && s.Role == RoleNode {
+		if err = errors.Join(err, r.report(ctx, fault)); err == nil && (s.Role == RoleNode || s.WithoutNodes) {
 			err = r.advance(ctx)
 		}
 		switch {

@@ -59,11 +59,28 @@ func (c *Copier) Prepare(ctx context.Context, attempt registry.Cutover) error {
 	if err := c.catchUp(ctx); err != nil {
 		return err
 	}
+	if err := c.checkMayCreateChunks(ctx); err != nil {
+		return fmt.Errorf("trying the right to write chunks, which the policy follower has: %w", err)
+	}
 	c.auth = authVersion{c.log.users.Enabled(), c.log.users.Revision()}
 	if err := c.refreshUsers(ctx); err != nil {
 		return err
 	}
 	return c.catchUp(ctx)
+}
+
+// checkMayCreateChunks sends the last chunk again, which changes nothing. Under an idle etcd, the
+// first real one would come after the hand-over.
+func (c *Copier) checkMayCreateChunks(ctx context.Context) error {
+	slot, err := objectlog.LastSlot(ctx, c.Store)
+	if err != nil || slot == 0 {
+		return err
+	}
+	body, err := objectlog.GetSlot(ctx, c.Store, slot)
+	if err != nil {
+		return err
+	}
+	return create(ctx, c.Store, objectlog.ChunkKey(slot), body)
 }
 
 func (c *Copier) mayWrite(ctx context.Context) error {
