@@ -32,7 +32,7 @@ func followFlags() []cli.Flag {
 func follows(c *cli.Context) bool { return c.String("follow-etcd") != "" }
 
 // following reads followFlags.
-func following(c *cli.Context, o server.Options) (server.Following, error) {
+func following(c *cli.Context, p *config.Process) (server.Following, error) {
 	f := server.Following{
 		Etcd:     remote.Config{CACert: c.String("cacert"), Cert: c.String("cert"), Key: c.String("key")},
 		Interval: c.Duration("follow-interval"),
@@ -45,7 +45,7 @@ func following(c *cli.Context, o server.Options) (server.Following, error) {
 	switch {
 	case c.Bool("once"), c.Bool("dry-run"):
 		err = errors.New("it keeps running, so it has no --once or --dry-run: --check tests the settings")
-	case c.Bool("backup-only"), o.Settings.Cluster.Backup.Bucket != "":
+	case c.Bool("backup-only"), p.Cluster.Backup.Bucket != "":
 		err = errors.New("it keeps no second bucket: run another follower for that")
 	case f.Interval < 100*time.Millisecond, f.Interval > time.Minute:
 		err = fmt.Errorf("--follow-interval must be between 100ms and 1m (got %v)", f.Interval)
@@ -58,12 +58,19 @@ func following(c *cli.Context, o server.Options) (server.Following, error) {
 	return f, nil
 }
 
+func validateFollowing(c *cli.Context, p *config.Process) (err error) {
+	if follows(c) {
+		_, err = following(c, p)
+	}
+	return err
+}
+
 // checkStart implements --check.
 func checkStart(c *cli.Context, o server.Options, out io.Writer) error {
 	if !follows(c) {
 		return server.Check(c.Context, o, config.CompactorProgram, c.Bool("once") && !c.Bool("backup-only"), out)
 	}
-	f, err := following(c, o)
+	f, err := following(c, o.Settings)
 	if err != nil {
 		return err
 	}

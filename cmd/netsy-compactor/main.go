@@ -65,8 +65,9 @@ func main() {
 			flags.AnyCase(&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Value: "table", Usage: "output format of --once and --dry-run: table or json"}),
 			&cli.StringFlag{Name: "dir", EnvVars: []string{"NETSY_COMPACTOR_DIR"}, Usage: "directory for the snapshot being built (default: the system's temporary directory)"},
 		),
-		Run:   run,
-		Check: checkStart,
+		Run:      run,
+		Validate: validateFollowing,
+		Check:    checkStart,
 	}))
 }
 
@@ -79,7 +80,7 @@ func run(c *cli.Context, o server.Options) error {
 	}
 	switch {
 	case follows(c):
-		f, err := following(c, o)
+		f, err := following(c, o.Settings)
 		if err != nil {
 			return err
 		}

@@ -33,6 +33,7 @@ type Program struct {
 	Usage, Description string
 	Flags              []cli.Flag // flags in addition to the settings
 	Run                func(*cli.Context, server.Options) error
+	Validate           func(*cli.Context, *config.Process) error           // checks Flags for --validate; may be nil
 	Check              func(*cli.Context, server.Options, io.Writer) error // replaces the usual --check; may be nil
 }
 
@@ -182,6 +183,11 @@ func (p Program) validate(c *cli.Context, proc *config.Process, err error) error
 	}
 	if _, err := keyring.ParseMaster(proc.Cluster.Encryption.Key); err != nil {
 		return err
+	}
+	if p.Validate != nil {
+		if err := p.Validate(c, proc); err != nil {
+			return err
+		}
 	}
 	fmt.Fprintln(c.App.Writer, "the settings are valid")
 	if c.Bool("check") {

@@ -36,6 +36,8 @@ func RunFollower(ctx context.Context, o Options, f Following) error {
 	case errors.Is(err, follow.ErrDone):
 		o.Logger.Info(follow.ErrDone.Error(), "event", logevent.EtcdFollowEnded)
 		return nil
+	case errors.Is(err, remote.ErrOtherCluster):
+		return &Misconfigured{fmt.Errorf("%w; a restored etcd needs a new prefix", err)}
 	case follow.IsFinal(err):
 		return &Misconfigured{err}
 	default:

@@ -100,6 +100,9 @@ func (c *Copier) cluster(ctx context.Context) (cluster registry.Cluster, err err
 		cluster, err = c.registry.ClusterEvenIfRetired(ctx)
 		return err
 	})
+	if registry.CutoverOf(cluster, err).Follows() {
+		return cluster, fmt.Errorf("%w of a cluster: %s follows an etcd, so run another follower for a second copy", ErrNoCluster, c.o.Source)
+	}
 	if errors.Is(err, registry.ErrNotFound) {
 		err = fmt.Errorf("%w: no cluster has begun in %s, or the bucket was emptied; the copy stays as it is", ErrNoCluster, c.o.Source)
 	}

@@ -68,9 +68,9 @@ func (f Followed) Origin(newest record.Revision) (origin record.Revision) {
 	return origin
 }
 
-// Separates reports whether a gap lies between two revisions.
-func (f Followed) Separates(from, to record.Revision) bool {
-	return slices.ContainsFunc(f.Gaps, func(g Gap) bool { return from < g.Before && g.After < to })
+// Lacks reports whether a revision is in a gap.
+func (f Followed) Lacks(revision record.Revision) bool {
+	return slices.ContainsFunc(f.Gaps, func(g Gap) bool { return g.After < revision && revision < g.Before })
 }
 
 // Follows reports whether the history is followed, and still belongs to etcd.

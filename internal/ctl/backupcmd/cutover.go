@@ -299,7 +299,7 @@ func (r *cutoverResult) Table(w io.Writer) {
 		table.Row(w, "member:", text.Printable(line))
 	}
 	if c := r.Compared; c != nil {
-		table.Row(w, "data:", fmt.Sprintf("%s were equal at revision %d, so only later writes are copied", text.Plural(c.Keys, "key"), c.Revision))
+		table.Row(w, "data:", fmt.Sprintf("%s, equal at revision %d, so only later writes are copied", text.Plural(c.Keys, "key"), c.Revision))
 	}
 	if c := r.Copy; c != nil {
 		table.Row(w, "data:", fmt.Sprintf("%s, %s and %s at revision %d; %s in the bucket",

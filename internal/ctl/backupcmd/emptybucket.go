@@ -70,6 +70,9 @@ func soleSnapshot(ctx context.Context, b *command.Bucket) (rev record.Revision, 
 	if err := state.Err(); err != nil {
 		return 0, nil, fmt.Errorf("listing %s: %w", b.Store, err)
 	}
+	if len(keys) > 0 && followsEtcd(ctx, b.Store) {
+		return 0, nil, fmt.Errorf("%s: %w: it follows an etcd, and only import etcd --cutover begins a cluster there", b.Store, ErrNotEmpty)
+	}
 	if len(keys) > maxNamed {
 		keys[maxNamed] = "and more"
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/etcd/follow"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/internal/history/replay"
@@ -19,17 +20,24 @@ import (
 )
 
 // connectFollowed connects to the etcd in --endpoints, which must be the one that the bucket follows.
-// It returns nil without that flag. The caller must close the result.
+// It returns nil for a cluster's bucket. The caller must close the result.
 func connectFollowed(c *command.Call, b *command.Bucket, history replay.Source) (_ *keyWriter, err error) {
-	if !c.IsSet("endpoints") {
-		return nil, nil
-	}
 	doc, err := registry.ReadCutover(c.Context, b.Store)
-	if err != nil {
+	switch named := c.IsSet("endpoints"); {
+	case !named && doc.Follows():
+		return nil, command.WrongUse("%s follows an etcd: name that in --endpoints", b.Store)
+	case !named:
+		return nil, nil
+	case err != nil:
 		return nil, err
-	}
-	if !doc.Follows() {
+	case !doc.Follows():
 		return nil, command.WrongUse("--endpoints is for a bucket that follows an etcd, and %s doesn't", b.Store)
+	}
+	for _, g := range doc.Followed.Gaps {
+		if g.After > 0 && time.Since(g.Ended) < follow.GapShown {
+			fmt.Fprintf(c.Stderr, "warning: no deletion between the revisions %d and %d can be found, because of a gap until %s: "+
+				"--at %[1]d restores the state before it\n", g.After, g.Before, table.Time(g.Ended))
+		}
 	}
 	etcd, err := c.ConnectEtcd("endpoints")
 	if err != nil {

@@ -49,7 +49,7 @@ type keyWriter struct {
 func connectWriter(c *command.Call, b *command.Bucket) (*keyWriter, error) {
 	cluster, err := b.ReadCluster(c.Context)
 	if registry.CutoverOf(cluster, err).Follows() {
-		return nil, command.WrongUse("%s follows an etcd, to which only undo writes: name that etcd in its --endpoints", b.Store)
+		return nil, command.WrongUse("%s follows an etcd, into which keys can't be imported", b.Store)
 	}
 	if err != nil {
 		return nil, err

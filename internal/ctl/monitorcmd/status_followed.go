@@ -1,6 +1,7 @@
 package monitorcmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -29,8 +30,11 @@ type followedStatus struct {
 	Encrypted  bool                       `json:"encrypted"`
 }
 
-// gapShown is how long a gap counts as a problem.
-const gapShown = 24 * time.Hour
+// notFollowingError is ErrTrouble where there is no cluster.
+type notFollowingError struct{}
+
+func (notFollowingError) Error() string { return "etcd's writes don't reach the bucket: see above" }
+func (notFollowingError) Unwrap() error { return ErrTrouble }
 
 func readFollowedStatus(c *command.Call, b *command.Bucket, doc registry.Cutover) (_ command.Result, err error) {
 	if c.Bool("check") {
@@ -56,7 +60,7 @@ func readFollowedStatus(c *command.Call, b *command.Bucket, doc registry.Cutover
 		}
 	}
 	if s.judge(doc, time.Now()); s.Verdict == findings.Down {
-		return s, ErrTrouble
+		return s, notFollowingError{}
 	}
 	return s, nil
 }
@@ -80,12 +84,12 @@ func (s *followedStatus) judge(doc registry.Cutover, now time.Time) {
 		attend("The follower is still copying.", "If this lasts, see its log.")
 	}
 	if r.UpkeepError != "" {
-		attend("The follower's upkeep fails: "+r.UpkeepError, "See its log.")
+		attend("The follower's upkeep fails: "+r.UpkeepError+".", "See its log.")
 	}
 	for _, h := range r.Hazards {
 		attend(h.Describe(now), h.Next())
 	}
-	if n := len(s.Gaps); n > 0 && now.Sub(s.Gaps[n-1].Ended) < gapShown {
+	if n := len(s.Gaps); n > 0 && now.Sub(s.Gaps[n-1].Ended) < follow.GapShown {
 		attend("The history has a gap: "+gapText(s.Gaps[n-1])+".", "The moments before and after it can be restored.")
 	}
 	if doc.State == registry.CutoverAborted {
@@ -102,7 +106,8 @@ func (s *followedStatus) judge(doc registry.Cutover, now time.Time) {
 
 // whyNotFollowing returns why etcd's writes don't reach the bucket, and the next step, or "".
 func whyNotFollowing(doc registry.Cutover, r follow.Report, now time.Time) (what, next string) {
-	const start = "Start `netsy-compactor --follow-etcd`, or see its log. Revisions that etcd compacts meanwhile become a gap."
+	const start = "Start `netsy-compactor --follow-etcd`, or see its log. Revisions that etcd compacts meanwhile become a gap. " +
+		"A restored etcd needs a new prefix."
 	switch {
 	case doc.Followed.Stopped != "":
 		return "Following has stopped, because " + doc.Followed.Stopped + ". Either etcd was restored, or its members differ.",
@@ -110,11 +115,11 @@ func whyNotFollowing(doc registry.Cutover, r follow.Report, now time.Time) (what
 	case r.At.IsZero():
 		return "No follower has reported.", start
 	case r.Exited:
-		return fmt.Sprintf("The follower %s exited at %s. %s", r.By, table.Time(r.At), r.Error), start
+		return fmt.Sprintf("The follower %s exited at %s: %s.", r.By, table.Time(r.At), cmp.Or(r.Error, "it was told to stop")), start
 	case r.Gone(now):
 		return fmt.Sprintf("The follower %s has not reported since %s: it has died, or can't write to the bucket.", r.By, table.Time(r.At)), start
 	case r.Error != "":
-		return fmt.Sprintf("The follower %s can't copy: %s", r.By, r.Error), "It keeps trying."
+		return fmt.Sprintf("The follower %s can't copy: %s.", r.By, r.Error), "It keeps trying."
 	}
 	return "", ""
 }

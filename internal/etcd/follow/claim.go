@@ -8,6 +8,9 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -100,7 +103,12 @@ func CheckKey(doc registry.Cutover, hasKey bool) error {
 }
 
 func checkServer(ctx context.Context, etcd *remote.Client) error {
-	resp, err := pb.NewMaintenanceClient(etcd.Conn).Status(ctx, &pb.StatusRequest{})
+	_, usersErr := pb.NewAuthClient(etcd.Conn).UserList(ctx, &pb.AuthUserListRequest{})
+	if errors.Is(usersErr, rpctypes.ErrGRPCPermissionDenied) || errors.Is(usersErr, rpctypes.ErrGRPCUserEmpty) {
+		return refuse("only a user with the role root can take a snapshot of etcd: name one in --user")
+	}
+	server := pb.NewMaintenanceClient(etcd.Conn)
+	resp, err := server.Status(ctx, &pb.StatusRequest{})
 	if err != nil {
 		return fmt.Errorf("asking for etcd's status: %w", err)
 	}
@@ -112,9 +120,20 @@ func checkServer(ctx context.Context, etcd *remote.Client) error {
 		return refuse("the server has no Raft log, so it is kine or another substitute for etcd: %s", next)
 	case err != nil || minor < 5:
 		return refuse("the server has version %q: %s", resp.Version, next)
+	case isNetsy(ctx, server, resp):
+		return refuse("the server is Netsy, whose own revisions no watch shows: copy its bucket with --backup-bucket")
 	}
-	_, err = remote.Revision(ctx, etcd.Conn) // anybody may ask for the status
-	return err
+	return usersErr
+}
+
+// isNetsy recognizes Netsy by its revision in place of a Raft index. etcd's two numbers can meet, so it
+// confirms that with a question that only etcd implements.
+func isNetsy(ctx context.Context, server pb.MaintenanceClient, s *pb.StatusResponse) bool {
+	if int64(s.RaftAppliedIndex) != s.GetHeader().GetRevision() {
+		return false
+	}
+	_, err := server.Downgrade(ctx, &pb.DowngradeRequest{Action: pb.DowngradeRequest_VALIDATE})
+	return status.Code(err) == codes.Unimplemented
 }
 
 // Claim is like Admit, and marks an empty bucket as followed, so that no cluster can begin in it.

@@ -69,7 +69,7 @@ func TestGaps(t *testing.T) {
 			t.Fatalf("the origin is %d and then %d: %v", was, is, history.Gaps)
 		}
 		for lost := record.Revision(4); lost < end+5; lost += 10 {
-			if !history.Separates(lost, lost) || history.Separates(end, end) || len(history.Gaps) > 16 {
+			if !history.Lacks(lost) || history.Lacks(end) || len(history.Gaps) > 16 {
 				t.Fatalf("revision %d: %v", lost, history.Gaps)
 			}
 		}

@@ -30,6 +30,8 @@ const (
 	DefaultInterval = 5 * time.Second
 	// DefaultUpkeepInterval is the time between two passes of the compactor.
 	DefaultUpkeepInterval = 5 * time.Minute
+	// GapShown is how long commands warn of a gap.
+	GapShown = 24 * time.Hour
 
 	// exitTimeout bounds the last chunk and the last report.
 	exitTimeout = 10 * time.Second

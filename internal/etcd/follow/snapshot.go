@@ -154,9 +154,9 @@ func (s *state) convert(ctx context.Context, file *etcdsnap.File, dir string, no
 		last = r.Place()
 		return b.Add(&r)
 	}
-	leasesAreRecorded := newState().begin(etcdsnap.Epoch, time.Time{})
-	leasesAreRecorded.put([]byte(record.LeasesKey), nil, 0)
-	if err := add(leasesAreRecorded.records[0]); err != nil {
+	first := newState().begin(etcdsnap.Epoch, time.Time{})
+	first.put([]byte(record.LeasesKey), []byte(plan.Revision.Key()), 0) // the value is for replay.Comparer
+	if err := add(first.records[0]); err != nil {
 		return nil, err
 	}
 	_, err = file.Convert(ctx, plan, etcdsnap.Options{Now: now, KeepLeases: true}, func(r *record.Record) error {

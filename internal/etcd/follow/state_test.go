@@ -127,24 +127,3 @@ func TestDescends(t *testing.T) {
 		}
 	}
 }
-
-// However a response is fragmented, revisions stay whole.
-func TestFragments(t *testing.T) {
-	all := events{del("a", 2), del("b", 2), del("c", 3), del("d", 4), del("e", 4), del("f", 4)}
-	for cuts := range 1 << len(all) {
-		var (
-			got, whole []events
-			held       events
-		)
-		for i, e := range all {
-			held = append(held, e)
-			if isLast := i == len(all)-1; isLast || cuts>>i&1 == 1 {
-				whole, held = splitRevisions(held, !isLast)
-				got = append(got, whole...)
-			}
-		}
-		if !slices.EqualFunc(got, []events{all[:2], all[2:3], all[3:]}, slices.Equal) {
-			t.Errorf("cuts %b: %v", cuts, got)
-		}
-	}
-}

@@ -22,16 +22,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// silenceTimeout is how long a member may withhold a revision that it has.
-const silenceTimeout = 30 * time.Second
+const (
+	// silenceTimeout is how long a member may withhold a revision that it has.
+	silenceTimeout = 30 * time.Second
+	// maxResponse bounds the memory for a backlog, which etcd sends 1,000 revisions at a time. Fragments
+	// are no alternative: etcd takes quadratic time to make them, which is minutes for a large deletion.
+	maxResponse = 128 << 20
+)
 
 // watch feeds a log from one member of etcd.
 type watch struct {
 	log       *log
 	member    *grpc.ClientConn
 	responses chan *pb.WatchResponse
-	err       error           // why responses is closed
-	events    []*mvccpb.Event // of a revision that the next fragment may continue
+	err       error // why responses is closed
 }
 
 // withWatch passes a watch to use, and repeats that with another member after an outage.
@@ -60,12 +64,11 @@ func (l *log) withWatch(ctx context.Context, etcd *remote.Client, use func(*watc
 
 func (w *watch) receive(ctx context.Context, from record.Revision) error {
 	ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
-	stream, err := pb.NewWatchClient(w.member).Watch(ctx)
+	stream, err := pb.NewWatchClient(w.member).Watch(ctx, grpc.MaxCallRecvMsgSize(maxResponse))
 	if err != nil {
 		return err
 	}
-	// Without fragments, a response can hold 1,000 revisions of any size.
-	create := &pb.WatchCreateRequest{Key: everyKey, RangeEnd: everyKey, StartRevision: int64(from), Fragment: true}
+	create := &pb.WatchCreateRequest{Key: everyKey, RangeEnd: everyKey, StartRevision: int64(from)}
 	err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
 	if err != nil && !errors.Is(err, io.EOF) { // Recv has the cause of an EOF
 		return err
@@ -89,10 +92,13 @@ func (w *watch) step(ctx context.Context, timer <-chan time.Time) (fired bool, e
 	case <-timer:
 		return true, nil
 	case resp, open := <-w.responses:
-		if !open {
-			return false, w.err
+		switch {
+		case open:
+			return false, w.take(ctx, resp)
+		case status.Code(w.err) == codes.ResourceExhausted:
+			return false, &gapError{w.log.revision + 1, "came in a response that is too large"}
 		}
-		return false, w.take(ctx, resp)
+		return false, w.err
 	}
 }
 
@@ -131,8 +137,7 @@ func (w *watch) take(ctx context.Context, resp *pb.WatchResponse) error {
 	case resp.Canceled:
 		return fmt.Errorf("etcd has cancelled the watch: %s", resp.CancelReason)
 	}
-	var revisions [][]*mvccpb.Event
-	revisions, w.events = splitRevisions(append(w.events, resp.Events...), resp.Fragment)
+	revisions := splitRevisions(resp.Events)
 	ttls, err := remote.LeaseTTLs(ctx, w.member, w.log.leasesToLookUp(revisions))
 	if err != nil {
 		return err
@@ -171,19 +176,16 @@ func (w *watch) overtaken() error {
 	return &gapError{w.log.revision + 1, "was compacted before it could be copied"}
 }
 
-// splitRevisions groups events by revision. If more may follow, the last group is the rest.
-func splitRevisions(events []*mvccpb.Event, more bool) (whole [][]*mvccpb.Event, rest []*mvccpb.Event) {
+// splitRevisions groups a response's events by revision.
+func splitRevisions(events []*mvccpb.Event) (revisions [][]*mvccpb.Event) {
 	first := 0
 	for i, e := range events {
-		if e.Kv.ModRevision != events[first].Kv.ModRevision {
-			whole = append(whole, events[first:i])
-			first = i
+		if next := i + 1; next == len(events) || events[next].Kv.ModRevision != e.Kv.ModRevision {
+			revisions = append(revisions, events[first:next])
+			first = next
 		}
 	}
-	if more || len(events) == 0 {
-		return whole, slices.Clone(events[first:])
-	}
-	return append(whole, events[first:]), nil
+	return revisions
 }
 
 // leasesToLookUp returns the leases that may need a record. Any revision can end a record, so after

@@ -114,11 +114,15 @@ func (c Config) credentials(u *url.URL) (credentials.TransportCredentials, error
 		if err != nil {
 			return nil, fmt.Errorf("--cert, --key: %w", err)
 		}
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			if renewed, err := identity.ReadPair(c.Cert, c.Key); err == nil { // a follower outlives its certificate
-				return &renewed, nil
+		config.GetClientCertificate = func(wanted *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			current, err := identity.ReadPair(c.Cert, c.Key) // a follower outlives its certificate
+			if err != nil {
+				current = pair
 			}
-			return &pair, nil
+			if wanted.SupportsCertificate(&current) != nil {
+				return new(tls.Certificate), nil
+			}
+			return &current, nil
 		}
 	}
 	return credentials.NewTLS(config), nil

@@ -104,7 +104,8 @@ func (e *Endpoint) login(ctx context.Context) error {
 	c := e.client
 	var resp pb.AuthenticateResponse
 	req := &pb.AuthenticateRequest{Name: c.config.User, Password: c.config.Password}
-	if err := e.send(ctx, "/etcdserverpb.Auth/Authenticate", req, &resp); err != nil {
+	err := e.send(ctx, "/etcdserverpb.Auth/Authenticate", req, &resp)
+	if err != nil && !errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
 		return fmt.Errorf("logging in as %q: %w", c.config.User, err)
 	}
 	c.mu.Lock()

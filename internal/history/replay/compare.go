@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -34,9 +35,9 @@ type Comparer struct {
 	states bool // the two states have been compared at revision q
 	over   bool // the streams are out of step above q, so records are no longer compared
 
-	faults    []error
-	ownFaults []error
-	more      int
+	faults   []error
+	afterGap bool
+	more     int
 }
 
 // CompareTarget is a snapshot to be compared.
@@ -86,9 +87,6 @@ func (c *Comparer) take(fn func(*record.Record)) error {
 	rec := c.ahead
 	if err := c.own.Add(rec); err != nil {
 		c.fault(err)
-		if len(c.ownFaults) < maxDifferences {
-			c.ownFaults = append(c.ownFaults, err)
-		}
 	}
 	if fn != nil {
 		fn(rec)
@@ -99,6 +97,9 @@ func (c *Comparer) take(fn func(*record.Record)) error {
 // Feed compares the history's next record with the target. Call it before adding the record to the source Checker. It
 // returns only errors from reading the target.
 func (c *Comparer) Feed(r *record.Record) error {
+	if from := etcdSnapshotOf(r); from != "" {
+		c.afterGap = etcdSnapshotOf(c.ahead) > from
+	}
 	if r.Revision <= c.q {
 		return nil
 	}
@@ -179,8 +180,18 @@ func (c *Comparer) Finish() (faults []error, complete bool, err error) {
 	return c.faults, complete, err
 }
 
-// OwnFaults returns, after Finish, the contradictions among the target's own records.
-func (c *Comparer) OwnFaults() []error { return c.ownFaults }
+// AfterGap reports whether a follower began the two sides from different snapshots of etcd. Their
+// records then differ in times and leases, and only the target's own consistency is checked.
+func (c *Comparer) AfterGap() bool { return c.afterGap }
+
+// etcdSnapshotOf identifies the snapshot of etcd with which a follower began, given a history's
+// first record. It returns "" for any other record.
+func etcdSnapshotOf(r *record.Record) string {
+	if r == nil || r.LeaderID != bucket.FollowerID || string(r.Key) != record.LeasesKey {
+		return ""
+	}
+	return string(r.Value)
+}
 
 // withoutChunks checks the target's records up to revision c.q. It is used when the history ends before c.q, at the
 // given revision.
@@ -215,6 +226,9 @@ func (c *Comparer) descends(t *record.Record, at record.Revision) {
 }
 
 func (c *Comparer) fault(err error) {
+	if c.afterGap && errors.As(err, new(*DifferenceError)) {
+		return
+	}
 	if len(c.faults) < maxDifferences {
 		c.faults = append(c.faults, err)
 	} else {

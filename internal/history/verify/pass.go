@@ -9,7 +9,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -29,7 +28,6 @@ type pass struct {
 	v        *verifier
 	contents bucket.Contents
 	damaged  map[record.Revision]error // snapshots that earlier passes found damaged
-	followed registry.Followed
 	report   Report
 
 	origin record.Revision // -1 if unknown
@@ -47,7 +45,7 @@ type pass struct {
 }
 
 func newPass(v *verifier, c bucket.Contents, docs *documents, damaged map[record.Revision]error) *pass {
-	p := &pass{v: v, contents: c, damaged: damaged, followed: docs.followed, report: Report{Findings: []Finding{}}}
+	p := &pass{v: v, contents: c, damaged: damaged, report: Report{Findings: []Finding{}}}
 	p.origin = docs.origin(&c)
 	p.freed = objectlog.FreedUpTo(c.Snapshots, p.origin)
 	p.chain = newChain(p.freed, p.report.add)

@@ -263,15 +263,10 @@ func (s *segment) finish(ctx context.Context) error {
 	}
 	s.count()
 	key := objectlog.SnapshotKey(s.target.rev())
-	afterGap := s.base.rev() > 0 && s.p.followed.Separates(s.base.rev(), s.target.rev())
-	if afterGap { // the target comes from another snapshot of etcd, whose records have no times
-		faults = s.cmp.OwnFaults()
-		s.p.report.add(Finding{Note, KindUnchecked, key, "follows a gap in the history that was copied from etcd", ""})
-	}
 	for _, f := range faults {
 		s.p.report.add(difference(key, f))
 	}
-	if !complete && !afterGap && len(faults) == 0 {
+	if !complete && len(faults) == 0 {
 		s.unchecked(key)
 	}
 	s.reportRecords()
@@ -293,6 +288,8 @@ func (s *segment) reportRecords() {
 // unchecked notes that the target can't be recomputed.
 func (s *segment) unchecked(key string) {
 	switch {
+	case s.cmp.AfterGap():
+		s.p.report.add(Finding{Note, KindUnchecked, key, "is intact, and follows a gap in the history that was copied from etcd", ""})
 	case s.target.rev() == s.p.origin:
 		s.p.report.add(Finding{Note, KindBootstrap, key, "is the cluster's initial snapshot", ""})
 	case s.trusted:

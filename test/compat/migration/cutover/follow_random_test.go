@@ -110,7 +110,7 @@ func (w *witness) check(end int64) {
 		if has && !maps.Equal(got, w.states[revision]) {
 			w.Fatalf("at revision %d, the bucket has\n%v, and etcd had\n%v", revision, got, w.states[revision])
 		}
-		if !has && !doc.Followed.Separates(revision, revision) {
+		if !has && !doc.Followed.Lacks(revision) {
 			w.Fatalf("revision %d is missing, and in none of the gaps %v", revision, doc.Followed.Gaps)
 		}
 	}

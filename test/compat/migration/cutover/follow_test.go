@@ -111,6 +111,8 @@ func TestFollowedCutover(t *testing.T) {
 		t.Run(program, func(t *testing.T) {
 			w, ctx := newWorld(t, program, true).underWriters(), t.Context()
 			w.ok(w.etcd.RoleAdd(ctx, "early"))
+			w.ok(w.etcd.UserAdd(ctx, "reader", "x"))
+			w.ends(w.follower("--user", "reader:x"), 78, "role root")
 			f := w.follower()
 			w.caughtUp()
 			w.caughtUp()
@@ -151,6 +153,8 @@ func TestFollowedCutover(t *testing.T) {
 				t.Errorf("roles: %v, %v", got, err)
 			}
 			w.ends(w.inBucket("bucket verify"), 0, "")
+			w.ends(w.inBucket("backup --into ./copy"), 0, "")
+			w.ends(w.start("netsyctl", "bucket", "verify", "--bucket", "./copy", "--encryption-key", "master.key"), 0, "follows a gap")
 			w.ends(w.inBucket("status --check"), 0, "is Primary")
 			w.ends(w.start("netsyctl", append([]string{"history", "leased"}, w.bucketFlags(w.s3.URL())[:2]...)...), 1, "master key")
 		})
@@ -177,11 +181,12 @@ func TestFollowedCutoverKilled(t *testing.T) {
 	w.node.AwaitOutput(t.Context(), "waiting for netsyctl import")
 	w.ends(w.cutover(), 0, "already handed over")
 	w.netsyHasWon()
+	w.ends(w.follower("--follow-etcd", w.nodeURL, "--bucket", "./again"), 78, "the server is Netsy")
 }
 
 func TestCommandsOnFollowedBucket(t *testing.T) {
 	w, ctx := newWorld(t, "etcd", false), t.Context()
-	w.ends(w.follower("--check"), 0, "ok      this etcd")
+	w.ends(w.follower("--check", "--user", "before:auth"), 0, "ok      this etcd")
 	f := w.follower()
 	f.AwaitOutput(ctx, "the bucket equals etcd")
 	w.statusSays(0, "healthy")
@@ -220,7 +225,7 @@ func TestCommandsOnFollowedBucket(t *testing.T) {
 	other := newWorld(t, "etcd", false)
 	w.ends(w.inBucket("undo /app/a --yes", other.etcdFlags("--endpoints")...), 1, "another cluster")
 	w.ends(w.inBucket("undo /app/a --yes"), 2, "--endpoints")
-	w.ends(w.inBucket("undo /app/a --yes", w.etcdFlags("--endpoints")...), 0, "--endpoints")
+	w.ends(w.inBucket("undo /app/a --yes", w.etcdFlags("--endpoints")...), 0, "because of a gap")
 	if got, err := w.etcd.Get(ctx, "/app/a"); err != nil || got.Count != 1 || string(got.Kvs[0].Value) != "precious" {
 		t.Errorf("after the undo: %v, %v", got, err)
 	}
@@ -286,23 +291,51 @@ func (w *world) residentMiB(p *proc.Proc) (kB int) {
 	return kB >> 10
 }
 
-// Writes of 300 MB wait in etcd, not in the follower.
+func (w *world) putLarge(times, size int) {
+	for range times {
+		w.until("a large write", func(ctx context.Context) error {
+			_, err := w.etcd.Put(ctx, "large", strings.Repeat("x", size))
+			return err
+		})
+	}
+}
+
+// Writes of 250 MB wait in etcd, not in the follower. A response that it won't hold becomes a gap.
 func TestMemoryDuringOutage(t *testing.T) {
 	w := newWorld(t, "etcd", false)
 	w.members[2].Kill() // which saves a third of the work
 	f := w.follower("--interval", "1h")
 	w.caughtUp()
 	w.intercept(func(r *http.Request, _ bool) bool { return r.Method != "PUT" })
-	for range 300 {
-		w.until("a large write", func(ctx context.Context) error {
-			_, err := w.etcd.Put(ctx, "large", strings.Repeat("x", 1<<20))
-			return err
-		})
-	}
+	w.putLarge(4000, 64<<10)
+	during := w.residentMiB(f)
 	w.intercept(nil)
 	w.caughtUp()
-	if used := w.residentMiB(f); used > 200 || strings.Contains(f.Out.String(), "follow_gap") {
-		t.Errorf("%d MiB:\n%s", used, f.Out)
+	if after := w.residentMiB(f); during > 200 || after > 512 || strings.Contains(f.Out.String(), "follow_gap") {
+		t.Errorf("%d MiB, and then %d:\n%s", during, after, f.Out)
+	}
+	f.Stop()
+	w.putLarge(130, 1<<20)
+	w.follower()
+	w.statusSays(0, "too large")
+}
+
+// With fragments, etcd would need minutes to send this revision.
+func TestLargeDeletion(t *testing.T) {
+	w := newWorld(t, "etcd", false)
+	f := w.follower("--interval", "1h")
+	w.caughtUp()
+	for i := range 800 {
+		var puts []clientv3.Op
+		for j := range 128 {
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("/many/%08d/%08d", i, j), ""))
+		}
+		w.ok(w.etcd.Txn(t.Context()).Then(puts...).Commit())
+	}
+	w.ok(w.etcd.Delete(t.Context(), "/many/", clientv3.WithPrefix()))
+	w.caughtUp()
+	if strings.Contains(f.Out.String(), "WARN") {
+		t.Error(f.Out)
 	}
 }
 
