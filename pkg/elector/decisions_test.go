@@ -34,6 +34,8 @@ var decisions = []decision{
 	{"", isDue, given(promised(1, 5), leased), hold},
 	{"outranked", isDue, given(slowDisk(0)), proceed},
 	{"outranked", isDue, given(silentFor(fitness.SilenceLimit)), proceed},
+	{"", isDue, given(silentFor(fitness.SilenceLimit), leased), hold},
+	{"", isDue, given(silentFor(fitness.SilenceLimit), leased, leaseFree), proceed},
 	{"", isDue, given(slowDisk(0), leased), hold},
 	{"", isDue, given(slowDisk(0), leased, leaseFree), proceed},
 	{"", isDue, given(suspectDisk(0)), keep},

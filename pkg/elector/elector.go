@@ -30,16 +30,16 @@ var errSuperseded = errors.New("elector: another elector became leader")
 // Elector competes for leadership, and runs elections while it leads. It keeps no durable state outside object storage,
 // so it can be killed at any point.
 type Elector struct {
-	opt      Options
-	reg      *registry.Registry
-	lastSeen lastSeen // the registry.Witness that the field reg reports to
-	lock     *leaderlock.Lock
-	origin   *bootstrap.Bootstrapper // used only while holding the lock
-	asker    *asker                  // nil if other electors can't be contacted
-	leader   atomic.Pointer[leader]  // nil unless leading
-	blocked  atomic.Pointer[error]   // see Blocked
-	served   atomic.Bool             // this elector has led at least once
-	blindFor chan time.Duration      // from leader.notePoll to watchStanding
+	opt         Options
+	reg         *registry.Registry
+	lastSeen    lastSeen // the registry.Witness that the field reg reports to
+	lock        *leaderlock.Lock
+	origin      *bootstrap.Bootstrapper // used only while holding the lock
+	asker       *asker                  // nil if other electors can't be contacted
+	leader      atomic.Pointer[leader]  // nil unless leading
+	blocked     atomic.Pointer[error]   // see Blocked
+	served      atomic.Bool             // this elector has led at least once
+	failedPolls chan standing           // from leader.notePoll to watchStanding
 }
 
 // New returns an Elector. Call Run to start it.
@@ -47,7 +47,7 @@ func New(opt Options) (*Elector, error) {
 	if err := opt.complete(); err != nil {
 		return nil, err
 	}
-	e, keys := &Elector{opt: opt, blindFor: make(chan time.Duration)}, encryption.Of(opt.Store)
+	e, keys := &Elector{opt: opt, failedPolls: make(chan standing)}, encryption.Of(opt.Store)
 	e.reg = registry.ForServer(opt.Store, opt.ClusterID, keys).WithWitness(&e.lastSeen)
 	var ask func(context.Context, leaderlock.Holder, leaderlock.Probe) (leaderlock.Answer, error)
 	var roundTrip func() time.Duration

@@ -142,7 +142,7 @@ func (l *leader) notePoll(ctx context.Context, began time.Time, err error) {
 	l.blindSince = cmp.Or(l.blindSince, began)
 	if !l.view().hasPrimary() {
 		select {
-		case l.e.blindFor <- time.Since(l.blindSince):
+		case l.e.failedPolls <- standing{blindFor: time.Since(l.blindSince), pollErr: err}:
 		case <-ctx.Done():
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -21,12 +22,13 @@ const (
 	lastResortFor = time.Minute
 )
 
-var errStandsAside = errors.New("this elector can't read the bucket, or the network or the bucket works better on other machines")
+var errStandsAside = errors.New("another elector should lead")
 
 // standing is the input of lockRules: the evidence on whether this elector could hold an election.
 type standing struct {
 	own       *peerpb.Vitals // of the node in the same process, if there is one
 	blindFor  time.Duration  // how long the leader's polls have failed, if an election is due
+	pollErr   error          // the last of those failures
 	steppedIn bool           // the elector began to compete although it was unfit, less than lastResortFor ago
 }
 
@@ -39,6 +41,13 @@ func (s standing) lastResort() bool {
 
 func (s standing) unfit() bool {
 	return s.own.GetUnfit() != nil && s.own.Unfit.Resource != string(fitness.Disk)
+}
+
+func (s standing) reason() error {
+	if s.blind() {
+		return fmt.Errorf("%w: an election is due, and this elector can't read the bucket: %v", errStandsAside, s.pollErr)
+	}
+	return fmt.Errorf("%w: the network or the bucket works better on other machines", errStandsAside)
 }
 
 func (e *Elector) standing(ctx context.Context) standing {
@@ -77,12 +86,12 @@ func (e *Elector) watchStanding(ctx context.Context, beganUnfit bool) error {
 		case <-ctx.Done():
 			return nil
 		case <-wait.Tick(e.opt.RetryEvery):
-		case s.blindFor = <-e.blindFor:
+		case s = <-e.failedPolls:
 		}
 		s.own = e.ownState(ctx).GetVitals()
 		s.steppedIn = beganUnfit && time.Since(began) < lastResortFor
 		if s.standsAside() {
-			return errStandsAside
+			return s.reason()
 		}
 	}
 }
