@@ -184,8 +184,8 @@ compactor:
   schedule: "*/10 * * * *"
   # A hung pass is killed after this time, and the next one continues its work.
   activeDeadlineSeconds: 7200
-  # Space for a snapshot and its predecessor, which include the retained history.
-  workDir: {sizeLimit: 20Gi}
+  # Space for one snapshot, which includes the retained history, or for two of up to 2 GiB.
+  workDir: {sizeLimit: 10Gi}
   resources:
     requests: {cpu: 100m, memory: 256Mi}
     limits: {memory: 1Gi}

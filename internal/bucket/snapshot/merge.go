@@ -32,10 +32,10 @@ type MergeOptions struct {
 func (s *Store) Merge(ctx context.Context, log *objectlog.Log, o MergeOptions) (d *Draft, info Info, err error) {
 	began := time.Now()
 	defer func() { s.metrics.took("merge", began, err) }()
+	s.handoff.dropBytes() // the previous draft would be a third snapshot on the disk
 	m := &merge{store: s, o: o, mayKeep: true}
 	d, err = m.run(ctx, log)
 	if m.kept != nil && mayBeLocal(err) {
-		s.handoff.dropBytes()
 		m = &merge{store: s, o: o}
 		d, err = m.run(ctx, log)
 	}
@@ -110,6 +110,12 @@ func (m *merge) rereads(base *source) bool {
 	return m.o.Compaction > 0 && base.object.Size > m.store.rereadAbove
 }
 
+// reducesBase reports whether there has been a compaction since the base was written.
+func (m *merge) reducesBase(ctx context.Context) bool {
+	h, err := m.store.Header(ctx, m.o.Base) // reading the base reports an error
+	return err == nil && m.o.Compaction-1 > h.Purged
+}
+
 // openBase starts the first read of the base. If there may be a second, and the disk has room, it
 // downloads the base into a file, because the second read can begin before the first has ended.
 func (m *merge) openBase(ctx context.Context) (*Reader, error) {
@@ -118,7 +124,7 @@ func (m *merge) openBase(ctx context.Context) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.mayKeep && m.rereads(src) {
+	if m.mayKeep && m.rereads(src) && m.reducesBase(ctx) {
 		m.kept = s.roomFor(src.object)
 	}
 	if m.kept == nil {

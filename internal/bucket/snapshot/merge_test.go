@@ -343,6 +343,19 @@ func TestMergeRereadsALargeBase(t *testing.T) {
 	}
 }
 
+func TestMergeKeepsNoBaseThatItReadsOnce(t *testing.T) {
+	st := memstore.New(nil)
+	plantSnapshot(t, st, 0, longHistory(50).recs)
+	s := testStore(t, st)
+	s.rereadAbove = 0
+	s.spare = func(*os.File) int64 {
+		t.Error("it looks for room")
+		return 0
+	}
+	_, _, err := mergedBy(t, s, MergeOptions{Base: 50, Compaction: 1})
+	testutil.Must(t, err)
+}
+
 func TestMergeDropsItsBaseWhenTheDiskFills(t *testing.T) {
 	full, err := os.OpenFile("/dev/full", os.O_RDWR, 0)
 	if err != nil {
