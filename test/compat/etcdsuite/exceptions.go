@@ -23,7 +23,6 @@ var failing = []group{
 
 	{"integration", ownRevision, `TestV3AuthRevision`},
 	{"integration", servesAlone, `TestGRPCRequireLeader TestV3LeaseRequireLeader`},
-	{"integration", "events come with the revision that they go up to, also where etcd names the newest", `TestV3WatchProgressWaitsForSync`},
 	{"integration", settings + ": options of its gRPC server", `TestV3AdditionalGRPCOptions`},
 
 	{"integration/clientv3", ownRevision, `TestMirrorSync_Authenticated`},
