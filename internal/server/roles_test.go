@@ -155,8 +155,8 @@ func seriesOf(t *testing.T, reg *prometheus.Registry) map[string]int {
 	}
 	out := map[string]int{}
 	for _, f := range families {
-		out[f.GetName()] = len(f.Metric)
 		for _, m := range f.Metric {
+			out[f.GetName()+peerMethod(m)]++
 			for _, l := range m.Label {
 				if v := l.GetValue(); strings.Contains(v, "client-") || strings.Contains(v, "key-") || strings.Contains(v, "127.0.0.1") {
 					t.Errorf("%s has label %s with value %q", f.GetName(), l.GetName(), v)
@@ -165,6 +165,19 @@ func seriesOf(t *testing.T, reg *prometheus.Registry) map[string]int {
 		}
 	}
 	return out
+}
+
+// peerMethod returns the method of a series about Netsy's own RPCs, or "". Such series are counted
+// apart, because a timer may cause a method's first call at any time.
+func peerMethod(m *dto.Metric) string {
+	labels := map[string]string{}
+	for _, l := range m.Label {
+		labels[l.GetName()] = l.GetValue()
+	}
+	if !strings.HasPrefix(labels["grpc_service"], "netsy.") {
+		return ""
+	}
+	return " of " + labels["grpc_method"]
 }
 
 // busy sends valid and invalid requests of every kind.
