@@ -190,7 +190,7 @@ func beforeWrites(c *command.Call, p *past.Reader) (_ *undo.State, out planOutpu
 // undoLine returns an undo command line for a selection. It carries over the current command's planning flags, such as
 // --overwrite.
 func undoLine(c *command.Call, sel query.Selection, flags ...string) string {
-	words := advice.Netsyctl(undoCommand(c)...)
+	words := append(advice.Netsyctl("undo"), sameEtcd(c)...)
 	for _, flag := range []string{"overwrite", "delete-new", "cancel-deletion"} {
 		if c.Bool(flag) {
 			flags = append(flags, "--"+flag)
@@ -224,7 +224,7 @@ func takeBackLine(c *command.Call, writes undo.Revisions) string {
 			text = "@" + path
 		}
 	}
-	return c.Advice.Netsyctl(append(undoCommand(c), "--take-back", text)...)
+	return c.Advice.Line(append(advice.Netsyctl("undo", "--take-back", text), sameEtcd(c)...))
 }
 
 func saveTemporary(dir, text string) (string, error) {

@@ -93,10 +93,10 @@ func awaitFollower(ctx context.Context, b *command.Bucket, want record.Revision)
 	}
 }
 
-// undoCommand begins a suggested undo, for the same etcd if there is one.
-func undoCommand(c *command.Call) []string {
+// sameEtcd repeats --endpoints and its credentials for a suggested command.
+func sameEtcd(c *command.Call) []string {
 	if !c.IsSet("endpoints") {
-		return []string{"undo"}
+		return nil
 	}
-	return append([]string{"undo", "--endpoints", c.String("endpoints")}, c.EtcdCredentials()...)
+	return append([]string{"--endpoints", c.String("endpoints")}, c.EtcdCredentials()...)
 }
