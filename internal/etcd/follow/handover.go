@@ -200,11 +200,7 @@ func (s *state) conclude(ttls map[int64]int64, users map[string][]byte, now time
 
 // setAside stores a chunk outside the log. After an abort, its revision would be etcd's again.
 func (c *Copier) setAside(ctx context.Context, records []record.Record) (key string, err error) {
-	var size int64
-	for i := range records {
-		size += limit.RecordSize(&records[i])
-	}
-	if size > limit.Revision {
+	if recordsSize(records) > limit.Revision {
 		return "", fmt.Errorf("etcd's users, and its leases without keys, exceed %s: cut over into an empty prefix", text.Size(limit.Revision))
 	}
 	dataKey, err := encryption.WriteKey(ctx, c.Store, retry.Attempts)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/history/replay"
@@ -61,20 +63,26 @@ func openLog(ctx context.Context, store objectstore.Store, o objectlog.Options, 
 // stored returns the last revision in the bucket.
 func (l *log) stored() record.Revision { return l.writer.Next() - 1 }
 
-// add queues the records of one revision, and uploads a full chunk.
-func (l *log) add(ctx context.Context, records []record.Record) error {
+// add queues the next revision. If the pending chunk has no room for it, that is uploaded first.
+func (l *log) add(ctx context.Context, events []*mvccpb.Event, ttls map[int64]int64) error {
+	now, size := time.Now(), l.sizeOf(events)
+	if l.size+size > limit.Chunk || len(l.pending) >= objectlog.ChunkRecords {
+		if err := l.flush(ctx); err != nil {
+			return err
+		}
+	}
+	records, err := l.advance(events, ttls, now)
 	l.pending = append(l.pending, records...)
-	for i := range records {
-		l.size += limit.RecordSize(&records[i])
-	}
-	if l.size < chunkSize && len(l.pending) < objectlog.ChunkRecords {
-		return nil
-	}
-	return l.flush(ctx)
+	l.size += recordsSize(records)
+	return err
 }
 
-// chunkSize leaves room for one more revision, however large.
-const chunkSize = limit.Chunk - limit.Revision
+func recordsSize(records []record.Record) (size int64) {
+	for i := range records {
+		size += limit.RecordSize(&records[i])
+	}
+	return size
+}
 
 // flush uploads the pending records. It can be repeated after any error but errReload.
 func (l *log) flush(ctx context.Context) error {

@@ -156,14 +156,22 @@ const dropsAtOnce = 100
 // leaseRecordSize is an upper bound for the record of a lease.
 var leaseRecordSize = limit.PutSize(int64(len(record.LeaseKey(0))), 20)
 
-// checkStorable checks that nodes could load the next revision.
-func (s *state) checkStorable(events []*mvccpb.Event) error {
-	size, seen := dropsAtOnce*leaseRecordSize, map[string]bool{}
+// sizeOf returns an upper bound for the records of the next revision.
+func (s *state) sizeOf(events []*mvccpb.Event) int64 {
+	size := dropsAtOnce * leaseRecordSize
 	for _, e := range events {
 		size += limit.PutSize(int64(len(e.Kv.Key)), int64(len(e.Kv.Value)))
 		if s.lacksLease(e.Kv.Lease) {
 			size += leaseRecordSize
 		}
+	}
+	return size
+}
+
+// checkStorable checks that nodes could load the next revision.
+func (s *state) checkStorable(events []*mvccpb.Event) error {
+	size, seen := s.sizeOf(events), map[string]bool{}
+	for _, e := range events {
 		switch {
 		case record.IsReserved(e.Kv.Key):
 			return &gapError{s.revision + 1, "changes a key under _netsy, which is reserved"}

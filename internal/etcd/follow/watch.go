@@ -155,11 +155,7 @@ func (w *watch) takeRevision(ctx context.Context, events []*mvccpb.Event, ttls m
 	case w.log.revision:
 		return w.log.checkRepeats(events)
 	case w.log.revision + 1:
-		records, err := w.log.advance(events, ttls, time.Now())
-		if err != nil {
-			return err
-		}
-		return w.log.add(ctx, records)
+		return w.log.add(ctx, events, ttls)
 	default:
 		compacted, err := remote.Compacted(ctx, w.member)
 		switch {
