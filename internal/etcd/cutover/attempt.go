@@ -45,16 +45,33 @@ func (c *Cutover) begin(ctx context.Context, p Plan) (registry.Cutover, error) {
 		}
 	}
 	attempt := registry.Cutover{State: registry.CutoverPending, Fence: uint64(fence.NewID()), EtcdID: c.Etcd.ClusterID()}
-	attempt.Followed = p.Previous.Followed
-	attempt.Followed.Writer = ""
 	for _, m := range p.Members {
 		attempt.Members = append(attempt.Members, registry.Member{Name: m.Name, PeerURLs: m.PeerURLs})
 	}
-	err := registry.SwapCutover(ctx, c.Store, p.Previous, attempt)
+	attempt, err := c.record(ctx, p.Previous, attempt)
 	if errors.Is(err, registry.ErrConflict) {
 		err = fmt.Errorf("a cluster, a follower or another cutover has just begun in %s: %w", c.Store, err)
 	}
 	return attempt, err
+}
+
+// record stores a new attempt. A follower may have taken the turn, or added a gap, since the plan.
+func (c *Cutover) record(ctx context.Context, previous, attempt registry.Cutover) (registry.Cutover, error) {
+	for n := 1; ; n++ {
+		attempt.Followed = previous.Followed
+		attempt.Followed.Writer = ""
+		err := registry.SwapCutover(ctx, c.Store, previous, attempt)
+		if !errors.Is(err, registry.ErrConflict) || !previous.Follows() || n == retry.Attempts {
+			return attempt, err
+		}
+		latest, readErr := read(ctx, c.Store)
+		planHolds := latest.State == previous.State && latest.Fence == previous.Fence &&
+			latest.Followed.Since.Equal(previous.Followed.Since) && latest.Followed.Stopped == ""
+		if readErr != nil || !planHolds {
+			return attempt, errors.Join(err, readErr)
+		}
+		previous = latest
+	}
 }
 
 // outcome returns how an attempt has ended, or nil if it is pending, given the bucket's latest one.

@@ -184,6 +184,21 @@ func TestFollowedCutoverKilled(t *testing.T) {
 	w.ends(w.follower("--follow-etcd", w.nodeURL, "--bucket", "./again"), 78, "the server is Netsy")
 }
 
+func TestFollowerRestartsDuringThePlan(t *testing.T) {
+	w := newWorld(t, "etcd", false)
+	f := w.follower()
+	w.caughtUp()
+	script := `(timeout 120 sh -c 'until [ -e confirm ]; do sleep 0.1; done'; echo netsy) | netsyctl "$@"`
+	p := w.start("/bin/sh", append([]string{"-c", "PATH=$PATH:/usr/bin:/bin; " + script, "sh"}, w.ctlArgs("import etcd --cutover")...)...)
+	p.AwaitOutput(t.Context(), "Type the cluster's id")
+	f.Stop()
+	w.follower()
+	w.caughtUp()
+	w.must(os.WriteFile(filepath.Join(w.dir, "confirm"), nil, 0o600))
+	w.operate(p)
+	w.ends(p, 0, "handed over")
+}
+
 func TestCommandsOnFollowedBucket(t *testing.T) {
 	w, ctx := newWorld(t, "etcd", false), t.Context()
 	w.ends(w.follower("--check", "--user", "before:auth"), 0, "ok      this etcd")
