@@ -34,6 +34,7 @@ type elector struct {
 	leads  bool // its term has not ended, as far as it knows
 	inTerm bool // it has begun its term in cluster.json, and was sure of the lock afterwards
 	behind bool // the other has named another Primary since its term began
+	first  bool // its term is the cluster's first, so it waits for no earlier leader's leases
 
 	sent    uint8    // age of its newest write that is known to have succeeded
 	writes  [2]write // later writes with unknown outcomes
@@ -66,10 +67,10 @@ type state struct {
 	e        [2]elector
 	leader   uint8 // the lock's holder, or released
 	standby  uint8 // in the lock
-	recorded uint8 // the elector that cluster.json names as the last leader
+	recorded uint8 // the elector that cluster.json names as the last leader, or neverLed
 }
 
-const released = 2
+const released, neverLed = 2, 2
 
 // rules is the set of disabled rules.
 type rules map[string]bool
@@ -95,6 +96,7 @@ var breakages = []struct{ name, what string }{
 	{"passon", "a standby that has taken the lock early gives it up before it is vacant"},
 	{"unbegun", "a holder accepts a waiter's request before it has begun its term"},
 	{"sure", "an elector that began its term doesn't look whether it is still sure of the lock"},
+	{"first", "a later leader waits for no earlier leases either"},
 	{"challenge", "a challenger takes the lock without waiting for the holder to hand it over"},
 }
 
@@ -215,6 +217,7 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 		t := *s
 		te := &t.e[i]
 		t.recorded, te.behind = uint8(i), false
+		te.first = s.recorded == neverLed || r["first"]
 		if te.inTerm = te.mayAct() || r["sure"]; !te.inTerm {
 			te.end()
 		}
@@ -229,7 +232,7 @@ func (r rules) leading(w world, s *state, i int, emit emit) {
 		}
 		emit(t, nm(i)+" grants a lease", wrong)
 	}
-	if s.recorded == uint8(i) && e.vacant >= touch+lease && e.granted >= lease {
+	if s.recorded == uint8(i) && (e.first || e.vacant >= touch+lease) && e.granted >= lease {
 		t, wrong := *s, ""
 		t.e[1-i].behind = true
 		if o.granted < lease {
@@ -363,7 +366,8 @@ func (s *state) rename(i int) {
 }
 
 func (e *elector) end() {
-	e.leads, e.inTerm, e.behind, e.named, e.writes = false, false, false, [3]bool{}, [2]write{}
+	e.leads, e.inTerm, e.behind, e.first = false, false, false, false
+	e.named, e.writes = [3]bool{}, [2]write{}
 	e.sent, e.vacant, e.shown = never, never, [3]uint8{never, never, never}
 }
 
@@ -379,7 +383,7 @@ func (e *elector) free(most int) int {
 
 func nm(i int) string { return string(rune('A' + i)) }
 
-// initial returns the state in which A has begun its term as leader, and B has just started.
+// initial returns the state of a new cluster, in which A has taken the lock, and B has just started.
 func initial() (s state) {
 	for i := range s.e {
 		e := &s.e[i]
@@ -387,7 +391,8 @@ func initial() (s state) {
 		e.sinceContact, e.seen, e.granted, e.early, e.answer = never, never, never, never, e.shown
 	}
 	a := &s.e[0]
-	a.leads, a.inTerm, a.sent, a.seen = true, true, 0, 0
+	a.leads, a.sent, a.seen = true, 0, 0
+	s.recorded = neverLed
 	return s
 }
 
