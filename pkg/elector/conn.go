@@ -64,7 +64,7 @@ func (c *conn) close() {
 
 // listen keeps one heartbeat stream open, and opens it again when it breaks.
 func (c *conn) listen(ctx context.Context) {
-	var last string
+	var last lastFailure
 	for ctx.Err() == nil {
 		// Don't connect without the lock: a node serves only one elector, which may be a successor by now.
 		if !c.leader.e.lock.MayAct() {
@@ -78,8 +78,7 @@ func (c *conn) listen(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if s := failureKind(err); s != last { // a lasting failure is logged once
-			last = s
+		if last.isNew(failureKind(err)) {
 			c.leader.e.opt.Logger.Info("node is unreachable", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
 		}
 		if !retryNow && wait.For(ctx, c.leader.e.opt.RetryEvery) != nil {
@@ -308,7 +307,7 @@ func (c *conn) ask(ctx context.Context, timeout time.Duration, call func(context
 	case <-ctx.Done():
 	}
 	c.leader.mu.Lock()
-	client, id := c.client, c.id
+	client := c.client
 	c.leader.mu.Unlock()
 	if client == nil {
 		return nil, errNoConnection
@@ -319,10 +318,10 @@ func (c *conn) ask(ctx context.Context, timeout time.Duration, call func(context
 		err = errLate
 	}
 	if err != nil {
-		return nil, fmt.Errorf("elector: asking %s: %w", id, err)
+		return nil, fmt.Errorf("elector: asking %s: %w", c.id, err)
 	}
-	if s == nil || s.NodeId != id || s.Incarnation == "" {
-		return nil, fmt.Errorf("elector: asked %s, and %q answers", id, s.GetNodeId())
+	if s == nil || s.NodeId != c.id || s.Incarnation == "" {
+		return nil, fmt.Errorf("elector: asked %s, and %q answers", c.id, s.GetNodeId())
 	}
 	return s, nil
 }

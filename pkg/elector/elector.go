@@ -108,7 +108,7 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 	if e.asker != nil {
 		wg.Go(func() { e.watchLeader(ctx) })
 	}
-	for lastLoggedErr := ""; ; {
+	for last := lastFailure(""); ; {
 		delay := e.opt.RetryEvery
 		err := e.competeWhileAble(ctx)
 		switch {
@@ -123,8 +123,7 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 		default:
 			e.setBlocked(err)
 			delay = refusedPause
-			if s := err.Error(); s != lastLoggedErr {
-				lastLoggedErr = s
+			if last.isNew(err.Error()) {
 				e.opt.Logger.Error(blockedSummary(err)+", retrying every "+refusedPause.String(), "event", logevent.ElectorHeldUp, "error", err)
 			}
 		}
@@ -175,9 +174,6 @@ func (e *Elector) lead(ctx context.Context) error {
 		}
 	}
 	l := newLeader(e, c, e.lock.Vacant())
-	if neverServed := c.ElectorTerm == 1 && c.Primary.IsZero(); neverServed {
-		l.leases.clear() // the epochs of an initial history were another cluster's
-	}
 	e.served.Store(true)
 	e.leader.Store(l)
 	e.opt.Metrics.enter(&c)
@@ -196,7 +192,7 @@ func (e *Elector) lead(ctx context.Context) error {
 // granted. A write with an unknown outcome is repeated.
 func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 	defer e.setBlocked(nil)
-	for conflicts, lastLoggedErr := 0, ""; ; {
+	for conflicts, last := 0, lastFailure(""); ; {
 		c, err := e.origin.EnsureCluster(ctx)
 		if err == nil { // an elector with the other kind of trust may have created the cluster since this elector started
 			err = registry.CheckTrust(c.Trust, registry.TrustOf(e.opt.Dialer))
@@ -214,7 +210,6 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 			})
 		}
 		retry := e.opt.RetryEvery
-		refused := errors.As(err, new(*bootstrap.Error))
 		switch {
 		case err == nil:
 			return c, nil
@@ -223,16 +218,14 @@ func (e *Elector) becomeLeader(ctx context.Context) (registry.Cluster, error) {
 		case contradicted(err):
 			e.setBlocked(err)
 			retry = refusedPause
-			if s := err.Error(); s != lastLoggedErr {
-				lastLoggedErr = s
+			if last.isNew(err.Error()) {
 				e.opt.Logger.Error("the bucket contradicts the cluster's history; to begin a new cluster instead, "+
 					"stop all processes and move their data directories aside, which may hold the only copy", "event", logevent.HistoryMismatch, "error", err)
 			}
-		case refused:
+		case errors.As(err, new(*bootstrap.Error)):
 			e.setBlocked(err)
 			retry = refusedPause
-			if s := err.Error(); s != lastLoggedErr {
-				lastLoggedErr = s
+			if last.isNew(err.Error()) {
 				e.opt.Logger.Error("the cluster can't begin, retrying until it can", "event", logevent.ElectorOriginRefused, "error", err)
 			}
 		case !transient(err):

@@ -73,15 +73,12 @@ func contradicted(err error) bool { return errors.As(err, new(*registry.Mismatch
 // mayCreate returns an error if cluster.json must not be created, because a node has already promised an epoch.
 func (e *Elector) mayCreate(ctx context.Context) error {
 	reports, err := e.askRegistered(ctx)
-	if err != nil {
-		return err
-	}
 	for _, r := range reports {
 		if objection := r.ElectionBlocker(nil); objection != nil {
 			return objection
 		}
 	}
-	return nil
+	return err
 }
 
 // historyID returns the history id to record in c. A cluster.json without an id was written by an earlier version, but

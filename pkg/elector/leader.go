@@ -34,19 +34,19 @@ type leader struct {
 	wg      sync.WaitGroup
 
 	// Owned by the main loop.
-	list          *registry.NodeList
-	lastPoll      time.Time     // when nodes/ was last listed
-	read          time.Time     // when cluster.json was last read successfully
-	blindSince    time.Time     // when the polls began to fail; zero if the last one worked
-	pollInterval  time.Duration // time between polls while a Primary is active
-	conflicts     int           // number of consecutive conflicts
-	writeUnknown  bool          // a write to cluster.json has an unknown outcome
-	absent        absence
-	asked         record.Epoch // the last epoch that nodes were asked to promise in this term
-	askedAt       time.Time    // when they were first asked for that epoch
-	fresh         bool         // the nodes and cluster.json were read just now, while becoming leader
-	checkedLate   bool         // this term has looked for a late bootstrap.netsy
-	lastLoggedErr string       // the last error logged, so that a persistent error is logged only once
+	list         *registry.NodeList
+	lastPoll     time.Time     // when nodes/ was last listed
+	read         time.Time     // when cluster.json was last read successfully
+	blindSince   time.Time     // when the polls began to fail; zero if the last one worked
+	pollInterval time.Duration // time between polls while a Primary is active
+	conflicts    int           // number of consecutive conflicts
+	writeUnknown bool          // a write to cluster.json has an unknown outcome
+	absent       absence
+	asked        record.Epoch // the last epoch that nodes were asked to promise in this term
+	askedAt      time.Time    // when they were first asked for that epoch
+	fresh        bool         // the nodes and cluster.json were read just now, while becoming leader
+	checkedLate  bool         // this term has looked for a late bootstrap.netsy
+	reported     lastFailure
 
 	mu sync.Mutex
 	knowledge
@@ -63,7 +63,7 @@ type leader struct {
 func newLeader(e *Elector, c registry.Cluster, vacant time.Time) *leader {
 	l := &leader{e: e, number: c.ElectorTerm, wake: make(signal, 1), list: e.reg.NewNodeList(), nodes: map[string]*conn{}}
 	l.cluster = c
-	l.leases = leaseBook{own: e.opt.PrimaryPriorTimeout, earlier: c.LeaseTimeout, vacant: vacant}
+	l.leases = newLeaseBook(&c, e.opt.PrimaryPriorTimeout, vacant)
 	l.rebuildLocked()
 	return l
 }
@@ -116,7 +116,7 @@ func (l *leader) retryNow(err error, epochUsed bool) bool {
 // tick polls the bucket if that is due, and runs an election if one is needed.
 func (l *leader) tick(ctx context.Context) error {
 	v := l.view()
-	l.e.opt.Metrics.countNodes(v)
+	l.e.opt.Metrics.countNodes(v.nodes)
 	if l.fresh {
 		l.fresh = false
 	} else if hasPrimary := v.hasPrimary(); !hasPrimary || l.pollNow.Load() || time.Since(l.lastPoll) >= l.pollInterval {
@@ -152,12 +152,12 @@ func (l *leader) notePoll(ctx context.Context, began time.Time, err error) {
 func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 	l.pollNow.Store(false)
 	before := l.cluster
-	found, err := l.discover(ctx)
+	changed, damaged, err := l.discover(ctx)
 	if err != nil {
 		return err
 	}
 	v := l.view()
-	quiet := hasPrimary && !found.changed && !found.damaged && v.allHeard() && len(l.list.Gone()) == 0 && !v.clusterStale(l.read)
+	quiet := hasPrimary && !changed && !damaged && v.allHeard() && len(l.list.Gone()) == 0 && !v.clusterStale(l.read)
 	if !quiet {
 		if err := l.readCluster(ctx); err != nil {
 			return err
@@ -167,10 +167,10 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 	l.lastPoll = time.Now()
 	// Poll quickly after a change, and then back off. Nodes that start together are found within seconds, and a stable
 	// cluster costs few requests.
-	if l.pollInterval = min(2*l.pollInterval, l.e.opt.DiscoverEvery); found.changed || !hasPrimary {
+	if l.pollInterval = min(2*l.pollInterval, l.e.opt.DiscoverEvery); changed || !hasPrimary {
 		l.pollInterval = l.e.opt.RetryEvery
 	}
-	if found.damaged || l.writeUnknown {
+	if damaged || l.writeUnknown {
 		return nil
 	}
 	if !quiet {
@@ -209,23 +209,22 @@ func (l *leader) requestPoll() {
 	l.wake.send()
 }
 
-// discover lists nodes/, ensures that each node has a member id, and updates the connections.
-func (l *leader) discover(ctx context.Context) (found discovery, err error) {
+// discover lists nodes/, ensures that each node has a member id, and updates the connections. It reports whether
+// a node has appeared, disappeared or restarted, and whether unreadable registrations may leave the list incomplete.
+func (l *leader) discover(ctx context.Context) (changed, damaged bool, err error) {
 	nodes, problems, err := l.list.Refresh(ctx)
 	if err != nil {
-		return found, err
+		return false, false, err
 	}
-	found.damaged = len(problems) > 0
 	for _, p := range problems {
 		l.e.opt.Metrics.problems.Inc()
 		l.report(fmt.Errorf("elector: a node's registration is left out: %w", p))
 	}
 	members, err := l.ensureMembers(ctx, nodes)
 	if err != nil {
-		return found, err
+		return false, false, err
 	}
-	found.changed = l.syncConns(ctx, nodes, members)
-	return found, nil
+	return l.syncConns(ctx, nodes, members), len(problems) > 0, nil
 }
 
 // roster is the registered nodes and their member ids.
@@ -253,12 +252,6 @@ func readRoster(ctx context.Context, reg *registry.Registry, within time.Duratio
 	}
 	r.nodes = nodes
 	return r
-}
-
-// discovery is the result of discover.
-type discovery struct {
-	changed bool // a node has appeared, disappeared or restarted since the last poll
-	damaged bool // some registrations are unreadable, so the list may be incomplete
 }
 
 // ensureMembers assigns member ids to new nodes. An elector that has unknowingly lost the lock does no harm here,
@@ -350,14 +343,20 @@ func (s signal) send() {
 	}
 }
 
+// lastFailure lets a lasting failure be logged only once.
+type lastFailure string
+
+func (f *lastFailure) isNew(text string) bool {
+	was := *f
+	*f = lastFailure(text)
+	return *f != was
+}
+
 // report logs err, unless it repeats the previous error.
 func (l *leader) report(err error) {
 	if err == nil {
-		l.lastLoggedErr = ""
-		return
-	}
-	if s := err.Error(); s != l.lastLoggedErr {
-		l.lastLoggedErr = s
+		l.reported = ""
+	} else if l.reported.isNew(err.Error()) {
 		level := hclog.Warn
 		if l.view().stopped() {
 			level = hclog.Info

@@ -29,6 +29,15 @@ type leaseBook struct {
 	closed    bool          // an election is in progress, so no lease may be granted
 }
 
+// newLeaseBook returns the book of the leader that has just recorded its term in c. The first leader
+// has no earlier leases to wait for: the epochs of an initial history were another cluster's.
+func newLeaseBook(c *registry.Cluster, own time.Duration, vacant time.Time) leaseBook {
+	if first := c.ElectorTerm == 1 && c.Primary.IsZero(); first {
+		return leaseBook{own: own}
+	}
+	return leaseBook{own: own, earlier: c.LeaseTimeout, vacant: vacant}
+}
+
 // over reports whether all leases of this and earlier leaders have expired. A lease starts when its heartbeat was sent,
 // which is before the grant, so measuring from the grant is safe.
 func (b *leaseBook) over(now time.Time) bool { return b.left(now) == 0 }

@@ -56,9 +56,7 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	for _, o := range []outcome{elected, deferred, waiting, failed} {
 		m.elections.WithLabelValues(string(o))
 	}
-	for _, c := range healthLabels {
-		m.nodes.WithLabelValues(c)
-	}
+	m.countNodes(nil)
 	return m
 }
 
@@ -77,15 +75,13 @@ func (m *Metrics) enter(c *registry.Cluster) {
 func (m *Metrics) leave() {
 	m.isLeader.Leave()
 	m.held.Set(0)
-	for _, c := range healthLabels {
-		m.nodes.WithLabelValues(c).Set(0)
-	}
+	m.countNodes(nil)
 }
 
 // countNodes updates the metric of nodes by health.
-func (m *Metrics) countNodes(v *view) {
+func (m *Metrics) countNodes(nodes map[string]contact) {
 	count := map[string]int{}
-	for _, n := range v.nodes {
+	for _, n := range nodes {
 		count[healthLabel(n.state)]++
 	}
 	for _, c := range healthLabels {

@@ -268,6 +268,7 @@ func TestLeaseBookExhaustively(t *testing.T) {
 type world struct {
 	now, end int // no lease is valid from end on
 	recorded time.Duration
+	terms    int64
 	isLeader bool
 	book     leaseBook
 	done     string // the steps so far, for failure messages
@@ -282,7 +283,9 @@ func TestLeaseTimeoutExhaustively(t *testing.T) {
 		return func(w world) (world, bool) {
 			d := time.Duration(own) * time.Second
 			w.recorded = leaseTimeout(w.recorded, d, false)
-			w.book, w.isLeader = leaseBook{own: d, earlier: w.recorded, vacant: w.time()}, true
+			w.terms++
+			w.book = newLeaseBook(&registry.Cluster{ElectorTerm: w.terms, LeaseTimeout: w.recorded}, d, w.time())
+			w.isLeader = true
 			return w, true
 		}
 	}

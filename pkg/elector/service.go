@@ -180,25 +180,17 @@ func (a *asker) client(addr string) (peerpb.ElectionClient, error) {
 		return a.given(addr), nil
 	}
 	if a.conn == nil || a.addr != addr {
-		if err := a.connect(addr); err != nil {
+		if err := a.close(); err != nil {
 			return nil, err
 		}
+		window := grpc.WithInitialWindowSize(identity.StreamWindow) // with a dynamic window, gRPC follows each answer with a ping
+		conn, err := peer.Open(context.Background(), addr, a.creds, append(a.dial, window)...)
+		if err != nil {
+			return nil, fmt.Errorf("elector: connecting to the elector at %s: %w", addr, err)
+		}
+		a.conn, a.addr = conn, addr
 	}
 	return peerpb.NewElectionClient(a.conn), nil
-}
-
-func (a *asker) connect(addr string) error {
-	if err := a.close(); err != nil {
-		return err
-	}
-	conn, err := peer.Open(context.Background(), addr, a.creds, append([]grpc.DialOption{
-		grpc.WithInitialWindowSize(identity.StreamWindow), // with a dynamic window, gRPC follows each answer with a ping
-	}, a.dial...)...)
-	if err != nil {
-		return fmt.Errorf("elector: connecting to the elector at %s: %w", addr, err)
-	}
-	a.conn, a.addr = conn, addr
-	return nil
 }
 
 func (a *asker) close() error {

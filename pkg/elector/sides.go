@@ -17,9 +17,9 @@ func reachOf(c *registry.Cluster, states []*peerpb.NodeState) leaderlock.Connect
 	conds := fitness.Judge(states, nil)
 	unable := func(s *peerpb.NodeState) bool { return !conds[s.NodeId].Rank().CanLead() }
 	fit := slices.DeleteFunc(electable(states), unable)
-	promising := slices.DeleteFunc(slices.Clone(states), func(s *peerpb.NodeState) bool {
+	promising := filter(states, func(s *peerpb.NodeState) bool {
 		diskFails := conds[s.NodeId].Resource == fitness.Disk && !slices.Contains(fit, s)
-		return diskFails || !mayPromise(s)
+		return mayPromise(s) && !diskFails
 	})
 	next := prospects(c.Durability, promising, conds)
 	r := leaderlock.Connectivity{CanElect: len(next) > 0 && !unable(next[0])}
