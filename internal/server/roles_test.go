@@ -135,18 +135,11 @@ func TestSeriesAreBounded(t *testing.T) {
 			if n > before[i][name] && before[i][name] > 0 {
 				t.Errorf("%s: %d series, %d after more of the same by other clients with other keys", name, before[i][name], n)
 			}
-			bound := 64 // enough for one or two labels with a few values each
-			if strings.HasPrefix(name, "grpc_") {
-				bound = 128 // methods times status codes
-			}
-			if n > bound {
-				t.Errorf("%s has %d series", name, n)
-			}
 		}
 	}
 }
 
-// seriesOf counts the series of each metric, and checks that no label contains a client's input.
+// seriesOf counts the series of each metric, and checks that they are few, and that no label contains a client's input.
 func seriesOf(t *testing.T, reg *prometheus.Registry) map[string]int {
 	t.Helper()
 	families, err := reg.Gather()
@@ -155,6 +148,13 @@ func seriesOf(t *testing.T, reg *prometheus.Registry) map[string]int {
 	}
 	out := map[string]int{}
 	for _, f := range families {
+		bound := 64 // enough for one or two labels with a few values each
+		if strings.HasPrefix(f.GetName(), "grpc_") {
+			bound = 128 // methods times status codes
+		}
+		if len(f.Metric) > bound {
+			t.Errorf("%s has %d series", f.GetName(), len(f.Metric))
+		}
 		for _, m := range f.Metric {
 			out[f.GetName()+peerMethod(m)]++
 			for _, l := range m.Label {
