@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
@@ -187,21 +186,15 @@ func copierLine(c *backup.Copier) string {
 	return fmt.Sprintf("the copy is at revision %d", c.Result().Revision)
 }
 
-// copierHealth serves the copier's health port. The copier is always live, and ready unless its last pass failed.
+// copierHealth serves the copier's health port. It is ready unless its last pass failed.
 func (d *process) copierHealth(c *backup.Copier) http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeHealth(w, true, map[string]any{"ok": true, "code": "ok", "reason": ""})
-	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		ok, code, reason := true, "ok", ""
+	return d.upkeepHealth(func() map[string]any {
+		code, reason := "ok", ""
 		if err := c.Err(); err != nil {
-			ok, code, reason = false, "pass_failed", objectstore.Message(err)
+			code, reason = "pass_failed", objectstore.Message(err)
 		}
-		writeHealth(w, ok, map[string]any{"ok": ok, "code": code, "reason": reason, "revision": c.Result().Revision})
+		return map[string]any{"code": code, "reason": reason, "revision": c.Result().Revision}
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
-	return mux
 }
 
 // secondBucket checks that the second bucket can be listed. It leaves the write test to the copier, because that test

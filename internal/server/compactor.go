@@ -8,7 +8,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/admission"
@@ -164,24 +163,16 @@ func compactorLine(c *compactor.Compactor) string {
 	return "last pass " + last.At.UTC().Format(time.RFC3339) + ": " + string(last.Report.Outcome)
 }
 
-// compactorHealth serves the compactor's health port. A restart fixes none of a compactor's problems, so it is always
-// live. It is ready unless its last pass failed.
+// compactorHealth serves the compactor's health port. It is ready unless its last pass failed.
 func (d *process) compactorHealth(c *compactor.Compactor) http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeHealth(w, true, map[string]any{"ok": true, "code": "ok", "reason": ""})
-	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		ok, state := true, map[string]any{"ok": true, "code": "ok", "reason": ""}
+	return d.upkeepHealth(func() map[string]any {
+		state := map[string]any{"code": "ok", "reason": ""}
 		if last := c.Last(); last != nil {
 			state["last_pass"], state["last_pass_at"] = last.Report, last.At
 			if last.Err != nil {
-				ok = false
-				state["ok"], state["code"], state["reason"] = false, "pass_failed", last.Err.Error()
+				state["code"], state["reason"] = "pass_failed", last.Err.Error()
 			}
 		}
-		writeHealth(w, ok, state)
+		return state
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
-	return mux
 }

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
@@ -137,19 +136,13 @@ func followerState(r follow.Report) (code, line string) {
 	return "ok", fmt.Sprintf("the bucket is at revision %d", r.Revision)
 }
 
-// followerHealth serves the follower's health port. It is always live, and ready while the bucket keeps up.
+// followerHealth serves the follower's health port. It is ready while the bucket keeps up.
 func (d *process) followerHealth(f *follow.Follower) http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		writeHealth(w, true, map[string]any{"ok": true, "code": "ok", "reason": ""})
-	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+	return d.upkeepHealth(func() map[string]any {
 		r := f.Report()
 		code, line := followerState(r)
-		writeHealth(w, code == "ok", map[string]any{"ok": code == "ok", "code": code, "reason": line, "revision": r.Revision})
+		return map[string]any{"code": code, "reason": line, "revision": r.Revision}
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
-	return mux
 }
 
 // CheckFollower is Check for a follower.

@@ -95,6 +95,23 @@ func (d *process) startingHealth() http.Handler {
 	return mux
 }
 
+// upkeepHealth serves the health port of a compactor, copier or follower. A restart fixes none of
+// their problems, so they are always live. readiness returns the body of /readyz, without "ok".
+func (d *process) upkeepHealth(readiness func() map[string]any) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		writeHealth(w, true, map[string]any{"ok": true, "code": "ok", "reason": ""})
+	})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		state := readiness()
+		ok := state["code"] == "ok"
+		state["ok"] = ok
+		writeHealth(w, ok, state)
+	})
+	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
+	return mux
+}
+
 // writeHealth answers a probe with status 200 or 503, and with v as the JSON body.
 func writeHealth(w http.ResponseWriter, ok bool, v any) {
 	w.Header().Set("Content-Type", "application/json")
