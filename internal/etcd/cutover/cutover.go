@@ -92,11 +92,10 @@ func (c *Cutover) checkDone(ctx context.Context, done registry.Cutover) error {
 }
 
 func (c *Cutover) checkSameEtcd(attempt registry.Cutover) error {
-	if attempt.State == "" || attempt.EtcdID == c.Etcd.ClusterID() {
+	if attempt.State == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: the copy in %s is from the etcd with cluster id %x, and this one has %x: name that etcd, or another bucket",
-		remote.ErrOtherCluster, c.Store, attempt.EtcdID, c.Etcd.ClusterID())
+	return c.Etcd.CheckID(attempt.EtcdID)
 }
 
 func checkNoOthers(alarms fence.Alarms) error {

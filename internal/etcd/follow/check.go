@@ -74,21 +74,13 @@ func CheckCluster(ctx context.Context, etcd *remote.Client, doc registry.Cutover
 	if _, err := remote.Revision(ctx, etcd.Conn); err != nil {
 		return err
 	}
-	if err := checkID(etcd, doc); err != nil {
+	if err := etcd.CheckID(doc.EtcdID); err != nil {
 		return err
 	}
 	if doc.Followed.Stopped != "" {
 		return stopped(doc)
 	}
 	return nil
-}
-
-func checkID(etcd *remote.Client, doc registry.Cutover) error {
-	if etcd.ClusterID() == doc.EtcdID {
-		return nil
-	}
-	return fmt.Errorf("%w: the bucket follows the etcd with cluster id %x, and this one has %x: name that etcd, or another bucket",
-		remote.ErrOtherCluster, doc.EtcdID, etcd.ClusterID())
 }
 
 // CheckHistory checks by samples that an etcd has the bucket's history. The cluster id doesn't prove

@@ -88,7 +88,7 @@ func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, ha
 	if err := checkServer(ctx, etcd); err != nil {
 		return doc, err
 	}
-	return doc, checkID(etcd, doc)
+	return doc, etcd.CheckID(doc.EtcdID)
 }
 
 // CheckKey keeps a followed history either encrypted or plain. Only nodes can switch.

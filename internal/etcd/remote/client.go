@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -62,6 +63,15 @@ func (c *Client) Close() {
 
 // ClusterID returns the id in the first response. Any other id later causes ErrOtherCluster.
 func (c *Client) ClusterID() uint64 { return c.clusterID.Load() }
+
+// CheckID returns ErrOtherCluster unless this is the cluster from which a bucket's data came.
+func (c *Client) CheckID(source uint64) error {
+	if c.ClusterID() == source {
+		return nil
+	}
+	return fmt.Errorf("%w: the bucket's data is from the etcd with cluster id %x, and this one has %x: name that etcd, or another bucket",
+		ErrOtherCluster, source, c.ClusterID())
+}
 
 // Refuses reports whether all endpoints refuse connections.
 func (c *Client) Refuses(ctx context.Context) bool {
