@@ -3,6 +3,7 @@ package ctl
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,4 +64,22 @@ func TestDocsAreCurrent(t *testing.T) {
 	} else if string(got) != want {
 		t.Errorf("%s is not what the commands' help says: run go test ./internal/ctl -run TestDocsAreCurrent -update", path)
 	}
+}
+
+// helpPages returns the --help of the commands below path, and of their subcommands.
+func helpPages(t *testing.T, path []string, commands []*command.Spec) (pages []string) {
+	for _, c := range commands {
+		if c.Category == command.OlderSpellings {
+			continue
+		}
+		words := append(slices.Clone(path), c.Name)
+		pages = append(pages, mustRun(t, append(slices.Clone(words), "--help")...))
+		pages = append(pages, helpPages(t, words, c.Subcommands)...)
+	}
+	return pages
+}
+
+func TestReferenceIsCurrent(t *testing.T) {
+	separator := "\n" + strings.Repeat("-", 120) + "\n\n"
+	golden(t, "../../../docs/reference/netsyctl.txt", strings.Join(helpPages(t, nil, commandTree()), separator))
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "rewrite testdata and docs/netsyctl.md")
+var update = flag.Bool("update", false, "rewrite testdata, docs/netsyctl.md and docs/reference/netsyctl.txt")
 
 // golden compares out with a golden file. replace holds old, new pairs for text that varies between runs.
 func golden(t *testing.T, name, out string, replace ...string) {

@@ -1,9 +1,13 @@
 package etcdflags
 
 import (
+	"flag"
+	"os"
 	"strings"
 	"testing"
 )
+
+var update = flag.Bool("update", false, "rewrite docs/reference/etcd.txt")
 
 // Programs such as envtest look for a flag at the beginning of a line of --help.
 func TestHelpNamesEveryFlag(t *testing.T) {
@@ -13,5 +17,19 @@ func TestHelpNamesEveryFlag(t *testing.T) {
 		if !strings.Contains(b.String(), "\n  --"+s.name+"\n") {
 			t.Errorf("--%s is missing", s.name)
 		}
+	}
+}
+
+func TestReferenceIsCurrent(t *testing.T) {
+	const path = "../../../docs/reference/etcd.txt"
+	var help strings.Builder
+	WriteHelp(&help)
+	if *update {
+		if err := os.WriteFile(path, []byte(help.String()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(path); err != nil || string(got) != help.String() {
+		t.Errorf("%s is not what --help says (%v): run go test ./internal/daemon/etcdflags -update", path, err)
 	}
 }
