@@ -76,6 +76,17 @@ func (v *view) ballot(hint TransferHint) *ballot {
 	return b
 }
 
+// ballotAfter returns the ballot for step 3, which asks only the nodes that have answered the survey.
+func (v *view) ballotAfter(answers []*peerpb.NodeState) *ballot {
+	hint := v.hint()
+	if told := HintFor(answers, v.cluster.Epoch+1); told.Epoch > hint.Epoch {
+		hint = told
+	}
+	b := v.with(answers).ballot(hint)
+	b.partial = false
+	return b
+}
+
 // rankOf returns the rank of equally fit nodes, or the worst rank if there are none.
 func (b *ballot) rankOf(nodes []*peerpb.NodeState) fitness.Rank {
 	if len(nodes) == 0 {

@@ -84,6 +84,7 @@ var decisions = []decision{
 	{"rank", winner, given(strandedReplica, startedLast(0), suspectDisk(1), suspectDisk(2)), "n2"},
 	{"suspicion", winner, given(killed, suspectDisk(2)), "n1"},
 	{"", winner, given(hinted(2), suspectDisk(2)), "n2"},
+	{"", winner, given(hinted(2), suspectDisk(2), connecting(0), newlyLeading), "n2"},
 	{"", winner, given(slowAgainstNoBucket, startedLast(1), newlyLeading), "n2"},
 	{"history", winner, given(ahead(1), hinted(2)), "n1"},
 	{"hint", winner, given(hinted(1), startedLast(2)), "n1"},

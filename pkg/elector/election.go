@@ -189,12 +189,7 @@ func (l *leader) survey(ctx context.Context, v *view) (survey, *ballot) {
 		}
 		return s, err
 	})
-	b := v.with(r.answers).ballot(hint)
-	b.partial = false // step 3 asks only those that have answered
-	if told := HintFor(r.answers, next); told.Epoch > hint.Epoch {
-		b.hint = told
-	}
-	return survey{l.view(), r, l.asked}, b
+	return survey{l.view(), r, l.asked}, v.ballotAfter(r.answers)
 }
 
 // primaryReconnects gives a silent Primary time to reconnect, and reports whether it is still serving its term.

@@ -67,8 +67,7 @@ func (s *scene) answers() []*peerpb.NodeState {
 
 // tally returns the promises after a survey that all running nodes have answered.
 func (s *scene) tally() tally {
-	v := s.view().with(s.running())
-	return tally{ballot: v.ballot(v.hint()), answers: s.answers(), waited: s.waited}
+	return tally{ballot: s.view().ballotAfter(s.running()), answers: s.answers(), waited: s.waited}
 }
 
 // Changes to the Primary.
