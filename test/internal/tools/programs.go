@@ -52,7 +52,7 @@ var programs = map[string]source{
 	"coredns": compiled{"test/tools/coredns", "."},
 	"traefik": conda("traefik=3.7.1"),
 	"vault":   conda("vault=2.0.1"),
-	"patroni": debian("patroni python3-idna"), // its etcd client needs idna for TLS, which Debian only recommends
+	"patroni": debian("patroni python3-idna"), // its etcd client needs idna for TLS, which Debian only suggests
 
 	"haproxy": debian("haproxy"),
 	"dnsmasq": debian("dnsmasq-base"),
