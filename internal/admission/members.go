@@ -41,7 +41,7 @@ func checkCA(ctx context.Context, store objectstore.Store, clusterID string, pro
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	probed := probeAll(ctx, prober, members)
-	var found error
+	var found *CAError
 	trusted := false
 	for range members {
 		switch m := <-probed; m.presence {
@@ -49,10 +49,12 @@ func checkCA(ctx context.Context, store objectstore.Store, clusterID string, pro
 			trusted = true
 			cancel()
 		case identity.Stranger:
-			found = &CAError{Member: m.name(), Address: m.address}
+			if found == nil || m.name() < found.Member { // so that --check and each start name the same one
+				found = &CAError{Member: m.name(), Address: m.address}
+			}
 		}
 	}
-	if trusted {
+	if trusted || found == nil {
 		return nil
 	}
 	return found

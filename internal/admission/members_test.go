@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
@@ -19,8 +20,16 @@ func (p presences) Probe(_ context.Context, address string, _ identity.Expect) i
 	return p[address]
 }
 
-// A process is refused if and only if a member with a different CA is running, and none with the same CA.
-func TestCheckCA(t *testing.T) {
+// strangers have another CA, and answer after the delay that is given for their address.
+type strangers map[string]time.Duration
+
+func (s strangers) Probe(_ context.Context, address string, _ identity.Expect) identity.Presence {
+	time.Sleep(s[address])
+	return identity.Stranger
+}
+
+// nodeAndElector returns a bucket of the cluster c, with a node at n:2 and an elector at e:3.
+func nodeAndElector(t *testing.T) objectstore.Store {
 	store := memstore.New(time.Now)
 	err := registry.New(store, "c").RegisterNode(t.Context(), registry.Node{
 		NodeID: "n", Incarnation: "i", StartCount: 1, ClientURLs: []string{"https://n:1"}, PeerURLs: []string{"https://n:2"},
@@ -29,6 +38,12 @@ func TestCheckCA(t *testing.T) {
 	if _, putErr := store.Put(t.Context(), bucket.ElectorLockKey, []byte(lock), objectstore.Always()); err != nil || putErr != nil {
 		t.Fatal(err, putErr)
 	}
+	return store
+}
+
+// A process is refused if and only if a member with a different CA is running, and none with the same CA.
+func TestCheckCA(t *testing.T) {
+	store := nodeAndElector(t)
 	all := []identity.Presence{identity.Absent, identity.Trusted, identity.Stranger, identity.Refused}
 	for _, node := range all {
 		for _, elector := range all {
@@ -39,4 +54,15 @@ func TestCheckCA(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestCAErrorIgnoresTheOrderOfAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, last := range []string{"n:2", "e:3"} {
+			err := checkCA(t.Context(), nodeAndElector(t), "c", strangers{last: time.Second})
+			if got, ok := errors.AsType[*CAError](err); !ok || *got != (CAError{Member: "node n", Address: "n:2"}) {
+				t.Errorf("%s answers last: %v", last, err)
+			}
+		}
+	})
 }
