@@ -7,10 +7,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/netsy-io/netsy/test/internal/cluster"
+	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
@@ -79,7 +81,11 @@ func TestAcceptedLoss(t *testing.T) {
 		m.Start()
 	}
 	netsy.Ctl("cluster", "recover", "--accept-data-loss", "--yes")
-	for _, m := range c.store.Nodes {
+	// The Primary stores the jump's 2.5 million revisions, and then each replica does. That is more than one event's time.
+	jump, cancel := proc.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	for _, m := range netsy.Nodes() {
+		check(t, m.Proc.Out.Await(jump, "event=process_ready", m.Proc.Done))
 		m.AwaitReady()
 	}
 	c.api.AwaitReady()
