@@ -40,6 +40,12 @@ func TestMain(m *testing.M) {
 	if out, err := exec.Command("./build.sh").CombinedOutput(); err != nil {
 		log.Fatalf("build.sh: %v\n%s", err, out)
 	}
+	// A build in the middle of a test would keep its stopped nodes down until their clients time out.
+	for _, program := range []string{"netsy-node", "netsy-elector", "netsy-compactor", "netsyctl"} {
+		if _, err := tools.Find(program); err != nil {
+			log.Fatal(err)
+		}
+	}
 	os.Exit(proc.Main(m))
 }
 

@@ -4,14 +4,17 @@ package upgrade
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/connectivity"
 
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/netsy-io/netsy/test/internal/check"
 	"github.com/netsy-io/netsy/test/internal/cluster"
@@ -26,7 +29,8 @@ type use struct {
 	clients map[*cluster.Member]*load.Client
 	watches map[*cluster.Member]*load.Watcher
 	loads   []*load.Load
-	retried atomic.Int64
+
+	retried, redirected atomic.Int64
 
 	compacted int64 // the compaction revision
 }
@@ -78,14 +82,33 @@ func (u *use) compact(m *cluster.Member) {
 // tryAgain creates a key with at most one retry, which must be enough during an upgrade.
 func (u *use) tryAgain(ctx context.Context, r load.Recorded, n int) {
 	key := fmt.Sprintf("again/%s/%d", r.Name, n)
-	first := r.Write(ctx, check.Op{Key: key, Value: "first"})
+	first := u.create(ctx, r, key, "first")
 	if first.Err == nil {
 		return
 	}
 	u.retried.Add(1)
-	if second := r.Write(ctx, check.Op{Key: key, Value: "second"}); second.Err != nil && u.ctx.Err() == nil {
+	if second := u.create(ctx, r, key, "second"); second.Err != nil && u.ctx.Err() == nil {
 		u.ErrorUnlessStalled(r.H.When(second), "a write failed, and when it was tried again: %v; %v", first, second)
 	}
+}
+
+// create creates a key through r's node. A restarted node that takes long to load redirects its clients, so create then
+// tries the other connected nodes, as etcd's client does.
+func (u *use) create(ctx context.Context, r load.Recorded, key, value string) check.Op {
+	own := r.Client
+	op := r.Write(ctx, check.Op{Key: key, Value: value})
+	for _, other := range u.clients {
+		if !errors.Is(op.Err, etcdapi.ErrUseOtherNode) {
+			break
+		}
+		if other == own || other.Conn.GetState() != connectivity.Ready {
+			continue
+		}
+		u.redirected.Add(1)
+		r.Client = other
+		op = r.Write(ctx, check.Op{Key: key, Value: value + " at " + other.Node})
+	}
+	return op
 }
 
 // compressible writes a value that this version compresses on disk and between nodes.
@@ -180,8 +203,8 @@ func (u *use) conclude() {
 	for _, fault := range e.Faults() {
 		u.t.Error(check.Broken, fault)
 	}
-	u.t.Logf("%d calls, %d revisions, %d writes of %d were tried again", len(e.Ops), e.End, u.retried.Load(),
-		u.h.Count(func(o check.Op) bool { return o.Value == "first" }))
+	u.t.Logf("%d calls, %d revisions, %d writes of %d were tried again, %d redirects", len(e.Ops), e.End, u.retried.Load(),
+		u.h.Count(func(o check.Op) bool { return o.Value == "first" }), u.redirected.Load())
 }
 
 // readCopy reads a stopped node's database.
