@@ -5,6 +5,7 @@ package upgrade
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,6 +23,9 @@ type mixed struct {
 	t        testing.TB
 	ctx      context.Context
 	versions map[*cluster.Member]version // of each member's last start
+
+	mu      sync.Mutex
+	readyAt map[string]time.Time // by member id: when it was first seen ready after its last start
 }
 
 // newCluster prepares a cluster, and starts nothing.
@@ -33,7 +37,7 @@ func newCluster(t testing.TB, opts ...cluster.Option) *mixed {
 	c := cluster.New(t, append(opts, cluster.InDirectory(), cluster.Env("NETSY_LOG_LEVEL", "debug"))...)
 	ctx, cancel := proc.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
-	return &mixed{Cluster: c, t: t, ctx: ctx, versions: map[*cluster.Member]version{}}
+	return &mixed{Cluster: c, t: t, ctx: ctx, versions: map[*cluster.Member]version{}, readyAt: map[string]time.Time{}}
 }
 
 // newClusterWithCA is newCluster for the releases that need a cluster file and certificates.
@@ -58,6 +62,9 @@ func (c *mixed) as(v version, m *cluster.Member) *cluster.Member {
 		c.Ctl("data-dir", "downgrade", m.DataDir)
 	}
 	c.versions[m], m.Binary = v, v.binary(c.t, m.Program)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.readyAt, m.ID)
 	return m
 }
 
@@ -83,10 +90,30 @@ func (c *mixed) restart(m *cluster.Member, v version) *cluster.Member {
 func (c *mixed) awaitReady() *cluster.Member {
 	c.t.Helper()
 	c.AwaitReady()
+	c.noteReady()
 	if nodes := cluster.Up(c.Nodes()); len(nodes) > 1 {
 		c.AwaitState("the nodes that are up are voters", func(s cluster.State) bool {
 			return s.Durability.Mode == "quorum" && !slices.ContainsFunc(nodes, func(m *cluster.Member) bool { return !s.IsVoter(m) })
 		})
 	}
 	return c.AwaitPrimary()
+}
+
+// noteReady records that the nodes that are up have finished starting.
+func (c *mixed) noteReady() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, m := range cluster.Up(c.Nodes()) {
+		if c.readyAt[m.ID].IsZero() {
+			c.readyAt[m.ID] = time.Now()
+		}
+	}
+}
+
+// startingSince reports whether the node has been starting at any time since t.
+func (c *mixed) startingSince(node string, t time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ready := c.readyAt[node]
+	return ready.IsZero() || ready.After(t)
 }

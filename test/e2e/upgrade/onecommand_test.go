@@ -44,6 +44,7 @@ func (u *use) replaceAll(v version) {
 		m.Wipe()
 		u.as(v, m).Start()
 		u.AwaitVoters()
+		u.awaitReady()
 		u.more()
 	}
 }

@@ -93,12 +93,12 @@ func (u *use) tryAgain(ctx context.Context, r load.Recorded, n int) {
 }
 
 // create creates a key through r's node. A restarted node that takes long to load redirects its clients, so create then
-// tries the other connected nodes, as etcd's client does.
+// tries the other connected nodes, as etcd's client does with a list of endpoints. Any other node's redirect is a failure.
 func (u *use) create(ctx context.Context, r load.Recorded, key, value string) check.Op {
-	own := r.Client
+	own, began := r.Client, time.Now()
 	op := r.Write(ctx, check.Op{Key: key, Value: value})
 	for _, other := range u.clients {
-		if !errors.Is(op.Err, etcdapi.ErrUseOtherNode) {
+		if !errors.Is(op.Err, etcdapi.ErrUseOtherNode) || !u.startingSince(r.Node, began) {
 			break
 		}
 		if other == own || other.Conn.GetState() != connectivity.Ready {
