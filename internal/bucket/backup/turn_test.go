@@ -120,7 +120,11 @@ func TestTakeover(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
-				healthy := w.runThree()
+				healthy := map[string]*runner{}
+				for _, name := range []string{"a", "b", "c"} {
+					healthy[name] = w.run(name)
+					time.Sleep(time.Second) // standbys that read at the same instant take over in either order
+				}
 				w.load(time.Minute)
 				for round := 1; round <= 2; round++ {
 					victim := w.report().Copier

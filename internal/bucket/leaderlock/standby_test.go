@@ -165,11 +165,15 @@ func TestDistantStandbyTakesOver(t *testing.T) {
 	}
 }
 
+// betweenRenewals is a time at which no renewal is due. A live holder that renews during a takeover may win, and keep
+// the lock.
+const betweenRenewals = 24*DefaultRenewEvery + DefaultRenewEvery/2
+
 // The holder may be alive although it seems gone. It then acts no longer than until the lock is vacant.
 func TestStandbyTakesOverAtOnce(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		p := askedPair(t, s, true)
-		time.Sleep(time.Minute)
+		time.Sleep(betweenRenewals)
 		p.gone.Store(true)
 		at := time.Now()
 		if <-p.b.led; time.Since(at) > holdEvery {
@@ -187,7 +191,7 @@ func TestStandbyTakesOverAtOnce(t *testing.T) {
 func TestEarlyTakeoverIsNotPassedOn(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		p := askedPair(t, s, true)
-		time.Sleep(time.Minute)
+		time.Sleep(betweenRenewals)
 		p.gone.Store(true)
 		<-p.b.led
 		if p.b.stop(t); p.a.MayAct() {
