@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -41,11 +42,25 @@ func newEncryptedLab(t *testing.T) *encryptedLab {
 	if _, _, err := ring.AddMaster(t.Context(), orPanic(keyring.GenerateKeyFile(l.recovery)), keyring.KindRecovery); err != nil {
 		t.Fatal(err)
 	}
+	l.awaitKeyring(ring.Document().Seq)
 	l.first = l.write("/a/key", "first")
 	l.run("snapshot create", "--encryption-key", l.key)
 	l.write("/a/key", "second")
 	l.write("/a/more", "third")
 	return l
+}
+
+// awaitKeyring waits until the node has polled and saved a version of the keyring. A rescue uses the node's copy.
+func (l *encryptedLab) awaitKeyring(seq int64) {
+	ctx := l.t.Context()
+	eventually(l.t, ctx, "the node's keyring", func() error {
+		file := orPanic(os.ReadFile(filepath.Join(l.path("node-1"), keyring.Key)))
+		saved := orPanic(keyring.OpenBytes(ctx, file, nil)).Document().Seq
+		if saved < seq {
+			return fmt.Errorf("version %d, want %d", saved, seq)
+		}
+		return nil
+	})
 }
 
 func (l *encryptedLab) path(name string) string { return filepath.Join(l.dir, name) }
