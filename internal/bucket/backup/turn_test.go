@@ -58,19 +58,32 @@ func (w *world) report() *backup.Report {
 	return r
 }
 
-// load writes a chunk every five seconds, and checks that each is copied within 50 s.
+const (
+	maxLag   = 50 * time.Second // including one takeover
+	lostTurn = 35 * time.Second // a standby's next read, and its patience
+)
+
+// load is loadWithin with the usual limit.
 func (w *world) load(d time.Duration) {
 	w.t.Helper()
+	w.loadWithin(d, maxLag)
+}
+
+// loadWithin writes chunks for the duration d, and checks that each is copied within the limit.
+func (w *world) loadWithin(d, limit time.Duration) {
+	w.t.Helper()
+	const every = 5 * time.Second
 	var slots []record.Revision
-	for i := range int(d / (5 * time.Second)) {
+	for range d / every {
 		slots = append(slots, w.end()+1)
 		w.chunks(1)
-		time.Sleep(5 * time.Second)
-		if i < 9 {
+		time.Sleep(every)
+		due := len(slots) - int(limit/every)
+		if due < 0 {
 			continue
 		}
-		if _, err := w.copy.Stat(w.t.Context(), objectlog.ChunkKey(slots[i-9])); err != nil {
-			w.t.Fatalf("after 50s: %v, want the chunk copied; the report is %+v", err, w.report())
+		if _, err := w.copy.Stat(w.t.Context(), objectlog.ChunkKey(slots[due])); err != nil {
+			w.t.Fatalf("after %v: %v, want the chunk copied; the report is %+v", limit, err, w.report())
 		}
 	}
 }
@@ -104,6 +117,14 @@ func TestEachObjectIsSentOnce(t *testing.T) {
 }
 
 func TestTakeover(t *testing.T) {
+	t.Run("apart", func(t *testing.T) { breakTwoCopiers(t, time.Second, maxLag) })
+	// If the standbys read at the same instant, the copier that broke first can win one more turn.
+	t.Run("in step", func(t *testing.T) { breakTwoCopiers(t, 0, maxLag+lostTurn) })
+}
+
+// breakTwoCopiers starts three copiers with a gap between them, and twice breaks the one that has the turn.
+// secondLimit bounds the lag after the second accident.
+func breakTwoCopiers(t *testing.T, gap, secondLimit time.Duration) {
 	refuse := fault.Fail(objectstore.ErrPermanent)
 	hang := func(ctx context.Context, _ *fault.Request, _ fault.Next) (fault.Response, error) {
 		<-ctx.Done()
@@ -123,17 +144,17 @@ func TestTakeover(t *testing.T) {
 				healthy := map[string]*runner{}
 				for _, name := range []string{"a", "b", "c"} {
 					healthy[name] = w.run(name)
-					time.Sleep(time.Second) // standbys that read at the same instant take over in either order
+					time.Sleep(gap)
 				}
 				w.load(time.Minute)
-				for round := 1; round <= 2; round++ {
+				for round, limit := range []time.Duration{maxLag, secondLimit} {
 					victim := w.report().Copier
 					accident(healthy[victim])
 					delete(healthy, victim)
-					if name == "can't send snapshots" || round == 1 {
+					if name == "can't send snapshots" || round == 0 {
 						w.snapshot()
 					}
-					w.load(5 * time.Minute)
+					w.loadWithin(5*time.Minute, limit)
 					time.Sleep(25 * time.Second)
 					if r := w.report(); healthy[r.Copier] == nil || r.Error != "" || w.checkCopy() != w.end() {
 						t.Fatalf("got %+v, want a healthy copier at revision %d", r, w.end())
