@@ -93,7 +93,8 @@ func (u *use) tryAgain(ctx context.Context, r load.Recorded, n int) {
 }
 
 // create creates a key through r's node. A restarted node that takes long to load redirects its clients, so create then
-// tries the other connected nodes, as etcd's client does with a list of endpoints. Any other node's redirect is a failure.
+// tries the other connected nodes, as etcd's client does with a list of endpoints.
+// Any other node's redirect counts as a failed attempt.
 func (u *use) create(ctx context.Context, r load.Recorded, key, value string) check.Op {
 	own, began := r.Client, time.Now()
 	op := r.Write(ctx, check.Op{Key: key, Value: value})
