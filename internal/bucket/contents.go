@@ -28,6 +28,10 @@ const (
 // FollowerID is the leader id in what a follower copies from etcd. No chunk leads to such a snapshot.
 const FollowerID = "etcd follower"
 
+// CatchUpID is the leader id in the records of a revision that a follower received late. Their time is only that of
+// the catch-up: etcd keeps no times. Headers never have this id.
+const CatchUpID = "etcd follower, catching up"
+
 // Contents is a bucket's listing, grouped by type of object. Chunks and snapshots are sorted by revision.
 type Contents struct {
 	Snapshots []objectlog.File
