@@ -8,7 +8,7 @@ metadata:
   labels: {component: netsy-follower}
 spec:
   hostNetwork: true
-  restartPolicy: OnFailure # it exits with 0 after a cutover
+  restartPolicy: Always # it exits with 0 after SIGTERM, as at a reboot
   containers:
     - name: follower
       image: registry.example.com/netsy/etcd:v1.2.3
@@ -28,7 +28,7 @@ spec:
       readinessProbe:
         httpGet: {path: /readyz, port: health}
       resources:
-        requests: {cpu: 50m, memory: 256Mi}
+        requests: {cpu: 50m, memory: 512Mi} # enough for 1.5 GB in etcd
       securityContext:
         runAsUser: 0 # only root can read kubeadm's keys
         allowPrivilegeEscalation: false
