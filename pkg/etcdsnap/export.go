@@ -79,22 +79,15 @@ func Export(ctx context.Context, path string, src Source, o ExportOptions) (s Ex
 // Spool is like Export, but omits the trailing hash and writes to an unlinked file in dir, which disappears when it is
 // closed or the process exits.
 func Spool(ctx context.Context, dir string, src Source, o ExportOptions) (_ *os.File, s ExportSummary, err error) {
-	f, err := os.CreateTemp(dir, "etcd-snapshot-")
+	db, f, err := createUnlinkedDB(dir)
 	if err != nil {
-		return nil, s, fmt.Errorf("etcdsnap: %w", err)
+		return nil, s, err
 	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, f.Close())
 		}
 	}()
-	db, err := createDB(f.Name())
-	if err := errors.Join(err, os.Remove(f.Name())); err != nil {
-		if db != nil {
-			err = errors.Join(err, db.close())
-		}
-		return nil, s, err
-	}
 	if s, err = write(ctx, db, src, o); err != nil {
 		return nil, s, err
 	}

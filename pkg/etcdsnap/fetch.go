@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -36,15 +35,7 @@ var ErrWentOn = errors.New("etcdsnap: the server's data changed")
 // Watch shows that lease expiry was the only cause. It returns ErrIncomplete if it read fewer keys than the server
 // counts.
 func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File, err error) {
-	tmp, err := fsutil.NewDraft(o.Dir)
-	if err != nil {
-		return nil, fmt.Errorf("etcdsnap: %w", err)
-	}
-	defer tmp.Discard() // the open file remains usable after it is unlinked
-	if err := tmp.Close(); err != nil {
-		return nil, fmt.Errorf("etcdsnap: %w", err)
-	}
-	db, err := createDB(tmp.Name())
+	db, tmp, err := createUnlinkedDB(o.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -53,9 +44,9 @@ func Fetch(ctx context.Context, conn *grpc.ClientConn, o FetchOptions) (_ *File,
 		db: db, o: o, revision: o.Revision, taken: map[string]bool{}, held: map[int64][]byte{},
 	}
 	if err := errors.Join(f.all(ctx), db.close()); err != nil {
-		return nil, err
+		return nil, errors.Join(err, tmp.Close())
 	}
-	file, err := Open(ctx, tmp.Name(), OpenOptions{SkipHash: true})
+	file, err := OpenFile(ctx, tmp, OpenOptions{SkipHash: true})
 	if err != nil {
 		return nil, err
 	}

@@ -99,7 +99,7 @@ func (f *fetch) read(ctx context.Context, req *pb.RangeRequest) (*pb.RangeRespon
 	req.Revision = int64(f.revision)
 	resp, err := f.kv.Range(ctx, req)
 	switch {
-	case errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted):
+	case errors.Is(err, rpctypes.ErrGRPCCompacted):
 		return nil, fmt.Errorf("etcdsnap: the server has compacted revision %d, which was being read: import again: %w", f.revision, err)
 	case err != nil:
 		return nil, fmt.Errorf("etcdsnap: reading from key %q on: %w", req.Key, err)

@@ -46,30 +46,33 @@ type OpenOptions struct {
 }
 
 // Open verifies the hash and structure of the file at path, and opens it. The file may be compressed with gzip.
-func Open(ctx context.Context, path string, o OpenOptions) (_ *File, err error) {
-	head, err := readHead(path)
+func Open(ctx context.Context, path string, o OpenOptions) (*File, error) {
+	file, err := openRegular(path)
 	if err != nil {
 		return nil, err
 	}
-	if !bytes.HasPrefix(head, []byte(gzipMagic)) {
-		return openUnpacked(ctx, path, o)
+	if head, _ := readHead(file); !bytes.HasPrefix(head, []byte(gzipMagic)) { // OpenFile reports a failure
+		return OpenFile(ctx, file, o)
 	}
-	tmp, err := fsutil.NewDraft(o.Dir)
+	defer file.Close()
+	unpacked, err := fsutil.Scratch(o.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: %w", err)
 	}
-	defer tmp.Discard() // the open file remains usable after it is unlinked
-	if err := errors.Join(gunzip(ctx, tmp, path), tmp.Close()); err != nil {
-		return nil, err
+	if err := gunzip(ctx, unpacked, file); err != nil {
+		return nil, errors.Join(err, unpacked.Close())
 	}
-	return openUnpacked(ctx, tmp.Name(), o)
+	return OpenFile(ctx, unpacked, o)
 }
 
-func openUnpacked(ctx context.Context, path string, o OpenOptions) (*File, error) {
-	if err := checkFile(ctx, path, o); err != nil {
+// OpenFile is like Open for an uncompressed file, which may be unlinked. It takes over the duty to
+// close that, also if it fails.
+func OpenFile(ctx context.Context, file *os.File, o OpenOptions) (*File, error) {
+	if err := checkFile(ctx, file, o); err != nil {
+		_ = file.Close() // it was only read
 		return nil, err
 	}
-	db, err := openDB(path)
+	db, err := openDB(file)
 	if err != nil {
 		return nil, err
 	}
@@ -96,19 +99,14 @@ func (f *File) Close() error {
 	return f.db.Close()
 }
 
-func checkFile(ctx context.Context, path string, o OpenOptions) error {
-	head, err := readHead(path)
+func checkFile(ctx context.Context, f *os.File, o OpenOptions) error {
+	head, err := readHead(f)
 	if err != nil {
 		return err
 	}
 	if err := checkFormat(head); err != nil {
 		return err
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("etcdsnap: %w", err)
-	}
-	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
 		return fmt.Errorf("etcdsnap: %w", err)
@@ -160,9 +158,10 @@ func checkHash(ctx context.Context, f io.ReaderAt, size int64, progress func(byt
 	return nil
 }
 
-func openDB(path string) (db *bolt.DB, err error) {
+func openDB(file *os.File) (db *bolt.DB, err error) {
 	defer recovered(&err, nil)()
-	db, err = bolt.Open(path, 0, &bolt.Options{ReadOnly: true, Timeout: lockTimeout})
+	opened := func(string, int, os.FileMode) (*os.File, error) { return file, nil }
+	db, err = bolt.Open(file.Name(), 0, &bolt.Options{ReadOnly: true, Timeout: lockTimeout, OpenFile: opened})
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return nil, &Error{Class: ErrInUse, Err: fmt.Errorf("by a running etcd: use `etcdctl snapshot save`: %w", err)}

@@ -47,6 +47,22 @@ func createDB(path string) (*newDB, error) {
 	return d, nil
 }
 
+// createUnlinkedDB is like createDB, in a file that disappears when both results are closed.
+func createUnlinkedDB(dir string) (*newDB, *os.File, error) {
+	f, err := os.CreateTemp(dir, "etcd-snapshot-")
+	if err != nil {
+		return nil, nil, fmt.Errorf("etcdsnap: %w", err)
+	}
+	db, err := createDB(f.Name())
+	if err := errors.Join(err, os.Remove(f.Name())); err != nil {
+		if db != nil {
+			err = errors.Join(err, db.close())
+		}
+		return nil, nil, errors.Join(err, f.Close())
+	}
+	return db, f, nil
+}
+
 func (d *newDB) buckets() error {
 	if err := d.begin(); err != nil {
 		return err

@@ -32,8 +32,7 @@ var otherFormats = []struct {
 // headBytes is the number of leading bytes needed to detect a file's format.
 const headBytes = 512
 
-// readHead returns the beginning of the file at path.
-func readHead(path string) ([]byte, error) {
+func openRegular(path string) (*os.File, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
@@ -47,8 +46,12 @@ func readHead(path string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: %w", err)
 	}
-	defer f.Close()
-	head, err := io.ReadAll(io.LimitReader(f, headBytes))
+	return f, nil
+}
+
+// readHead returns the beginning of a file.
+func readHead(f io.ReaderAt) ([]byte, error) {
+	head, err := io.ReadAll(io.NewSectionReader(f, 0, headBytes))
 	if err != nil {
 		return nil, fmt.Errorf("etcdsnap: %w", err)
 	}
@@ -71,14 +74,8 @@ func checkFormat(head []byte) error {
 	return nil
 }
 
-// gunzip decompresses the file at path into the given writer.
-func gunzip(ctx context.Context, to io.Writer, path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("etcdsnap: %w", err)
-	}
-	defer f.Close()
-	unpacked, err := gzip.NewReader(f)
+func gunzip(ctx context.Context, to io.Writer, from io.Reader) error {
+	unpacked, err := gzip.NewReader(from)
 	for err == nil {
 		if err := ctx.Err(); err != nil {
 			return err

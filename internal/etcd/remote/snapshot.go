@@ -13,19 +13,19 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 )
 
-// Snapshot downloads etcd's database into dir, and opens it. It has every change that was
+// Snapshot downloads etcd's database into an unlinked file in dir. It has every change that was
 // acknowledged before the call. Closing the File frees its space.
 func (c *Client) Snapshot(ctx context.Context, dir string, progress func(bytes, of int64)) (f *etcdsnap.File, err error) {
 	err = c.Do(ctx, func(e *Endpoint) error {
-		tmp, err := fsutil.NewDraft(dir)
+		tmp, err := fsutil.Scratch(dir)
 		if err != nil {
 			return err
 		}
-		defer tmp.Discard() // the open file remains usable after it is unlinked
 		if err := e.download(ctx, tmp, progress); err != nil {
+			_ = tmp.Close()
 			return err
 		}
-		f, err = etcdsnap.Open(ctx, tmp.Name(), etcdsnap.OpenOptions{})
+		f, err = etcdsnap.OpenFile(ctx, tmp, etcdsnap.OpenOptions{})
 		return err
 	})
 	if err != nil {
