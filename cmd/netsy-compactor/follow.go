@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -38,9 +37,7 @@ func following(c *cli.Context, p *config.Process) (server.Following, error) {
 		Interval: c.Duration("follow-interval"),
 		Dir:      c.String("dir"),
 	}
-	for endpoint := range strings.SplitSeq(c.String("follow-etcd"), ",") {
-		f.Etcd.Endpoints = append(f.Etcd.Endpoints, strings.TrimSpace(endpoint))
-	}
+	f.Etcd.SetEndpoints(c.String("follow-etcd"))
 	var err error
 	switch {
 	case c.Bool("once"), c.Bool("dry-run"):

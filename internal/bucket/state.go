@@ -83,10 +83,10 @@ func (s *State) classify() Kind {
 }
 
 func (s *State) kindWithoutCluster() Kind {
-	if registry.UnfinishedCutover(s.cluster.err) != nil {
+	if s.Document().BelongsToEtcd() {
 		return CutoverTarget
 	}
-	if done := registry.CutoverOf(s.Cluster()); !done.Followed.IsZero() && !s.Has(registry.MembersKey) {
+	if done := s.Document().Cutover; !done.Followed.IsZero() && !s.Has(registry.MembersKey) {
 		if s.Has(objectlog.ChunkKey(done.Origin)) {
 			return Seeded
 		}
@@ -116,6 +116,15 @@ func (s *State) Head() *registry.Head { return s.readCluster().head }
 func (s *State) Cluster() (registry.Cluster, error) {
 	d := s.readCluster()
 	return d.body, d.err
+}
+
+// Document returns cluster.json, of any kind. A cluster that is retired or damaged has only its Kind.
+func (s *State) Document() registry.Document {
+	doc, err := registry.DocumentOf(s.Cluster())
+	if err != nil && s.Head() != nil {
+		doc.Kind = registry.KindCluster
+	}
+	return doc
 }
 
 func (s *State) readCluster() *clusterDocument {

@@ -186,7 +186,7 @@ func TestImportFromWhere(t *testing.T) {
 		"":                                      "no source:",
 		"--snapshot a --from http://b":          "give one",
 		"--snapshot a --user b:c":               "--user is for a running server",
-		"--from old:2379":                       "https://old:2379",
+		"--from old":                            "https://old:2379",
 		"--from ftp://old":                      "https, http or unix",
 		"--from http://old --cacert ca.crt":     "write https",
 		"--from https://old --cacert none":      "none: no such file",

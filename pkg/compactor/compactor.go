@@ -221,7 +221,7 @@ func (c *Compactor) begin(ctx context.Context, p *pass) error {
 		return err
 	}
 	p.compaction = cluster.CompactionRevision
-	c.o.followed = new(registry.CutoverOf(cluster, nil).Followed)
+	c.o.followed = new(cluster.Cutover().Followed)
 	return c.locked(ctx, p)
 }
 

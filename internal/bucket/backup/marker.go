@@ -100,7 +100,7 @@ func (c *Copier) cluster(ctx context.Context) (cluster registry.Cluster, err err
 		cluster, err = c.registry.ClusterEvenIfRetired(ctx)
 		return err
 	})
-	if registry.CutoverOf(cluster, err).Follows() {
+	if doc, _ := registry.DocumentOf(cluster, err); doc.Cutover.Follows() {
 		return cluster, fmt.Errorf("%w of a cluster: %s follows an etcd, so run another follower for a second copy", ErrNoCluster, c.o.Source)
 	}
 	if errors.Is(err, registry.ErrNotFound) {

@@ -62,10 +62,11 @@ func New(o Options) *Bootstrapper {
 // objectstore.ErrUnknownOutcome and objectstore.ErrUnavailable.
 func (s *Bootstrapper) EnsureCluster(ctx context.Context) (registry.Cluster, error) {
 	for {
-		c, err := s.o.Registry.Cluster(ctx)
+		doc, err := registry.DocumentOf(s.o.Registry.Cluster(ctx))
+		c := doc.Cluster
 		before := c.Version()
-		if errors.Is(err, registry.ErrNotFound) {
-			c, err = s.create(ctx, registry.CutoverOf(c, err))
+		if err == nil && doc.Kind != registry.KindCluster {
+			c, err = s.create(ctx, doc.Cutover)
 		}
 		if err == nil && c.ElectorTerm == 0 {
 			err = s.complete(ctx, &c)
@@ -125,7 +126,7 @@ func (s *Bootstrapper) choose(ctx context.Context, cutover registry.Cutover) (fr
 // complete ensures that the initial history recorded in c is in place.
 func (s *Bootstrapper) complete(ctx context.Context, c *registry.Cluster) error {
 	f, err := survey(ctx, s.o.Store)
-	if err != nil || isHandedOver(registry.CutoverOf(*c, nil), f.Holds) {
+	if err != nil || isHandedOver(c.Cutover(), f.Holds) {
 		return err
 	}
 	from, err := Resume(c.Origin, f.Holds)

@@ -54,8 +54,8 @@ func (c Cutover) allows(next Cutover) bool {
 	return false
 }
 
-// CutoverError is the result of reading a cluster.json that holds only a Cutover. It matches
-// ErrNotFound, because there is no cluster.
+// CutoverError is the result of asking for a cluster if cluster.json holds only a Cutover. It
+// matches ErrNotFound. A caller that expects any kind of bucket uses Read.
 type CutoverError struct{ Cutover Cutover }
 
 func (e *CutoverError) Error() string {
@@ -66,14 +66,6 @@ func (e *CutoverError) Error() string {
 }
 
 func (e *CutoverError) Unwrap() error { return ErrNotFound }
-
-// UnfinishedCutover returns the Cutover in err if that keeps a cluster from beginning, or else nil.
-func UnfinishedCutover(err error) *Cutover {
-	if e, ok := errors.AsType[*CutoverError](err); ok && e.Cutover.State != CutoverDone {
-		return &e.Cutover
-	}
-	return nil
-}
 
 // parseClusterObject parses cluster.json, and fails with a *CutoverError if it holds no cluster.
 func parseClusterObject(b []byte, v objectstore.Version) (object, error) {

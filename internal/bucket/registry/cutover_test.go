@@ -54,7 +54,7 @@ func TestClusterBeginsOnlyAfterCutover(t *testing.T) {
 		if err := swap(Cutover{}, CutoverPending); err != nil {
 			t.Fatal(err)
 		}
-		if err := create(Beginning{Origin: 7}); UnfinishedCutover(err) == nil {
+		if err := create(Beginning{Origin: 7}); !errors.As(err, new(*CutoverError)) {
 			t.Fatalf("creating a cluster while it is pending: %v", err)
 		}
 		pending, err := ReadCutover(ctx, st)

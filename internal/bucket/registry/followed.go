@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -75,13 +74,3 @@ func (f Followed) Lacks(revision record.Revision) bool {
 
 // Follows reports whether the history is followed, and still belongs to etcd.
 func (c Cutover) Follows() bool { return !c.Followed.IsZero() && c.State != CutoverDone }
-
-// CutoverOf returns the Cutover in the results of reading cluster.json, or the zero Cutover.
-func CutoverOf(c Cluster, err error) (found Cutover) {
-	if e, ok := errors.AsType[*CutoverError](err); ok {
-		return e.Cutover
-	}
-	f := &fields{key: ClusterKey, obj: c.raw}
-	f.optional(cutoverField, &found) // a cluster doesn't depend on the field, so damage is ignored
-	return found
-}

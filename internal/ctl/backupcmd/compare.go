@@ -33,12 +33,10 @@ at its last revision.
 
 Exits with 0 if the two are equal, 1 if they differ, and 2 if they couldn't be compared.
 
-  netsyctl compare --from http://old:2379 --bucket s3://prod/netsy
-  netsyctl compare --from http://old:2379 --revision 4711 --bucket s3://prod/netsy`,
+  netsyctl compare --endpoints http://old:2379 --bucket s3://prod/netsy
+  netsyctl compare --endpoints http://old:2379 --revision 4711 --bucket s3://prod/netsy`,
 		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
-		Flags: slices.Concat([]cli.Flag{
-			&cli.StringFlag{Name: "from", Required: true, Usage: "the `URL` of a member of etcd"},
-		}, command.EtcdFlags("from"), []cli.Flag{
+		Flags: slices.Concat(command.EtcdFlags(command.EndpointsUsage), []cli.Flag{
 			&cli.Int64Flag{Name: "revision", Usage: "compare at this revision", DefaultText: "the latest of each side",
 				Action: command.AtLeast[int64]("revision", 1)},
 			command.LimitFlag(100, "maximum number of table rows; 0 shows all"),
@@ -63,7 +61,7 @@ type comparedSide struct {
 }
 
 func runCompare(c *command.Call) (command.Result, error) {
-	etcd, err := c.ConnectEtcd("from")
+	etcd, err := c.ConnectEtcd()
 	if err != nil {
 		return nil, err
 	}

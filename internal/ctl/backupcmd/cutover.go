@@ -80,7 +80,7 @@ func runCutover(c *command.Call) (command.Result, error) {
 	if err := checkCutoverFlags(c); err != nil {
 		return nil, err
 	}
-	etcd, err := c.ConnectEtcd("from")
+	etcd, err := c.ConnectEtcd()
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +222,7 @@ func (cmd *cutoverCommand) describePlan(checked copier) *cutoverResult {
 		r.Warnings = append([]string{"an earlier run has fenced etcd: finish the cutover, or end it with --abort"}, r.Warnings...)
 	}
 	is35 := func(m remote.Member) bool { return strings.HasPrefix(m.Version, "3.5.") }
-	hasUsers := r.Copy != nil && r.Copy.Auth || cmd.String("user") != ""
+	hasUsers := r.Copy != nil && r.Copy.Auth || cmd.EtcdUser() != ""
 	if hasUsers && slices.ContainsFunc(cmd.plan.Members, is35) {
 		r.Warnings = append(r.Warnings, "during any alarm, etcd 3.5 doesn't check who changes users and roles: keep untrusted clients away")
 	}
@@ -267,20 +267,20 @@ func (cmd *cutoverCommand) withWayOut(err error) error {
 func (cmd *cutoverCommand) abortCommand() string {
 	abort := advice.Netsyctl("import", "etcd", "--cutover", "--abort", "--from", cmd.endpoints())
 	line := ":\n  " + cmd.Advice.Line(append(abort, cmd.EtcdCredentials()...))
-	if cmd.String("user") != "" {
+	if cmd.EtcdUser() != "" {
 		return " this, and the password in " + remote.PasswordVariable + line
 	}
 	return line
 }
 
 func (cmd *cutoverCommand) lastResort() string {
-	words := append([]string{"etcdctl", "alarm", "disarm", "--endpoints", cmd.endpoints()}, cmd.EtcdCredentials()...)
+	words := append([]string{"etcdctl", "alarm", "disarm", "--endpoints", cmd.endpoints()}, cmd.EtcdctlCredentials()...)
 	return "Only if the bucket stays unavailable, no cutover is running, you have stopped no member, and etcd has no other alarm:\n  " + text.Command(words...)
 }
 
 // endpoints lists all known members, because the one in --from may be down when it is needed.
 func (cmd *cutoverCommand) endpoints() string {
-	urls := strings.Split(cmd.String("from"), ",")
+	urls := cmd.EtcdEndpoints()
 	for _, m := range cmd.plan.Members {
 		if m.Endpoint != nil && !slices.Contains(urls, m.Endpoint.URL) {
 			urls = append(urls, m.Endpoint.URL)
@@ -312,19 +312,4 @@ func (r *cutoverResult) Table(w io.Writer) {
 	}
 	table.Rows(w, "warning:", r.Warnings)
 	table.Rows(w, "next:", r.Next)
-}
-
-// unfinishedCutoverWarnings returns what the reader of a bucket must know, given the error from its
-// cluster.json. It is no refusal, because the copy may be all that is left of etcd.
-func unfinishedCutoverWarnings(clusterErr error) []string {
-	c := registry.UnfinishedCutover(clusterErr)
-	if c == nil {
-		return nil
-	}
-	if c.Follows() {
-		return []string{"the bucket follows an etcd: it may lack the last seconds of writes and the leases without keys, " +
-			"and its users and roles are as old as the follower's last snapshot of etcd"}
-	}
-	return []string{fmt.Sprintf("the cutover from etcd is %s, so etcd may have later writes than this copy: "+
-		"use it only if etcd's disks are lost; to return to etcd, run the import with --abort", c.State)}
 }

@@ -96,12 +96,12 @@ type ExportResult struct {
 }
 
 func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (result ExportResult, err error) {
-	cluster, err := ex.Registry.Cluster(ctx)
-	if err != nil && !errors.Is(err, registry.ErrNotFound) { // an imported cluster has no cluster.json until it first starts
+	doc, err := registry.DocumentOf(ex.Registry.Cluster(ctx))
+	if err != nil {
 		return result, err
 	}
-	outdated := unfinishedCutoverWarnings(err)
-	followed := registry.CutoverOf(cluster, err).Follows()
+	cluster, followed := doc.Cluster, doc.Cutover.Follows()
+	outdated := outdatedWarnings(doc)
 	isFinal := to == 0 && cluster.Durability.Mode != registry.ModeQuorum && !ex.mayContinue(ctx)
 	d, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
 	if err != nil {

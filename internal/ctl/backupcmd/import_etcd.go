@@ -52,8 +52,7 @@ forces a kube-apiserver that has seen later revisions to relist. For other clien
 		Shared: command.Cluster | command.TempDir | command.Yes | command.Output,
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "snapshot", Usage: "a file from etcdctl snapshot save, optionally gzipped"},
-			&cli.StringFlag{Name: "from", Usage: "instead of a snapshot: the `URL` of a running server; with --cutover, one or more, with commas"},
-		}, command.EtcdFlags("from"), cutoverFlags(), []cli.Flag{
+		}, command.EtcdFlags("instead of a snapshot: the `URLS` of a running server, with commas"), cutoverFlags(), []cli.Flag{
 			&cli.Int64Flag{Name: "revision", Usage: "with --from: ignore writes after this revision"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "read and check everything, write nothing"},
 			&cli.BoolFlag{Name: "skip-hash-check", Usage: "accept a file without a hash, such as a stopped member's member/snap/db"},

@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -44,33 +41,26 @@ func etcdSource(c *command.Call) (opener, error) {
 	}, nil
 }
 
-// retries is a gRPC service config that tolerates brief outages. Retrying is safe because all requests are reads.
-const retries = `{"methodConfig": [{"name": [{}], "retryPolicy": {
-	"maxAttempts": 5, "initialBackoff": "0.5s", "maxBackoff": "5s", "backoffMultiplier": 3, "retryableStatusCodes": ["UNAVAILABLE"]}}]}`
+// pageTimeout is generous, because kine can take minutes to count the keys of a large database.
+const pageTimeout = 30 * time.Minute
 
 // liveEtcd returns an opener that reads from a running server.
 func liveEtcd(c *command.Call, from string) (opener, error) {
-	config, err := c.EtcdConfig("from", from)
+	config, err := c.EtcdConfig()
 	if err != nil {
 		return nil, err
 	}
+	config.Timeout = pageTimeout
 	o := etcdsnap.FetchOptions{Dir: c.TempDir(), Revision: record.Revision(c.Int64("revision"))}
 	return func(ctx context.Context, p *command.Progress) (*etcdsnap.File, error) {
-		conn, err := config.Dial(from, grpc.WithDefaultServiceConfig(retries))
+		etcd, err := remote.New(config)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", from, err)
 		}
-		defer conn.Close()
+		defer etcd.Close()
 		p.Step("reading %s", from)
-		if user := config.User; user != "" {
-			resp, err := pb.NewAuthClient(conn).Authenticate(ctx, &pb.AuthenticateRequest{Name: user, Password: config.Password})
-			if err != nil {
-				return nil, fmt.Errorf("%s: user %s: %w", from, user, err)
-			}
-			ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, resp.Token)
-		}
 		o.Progress = func(n, of int64) { p.At("keys", n, of) }
-		f, err := etcdsnap.Fetch(ctx, conn, o)
+		f, err := etcdsnap.Fetch(ctx, etcd.Conn, o)
 		if errors.Is(err, etcdsnap.ErrWentOn) {
 			err = fmt.Errorf("%w: stop all clients that write to it and import again, or ignore later writes with --revision", err)
 		}

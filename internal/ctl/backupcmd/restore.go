@@ -250,13 +250,11 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 	if err := r.into.empty(ctx); err != nil {
 		return result, err
 	}
-	cluster, unknown := command.SourceCluster(ctx, r.source, r.clusterID)
-	outdated := unfinishedCutoverWarnings(unknown)
-	if registry.CutoverOf(cluster, unknown).Follows() && r.jump.when == restore.JumpIfKubernetes {
+	found, unknown := registry.DocumentOf(command.SourceCluster(ctx, r.source, r.clusterID))
+	cluster := found.Cluster
+	outdated := outdatedWarnings(found)
+	if found.Cutover.Follows() && r.jump.when == restore.JumpIfKubernetes {
 		r.jump.when = restore.JumpAlways // as for any copy
-	}
-	if errors.Is(unknown, registry.ErrNotFound) {
-		unknown = nil // the source was imported but never started
 	}
 	marker, err := r.fromCopy(ctx)
 	if err != nil {

@@ -171,14 +171,14 @@ func (l *LogOutput) addStrays(ctx context.Context, st objectstore.Store, strays 
 // originOf returns the origin revision from cluster.json, after which the log begins. It returns -1 if cluster.json is
 // unreadable; netsyctl status reports that error.
 func originOf(ctx context.Context, st objectstore.Store, clusterID string, newest record.Revision) record.Revision {
-	c, err := command.SourceCluster(ctx, st, clusterID)
-	if doc := registry.CutoverOf(c, err); doc.Follows() {
-		return doc.Followed.Origin(newest)
+	doc, _ := registry.DocumentOf(command.SourceCluster(ctx, st, clusterID))
+	switch {
+	case doc.Kind == registry.KindCluster:
+		return doc.Cluster.Origin
+	case !doc.Cutover.Followed.IsZero():
+		return doc.Cutover.Followed.Origin(newest)
 	}
-	if err != nil {
-		return -1
-	}
-	return c.Origin
+	return -1
 }
 
 // readSlots verifies the listed objects, or only their headers if it lacks the key. It skips the

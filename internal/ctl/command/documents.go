@@ -23,7 +23,7 @@ func (b *Bucket) ReadCluster(ctx context.Context) (registry.Cluster, error) {
 // ReadClusterOrFollowed is like ReadCluster, but returns the zero Cluster if the bucket follows an etcd.
 func (b *Bucket) ReadClusterOrFollowed(ctx context.Context) (registry.Cluster, error) {
 	c, err := b.ReadCluster(ctx)
-	if registry.CutoverOf(c, err).Follows() {
+	if doc, _ := registry.DocumentOf(c, err); doc.Cutover.Follows() {
 		return c, nil
 	}
 	return c, err
@@ -31,7 +31,7 @@ func (b *Bucket) ReadClusterOrFollowed(ctx context.Context) (registry.Cluster, e
 
 // ExplainNotFound adds the likely cause to an error about a missing document.
 func (b *Bucket) ExplainNotFound(ctx context.Context, err error) error {
-	if doc := registry.UnfinishedCutover(err); doc != nil && doc.Follows() {
+	if errors.As(err, new(*registry.CutoverError)) {
 		return advice.Errorf("%s: %w: see %s", b.Store, err, advice.Netsyctl("status"))
 	}
 	if errors.Is(err, registry.ErrNotFound) {

@@ -1,7 +1,10 @@
 package command
 
 import (
+	"cmp"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -9,47 +12,111 @@ import (
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 )
 
-// EtcdFlags returns the credentials for the etcd that another flag names.
-func EtcdFlags(flag string) []cli.Flag {
-	with := "with --" + flag + ": "
+// EtcdFlags returns the flags by which every command reaches etcd, given the help of --endpoints.
+// The CLI library doesn't read their variables, so IsSet is true only for a flag that was typed.
+func EtcdFlags(endpoints string) []cli.Flag {
+	credential := func(name, usage string) cli.Flag {
+		return &cli.StringFlag{Name: name, Usage: usage + " [$" + etcdVariable(name) + "]"}
+	}
 	return []cli.Flag{
-		&cli.StringFlag{Name: "cacert", Usage: with + "its CA (default: the system's)"},
-		&cli.StringFlag{Name: "cert", Usage: with + "the client's certificate"},
-		&cli.StringFlag{Name: "key", Usage: with + "the key of --cert"},
-		&cli.StringFlag{Name: "user", Usage: with + "`NAME:PASSWORD` for etcd's Auth, or NAME with " + remote.PasswordVariable},
+		&cli.StringFlag{Name: "endpoints", Aliases: []string{"from"}, Usage: endpoints},
+		credential("cacert", "etcd's CA (default: the system's)"),
+		credential("cert", "a client certificate for etcd"),
+		credential("key", "the key of --cert"),
+		credential("user", "`NAME:PASSWORD` for etcd's Auth, or NAME with "+remote.PasswordVariable),
 	}
 }
 
-// EtcdConfig reads EtcdFlags, for endpoints from the given flag.
-func (c *Call) EtcdConfig(flag string, endpoints ...string) (remote.Config, error) {
-	config := remote.Config{Endpoints: endpoints, CACert: c.String("cacert"), Cert: c.String("cert"), Key: c.String("key")}
-	if err := config.Check(); err != nil {
-		return config, WrongUse("--%s: %w", flag, err)
+// EndpointsUsage is the help of --endpoints for a command that doesn't insist on the flag.
+const EndpointsUsage = "the `URLS` of etcd's members, with commas [$NETSY_FOLLOW_ETCD, $ETCDCTL_ENDPOINTS]"
+
+func etcdVariable(flag string) string { return "ETCDCTL_" + strings.ToUpper(flag) }
+
+func (c *Call) etcdSetting(flag string) string {
+	if c.IsSet(flag) {
+		return c.String(flag)
 	}
-	if err := config.SetUser(c.String("user")); err != nil {
+	return os.Getenv(etcdVariable(flag))
+}
+
+func (c *Call) etcdEndpoints() string {
+	if c.IsSet("endpoints") {
+		return c.String("endpoints")
+	}
+	return cmp.Or(os.Getenv("NETSY_FOLLOW_ETCD"), os.Getenv(etcdVariable("endpoints")))
+}
+
+// NamesEtcd reports whether a flag or a variable has etcd's endpoints.
+func (c *Call) NamesEtcd() bool { return c.etcdEndpoints() != "" }
+
+// EtcdConfig reads EtcdFlags and their variables. A shell may have those for another server, so a
+// variable that can't apply is ignored, whereas such a flag is refused.
+func (c *Call) EtcdConfig() (remote.Config, error) {
+	config := remote.Config{CACert: c.etcdSetting("cacert"), Cert: c.etcdSetting("cert"), Key: c.etcdSetting("key")}
+	if !c.NamesEtcd() {
+		return config, c.SeeHelp("which etcd? name its members in --endpoints")
+	}
+	config.SetEndpoints(c.etcdEndpoints())
+	if !slices.ContainsFunc(config.Endpoints, func(url string) bool { return strings.HasPrefix(url, "https:") }) {
+		config.CACert, config.Cert, config.Key = c.String("cacert"), c.String("cert"), c.String("key")
+	}
+	if err := config.Check(); err != nil {
+		return config, WrongUse("%w", err)
+	}
+	if err := config.SetUser(c.etcdSetting("user")); err != nil && c.IsSet("user") {
 		return config, WrongUse("%w", err)
 	}
 	return config, nil
 }
 
-// ConnectEtcd returns a client for the members that a flag lists.
-func (c *Call) ConnectEtcd(flag string) (*remote.Client, error) {
-	config, err := c.EtcdConfig(flag, strings.Split(c.String(flag), ",")...)
+// ConnectEtcd returns a client for EtcdConfig.
+func (c *Call) ConnectEtcd() (*remote.Client, error) {
+	config, err := c.EtcdConfig()
 	if err != nil {
 		return nil, err
 	}
 	return remote.New(config)
 }
 
-// EtcdCredentials repeats EtcdFlags for a suggested command, without the password.
-func (c *Call) EtcdCredentials() (words []string) {
-	for _, flag := range []string{"cacert", "cert", "key"} {
-		if path, err := filepath.Abs(c.String(flag)); err == nil && c.String(flag) != "" {
-			words = append(words, "--"+flag, path)
+// EtcdEndpoints returns the URLs of EtcdConfig for a suggested command, or nil if that fails.
+func (c *Call) EtcdEndpoints() []string {
+	config, err := c.EtcdConfig()
+	if err != nil {
+		return nil
+	}
+	return config.Endpoints
+}
+
+// EtcdUser returns the user of EtcdConfig, or "".
+func (c *Call) EtcdUser() string {
+	config, _ := c.EtcdConfig()
+	return config.User
+}
+
+// EtcdCredentials repeats the credentials of EtcdConfig, without the password, so that a suggested
+// command of netsyctl works in any shell.
+func (c *Call) EtcdCredentials() []string { return c.credentials(func(string) bool { return true }) }
+
+// EtcdctlCredentials is like EtcdCredentials for etcdctl, which refuses a flag whose variable is set.
+func (c *Call) EtcdctlCredentials() []string { return c.credentials(c.IsSet) }
+
+func (c *Call) credentials(wanted func(flag string) bool) (words []string) {
+	config, _ := c.EtcdConfig() // a command that suggests another has connected already
+	add := func(flag, value string) {
+		if value != "" && wanted(flag) {
+			words = append(words, "--"+flag, value)
 		}
 	}
-	if user, _, _ := strings.Cut(c.String("user"), ":"); user != "" {
-		words = append(words, "--user", user)
-	}
+	add("cacert", absolute(config.CACert))
+	add("cert", absolute(config.Cert))
+	add("key", absolute(config.Key))
+	add("user", config.User)
 	return words
+}
+
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil && path != "" {
+		return abs
+	}
+	return path
 }

@@ -49,8 +49,7 @@ it is interrupted, run it again to resume. See docs/guides/undo.md.
 			&cli.StringFlag{Name: "take-back", Usage: "reverse the writes of an undo or an import, given the `REVISIONS` or the @FILE that it printed"},
 			&cli.StringFlag{Name: "to-time", Category: command.OlderSpellings, Usage: "like --at"},
 			&cli.Int64Flag{Name: "to-revision", Category: command.OlderSpellings, Usage: "like --at with a revision"},
-			&cli.StringFlag{Name: "endpoints", Usage: "for a bucket that follows an etcd: the `URLS` of that etcd, with commas"},
-		}, command.EtcdFlags("endpoints"), PlanFlags()),
+		}, command.EtcdFlags("for a followed bucket: "+command.EndpointsUsage), PlanFlags()),
 		Run: runUndo,
 	}
 }

@@ -23,10 +23,10 @@ import (
 // It returns nil for a cluster's bucket. The caller must close the result.
 func connectFollowed(c *command.Call, b *command.Bucket, history replay.Source) (_ *keyWriter, err error) {
 	doc, err := registry.ReadCutover(c.Context, b.Store)
-	switch named := c.IsSet("endpoints"); {
-	case !named && doc.Follows():
+	switch {
+	case doc.Follows() && !c.NamesEtcd():
 		return nil, command.WrongUse("%s follows an etcd: name that in --endpoints", b.Store)
-	case !named:
+	case !doc.Follows() && !c.IsSet("endpoints"):
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -39,7 +39,7 @@ func connectFollowed(c *command.Call, b *command.Bucket, history replay.Source) 
 				"--at %[1]d restores the state before it\n", g.After, g.Before, table.Time(g.Ended))
 		}
 	}
-	etcd, err := c.ConnectEtcd("endpoints")
+	etcd, err := c.ConnectEtcd()
 	if err != nil {
 		return nil, err
 	}

@@ -48,7 +48,7 @@ type keyWriter struct {
 // result.
 func connectWriter(c *command.Call, b *command.Bucket) (*keyWriter, error) {
 	cluster, err := b.ReadCluster(c.Context)
-	if registry.CutoverOf(cluster, err).Follows() {
+	if doc, _ := registry.DocumentOf(cluster, err); doc.Cutover.Follows() {
 		return nil, command.WrongUse("%s follows an etcd, into which keys can't be imported", b.Store)
 	}
 	if err != nil {

@@ -82,8 +82,8 @@ func readStatus(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, unobserved(c, err)
 	}
-	if doc := registry.UnfinishedCutover(o.Trouble); doc != nil && doc.Follows() && doc.State != registry.CutoverPending {
-		return readFollowedStatus(c, b, *doc)
+	if doc := o.Document(); doc.Kind == registry.KindFollowed {
+		return readFollowedStatus(c, b, doc.Cutover)
 	}
 	if c.Bool("check") && o.Trouble == nil {
 		if o.View.Checks.Bucket, err = b.Checker("").Check(c.Context, scrub.Present); err != nil {

@@ -68,7 +68,7 @@ func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, ha
 	// The listing comes first, so that the objects of a follower that has just begun are explained.
 	state := bucket.Inspect(ctx, store)
 	keys, _ := state.Keys(3)
-	doc := registry.CutoverOf(state.Cluster())
+	doc := state.Document().Cutover
 	hasNodes := state.InUse()
 	switch isNew := doc.Followed.IsZero(); {
 	case state.Err() != nil:

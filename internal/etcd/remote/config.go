@@ -3,6 +3,7 @@
 package remote
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -11,7 +12,10 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"regexp"
+	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -25,26 +29,50 @@ type Config struct {
 	Endpoints         []string
 	CACert, Cert, Key string // files
 	User, Password    string
+
+	Timeout time.Duration // of one request; 0 means 15 s
 }
 
 // PasswordVariable supplies the password if --user has none, as it does for etcdctl.
 const PasswordVariable = "ETCDCTL_PASSWORD"
 
-// SetUser takes the value of etcdctl's --user, which may be empty.
+// SetUser takes the value of etcdctl's --user, which may be empty. An error leaves c unchanged.
 func (c *Config) SetUser(flag string) error {
-	var given bool
-	c.User, c.Password, given = strings.Cut(flag, ":")
+	user, password, given := strings.Cut(flag, ":")
 	if !given {
-		c.Password, given = os.LookupEnv(PasswordVariable)
+		password, given = os.LookupEnv(PasswordVariable)
 	}
-	if c.User != "" && !given {
+	if user != "" && !given {
 		return fmt.Errorf("--user wants NAME:PASSWORD, or the password in %s", PasswordVariable)
 	}
+	c.User, c.Password = user, password
 	return nil
 }
 
+// SetEndpoints takes the value of etcdctl's --endpoints. As there, HOST:PORT uses TLS if c has a
+// CA or a certificate.
+func (c *Config) SetEndpoints(flag string) {
+	scheme := "http://"
+	if c.CACert != "" || c.Cert != "" {
+		scheme = "https://"
+	}
+	c.Endpoints = nil
+	for endpoint := range strings.SplitSeq(flag, ",") {
+		endpoint = strings.TrimSpace(endpoint)
+		if hostAndPort.MatchString(endpoint) {
+			endpoint = scheme + endpoint
+		}
+		c.Endpoints = append(c.Endpoints, endpoint)
+	}
+}
+
+var hostAndPort = regexp.MustCompile(`^([^/:]+|\[[^/]+\]):\d+$`)
+
 // Check reports a wrong URL, or an unusable certificate, without contacting a server.
 func (c Config) Check() error {
+	if slices.ContainsFunc(c.Endpoints, hasUser) { // first, because a password may contain commas
+		return errors.New("an endpoint must not contain a user or a password: use --user and " + PasswordVariable)
+	}
 	for _, endpoint := range c.Endpoints {
 		u, err := parseURL(endpoint)
 		if err != nil {
@@ -55,6 +83,10 @@ func (c Config) Check() error {
 		}
 	}
 	return nil
+}
+
+func hasUser(endpoint string) bool {
+	return strings.Contains(endpoint, "@") && !strings.HasPrefix(endpoint, "unix:")
 }
 
 // Dial returns a connection to one server, which is opened on first use. It doesn't log in.
@@ -95,6 +127,28 @@ func (c Config) credentials(u *url.URL) (credentials.TransportCredentials, error
 	if u.Scheme != "https" {
 		return insecure.NewCredentials(), nil
 	}
+	first, err := c.readTLS()
+	return rereading{first, c}, err
+}
+
+// rereading reads the files again for each connection, because a follower outlives certificates and
+// CAs. While the files are unusable, it falls back on their first contents.
+type rereading struct {
+	credentials.TransportCredentials
+	config Config
+}
+
+func (r rereading) Clone() credentials.TransportCredentials { return r }
+
+func (r rereading) ClientHandshake(ctx context.Context, name string, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	current, err := r.config.readTLS()
+	if err != nil {
+		current = r.TransportCredentials
+	}
+	return current.ClientHandshake(ctx, name, conn)
+}
+
+func (c Config) readTLS() (credentials.TransportCredentials, error) {
 	config := &tls.Config{}
 	if c.CACert != "" {
 		cas, err := identity.ReadCertificates(c.CACert)
@@ -114,16 +168,7 @@ func (c Config) credentials(u *url.URL) (credentials.TransportCredentials, error
 		if err != nil {
 			return nil, fmt.Errorf("--cert, --key: %w", err)
 		}
-		config.GetClientCertificate = func(wanted *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			current, err := identity.ReadPair(c.Cert, c.Key) // a follower outlives its certificate
-			if err != nil {
-				current = pair
-			}
-			if wanted.SupportsCertificate(&current) != nil {
-				return new(tls.Certificate), nil
-			}
-			return &current, nil
-		}
+		config.Certificates = []tls.Certificate{pair}
 	}
 	return credentials.NewTLS(config), nil
 }

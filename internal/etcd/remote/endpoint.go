@@ -1,11 +1,14 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -74,7 +77,7 @@ func (e *Endpoint) NewStream(ctx context.Context, desc *grpc.StreamDesc, method 
 }
 
 func (e *Endpoint) send(ctx context.Context, method string, req, resp any, options ...grpc.CallOption) error {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(e.client.config.Timeout, requestTimeout))
 	defer cancel()
 	err := e.direct.Invoke(ctx, method, req, resp, options...)
 	if r, ok := resp.(interface{ GetHeader() *pb.ResponseHeader }); ok && err == nil {
@@ -85,10 +88,20 @@ func (e *Endpoint) send(ctx context.Context, method string, req, resp any, optio
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", e.URL, err)
+		return fmt.Errorf("%s: %w%s", e.URL, err, schemeHint(e.URL, err))
 	}
 	return nil
 }
+
+// schemeHint explains how a server with TLS hangs up on a client without. gRPC reports that only as text.
+func schemeHint(url string, err error) string {
+	if strings.HasPrefix(url, "http:") && hungUp.MatchString(err.Error()) {
+		return "; if this etcd uses TLS, write https://, and give --cacert, --cert and --key"
+	}
+	return ""
+}
+
+var hungUp = regexp.MustCompile(`error reading server preface|write: (broken pipe|connection reset)`)
 
 var staleToken = []error{
 	rpctypes.ErrGRPCInvalidAuthToken,
@@ -105,7 +118,8 @@ func (e *Endpoint) login(ctx context.Context) error {
 	var resp pb.AuthenticateResponse
 	req := &pb.AuthenticateRequest{Name: c.config.User, Password: c.config.Password}
 	err := e.send(ctx, "/etcdserverpb.Auth/Authenticate", req, &resp)
-	if err != nil && !errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) {
+	hasNoAuth := errors.Is(err, rpctypes.ErrGRPCAuthNotEnabled) || status.Code(err) == codes.Unimplemented
+	if err != nil && !hasNoAuth {
 		return fmt.Errorf("logging in as %q: %w", c.config.User, err)
 	}
 	c.mu.Lock()

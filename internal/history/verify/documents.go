@@ -46,8 +46,11 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 		if d.cluster = &c; err != nil {
 			d.cluster = nil
 		}
-		d.cutover = registry.UnfinishedCutover(err)
-		d.followed = registry.CutoverOf(c, err).Followed
+		doc, _ := registry.DocumentOf(c, err)
+		if doc.BelongsToEtcd() {
+			d.cutover = &doc.Cutover
+		}
+		d.followed = doc.Cutover.Followed
 		return d.note(registry.ClusterKey, err)
 	})
 	if err != nil {
@@ -234,7 +237,7 @@ func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end reco
 	if n := len(b.Snapshots); n == 0 || n == 1 && b.Snapshots[0].Revision != c.Origin {
 		r.add(Finding{Error, KindSnapshot, objectlog.SnapshotKey(c.Origin), "is missing: the cluster began with it, and fewer than two newer ones exist", "something other than Netsy removed it: look for lifecycle rules on the bucket, and restore it"})
 	}
-	if !registry.CutoverOf(*c, nil).Followed.IsZero() { // it has chunks from before a gap
+	if !c.Cutover().Followed.IsZero() { // it has chunks from before a gap
 		return
 	}
 	for _, ch := range b.Chunks {

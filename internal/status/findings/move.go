@@ -10,22 +10,28 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
+// Document returns what cluster.json holds. For a cluster, it has only the Kind.
+func (s *Observation) Document() registry.Document {
+	doc, _ := registry.DocumentOf(registry.Cluster{}, s.Trouble) // other trouble has its own findings
+	return doc
+}
+
 // inactiveBucketFindings reports a bucket in which no cluster may run, because it is retired, is a copy, or awaits a
 // cutover.
 func inactiveBucketFindings(s *Observation) []Finding {
 	retired, _ := errors.AsType[*registry.RetiredError](s.Trouble)
-	cutover := registry.UnfinishedCutover(s.Trouble)
+	doc := s.Document()
 	switch {
-	case cutover != nil && cutover.State == registry.CutoverFollowing:
+	case doc.Cutover.State == registry.CutoverFollowing:
 		return []Finding{trouble("This bucket follows an etcd, so no cluster can begin here.",
 			"For a trial, restore it into another prefix. To switch, run the import with `--cutover`.")}
-	case cutover != nil && cutover.State == registry.CutoverAborted:
+	case doc.Cutover.State == registry.CutoverAborted:
 		return []Finding{trouble("A cutover from etcd into this bucket was aborted, so no cluster can begin here.",
 			"Run the import with `--cutover` again. If etcd still refuses writes, run it with `--abort`.")}
-	case cutover != nil:
+	case doc.Kind == registry.KindCuttingOver:
 		return []Finding{trouble("A cutover from etcd is pending: etcd may refuse writes, and no cluster can begin here yet.",
 			"If the import was interrupted, run it with `--cutover` again, or free etcd with `--abort`.")}
-	case registry.CutoverOf(registry.Cluster{}, s.Trouble).Followed.Handover.Key != "" && !s.anyNode(answered):
+	case doc.Cutover.Followed.Handover.Key != "" && !s.anyNode(answered):
 		return []Finding{trouble("A cutover from etcd has handed over, and no cluster has begun here yet.",
 			"Start the nodes. If they wait for the cutover, it was interrupted: run it again.")}
 	case retired != nil:

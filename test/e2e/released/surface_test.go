@@ -67,7 +67,7 @@ func surface(t *testing.T) names {
 }
 
 var (
-	flagsInHelp = regexp.MustCompile(`(?m)^ +(--[a-z0-9-]+)(?:, (-[a-z]))?`)
+	flagsInHelp = regexp.MustCompile(`(?m)^ +(--[a-z0-9-]+)(?:, (-[a-z])| [A-Z]+, (--[a-z-]+))?`)
 	varsInHelp  = regexp.MustCompile(`\$NETSY_[A-Z_]+`)
 )
 
@@ -75,8 +75,8 @@ func (n names) addHelp(command, help string) {
 	n[command] = true
 	for _, m := range flagsInHelp.FindAllStringSubmatch(help, -1) {
 		n[command+" "+m[1]] = true
-		if m[2] != "" {
-			n[command+" "+m[2]] = true
+		if alias := m[2] + m[3]; alias != "" {
+			n[command+" "+alias] = true
 		}
 	}
 	for _, v := range varsInHelp.FindAllString(help, -1) {

@@ -29,12 +29,11 @@ func TestUnfinishedCutover(t *testing.T) {
 					t.Errorf("%s: %s doesn't refuse the bucket:\n%s", state, m.ID, m.Out)
 				}
 			}
-			_, err := registry.ReadHead(t.Context(), store)
-			unfinished := registry.UnfinishedCutover(err)
-			if unfinished == nil {
+			doc, err := registry.Read(t.Context(), store)
+			if !doc.BelongsToEtcd() {
 				t.Fatalf("%s: the record is gone: %v", state, err)
 			}
-			found = *unfinished
+			found = doc.Cutover
 		}
 	})
 }
