@@ -12,23 +12,14 @@ package upkeep
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
-// ErrThrottled marks a response that asks for fewer requests.
+// ErrThrottled marks a response that asks for fewer requests: a 429, or a provider's code for that. A
+// plain 503 doesn't, because a broken gateway answers so at any rate.
 var ErrThrottled = errors.New("throttled")
-
-// Mark adds ErrThrottled to the error of a response if its HTTP status asks for fewer requests.
-func Mark(status int, err error) error {
-	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
-		return fmt.Errorf("%w: %w", ErrThrottled, err)
-	}
-	return err
-}
 
 type (
 	jobKey     struct{}

@@ -93,7 +93,7 @@ func TestOnlyThrottledUpkeepIsRepeated(t *testing.T) {
 		if took, err := run(t.Context(), 128, refuse); err == nil || took != latency {
 			t.Errorf("outside a job: %v after %v, want the first refusal", err, took)
 		}
-		broken := func() error { return Mark(500, errors.New("broken")) }
+		broken := func() error { return errors.New("broken") }
 		if took, err := run(Job(t.Context()), 128, broken); err == nil || took != latency {
 			t.Errorf("another failure: %v after %v, want it at once", err, took)
 		}

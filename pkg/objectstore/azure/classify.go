@@ -34,7 +34,8 @@ func (s *Store) failed(a *provider.Attempt, r request, err error) error {
 		return e
 	}
 	if answer, ok := errors.AsType[*azcore.ResponseError](err); ok {
-		e.Kind, e.Err = kindOf(r, answer.StatusCode, bloberror.Code(answer.ErrorCode)), marked(answer.StatusCode, e.Err)
+		code := bloberror.Code(answer.ErrorCode)
+		e.Kind, e.Err = kindOf(r, answer.StatusCode, code), marked(answer.StatusCode, code, e.Err)
 		p = report(p, r, answer)
 		switch p.Cause {
 		case provider.Archived:
@@ -95,14 +96,16 @@ func kindOf(r request, status int, code bloberror.Code) error {
 }
 
 // marked wraps err with the sentinels that this package, upkeep and objectstore.Probe test for.
-func marked(status int, err error) error {
-	switch status {
-	case http.StatusRequestedRangeNotSatisfiable:
+func marked(status int, code bloberror.Code, err error) error {
+	switch {
+	case status == http.StatusTooManyRequests, code == bloberror.ServerBusy:
+		return fmt.Errorf("%w: %w", upkeep.ErrThrottled, err)
+	case status == http.StatusRequestedRangeNotSatisfiable:
 		return fmt.Errorf("%w: %w", errBeyondEnd, err)
-	case http.StatusNotImplemented:
+	case status == http.StatusNotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	default:
-		return upkeep.Mark(status, err)
+		return err
 	}
 }
 

@@ -130,8 +130,11 @@ func TestOpen(t *testing.T) {
 }
 
 func TestThrottlingIsMarked(t *testing.T) {
-	for status, want := range map[int]bool{403: false, 429: true, 500: false, 503: true} {
-		if got := errors.Is(marked(status, errors.New("no")), upkeep.ErrThrottled); got != want {
+	if err := marked(503, "ServerBusy", errors.New("no")); !errors.Is(err, upkeep.ErrThrottled) {
+		t.Errorf("ServerBusy: got %v, want it throttled", err)
+	}
+	for status, want := range map[int]bool{403: false, 429: true, 500: false, 503: false} {
+		if got := errors.Is(marked(status, "", errors.New("no")), upkeep.ErrThrottled); got != want {
 			t.Errorf("status %d: throttled is %v, want %v", status, got, want)
 		}
 	}

@@ -131,6 +131,6 @@ func marked(ans answer, err error) error {
 	case ans.status == http.StatusNotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	default:
-		return upkeep.Mark(ans.status, err)
+		return err
 	}
 }

@@ -67,7 +67,7 @@ func FuzzParseVersion(f *testing.F) {
 }
 
 func TestThrottlingIsMarked(t *testing.T) {
-	for status, want := range map[int]bool{403: false, 429: true, 500: false, 503: true} {
+	for status, want := range map[int]bool{403: false, 429: true, 500: false, 503: false} {
 		if got := errors.Is(marked(answer{status: status}, errors.New("no")), upkeep.ErrThrottled); got != want {
 			t.Errorf("status %d: throttled is %v, want %v", status, got, want)
 		}

@@ -173,12 +173,14 @@ func notFound(r request, ans answer) error {
 
 // marked wraps err with the sentinels that this package, upkeep and objectstore.Probe test for.
 func marked(ans answer, err error) error {
-	switch ans.status {
-	case http.StatusRequestedRangeNotSatisfiable:
+	switch {
+	case ans.status == http.StatusTooManyRequests, codes[ans.code] == throttled:
+		return fmt.Errorf("%w: %w", upkeep.ErrThrottled, err)
+	case ans.status == http.StatusRequestedRangeNotSatisfiable:
 		return fmt.Errorf("%w: %w", errBeyondEnd, err)
-	case http.StatusNotImplemented:
+	case ans.status == http.StatusNotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	default:
-		return upkeep.Mark(ans.status, err)
+		return err
 	}
 }

@@ -96,9 +96,16 @@ func FuzzTotalSize(f *testing.F) {
 }
 
 func TestThrottlingIsMarked(t *testing.T) {
-	for status, want := range map[int]bool{403: false, 429: true, 500: false, 503: true} {
-		if got := errors.Is(marked(answer{status: status}, errors.New("no")), upkeep.ErrThrottled); got != want {
-			t.Errorf("status %d: throttled is %v, want %v", status, got, want)
+	for ans, want := range map[answer]bool{
+		{status: 403}: false,
+		{status: 429}: true,
+		{status: 500}: false,
+		{status: 503}: false,
+		{status: 503, code: "ServiceUnavailable"}: false, // the SDK's code for an empty body
+		{status: 503, code: "SlowDown"}:           true,
+	} {
+		if got := errors.Is(marked(ans, errors.New("no")), upkeep.ErrThrottled); got != want {
+			t.Errorf("%+v: throttled is %v, want %v", ans, got, want)
 		}
 	}
 }
