@@ -108,7 +108,7 @@ func (p *Process) NewAddress() string {
 	}
 	if home := p.guess.home; home != nil {
 		assigned, err := assignedAddresses()
-		if err != nil || home.remains(assigned) {
+		if err != nil || (home.remains(assigned) && home.left == nil) {
 			return ""
 		}
 	}
@@ -149,7 +149,7 @@ func (p *Process) ChooseAddresses(ctx context.Context, registered map[string]str
 	best, isReal := p.guess.next(c, all)
 	p.guess.address = best.Addr()
 	if isReal {
-		p.guess.home = newHome(best, all)
+		p.guess.home = p.guess.home.movedTo(best, all)
 	}
 	p.replaceGuesses(best.Addr().String())
 	return nil

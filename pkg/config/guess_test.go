@@ -96,6 +96,34 @@ func TestGuessFollowsTheMachine(t *testing.T) {
 	}
 }
 
+func TestGuessReturnsFromAStopgap(t *testing.T) {
+	const lan, modem, idleModem = "*eth0=10.0.0.1/24", "*wwan0=10.7.0.1/24", " wwan0=10.7.0.1/24"
+	for _, c := range []struct {
+		name   string
+		states []string
+		want   string
+	}{
+		{"the LAN stays away", []string{lan, modem, modem}, "10.7.0.1"},
+		{"it is back", []string{lan, modem, lan + idleModem}, "10.0.0.1"},
+		{"without the default route", []string{lan, modem, "eth0=10.0.0.1/24 " + modem}, "10.0.0.1"},
+		{"with a new lease", []string{lan, modem, "*eth0=10.0.0.2/24" + idleModem}, "10.0.0.2"},
+		{"after two stopgaps", []string{lan, "*wlan0=10.8.0.1/24", modem, lan + idleModem}, "10.0.0.1"},
+		{"a second gap moves nothing", []string{lan, modem, lan + idleModem, modem}, "10.0.0.1"},
+		{"the device has a new use", []string{lan, modem, "eth0=192.168.1.1/24 " + modem}, "10.7.0.1"},
+		{"a new lease is no stopgap", []string{lan, "*eth0=10.0.0.2/24", lan + " *eth0=10.0.0.2/24"}, "10.0.0.2"},
+	} {
+		var g guess
+		for _, state := range c.states {
+			all := machineWith(state)
+			best, _ := g.next(clues{}, all)
+			g.home = g.home.movedTo(best, all)
+		}
+		if got := g.home.own.Addr().String(); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
 func TestRoutes(t *testing.T) {
 	const routes = `Iface Destination Gateway Flags RefCnt Use Metric Mask
 wlan0 00000000 0100A8C0 0003 0 0 600 00000000
