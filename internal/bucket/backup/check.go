@@ -103,6 +103,9 @@ func (c *Copier) Prove(ctx context.Context) error {
 func (c *Copier) keepChecking(ctx context.Context) {
 	checker := c.newChecker()
 	for wait.For(ctx, scrub.TickEvery) == nil {
+		if c.suspect.Swap(false) {
+			checker.Suspect()
+		}
 		responsible := c.lastEnd().Revision > 0 && c.copying.Load()
 		checker.Tick(ctx, responsible, func(context.Context) error {
 			c.brokenAt.Store(int64(c.lastEnd().Revision))

@@ -67,8 +67,9 @@ type Copier struct {
 	o        Options
 	registry *registry.Registry
 	probed   atomic.Bool
-	refill   atomic.Bool  // a check has found that the copy can't be restored
-	brokenAt atomic.Int64 // the copy's end at that time; a later snapshot mends it
+	refill   atomic.Bool  // the copy has lost objects
+	suspect  atomic.Bool  // it had lost its marker, and hasn't been checked since
+	brokenAt atomic.Int64 // the copy's end when a check found it broken; a later snapshot mends it
 
 	copying      atomic.Bool  // it is this copier's turn
 	advanced     atomic.Bool  // the pass over the log has made progress since the last beat
@@ -132,6 +133,9 @@ func (c *Copier) Once(ctx context.Context) (Result, error) {
 // Pass performs one round of Run's work, for a process that is started by a timer.
 func (c *Copier) Pass(ctx context.Context) error {
 	err := c.pass(ctx, false)
+	if err == nil {
+		err = c.mend(ctx)
+	}
 	(&turn{Copier: c}).report(ctx, err)
 	if err != nil || c.o.Tidy == nil {
 		return err

@@ -45,6 +45,41 @@ func (c *Copier) lostMarker(ctx context.Context) (lost bool, err error) {
 	return lost, err
 }
 
+// mend copies again what the copy has lost, and fails unless it can then be restored. It stands in
+// for the checks of Run, but reads the copy only after a sign of a loss.
+func (c *Copier) mend(ctx context.Context) error {
+	lacks, err := c.lacksChunks(ctx)
+	if err != nil {
+		return err
+	}
+	if suspect := c.suspect.Swap(false); !lacks && !suspect {
+		return nil
+	}
+	if err := c.archive(ctx, true); err != nil {
+		return err
+	}
+	return c.Prove(ctx)
+}
+
+// lacksChunks reports whether listings show a hole in the log after the copy's newest snapshot: at
+// its beginning, which expires first, or where the source has a chunk.
+func (c *Copier) lacksChunks(ctx context.Context) (bool, error) {
+	snapshots, err := bucket.Snapshots(ctx, c.o.Copy)
+	base, end := newest(snapshots), c.lastEnd().Revision
+	if err != nil || end <= base {
+		return false, err
+	}
+	have, err := bucket.Slots(ctx, c.o.Copy, base)
+	if err != nil {
+		return false, err
+	}
+	if len(have) == 0 || have[0].Revision != base+1 {
+		return true, nil
+	}
+	source, err := bucket.Slots(ctx, c.o.Source, base)
+	return len(lacking(source, have, end)) > 0, err
+}
+
 // sameFile reports whether two headers under one key are of the same file, which may have been
 // encrypted or freed since. A snapshot has no random id.
 func sameFile(a, b datafile.Header) bool {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
@@ -73,5 +74,38 @@ func TestMarkerNeedsProof(t *testing.T) {
 		if changed := !slices.Equal(objects(t, w.copy), before); !errors.Is(err, c.want) || changed != (err == nil) {
 			t.Errorf("%s: got %v, and the destination changed: %t; want %v", name, err, changed, c.want)
 		}
+	}
+}
+
+// Each pass has a new Copier, as under a timer.
+func TestPassMendsWhatHasExpired(t *testing.T) {
+	for name, c := range map[string]struct {
+		expired  []string
+		inSource bool
+	}{
+		"the marker and the oldest chunks": {[]string{bucket.CopyKey, objectlog.ChunkKey(1), objectlog.ChunkKey(2)}, true},
+		"the marker and a later chunk":     {[]string{bucket.CopyKey, objectlog.ChunkKey(4)}, true},
+		"a chunk older than the marker":    {[]string{objectlog.ChunkKey(1)}, true},
+		"a chunk that the source lacks":    {[]string{objectlog.ChunkKey(1), objectlog.ChunkKey(2)}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.chunks(4)
+			w.copyAll()
+			for _, key := range c.expired {
+				w.expire(key)
+			}
+			if !c.inSource {
+				w.damage(objectlog.ChunkKey(2))
+				for range 2 {
+					if err := backup.New(w.options()).Pass(t.Context()); err == nil {
+						t.Error("a pass succeeds on a copy that can't be restored")
+					}
+				}
+				return
+			}
+			must(t, backup.New(w.options()).Pass(t.Context()))
+			testutil.Equal(t, "the restored revision", w.checkCopy(), w.end())
+		})
 	}
 }

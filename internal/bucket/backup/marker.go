@@ -139,6 +139,8 @@ func (c *Copier) claim(ctx context.Context, cluster *registry.Cluster) (*Marker,
 		c.settingsSeq.Store(0)
 	}
 	if lost {
+		c.refill.Store(true)
+		c.suspect.Store(true)
 		c.o.Logger.Warn("the copy had lost its marker: look for a lifecycle rule that deletes objects in the second bucket",
 			"event", logevent.BackupMarkerRestored, "copy", c.o.Copy.String())
 	}
