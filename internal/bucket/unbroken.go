@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -54,7 +55,12 @@ func UnbrokenSince(ctx context.Context, st objectstore.Store, snapshots []object
 	return 0, time.Time{}, err
 }
 
-// chunkAt reports whether a slot holds a chunk that still has its records.
+// Unreadable reports whether err concerns only one object, which is gone, damaged or archived.
+func Unreadable(err error) bool {
+	return Gone(err) || objectlog.Damaged(err) || errors.Is(err, objectstore.ErrArchived)
+}
+
+// chunkAt reports whether a slot holds a chunk whose records can be read.
 func chunkAt(ctx context.Context, st objectstore.Store, slot record.Revision) (objectstore.Info, bool, error) {
 	key := objectlog.ChunkKey(slot)
 	info, err := st.Stat(ctx, key)
@@ -64,7 +70,7 @@ func chunkAt(ctx context.Context, st objectstore.Store, slot record.Revision) (o
 			return info, !h.Tombstone(), nil
 		}
 	}
-	if Gone(err) || objectlog.Damaged(err) {
+	if Unreadable(err) {
 		return objectstore.Info{}, false, nil
 	}
 	return objectstore.Info{}, false, fmt.Errorf("bucket: finding the oldest restorable revision: %w", err)

@@ -10,6 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -87,10 +88,18 @@ func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done
 	switch {
 	case errors.Is(err, errEnough):
 		return nil
+	case errors.Is(err, objectstore.ErrArchived):
+		w.broken = err
+		return nil
 	case err != nil:
 		return err
-	case w.run.End() != nil || w.proven != w.last || w.s.src.Tail == nil:
+	case w.run.End() != nil || w.proven != w.last:
 		return nil // the caller gets the run's error, if any, from w.stopped
+	case w.last.Revision < w.s.archived:
+		w.broken = fmt.Errorf("%s is %w", objectlog.SnapshotKey(w.s.archived), objectstore.ErrArchived)
+		return nil
+	case w.s.src.Tail == nil:
+		return nil
 	}
 	return w.readTail(ctx, fn)
 }
@@ -156,9 +165,9 @@ func (w *replay) report() {
 	})
 }
 
-// baseError wraps err in a *replayError if it means that the base is damaged or gone.
+// baseError wraps err in a *replayError if it means that the base can't be read.
 func baseError(err error) error {
-	if objectlog.Damaged(err) || bucket.Gone(err) {
+	if bucket.Unreadable(err) {
 		return noReplay("%w", err)
 	}
 	return err

@@ -34,6 +34,7 @@ type search struct {
 	points    []point         // the snapshots whose headers are intact, ascending
 	freed     record.Revision // slots at or below this revision may have been freed
 	resumed   record.Revision // the newest snapshot that a follower took of etcd, after a gap
+	archived  record.Revision // the newest snapshot that is archived; the history reaches at least that far
 	times     *storeTimes
 	misplaced []record.Pos // points whose headers have turned out to belong to other revisions
 	faults    []error
@@ -116,7 +117,7 @@ func newSearch(ctx context.Context, src Source) (*search, error) {
 	for i, f := range files {
 		g.Go(func() error {
 			headers[i], errs[i] = s.snapshots.Header(ctx, f.Revision)
-			if objectlog.Damaged(errs[i]) || bucket.Gone(errs[i]) {
+			if bucket.Unreadable(errs[i]) {
 				return nil
 			}
 			return errs[i]
@@ -126,6 +127,9 @@ func newSearch(ctx context.Context, src Source) (*search, error) {
 		return nil, err
 	}
 	for i, f := range files {
+		if errors.Is(errs[i], objectstore.ErrArchived) {
+			s.archived = f.Revision
+		}
 		if errs[i] != nil {
 			s.faults = append(s.faults, errs[i])
 			continue
@@ -234,7 +238,7 @@ func (s *search) pinned(ctx context.Context, rev record.Revision) (points []poin
 			continue
 		}
 		switch h, err := s.snapshots.At(p.Key).Header(ctx, rev); {
-		case objectlog.Damaged(err) || bucket.Gone(err):
+		case bucket.Unreadable(err):
 			s.faults = append(s.faults, err)
 		case err != nil:
 			return nil, err

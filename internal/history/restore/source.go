@@ -46,7 +46,7 @@ func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.T
 		return end, now, nil
 	}
 	switch h, err := objectlog.ReadHeader(ctx, st, last.Key); {
-	case objectlog.Damaged(err) || bucket.Gone(err):
+	case bucket.Unreadable(err):
 		end.Revision += registry.MostAheadByQuorum // no chunk holds this many revisions
 	case err != nil:
 		return end, now, err
