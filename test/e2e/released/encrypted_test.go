@@ -13,7 +13,7 @@ import (
 // and then with a rotated data key. The cluster has a recovery key, a pin and a second bucket. The keys are used only
 // by this test.
 func TestEncryptedCluster(t *testing.T) {
-	for _, release := range []string{third, fourth, fifth, sixth, latest} {
+	for _, release := range []string{third, fourth, fifth, sixth, seventh} {
 		t.Run(release, func(t *testing.T) { openEncrypted(t, release) })
 	}
 }

@@ -34,13 +34,14 @@ const (
 
 // The released commits. Each has left an archive in testdata.
 const (
-	first  = "b69de55"
-	second = "a438b3d"  // adds multi-key transactions, a large deletion, users, a role, and a final kill -9
-	third  = "d3e319c4" // adds a second archive, of an encrypted cluster
-	fourth = "7a3d4743"
-	fifth  = "bd6335c7"
-	sixth  = "25c01328" // adds compressed values
-	latest = "73ba625b"
+	first   = "b69de55"
+	second  = "a438b3d"  // adds multi-key transactions, a large deletion, users, a role, and a final kill -9
+	third   = "d3e319c4" // adds a second archive, of an encrypted cluster
+	fourth  = "7a3d4743"
+	fifth   = "bd6335c7"
+	sixth   = "25c01328" // adds compressed values
+	seventh = "73ba625b"
+	eighth  = "7193a107" // only a followed etcd, because it stores clusters as the seventh does
 )
 
 // open starts the current version on the stored cluster, with the release's settings.
@@ -84,7 +85,7 @@ func TestStoredCluster(t *testing.T) {
 	}{
 		{first, true}, {first, false}, {second, true}, {second, false}, {third, true}, {third, false},
 		{fourth, true}, {fourth, false}, {fifth, true}, {fifth, false}, {sixth, true}, {sixth, false},
-		{latest, true}, {latest, false},
+		{seventh, true}, {seventh, false},
 	} {
 		t.Run(fmt.Sprintf("%s, with its data directory: %v", run.release, run.withDataDir), func(t *testing.T) {
 			t.Parallel()
@@ -103,7 +104,7 @@ func TestStoredCluster(t *testing.T) {
 
 // TestRescuedCluster: a released version's data directory alone is enough for a new bucket.
 func TestRescuedCluster(t *testing.T) {
-	for _, release := range []string{first, second, third, fourth, fifth, sixth, latest} {
+	for _, release := range []string{first, second, third, fourth, fifth, sixth, seventh} {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
 			c := unpack(t, release, cluster.WithCA(), cluster.EtcdAPI())

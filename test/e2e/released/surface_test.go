@@ -62,7 +62,7 @@ func surface(t *testing.T) names {
 	// Tests in internal/server and internal/base/logevent ensure that these pages are complete.
 	n.addLists(t, "metric", "../../../docs/metrics.md")
 	n.addLists(t, "event", "../../../docs/logs.md")
-	n.addAnswers(t, open(t, latest, true, cluster.CertificatesLast(time.Hour))) // so that the status has a finding
+	n.addAnswers(t, open(t, seventh, true, cluster.CertificatesLast(time.Hour))) // so that the status has a finding
 	return n
 }
 

@@ -57,7 +57,7 @@ func (c *mixed) must(err error) {
 // directory, as the guide describes.
 func (c *mixed) as(v version, m *cluster.Member) *cluster.Member {
 	c.t.Helper()
-	olderLayout := v != now && v != latest && v != sixth
+	olderLayout := !v.sinceSixth()
 	if m.Program == "netsy-node" && c.versions[m] == now && olderLayout && mvcc.Exists(m.DataDir) {
 		c.Ctl("data-dir", "downgrade", m.DataDir)
 	}

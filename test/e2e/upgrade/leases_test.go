@@ -65,7 +65,7 @@ func leaseAges(t *testing.T, old version) {
 	upgraded := time.Now()
 	c.restart(node, now)
 	got, most := age(), time.Since(upgraded)+time.Second
-	switch keepsAges := old == latest || old == sixth; {
+	switch keepsAges := old.sinceSixth(); {
 	case keepsAges && got < 10*time.Second:
 		t.Errorf("after a term of %s, the lease is %v old, want at least 10 s", old, got)
 	case !keepsAges && got > most:
