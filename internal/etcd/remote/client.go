@@ -77,7 +77,7 @@ func (c *Client) CheckID(source uint64) error {
 func (c *Client) Refuses(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	return !slices.ContainsFunc(c.Endpoints(), func(e *Endpoint) bool { return !refuses(ctx, e.URL) })
+	return !slices.ContainsFunc(c.Endpoints(), func(e *Endpoint) bool { return !c.config.refuses(ctx, e.URL) })
 }
 
 // Endpoints returns the connections to the single members.

@@ -31,6 +31,9 @@ type Config struct {
 	User, Password    string
 
 	Timeout time.Duration // of one request; 0 means 15 s
+
+	// Dialer, if set, replaces the network.
+	Dialer func(ctx context.Context, address string) (net.Conn, error)
 }
 
 // PasswordVariable supplies the password if --user has none, as it does for etcdctl.
@@ -101,6 +104,9 @@ func (c Config) Dial(endpoint string, options ...grpc.DialOption) (*grpc.ClientC
 	}
 	if u.Scheme != "unix" {
 		endpoint = "passthrough:///" + u.Host
+	}
+	if c.Dialer != nil {
+		options = append(options, grpc.WithContextDialer(c.Dialer))
 	}
 	return grpc.NewClient(endpoint, append(options, grpc.WithTransportCredentials(creds), grpc.WithNoProxy(),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))...)

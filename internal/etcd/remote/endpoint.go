@@ -143,13 +143,13 @@ func (c *Client) withToken(ctx context.Context) context.Context {
 
 // refuses reports whether a URL's machine says that nothing listens there. A process that is paused
 // or cut off doesn't refuse.
-func refuses(ctx context.Context, url string) bool {
-	err := knock(ctx, url)
+func (c Config) refuses(ctx context.Context, url string) bool {
+	err := c.tryDial(ctx, url)
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT)
 }
 
-// knock opens a connection to a URL, and closes it.
-func knock(ctx context.Context, url string) error {
+// tryDial opens a connection to a URL, and closes it.
+func (c Config) tryDial(ctx context.Context, url string) error {
 	u, err := parseURL(url)
 	if err != nil {
 		return err
@@ -158,7 +158,12 @@ func knock(ctx context.Context, url string) error {
 	if u.Scheme == "unix" {
 		network, address = "unix", u.Path+u.Opaque
 	}
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	var conn net.Conn
+	if c.Dialer != nil {
+		conn, err = c.Dialer(ctx, address)
+	} else {
+		conn, err = new(net.Dialer).DialContext(ctx, network, address)
+	}
 	if err != nil {
 		return err
 	}

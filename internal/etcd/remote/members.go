@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +19,7 @@ type Member struct {
 	ID       uint64
 	Name     string // its id, if it has never started
 	PeerURLs []string
+	Learner  bool
 
 	Endpoint *Endpoint // where it has answered, or nil
 	Version  string
@@ -30,10 +32,20 @@ type Member struct {
 // After SIGTERM, etcd closes its client port at once, but serves open streams for another 7 s. Only
 // then does it close its peer port.
 func (m Member) HasExited(ctx context.Context) bool {
-	return m.Endpoint != nil && refuses(ctx, m.Endpoint.URL) && (m.openPeerURL == "" || refuses(ctx, m.openPeerURL))
+	if m.Endpoint == nil {
+		return false
+	}
+	config := m.Endpoint.client.config
+	return config.refuses(ctx, m.Endpoint.URL) && (m.openPeerURL == "" || config.refuses(ctx, m.openPeerURL))
 }
 
-// Members lists the members by name, and looks for each at its advertised URLs and then at the
+// Forwarded reports whether only a port of this machine leads to the member, as with a tunnel. The
+// end of a tunnel looks like the member's exit.
+func (m Member) Forwarded() bool {
+	return m.Endpoint != nil && isLocal(m.Endpoint.URL) && m.openPeerURL == ""
+}
+
+// Members lists the members by name, and looks for each at its advertised URLs and at the
 // configured ones. From then on the Client uses all that it has found.
 func (c *Client) Members(ctx context.Context) ([]Member, error) {
 	list, err := pb.NewClusterClient(c.Conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
@@ -51,21 +63,53 @@ func (c *Client) Members(ctx context.Context) ([]Member, error) {
 }
 
 func (c *Client) find(ctx context.Context, listed *pb.Member) Member {
-	m := Member{ID: listed.ID, Name: cmp.Or(listed.Name, strconv.FormatUint(listed.ID, 16)), PeerURLs: listed.PeerURLs}
-	for _, url := range slices.Concat(listed.ClientURLs, c.config.Endpoints) {
+	name := cmp.Or(listed.Name, strconv.FormatUint(listed.ID, 16))
+	m := Member{ID: listed.ID, Name: name, PeerURLs: listed.PeerURLs, Learner: listed.IsLearner}
+	for _, url := range searchOrder(listed.ClientURLs, c.config.Endpoints) {
 		e, version, err := c.reach(ctx, url, listed.ID)
 		if err == nil {
 			m.Endpoint, m.Version, m.Err = e, version, nil
 			break
 		}
-		m.Err = cmp.Or(m.Err, err)
+		if m.Err == nil || slices.Contains(listed.ClientURLs, url) {
+			m.Err = err
+		}
+	}
+	if m.Endpoint == nil || len(m.PeerURLs) == 0 {
+		return m
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	if m.Endpoint != nil && len(m.PeerURLs) > 0 && knock(ctx, m.PeerURLs[0]) == nil {
-		m.openPeerURL = m.PeerURLs[0]
+	peer := m.PeerURLs[0]
+	leadsElsewhere := isLocal(peer) && !isLocal(m.Endpoint.URL)
+	if !leadsElsewhere && c.config.tryDial(ctx, peer) == nil {
+		m.openPeerURL = peer
 	}
 	return m
+}
+
+// searchOrder prefers advertised URLs, because a configured one may be a load balancer's. But an
+// advertised "localhost" may lead to another etcd, which has the same ids if both have default flags.
+func searchOrder(advertised, configured []string) []string {
+	var global, local []string
+	for _, url := range advertised {
+		if isLocal(url) {
+			local = append(local, url)
+		} else {
+			global = append(global, url)
+		}
+	}
+	return slices.Concat(global, configured, local)
+}
+
+// isLocal reports whether a URL names whichever machine uses it.
+func isLocal(url string) bool {
+	u, err := parseURL(url)
+	if err != nil {
+		return false
+	}
+	ip := net.ParseIP(u.Hostname())
+	return u.Scheme == "unix" || u.Hostname() == "localhost" || ip.IsLoopback() || ip.IsUnspecified()
 }
 
 // reach adds an endpoint, provided that the member with the given id answers there.
