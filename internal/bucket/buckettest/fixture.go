@@ -3,6 +3,7 @@ package buckettest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -35,7 +36,7 @@ func New(t testing.TB) *Fixture {
 
 // Add appends a record, and derives its revisions and version from the earlier records.
 func (b *Fixture) Add(r record.Record) {
-	r.Revision, r.Epoch, r.LeaderID = record.Revision(len(b.Recs)+1), b.epoch, "node-1"
+	r.Revision, r.Epoch, r.LeaderID = record.Revision(len(b.Recs)+1), b.epoch, cmp.Or(r.LeaderID, "node-1")
 	r.CreatedAt = time.Unix(1_700_000_000+int64(r.Revision), 0).UTC()
 	if old, ok := b.keys[string(r.Key)]; ok && !old.Deleted {
 		r.CreateRevision, r.PrevRevision = old.CreateRevision, old.Revision

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -17,30 +18,33 @@ import (
 	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/undo"
 	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 func importKeysCommand() *command.Spec {
 	return &command.Spec{
 		Name:      "keys",
-		Usage:     "write the keys of an exported file into a running cluster",
+		Usage:     "write the keys of a file into a running cluster, or into an etcd",
 		ArgsUsage: "FILE",
-		Description: `FILE comes from netsyctl export keys. Like netsyctl undo, the command shows a plan and asks for
-confirmation. By default it only creates missing keys. Keys can't be renamed, because Kubernetes binds
-encrypted values to their key. Keys with a lease are skipped. If the command is interrupted, run it
-again.
+		Description: `FILE comes from netsyctl export keys or etcdctl snapshot save, or is a snapshot of a bucket. Like
+netsyctl undo, the command shows a plan and asks for confirmation. By default it only creates missing
+keys. Keys can't be renamed, because Kubernetes binds encrypted values to their key. Keys with a lease
+are skipped. If the command is interrupted, run it again.
 
   netsyctl import keys --bucket s3://staging/netsy tenant-a.netsy
-  netsyctl import keys --bucket s3://staging/netsy --overwrite --dry-run tenant-a.netsy`,
+  netsyctl import keys --bucket s3://staging/netsy --overwrite --dry-run tenant-a.netsy
+  netsyctl import keys --endpoints http://etcd-1:2379 --namespace shop snapshot.db`,
 		Shared: command.Cluster | command.Nodes | command.Yes | command.Output,
 		Flags: slices.Concat(past.SelectionFlags(), historycmd.PlanFlags(), []cli.Flag{
 			bucketcmd.KeyringFlag(),
 			&cli.StringFlag{Name: "from-encryption-key", Usage: "the master key of an encrypted file: a key `FILE` or unix://SOCKET (default: the cluster's)"},
-		}),
+		}, command.EtcdFlags("write into the etcd whose members have these `URLS`, with commas; needs no bucket")),
 		Run: runImportKeys,
 	}
 }
 
-func runImportKeys(c *command.Call) (_ command.Result, err error) {
+func runImportKeys(c *command.Call) (command.Result, error) {
 	path := c.Arg()
 	sel, err := past.Selection(c)
 	if err != nil {
@@ -49,26 +53,53 @@ func runImportKeys(c *command.Call) (_ command.Result, err error) {
 	if c.Bool("delete-new") && sel == (query.Selection{}) {
 		return nil, command.WrongUse("--delete-new would delete every key of the cluster that the file lacks: limit it with --prefix or --namespace")
 	}
-	b, err := c.OpenBucket()
-	if err != nil {
-		return nil, err
-	}
+	return historycmd.Import(c, path, func() (*undo.State, error) {
+		fmt.Fprintf(c.Stderr, "reading %s\n", text.Printable(path))
+		state, err := loadKeys(c, path, sel)
+		if err != nil || state.Len() > 0 {
+			return state, err
+		}
+		err = fmt.Errorf("%s has no keys of %v: without --prefix and --namespace, --dry-run lists what it would write",
+			path, sel)
+		return nil, errors.Join(err, state.Close())
+	})
+}
+
+// loadKeys reads a data file, or else a snapshot of etcd.
+func loadKeys(c *command.Call, path string, sel query.Selection) (*undo.State, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close() // opened read-only
-	fmt.Fprintf(c.Stderr, "reading %s\n", text.Printable(path))
-	keys := bucketcmd.FileKeys(c, path, cmp.Or(c.String("from-encryption-key"), b.MasterKey))
+	keys := bucketcmd.FileKeys(c, path, cmp.Or(c.String("from-encryption-key"), c.Target.MasterKey()))
 	state, err := undo.LoadState(c.Context, file, keys, sel, c.TempDir())
-	if errors.Is(err, datafile.ErrKey) {
-		return nil, fmt.Errorf("%s: %w; if the file has a different master key from the cluster, give that as --from-encryption-key", path, err)
-	} else if err != nil {
+	if errors.Is(err, undo.ErrNoDataFile) {
+		snapshot, etcdErr := etcdsnap.Open(c.Context, path, etcdsnap.OpenOptions{Dir: c.TempDir()})
+		if etcdErr != nil {
+			return nil, fmt.Errorf("%s: %w; nor one of etcdctl snapshot save: %w", path, err, etcdErr)
+		}
+		defer snapshot.Close()
+		state, err = loadEtcdKeys(c, snapshot, sel)
+	}
+	switch {
+	case errors.Is(err, datafile.ErrKey):
+		return nil, fmt.Errorf("%s: %w; if the file has a different master key from the cluster, "+
+			"give that as --from-encryption-key", path, err)
+	case err != nil:
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	defer func() { err = errors.Join(err, state.Close()) }()
-	if state.Len() == 0 {
-		return nil, fmt.Errorf("%s has no keys of %v: netsyctl bucket datafile cat lists its keys", path, sel)
+	return state, nil
+}
+
+func loadEtcdKeys(c *command.Call, snapshot *etcdsnap.File, sel query.Selection) (*undo.State, error) {
+	plan, err := snapshot.Plan(c.Context)
+	if err != nil {
+		return nil, err
 	}
-	return historycmd.Import(c, b, state, path)
+	o := etcdsnap.Options{Now: time.Now(), Progress: func(n, of int64) { c.Progress.At("records", n, of) }}
+	return undo.StateOf(func(take func(*record.Record) error) error {
+		_, err := snapshot.Convert(c.Context, plan, o, take)
+		return err
+	}, sel, c.TempDir())
 }

@@ -115,12 +115,20 @@ func (c *Call) Confirm(clusterID string, notice ...string) error {
 		fmt.Fprintln(c.Stderr, line)
 	}
 	bucket := text.Printable(c.Target.String())
-	fmt.Fprintf(c.Stderr, "\nType the cluster's id, %s, to change %s: ", clusterID, bucket)
+	return c.Ask(fmt.Sprintf("Type the cluster's id, %s, to change %s", clusterID, bucket), clusterID)
+}
+
+// Ask fails unless the user types the answer, or --yes is set.
+func (c *Call) Ask(prompt, answer string) error {
+	if c.Bool("yes") {
+		return nil
+	}
+	fmt.Fprintf(c.Stderr, "\n%s: ", prompt)
 	line, err := bufio.NewReader(c.Stdin).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return fmt.Errorf("reading the confirmation: %w", err)
 	}
-	if strings.TrimSpace(line) != clusterID {
+	if strings.TrimSpace(line) != answer {
 		return errors.New("not confirmed; nothing was done (--yes doesn't ask)")
 	}
 	return nil

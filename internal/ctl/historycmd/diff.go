@@ -32,7 +32,7 @@ their old value are not listed. Reads the bucket, so it works even when all node
 			showSecretsFlag(),
 			&cli.StringFlag{Name: "since", Required: true, Usage: "the start of the comparison: " + replay.MomentForms},
 			&cli.StringFlag{Name: "until", Usage: "the end of the comparison (default: now)"},
-			command.LimitFlag(1000, "maximum number of table rows, and of changes shown with their fields; 0 shows all")),
+			command.LimitFlag(1000, "maximum number of table rows, and of changes shown with their fields and writers; 0 shows all")),
 		Run: runDiff,
 	}
 }
@@ -114,10 +114,10 @@ func (o *changesOutput) write(w io.Writer, limit int) {
 		} else if d.Change == query.Fleeting {
 			size = "-"
 		}
-		table.Row(w, string(d.Change), revision, table.RecordTime(d.Time), size, table.OrDash(text.Printable(d.Writer)),
+		table.Row(w, string(d.Change), revision, table.When(d.Point()), size, table.OrDash(text.Printable(d.Writer)),
 			table.OrDash(text.Printable(d.Kind)), table.OrDash(text.Printable(d.Namespace)), text.Printable(d.Key))
 		for _, line := range fieldLines(d.Fields) {
-			table.Row(w, "", "", "", "", "", "", "", "  "+line)
+			table.Row(w, "", "", "", "", table.OrDash(text.Printable(line.writer)), "", "", "  "+line.change)
 		}
 	}
 	table.More(w, more)

@@ -107,7 +107,7 @@ func (o *getOutput) Table(w io.Writer) {
 		table.Row(w, "object:", objectText(o.Name))
 	}
 	table.Row(w, "as of:", table.Point(o.At))
-	table.Row(w, "written in:", table.Point(replay.Point{Revision: o.Revision, Time: o.Time}))
+	table.Row(w, "written in:", table.Point(o.Point()))
 	table.Optional(w, "written by:", text.Printable(o.Writer))
 	table.Optional(w, "uid:", text.Printable(o.UID))
 	if o.Deleting {

@@ -59,6 +59,9 @@ func runHistory(c *command.Call) (command.Result, error) {
 			p.Source.Store, advice.Netsyctl("bucket", "verify"))
 	}
 	out := historyOutput{Name: h.Name, Changes: []versionRow{}, Omitted: h.Omitted, Covered: covered.Segments}
+	since := covered.Segments[len(covered.Segments)-1].First.Revision
+	out.noTrace = fmt.Sprintf("The bucket has no trace of the key %s%s.\nTo list the keys that have changed: %s",
+		text.Printable(h.Key), sel.OrObject(), c.Advice.Netsyctl("diff", "--since", fmt.Sprint(since)))
 	for _, v := range h.Versions {
 		out.Changes = append(out.Changes, versionRowOf(v, c.Bool("show-secrets")))
 	}
@@ -77,6 +80,8 @@ type historyOutput struct {
 	Omitted  int              `json:"omitted"` // number of older changes left out because of --limit
 	Covered  []replay.Segment `json:"covered"` // ranges for which the bucket has every change
 	Warnings []string         `json:"warnings,omitempty"`
+
+	noTrace string // what to say if there are no changes
 }
 
 // versionRow describes one version of a key. It includes the value unless the value is hidden.
@@ -136,8 +141,7 @@ func (o *historyOutput) Table(w io.Writer) {
 		fmt.Fprintf(w, "%s\n\n", objectText(o.Name))
 	}
 	if len(o.Changes) == 0 {
-		fmt.Fprintf(w, "The bucket has no trace of the key %s. %s lists the keys that have changed.\n",
-			text.Printable(o.Key), advice.Netsyctl("diff"))
+		fmt.Fprintln(w, o.noTrace)
 	} else {
 		table.Row(w, "REVISION", "TIME", "CHANGE", "SIZE", "WRITTEN BY", "VALUE")
 	}
@@ -154,11 +158,11 @@ func (o *historyOutput) Table(w io.Writer) {
 		}
 		lines := fieldLines(r.Fields)
 		if len(lines) == 0 {
-			lines = []string{r.preview()}
+			lines = []fieldLine{{change: r.preview()}}
 		}
-		table.Row(w, revision, table.RecordTime(r.Time), change, size, table.OrDash(text.Printable(r.Writer)), lines[0])
+		table.Row(w, revision, table.When(r.Point()), change, size, table.OrDash(text.Printable(r.Writer)), lines[0].change)
 		for _, line := range lines[1:] {
-			table.Row(w, "", "", "", "", "", line)
+			table.Row(w, "", "", "", "", "", line.change)
 		}
 	}
 	fmt.Fprintln(w)

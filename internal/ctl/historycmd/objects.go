@@ -3,7 +3,6 @@ package historycmd
 import (
 	"encoding/json"
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -51,13 +50,22 @@ func selectionWithObject(c *command.Call) (query.Selection, error) {
 // fieldsShown is the number of changed fields that a table shows for one change.
 const fieldsShown = 20
 
+// fieldLine describes changed fields, and names their writer if that is known.
+type fieldLine struct{ change, writer string }
+
 // fieldLines returns lines such as "spec.replicas: 3 → 0". Numerous status changes are collapsed into one line, so that
 // they don't bury the user's edits.
-func fieldLines(all []query.Field) (lines []string) {
+func fieldLines(all []query.Field) (lines []fieldLine) {
 	const statusShown = 2
-	fields := slices.DeleteFunc(slices.Clone(all), func(f query.Field) bool { return strings.HasPrefix(f.Path, "status.") })
-	inStatus := len(all) - len(fields)
-	if inStatus <= statusShown {
+	var fields, status []query.Field
+	for _, f := range all {
+		if strings.HasPrefix(f.Path, "status.") {
+			status = append(status, f)
+		} else {
+			fields = append(fields, f)
+		}
+	}
+	if len(status) <= statusShown {
 		fields = all
 	}
 	fields, more := table.Limited(fields, fieldsShown)
@@ -66,13 +74,14 @@ func fieldLines(all []query.Field) (lines []string) {
 		if f.Hidden {
 			change = "(hidden; see --show-secrets)"
 		}
-		lines = append(lines, text.Printable(f.Path+": "+change))
+		lines = append(lines, fieldLine{text.Printable(f.Path + ": " + change), f.Writer})
 	}
 	if more > 0 {
-		lines = append(lines, "and "+text.Plural(more, "more field")+" (see -o yaml)")
+		lines = append(lines, fieldLine{change: "and " + text.Plural(more, "more field") + " (see -o yaml)"})
 	}
-	if inStatus > statusShown {
-		lines = append(lines, "status: "+text.Plural(inStatus, "field")+" (see -o yaml)")
+	if len(status) > statusShown {
+		summary := "status: " + text.Plural(len(status), "field") + " (see -o yaml)"
+		lines = append(lines, fieldLine{summary, query.SoleWriter(status)})
 	}
 	return lines
 }

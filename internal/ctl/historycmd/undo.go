@@ -88,12 +88,22 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 		return nil, err
 	}
 	p := past.In(c, b)
-	etcd, err := connectFollowed(c, b, p.Source)
+	doc, err := followedEtcd(c, b)
 	if err != nil {
 		return nil, err
 	}
-	if etcd != nil {
-		defer etcd.close()
+	var w *keyWriter
+	lists := !selected && mode != "take-back"
+	if doc.Follows() {
+		warnOfGaps(c, doc)
+		if lists {
+			err = prepareListing(c, b)
+		} else if w, err = connectFollowed(c, b, doc, p.Source); err == nil {
+			defer w.close()
+		}
+	}
+	if err != nil {
+		return nil, err
 	}
 	var (
 		state *undo.State
@@ -102,7 +112,7 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 	switch {
 	case mode == "take-back":
 		state, out, err = beforeWrites(c, p)
-	case !selected:
+	case lists:
 		return listDeletions(c, p)
 	case mode == "" || mode == "deletion":
 		state, out, err = beforeDeletion(c, p, sel)
@@ -113,7 +123,13 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
-	return planAndApply(c, b, etcd, state, out, "run "+out.Again)
+	if w == nil {
+		if w, err = connectWriter(c, b); err != nil {
+			return nil, err
+		}
+		defer w.close()
+	}
+	return planAndApply(c, w, state, out, "run "+out.Again)
 }
 
 func beforeDeletion(c *command.Call, p *past.Reader, sel query.Selection) (_ *undo.State, out planOutput, err error) {
@@ -131,6 +147,10 @@ func beforeDeletion(c *command.Call, p *past.Reader, sel query.Selection) (_ *un
 	for _, d := range deletionRows(c, state.Suspects) {
 		state.Warnings = append(state.Warnings, fmt.Sprintf("%s was deleted just afterwards. It is encrypted, so its owner is unknown. "+
 			"To bring it back too: %s", objectText(d.First), d.Command))
+	}
+	for _, d := range deletionRows(c, state.Elsewhere) {
+		state.Warnings = append(state.Warnings, fmt.Sprintf("%s was deleted meanwhile under the prefix %q. If that belongs to "+
+			"the same cluster, bring it back afterwards: %s", deletionText(d.Deletion), d.Selection.Prefix, d.Command))
 	}
 	const othersShown = 3
 	others, _ := table.Limited(state.Others, othersShown)
@@ -189,7 +209,7 @@ func beforeWrites(c *command.Call, p *past.Reader) (_ *undo.State, out planOutpu
 // undoLine returns an undo command line for a selection. It carries over the current command's planning flags, such as
 // --overwrite.
 func undoLine(c *command.Call, sel query.Selection, flags ...string) string {
-	words := append(advice.Netsyctl("undo"), sameEtcd(c)...)
+	words := advice.Netsyctl("undo")
 	for _, flag := range []string{"overwrite", "delete-new", "cancel-deletion"} {
 		if c.Bool(flag) {
 			flags = append(flags, "--"+flag)
@@ -223,7 +243,7 @@ func takeBackLine(c *command.Call, writes undo.Revisions) string {
 			text = "@" + path
 		}
 	}
-	return c.Advice.Line(append(advice.Netsyctl("undo", "--take-back", text), sameEtcd(c)...))
+	return c.Advice.Netsyctl("undo", "--take-back", text)
 }
 
 func saveTemporary(dir, text string) (string, error) {

@@ -3,10 +3,15 @@ package historycmd
 import (
 	"context"
 	"fmt"
+	"os"
+	"slices"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/advice"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -19,59 +24,143 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// connectFollowed connects to the etcd in --endpoints, which must be the one that the bucket follows.
-// It returns nil for a cluster's bucket. The caller must close the result.
-func connectFollowed(c *command.Call, b *command.Bucket, history replay.Source) (_ *keyWriter, err error) {
+// followedEtcd returns the bucket's record of the etcd that it follows. The record of any other
+// bucket doesn't say Follows.
+func followedEtcd(c *command.Call, b *command.Bucket) (registry.Cutover, error) {
 	doc, err := registry.ReadCutover(c.Context, b.Store)
 	switch {
-	case doc.Follows() && !c.NamesEtcd():
-		return nil, command.WrongUse("%s follows an etcd: name that in --endpoints", b.Store)
 	case !doc.Follows() && !c.IsSet("endpoints"):
-		return nil, nil
+		return doc, nil // the history can be read without cluster.json
 	case err != nil:
-		return nil, err
+		return doc, err
 	case !doc.Follows():
-		return nil, command.WrongUse("--endpoints is for a bucket that follows an etcd, and %s doesn't", b.Store)
+		return doc, command.WrongUse("--endpoints is for a bucket that follows an etcd, and %s doesn't. "+
+			"To copy keys into any etcd, use netsyctl export keys, and then import keys --endpoints", b.Store)
 	}
+	adviseEtcd(c)
+	return doc, nil
+}
+
+// adviseEtcd adds etcd's endpoints and credentials to every undo command that c suggests.
+func adviseEtcd(c *command.Call) {
+	bucketFlags, endpoints := c.Advice, strings.Join(c.EtcdEndpoints(), ",")
+	c.Advice = func(advised advice.Command) []string {
+		if endpoints == "" || len(advised) < 2 || advised[1] != "undo" {
+			return bucketFlags(advised)
+		}
+		return slices.Concat([]string{"--endpoints", endpoints}, c.EtcdCredentials(), bucketFlags(advised))
+	}
+}
+
+func warnOfGaps(c *command.Call, doc registry.Cutover) {
 	for _, g := range doc.Followed.Gaps {
 		if g.After > 0 && time.Since(g.Ended) < follow.GapShown {
 			fmt.Fprintf(c.Stderr, "warning: no deletion between the revisions %d and %d can be found, because of a gap until %s: "+
 				"--at %[1]d restores the state before it\n", g.After, g.Before, table.Time(g.Ended))
 		}
 	}
+}
+
+// connectFollowed connects to the named etcd, which must be the one that the bucket follows. The
+// caller must close the result.
+func connectFollowed(c *command.Call, b *command.Bucket, doc registry.Cutover, src replay.Source) (*keyWriter, error) {
+	if !c.NamesEtcd() {
+		return nil, command.WrongUse("%s follows an etcd: name that in --endpoints", b.Store)
+	}
+	w, err := connectEtcd(c)
+	if err != nil {
+		return nil, err
+	}
+	err = follow.CheckCluster(c.Context, w.etcd, doc)
+	if err == nil {
+		c.Progress.Step("checking that this is the followed etcd")
+		err = follow.CheckHistory(c.Context, w.etcd, src)
+	}
+	if err == nil {
+		err = awaitLatest(c, b, w.etcd)
+	}
+	if err != nil {
+		w.close()
+		return nil, err
+	}
+	w.history = b
+	return w, nil
+}
+
+// connectEtcd connects to the named etcd. The caller must close the result.
+func connectEtcd(c *command.Call) (*keyWriter, error) {
 	etcd, err := c.ConnectEtcd()
 	if err != nil {
 		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			etcd.Close()
-		}
-	}()
-	if err := follow.CheckCluster(c.Context, etcd, doc); err != nil {
-		return nil, err
-	}
-	c.Progress.Step("checking that this is the followed etcd")
-	if err := follow.CheckHistory(c.Context, etcd, history); err != nil {
-		return nil, err
-	}
-	current, err := remote.Revision(c.Context, etcd.Conn)
-	if err != nil {
-		return nil, err
-	}
-	stored, err := awaitFollower(c.Context, b, current)
-	if err != nil {
-		return nil, err
-	}
-	if stored < current {
-		fmt.Fprintf(c.Stderr, "warning: etcd is at revision %d, but the bucket shows no change after %d: see %s\n",
-			current, stored, c.Advice.Netsyctl("status"))
 	}
 	var members []pb.KVClient
 	for _, e := range etcd.Endpoints() { // one by one, because undo must know when it repeats a write
 		members = append(members, pb.NewKVClient(e.Conn))
 	}
 	return &keyWriter{cluster: undo.NewCluster(members...), etcd: etcd}, nil
+}
+
+// connectImport connects to what an import writes to. Only the flag can name an etcd that the
+// bucket doesn't follow, because a shell may have etcd's variables for another server.
+func connectImport(c *command.Call) (*keyWriter, error) {
+	w, err := connectByBucket(c)
+	if err == nil || !c.IsSet("endpoints") {
+		return w, err
+	}
+	if w, err = connectEtcd(c); err != nil {
+		return nil, err
+	}
+	if _, err := remote.Revision(c.Context, w.etcd.Conn); err != nil {
+		w.close()
+		return nil, err
+	}
+	return w, nil
+}
+
+func connectByBucket(c *command.Call) (*keyWriter, error) {
+	b, err := c.OpenBucket()
+	if err != nil {
+		return nil, err
+	}
+	doc, err := followedEtcd(c, b)
+	switch {
+	case err != nil:
+		return nil, err
+	case doc.Follows():
+		return connectFollowed(c, b, doc, replay.Source{Store: b.Store})
+	}
+	return connectWriter(c, b)
+}
+
+// prepareListing waits for etcd's latest deletions, if it can. A listing needs only the bucket.
+func prepareListing(c *command.Call, b *command.Bucket) error {
+	if !c.NamesEtcd() {
+		fmt.Fprintln(c.Stderr, "warning: this bucket follows an etcd: add --endpoints, here or to the listed commands")
+		return nil
+	}
+	etcd, err := c.ConnectEtcd()
+	if err != nil {
+		return err
+	}
+	defer etcd.Close()
+	if err := awaitLatest(c, b, etcd); err != nil {
+		fmt.Fprintln(c.Stderr, "warning: the latest deletions may be missing:", text.Printable(err.Error()))
+	}
+	return nil
+}
+
+// awaitLatest waits until the bucket has etcd's present revision, or warns.
+func awaitLatest(c *command.Call, b *command.Bucket, etcd *remote.Client) error {
+	current, err := remote.Revision(c.Context, etcd.Conn)
+	if err != nil {
+		return err
+	}
+	stored, err := awaitFollower(c.Context, b, current)
+	if err == nil && stored < current {
+		fmt.Fprintf(c.Stderr, "warning: etcd is at revision %d, but the bucket shows no change after %d: see %s\n",
+			current, stored, c.Advice.Netsyctl("status"))
+	}
+	return err
 }
 
 // awaitFollower gives a running follower time to store a revision, and returns the bucket's last one.
@@ -93,10 +182,17 @@ func awaitFollower(ctx context.Context, b *command.Bucket, want record.Revision)
 	}
 }
 
-// sameEtcd repeats --endpoints and its credentials for a suggested command.
-func sameEtcd(c *command.Call) []string {
-	if !c.IsSet("endpoints") {
-		return nil
+// removalLines returns the commands of etcdctl that delete the values which a plan has created, and
+// which may be unreadable. They stand in for a take-back.
+func removalLines(c *command.Call, p *undo.Plan) (lines []string) {
+	etcdctl := []string{"etcdctl", "--endpoints", strings.Join(c.EtcdEndpoints(), ",")}
+	if _, set := os.LookupEnv("ETCDCTL_ENDPOINTS"); set { // etcdctl refuses a flag whose variable is set
+		etcdctl = slices.Insert(etcdctl, 0, "env", "-u", "ETCDCTL_ENDPOINTS")
 	}
-	return append([]string{"--endpoints", c.String("endpoints")}, c.EtcdCredentials()...)
+	for _, u := range p.Unreadable {
+		for _, key := range u.Created() {
+			lines = append(lines, text.Command(slices.Concat(etcdctl, c.EtcdctlCredentials(), []string{"del", key})...))
+		}
+	}
+	return lines
 }

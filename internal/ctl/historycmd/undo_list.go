@@ -79,7 +79,7 @@ func deletionsTable(w io.Writer, rows []deletionRow) {
 		table.Row(w, "TIME", "DELETED", "KEYS", "SIZE", "TO BRING IT BACK")
 	}
 	for _, d := range rows {
-		table.Row(w, table.RecordTime(d.Began.Time), deletionText(d.Deletion), strconv.Itoa(d.Keys), text.Size(d.Size), d.Command)
+		table.Row(w, table.When(d.Began), deletionText(d.Deletion), strconv.Itoa(d.Keys), text.Size(d.Size), d.Command)
 	}
 }
 

@@ -1,9 +1,11 @@
 package historycmd
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -41,16 +43,14 @@ func PlanFlags() []cli.Flag {
 type keyWriter struct {
 	cluster *undo.Cluster
 	conns   []*grpc.ClientConn
-	etcd    *remote.Client // instead of conns
+	etcd    *remote.Client  // instead of conns
+	history *command.Bucket // records the writes; nil for an etcd that is not followed
 }
 
 // connectWriter connects to the nodes' client ports and checks that at least one is serving. The caller must close the
 // result.
 func connectWriter(c *command.Call, b *command.Bucket) (*keyWriter, error) {
 	cluster, err := b.ReadCluster(c.Context)
-	if doc, _ := registry.DocumentOf(cluster, err); doc.Cutover.Follows() {
-		return nil, command.WrongUse("%s follows an etcd, into which keys can't be imported", b.Store)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func connectWriter(c *command.Call, b *command.Bucket) (*keyWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &keyWriter{}
+	w := &keyWriter{history: b}
 	nodes, err := past.PrimaryFirst(c.Context, b.Registry, cluster)
 	var clients []pb.KVClient
 	for _, n := range nodes {
@@ -94,7 +94,8 @@ type planOutput struct {
 	Result   string         `json:"result"`       // "dry run", "nothing to do", "done" or "incomplete"
 	To       *replay.Point  `json:"to,omitempty"` // target of an undo with --at
 	Bucket   string         `json:"bucket"`
-	Deletion *undo.Deletion `json:"deletion,omitempty"` // the deletion being undone
+	Etcd     []string       `json:"etcd_endpoints,omitempty"` // set if the writes go to an etcd
+	Deletion *undo.Deletion `json:"deletion,omitempty"`       // the deletion being undone
 	Others   []deletionRow  `json:"other_deletions,omitempty"`
 	Related  []deletionRow  `json:"related_deletions,omitempty"` // deletions that appear to come from the same command
 	File     string         `json:"file,omitempty"`
@@ -103,38 +104,55 @@ type planOutput struct {
 	Trouble []undo.LeftOut `json:"trouble,omitempty"` // problems found during --watch-for
 
 	// Suggested follow-up commands.
-	Again           string `json:"again,omitempty"`
-	WithRelated     string `json:"with_related,omitempty"`
-	TakeBack        string `json:"take_back,omitempty"`
-	TakeBackEarlier string `json:"take_back_earlier,omitempty"` // reverses the writes of an earlier run
+	Again            string   `json:"again,omitempty"`
+	WithRelated      string   `json:"with_related,omitempty"`
+	TakeBack         string   `json:"take_back,omitempty"`
+	TakeBackEarlier  string   `json:"take_back_earlier,omitempty"` // reverses the writes of an earlier run
+	RemoveUnreadable []string `json:"remove_unreadable,omitempty"` // set only without TakeBack
 
 	watched time.Duration
 }
 
-// Import writes the keys of a file into the running cluster, in the same steps as undo.
-func Import(c *command.Call, b *command.Bucket, state *undo.State, file string) (command.Result, error) {
-	return planAndApply(c, b, nil, state, planOutput{File: file}, "run the same command again")
+// Import writes the keys of a file into the running cluster or an etcd, in the same steps as undo. It
+// calls load once it is connected, and closes the result.
+func Import(c *command.Call, file string, load func() (*undo.State, error)) (_ command.Result, err error) {
+	w, err := connectImport(c)
+	if err != nil {
+		return nil, err
+	}
+	defer w.close()
+	state, err := load()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, state.Close()) }()
+	if w.history == nil {
+		state.Warnings = append(state.Warnings,
+			"this import can't be taken back, because --bucket doesn't name a bucket that follows this etcd")
+	}
+	return planAndApply(c, w, state, planOutput{File: file}, "run the same command again")
 }
 
 // planAndApply updates the cluster's keys to match the given state. The argument resume is a message that tells the
-// user how to continue after an error. If w is nil, it writes to the nodes.
-func planAndApply(c *command.Call, b *command.Bucket, w *keyWriter, state *undo.State, out planOutput, resume string) (_ command.Result, err error) {
-	if w == nil {
-		if w, err = connectWriter(c, b); err != nil {
-			return nil, err
-		}
-		defer w.close()
-	}
+// user how to continue after an error.
+func planAndApply(
+	c *command.Call, w *keyWriter, state *undo.State, out planOutput, resume string,
+) (_ command.Result, err error) {
 	c.Progress.Step("comparing %s with the cluster", text.Plural(state.Len(), "key"))
 	o := undo.Options{Overwrite: c.Bool("overwrite"), DeleteNew: c.Bool("delete-new"), CancelDeletion: c.Bool("cancel-deletion"), Progress: c.Progress.At}
-	o.Advice = c.Advice
+	o.Advice, o.NoHistory = c.Advice, w.history == nil
 	o.Waiting = func(d time.Duration) {
 		c.Progress.Step("the definitions are back; waiting %v until Kubernetes watches their kinds", d)
 	}
 	if out.Plan, err = undo.MakePlan(c.Context, state, w.cluster, o); err != nil {
 		return nil, err
 	}
-	out.Bucket, out.TakeBackEarlier = b.Store.String(), takeBackLine(c, out.Earlier())
+	if w.history != nil {
+		out.Bucket, out.TakeBackEarlier = w.history.Store.String(), takeBackLine(c, out.Earlier())
+	}
+	if w.etcd != nil {
+		out.Etcd = c.EtcdEndpoints()
+	}
 	planTable := func(w io.Writer) { out.planTable(w, c.Int("limit")) }
 	if c.Bool("dry-run") || len(out.Steps) == 0 {
 		why := "nothing to do"
@@ -146,16 +164,21 @@ func planAndApply(c *command.Call, b *command.Bucket, w *keyWriter, state *undo.
 			fmt.Fprintf(w, "\nNothing was written: %s.\n", why)
 		}), nil
 	}
-	if err := confirmPlan(c, b.ClusterID, planTable); err != nil {
+	if err := confirmPlan(c, w, planTable); err != nil {
 		return nil, err
 	}
 	err = out.applyAndWatch(c, resume)
+	if w.history != nil {
+		out.TakeBack = takeBackLine(c, out.Writes)
+	} else {
+		out.RemoveUnreadable = removalLines(c, out.Plan)
+	}
 	return command.WithTable(out, func(w io.Writer) { out.outcomeTable(w, c.Int("limit")) }), err
 }
 
 func (o *planOutput) applyAndWatch(c *command.Call, resume string) error {
 	outcome, err := o.Apply(c.Context)
-	o.Result, o.Outcome, o.TakeBack = "incomplete", &outcome, takeBackLine(c, outcome.Writes)
+	o.Result, o.Outcome = "incomplete", &outcome
 	if err != nil {
 		return fmt.Errorf("%w; %d of %d keys are written; to resume, %s", err, o.Written, len(o.Steps), resume)
 	}
@@ -178,7 +201,7 @@ func (o *planOutput) applyAndWatch(c *command.Call, resume string) error {
 
 // confirmPlan prints the plan and asks for confirmation unless --yes is set. For JSON and YAML output, the plan goes to
 // stderr, and only if confirmation is needed.
-func confirmPlan(c *command.Call, clusterID string, planTable func(io.Writer)) error {
+func confirmPlan(c *command.Call, w *keyWriter, planTable func(io.Writer)) error {
 	to := c.Stdout
 	if !c.IsTable() {
 		if c.Bool("yes") {
@@ -189,5 +212,16 @@ func confirmPlan(c *command.Call, clusterID string, planTable func(io.Writer)) e
 	if err := table.Write(to, planTable); err != nil {
 		return err
 	}
-	return c.Confirm(clusterID)
+	if w.etcd == nil {
+		return c.Confirm(w.history.ClusterID)
+	}
+	answer := "etcd"
+	if w.history != nil {
+		answer = w.history.ClusterID
+	}
+	return c.Ask(fmt.Sprintf("Type %q to change %s", answer, etcdName(c.EtcdEndpoints())), answer)
+}
+
+func etcdName(endpoints []string) string {
+	return "the etcd at " + text.Printable(strings.Join(endpoints, ","))
 }

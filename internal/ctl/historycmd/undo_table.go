@@ -29,7 +29,11 @@ func (o *planOutput) title() string {
 }
 
 func (o *planOutput) planTable(w io.Writer, limit int) {
-	fmt.Fprintf(w, "Plan: %s.\nCluster: %s\n", o.title(), text.Printable(o.Bucket))
+	cluster := text.Printable(o.Bucket)
+	if o.Etcd != nil {
+		cluster = etcdName(o.Etcd)
+	}
+	fmt.Fprintf(w, "Plan: %s.\nCluster: %s\n", o.title(), cluster)
 	steps, more := table.Limited(o.Steps, limit)
 	if len(steps) > 0 {
 		table.Row(w, "\nACTION", "FROM REVISION", "SIZE", "KEY")
@@ -73,6 +77,9 @@ func (o *planOutput) planTable(w io.Writer, limit int) {
 func (o *planOutput) warningLines(w io.Writer, limit int) {
 	if len(o.Warnings) > 0 {
 		fmt.Fprintln(w)
+	}
+	if limit > 0 {
+		limit += len(o.Unreadable) // their warnings come first, and must displace no other
 	}
 	warnings, more := table.Limited(o.Warnings, limit)
 	for _, warning := range warnings {
@@ -119,7 +126,7 @@ func laterTable(w io.Writer, all []undo.Later, limit int) {
 		if l.Change == query.Created {
 			effect = "created: does not come back"
 		}
-		table.Row(w, effect, table.Int(l.Revision), table.RecordTime(l.Time), text.Printable(l.Key))
+		table.Row(w, effect, table.Int(l.Revision), table.When(l.Point()), text.Printable(l.Key))
 	}
 	table.More(w, more)
 }
@@ -154,6 +161,12 @@ func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 	}
 	if o.Untraced > 0 {
 		fmt.Fprintf(w, "The answers to %s were lost, so taking this back skips those keys.\n", text.Plural(o.Untraced, "deletion"))
+	}
+	for _, u := range o.Unreadable {
+		fmt.Fprintln(w, "warning:", text.Printable(u.Warning))
+	}
+	for _, line := range o.RemoveUnreadable {
+		fmt.Fprintf(w, "To remove such a value: %s\n", line)
 	}
 	if o.TakeBack != "" {
 		fmt.Fprintf(w, "To take this back: %s\n", o.TakeBack)

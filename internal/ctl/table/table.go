@@ -67,12 +67,20 @@ func RecordTime(t time.Time) string {
 	return Time(t)
 }
 
+// When formats the time of a revision.
+func When(p replay.Point) string {
+	if p.CatchUp {
+		return "before a catch-up at " + Time(p.Time)
+	}
+	return RecordTime(p.Time)
+}
+
 // Point formats a revision, with its time if that is known.
 func Point(p replay.Point) string {
 	if p.Time.IsZero() {
 		return fmt.Sprintf("revision %d", p.Revision)
 	}
-	return fmt.Sprintf("revision %d (%s)", p.Revision, Time(p.Time))
+	return fmt.Sprintf("revision %d (%s)", p.Revision, When(p))
 }
 
 // Limited truncates items to the given limit, and also returns the number of items omitted. A limit of 0 means no

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unique"
 
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
@@ -20,11 +19,12 @@ type Difference struct {
 	Change     Change          `json:"change"`
 	Revision   record.Revision `json:"revision,omitempty"` // revision of the last change; 0 if deleted during a gap in the history
 	Time       time.Time       `json:"time,omitzero"`
+	CatchUp    bool            `json:"catch_up,omitempty"` // see replay.Point
 	SizeBefore int             `json:"size_before"`
 	Size       int             `json:"size"`
-	Writer     string          `json:"written_by,omitempty"`
 
 	// Set by AddFields:
+	Writer string  `json:"written_by,omitempty"` // who created the object, or changed all of Fields
 	Fields []Field `json:"fields,omitempty"`
 	Secret bool    `json:"secret,omitempty"`
 
@@ -56,9 +56,10 @@ type keyDiff struct {
 	before, after content
 	revision      record.Revision
 	time          int64 // in Unix nanoseconds; 0 if it isn't known
-	writer        unique.Handle[string]
 	kube          kubePrefix
 	leased        bool
+	catchUp       bool
+	readable      bool // see Difference
 }
 
 // listed reports whether the key belongs in Diff's result.
@@ -103,15 +104,14 @@ func (d *differ) take(r *record.Record) error {
 	}
 	*k = keyDiff{before: k.before, kube: k.kube, revision: r.Revision, leased: r.Lease != 0}
 	if !r.CreatedAt.IsZero() {
-		k.time = r.CreatedAt.UnixNano()
+		k.time, k.catchUp = r.CreatedAt.UnixNano(), replay.PointOf(r).CatchUp
 	}
 	if !r.Deleted {
 		k.after = content{maphash.Bytes(seed, r.Value), int32(len(r.Value)), true}
 	}
 	if d.begun && k.kube > 0 && k.after != k.before {
-		if o, _ := kube.ParseObject(r.Value); o.Kind != "" {
-			k.writer = unique.Make(recentManager(r, &o, nil))
-		}
+		encoding := kube.EncodingOf(r.Value)
+		k.readable = encoding != "" && encoding != kube.Encrypted
 	}
 	return nil
 }
@@ -150,6 +150,7 @@ func (d *differ) differences() []Difference {
 		}
 		diff := Difference{
 			Name: k.kube.name(key), Change: Changed, Revision: k.revision, SizeBefore: int(k.before.size), Size: int(k.after.size),
+			CatchUp: k.catchUp, readable: k.readable,
 		}
 		switch {
 		case k.before == k.after:
@@ -162,11 +163,13 @@ func (d *differ) differences() []Difference {
 		if k.time != 0 {
 			diff.Time = time.Unix(0, k.time).UTC()
 		}
-		if k.writer != (unique.Handle[string]{}) {
-			diff.Writer, diff.readable = k.writer.Value(), true
-		}
 		all = append(all, diff)
 	}
 	slices.SortFunc(all, func(a, b Difference) int { return strings.Compare(a.Key, b.Key) })
 	return all
+}
+
+// Point returns the last change.
+func (d *Difference) Point() replay.Point {
+	return replay.Point{Revision: d.Revision, Time: d.Time, CatchUp: d.CatchUp}
 }

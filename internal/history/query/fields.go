@@ -3,14 +3,15 @@ package query
 import (
 	"bytes"
 	"context"
+	"errors"
 
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// AddFields sets Fields and corrects Writer for the Kubernetes objects in a Diff result. Diff keeps no values, so
-// AddFields reads both moments again, and holds two values per difference in memory.
+// AddFields sets Fields and Writer for the Kubernetes objects in a Diff result. Diff keeps no values, so AddFields
+// reads the span again, and holds three values per difference in memory.
 func AddFields(ctx context.Context, src replay.Source, read replay.Result, diffs []Difference) error {
 	objects := map[string]*Difference{}
 	for i := range diffs {
@@ -21,39 +22,109 @@ func AddFields(ctx context.Context, src replay.Source, read replay.Result, diffs
 	if len(objects) == 0 {
 		return nil
 	}
-	before, err := versionsAt(ctx, src, read.Since.Revision, objects)
-	if err != nil {
-		return err
-	}
-	after, err := versionsAt(ctx, src, read.At.Revision, objects)
+	edits, err := readEdits(ctx, src, read, objects)
 	if err != nil {
 		return err
 	}
 	for key, d := range objects {
-		d.Writer, d.Secret = after[key].Writer, before[key].Secret || after[key].Secret
-		d.Fields = ChangedFields(before[key].Value, after[key].Value)
+		edits[key].explain(d)
 	}
 	return nil
 }
 
-// versionsAt returns the given keys' versions at a revision, including values.
-func versionsAt(ctx context.Context, src replay.Source, at record.Revision, keys map[string]*Difference) (map[string]Version, error) {
-	versions, written := map[string]Version{}, map[string]*writers{}
-	_, err := replay.Read(ctx, src, replay.Target{Revision: at}, replay.Visitor{
+func readEdits(
+	ctx context.Context, src replay.Source, read replay.Result, keys map[string]*Difference,
+) (map[string]*edits, error) {
+	since, until := replay.Target{Revision: read.Since.Revision}, replay.Target{Revision: read.At.Revision}
+	all, initial := map[string]*edits{}, map[string][]byte{}
+	v := replay.Visitor{
 		Reset: func(replay.Base) error {
 			for key := range keys {
-				versions[key], written[key] = Version{}, &writers{}
+				all[key] = &edits{since: since.Revision, first: initial[key], byPath: map[string]string{}}
 			}
 			return nil
 		},
 		Record: func(r *record.Record) error {
-			if w := written[string(r.Key)]; w != nil {
-				v := describe(r, kube.Key{}, w)
-				v.Value = bytes.Clone(r.Value)
-				versions[string(r.Key)] = v
+			if e := all[string(r.Key)]; e != nil {
+				e.take(r)
 			}
 			return nil
 		},
-	})
-	return versions, err
+	}
+	if _, err := replay.ReadSpan(ctx, src, since, until, v); !errors.Is(err, replay.ErrGap) {
+		return all, err
+	}
+	if _, err := replay.Read(ctx, src, since, v); err != nil {
+		return nil, err
+	}
+	for key, e := range all {
+		initial[key] = e.first
+	}
+	_, err := replay.Read(ctx, src, until, v)
+	return all, err
+}
+
+// edits finds who changed each field of one object after a revision. The last writer won't do,
+// because a controller answers most edits with a write of its own.
+//
+// Decoding is slow, so consecutive writes of one writer, such as heartbeats, are compared as one run.
+type edits struct {
+	since   record.Revision
+	writers writers
+	secret  bool
+
+	first, beforeRun, last []byte
+	runWriter              string
+
+	byPath  map[string]string // the writers of the fields that finished runs have changed
+	creator string            // the writer of all other fields, if the object was created in the span
+}
+
+func (e *edits) take(r *record.Record) {
+	v, value := describe(r, kube.Key{}, &e.writers), bytes.Clone(r.Value)
+	e.secret = e.secret || v.Secret
+	switch {
+	case r.Revision <= e.since:
+		e.first, e.beforeRun = value, value
+	case v.Change == Created, v.Encoding == kube.Encrypted:
+		clear(e.byPath)
+		e.creator, e.beforeRun = v.Writer, value
+	case v.Writer != e.runWriter:
+		e.finishRun()
+	}
+	e.last, e.runWriter = value, v.Writer
+}
+
+func (e *edits) finishRun() {
+	for _, f := range ChangedFields(e.beforeRun, e.last) {
+		e.byPath[f.Path] = e.runWriter
+	}
+	e.beforeRun = e.last
+}
+
+func (e *edits) explain(d *Difference) {
+	e.finishRun()
+	d.Secret, d.Fields = e.secret, ChangedFields(e.first, e.last)
+	for i, f := range d.Fields {
+		writer, changed := e.byPath[f.Path]
+		if !changed {
+			writer = e.creator
+		}
+		d.Fields[i].Writer = writer
+	}
+	d.Writer = e.creator
+	if len(d.Fields) > 0 {
+		d.Writer = SoleWriter(d.Fields)
+	}
+}
+
+// SoleWriter returns the writer that all fields have in common, or "".
+func SoleWriter(fields []Field) (writer string) {
+	for i, f := range fields {
+		if i > 0 && f.Writer != writer {
+			return ""
+		}
+		writer = f.Writer
+	}
+	return writer
 }

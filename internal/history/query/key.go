@@ -156,9 +156,10 @@ func (h *keyTracker) add(v Version) {
 
 // NotFoundError means that a key did not exist at a moment.
 type NotFoundError struct {
-	Key     string
-	At      replay.Point
-	Deleted *replay.Point // the key's deletion, if the reader came across it
+	Key       string
+	Selection Selection
+	At        replay.Point
+	Deleted   *replay.Point // the key's deletion, if the reader came across it
 }
 
 func (e *NotFoundError) Error() string { return e.Advise(nil) }
@@ -168,8 +169,15 @@ func (e *NotFoundError) Advise(t advice.Target) string {
 	if e.Deleted != nil {
 		return fmt.Sprintf("key %q was deleted in %v: revision %d still has it", e.Key, e.Deleted, e.Deleted.Revision-1)
 	}
-	return fmt.Sprintf("there is no key %q at %v: %s KEY shows when it existed",
-		e.Key, &e.At, t.Netsyctl("history"))
+	history := advice.Netsyctl("history")
+	if namespace := e.Selection.Namespace; namespace != "" {
+		history = append(history, "--namespace", namespace)
+	}
+	if strings.HasPrefix(e.Key, "-") {
+		history = append(history, "--")
+	}
+	return fmt.Sprintf("there is no key %q%s at %v: %s shows when it existed",
+		e.Key, e.Selection.OrObject(), &e.At, t.Line(append(history, e.Key)))
 }
 
 // Get returns the version and value of the selected key at a moment. It returns *NotFoundError if the key did not exist
@@ -185,11 +193,11 @@ func Get(ctx context.Context, src replay.Source, sel Selection, at replay.Target
 		return Name{}, Version{}, read, err
 	}
 	if len(h.versions) == 0 {
-		return Name{}, Version{}, read, &NotFoundError{Key: h.key, At: read.At}
+		return Name{}, Version{}, read, &NotFoundError{Key: h.key, Selection: sel, At: read.At}
 	}
 	v := h.versions[0]
 	if v.Change == Deleted {
-		err = &NotFoundError{Key: h.key, At: read.At, Deleted: &replay.Point{Revision: v.Revision, Time: v.Time}}
+		err = &NotFoundError{Key: h.key, At: read.At, Deleted: new(v.Point())}
 		return Name{}, Version{}, read, err
 	}
 	v.Value = h.value

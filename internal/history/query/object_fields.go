@@ -14,13 +14,14 @@ type Field struct {
 	Path   string `json:"path"`             // such as spec.template.spec.containers[web].image
 	Before any    `json:"before,omitempty"` // nil if the field was absent
 	After  any    `json:"after,omitempty"`
-	Hidden bool   `json:"hidden,omitempty"` // see HideFields
+	Hidden bool   `json:"hidden,omitempty"`     // see HideFields
+	Writer string `json:"written_by,omitempty"` // who changed it last; set only by AddFields
 }
 
 // HideFields returns the fields without their values.
 func HideFields(fields []Field) (hidden []Field) {
 	for _, f := range fields {
-		hidden = append(hidden, Field{Path: f.Path, Hidden: true})
+		hidden = append(hidden, Field{Path: f.Path, Hidden: true, Writer: f.Writer})
 	}
 	return hidden
 }

@@ -75,7 +75,8 @@ const (
 // Version describes one record of a key.
 type Version struct {
 	Revision record.Revision `json:"revision"`
-	Time     time.Time       `json:"time,omitzero"` // by the Primary's clock; imported records have none
+	Time     time.Time       `json:"time,omitzero"`      // by the Primary's clock; imported records have none
+	CatchUp  bool            `json:"catch_up,omitempty"` // see replay.Point
 	Change   Change          `json:"change"`
 	Size     int             `json:"size"` // value size in bytes
 	Lease    int64           `json:"lease,omitempty"`
@@ -94,9 +95,15 @@ type Version struct {
 	Value []byte `json:"-"` // nil if it was not kept
 }
 
+// Point returns the version's place in the history.
+func (v *Version) Point() replay.Point {
+	return replay.Point{Revision: v.Revision, Time: v.Time, CatchUp: v.CatchUp}
+}
+
 // describe returns a record's Version without the value. w must have seen the key's earlier records.
 func describe(r *record.Record, k kube.Key, w *writers) Version {
 	v := Version{Revision: r.Revision, Time: r.CreatedAt, Change: Changed, Size: len(r.Value), Lease: r.Lease}
+	v.CatchUp = replay.PointOf(r).CatchUp
 	switch {
 	case r.Deleted:
 		v.Change = Deleted

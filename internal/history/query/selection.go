@@ -24,8 +24,11 @@ type Selection struct {
 func (s Selection) MayContain(key []byte) bool {
 	// The keys of a CRD and of its custom resources share only the first component of its name.
 	word, _, _ := strings.Cut(s.Object[strings.LastIndexByte(s.Object, '/')+1:], ".")
-	return len(key) >= len(s.Prefix) && string(key[:len(s.Prefix)]) == s.Prefix &&
-		bytes.Contains(key, []byte(s.Namespace)) && bytes.Contains(key, []byte(word)) && !record.IsReserved(key)
+	under := len(key) >= len(s.Prefix) && string(key[:len(s.Prefix)]) == s.Prefix
+	if !under && s.Namespace != "" { // the prefix then chooses a cluster
+		under = kube.Accompanies(s.Prefix, key)
+	}
+	return under && bytes.Contains(key, []byte(s.Namespace)) && bytes.Contains(key, []byte(word)) && !record.IsReserved(key)
 }
 
 // Contains reports whether the selection includes key, which must already have passed MayContain. k is zero for a
@@ -51,6 +54,14 @@ func (s Selection) Names(key string, k kube.Key) bool {
 	ref, ok := kube.ParseRef(s.Object)
 	return key == s.Object ||
 		ok && ref.Name == k.Name && ref.Is(k.Kind()) && (k.Namespace == "" || k.Namespace == cmp.Or(s.Namespace, "default"))
+}
+
+// OrObject continues a message about a missing key, if that may also have meant an object.
+func (s Selection) OrObject() string {
+	if _, isRef := kube.ParseRef(s.Object); !isRef {
+		return ""
+	}
+	return fmt.Sprintf(", or such an object in namespace %q (see --namespace)", cmp.Or(s.Namespace, "default"))
 }
 
 func (s Selection) String() string {

@@ -23,6 +23,7 @@ var seed = maphash.MakeSeed()
 // and import write old values with their old managers.
 type writers struct {
 	previous kube.Object
+	revision record.Revision // of previous
 	seen     map[uint64]bool // the hashes of earlier versions
 }
 
@@ -36,23 +37,21 @@ func (w *writers) next(r *record.Record, o kube.Object) string {
 		w.seen = map[uint64]bool{}
 	}
 	sum := maphash.Bytes(seed, r.Value)
-	previous, repeated := w.previous, w.seen[sum]
-	w.previous, w.seen[sum] = o, true
-	switch {
-	case r.Version == 1 && o.UID != "" && o.UID == previous.UID:
+	previous, repeated, follows := w.previous, w.seen[sum], w.revision == r.PrevRevision
+	w.previous, w.revision, w.seen[sum] = o, r.Revision, true
+	switch created := r.Version == 1; {
+	case created && o.UID != "" && o.UID == previous.UID:
 		return writerUndo
 	case repeated:
 		return ""
-	case o.Deleting && previous.Kind != "" && !previous.Deleting:
-		return "" // Kubernetes doesn't record who begins a deletion
-	}
-	return recentManager(r, &o, &previous)
-}
-
-// recentManager returns an object's newest field manager, unless that entry is too old to have caused the record.
-func recentManager(r *record.Record, o, previous *kube.Object) string {
-	if at := o.ManagedAt(); !at.IsZero() && r.CreatedAt.Sub(at) > managerLag {
+	case created:
+		previous = kube.Object{}
+	case !follows:
 		return ""
 	}
-	return o.Writer(previous)
+	name, at := o.Writer(&previous)
+	if !at.IsZero() && r.CreatedAt.Sub(at) > managerLag {
+		return ""
+	}
+	return name
 }

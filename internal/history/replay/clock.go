@@ -122,14 +122,14 @@ func (c *clockCheck) kept(r *record.Record) {
 	}
 	if c.times.ahead(r) {
 		if c.keptAhead == nil && r.CreatedAt.After(c.target) {
-			c.keptAhead = pointOf(r)
+			c.keptAhead = new(PointOf(r))
 		}
 		return
 	}
 	wentBack := c.latest.Sub(r.CreatedAt) > maxSkew
 	late := c.times.late(r) && c.times.reachBackTo(c.target)
 	if c.keptBehind == nil && (wentBack || late) && c.times.storedBy(r.Revision).After(c.target) {
-		c.keptBehind = pointOf(r)
+		c.keptBehind = new(PointOf(r))
 	}
 	if r.CreatedAt.After(c.latest) {
 		c.latest = r.CreatedAt
@@ -137,7 +137,7 @@ func (c *clockCheck) kept(r *record.Record) {
 }
 
 func (c *clockCheck) cutAt(r *record.Record) {
-	c.cut, c.cutAhead = pointOf(r), !c.target.IsZero() && c.times.ahead(r)
+	c.cut, c.cutAhead = new(PointOf(r)), !c.target.IsZero() && c.times.ahead(r)
 }
 
 // leftOut examines a record after the cut. If the chunks have been freed, such records are the only evidence of a clock
@@ -158,6 +158,11 @@ func (c *clockCheck) warnings() (all []string) {
 		all = append(all, fmt.Sprintf("%v is kept, but may have been written after %s: the bucket is only known to have had "+
 			"it by %s. Its Primary's clock was behind, or its upload was late. "+
 			"To end before it, use --at %d", p, showTime(c.target), stored(p), p.Revision-1))
+	}
+	if p := c.cut; p != nil && p.CatchUp && !c.target.IsZero() {
+		all = append(all, fmt.Sprintf("%s is taken as revision %d, but later revisions may be older than that time: "+
+			"they were copied from etcd in a catch-up at %s, and etcd keeps no times. To be exact, give a revision",
+			showTime(c.target), p.Revision-1, showTime(p.Time)))
 	}
 	if c.cutAhead {
 		all = append(all, fmt.Sprintf("the result ends before %v, but the Primaries' clocks were wrong around there: writes from "+

@@ -33,11 +33,11 @@ func (c *cut) take(r *record.Record) error {
 		return nil
 	case !c.target.beyond(r, c.clocks.times):
 		c.clocks.kept(r)
-		c.last = Point{r.Revision, r.CreatedAt}
+		c.last = PointOf(r)
 		return nil
 	}
 	c.clocks.cutAt(r)
-	c.next = pointOf(r)
+	c.next = new(PointOf(r))
 	var err *replayError
 	switch purged := c.replay.base.purged; {
 	case purged == 0 && c.last.Revision == 0:

@@ -36,12 +36,12 @@ func (e *UnreachableError) Advise(t advice.Target) string {
 	switch {
 	case e.Below != nil && e.Above != nil:
 		s = fmt.Sprintf("the bucket no longer has %v: the nearest moments that it has are %s and %s; give one of these revisions",
-			target, e.Below.brief(), e.Above.brief())
+			target, e.Below.brief(), e.Above.roundedUp().brief())
 	case e.Above != nil && e.Above.Revision == 1:
-		s = fmt.Sprintf("%v is before the cluster began: you can go back as far as %s", target, e.Above.brief())
+		s = fmt.Sprintf("%v is before the cluster began: you can go back as far as %s", target, e.Above.roundedUp().brief())
 	case e.Above != nil:
 		s = fmt.Sprintf("%v is too far back: you can go back as far as %s, or to a pin (%s)",
-			target, e.Above.brief(), t.Netsyctl("pin", "list"))
+			target, e.Above.roundedUp().brief(), t.Netsyctl("pin", "list"))
 	case e.Below != nil:
 		s = fmt.Sprintf("%v can't be reached: the newest moment that can be read is %s", target, e.Below.brief())
 	default:
@@ -54,6 +54,12 @@ func (e *UnreachableError) Advise(t advice.Target) string {
 		s += fmt.Sprintf("\n  and %d more, which %s lists", more, t.Netsyctl("bucket", "verify"))
 	}
 	return s
+}
+
+// roundedUp returns p with the first whole second that includes it as a target.
+func (p Point) roundedUp() *Point {
+	p.Time = p.Time.Add(time.Second - 1).Truncate(time.Second)
+	return &p
 }
 
 // brief formats the point as netsyctl's tables do. It omits the time for imported records, which have no timestamp.

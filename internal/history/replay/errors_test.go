@@ -14,8 +14,8 @@ func TestUnreachableSaysWhatIsLeft(t *testing.T) {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 123456789, time.UTC)
 	target := Target{Time: at.Add(-time.Hour)}
 	for want, e := range map[string]*UnreachableError{
-		"2026-03-01T11:00:00Z is before the cluster began: you can go back as far as revision 1 (2026-03-01T12:00:00Z)": {
-			Target: target, Above: &Point{1, at},
+		"2026-03-01T11:00:00Z is before the cluster began: you can go back as far as revision 1 (2026-03-01T12:00:01Z)": {
+			Target: target, Above: &Point{Revision: 1, Time: at},
 		},
 		"revision 3 is too far back: you can go back as far as revision 5, or to a pin (netsyctl pin list)": {
 			Target: Target{Revision: 3}, Above: &Point{Revision: 5},

@@ -152,7 +152,7 @@ func (w *replay) take(r *record.Record, fn func(*record.Record) error) error {
 	if w.read++; w.read%progressEvery == 0 {
 		w.report()
 	}
-	w.last = Point{r.Revision, r.CreatedAt}
+	w.last = PointOf(r)
 	if w.first.Revision == 0 && r.Revision > w.base.purged {
 		w.first = w.last
 	}

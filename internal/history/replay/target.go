@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -52,13 +53,24 @@ func (t Target) beyond(r *record.Record, times *storeTimes) bool {
 type Point struct {
 	Revision record.Revision `json:"revision"`
 	Time     time.Time       `json:"time"` // by the Primary's clock
+	// CatchUp means that Time is only when a follower caught up with etcd. The write may be much older.
+	CatchUp bool `json:"catch_up,omitempty"`
 }
 
-func pointOf(r *record.Record) *Point { return &Point{r.Revision, r.CreatedAt} }
+// PointOf returns the Point of a record.
+func PointOf(r *record.Record) Point {
+	return Point{Revision: r.Revision, Time: r.CreatedAt, CatchUp: r.LeaderID == bucket.CatchUpID}
+}
+
+// Timed reports whether the time of the write is known. Imported revisions have none.
+func (p Point) Timed() bool { return !p.CatchUp && !p.Time.IsZero() }
 
 func (p *Point) String() string {
 	if p == nil {
 		return "none"
+	}
+	if p.CatchUp {
+		return fmt.Sprintf("revision %d, from before a catch-up at %s", p.Revision, showTime(p.Time))
 	}
 	return fmt.Sprintf("revision %d of %s", p.Revision, showTime(p.Time))
 }

@@ -26,6 +26,14 @@ const (
 	deletionGrowth = 128
 )
 
+// within reports whether later is known to have been written at most d after earlier.
+func within(d time.Duration, earlier, later replay.Point) bool {
+	if earlier.Revision == later.Revision {
+		return true
+	}
+	return earlier.Timed() && later.Timed() && later.Time.Sub(earlier.Time) <= d
+}
+
 // A removal is the deletion of a single key, from its start to its tombstone. A key that is recreated can have several.
 type removal struct {
 	key     string
@@ -88,13 +96,14 @@ func (r *removal) routine() bool {
 }
 
 // automatic reports whether an object was removed because its work was done. A restored Helm hook would run again.
-func automatic(f facts, value []byte, removed time.Time) bool {
+func automatic(f facts, value []byte, removed replay.Point) bool {
 	switch f.key.Kind() {
 	case "secrets", "persistentvolumeclaims": // Helm charts create these in hooks so that they persist
 		return false
 	case "jobs":
 		const clockSkew = 2 * time.Second
-		if expiry := kube.JobExpiry(value); !expiry.IsZero() && expiry.Sub(removed) <= clockSkew {
+		expiry := kube.JobExpiry(value)
+		if !expiry.IsZero() && removed.Timed() && expiry.Sub(removed.Time) <= clockSkew {
 			return true
 		}
 	}
@@ -124,7 +133,7 @@ func (r *removal) seemsMarked() bool {
 		return false
 	}
 	growth := r.versions[n-1].length - r.versions[n-2].length
-	return growth > 0 && growth <= deletionGrowth && r.began.Time.Sub(r.versions[n-1].at.Time) <= finalizerLag
+	return growth > 0 && growth <= deletionGrowth && within(finalizerLag, r.versions[n-1].at, r.began)
 }
 
 // linkCauses sorts removals by start revision, and sets their causes.
@@ -139,10 +148,10 @@ func linkCauses(all []*removal) {
 		}
 		r.cause = causeOf(r, byUID, byKey, uninstalls[r.scope()])
 		if r.uninstall {
-			uninstalls[r.scope()], uninstalls[scope{prefix: r.kube.Prefix, namespace: r.kube.Namespace}] = r, r
+			uninstalls[r.scope()], uninstalls[scope{prefix: r.kube.Cluster(), namespace: r.kube.Namespace}] = r, r
 		}
 		if byKey[r.key] = r; r.uid != "" {
-			byUID[r.uid] = r
+			byUID[r.kube.Cluster()+r.uid] = r // a cloned cluster has the same UIDs
 		}
 	}
 }
@@ -152,7 +161,8 @@ func linkCauses(all []*removal) {
 func causeOf(r *removal, byUID, byKey map[string]*removal, uninstall *removal) (cause *removal) {
 	at := r.began.Revision
 	for _, o := range r.owners {
-		if owner := byUID[o.UID]; owner != nil && at < owner.back && (cause == nil || owner.began.Revision > cause.began.Revision) {
+		owner := byUID[r.kube.Cluster()+o.UID]
+		if owner != nil && at < owner.back && (cause == nil || owner.began.Revision > cause.began.Revision) {
 			cause = owner
 		}
 	}
@@ -178,9 +188,9 @@ func causeOf(r *removal, byUID, byKey map[string]*removal, uninstall *removal) (
 func impliedOwner(r *removal) string {
 	switch k := r.kube; {
 	case k.Kind() == "endpoints":
-		return k.Prefix + "/services/specs/" + k.Namespace + "/" + k.Name
+		return k.Cluster() + "/services/specs/" + k.Namespace + "/" + k.Name
 	case k.Kind() == "secrets" && r.account != "":
-		return k.Prefix + "/serviceaccounts/" + k.Namespace + "/" + r.account
+		return k.Cluster() + "/serviceaccounts/" + k.Namespace + "/" + r.account
 	}
 	return ""
 }
@@ -211,7 +221,7 @@ func (b burst) takes(r *removal) bool {
 func bursts(removals []*removal) (all []burst) {
 	open := 0 // the bursts before this index have ended
 	for _, r := range removals {
-		ended := func(b burst) bool { return r.began.Time.Sub(b.last().began.Time) > burstPause }
+		ended := func(b burst) bool { return !within(burstPause, b.last().began, r.began) }
 		for open < len(all) && ended(all[open]) {
 			open++
 		}

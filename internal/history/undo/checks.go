@@ -55,7 +55,7 @@ func (p *Plan) containers() map[string]string {
 	}
 	for _, s := range p.puts() {
 		if s.Namespace != "" {
-			all[namespaceKey(s.kube.Prefix, s.Namespace)] = fmt.Sprintf("namespace %q", s.Namespace)
+			all[namespaceKey(s.kube.Cluster(), s.Namespace)] = fmt.Sprintf("namespace %q", s.Namespace)
 		}
 		if key := definitionKey(s.kube); key != "" {
 			all[key] = fmt.Sprintf("CustomResourceDefinition %q", s.Kind)
@@ -172,16 +172,16 @@ func (p *Plan) livingOwners(ctx context.Context, steps []*Step) (ownerIndex, err
 	wanted, prefixes := map[objectName]bool{}, map[string]bool{}
 	for _, s := range steps {
 		for _, o := range s.owners {
-			prefixes[s.kube.Prefix] = true
-			wanted[objectName{s.kube.Prefix, s.Namespace, o.Name}], wanted[objectName{s.kube.Prefix, "", o.Name}] = true, true
+			prefixes[s.kube.Cluster()] = true
+			wanted[objectName{s.kube.Cluster(), s.Namespace, o.Name}], wanted[objectName{s.kube.Cluster(), "", o.Name}] = true, true
 		}
 	}
 	var found []*Step
 	for prefix := range prefixes {
-		err := p.cluster.list(ctx, prefix+"/", func(kv *mvccpb.KeyValue) {
+		err := p.cluster.list(ctx, kube.Prefixes(prefix+"/"), func(kv *mvccpb.KeyValue) {
 			s := &Step{}
 			s.Key = string(kv.Key)
-			if s.kube, _ = kube.ParseKeyUnder(prefix, s.Key); wanted[objectName{prefix, s.kube.Namespace, s.kube.Name}] {
+			if s.kube, _ = kube.ParseKeyIn(prefix, s.Key); wanted[objectName{prefix, s.kube.Namespace, s.kube.Name}] {
 				found = append(found, s)
 			}
 		})

@@ -88,19 +88,39 @@ func (c *Cluster) get(ctx context.Context, key string) (*mvccpb.KeyValue, error)
 	return resp.Kvs[0], nil
 }
 
-// list calls fn with each key under a prefix, without its value.
-func (c *Cluster) list(ctx context.Context, prefix string, fn func(*mvccpb.KeyValue)) error {
-	return c.pages(ctx, prefix, &pb.RangeRequest{KeysOnly: true, Limit: keysPerPage}, fn)
+// list calls fn with each key under the prefixes, without its value.
+func (c *Cluster) list(ctx context.Context, prefixes []string, fn func(*mvccpb.KeyValue)) error {
+	for _, prefix := range prefixes {
+		if err := c.pages(ctx, prefix, &pb.RangeRequest{KeysOnly: true, Limit: keysPerPage}, toEnd(fn)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func toEnd(fn func(*mvccpb.KeyValue)) visitor {
+	return func(kv *mvccpb.KeyValue) bool {
+		fn(kv)
+		return true
+	}
+}
+
+// A visitor receives keys until it returns false.
+type visitor func(*mvccpb.KeyValue) (more bool)
+
+// search is like read, for a visitor that the first key usually satisfies.
+func (c *Cluster) search(ctx context.Context, prefix string, fn visitor) error {
+	return c.pages(ctx, prefix, &pb.RangeRequest{Limit: 1}, fn)
 }
 
 // read calls fn with each key under a prefix, and its value.
 func (c *Cluster) read(ctx context.Context, prefix string, fn func(*mvccpb.KeyValue)) error {
-	return c.pages(ctx, prefix, &pb.RangeRequest{Limit: valuesPerPage}, fn)
+	return c.pages(ctx, prefix, &pb.RangeRequest{Limit: valuesPerPage}, toEnd(fn))
 }
 
 // pages reads each page at the newest revision, so that a compaction can't abort the listing. A consistent view is
 // unnecessary, because each key has its own guard.
-func (c *Cluster) pages(ctx context.Context, prefix string, req *pb.RangeRequest, fn func(*mvccpb.KeyValue)) error {
+func (c *Cluster) pages(ctx context.Context, prefix string, req *pb.RangeRequest, fn visitor) error {
 	if req.Key, req.RangeEnd = []byte(prefix), prefixEnd(prefix); prefix == "" {
 		req.Key = []byte{0}
 	}
@@ -110,12 +130,15 @@ func (c *Cluster) pages(ctx context.Context, prefix string, req *pb.RangeRequest
 			return err
 		}
 		for _, kv := range resp.Kvs {
-			fn(kv)
+			if !fn(kv) {
+				return nil
+			}
 		}
 		if !resp.More || len(resp.Kvs) == 0 {
 			return nil
 		}
 		req.Key = []byte(string(resp.Kvs[len(resp.Kvs)-1].Key) + "\x00")
+		req.Limit = max(req.Limit, valuesPerPage)
 	}
 }
 

@@ -19,9 +19,9 @@ func sameCommand(all []*removal, chosen burst) burst {
 	}
 	roots := slices.DeleteFunc(slices.Clone(all), func(r *removal) bool {
 		asked := r.cause == nil && !r.routine() && r.created < first.began.Revision
-		return r != first && r != last && (!asked || r.kube.Name == "" || r.kube.Prefix != first.kube.Prefix)
+		return r != first && r != last && (!asked || r.kube.Name == "" || r.kube.Cluster() != first.kube.Cluster())
 	})
-	adjacent := func(i int) bool { return roots[i+1].began.Time.Sub(roots[i].began.Time) <= burstPause }
+	adjacent := func(i int) bool { return within(burstPause, roots[i].began, roots[i+1].began) }
 	from := slices.Index(roots, first)
 	to := max(from, slices.Index(roots, last))
 	for from > 0 && adjacent(from-1) {
@@ -43,5 +43,5 @@ func (f *finder) relate(s *State, e effects) {
 	for _, b := range burstsByArea(rest, e) {
 		s.Related = append(s.Related, describe(b, e.of(b), b.selection()))
 	}
-	s.Whole = describe(command, e.of(command), query.Selection{Prefix: command[0].kube.Prefix + "/"})
+	s.Whole = describe(command, e.of(command), query.Selection{Prefix: command[0].kube.Cluster() + "/"})
 }

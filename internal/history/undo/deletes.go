@@ -19,7 +19,7 @@ func (p *Plan) checkDeletes(ctx context.Context) error {
 			continue
 		}
 		if deletes[s.Key] = s; isContainer(s.kube) {
-			prefixes[s.kube.Prefix] = true
+			prefixes[s.kube.Cluster()] = true
 		}
 	}
 	for prefix := range prefixes {
@@ -45,8 +45,8 @@ func (p *Plan) checkDeletes(ctx context.Context) error {
 // keepOccupied skips the deletion of each Namespace or CustomResourceDefinition that would still contain an object.
 func (p *Plan) keepOccupied(ctx context.Context, prefix string, deletes map[string]*Step) error {
 	staying := map[*Step][]string{}
-	err := p.cluster.list(ctx, prefix+"/", func(kv *mvccpb.KeyValue) {
-		k, _ := kube.ParseKeyUnder(prefix, string(kv.Key))
+	err := p.cluster.list(ctx, kube.Prefixes(prefix+"/"), func(kv *mvccpb.KeyValue) {
+		k, _ := kube.ParseKeyIn(prefix, string(kv.Key))
 		for _, key := range containerKeys(k) {
 			if container := deletes[key]; container != nil && deletes[string(kv.Key)] == nil && k.Kind() != "events" {
 				staying[container] = append(staying[container], string(kv.Key))

@@ -38,7 +38,7 @@ func ReadDeletion(ctx context.Context, src replay.Source, sel query.Selection, s
 	f := &finder{scan: scan{src: src, wanted: scanFilter(sel), keep: keep}, sel: sel, span: span}
 	if err = f.find(ctx); err == nil {
 		f.fill(s)
-		err = s.finish()
+		err = errors.Join(s.finish(), f.lookElsewhere(ctx, s))
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -56,7 +56,7 @@ func scanFilter(sel query.Selection) func(key []byte) bool {
 				return false
 			}
 		}
-		return under.MayContain(key)
+		return under.MayContain(key) || kube.Accompanies(sel.Prefix, key)
 	}
 }
 
@@ -112,14 +112,17 @@ func (f *finder) choose() {
 		span = f.latest()
 	}
 	f.chosen = nil
+	// If a Namespace and a CustomResourceDefinition are terminating at the same time, some objects belong to both
+	// deletions.
+	emptiedUntil := map[string]record.Revision{} // by cluster
 	for _, r := range f.heads {
-		if !span.contains(r.began.Revision) {
+		cluster := r.kube.Cluster()
+		if !span.contains(r.began.Revision) && r.began.Revision > emptiedUntil[cluster] {
 			continue
 		}
-		// If a Namespace and a CustomResourceDefinition are terminating at the same time, some objects belong to both
-		// deletions.
-		if f.chosen = append(f.chosen, r); f.names(r) && r.empties() {
-			span.Last = max(span.Last, r.gone)
+		f.chosen = append(f.chosen, r)
+		if f.names(r) && r.empties() {
+			emptiedUntil[cluster] = max(emptiedUntil[cluster], r.gone)
 		}
 	}
 }
@@ -133,7 +136,8 @@ func (f *finder) latest() Span {
 			continue
 		}
 		named, newest := b[i], all[0][0].began
-		if f.sel.Object != "" || newest.Revision < named.gone || named.back > newest.Revision && newest.Time.Sub(named.began.Time) < aftermath {
+		inAftermath := named.back > newest.Revision && within(aftermath, named.began, newest)
+		if f.sel.Object != "" || newest.Revision < named.gone || inAftermath {
 			return b.span()
 		}
 		break
@@ -156,7 +160,8 @@ func (f *finder) sawBeginning() bool {
 	if mayBeUninstall || f.sel.Namespace != "" && f.span == (Span{}) && !slices.ContainsFunc(f.chosen, f.names) {
 		lead = aftermath
 	}
-	return f.chosen[0].root().began.Time.Sub(first.Time) > lead
+	began := f.chosen[0].root().began
+	return began.Timed() && began.Time.Sub(first.Time) > lead
 }
 
 // check returns an error if no deletion was found, if the choice is ambiguous, or if the chosen deletion can't be
@@ -165,15 +170,19 @@ func (f *finder) check() error {
 	if len(f.chosen) == 0 {
 		first := f.first()
 		where := fmt.Sprintf("since %v", &first)
+		orObject := ""
+		if f.sel.Namespace == "" {
+			orObject = f.sel.OrObject()
+		}
 		if f.span != (Span{}) {
 			where = fmt.Sprintf("that began in revision %v", f.span)
 		}
-		return fmt.Errorf("the bucket has no deletion of %v %s: check the name and --namespace. Without a selection, this command "+
-			"lists the deletions. For keys that were overwritten, or deleted earlier, give a moment with --at", f.sel, where)
+		return fmt.Errorf("the bucket has no deletion of %v%s %s: check the name and --namespace. Without a selection, this command "+
+			"lists the deletions. For keys that were overwritten, or deleted earlier, give a moment with --at", f.sel, orObject, where)
 	}
 	for _, r := range f.heads {
 		chosen := f.chosen[0]
-		otherCluster := f.sel.Namespace != "" && r.kube.Prefix != chosen.kube.Prefix
+		otherCluster := f.sel.Namespace != "" && r.kube.Cluster() != chosen.kube.Cluster()
 		if f.span == (Span{}) && (otherCluster || f.names(r) && f.names(chosen) && r.key != chosen.key) {
 			return fmt.Errorf("%v matches both %q and %q: choose one with --prefix, or give its key", f.sel, chosen.key, r.key)
 		}
@@ -205,6 +214,11 @@ func (f *finder) fill(s *State) {
 	}
 	d := describe(f.chosen, members, f.sel)
 	s.Deletion, s.Warnings = &d, f.warnings
+	if f.touchesUntimed() {
+		s.Warnings = append(s.Warnings, "the times of the writes around this deletion are unknown, because they come from "+
+			"a catch-up with etcd or an import. So the same command may have deleted more: check the other deletions, "+
+			"and give --deletion a range of revisions to undo several")
+	}
 	for _, r := range members {
 		s.takeRemoval(r, false)
 	}
@@ -219,12 +233,22 @@ func (f *finder) fill(s *State) {
 		s.Others = append(s.Others, describe(b, effects.of(b), f.sel))
 	}
 	for _, r := range f.removals {
-		lag, namespace := r.began.Time.Sub(d.Began.Time), d.First.Namespace
-		if f.sel.Object != "" && r.encrypted && r.cause == nil && s.keys[r.key] == nil && lag >= 0 && lag < collectorLag &&
+		namespace := d.First.Namespace
+		justAfter := r.began.Revision >= d.Began.Revision && within(collectorLag, d.Began, r.began)
+		if f.sel.Object != "" && r.encrypted && r.cause == nil && s.keys[r.key] == nil && justAfter &&
 			(namespace == "" && d.First.Kind != "" || namespace == r.kube.Namespace) {
 			s.Suspects = append(s.Suspects, describe(burst{r}, effects.of(burst{r}), burst{r}.selection()))
 		}
 	}
+}
+
+// touchesUntimed reports whether the chosen deletion may have been cut short for lack of times. That
+// includes one that was under way when a catch-up ended.
+func (f *finder) touchesUntimed() bool {
+	began := f.chosen[0].began
+	return !began.Timed() || slices.ContainsFunc(f.heads, func(r *removal) bool {
+		return r.began.CatchUp && began.Time.Sub(r.began.Time).Abs() <= burstPause
+	})
 }
 
 // takeRemoval adds a removed key. If the key was removed twice, it keeps the first object, because a controller created

@@ -6,7 +6,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/history/query"
@@ -18,11 +21,15 @@ import (
 
 // play writes a history from a script, one word per second. "KEY" writes an object whose UID is its name, "KEY<OWNER"
 // gives it a controller, "~KEY" begins its deletion, "-KEY" removes it, and "." skips a second. "KEY=NAME" writes one
-// of the values below.
+// of the values below. A follower has copied the words between "[" and "]" in a catch-up.
 func play(t *testing.T, script string) *buckettest.Fixture {
 	b := buckettest.New(t)
 	b.Seal(1)
+	leader := ""
 	for word := range strings.FieldsSeq(script) {
+		if id, isBracket := map[string]string{"[": bucket.CatchUpID, "]": ""}[word]; isBracket {
+			leader, word = id, "."
+		}
 		word, value, _ := strings.Cut(word, "=")
 		key, owner, _ := strings.Cut(strings.TrimLeft(word, "~-"), "<")
 		o := kubetest.Object{Kind: "Any", UID: key[strings.LastIndex(key, "/")+1:], Deleting: word[0] == '~'}
@@ -33,7 +40,7 @@ func play(t *testing.T, script string) *buckettest.Fixture {
 		if key[0] != '/' {
 			key = "/registry/" + strings.Replace(key, "crd/", definitions[1:], 1)
 		}
-		r := record.Record{Key: []byte(key), Deleted: word[0] == '-'}
+		r := record.Record{Key: []byte(key), Deleted: word[0] == '-', LeaderID: leader}
 		if !r.Deleted {
 			r.Value = []byte(cmp.Or(strings.Replace(values[value], "UID", key, 1), o.Protobuf()))
 		}
@@ -51,6 +58,11 @@ var values = map[string]string{
 	"uninstalled":  objectWith(`"labels": {"owner": "helm", "status": "uninstalled"}`),
 	"enc":          "k8s:enc:",
 	"longer":       "k8s:enc:" + strings.Repeat("x", 32),
+	"january":      "k8s:enc:aescbc:v1:january:x",
+	"february":     "k8s:enc:aescbc:v1:february:x",
+	"gcm":          "k8s:enc:aesgcm:v1:january:x",
+	"listsV1":      `{"apiVersion": "v1", "kind": "Any", "spec": {"versions": [{"name": "v2"}, {"name": "v1"}]}}`,
+	"lacksV1":      `{"apiVersion": "v1", "kind": "Any", "spec": {"versions": [{"name": "v2"}]}}`,
 	"expired":      finishedJob(0),
 	"finished":     finishedJob(3600),
 }
@@ -83,6 +95,10 @@ func comesBack(t *testing.T, b *buckettest.Fixture, sel query.Selection, span Sp
 	slices.Sort(all)
 	return fmt.Sprint(all)
 }
+
+const openShift = "/kubernetes.io/namespaces/n /kubernetes.io/jobs/n/a /openshift.io/routes/n/r " +
+	"/openshift.io/oauth/n/token ~/kubernetes.io/namespaces/n -/openshift.io/routes/n/r -/openshift.io/oauth/n/token " +
+	". . . -/kubernetes.io/jobs/n/a -/kubernetes.io/namespaces/n"
 
 // The result must not depend on the revision of the newest snapshot.
 func TestReadDeletion(t *testing.T) {
@@ -140,6 +156,21 @@ func TestReadDeletion(t *testing.T) {
 		"steady churn": {"/k/a -/k/a /k/b -/k/b /k/c -/k/c", sel{Prefix: "/k/"}, "[c@1]"},
 		"no deletion":  {"/k/a /k/a", sel{Prefix: "/k/"}, "has no deletion"},
 		"two clusters": {"/a/jobs/n/a /b/jobs/n/a -/a/jobs/n/a . . . . -/b/jobs/n/a", inN, "choose one with --prefix"},
+
+		"a catch-up":               {"/k/a /k/b [ -/k/a -/k/b ]", sel{Prefix: "/k/"}, "[b@1]"},
+		"just after a catch-up":    {"/k/a /k/b [ -/k/a ] -/k/b", sel{Prefix: "/k/"}, "[b@1]"},
+		"a password in a catch-up": {"[ secrets/n/s=enc secrets/n/s=longer -secrets/n/s ]", inN, "[s@2]"},
+		"a Job in a catch-up":      {"jobs/n/a=expired [ -jobs/n/a ]", inN, "[a@1]"},
+		"a namespace in a catch-up": {
+			"namespaces/n jobs/n/a jobs/n/b [ -jobs/n/a ~namespaces/n -jobs/n/b -namespaces/n ]", inN, "[b@1 n@1]"},
+		"an encrypted release in a catch-up": {
+			"record/v1=enc clusterroles/c=app [ record/v1=enc -clusterroles/c -record/v1 ]", inN, "[app.v1@2]"},
+
+		"OpenShift": {openShift, inN, "[a@1 n@1 r@1]"},
+		"OpenShift beside another cluster": {
+			"/b/jobs/n/b " + openShift + " -/b/jobs/n/b", sel{Prefix: "/kubernetes.io/", Namespace: "n"}, "[a@1 n@1 r@1]"},
+		"a cloned cluster": {
+			"/a/deployments/n/web /b/replicasets/n/rs<web -/a/deployments/n/web -/b/replicasets/n/rs", inN, "[web@1]"},
 	} {
 		for purged := range record.Revision(len(strings.Fields(c.script)) + 1) {
 			b := play(t, c.script)
@@ -215,10 +246,43 @@ func TestRestOfTheCommand(t *testing.T) {
 	}
 }
 
+func TestUnknownTimesAreReported(t *testing.T) {
+	for script, want := range map[string]bool{
+		"/k/a /k/b -/k/a -/k/b":           false,
+		"/k/a /k/b [ -/k/a -/k/b ]":       true,
+		"/k/a /k/b [ -/k/a ] -/k/b":       true,
+		"/k/a /k/b [ -/k/a ] . . . -/k/b": false,
+	} {
+		src := replay.Source{Store: play(t, script).Store}
+		s, err := ReadDeletion(t.Context(), src, query.Selection{Prefix: "/k/"}, Span{}, "")
+		testutil.Must(t, err)
+		testutil.Equal(t, script, strings.Contains(fmt.Sprint(s.Warnings), "catch-up"), want)
+		testutil.Must(t, s.Close())
+	}
+}
+
+// /api is an aggregated API server. /b is a cluster that deletes its own namespace at the same time.
+func TestRestOfTheNamespace(t *testing.T) {
+	b := play(t, "/a/namespaces/n /a/jobs/n/a /api/x.io/xs/n/x /api/x.io/xs/n/old /b/namespaces/n /b/jobs/n/b "+
+		"-/api/x.io/xs/n/old ~/a/namespaces/n ~/b/namespaces/n -/b/jobs/n/b -/api/x.io/xs/n/x -/a/jobs/n/a -/a/namespaces/n")
+	for _, prefix := range []string{"", "/a/"} {
+		sel, span := query.Selection{Prefix: prefix, Namespace: "n"}, Span{9, 9}
+		testutil.Equal(t, "the deletion", comesBack(t, b, sel, span), "[a@1 n@1]")
+		s, err := ReadDeletion(t.Context(), replay.Source{Store: b.Store}, sel, span, "")
+		testutil.Must(t, err)
+		rest := ""
+		for _, d := range s.Elsewhere {
+			rest += comesBack(t, b, d.Selection, d.Span)
+		}
+		testutil.Equal(t, "the rest", rest, "[x@1]")
+		testutil.Must(t, s.Close())
+	}
+}
+
 // A single-key deletion is not grouped with a range deletion that immediately follows it.
 func TestRangeDeletionBeginsABurst(t *testing.T) {
 	at := func(rev record.Revision, bulk bool) *removal {
-		return &removal{began: replay.Point{Revision: rev}, bulk: bulk}
+		return &removal{began: replay.Point{Revision: rev, Time: time.Unix(1, 0)}, bulk: bulk}
 	}
 	if all := bursts([]*removal{at(5, false), at(6, true), at(6, true), at(7, true)}); len(all) != 2 || all[0].span() != (Span{6, 7}) {
 		t.Error(all)

@@ -30,9 +30,9 @@ type scope struct{ prefix, release, namespace string }
 
 func (r *removal) scope() scope {
 	if r.release == "" && r.encrypted {
-		return scope{prefix: r.kube.Prefix, namespace: r.kube.Namespace}
+		return scope{prefix: r.kube.Cluster(), namespace: r.kube.Namespace}
 	}
-	return scope{prefix: r.kube.Prefix, release: r.release}
+	return scope{prefix: r.kube.Cluster(), release: r.release}
 }
 
 // releaseRecords maps each Helm release to the keys of its existing records.
@@ -75,7 +75,7 @@ func inferUninstalls(all []*removal) (found bool) {
 		for i := len(r.versions) - 1; i > 0 && !r.uninstall; i-- {
 			write := r.versions[i].at
 			follows := func(o *removal) bool {
-				return o.began.Revision > write.Revision && o.began.Time.Sub(write.Time) < collectorLag
+				return o.began.Revision > write.Revision && within(collectorLag, write, o.began)
 			}
 			if slices.ContainsFunc(unexplained[r.scope()], follows) {
 				r.began, r.versions, r.uninstall, found = write, r.versions[:i], true, true

@@ -21,6 +21,12 @@ type Later struct {
 	Change   query.Change    `json:"change"` // Created if the key is not restored, Changed if an older version is restored
 	Revision record.Revision `json:"revision"`
 	Time     time.Time       `json:"time,omitzero"`
+	CatchUp  bool            `json:"catch_up,omitempty"` // see replay.Point
+}
+
+// Point returns the version's place in the history.
+func (l Later) Point() replay.Point {
+	return replay.Point{Revision: l.Revision, Time: l.Time, CatchUp: l.CatchUp}
 }
 
 type laterVersion struct {
@@ -54,7 +60,7 @@ func (p *Plan) checkLater(ctx context.Context) error {
 				continue
 			}
 		}
-		p.Later = append(p.Later, Later{query.NameOf(key, v.kube), change, v.at.Revision, v.at.Time})
+		p.Later = append(p.Later, Later{query.NameOf(key, v.kube), change, v.at.Revision, v.at.Time, v.at.CatchUp})
 	}
 	if len(p.Later) > 0 {
 		p.warn("the plan leaves out the later changes of %s. Without a moment, undo brings back the last versions",
@@ -85,7 +91,7 @@ func (s *State) laterVersions(ctx context.Context) (map[string]*laterVersion, er
 			}
 			f := factsOf(key, r.Value, r.Lease)
 			if s.sel.Contains(key, f.key) && !f.object.Deleting && transient(f, false) == "" && !derived(f.key) {
-				versions[key] = &laterVersion{at: replay.Point{Revision: r.Revision, Time: r.CreatedAt}, kube: f.key, sum: sha256.Sum256(r.Value)}
+				versions[key] = &laterVersion{at: replay.PointOf(r), kube: f.key, sum: sha256.Sum256(r.Value)}
 			}
 			return nil
 		},

@@ -10,7 +10,6 @@ import (
 	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
-	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // A Deletion describes the keys that one command deleted, and those that Kubernetes removed as a result.
@@ -48,7 +47,7 @@ func List(ctx context.Context, src replay.Source, since replay.Target) (Listing,
 			return l, err
 		}
 	}
-	s := &scan{src: src, wanted: query.Selection{}.MayContain, keep: func(*record.Record, *removal) (spooled, error) { return spooled{}, nil }}
+	s := &scan{src: src, wanted: query.Selection{}.MayContain, keep: keepNothing}
 	if err := s.run(ctx, window{since: since, whole: since.IsZero()}); err != nil {
 		return Listing{}, err
 	}
@@ -98,18 +97,18 @@ func areaOf(r *removal, hasEffects bool) string {
 	case k.Name == "" || r.bulk:
 		return r.key[:strings.IndexByte(r.key[1:], '/')+2]
 	case k.Namespace != "":
-		return k.Prefix + "/" + k.Namespace
+		return k.Cluster() + "/" + k.Namespace
 	case hasEffects:
 		return r.key // a key prefix would not select the removals that r caused
 	}
-	return r.kube.Prefix + "//" + r.kube.Kind()
+	return r.kube.Cluster() + "//" + r.kube.Kind()
 }
 
 // selection returns the narrowest selection that covers a burst's keys, as a user would write it.
 func (b burst) selection() (sel query.Selection) {
 	k := b[0].kube
-	if k.Name != "" && k.Prefix != kube.DefaultPrefix {
-		sel.Prefix = k.Prefix + "/"
+	if k.Name != "" && k.Cluster() != kube.DefaultPrefix {
+		sel.Prefix = k.Cluster() + "/"
 	}
 	switch {
 	case b[0].uninstall:

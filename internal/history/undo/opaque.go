@@ -32,12 +32,8 @@ func (p *Plan) checkOpaque() {
 				missing = append(missing, protection)
 			}
 		}
-		others := ""
-		if len(steps) > 1 {
-			others = fmt.Sprintf(", like %d more in this plan", len(steps)-1)
-		}
 		warnings = append(warnings, fmt.Sprintf("%q %s%s. Undo can't decode it, so it can't %s",
-			steps[0].Key, cause, others, strings.Join(missing, ", or ")))
+			steps[0].Key, cause, likeOthers(steps), strings.Join(missing, ", or ")))
 	}
 	p.Warnings = slices.Insert(p.Warnings, 0, warnings...)
 }

@@ -31,6 +31,8 @@ type Options struct {
 
 	// Advice names the cluster in the commands that the plan suggests.
 	Advice advice.Target
+	// NoHistory means that no bucket has the cluster's history, so the plan suggests no undo.
+	NoHistory bool
 	// Progress receives the number of keys compared or written. It may be nil, and is called concurrently.
 	Progress func(what string, n, of int64)
 	// Waiting is called before Apply pauses for Kubernetes to start watching restored CRDs. It may be nil.
@@ -39,11 +41,12 @@ type Options struct {
 
 // Plan lists the writes that make a cluster's keys match a State.
 type Plan struct {
-	Steps     []*Step   `json:"steps"`    // in execution order
-	LeftOut   []LeftOut `json:"left_out"` // keys that differ and are not written, ordered by key
-	Unchanged int       `json:"unchanged"`
-	Warnings  []string  `json:"warnings,omitempty"`
-	Later     []Later   `json:"later_changes,omitempty"` // ordered by key
+	Steps      []*Step      `json:"steps"`    // in execution order
+	LeftOut    []LeftOut    `json:"left_out"` // keys that differ and are not written, ordered by key
+	Unchanged  int          `json:"unchanged"`
+	Warnings   []string     `json:"warnings,omitempty"`
+	Later      []Later      `json:"later_changes,omitempty"` // ordered by key
+	Unreadable []Unreadable `json:"unreadable,omitempty"`    // their warnings are also in Warnings
 	// NodePorts maps the key of each kube-apiserver port bitmap to the ports that Apply reserves in it.
 	NodePorts map[string][]int `json:"node_ports,omitempty"`
 
@@ -55,6 +58,7 @@ type Plan struct {
 	volumes     map[string]volumeIndex // by prefix; see volumesLostWith
 	endangered  []string               // volumes whose reclaim policy should be set to Retain
 	earlier     []record.Revision      // see Earlier
+	restored    map[string]bool        // the keys that an earlier run may have written, bypassing kube-apiserver
 	mu          sync.Mutex             // guards the exported fields while keys are handled concurrently
 }
 
@@ -69,6 +73,8 @@ type Step struct {
 	value      spooled
 	kube       kube.Key
 	uid        string
+	apiVersion string
+	cipher     kube.Cipher
 	opaque     string // why the object can't be decoded; see kube.Undecodable
 	owners     []kube.Owner
 	level      int
@@ -96,7 +102,7 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 	}
 	p := &Plan{
 		Steps: []*Step{}, LeftOut: []LeftOut{}, Warnings: slices.Clone(state.Warnings), NodePorts: map[string][]int{},
-		state: state, cluster: cluster, o: o, volumes: map[string]volumeIndex{},
+		state: state, cluster: cluster, o: o, volumes: map[string]volumeIndex{}, restored: map[string]bool{},
 	}
 	candidates, err := p.candidates(ctx)
 	if err != nil {
@@ -119,6 +125,9 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 		}
 	}
 	p.checkOpaque()
+	if err := p.checkReadable(ctx); err != nil {
+		return nil, err
+	}
 	p.warnFirst()
 	sortByKey(p.LeftOut)
 	return p, nil
@@ -174,10 +183,10 @@ func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 		if p.state.origin != fromMoment && !p.o.DeleteNew || !sel.MayContain(key) {
 			return false
 		}
-		k, _ := kube.ParseKeyUnder(kubePrefix, string(key))
+		k, _ := kube.ParseKeyIn(kubePrefix, string(key))
 		return sel.Contains(string(key), k)
 	}
-	err := p.cluster.list(ctx, prefix, func(kv *mvccpb.KeyValue) {
+	err := p.cluster.list(ctx, kube.Prefixes(prefix), func(kv *mvccpb.KeyValue) {
 		old := p.state.keys[string(kv.Key)]
 		if old != nil {
 			listed[old] = true
@@ -223,6 +232,7 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	}
 	s := newStep(c.key, old, now)
 	s.value, s.From, s.Size = value, before.Revision, len(before.Value)
+	s.cipher = kube.CipherOf(before.Value)
 	if now.exists {
 		s.Guard = present.ModRevision
 	}
@@ -241,6 +251,9 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if equal && s.Guard != int64(s.From) {
+		p.restored[c.key] = true
+	}
 	switch {
 	case !old.exists && !now.exists, old.exists && now.exists && k.dependency:
 	case p.state.origin == fromDeletion && (equal || reason == reasonChanged && s.uid != ""):
@@ -272,7 +285,7 @@ func newStep(key string, f, now facts) *Step {
 	o := &f.object
 	return &Step{
 		Name: query.NameOf(key, f.key), kube: f.key, level: levelOf(f.key, o.Encoding), opaque: f.opaque,
-		uid: o.UID, owners: o.Owners, finalizers: o.Finalizers, generation: o.Generation,
+		uid: o.UID, owners: o.Owners, finalizers: o.Finalizers, generation: o.Generation, apiVersion: o.APIVersion,
 	}
 }
 

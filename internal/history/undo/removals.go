@@ -38,6 +38,8 @@ type scan struct {
 	byKey    map[string][]*removal // oldest first
 }
 
+func keepNothing(*record.Record, *removal) (spooled, error) { return spooled{}, nil }
+
 func (s *scan) run(ctx context.Context, w window) error {
 	s.window, s.removals = w, nil
 	err := s.findEnds(ctx)
@@ -100,7 +102,7 @@ func (s *scan) findEnds(ctx context.Context) error {
 			}
 			began, begun := terminating[string(rec.Key)]
 			if !begun {
-				began = replay.Point{Revision: rec.Revision, Time: rec.CreatedAt}
+				began = replay.PointOf(rec)
 			}
 			if ending(rec) {
 				terminating[string(rec.Key)] = began
@@ -169,7 +171,7 @@ func (s *scan) takeVersion(rec *record.Record, lives []*removal) (err error) {
 		return nil
 	}
 	f := factsOf(lives[0].key, rec.Value, rec.Lease)
-	v := version{at: replay.Point{Revision: rec.Revision, Time: rec.CreatedAt}, length: len(rec.Value), sum: maphash.Bytes(seed, rec.Value)}
+	v := version{at: replay.PointOf(rec), length: len(rec.Value), sum: maphash.Bytes(seed, rec.Value)}
 	if returns && f.object.UID == "" && i > 0 && slices.ContainsFunc(lives[i-1].versions, func(old version) bool { return old.sum == v.sum }) {
 		lives[i-1].back = rec.Revision
 	}
@@ -193,7 +195,7 @@ func (s *scan) takeVersion(rec *record.Record, lives []*removal) (err error) {
 	}
 	r.kube, r.size, r.transient = f.key, len(rec.Value), transient(f, false) != ""
 	r.uid, r.account, r.owners, r.encrypted = f.object.UID, f.object.Account, f.object.Owners, f.object.Encoding == kube.Encrypted
-	r.release, r.automatic = cmp.Or(f.key.RecordedRelease(), f.object.Helm.Release), automatic(f, rec.Value, r.began.Time)
+	r.release, r.automatic = cmp.Or(f.key.RecordedRelease(), f.object.Helm.Release), automatic(f, rec.Value, r.began)
 	if f.object.Deleting {
 		return nil
 	}

@@ -153,7 +153,7 @@ func indexOwners(steps []*Step) ownerIndex {
 		if s.uid != "" {
 			x.byUID[s.uid] = s
 		} else if s.opaque != "" {
-			name := objectName{s.kube.Prefix, s.kube.Namespace, s.kube.Name}
+			name := objectName{s.kube.Cluster(), s.kube.Namespace, s.kube.Name}
 			x.opaque[name] = append(x.opaque[name], s)
 		}
 	}
@@ -166,7 +166,7 @@ func (x ownerIndex) find(dependent *Step, owner kube.Owner) *Step {
 		return s
 	}
 	for _, namespace := range []string{dependent.kube.Namespace, ""} {
-		for _, s := range x.opaque[objectName{dependent.kube.Prefix, namespace, owner.Name}] {
+		for _, s := range x.opaque[objectName{dependent.kube.Cluster(), namespace, owner.Name}] {
 			if isResourceOf(s.kube.Resource, owner.Kind) {
 				return s
 			}

@@ -49,14 +49,14 @@ func (p *Plan) findConflicts(ctx context.Context, fn func(s *Step, address, riva
 	holders := map[string]map[string][]string{} // maps a prefix and an address to the keys of the Services using it
 	for _, s := range p.services() {
 		r, err := p.state.record(s.value)
-		if err == nil && holders[s.kube.Prefix] == nil {
-			holders[s.kube.Prefix], err = p.addressesInUse(ctx, s.kube.Prefix)
+		if err == nil && holders[s.kube.Cluster()] == nil {
+			holders[s.kube.Cluster()], err = p.addressesInUse(ctx, s.kube.Cluster())
 		}
 		if err != nil {
 			return err
 		}
 		for _, address := range kube.ServiceAddresses(r.Value) {
-			for _, holder := range holders[s.kube.Prefix][address] {
+			for _, holder := range holders[s.kube.Cluster()][address] {
 				if holder != s.Key {
 					fn(s, address, holder)
 				}
@@ -77,7 +77,7 @@ func (p *Plan) addressesInUse(ctx context.Context, prefix string) (map[string][]
 
 func (p *Plan) planPorts(ctx context.Context, s *Step) error {
 	r, err := p.state.record(s.value)
-	ports, key := kube.NodePorts(r.Value), kube.NodePortsKey(s.kube.Prefix)
+	ports, key := kube.NodePorts(r.Value), kube.NodePortsKey(s.kube.Cluster())
 	if err != nil || len(ports) == 0 || p.verbatim() && p.state.keys[key] != nil { // an import may bring its own bitmap
 		return err
 	}

@@ -28,11 +28,12 @@ type State struct {
 	Warnings []string
 
 	// Set only by ReadDeletion.
-	Deletion *Deletion
-	Others   []Deletion // other deletions in the selection, newest first
-	Related  []Deletion // deletions that appear to come from the same command, newest first
-	Whole    Deletion   // Deletion and Related combined
-	Suspects []Deletion // encrypted objects deleted just afterwards, whose owners are unknown
+	Deletion  *Deletion
+	Others    []Deletion // other deletions in the selection, newest first
+	Related   []Deletion // deletions that appear to come from the same command, newest first
+	Whole     Deletion   // Deletion and Related combined
+	Suspects  []Deletion // encrypted objects deleted just afterwards, whose owners are unknown
+	Elsewhere []Deletion // what may be the rest of the namespace, under other prefixes
 
 	origin origin
 	writes map[string]ownWrite // the writes to take back
@@ -79,10 +80,10 @@ const definitions = "/apiextensions.k8s.io/customresourcedefinitions/"
 
 // definitionKey returns the key of the CustomResourceDefinition that an object needs, or "".
 func definitionKey(k kube.Key) string {
-	if k.Group == "" || k.Group == "apiextensions.k8s.io" || k.Group == "apiregistration.k8s.io" {
+	if k.Group == "" || k.OfOpenShift() || k.Group == "apiextensions.k8s.io" || k.Group == "apiregistration.k8s.io" {
 		return ""
 	}
-	return k.Prefix + definitions + k.Kind()
+	return k.Cluster() + definitions + k.Kind()
 }
 
 func namespaceKey(prefix, name string) string { return prefix + "/namespaces/" + name }
@@ -93,7 +94,7 @@ func isContainer(k kube.Key) bool { return k.Kind() == "namespaces" || k.Kind() 
 // containerKeys returns the keys of the Namespace and of the definition that an object needs.
 func containerKeys(k kube.Key) (keys []string) {
 	if k.Namespace != "" {
-		keys = append(keys, namespaceKey(k.Prefix, k.Namespace))
+		keys = append(keys, namespaceKey(k.Cluster(), k.Namespace))
 	}
 	if key := definitionKey(k); key != "" {
 		keys = append(keys, key)
@@ -220,7 +221,7 @@ func (s *State) kubePrefixes() []string {
 	seen := map[string]bool{}
 	for _, k := range s.keys {
 		if k.kube.Name != "" {
-			seen[k.kube.Prefix] = true
+			seen[k.kube.Cluster()] = true
 		}
 	}
 	var all []string

@@ -86,7 +86,7 @@ func (p *Plan) errTerminating(ctx context.Context, s *Step) error {
 func (p *Plan) choices(s *Step) string {
 	const finish = "Once it is gone, undo can bring back the object, but not what its finalizers remove outside the cluster"
 	switch k := p.state.keys[s.Key]; {
-	case !cancellable(s.kube):
+	case !cancellable(s.kube), p.o.NoHistory:
 		return finish
 	case k != nil && !k.dependency && !p.verbatim() && !p.o.CancelDeletion:
 		return finish + ". To stop the deletion now, run this again with --cancel-deletion"

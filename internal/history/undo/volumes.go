@@ -52,7 +52,7 @@ func (p *Plan) deleteCommand(ctx context.Context, s *Step) (string, error) {
 // volumesLostWith returns the volumes whose disks Kubernetes may delete once the steps' present objects are gone.
 func (p *Plan) volumesLostWith(ctx context.Context, steps ...*Step) (volumes []string, err error) {
 	for _, s := range steps {
-		prefix := s.kube.Prefix
+		prefix := s.kube.Cluster()
 		if p.volumes[prefix] == nil {
 			if p.volumes[prefix], err = p.indexVolumes(ctx, prefix); err != nil {
 				return nil, err
@@ -180,7 +180,7 @@ func (p *Plan) checkClaim(ctx context.Context, s *Step) (waiting string, _ error
 	if volume == "" {
 		return "", nil
 	}
-	key := volumeKey(s.kube.Prefix, volume)
+	key := volumeKey(s.kube.Cluster(), volume)
 	kv, err := p.cluster.get(ctx, key)
 	switch {
 	case err != nil:
@@ -194,8 +194,12 @@ func (p *Plan) checkClaim(ctx context.Context, s *Step) (waiting string, _ error
 		p.endangered = append(p.endangered, volume)
 	}
 	if kv == nil || kube.Deleting(kv.Value) {
+		remedy := p.o.Advice.Netsyctl("undo", key)
+		if p.state.origin == fromFile {
+			remedy = fmt.Sprintf("import the key %q afterwards", key)
+		}
 		p.warn("%s has no data, because its volume %q was deleted. If the disk is gone too, restore it from its own backup. "+
-			"If the disk still exists: %s", claim, volume, p.o.Advice.Netsyctl("undo", key))
+			"If the disk still exists: %s", claim, volume, remedy)
 		return "", nil
 	}
 	return volume, nil

@@ -25,3 +25,15 @@ func (k Key) DefinitionKey() string {
 func (p *Parser) Knows(prefix string) bool {
 	return prefix == DefaultPrefix || slices.Contains(p.prefixes, prefix)
 }
+
+// DefinedVersions returns the versions that a CustomResourceDefinition lists, or nil if it can't be decoded.
+func DefinedVersions(definition []byte) (names []string) {
+	var doc struct {
+		Spec struct{ Versions []struct{ Name string } }
+	}
+	decodeJSON(definition, &doc)
+	for _, v := range doc.Spec.Versions {
+		names = append(names, v.Name)
+	}
+	return names
+}

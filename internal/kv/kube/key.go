@@ -83,6 +83,9 @@ func parse(prefix, path string) (k Key, known bool) {
 	switch {
 	case strings.Contains(first, "."):
 		k.Group = first
+		if k.OfOpenShift() && strings.HasPrefix(rest, "oauth/") { // "oauth/clients/NAME" has no namespace
+			rest = strings.Replace(rest, "/", "", 1)
+		}
 		k.Resource, rest, _ = strings.Cut(rest, "/")
 	case first == "services":
 		var part string

@@ -103,12 +103,6 @@ type Owner struct {
 	Controller bool   `json:"controller"`
 }
 
-// manager is one of an object's managedFields.
-type manager struct {
-	name, subresource string
-	time              int64 // in seconds
-}
-
 // ParseObject reads an object's metadata. It returns false if value is not one of Kubernetes' objects.
 func ParseObject(value []byte) (o Object, ok bool) {
 	value = Decompress(value)
@@ -157,38 +151,6 @@ func (o *Object) HasController() bool {
 	return slices.ContainsFunc(o.Owners, func(owner Owner) bool { return owner.Controller })
 }
 
-// Writer returns the field manager that wrote the object last, such as "kubectl-edit", or "" if there is none.
-// Managers' times are in whole seconds. To break a tie, Writer prefers an entry that is new since the previous version
-// of the object, and then the status manager if the spec is unchanged. previous may be nil.
-func (o *Object) Writer(previous *Object) string {
-	likelihood := func(m manager) int {
-		switch {
-		case previous == nil || !slices.Contains(previous.managers, m):
-			return 2
-		case (m.subresource == "status") == (o.Generation == previous.Generation):
-			return 1
-		}
-		return 0
-	}
-	var last manager
-	for i, m := range o.managers {
-		if i == 0 || m.time > last.time || m.time == last.time && likelihood(m) >= likelihood(last) {
-			last = m
-		}
-	}
-	return last.name
-}
-
-// ManagedAt returns the time of the object's newest field manager, or zero.
-func (o *Object) ManagedAt() (at time.Time) {
-	for _, m := range o.managers {
-		if m.time > max(0, at.Unix()) {
-			at = time.Unix(m.time, 0)
-		}
-	}
-	return at
-}
-
 // AsJSON converts an object stored as JSON or CBOR to JSON. It returns nil for any other value.
 func AsJSON(value []byte) []byte {
 	switch value = Decompress(value); EncodingOf(value) {
@@ -222,7 +184,7 @@ func (o *Object) readJSON(value []byte) {
 			Finalizers             []string
 			Labels, Annotations    map[string]string
 			OwnerReferences        []Owner
-			ManagedFields          []struct{ Manager, Subresource, Time string }
+			ManagedFields          []struct{ Manager, Operation, Subresource, Time string }
 		}
 	}
 	decodeJSON(value, &doc)
@@ -232,7 +194,7 @@ func (o *Object) readJSON(value []byte) {
 	o.Generation, o.Finalizers, o.Account = meta.Generation, meta.Finalizers, meta.Annotations[accountAnnotation]
 	o.Helm = helmOf(func(name string) string { return meta.Labels[name] }, func(name string) string { return meta.Annotations[name] })
 	for _, f := range meta.ManagedFields {
-		t, _ := time.Parse(time.RFC3339, f.Time) // an entry without a time is the oldest
-		o.managers = append(o.managers, manager{f.Manager, f.Subresource, t.Unix()})
+		t, _ := time.Parse(time.RFC3339, f.Time) // an entry may have no time
+		o.managers = append(o.managers, manager{f.Manager, f.Operation, f.Subresource, max(t.Unix(), 0)})
 	}
 }

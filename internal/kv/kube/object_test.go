@@ -7,13 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/internal/kv/kube/kubetest"
 )
 
 var pod = kubetest.Object{
 	Kind: "Pod", UID: "u1", Deleting: true, Owners: []kube.Owner{{Kind: "ReplicaSet", Name: "web", UID: "u0", Controller: true}},
-	Managers: []kubetest.Manager{{Name: "helm", Second: 5}, {Name: "kubelet", Second: 9}, {Name: "scheduler", Second: 7}},
+	Managers: []kubetest.Manager{{Name: "kubelet", Second: 1_700_000_000}},
 }
 
 // str encodes a short string as Kubernetes does in CBOR.
@@ -28,9 +29,12 @@ func TestParseObject(t *testing.T) {
 	for encoding, value := range map[kube.Encoding]string{kube.Protobuf: pod.Protobuf(), kube.JSON: pod.JSON(), kube.CBOR: podCBOR} {
 		o, ok := kube.ParseObject([]byte(value))
 		if !ok || o.Encoding != encoding || o.Kind != "Pod" || o.UID != "u1" || !o.Deleting || !kube.Deleting([]byte(value)) ||
-			!reflect.DeepEqual(o.Owners, pod.Owners) || !o.HasController() || o.Writer(nil) != "kubelet" {
+			!reflect.DeepEqual(o.Owners, pod.Owners) || !o.HasController() {
 			t.Errorf("%s: %+v, %v", encoding, o, ok)
 		}
+		name, at := o.Writer(&kube.Object{})
+		testutil.Equal(t, "the writer", name, "kubelet")
+		testutil.Equal(t, "its time", at.Unix(), 1_700_000_000)
 	}
 	if o, ok := kube.ParseObject([]byte("k8s:enc:aescbc:v1:key1:...")); !ok || o.Encoding != kube.Encrypted {
 		t.Errorf("encrypted: %+v", o)
@@ -42,22 +46,29 @@ func TestParseObject(t *testing.T) {
 	}
 }
 
-func TestWriterWithinOneSecond(t *testing.T) {
-	parse := func(managers ...string) *kube.Object {
+func TestWriterNeedsEvidence(t *testing.T) {
+	parse := func(managers string) *kube.Object { // each name ends in the digit of its time
 		o := kubetest.Object{Kind: "Pod"}
-		for _, name := range managers {
-			o.Managers = append(o.Managers, kubetest.Manager{Name: name, Second: 1})
+		for m := range strings.FieldsSeq(managers) {
+			o.Managers = append(o.Managers, kubetest.Manager{Name: m[:len(m)-1], Second: int64(m[len(m)-1] - '0')})
 		}
 		parsed, _ := kube.ParseObject([]byte(o.Protobuf()))
 		return &parsed
 	}
-	if first, last := parse("a", "z").Writer(parse("z")), parse("a", "z").Writer(parse("a")); first != "a" || last != "z" {
-		t.Errorf("the writers are %q and %q", first, last)
-	}
-	o, _ := kube.ParseObject([]byte(`{"apiVersion": "v1", "kind": "Pod",
-		"metadata": {"managedFields": [{"manager": "kubelet", "subresource": "status"}, {"manager": "kubectl"}]}}`))
-	if got := o.Writer(&o); got != "kubelet" {
-		t.Errorf("a write that leaves the spec alone is by %q", got)
+	for name, c := range map[string]struct{ before, after, want string }{
+		"created":                 {"", "a1", "a"},
+		"created from a copy":     {"", "a1 z2", ""},
+		"a renewed entry":         {"a1 z2", "a3 z2", "a"},
+		"the first in one second": {"z1", "a1 z1", "a"},
+		"the last in one second":  {"a1", "a1 z1", "z"},
+		"scaled":                  {"a1", "z0 a1", "z"},
+		"a removed field":         {"a1 z2", "a1 z2", ""},
+		"a manager's last field":  {"a1 z2", "a1", ""},
+		"an old value":            {"z2", "a1", ""},
+		"the first apply":         {"", "a2 before-first-apply1", "a"},
+	} {
+		got, _ := parse(c.after).Writer(parse(c.before))
+		testutil.Equal(t, name, got, c.want)
 	}
 }
 

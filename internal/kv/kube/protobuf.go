@@ -17,7 +17,8 @@ const (
 	metaUID, metaDeletionTimestamp, metaOwners, metaManagedFields = 5, 9, 13, 17  // ObjectMeta
 	metaGeneration, metaLabels, metaAnnotations, metaFinalizers   = 7, 11, 12, 14 // ObjectMeta
 	ownerKind, ownerName, ownerUID, ownerController               = 1, 3, 4, 6    // OwnerReference
-	managedManager, managedTime, managedSubresource               = 1, 4, 8       // ManagedFieldsEntry
+	managedManager, managedOperation                              = 1, 2          // ManagedFieldsEntry
+	managedTime, managedSubresource                               = 4, 8          // ManagedFieldsEntry
 	timeSeconds                                                   = 1             // Time
 	entryKey, entryValue                                          = 1, 2          // of a map
 
@@ -105,6 +106,9 @@ func (o *Object) readProtobuf(value []byte) {
 		o.Owners = append(o.Owners, Owner{m.text(ownerKind), m.text(ownerName), m.text(ownerUID), m.number(ownerController) != 0})
 	}
 	for m := range meta.all(metaManagedFields) {
-		o.managers = append(o.managers, manager{m.text(managedManager), m.text(managedSubresource), m.field(managedTime).number(timeSeconds)})
+		o.managers = append(o.managers, manager{
+			name: m.text(managedManager), operation: m.text(managedOperation), subresource: m.text(managedSubresource),
+			time: m.field(managedTime).number(timeSeconds),
+		})
 	}
 }

@@ -1,0 +1,53 @@
+package query
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket/buckettest"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func TestEachFieldHasItsWriter(t *testing.T) {
+	b := buckettest.New(t)
+	b.Seal(1)
+	var managers []string
+	write := func(manager, fields string) {
+		if manager != "" {
+			managers = append(managers, fmt.Sprintf(`{"manager": %q}`, manager))
+		}
+		const object = `{"apiVersion": "v1", "kind": "Pod", "metadata": {"managedFields": [%s]}, %s}`
+		value := fmt.Appendf(nil, object, strings.Join(managers, ","), fields)
+		b.Add(record.Record{Key: []byte("/registry/pods/n/p"), Value: value})
+		b.Flush()
+	}
+	write("helm", `"image": 1, "label": 1`) // revision 2
+	write("pipeline", `"image": 2, "label": 1`)
+	write("kubelet", `"image": 2, "label": 1, "status": 1`)
+	write("", `"image": 2, "status": 1`)
+	write("editor", `"image": 2, "status": 1, "zone": 1`)
+
+	writers := func(since, until record.Revision) string {
+		src, from, to := replay.Source{Store: b.Store}, replay.Target{Revision: since}, replay.Target{Revision: until}
+		diffs, read, err := Diff(t.Context(), src, Selection{}, from, to)
+		testutil.Must(t, err)
+		testutil.Must(t, AddFields(t.Context(), src, read, diffs))
+		text := diffs[0].Writer + ":"
+		for _, f := range diffs[0].Fields {
+			text += " " + f.Path + "=" + f.Writer
+		}
+		return text
+	}
+	testutil.Equal(t, "created", writers(1, 6), "helm:")
+	testutil.Equal(t, "one writer", writers(2, 3), "pipeline: image=pipeline")
+	testutil.Equal(t, "several", writers(2, 6), ": image=pipeline label= status=kubelet zone=editor")
+
+	b.Snapshot(1, 2)
+	b.Snapshot(4, 5)
+	b.Remove(objectlog.ChunkKey(3))
+	testutil.Equal(t, "over a gap", writers(2, 6), ": image= label= status= zone=editor")
+}
