@@ -56,8 +56,8 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	l.mu.Lock()
 	l.leases.closed = true
 	l.mu.Unlock()
-	step := l.askPrior(ctx)
-	for end := time.Now().Add(l.e.opt.RetryEvery); step == hold; step = l.askPrior(ctx) {
+	step, rule := l.askPrior(ctx)
+	for end := time.Now().Add(l.e.opt.RetryEvery); step == hold; step, rule = l.askPrior(ctx) {
 		// Wait here for a while, instead of reading the bucket again: the leases may expire, the
 		// Primary may return, or the voters may report that they have lost it.
 		left := l.view().leases.left(time.Now())
@@ -111,7 +111,7 @@ func (l *leader) attempt(ctx context.Context) (outcome, error) {
 	}
 	// Clear the blockers first, so that no cluster state names both a blocker and the new Primary.
 	l.publishBlockers(nil)
-	return elected, l.appoint(ctx, best, b.hint)
+	return elected, l.appoint(ctx, best, b.hint, rule)
 }
 
 // openLeases resumes the granting of read leases after an attempt. Leases stay suspended while a write to cluster.json
@@ -122,18 +122,20 @@ func (l *leader) openLeases() {
 	l.leases.closed = l.writeUnknown || l.viewLocked().promisedNext()
 }
 
-// askPrior is step 1 of an election. It asks the previous Primary for its state, and returns how to proceed.
-func (l *leader) askPrior(ctx context.Context) action {
+// askPrior is step 1 of an election. It asks the previous Primary for its state, and returns how to proceed,
+// and by which of priorRules.
+func (l *leader) askPrior(ctx context.Context) (_ action, rule string) {
 	answer := l.priorAnswer(ctx)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := prior{l.viewLocked(), answer}
 	step := p.judge()
+	_, rule = priorRules.explain(p)
 	// Leases that are only waived still count if the election fails, and the Primary resumes them.
 	if step == proceed && (!p.cluster.LeaseFree() || p.leasesOver() || p.steppedDown()) {
 		l.leases.clear()
 	}
-	return step
+	return step, rule
 }
 
 // priorAnswer returns the previous Primary's state, or nil if that node doesn't answer.
@@ -271,7 +273,7 @@ func (l *leader) adopt(ctx context.Context, heir *peerpb.NodeState, answers []*p
 //
 // appoint tells the new Primary first, and then the other nodes. A failure to reach the Primary is not an error, because
 // the connection to that node keeps retrying.
-func (l *leader) appoint(ctx context.Context, best *peerpb.NodeState, w TransferHint) error {
+func (l *leader) appoint(ctx context.Context, best *peerpb.NodeState, w TransferHint, rule string) error {
 	over := l.view().leasesOver() // includes the leases of earlier leaders, which may be longer
 	c, err := l.swap(ctx, func(c *registry.Cluster) {
 		c.Epoch++
@@ -282,7 +284,8 @@ func (l *leader) appoint(ctx context.Context, best *peerpb.NodeState, w Transfer
 		return err
 	}
 	l.e.opt.Logger.Info("new epoch started", "event", logevent.ElectionReign, "epoch", c.Epoch, "mode", c.Durability.Shown())
-	l.e.opt.Logger.Info("primary elected", "event", logevent.ElectionDone, "epoch", c.Epoch, "primary", c.Primary, "tail", peer.TailOf(best))
+	l.e.opt.Logger.Info("primary elected", "event", logevent.ElectionDone, "epoch", c.Epoch, "primary", c.Primary,
+		"tail", peer.TailOf(best), "rule", rule)
 	if w.Epoch > 0 {
 		l.e.opt.Logger.Info("the previous Primary stepped down on request", "event", logevent.ElectionWish, "epoch", c.Epoch,
 			"resigned", w.SteppedDown, "successor", w.Successor, "granted", w.granted(best.NodeId))

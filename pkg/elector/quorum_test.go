@@ -2,6 +2,8 @@ package elector
 
 import (
 	"bytes"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -368,5 +370,22 @@ func TestPromiseOfAnotherEpoch(t *testing.T) {
 			t.Errorf("%v, %v", s, err)
 		}
 		e.stop(t)
+	})
+}
+
+func TestLogNamesTheRule(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bed) {
+		var l logs
+		first := b.add("node-1")
+		defer b.elector("e1", l.logger).stop(t)
+		epoch := b.awaitPrimary(first)
+		b.add("node-2")
+		time.Sleep(time.Minute)
+		first.kill()
+		b.awaitActiveAbove(epoch)
+		got := regexp.MustCompile(`rule=\S+`).FindAllString(l.String(), -1)
+		if want := []string{"rule=first-term", "rule=silent"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	})
 }

@@ -7,13 +7,19 @@ type rules[In any, Out comparable] []struct {
 	apply func(In) Out
 }
 
-func (rs rules[In, Out]) decide(in In) (none Out) {
+func (rs rules[In, Out]) decide(in In) Out {
+	out, _ := rs.explain(in)
+	return out
+}
+
+// explain is decide with the name of the rule that has decided, or "" if none applies.
+func (rs rules[In, Out]) explain(in In) (none Out, rule string) {
 	for _, r := range rs {
 		if out := r.apply(in); out != none {
-			return out
+			return out, r.name
 		}
 	}
-	return none
+	return none, ""
 }
 
 func when[In any](applies func(In) bool, then action) func(In) action {

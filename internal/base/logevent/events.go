@@ -207,7 +207,7 @@ const (
 	ElectorHeldUp = "elector_held_up"
 	// ElectionReign: An election has begun a new epoch.
 	ElectionReign = "election_reign"
-	// ElectionDone: An election has made a node Primary.
+	// ElectionDone: An election has made a node Primary. The field rule says why the previous term has ended.
 	ElectionDone = "election_done"
 	// LossAccepted: The elector accepted the loss of disks, after durability.accept_loss_after or
 	// durability.accept_quorum_loss_after.
