@@ -148,6 +148,9 @@ func TestWhatANewBucketIsEncryptedWith(t *testing.T) {
 	restore := []string{"restore", "--dir", l.path("objects"), "--to-time", "now", "--encryption-key", l.recovery}
 	fromDir, fromNode := []string{"rescue", "--from-data-dir", l.path("node-1")}, []string{"rescue", "--from-node", nodes[0].PeerURLs[0]}
 	both := []string{l.key, l.recovery}
+	dryRun := slices.Concat(fromDir, []string{"--dry-run"})
+	l.says(mustRun(t, dryRun...), "would fail", l.keyID)
+	l.says(mustRun(t, append(dryRun, "--encryption-key", l.key)...), "for the source's master keys", l.keyID)
 	for name, tc := range map[string]struct {
 		args  []string
 		opens []string // nil if the result is unencrypted
@@ -162,6 +165,7 @@ func TestWhatANewBucketIsEncryptedWith(t *testing.T) {
 		"rescue":                 {args: append(fromDir, "--encryption-key", l.key), opens: both},
 		"rescue, no key":         {args: fromDir, fails: l.keyID},
 		"rescue, a wrong key":    {args: append(fromDir, "--encryption-key", l.other), fails: l.keyID},
+		"rescue, a newer key":    {args: append(fromDir, "--encryption-key", l.other), fails: "as --into-encryption-key"},
 		"rescue, all keys lost":  {args: append(fromDir, "--into-encryption-key", l.other), opens: []string{l.other}},
 		"rescue, plain":          {args: append(fromDir, "--into-plain")},
 		"rescue a node":          {args: append(fromNode, "--encryption-key", l.key), opens: both},

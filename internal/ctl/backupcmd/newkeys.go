@@ -89,7 +89,12 @@ func keysLikeDisk(c *command.Call, disk recovery.Disk, configured string) (newKe
 			return newKeys{}, fmt.Errorf("the node's keyring: %w; or give --into-encryption-key", err)
 		}
 	}
-	return chooseKeys(c, ring, c.Target.GivenKey(), configured)
+	keys, err := chooseKeys(c, ring, c.Target.GivenKey(), configured)
+	if errors.Is(err, keyring.ErrWrongKey) && c.Target.GivenKey() != "" {
+		err = fmt.Errorf("%w. The node's copy of the keyring may be older than your key: "+
+			"give that key, or a new one, as --into-encryption-key", err)
+	}
+	return keys, err
 }
 
 // String describes the result's master keys. It returns "" if the result is unencrypted.

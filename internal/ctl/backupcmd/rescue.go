@@ -55,7 +55,7 @@ A node's disk is not encrypted. If the old bucket was, pass the master key to en
 			&cli.StringFlag{Name: "from-node", Usage: "the peer port of a running node, as `HOST:PORT`"},
 		}, intoFlags(), []cli.Flag{
 			aboveRevisionFlag(),
-			&cli.BoolFlag{Name: "dry-run", Usage: "show what the disk holds, and write nothing"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "show what the disk holds and the master keys to be used, and write nothing"},
 			command.TempDirFlag("three copies of the data"),
 		}),
 		Run: runRescue,
@@ -108,10 +108,12 @@ func runRescue(c *command.Call) (_ command.Result, err error) {
 		return nil, err
 	}
 	result := describeDisk(disk, seed)
-	if !c.Bool("dry-run") { // a dry run needs no key
-		if into.keys, err = keysLikeDisk(c, disk, into.key); err != nil {
+	if into.keys, err = keysLikeDisk(c, disk, into.key); err != nil {
+		if !c.Bool("dry-run") {
 			return nil, err
 		}
+		// Disks can be compared without a key.
+		result.Warnings = append(result.Warnings, "without --dry-run, this would fail: "+c.Advice.Message(err))
 	}
 	result.Settings = settingsNotCarried("a disk", into.flags)
 	result.Encrypted = into.keys.String()
