@@ -83,12 +83,16 @@ func OpenFile(ctx context.Context, file *os.File, o OpenOptions) (*File, error) 
 	return f, nil
 }
 
-// LeftOut returns human-readable descriptions of the data that Fetch couldn't copy.
+// LeftOut returns human-readable descriptions of the data that Fetch couldn't copy, or that a
+// database may lack.
 func (f *File) LeftOut() []string {
-	if f.live == nil {
-		return nil
+	if f.live != nil {
+		return f.live.leftOut
 	}
-	return f.live.leftOut
+	if f.olderThan(6) {
+		return []string{"if etcd ran with --enable-v2, the keys of that API are not imported"}
+	}
+	return nil
 }
 
 // Close closes the file. If bbolt has panicked, the file instead stays open until the process exits.

@@ -3,6 +3,7 @@ package etcdsnap
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 
 	bolt "go.etcd.io/bbolt"
 
@@ -43,4 +44,16 @@ func (f *File) readMetadata() (m metadata, err error) {
 		return nil
 	})
 	return m, err
+}
+
+// olderThan reports whether the database records a version of etcd below 3.minor.
+func (f *File) olderThan(minor int) bool {
+	found := minor
+	_ = f.view(func(tx *bolt.Tx) (err error) { // the version only chooses messages
+		if b := tx.Bucket([]byte("cluster")); b != nil {
+			_, err = fmt.Sscanf(string(b.Get([]byte("clusterVersion"))), "3.%d", &found)
+		}
+		return err
+	})
+	return found < minor
 }

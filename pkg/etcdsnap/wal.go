@@ -49,6 +49,9 @@ func (f *File) CheckMember(ctx context.Context, path string) (doubts []string, e
 		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("%w: %s", err, advice)}
 	case err != nil:
 		return nil, fmt.Errorf("etcdsnap: reading the WAL: %w", err)
+	case len(pending) > 0 && f.olderThan(5):
+		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("before 3.5, etcd's database doesn't show whether it has "+
+			"the last requests (%d), which it does after a clean stop: %s", len(pending), advice)}
 	case len(pending) > 0:
 		return nil, &Error{Class: ErrBehindWAL, At: dir, Err: fmt.Errorf("writes that etcd may have acknowledged are only there (%d): %s", len(pending), advice)}
 	}

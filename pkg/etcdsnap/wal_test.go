@@ -2,8 +2,16 @@ package etcdsnap
 
 import (
 	"encoding/binary"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"testing/fstest"
+
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // walEntry is a WAL's record of a Raft entry with an empty request in the given field: 4 is a put, 3 a read.
@@ -19,6 +27,31 @@ func TestPendingWrites(t *testing.T) {
 	}
 	if _, err := appendPending(nil, wal[:len(wal)-9], 9); err == nil {
 		t.Error("a WAL that is cut off counts as applied")
+	}
+}
+
+func TestOlderVersionsAreExplained(t *testing.T) {
+	for version, want := range map[string]struct{ v2, cleanStop bool }{"3.4.0": {true, true}, "3.5.0": {v2: true}, "3.6.0": {}} {
+		dir := t.TempDir()
+		check(t, os.CopyFS(dir, fstest.MapFS{"snap/db": {}, "wal/0.wal": {Data: walEntry(1, 4)}}))
+		path := filepath.Join(dir, "snap", "db")
+		db, err := bolt.Open(path, 0o600, nil)
+		check(t, err)
+		check(t, db.Update(func(tx *bolt.Tx) error {
+			for _, name := range []string{"key", "meta", "cluster"} {
+				_, err := tx.CreateBucket([]byte(name))
+				check(t, err)
+			}
+			return tx.Bucket([]byte("cluster")).Put([]byte("clusterVersion"), []byte(version))
+		}))
+		check(t, db.Close())
+		f, err := Open(t.Context(), path, OpenOptions{SkipHash: true})
+		check(t, err)
+		defer f.Close()
+		_, err = f.CheckMember(t.Context(), path)
+		wantError(t, err, ErrBehindWAL)
+		testutil.Equal(t, version+": the note on a clean stop", strings.Contains(err.Error(), "clean stop"), want.cleanStop)
+		testutil.Equal(t, version+": the warning about v2", len(f.LeftOut()) > 0, want.v2)
 	}
 }
 
