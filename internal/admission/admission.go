@@ -26,7 +26,7 @@ type Process struct {
 	DataDir    string
 	Node       registry.Node // the id, addresses and membership that the node will register
 	OpensPorts bool          // the node opens its ports only after admission, so it can probe its own address
-	Initial    *Initial      // nil unless the node was started with etcd's flags
+	Initial    *Initial      // nil unless the node has one of etcd's --initial-cluster flags
 
 	GuessedAddress bool // the node's addresses follow its machine
 }
@@ -99,6 +99,8 @@ func checkBucket(s *bucket.State, p Process) error {
 			"netsyctl restore, and to move a running one netsyctl cluster move", s.Store())
 	case kind == bucket.MoveTarget:
 		return ErrMovePending
+	case s.Document().Cutover.State == registry.CutoverRevoked:
+		return refuse("%s: %w: cut over into a new prefix", s.Store(), registry.ErrRevoked)
 	case kind == bucket.CutoverTarget:
 		return fmt.Errorf("%w: %v", ErrCutoverPending, clusterErr)
 	case head == nil:

@@ -22,6 +22,9 @@ func checkDiskAndKey(ctx context.Context, s *bucket.State, p Process) (withoutKe
 	if err != nil {
 		return false, err
 	}
+	if loaded := StoodBy(peeked); !loaded.IsZero() && loaded != s.Document().Cutover.FollowedLog() {
+		return false, refuseStandbyDisk(p.DataDir)
+	}
 	f, err := gather(ctx, s, p, peeked)
 	if err != nil {
 		return false, err
@@ -74,6 +77,9 @@ func gather(ctx context.Context, s *bucket.State, p Process, peeked mvcc.Peeked)
 	if peeked.Used {
 		c, _ := s.Cluster() // c is zero if cluster.json is missing; checkBucket has handled all other errors
 		f.disk, f.rolledBack = compareDisk(peeked, c)
+	}
+	if loaded := followedLog(peeked); !loaded.IsZero() && loaded == s.Document().Cutover.FollowedLog() {
+		f.disk = diskOwn
 	}
 	keyed := f.hasKey || f.diskEncrypted
 	if f.node && f.disk != diskOwn && (peeked.Used || keyed || f.etcdFiles) {

@@ -40,6 +40,7 @@ func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 	}
 	if in.Existing && s.Head() == nil && !s.Has(objectlog.SnapshotPrefix, bucket.BootstrapKey) {
 		return cmp.Or(s.Err(), fmt.Errorf("--initial-cluster-state is existing, but %s holds no cluster: set NETSY_BUCKET to the other members' bucket, "+
+			"start the follower or the cutover from etcd first, "+
 			"or begin a cluster with --initial-cluster-state=new", st))
 	}
 	live := livePeers(ctx, in.Peers) // probe before listing the registrations, so that a live peer has had time to register

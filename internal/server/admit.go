@@ -45,7 +45,7 @@ func (d *process) admit(ctx context.Context, role keyring.Role) error {
 		case errors.Is(err, admission.ErrMovePending):
 			announceMove()
 			err = wait.For(ctx, movePoll)
-		case errors.Is(err, admission.ErrCutoverPending):
+		case errors.Is(err, admission.ErrCutoverPending) && !d.mayStandBy:
 			d.neverJoined.Store(false)
 			d.setStatus(err.Error())
 			if announced != err.Error() {
@@ -82,6 +82,9 @@ func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
 		if err := d.prepareNetwork(ctx); err != nil {
 			return err
 		}
+	}
+	if d.mayStandBy && othersStandBy(state) {
+		return admission.ErrCutoverPending
 	}
 	if d.decision, err = admission.Decide(ctx, state, d.describe(role)); err != nil {
 		return err

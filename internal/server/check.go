@@ -138,7 +138,7 @@ type missingDir struct {
 
 func (m missingDir) String() string { return m.path }
 
-// admitted reports whether a start would be admitted right now. Waiting for a move or a cutover is no failure.
+// admitted reports whether a start would be admitted, now or after a cutover. Waiting for a move is no failure.
 func (c *checks) admitted(ctx context.Context, role keyring.Role) bool {
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
@@ -147,7 +147,12 @@ func (c *checks) admitted(ctx context.Context, role keyring.Role) bool {
 	case errors.Is(err, admission.ErrMovePending):
 		c.note(what+", after netsyctl cluster move", nil)
 	case errors.Is(err, admission.ErrCutoverPending):
-		c.note(what+", after netsyctl import etcd --cutover", nil)
+		doc, err := registry.Read(ctx, c.store)
+		if err == nil {
+			_, err = admission.CheckStandby(ctx, c.describe(role), doc.Cutover)
+		}
+		c.note(what+", after netsyctl import etcd --cutover", err)
+		return err == nil && !c.scheduled
 	default:
 		c.note(what, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -43,17 +44,15 @@ func runElector(ctx context.Context, o Options) error {
 		return err
 	}
 	defer d.leave(ctx)
-	if err := d.join(ctx, identity.RoleElector); err != nil {
-		return errors.Join(unlessStopped(ctx, o.Logger, err), port.close())
-	}
-	if err := retry.Prove(ctx, d.store, d.log); err != nil {
+	var e *elector.Elector
+	err = d.startOrStandBy(ctx, keyring.RoleElector, func() (err error) {
+		e, err = d.openElector(ctx)
+		return err
+	})
+	if err != nil {
 		return errors.Join(unlessStopped(ctx, o.Logger, err), port.close())
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	var e *elector.Elector
-	if e, err = d.newElector("elector-"+d.NodeID, nil); err != nil {
-		return errors.Join(err, port.close())
-	}
 	if o.Started != nil {
 		o.Started(nil, e)
 	}
@@ -70,6 +69,19 @@ func runElector(ctx context.Context, o Options) error {
 	defer closePage()
 	g.Go(func() error { return port.serve(ctx, health) })
 	return g.Wait()
+}
+
+// openElector is the part of a separate elector's start that may wait for the bucket.
+func (d *process) openElector(ctx context.Context) (*elector.Elector, error) {
+	if err := d.join(ctx, identity.RoleElector); err != nil {
+		return nil, err
+	}
+	if !d.proven {
+		if err := retry.Prove(ctx, d.store, d.log); err != nil {
+			return nil, err
+		}
+	}
+	return d.newElector("elector-"+d.NodeID, nil)
 }
 
 // newElector creates an elector. The argument own is the node in the same process, or nil for a standalone elector.

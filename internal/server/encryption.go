@@ -93,11 +93,11 @@ func (d *process) masterKey() (keyring.Master, error) {
 // setKeyWait records why startup is waiting for the master key. A nil cause clears the reason.
 func (d *process) setKeyWait(cause error) {
 	if cause == nil {
-		d.keyAwaited.Store(nil)
+		d.awaited.Store(nil)
 		return
 	}
 	reason := "waiting for the master key: " + cause.Error()
-	d.keyAwaited.Store(&reason)
+	d.awaited.Store(&reason)
 	d.setStatus(reason)
 }
 

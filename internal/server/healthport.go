@@ -77,7 +77,7 @@ func (d *process) startingReason() string {
 	if unavailable := d.reach.Away(); unavailable.Err != nil {
 		return unavailable.Describe()
 	}
-	if reason := d.keyAwaited.Load(); reason != nil {
+	if reason := d.awaited.Load(); reason != nil {
 		return *reason
 	}
 	return "the process is starting"

@@ -9,11 +9,13 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -39,12 +41,6 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	recallNodeID(ctx, o.Settings)
-	notStarted := func(err error) error {
-		if err = unlessStopped(ctx, o.Logger, err); err == nil && s.hadData {
-			return stoppedDuringStart(o)
-		}
-		return err
-	}
 	d, err := newProcess(ctx, o)
 	if s.hadData && s.health == nil && bucket.IsFault(err) { // the bucket can't even be opened
 		if err := s.serveHealth(newBareProcess(o)); err != nil {
@@ -52,27 +48,47 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 		}
 	}
 	if err != nil {
-		return notStarted(err)
+		return s.notStarted(ctx, o, err)
 	}
 	defer d.closeStores()
 	if o.created != nil {
 		o.created(d)
 	}
-	electors := &electorClient{d: d}
-	defer func() { err = errors.Join(err, electors.close()) }()
-	probes, err := d.openMetricsListeners()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, probes.close()) }()
 	d.neverJoined.Store(!s.hadData)
 	if err := s.serveHealth(d); err != nil {
 		return err
 	}
+	err = d.startOrStandBy(ctx, keyring.RoleNode, func() error { return s.serve(ctx, d) })
+	if !s.started {
+		return s.notStarted(ctx, o, err)
+	}
+	return err
+}
+
+// notStarted returns the result of an attempt that has ended before the node ran.
+func (s *nodeStart) notStarted(ctx context.Context, o Options, err error) error {
+	if err = unlessStopped(ctx, o.Logger, err); err == nil && s.hadData {
+		return stoppedDuringStart(o)
+	}
+	return err
+}
+
+// serve opens the node, and runs it.
+func (s *nodeStart) serve(ctx context.Context, d *process) (err error) {
+	electors := &electorClient{d: d}
+	defer func() { err = errors.Join(err, electors.close()) }()
+	probes, err := d.openMetricsListeners()
+	if err != nil {
+		if d.mayStandBy && errors.Is(d.decide(ctx, keyring.RoleNode), admission.ErrCutoverPending) {
+			return admission.ErrCutoverPending // the port may still be etcd's
+		}
+		return err
+	}
+	defer func() { err = errors.Join(err, probes.close()) }()
 	defer d.leave(ctx)
 	n, err := d.openNode(ctx, electors.members)
 	if err != nil {
-		return notStarted(err)
+		return err
 	}
 	s.started = true
 	if d.member != nil {
@@ -155,6 +171,10 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 // startTasks starts the background tasks that end as soon as the node is asked to stop.
 func (d *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Node) {
 	g.Go(func() error { return d.followSettings(ctx, n) })
+	g.Go(func() error {
+		d.reportServing(ctx, func() bool { return n.Readiness().OK() })
+		return nil
+	})
 	if d.Bucket != "" {
 		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
 	}
@@ -195,6 +215,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		AnswerBudget:     d.AnswerBudget(),
 		SlowRequest:      d.SlowRequest(),
 		Store:            d.store,
+		StoreProven:      d.proven,
 		Handoff:          &d.handoff,
 		Reach:            d.reach,
 		Sleeps:           d.Sleep() > 0,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
@@ -44,11 +45,13 @@ func RunNode(ctx context.Context, o Options) error {
 	return err
 }
 
-// MayHoldData reports false for an empty directory, and for the unused database that a failed first start leaves.
+// MayHoldData reports false for an empty directory, for the unused database that a failed first start leaves,
+// and for the copy of a node that has only stood by.
 func MayHoldData(ctx context.Context, dir string) bool {
 	peeked, err := mvcc.Peek(ctx, dir)
 	space, _ := mvcc.SpaceOf(dir) // the directory need not exist
-	return err != nil || peeked.Used || len(space.Aside) > 0
+	hasJoined := peeked.Used && admission.StoodBy(peeked).IsZero()
+	return err != nil || hasJoined || len(space.Aside) > 0
 }
 
 // serveHealth lets d answer on the health port, which stays open between attempts.

@@ -25,6 +25,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/bucket/standby"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/bucket/usage"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
@@ -61,8 +62,12 @@ type process struct {
 	listenerTLS  *identity.ListenerTLS      // nil unless one of the node's listeners uses TLS
 	electorReach *instrumented.Availability // the bucket's availability, judged by the elector's requests
 
-	keyAwaited atomic.Pointer[string] // why startup is waiting for the master key, or nil
-	status     atomic.Pointer[string] // the last line passed to setStatus
+	awaited atomic.Pointer[string] // what startup is waiting for, or nil
+	status  atomic.Pointer[string] // the last line passed to setStatus
+
+	mayStandBy bool              // admit returns admission.ErrCutoverPending, instead of waiting
+	reporter   *standby.Reporter // nil unless the process has stood by
+	proven     bool              // the bucket has passed its probe meanwhile
 
 	follower  follower
 	scheduled bool // the process makes one pass and exits
@@ -148,7 +153,8 @@ func openStore(ctx context.Context, o Options) (objectstore.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	if missing && !o.followsEtcd {
+	mayBegin := !o.followsEtcd && (o.Initial == nil || !o.Initial.Existing)
+	if missing && mayBegin {
 		o.Logger.Warn("the bucket's directory did not exist and was created: a NEW, EMPTY cluster begins in it. If yours is elsewhere, stop, and correct --bucket or storage.bucket_name. "+
 			"A bucket in object storage begins with s3://, gs:// or azblob://",
 			"event", logevent.BucketCreated, "directory", storage.BucketName)

@@ -11,16 +11,17 @@ import (
 // otherVariables maps each environment variable that isn't in the settings table to the programs that read it, where 0
 // means netsyctl. All programs need to recognize these variables, because they may share one environment file.
 var otherVariables = map[string]Program{
-	"NETSY_WITH_ELECTOR":       NodeProgram,
-	"NETSY_WITH_COMPACTOR":     NodeProgram,
-	"NETSY_COMPACTOR_INTERVAL": CompactorProgram,
-	"NETSY_COMPACTOR_DIR":      CompactorProgram,
-	"NETSY_BACKUP_ONLY":        CompactorProgram,
-	"NETSY_BACKUP_REPORT":      CompactorProgram,
-	"NETSY_FOLLOW_ETCD":        CompactorProgram,
-	"NETSY_FOLLOW_INTERVAL":    CompactorProgram,
-	"NETSY_CONTEXT":            0,
-	"NETSY_CONTEXTS":           0,
+	"NETSY_WITH_ELECTOR":          NodeProgram,
+	"NETSY_INITIAL_CLUSTER_STATE": NodeProgram,
+	"NETSY_WITH_COMPACTOR":        NodeProgram,
+	"NETSY_COMPACTOR_INTERVAL":    CompactorProgram,
+	"NETSY_COMPACTOR_DIR":         CompactorProgram,
+	"NETSY_BACKUP_ONLY":           CompactorProgram,
+	"NETSY_BACKUP_REPORT":         CompactorProgram,
+	"NETSY_FOLLOW_ETCD":           CompactorProgram,
+	"NETSY_FOLLOW_INTERVAL":       CompactorProgram,
+	"NETSY_CONTEXT":               0,
+	"NETSY_CONTEXTS":              0,
 }
 
 // typoDistance is the maximum edit distance at which an unknown variable is treated as a typo.

@@ -25,6 +25,7 @@ import (
 // memory is the last known state of the bucket, which the node stores on its disk.
 type memory struct {
 	registry.ClusterVersion
+	registry.StandbyLineage
 	Members []string `json:"members"`
 
 	// Checked is where the object log ended at the last check. Checking only the newest chunk would prove little,

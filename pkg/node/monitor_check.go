@@ -89,13 +89,17 @@ func (b *bucketMonitor) recheck(ctx context.Context, withLog bool) {
 // compares the object log too. It returns cluster.json if that document exists and there is no mismatch.
 func (b *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Cluster, error) {
 	seen, known := b.Seen()
-	_, was := b.view()
+	m, was := b.view()
 	end := b.logEnd()
 	c, err := b.readCluster(ctx)
 	b.noteMove(&c, err)
 	var mismatch *registry.MismatchError
+	doc, unread := registry.DocumentOf(c, err)
+	hasOnlyStoodBy := m.ID == "" && !m.Followed.IsZero()
 	switch {
-	case errors.Is(err, registry.ErrNotFound) && known:
+	case hasOnlyStoodBy && unread == nil && m.Followed != doc.Cutover.FollowedLog():
+		mismatch = registry.Mismatchf(registry.MismatchOther, "cluster.json doesn't continue the followed etcd")
+	case errors.Is(err, registry.ErrNotFound) && known && !hasOnlyStoodBy:
 		mismatch = registry.ClusterGone(seen)
 	case errors.Is(err, registry.ErrNotFound):
 		return nil, nil // the first elector will create cluster.json

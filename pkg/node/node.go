@@ -101,8 +101,10 @@ func New(ctx context.Context, o Options) (*Node, error) {
 		recentContact: n.recentContact, fail: n.fail, unregistered: n.unregistered,
 		unsaved: make(chan struct{}, 1), checkNow: make(chan struct{}, 1), suspected: make(chan struct{}, 1),
 	}
-	if err := retry.Prove(ctx, o.Store, n.log); err != nil {
-		return nil, err
+	if !o.StoreProven {
+		if err := retry.Prove(ctx, o.Store, n.log); err != nil {
+			return nil, err
+		}
 	}
 	if err := n.listen(); err != nil {
 		return nil, err

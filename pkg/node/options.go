@@ -32,6 +32,8 @@ type Options struct {
 	AnswerBudget      int64         // see etcdapi.Options
 	SlowRequest       time.Duration // see etcdapi.SlowRequests
 	Store             objectstore.Store
+	// StoreProven says that Store has passed objectstore.Probe, which New then skips.
+	StoreProven bool
 	// Reach tracks the availability of object storage, based on this process's requests. If it is nil, the node learns
 	// of an outage only from its own probes and failed terms.
 	Reach *instrumented.Availability

@@ -432,8 +432,10 @@ const (
 	MoveAnnounced = "move_announced"
 	// MoveAwaited: A process waits for a cluster to finish its move into this bucket.
 	MoveAwaited = "move_awaited"
-	// CutoverAwaited: A process waits, because a cutover from etcd into this bucket is pending or was aborted.
+	// CutoverAwaited: A process waits, or has waited, for a cutover from etcd into this bucket.
 	CutoverAwaited = "cutover_awaited"
+	// StandbyFailing: A process that stands by for a cutover could not start. It keeps trying.
+	StandbyFailing = "standby_failing"
 )
 
 // Following an etcd.

@@ -18,7 +18,11 @@ const (
 	CutoverPending   CutoverState = "pending"   // etcd may be fenced
 	CutoverAborted   CutoverState = "aborted"   // etcd may accept writes again
 	CutoverDone      CutoverState = "done"      // a cluster may begin, and etcd must stay fenced
+	CutoverRevoked   CutoverState = "revoked"   // aborted after it was done; final, and damaged to earlier releases
 )
+
+// ErrRevoked means that a bucket is in the state CutoverRevoked.
+var ErrRevoked = errors.New("a cutover into this bucket was aborted after its hand-over")
 
 // Cutover is one attempt to take over from an etcd. Until a cluster begins, it is the only content
 // of cluster.json, where it excludes every elector's attempt to create that document. Earlier
@@ -39,8 +43,8 @@ type Cutover struct {
 const cutoverField = "cutover"
 
 // allows is the safety rule of a cutover: an attempt ends once, as done or as aborted, and only an
-// aborted attempt has a successor. Between attempts, followers may change their part. The zero
-// Cutover stands for a bucket without cluster.json.
+// aborted attempt has a successor. A done one can be revoked until a cluster replaces it. Between
+// attempts, followers may change their part. The zero Cutover stands for a bucket without cluster.json.
 func (c Cutover) allows(next Cutover) bool {
 	begins := next.State == CutoverPending && next.Fence != c.Fence
 	switch c.State {
@@ -50,8 +54,24 @@ func (c Cutover) allows(next Cutover) bool {
 		return begins || c.Follows() && next.State == c.State && next.Fence == c.Fence
 	case CutoverPending:
 		return (next.State == CutoverDone || next.State == CutoverAborted) && next.Fence == c.Fence
+	case CutoverDone:
+		hasNoCluster := c.version != ""
+		return hasNoCluster && next.State == CutoverRevoked && next.Fence == c.Fence
 	}
 	return false
+}
+
+// Aborted returns the record with which an abort replaces a pending or done attempt.
+func (c Cutover) Aborted() Cutover {
+	if c.State != CutoverDone {
+		c.State = CutoverAborted
+		return c
+	}
+	c.State = CutoverRevoked
+	if !c.Followed.IsZero() {
+		c.Followed.Stopped = ErrRevoked.Error()
+	}
+	return c
 }
 
 // CutoverError is the result of asking for a cluster if cluster.json holds only a Cutover. It
@@ -80,7 +100,8 @@ func parseClusterObject(b []byte, v objectstore.Version) (object, error) {
 	f := &fields{key: ClusterKey, obj: o}
 	f.get(cutoverField, &c)
 	f.get("write_id", &c.writeID)
-	if !slices.Contains([]CutoverState{CutoverFollowing, CutoverPending, CutoverAborted, CutoverDone}, c.State) {
+	known := []CutoverState{CutoverFollowing, CutoverPending, CutoverAborted, CutoverDone, CutoverRevoked}
+	if !slices.Contains(known, c.State) {
 		f.fail(cutoverField, fmt.Errorf("unknown state %q", c.State))
 	}
 	if f.err != nil {

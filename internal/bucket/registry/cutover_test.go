@@ -20,14 +20,15 @@ func TestCutoverTransitions(t *testing.T) {
 		{CutoverFollowing, CutoverPending, 2}: true,
 		{CutoverAborted, CutoverPending, 2}:   true,
 		{CutoverPending, CutoverAborted, 1}:   true,
+		{CutoverDone, CutoverRevoked, 1}:      true,
 		{CutoverPending, CutoverDone, 1}:      true,
 	}
 	byFollower := map[step]bool{{CutoverFollowing, CutoverFollowing, 1}: true, {CutoverAborted, CutoverAborted, 1}: true}
-	states := []CutoverState{"", CutoverFollowing, CutoverPending, CutoverAborted, CutoverDone}
+	states := []CutoverState{"", CutoverFollowing, CutoverPending, CutoverAborted, CutoverDone, CutoverRevoked}
 	for _, from := range states {
 		for _, to := range states {
 			for _, s := range []step{{from, to, 1}, {from, to, 2}} {
-				c, next := Cutover{State: from, Fence: 1}, Cutover{State: to, Fence: s.fence}
+				c, next := Cutover{State: from, Fence: 1, version: "v"}, Cutover{State: to, Fence: s.fence}
 				if got := c.allows(next); got != allowed[s] {
 					t.Errorf("%v: allowed is %t", s, got)
 				}
@@ -72,6 +73,8 @@ func TestClusterBeginsOnlyAfterCutover(t *testing.T) {
 		}
 		if got, err := ReadCutover(ctx, st); err != nil || got.State != winner {
 			t.Errorf("%s: the record is %+v, %v", winner, got, err)
+		} else if swap(got, CutoverRevoked) == nil {
+			t.Errorf("%s: the record was revoked", winner)
 		}
 	}
 }

@@ -13,8 +13,9 @@ type Peeked struct {
 	ClusterID, NodeID string // the directory's owner
 	Incarnation       string
 
-	Used    bool   // its node has promised an epoch, or has loaded the object log
-	Lineage []byte // as Store.Lineage returns it
+	Used     bool   // its node has promised an epoch, or has loaded the object log
+	Promised bool   // its node has promised an epoch
+	Lineage  []byte // as Store.Lineage returns it
 }
 
 // Peek reads a data directory that no process has open. Unlike Open it converts nothing and doesn't count a start, so a
@@ -33,8 +34,8 @@ func Peek(ctx context.Context, dir string) (p Peeked, err error) {
 		if _, err := verifyMeta(ctx, tx); err != nil {
 			return err
 		}
-		row := tx.QueryRowContext(ctx, "SELECT cluster_id, node_id, incarnation, promised > 0 OR logged_revision > 0 FROM meta")
-		if err = row.Scan(&p.ClusterID, &p.NodeID, &p.Incarnation, &p.Used); err == nil {
+		row := tx.QueryRowContext(ctx, "SELECT cluster_id, node_id, incarnation, promised > 0, promised > 0 OR logged_revision > 0 FROM meta")
+		if err = row.Scan(&p.ClusterID, &p.NodeID, &p.Incarnation, &p.Promised, &p.Used); err == nil {
 			p.Lineage, err = readLineage(ctx, tx)
 		}
 		return err

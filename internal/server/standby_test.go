@@ -1,0 +1,264 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/buckettest"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/standby"
+	"github.com/netsy-io/netsy/pkg/config"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// followedBucket plays the follower and the cutover.
+type followedBucket struct {
+	*buckettest.Fixture
+	lan *lan
+}
+
+func (l *lan) followed() *followedBucket {
+	b := &followedBucket{buckettest.New(l), l}
+	b.Seal(1)
+	b.Write("owner", "a")
+	b.Flush()
+	b.Snapshot(0, b.end())
+	b.change(func(c *registry.Cutover) {
+		c.State, c.Followed.Since = registry.CutoverFollowing, time.Now()
+		c.Followed.AddGap(registry.Gap{Before: b.end()})
+	})
+	return b
+}
+
+func (b *followedBucket) end() record.Revision { return record.Revision(len(b.Recs)) }
+
+func (b *followedBucket) change(edit func(*registry.Cutover)) {
+	from, err := registry.ReadCutover(b.lan.Context(), b.Store)
+	b.lan.must(err)
+	to := from
+	edit(&to)
+	b.lan.must(registry.SwapCutover(b.lan.Context(), b.Store, from, to))
+}
+
+func (b *followedBucket) handOver() {
+	b.change(func(c *registry.Cutover) { c.State, c.Fence = registry.CutoverPending, 1 })
+	time.Sleep(3 * time.Second)
+	b.change(func(c *registry.Cutover) {
+		c.State, c.Origin, c.Followed.Handover.Epoch = registry.CutoverDone, b.end()+1, 100
+	})
+	b.Seal(2)
+}
+
+func (b *followedBucket) command(role, name string) command {
+	return command{role: role, name: name, dir: fastDir(b.lan.T), store: b.Store}
+}
+
+// roster returns the reports, once the processes have had time to work.
+func (b *followedBucket) roster() standby.Roster {
+	time.Sleep(12 * time.Second)
+	roster, err := standby.Read(b.lan.Context(), b.Store)
+	b.lan.must(err)
+	return roster
+}
+
+func (b *followedBucket) inUse() bool { return bucket.Inspect(b.lan.Context(), b.Store).InUse() }
+
+func (l *lan) says(got any, want string) {
+	l.Helper()
+	if !strings.Contains(fmt.Sprint(got), want) {
+		l.Errorf("got %q, want %q in it", got, want)
+	}
+}
+
+// With -v, this logs the start's share of the pause, in round trips to the bucket.
+func TestStandbysTakeOver(t *testing.T) {
+	const roundTrip = 30 * time.Millisecond
+	for _, roles := range [][]string{{"node"}, {"node", "node", "node"}, {"bare-node", "bare-node", "elector"}} {
+		inLAN(t, func(l *lan) {
+			b := l.followed()
+			distant := fault.New(b.Store, fault.Hook(func(*fault.Request) { time.Sleep(roundTrip) }))
+			var hosts []*host
+			for i, role := range roles {
+				c := b.command(role, fmt.Sprint("n", i))
+				c.store = distant
+				hosts = append(hosts, l.start(c))
+			}
+			b.Write("owner")
+			b.Flush()
+			ready := b.roster().In(standby.Ready)
+			testutil.Equal(l, "the number of ready processes", len(ready), len(roles))
+			testutil.Equal(l, "the loaded revision", ready[0].Revision, b.end())
+			testutil.Equal(l, "a registration before the hand-over", b.inUse(), false)
+
+			b.handOver()
+			began := time.Now()
+			for l.at("n0") == nil && time.Since(began) < time.Minute {
+				time.Sleep(roundTrip)
+			}
+			hosts[0].serves("owner@4")
+			l.Logf("%v: %d round trips from the hand-over to the first write", roles, time.Since(began)/roundTrip)
+			testutil.Equal(l, "the number of serving nodes", b.roster().In(standby.Serving).Nodes(), ready.Nodes())
+			for _, h := range hosts {
+				h.stop()
+			}
+			testutil.Equal(l, "the number of reports that are left", len(b.roster()), 0)
+		})
+	}
+}
+
+func TestStandbyFindsMissingPermissions(t *testing.T) {
+	for _, denied := range []string{"chunks/", "nodes/", "cluster.json", "members.json", "leader/", "trust/"} {
+		inLAN(t, func(l *lan) {
+			b := l.followed()
+			c := b.command("node", "n")
+			store := fault.New(b.Store, fault.If(fault.Puts(denied), fault.Fail(objectstore.ErrPermanent)))
+			c.store = store
+			l.start(c)
+			l.says(b.roster(), "is failing: trying the permission to write "+denied)
+			store.Heal()
+			l.says(b.roster(), "is ready")
+		})
+	}
+}
+
+func TestStandbyFindsAWrongKey(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := &followedBucket{buckettest.New(l), l}
+		b.change(func(c *registry.Cutover) { c.State, c.Fence = registry.CutoverPending, 1 })
+		right := l.newKey()
+		master, err := keyring.ParseMaster(right)
+		l.must(err)
+		_, err = keyring.Create(l.Context(), b.Store, master)
+		l.must(err)
+		for key, want := range map[string]standby.State{right: standby.Ready, l.newKey(): standby.Failing, "": standby.Failing} {
+			c := b.command("node", "n")
+			c.key = key
+			_, err := l.check(c)
+			testutil.Equal(l, "the success of --check", err == nil, want == standby.Ready)
+			h := l.start(c)
+			testutil.Equal(l, "the state", b.roster()[0].State, want)
+			h.stop()
+		}
+	})
+}
+
+func TestStandbysDiskBelongsToItsHistory(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		c := b.command("node", "n")
+		for range 2 {
+			h := l.start(c)
+			l.says(b.roster(), "is ready")
+			h.stop()
+			testutil.Equal(l, "the result of a stop", h.err, nil)
+		}
+		const refusal = "which this bucket doesn't continue"
+		astray, other := c, l.followed()
+		astray.store = memstore.New(time.Now)
+		l.says(l.start(astray).failure(), refusal)
+		astray.store = other.Store
+		h := l.start(astray)
+		l.says(other.roster(), refusal)
+		other.handOver()
+		l.says(other.roster(), refusal)
+		l.says(h.failure(), refusal)
+
+		b.handOver()
+		h = l.start(c)
+		h.serves("owner@2")
+		h.stop()
+		testutil.Equal(l, "after the cluster's start, MayHoldData", MayHoldData(l.Context(), c.dir), true)
+		other = l.followed()
+		astray.store = other.Store
+		l.start(astray)
+		l.says(other.roster(), "holds the data of a cluster")
+	})
+}
+
+// A new snapshot of etcd may have other internal records at a revision that the node has loaded.
+func TestStandbyReloadsAfterAGap(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		b.Write("owner")
+		b.Flush()
+		h := l.start(b.command("node", "n"))
+		b.change(func(c *registry.Cutover) { c.Followed.AddGap(registry.Gap{After: 3, Before: 4}) })
+		l.says(b.roster(), "has yet to store its snapshot")
+		b.Recs[3].Value = []byte("repaired")
+		b.Snapshot(3, 4)
+		b.handOver()
+		l.says(b.roster(), "is serving")
+		h.serves("repaired")
+	})
+}
+
+func TestStandbyCompacts(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		b.Write("a", "a", "a")
+		b.Flush()
+		h := l.start(b.command("node", "n"))
+		b.Snapshot(4, b.end())
+		b.roster()
+		b.Write("owner")
+		b.Flush()
+		b.handOver()
+		l.says(b.roster(), "is serving")
+		h.serves("owner@7")
+		_, err := h.node.API().KV().Range(l.Context(), &pb.RangeRequest{Key: []byte("a"), Revision: 4})
+		l.says(err, rpctypes.ErrCompacted.Error())
+	})
+}
+
+// A node that starts after the hand-over can't be elected until it has loaded, and an elector alone begins nothing.
+func TestNoClusterBeginsWithoutALoadedNode(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		elector := l.start(b.command("elector", "e"))
+		b.handOver()
+		late, release := b.command("node", "n"), make(chan struct{})
+		late.store = fault.New(b.Store, fault.If(fault.Ops("snapshots/", "get"), fault.Hold(release)))
+		node := l.start(late)
+		l.says(b.roster(), "is loading")
+		testutil.Equal(l, "a cluster or a registration", b.inUse(), false)
+
+		b.change(func(c *registry.Cutover) { *c = c.Aborted() })
+		close(release)
+		b.roster()
+		for _, h := range []*host{elector, node} {
+			testutil.Equal(l, "the refusal of "+h.name, errors.Is(h.failure(), registry.ErrRevoked), true)
+		}
+	})
+}
+
+func TestStandbyToleratesOnlyEtcdsPorts(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	defer taken.Close()
+	address := taken.Addr().String()
+	s := &standingBy{role: keyring.RoleNode, process: newBareProcess(silent(&config.Process{BindPeer: address}))}
+	etcd := registry.Cutover{Members: []registry.Member{{PeerURLs: []string{"https://" + address}}}}
+	testutil.Equal(t, "beside another program, the success", s.rehearsePorts(registry.Cutover{}) == nil, false)
+	testutil.Equal(t, "beside etcd, the error", s.rehearsePorts(etcd), nil)
+	testutil.Equal(t, "etcd's absence", s.checkEtcdHasLeft(etcd) == nil, false)
+}
+
+func (l *lan) newKey() string {
+	path := l.TempDir() + "/master.key"
+	_, err := keyring.GenerateKeyFile(path)
+	l.must(err)
+	return path
+}
