@@ -11,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -25,8 +26,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// snapshotCopier is the cutover.Copier that imports a snapshot of etcd.
-type snapshotCopier struct {
+// snapshotImporter is the cutover.Importer that imports a snapshot of etcd.
+type snapshotImporter struct {
 	*etcdImport
 	etcd *remote.Client
 
@@ -38,42 +39,67 @@ type snapshotCopier struct {
 }
 
 // check finds what would fail the copy, by doing all of it but the upload.
-func (sc *snapshotCopier) check(ctx context.Context, previous registry.Cutover) (err error) {
-	if sc.first = previous.State == ""; sc.first {
-		if sc.leftovers, err = checkEmpty(ctx, sc.Bucket); err != nil {
+func (si *snapshotImporter) check(ctx context.Context, previous registry.Cutover) (err error) {
+	if si.first = previous.State == ""; si.first {
+		if si.leftovers, err = checkEmpty(ctx, si.Bucket); err != nil {
 			return err
 		}
 	}
-	if err := sc.checkKey(ctx); err != nil {
+	if err := si.checkKey(ctx); err != nil {
 		return err
 	}
-	if !sc.dryRun {
-		if err := objectstore.Probe(ctx, sc.Store); err != nil {
-			return err
-		}
+	if err := si.checkPermissions(ctx); err != nil {
+		return err
 	}
-	sc.Step("rehearsing the copy, while etcd keeps working")
-	return sc.withDraft(ctx, command.DryRun, func(*etcdsnap.File, *snapshot.Draft) error { return nil })
+	si.Step("rehearsing the copy, while etcd keeps working")
+	return si.withDraft(ctx, command.DryRun, func(*etcdsnap.File, *snapshot.Draft) error { return nil })
+}
+
+func (si *snapshotImporter) checkPermissions(ctx context.Context) error {
+	unused := objectlog.SnapshotKey(0)
+	keys := []string{unused}
+	if si.keys.master != nil {
+		keys = append(keys, keyring.Key)
+	}
+	if err := checkMayCutOver(ctx, si.Store, "operator-admin", keys...); err != nil {
+		return err
+	}
+	revision, err := remote.Revision(ctx, si.etcd.Conn)
+	if err != nil {
+		return err
+	}
+	return si.eachOutdated(ctx, revision, func(string) error { return si.Store.Delete(ctx, unused, objectstore.Always()) })
+}
+
+// checkMayCutOver tests the bucket, and the permissions for the record and for the keys, which the named policy has.
+func checkMayCutOver(ctx context.Context, store objectstore.Store, policy string, keys ...string) error {
+	if err := objectstore.Probe(ctx, store); err != nil {
+		return err
+	}
+	if err := bucket.CheckMayWrite(ctx, store, append(keys, registry.ClusterKey)...); err != nil {
+		return fmt.Errorf("%w; this cutover needs the policy %s", err, policy)
+	}
+	return nil
 }
 
 // checkKey checks that the master key opens the bucket's keyring, or could make one.
-func (sc *snapshotCopier) checkKey(ctx context.Context) error {
-	doc, err := keyring.Read(ctx, sc.Store)
+func (si *snapshotImporter) checkKey(ctx context.Context) error {
+	doc, err := keyring.Read(ctx, si.Store)
 	switch {
 	case errors.Is(err, keyring.ErrNoKeyring):
-		_, err = sc.keys.install(ctx, memstore.New(time.Now))
+		_, err = si.keys.install(ctx, memstore.New(time.Now))
 	case err != nil:
-	case sc.keys.master == nil:
+	case si.keys.master == nil:
 		err = &keyring.WrongKeyError{Needed: doc.Masters}
 	default:
-		_, err = keyring.OpenBytes(ctx, doc.Bytes(), sc.keys.master)
+		_, err = keyring.OpenBytes(ctx, doc.Bytes(), si.keys.master)
 	}
 	return err
 }
 
 // withDraft converts a new snapshot of etcd, and passes both forms to use.
-func (sc *snapshotCopier) withDraft(ctx context.Context, outcome string, use func(*etcdsnap.File, *snapshot.Draft) error) error {
-	f, err := sc.etcd.Snapshot(ctx, sc.dir, func(n, of int64) { sc.At("bytes of etcd's snapshot", n, of) })
+func (si *snapshotImporter) withDraft(ctx context.Context, outcome string, use func(*etcdsnap.File, *snapshot.Draft) error) error {
+	f, err := si.etcd.Snapshot(ctx, si.dir, func(n, of int64) { si.At("bytes of etcd's snapshot", n, of) })
 	if err != nil {
 		return err
 	}
@@ -82,58 +108,58 @@ func (sc *snapshotCopier) withDraft(ctx context.Context, outcome string, use fun
 	if err != nil {
 		return err
 	}
-	result, d, err := sc.draft(ctx, f, plan)
+	result, d, err := si.draft(ctx, f, plan)
 	if err != nil {
 		return err
 	}
 	result.Result = outcome
-	sc.complete(&result, true)
-	sc.result = &result
+	si.complete(&result, true)
+	si.result = &result
 	return errors.Join(use(f, d), d.Close())
 }
 
-// Prepare implements cutover.Copier.
-func (sc *snapshotCopier) Prepare(ctx context.Context, _ registry.Cutover) error {
-	if err := deleteClaims(ctx, sc.Bucket, sc.leftovers, sc.Progress); err != nil {
+// Prepare implements cutover.Importer.
+func (si *snapshotImporter) Prepare(ctx context.Context, _ registry.Cutover) error {
+	if err := deleteClaims(ctx, si.Bucket, si.leftovers, si.Progress); err != nil {
 		return err
 	}
-	if sc.first {
-		if err := policy.Seed(ctx, sc.Store, policy.Record{}); err != nil {
+	if si.first {
+		if err := policy.Seed(ctx, si.Store, policy.Record{}); err != nil {
 			return err
 		}
 	}
-	revision, err := remote.Revision(ctx, sc.etcd.Conn)
+	revision, err := remote.Revision(ctx, si.etcd.Conn)
 	if err != nil {
 		return err
 	}
-	if err := sc.deleteOutdated(ctx, revision); err != nil {
+	if err := si.deleteOutdated(ctx, revision); err != nil {
 		return err
 	}
-	st, err := sc.keys.install(ctx, sc.Store)
+	st, err := si.keys.install(ctx, si.Store)
 	if err != nil {
 		return err
 	}
-	sc.snapshots = snapshot.New(st, snapshot.Options{ReadBack: snapshot.CompareBytes}) // the comparison with etcd decodes it
-	sc.readable = st
+	si.snapshots = snapshot.New(st, snapshot.Options{ReadBack: snapshot.CompareBytes}) // the comparison with etcd decodes it
+	si.readable = st
 	return nil
 }
 
-// Copy implements cutover.Copier. It reads etcd for the comparison while the copy is made, to
+// Copy implements cutover.Importer. It reads etcd for the comparison while the copy is made, to
 // shorten the pause.
-func (sc *snapshotCopier) Copy(ctx context.Context, fenced record.Revision) (none registry.Handover, _ error) {
+func (si *snapshotImporter) Copy(ctx context.Context, fenced record.Revision) (none registry.Handover, _ error) {
 	var inEtcd, inBucket *compare.State
 	both, ctx := errgroup.WithContext(ctx)
 	both.Go(func() (err error) {
-		inEtcd, err = compare.ReadEtcd(ctx, sc.etcd.Conn, fenced, func(n, of int64) { sc.At("keys of etcd", n, of) })
+		inEtcd, err = compare.ReadEtcd(ctx, si.etcd.Conn, fenced, func(n, of int64) { si.At("keys of etcd", n, of) })
 		return err
 	})
 	both.Go(func() (err error) {
-		if err := sc.upload(ctx); err != nil {
+		if err := si.upload(ctx); err != nil {
 			return err
 		}
-		sc.Step("comparing the bucket with etcd")
-		progress := func(p replay.Progress) { sc.At("records of the bucket", p.Records, 0) }
-		inBucket, _, err = compare.ReadBucket(ctx, replay.Source{Store: sc.readable, Progress: progress}, sc.result.Start)
+		si.Step("comparing the bucket with etcd")
+		progress := func(p replay.Progress) { si.At("records of the bucket", p.Records, 0) }
+		inBucket, _, err = compare.ReadBucket(ctx, replay.Source{Store: si.readable, Progress: progress}, si.result.Start)
 		return err
 	})
 	if err := both.Wait(); err != nil {
@@ -143,44 +169,44 @@ func (sc *snapshotCopier) Copy(ctx context.Context, fenced record.Revision) (non
 		return none, fmt.Errorf("the copy has %s from etcd, the first in %q (%s): check that etcdctl endpoint hashkv --cluster shows equal hashes",
 			text.Plural(len(found), "difference"), found[0].Subject(), found[0].Field)
 	}
-	if sc.result.Revision != fenced {
-		return none, fmt.Errorf("etcd was fenced at revision %d, but its snapshot ends at %d", fenced, sc.result.Revision)
+	if si.result.Revision != fenced {
+		return none, fmt.Errorf("etcd was fenced at revision %d, but its snapshot ends at %d", fenced, si.result.Revision)
 	}
 	return none, nil
 }
 
-func (sc *snapshotCopier) describe(r *cutoverResult) { r.Copy = sc.result }
+func (si *snapshotImporter) describe(r *cutoverResult) { r.Copy = si.result }
 
-func (sc *snapshotCopier) upload(ctx context.Context) error {
-	err := sc.withDraft(ctx, imported, func(f *etcdsnap.File, d *snapshot.Draft) error {
-		sc.Step("writing %s into %s, %s", d.Info().Key, sc.Store, text.Size(d.Info().Size))
-		created, err := sc.snapshots.Publish(ctx, d, sc.Bytes)
+func (si *snapshotImporter) upload(ctx context.Context) error {
+	err := si.withDraft(ctx, imported, func(f *etcdsnap.File, d *snapshot.Draft) error {
+		si.Step("writing %s into %s, %s", d.Info().Key, si.Store, text.Size(d.Info().Size))
+		created, err := si.snapshots.Publish(ctx, d, si.Bytes)
 		if err != nil || created {
 			return err
 		}
-		return sc.checkExisting(ctx, f)
+		return si.checkExisting(ctx, f)
 	})
 	if err != nil {
 		return err
 	}
-	return sc.deleteOutdated(ctx, sc.result.Revision)
+	return si.deleteOutdated(ctx, si.result.Revision)
 }
 
 // checkExisting checks the snapshot that another run has stored for the same revision. etcd's
 // leases and users can change without a new revision.
-func (sc *snapshotCopier) checkExisting(ctx context.Context, f *etcdsnap.File) error {
-	r, err := sc.snapshots.Open(ctx, sc.result.Start)
+func (si *snapshotImporter) checkExisting(ctx context.Context, f *etcdsnap.File) error {
+	r, err := si.snapshots.Open(ctx, si.result.Start)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	if h := r.Header(); sc.keys.master != nil && !h.Encrypted() {
+	if h := r.Header(); si.keys.master != nil && !h.Encrypted() {
 		err = fmt.Errorf("%w: it is not encrypted", etcdsnap.ErrDiffers)
 	} else {
-		err = f.Same(ctx, sc.result.Plan, sc.options(), r)
+		err = f.Same(ctx, si.result.Plan, si.options(), r)
 	}
 	if errors.Is(err, etcdsnap.ErrDiffers) {
-		return fmt.Errorf("%s, from an earlier attempt, is outdated (%w): write any key to etcd, or name an empty prefix", sc.result.Key, err)
+		return fmt.Errorf("%s, from an earlier attempt, is outdated (%w): write any key to etcd, or name an empty prefix", si.result.Key, err)
 	}
 	return err
 }
@@ -188,17 +214,21 @@ func (sc *snapshotCopier) checkExisting(ctx context.Context, f *etcdsnap.File) e
 // deleteOutdated deletes the snapshots of attempts after which etcd has reached the given revision.
 // A copy ends one above etcd's revision, so however late a deletion arrives, it can't hit the one
 // with which the cluster begins.
-func (sc *snapshotCopier) deleteOutdated(ctx context.Context, revision record.Revision) error {
-	files, err := bucket.Snapshots(ctx, sc.Store)
+func (si *snapshotImporter) deleteOutdated(ctx context.Context, revision record.Revision) error {
+	return si.eachOutdated(ctx, revision, func(key string) error { return si.Store.Delete(ctx, key, objectstore.Always()) })
+}
+
+func (si *snapshotImporter) eachOutdated(ctx context.Context, revision record.Revision, remove func(key string) error) error {
+	files, err := bucket.Snapshots(ctx, si.Store)
 	if err != nil {
 		return err
 	}
 	for _, f := range files {
 		if f.Revision > revision+1 {
-			return notEmpty(sc.Store, []string{f.Key})
+			return notEmpty(si.Store, []string{f.Key})
 		}
 		if f.Revision <= revision {
-			err := retry.Request(ctx, func() error { return sc.Store.Delete(ctx, f.Key, objectstore.Always()) })
+			err := retry.Request(ctx, func() error { return remove(f.Key) })
 			if err != nil {
 				return fmt.Errorf("deleting an earlier attempt's %s: %w; delete it yourself, or name an empty prefix", f.Key, err)
 			}

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
@@ -16,28 +17,31 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// followedCopier continues a followed bucket. It compares before the fence, and so only the last
+// followedImporter continues a followed bucket. It compares before the fence, and so only the last
 // writes prolong the pause.
-type followedCopier struct {
-	follow.Copier
+type followedImporter struct {
+	follow.Importer
 	call     *command.Call
 	compared *comparedSide
 }
 
-func (fc *followedCopier) check(ctx context.Context, previous registry.Cutover) error {
-	c := fc.call
+func (fi *followedImporter) check(ctx context.Context, previous registry.Cutover) error {
+	c := fi.call
 	if err := follow.CheckKey(previous, c.Target.MasterKey() != ""); err != nil {
 		return err
 	}
-	if err := follow.CheckCluster(ctx, fc.Etcd, previous); err != nil {
+	if err := follow.CheckCluster(ctx, fi.Etcd, previous); err != nil {
 		return err
 	}
-	if !c.Bool("dry-run") {
-		if err := objectstore.Probe(ctx, fc.Store); err != nil {
-			return err
-		}
+	if err := checkMayCutOver(ctx, fi.Store, "follower", objectlog.ChunkKey(1)); err != nil {
+		return err
 	}
-	end, err := objectlog.FindEnd(ctx, fc.Store)
+	spare, err := fsutil.NewDraft(fi.Dir) // changed users take a snapshot of etcd
+	if err != nil {
+		return fmt.Errorf("--temp-dir: %w", err)
+	}
+	spare.Discard()
+	end, err := objectlog.FindEnd(ctx, fi.Store)
 	if err != nil {
 		return err
 	}
@@ -46,19 +50,19 @@ func (fc *followedCopier) check(ctx context.Context, previous registry.Cutover) 
 		return advice.Errorf("the follower has copied nothing yet: see %s", advice.Netsyctl("status"))
 	}
 	c.Progress.Step("comparing the bucket with etcd at revision %d, while etcd keeps working", at)
-	src := replay.Source{Store: fc.Store, Progress: c.Progress.Records}
-	keys, err := follow.Compare(ctx, fc.Etcd, src, at, func(n, of int64) { c.Progress.At("keys of etcd", n, of) })
+	src := replay.Source{Store: fi.Store, Progress: c.Progress.Records}
+	keys, err := follow.Compare(ctx, fi.Etcd, src, at, func(n, of int64) { c.Progress.At("keys of etcd", n, of) })
 	switch {
 	case errors.Is(err, rpctypes.ErrGRPCCompacted):
 		return advice.Errorf("etcd has compacted the bucket's last revision: try again once %s shows no lag", advice.Netsyctl("status"))
 	case errors.Is(err, follow.ErrDiverged), errors.Is(err, rpctypes.ErrGRPCFutureRev):
 		return fmt.Errorf("%w: if this is the right etcd, cut over into an empty prefix", err)
 	}
-	fc.compared = &comparedSide{at, keys}
+	fi.compared = &comparedSide{at, keys}
 	return err
 }
 
-func (fc *followedCopier) describe(r *cutoverResult) { r.Compared = fc.compared }
+func (fi *followedImporter) describe(r *cutoverResult) { r.Compared = fi.compared }
 
 // followsEtcd reports whether a bucket is known to follow an etcd.
 func followsEtcd(ctx context.Context, store objectstore.Store) bool {

@@ -72,6 +72,7 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	result.Warnings = append(result.Warnings, doubts...)
+	result.Restore.Assumptions = restoreAssumptions(c, members)
 	result.Restore.Commands = restoreCommands(&result, c.String("etcd-data-dir"), members)
 	return &result, nil
 }

@@ -19,8 +19,9 @@ import (
 // EtcdRestore tells how to make one etcd cluster of an exported file.
 type EtcdRestore struct {
 	// Bump is added to etcd's revision, if clients may have seen later ones than the file has.
-	Bump     record.Revision  `json:"bump_revision,omitempty"`
-	Commands []RestoreCommand `json:"commands"`
+	Bump        record.Revision  `json:"bump_revision,omitempty"`
+	Commands    []RestoreCommand `json:"commands"`
+	Assumptions []string         `json:"assumptions,omitempty"` // what the operator must check
 
 	followed bool // the data has never left etcd
 }
@@ -81,6 +82,18 @@ func restoreCommands(r *ExportResult, dataDir string, members []registry.Member)
 	return commands
 }
 
+// restoreAssumptions names the values in the commands that the operator has not given.
+func restoreAssumptions(c *command.Call, members []registry.Member) (all []string) {
+	if !c.IsSet("etcd-data-dir") {
+		all = append(all, "--data-dir is a guess, and an etcd with another one starts EMPTY. Debian's is "+
+			"/var/lib/etcd/default. Correct it below, or export with --etcd-data-dir")
+	}
+	if !c.IsSet("initial-cluster") && len(members) > 0 {
+		all = append(all, "the members are the voters that the bucket has recorded. If they have changed, export with --initial-cluster")
+	}
+	return all
+}
+
 // bumpMargin covers the writes that a running cluster accepts after an export: those of eleven days
 // at 1,000 a second.
 const bumpMargin = 1_000_000_000
@@ -119,6 +132,10 @@ func (r *EtcdRestore) write(w io.Writer) {
 	}
 	if r.Bump > 0 {
 		fmt.Fprintln(w, "Clients may have seen later revisions than the file has, so these commands make them list again.")
+	}
+	fmt.Fprintln(w, "The new directory must belong to the user that runs etcd.")
+	for _, assumption := range r.Assumptions {
+		fmt.Fprintf(w, "Check: %s.\n", assumption)
 	}
 	for _, c := range r.Commands {
 		if c.Member == "" {

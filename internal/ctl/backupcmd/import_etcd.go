@@ -38,14 +38,15 @@ and what is preserved.
 With --cutover, the clients of etcd 3.5 to 3.7 keep running, and their writes only pause. The command
 shows a plan and asks. It then fences etcd, copies it with its revisions, leases and users, compares the
 copy, waits until you have stopped every member, and hands over. An error or Ctrl-C frees etcd again.
-The bucket may also be one that follows this etcd. Then only the last writes are copied under the fence.
+For the shortest pause, follow etcd into the bucket, start the nodes there, and add --wait-for-nodes.
+They load the data and rehearse their start while etcd still serves.
 
 Without --cutover, first stop all clients that write. The command then imports a snapshot with its
 history, or the current state of a running server such as etcd or kine.
 If the data contains Kubernetes keys, the new cluster's revisions jump far above the old server's, which
 forces a kube-apiserver that has seen later revisions to relist. For other clients, pass --bump-revision.
 
-  netsyctl import etcd --from http://old:2379 --cutover --bucket s3://prod/netsy
+  netsyctl import etcd --from http://old:2379 --cutover --wait-for-nodes 3 --bucket s3://prod/netsy
   netsyctl import etcd --snapshot backup.db --bucket s3://prod/netsy
   netsyctl import etcd --from https://old:2379 --cacert ca.crt --cert client.crt --key client.key --bucket s3://prod/netsy
   netsyctl import etcd --from unix:///run/kine.sock --bucket s3://prod/netsy`,
@@ -54,7 +55,7 @@ forces a kube-apiserver that has seen later revisions to relist. For other clien
 			&cli.StringFlag{Name: "snapshot", Usage: "a file from etcdctl snapshot save, optionally gzipped"},
 		}, command.EtcdFlags("instead of a snapshot: the `URLS` of a running server, with commas"), cutoverFlags(), []cli.Flag{
 			&cli.Int64Flag{Name: "revision", Usage: "with --from: ignore writes after this revision"},
-			&cli.BoolFlag{Name: "dry-run", Usage: "read and check everything, write nothing"},
+			&cli.BoolFlag{Name: "dry-run", Usage: "read and check everything, change nothing"},
 			&cli.BoolFlag{Name: "skip-hash-check", Usage: "accept a file without a hash, such as a stopped member's member/snap/db"},
 		}, jumpFlags()),
 		OwnArgs: true,
@@ -69,8 +70,10 @@ func runImportEtcd(c *command.Call) (command.Result, error) {
 	if c.Bool("cutover") || c.Bool("abort") {
 		return runCutover(c)
 	}
-	if c.IsSet("assume-stopped") {
-		return nil, command.WrongUse("--assume-stopped is for --cutover")
+	for _, flag := range []string{"assume-stopped", "wait-for-nodes"} {
+		if c.IsSet(flag) {
+			return nil, command.WrongUse("--%s is for --cutover", flag)
+		}
 	}
 	open, err := etcdSource(c)
 	if err != nil {

@@ -18,6 +18,15 @@ type Progress struct {
 	w    io.Writer
 	mu   sync.Mutex
 	last time.Time
+
+	onFailure func()
+}
+
+// OnFailure has f called whenever a step can't be printed.
+func (p *Progress) OnFailure(f func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.onFailure = f
 }
 
 // Step announces a new step.
@@ -25,7 +34,9 @@ func (p *Progress) Step(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.last = time.Now()
-	fmt.Fprintf(p.w, format+"\n", args...)
+	if _, err := fmt.Fprintf(p.w, format+"\n", args...); err != nil && p.onFailure != nil {
+		p.onFailure()
+	}
 }
 
 // At reports that n items are done. The last argument is the total number of items, or 0 if it is unknown.

@@ -26,12 +26,17 @@ var (
 // abortTimeout bounds the abort that follows a failure. It allows for the retries of both stores.
 const abortTimeout = time.Minute
 
-func read(ctx context.Context, store objectstore.Store) (latest registry.Cutover, err error) {
+func readDocument(ctx context.Context, store objectstore.Store) (doc registry.Document, err error) {
 	err = retry.Request(ctx, func() error {
-		latest, err = registry.ReadCutover(ctx, store)
+		doc, err = registry.Read(ctx, store)
 		return err
 	})
-	return latest, err
+	return doc, err
+}
+
+func read(ctx context.Context, store objectstore.Store) (registry.Cutover, error) {
+	doc, err := readDocument(ctx, store)
+	return doc.Cutover, err
 }
 
 // begin returns the pending attempt, after recording a new one if there was none.
@@ -46,7 +51,9 @@ func (c *Cutover) begin(ctx context.Context, p Plan) (registry.Cutover, error) {
 	}
 	attempt := registry.Cutover{State: registry.CutoverPending, Fence: uint64(fence.NewID()), EtcdID: c.Etcd.ClusterID()}
 	for _, m := range p.Members {
-		attempt.Members = append(attempt.Members, registry.Member{Name: m.Name, PeerURLs: m.PeerURLs})
+		if !m.Learner { // the way back restores these, and can make only voters
+			attempt.Members = append(attempt.Members, registry.Member{Name: m.Name, PeerURLs: m.PeerURLs})
+		}
 	}
 	attempt, err := c.record(ctx, p.Previous, attempt)
 	if errors.Is(err, registry.ErrConflict) {
@@ -81,7 +88,7 @@ func outcome(attempt, latest registry.Cutover) error {
 		return ErrNone
 	case latest.State == registry.CutoverDone:
 		return ErrDone
-	case latest.State == registry.CutoverAborted, latest.Fence != attempt.Fence:
+	case latest.State != registry.CutoverPending, latest.Fence != attempt.Fence:
 		return errAbortedElsewhere
 	}
 	return nil
@@ -94,50 +101,4 @@ func CheckPending(ctx context.Context, store objectstore.Store, attempt registry
 		return err
 	}
 	return outcome(attempt, latest)
-}
-
-// end gives a pending attempt its final state. If it has ended already, end returns its outcome.
-func (c *Cutover) end(ctx context.Context, attempt registry.Cutover, state registry.CutoverState) error {
-	attempt.State = state
-	for n := 1; ; n++ {
-		latest, err := read(ctx, c.Store)
-		if err != nil {
-			return err
-		}
-		if err := outcome(attempt, latest); err != nil {
-			return err
-		}
-		err = registry.SwapCutover(ctx, c.Store, latest, attempt)
-		if err == nil || errors.Is(err, objectstore.ErrPermanent) || n == retry.Attempts || retry.Pause(ctx, n) != nil {
-			return err
-		}
-	}
-}
-
-// abort first makes the hand-over impossible, and only then lifts the fence.
-func (c *Cutover) abort(ctx context.Context, attempt registry.Cutover) error {
-	if err := c.end(ctx, attempt, registry.CutoverAborted); err != nil && !errors.Is(err, errAbortedElsewhere) {
-		return err
-	}
-	return fence.ID(attempt.Fence).Lift(ctx, c.Etcd.Conn)
-}
-
-// Abort ends the bucket's latest attempt and lifts its fence, unless it is done. It is idempotent,
-// and returns the alarms that etcd still has.
-func (c *Cutover) Abort(ctx context.Context) (otherAlarms []string, err error) {
-	attempt, err := read(ctx, c.Store)
-	if err != nil {
-		return nil, err
-	}
-	if err := outcome(attempt, attempt); err != nil && !errors.Is(err, errAbortedElsewhere) {
-		return nil, err
-	}
-	alarms, err := fence.ID(attempt.Fence).Alarms(ctx, c.Etcd.Conn)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.checkSameEtcd(attempt); err != nil {
-		return nil, err
-	}
-	return alarms.Others, c.abort(ctx, attempt)
 }

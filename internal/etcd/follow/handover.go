@@ -13,6 +13,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
@@ -34,8 +35,8 @@ import (
 // handoverEpoch is the epoch of the one revision that a cutover adds to etcd's.
 const handoverEpoch = etcdsnap.Epoch + 1
 
-// Copier is the cutover.Copier for a followed bucket. It takes the follower's place.
-type Copier struct {
+// Importer is the cutover.Importer for a followed bucket. It takes the follower's place.
+type Importer struct {
 	Etcd     *remote.Client
 	Store    objectstore.Store
 	Dir      string
@@ -52,15 +53,12 @@ type authVersion struct {
 	revision uint64
 }
 
-// Prepare implements cutover.Copier.
-func (c *Copier) Prepare(ctx context.Context, attempt registry.Cutover) error {
+// Prepare implements cutover.Importer.
+func (c *Importer) Prepare(ctx context.Context, attempt registry.Cutover) error {
 	c.attempt = attempt
 	c.Progress.Step("taking over from the follower, while etcd keeps working")
 	if err := c.catchUp(ctx); err != nil {
 		return err
-	}
-	if err := c.checkMayCreateChunks(ctx); err != nil {
-		return fmt.Errorf("trying the right to write chunks, which the policy follower has: %w", err)
 	}
 	c.auth = authVersion{c.log.users.Enabled(), c.log.users.Revision()}
 	if err := c.refreshUsers(ctx); err != nil {
@@ -69,26 +67,12 @@ func (c *Copier) Prepare(ctx context.Context, attempt registry.Cutover) error {
 	return c.catchUp(ctx)
 }
 
-// checkMayCreateChunks sends the last chunk again, which changes nothing. Under an idle etcd, the
-// first real one would come after the hand-over.
-func (c *Copier) checkMayCreateChunks(ctx context.Context) error {
-	slot, err := objectlog.LastSlot(ctx, c.Store)
-	if err != nil || slot == 0 {
-		return err
-	}
-	body, err := objectlog.GetSlot(ctx, c.Store, slot)
-	if err != nil {
-		return err
-	}
-	return create(ctx, c.Store, objectlog.ChunkKey(slot), body)
-}
-
-func (c *Copier) mayWrite(ctx context.Context) error {
+func (c *Importer) mayWrite(ctx context.Context) error {
 	return cutover.CheckPending(ctx, c.Store, c.attempt)
 }
 
 // catchUp starts over if the follower's last chunk, or another run's, has won a slot.
-func (c *Copier) catchUp(ctx context.Context) (err error) {
+func (c *Importer) catchUp(ctx context.Context) (err error) {
 	for range retry.Attempts {
 		if c.log == nil {
 			if c.log, err = openLog(ctx, c.Store, objectlog.Options{}, c.mayWrite); err != nil {
@@ -111,7 +95,7 @@ func (c *Copier) catchUp(ctx context.Context) (err error) {
 }
 
 // refreshUsers reads the users and roles if they have changed. Only a snapshot has the passwords.
-func (c *Copier) refreshUsers(ctx context.Context) error {
+func (c *Importer) refreshUsers(ctx context.Context) error {
 	status, err := pb.NewAuthClient(c.Etcd.Conn).AuthStatus(ctx, &pb.AuthStatusRequest{})
 	if err != nil {
 		return fmt.Errorf("reading the state of etcd's Auth: %w", err)
@@ -137,25 +121,22 @@ func (c *Copier) refreshUsers(ctx context.Context) error {
 	return err
 }
 
-// Copy implements cutover.Copier.
-func (c *Copier) Copy(ctx context.Context, fenced record.Revision) (h registry.Handover, err error) {
-	if err := c.catchUp(ctx); err != nil {
-		return h, err
-	}
-	if c.log.revision != fenced {
-		return h, fmt.Errorf("etcd has moved from revision %d to %d, so its fence was lifted for a while", fenced, c.log.revision)
-	}
-	if err := c.log.checkSame(ctx, c.Etcd.Conn); err != nil {
-		return h, err
-	}
-	if err := c.refreshUsers(ctx); err != nil {
-		return h, err
-	}
-	ttls, _, err := remote.Leases(ctx, c.Etcd.Conn)
-	if err != nil {
-		return h, err
-	}
-	if h.Compaction, err = c.compaction(ctx); err != nil {
+// Copy implements cutover.Importer. Each lease takes a request, so they are read meanwhile.
+func (c *Importer) Copy(ctx context.Context, fenced record.Revision) (h registry.Handover, err error) {
+	var ttls map[int64]int64
+	both, during := errgroup.WithContext(ctx)
+	both.Go(func() (err error) {
+		ttls, _, err = remote.Leases(during, c.Etcd.Conn)
+		return err
+	})
+	both.Go(func() (err error) {
+		if err := c.copyLastWrites(during, fenced); err != nil {
+			return err
+		}
+		h.Compaction, err = c.compaction(during)
+		return err
+	})
+	if err := both.Wait(); err != nil {
 		return h, err
 	}
 	now := time.Now()
@@ -164,8 +145,21 @@ func (c *Copier) Copy(ctx context.Context, fenced record.Revision) (h registry.H
 	return h, err
 }
 
+func (c *Importer) copyLastWrites(ctx context.Context, fenced record.Revision) error {
+	if err := c.catchUp(ctx); err != nil {
+		return err
+	}
+	if c.log.revision != fenced {
+		return fmt.Errorf("etcd has moved from revision %d to %d, so its fence was lifted for a while", fenced, c.log.revision)
+	}
+	if err := c.log.checkSame(ctx, c.Etcd.Conn); err != nil {
+		return err
+	}
+	return c.refreshUsers(ctx)
+}
+
 // compaction returns a revision that no snapshot's history begins above.
-func (c *Copier) compaction(ctx context.Context) (record.Revision, error) {
+func (c *Importer) compaction(ctx context.Context) (record.Revision, error) {
 	compacted, err := remote.Compacted(ctx, c.Etcd.Conn)
 	return max(compacted, c.attempt.Followed.Origin(c.log.revision)), err
 }
@@ -199,7 +193,7 @@ func (s *state) conclude(ttls map[int64]int64, users map[string][]byte, now time
 }
 
 // setAside stores a chunk outside the log. After an abort, its revision would be etcd's again.
-func (c *Copier) setAside(ctx context.Context, records []record.Record) (key string, err error) {
+func (c *Importer) setAside(ctx context.Context, records []record.Record) (key string, err error) {
 	if recordsSize(records) > limit.Revision {
 		return "", fmt.Errorf("etcd's users, and its leases without keys, exceed %s: cut over into an empty prefix", text.Size(limit.Revision))
 	}
@@ -231,32 +225,4 @@ func create(ctx context.Context, store objectstore.Store, key string, body []byt
 			return err
 		}
 	}
-}
-
-// Finish moves the chunk that a finished cutover has set aside into the log, which lets the cluster
-// begin. It is idempotent, and does nothing in a bucket that was not followed.
-func Finish(ctx context.Context, store objectstore.Store) error {
-	return retry.Request(ctx, func() error {
-		doc, err := registry.ReadCutover(ctx, store)
-		if err != nil || doc.State != registry.CutoverDone || doc.Followed.IsZero() {
-			return err
-		}
-		aside, slot := doc.Followed.Handover.Key, objectlog.ChunkKey(doc.Origin)
-		body, _, err := objectstore.ReadAll(ctx, store, aside, datafile.MaxChunkSize)
-		if bucket.Gone(err) { // another run has finished; a term begins in the slot, so it is never freed
-			_, err = store.Stat(ctx, slot)
-			return err
-		}
-		if err == nil {
-			err = create(ctx, store, slot, body)
-		}
-		if err != nil {
-			return err
-		}
-		// Leftovers are harmless, and include the chunks of aborted attempts.
-		_ = objectstore.ListAll(ctx, store, bucket.HandoverPrefix, "", func(o objectstore.Info) error {
-			return store.Delete(ctx, o.Key, objectstore.Always())
-		})
-		return nil
-	})
 }

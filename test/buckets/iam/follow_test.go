@@ -36,7 +36,7 @@ func TestGCSFollower(t *testing.T) {
 	judgeAll(t, l.gate, func(role string) []Grant { return gcsGrants(t, role, keyPrefix) }, follower)
 }
 
-// follow copies an etcd until the retention has deleted each kind of object, and then cuts over.
+// follow copies an etcd until the retention has deleted each kind of object, and then cuts over to split roles.
 func (l *lifetime) follow() {
 	t, ctx := l.t, l.t.Context()
 	url := "http://" + testutil.FreeAddr(t)
@@ -73,7 +73,11 @@ func (l *lifetime) follow() {
 	f = l.launch("netsy-compactor", args...) // its first pass looks for expired pins
 	l.Await("the pin is deleted", func(context.Context) error { return l.checkDeleted(follower, "pins/*") })
 
-	cutover := l.launch("netsyctl", append([]string{"import", "etcd", "--cutover", "--yes", "--from", url}, bucket...)...)
+	l.startNode("node-1", keyPrefix)
+	args = []string{"import", "etcd", "--cutover", "--yes", "--wait-for-nodes", "1", "--from", url}
+	cutover := l.launch("netsyctl", append(args, bucket...)...)
+	cutover.AwaitOutput(ctx, "no elector is ready")
+	l.startElector("elector-1", keyPrefix)
 	cutover.AwaitOutput(ctx, "Now stop every member")
 	etcd.Kill()
 	for _, p := range []*proc.Proc{cutover, f} {

@@ -245,4 +245,5 @@ func TestExportBumpsUnlessFinal(t *testing.T) {
 	w.node.Stop()
 	export("--out earlier.db --at 3 --initial-cluster a=http://a:2380", "--name a --initial-advertise-peer-urls http://a:2380", true)
 	export("--out final.db", "--name m2", false)
+	export("--out guessed.db", "--data-dir is a guess", false)
 }

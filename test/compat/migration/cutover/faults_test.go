@@ -37,7 +37,8 @@ func (w *world) runTo(at point) (p *proc.Proc, proceed func(bool)) {
 	var recorded atomic.Bool
 	var seen atomic.Int32
 	w.intercept(func(r *http.Request, after bool) bool {
-		recorded.CompareAndSwap(false, r.Method == "PUT" && strings.HasSuffix(r.URL.Path, "cluster.json"))
+		creates := r.Header.Get("If-None-Match") != "" // unlike the test of the permission
+		recorded.CompareAndSwap(false, creates && strings.HasSuffix(r.URL.Path, "cluster.json"))
 		matches := recorded.Load() && r.Method == at.method && strings.Contains(r.URL.String(), at.key) && after == at.after
 		if !matches {
 			return true
@@ -102,6 +103,9 @@ func TestKilled(t *testing.T) {
 					w.isFenced()
 				}
 				handedOver := at == afterHandOver
+				if handedOver {
+					w.write(w.connect(w.nodeURL))
+				}
 				switch then {
 				case "repeat":
 					w.operate(w.cutover())
@@ -110,6 +114,9 @@ func TestKilled(t *testing.T) {
 					again, abort := w.cutover(), w.abortAsPrinted(p)
 					handedOver = w.operate(again) == 0
 					abort.Exit(patience)
+				}
+				if handedOver { // until then, an abort would still work
+					w.write(w.connect(w.nodeURL))
 				}
 				if w.settle() == handedOver {
 					t.Errorf("handed over: %t, want %t", !handedOver, handedOver)
@@ -182,7 +189,7 @@ func TestBucketFails(t *testing.T) {
 		t.Parallel()
 		w := newWorld(t, "etcd", false).underWriters()
 		w.intercept(func(r *http.Request, _ bool) bool {
-			return r.Method != "PUT" || !strings.Contains(r.URL.Path, "snapshots")
+			return r.Header.Get("If-None-Match") == "" || !strings.Contains(r.URL.Path, "snapshots")
 		})
 		w.ends(w.cutover(), 1, "its fence is lifted")
 		w.etcdHasWon()

@@ -4,6 +4,7 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -258,8 +259,8 @@ func (w *world) startNode(args ...string) {
 	if w.node != nil {
 		return
 	}
-	w.nodeURL = "http://" + testutil.FreeAddr(w)
-	args = slices.Concat(args, w.bucketFlags(w.s3.URL()), []string{"--node-id", "n", "--data-dir", "n", "--listen-client-urls", w.nodeURL})
+	w.nodeURL = cmp.Or(w.nodeURL, "http://"+testutil.FreeAddr(w))
+	args = slices.Concat(w.bucketFlags(w.s3.URL()), []string{"--node-id", "n", "--data-dir", "n", "--listen-client-urls", w.nodeURL}, args)
 	for _, port := range []string{"client", "peer", "election", "health"} {
 		args = append(args, "--bind-"+port, testutil.FreeAddr(w))
 	}
@@ -330,10 +331,11 @@ func (w *world) hasAllWrites(c *clientv3.Client) (revision int64) {
 func (w *world) netsyHasWon() {
 	w.Helper()
 	w.startNode()
+	w.netsy = w.connect(w.nodeURL)
+	w.write(w.netsy)
 	w.startEtcd()
 	w.ends(w.abort(), 1, "stays fenced")
 	w.isFenced()
-	w.netsy = w.connect(w.nodeURL)
 	w.hasAllWrites(w.netsy)
 }
 
@@ -371,5 +373,5 @@ func (w *world) etcdHasWon() {
 	if len(hashes) != 1 {
 		w.Errorf("the members' hashes differ: %v", hashes)
 	}
-	w.node.AwaitOutput(w.Context(), "the cutover from etcd is aborted")
+	w.node.AwaitOutput(w.Context(), "s aborted") // "is", or after the hand-over "was"
 }

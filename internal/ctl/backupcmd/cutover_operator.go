@@ -1,0 +1,87 @@
+package backupcmd
+
+import (
+	"bufio"
+	"context"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+)
+
+// operator is the cutover.Operator at this process's terminal.
+type operator struct {
+	stopped  []string // the members that are declared stopped
+	progress *command.Progress
+	input    *bufio.Reader // nil if nobody can be asked
+	answer   chan string   // not nil while a question is open; closed at the end of the input
+	hinted   string        // the last member that nobody could be asked about
+
+	gone    <-chan struct{}
+	release func()
+}
+
+func newOperator(c *command.Call) *operator {
+	o := &operator{stopped: c.StringSlice("assume-stopped"), progress: c.Progress, release: func() {}}
+	if !c.Bool("yes") {
+		o.input = bufio.NewReader(c.Stdin)
+		c.Stdin = o.input // one buffer for all questions
+	}
+	return o
+}
+
+// outliveTerminal makes a hang-up or a closed pipe close Gone, instead of killing the process.
+func (o *operator) outliveTerminal() {
+	signal.Ignore(syscall.SIGPIPE) // it tells nothing, because sockets raise it too
+	present, leave := context.WithCancel(context.Background())
+	o.progress.OnFailure(leave)
+	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+		present, o.release = signal.NotifyContext(present, syscall.SIGHUP)
+	}
+	o.gone = present.Done()
+}
+
+// Gone implements cutover.Operator.
+func (o *operator) Gone() <-chan struct{} { return o.gone }
+
+// CanAnswer implements cutover.Operator.
+func (o *operator) CanAnswer() bool { return o.input != nil }
+
+// Confirmed implements cutover.Operator. It asks without waiting, because a member may yet prove to
+// have stopped.
+func (o *operator) Confirmed(members []string) bool {
+	select {
+	case name, ok := <-o.answer:
+		o.stopped = append(o.stopped, name)
+		o.answer = nil
+		if !ok {
+			o.input = nil
+		}
+	default:
+	}
+	open := slices.IndexFunc(members, func(name string) bool { return !slices.Contains(o.stopped, name) })
+	if open < 0 {
+		return true
+	}
+	switch name := text.Printable(members[open]); {
+	case o.CanAnswer() && o.answer == nil:
+		o.progress.Step("%s doesn't answer, and may still serve clients. Once it is stopped, type its name:", name)
+		o.answer = make(chan string, 1)
+		go readLine(o.input, o.answer) // nobody waits for it, because a read of stdin can't be cancelled
+	case !o.CanAnswer() && o.hinted != name:
+		o.hinted = name
+		o.progress.Step("  waiting until the ports of %s refuse connections. If its machine is gone, start the other "+
+			"members, end this command, and repeat it with %s", name, text.Command("--assume-stopped", name))
+	}
+	return false
+}
+
+func readLine(r *bufio.Reader, to chan<- string) {
+	defer close(to)
+	if line, _ := r.ReadString('\n'); line != "" {
+		to <- strings.TrimSpace(line)
+	}
+}

@@ -1,0 +1,149 @@
+package cutover
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/standby"
+)
+
+const (
+	nodesPoll = 500 * time.Millisecond
+	// restartTimeout is how long nodes may fail after the hand-over. Their service manager restarts them.
+	restartTimeout = 30 * time.Second
+	// serveTimeout allows for loading the largest etcd from a bucket that was not followed.
+	serveTimeout = 15 * time.Minute
+)
+
+// MissingNodesHint lists why a process may have no report.
+const MissingNodesHint = "one that isn't listed has another bucket or prefix, is older than this command, " +
+	"or can't start: see its log"
+
+// rosterWatch reads the processes' reports in the background, so that no read prolongs the pause.
+type rosterWatch struct {
+	stop func()
+
+	mu     sync.Mutex
+	latest standby.Roster
+}
+
+// watchNodes also shows each process whose state changes. The caller must call stop.
+func (c *Cutover) watchNodes(ctx context.Context) *rosterWatch {
+	var reader sync.WaitGroup
+	ctx, cancel := context.WithCancel(ctx)
+	w := &rosterWatch{stop: func() {
+		cancel()
+		reader.Wait()
+	}}
+	if c.Nodes == 0 {
+		return w
+	}
+	trouble := news{to: c.Progress}
+	refresh := func() {
+		if roster, err := standby.Read(ctx, c.Store); err == nil {
+			w.update(roster, c.Progress)
+		} else if ctx.Err() == nil {
+			trouble.say("  the nodes' reports can't be read: check the bucket")
+		}
+	}
+	refresh()
+	reader.Go(func() {
+		for wait.For(ctx, nodesPoll) == nil {
+			refresh()
+		}
+	})
+	return w
+}
+
+func (w *rosterWatch) update(roster standby.Roster, progress Progress) {
+	before := w.roster()
+	for _, r := range roster {
+		shown := slices.ContainsFunc(before, func(was standby.Report) bool {
+			was.Revision, was.Fence = r.Revision, r.Fence
+			return was == r
+		})
+		if !shown {
+			progress.Step("  %s", r)
+		}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.latest = roster
+}
+
+func (w *rosterWatch) roster() standby.Roster {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.latest
+}
+
+// awaitNodes waits until enough processes have rehearsed their start under the given record.
+func (c *Cutover) awaitNodes(ctx context.Context, under registry.Cutover) error {
+	waiting := news{to: c.Progress}
+	for c.Nodes > 0 {
+		ready := c.nodes.roster().In(standby.Ready)
+		if under.State == registry.CutoverPending {
+			if err := CheckPending(ctx, c.Store, under); err != nil {
+				return err
+			}
+		}
+		isEnough := under.State != registry.CutoverPending || ready.For(under.Fence).CheckCluster(c.Nodes, c.Encrypted) == nil
+		if err := ready.CheckCluster(c.Nodes, c.Encrypted); err != nil {
+			waiting.say(fmt.Sprintf("waiting for the nodes: %v. Start them now; %s", err, MissingNodesHint))
+		} else if isEnough {
+			break
+		}
+		if err := wait.For(ctx, nodesPoll); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recheckNodes checks that this many of the awaited nodes would still start.
+func (c *Cutover) recheckNodes(nodes int) error {
+	if c.Nodes == 0 {
+		return nil
+	}
+	return c.nodes.roster().In(standby.Ready, standby.Loading).CheckCluster(nodes, c.Encrypted)
+}
+
+// awaitServing waits until the awaited nodes serve.
+func (c *Cutover) awaitServing(ctx context.Context) error {
+	c.Progress.Step("handed over; waiting until the nodes serve")
+	nodes := c.watchNodes(ctx)
+	defer nodes.stop()
+	began, promising := time.Now(), time.Now()
+	for {
+		roster := nodes.roster()
+		serving := roster.In(standby.Serving).Nodes()
+		if serving >= c.Nodes {
+			return nil
+		}
+		if roster.Nodes()-roster.In(standby.Failing, standby.Silent).Nodes() >= c.Nodes {
+			promising = time.Now()
+		}
+		isOverdue := time.Since(promising) > restartTimeout || time.Since(began) > serveTimeout
+		if isOverdue || wait.For(ctx, stopPoll) != nil {
+			return fmt.Errorf("only %d of %d nodes serve: see the logs of the others", serving, c.Nodes)
+		}
+	}
+}
+
+// news shows a line unless it repeats the last one.
+type news struct {
+	to   Progress
+	last string
+}
+
+func (n *news) say(line string) {
+	if line != n.last {
+		n.last = line
+		n.to.Step("%s", line)
+	}
+}

@@ -1,0 +1,29 @@
+package follow
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/auth"
+)
+
+func TestHandOverChangesOnlyChangedUsers(t *testing.T) {
+	const a, b = "_netsy/auth/users/a", "_netsy/auth/users/b"
+	for want, users := range map[string]map[string][]byte{
+		"":                    nil,
+		a + " deleted=false;": {a: []byte("new"), b: []byte("old")},
+		b + " deleted=true;":  {a: []byte("old")},
+	} {
+		s := newState()
+		s.conclude(nil, map[string][]byte{a: []byte("old"), b: []byte("old")}, time.Now())
+		got := ""
+		for _, r := range s.conclude(nil, users, time.Now()) {
+			if auth.Concerns(r.Key) {
+				got += fmt.Sprintf("%s deleted=%t;", r.Key, r.Deleted)
+			}
+		}
+		testutil.Equal(t, "the change", got, want)
+	}
+}
