@@ -4,12 +4,16 @@
 package ci
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // repository returns a function that runs a script in a new repository, and returns its words.
@@ -60,6 +64,27 @@ func TestTableNamesEveryStep(t *testing.T) {
 	slices.Sort(steps)
 	if named = slices.Compact(named); !slices.Equal(named, steps) {
 		t.Errorf(".ci/affected names %v, want %v", named, steps)
+	}
+}
+
+// The rows that match any package would otherwise hide a new one from its own suite.
+func TestTableNamesEveryPackage(t *testing.T) {
+	table, err := os.ReadFile("../../.ci/affected")
+	testutil.Must(t, err)
+	var rows []*regexp.Regexp
+	for _, pattern := range regexp.MustCompile(`(?m)^[^#\s]\S*`).FindAllString(string(table), -1) {
+		rows = append(rows, regexp.MustCompile("^"+pattern))
+	}
+	for _, root := range []string{"cmd", "internal", "pkg"} {
+		err := fs.WalkDir(os.DirFS("../.."), root, func(path string, _ fs.DirEntry, err error) error {
+			names := func(row *regexp.Regexp) bool { return row.MatchString(path) && !row.MatchString(root+"/new/a.go") }
+			if strings.HasSuffix(path, ".go") && !slices.ContainsFunc(rows, names) {
+				t.Errorf(".ci/affected doesn't name %s", filepath.Dir(path))
+				return fs.SkipDir
+			}
+			return err
+		})
+		testutil.Must(t, err)
 	}
 }
 
