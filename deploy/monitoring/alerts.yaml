@@ -420,6 +420,14 @@ groups:
           summary: 'Watches on Netsy node {{ $labels.instance }} are lagging'
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): {{ $value }} watches on {{ $labels.instance }} have been lagging for 15 minutes. Their clients are reading too slowly, or the node is overloaded.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyslowwatchers
+      - alert: NetsyWatchesWaiting
+        expr: netsy_watch_memory_wait_seconds > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Watches on Netsy node {{ $labels.instance }} wait for memory'
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): a watch on {{ $labels.instance }} has waited {{ $value | humanizeDuration }} for memory that slow clients hold, and gets no events meanwhile.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywatcheswaiting
       - alert: NetsyCopiesDiffer
         expr: netsy_node_copy_disputed > 0
         for: 15m

@@ -31,9 +31,10 @@ import (
 // bubble is a real Primary under fake time, with Auth on: joe may use the keys that begin with k.
 type bubble struct {
 	*testing.T
-	store *mvcc.Store
-	hub   *watch.Hub
-	term  *primary.Term
+	store   *mvcc.Store
+	history *countedHistory
+	hub     *watch.Hub
+	term    *primary.Term
 }
 
 // unopposed is a cluster.json that names the Primary for ever.
@@ -50,7 +51,8 @@ func inBubble(t *testing.T, o watch.Options, f func(*bubble)) {
 		store, err := mvcc.Open(t.Context(), mvcc.Options{Dir: t.TempDir(), ClusterID: "c", NodeID: "n", Logger: log})
 		must(t, err)
 		t.Cleanup(func() { must(t, store.Close()) })
-		b := &bubble{T: t, store: store, hub: watch.NewHub(store, 0, o)}
+		b := &bubble{T: t, store: store, history: &countedHistory{Store: store}}
+		b.hub = watch.NewHub(b.history, 0, o)
 		t.Cleanup(func() { b.hub.Close(nil) })
 		b.term, err = primary.Start(t.Context(), primary.Config{
 			Store: store, Hub: b.hub, ClusterRecord: unopposed{}, Epoch: 1, Logger: log, Metrics: primary.NewMetrics(nil),

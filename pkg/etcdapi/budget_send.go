@@ -18,35 +18,24 @@ import (
 
 // keepUntilSent holds the share until gRPC has written msg, or until the call ends without sending it.
 func (s *share) keepUntilSent(ctx context.Context, msg any) {
-	if s != nil {
-		s.lane.budget.deliver(ctx, msg, answerPace, func() bool { return s.lane.waiters.Load() > 0 }, s.release)
+	if s == nil {
+		return
 	}
+	d := &delivery{share: s, call: ctx}
+	unsent := &s.lane.budget.unsent
+	unsent.Store(msg, d)
+	d.notEnded = context.AfterFunc(ctx, func() {
+		if unsent.CompareAndDelete(msg, d) { // the codec hasn't encoded it
+			s.release()
+		}
+	})
 }
 
 // A delivery is a message on its way to a client.
 type delivery struct {
-	budget    *budget
-	call      context.Context
-	msg       any
-	rule      paceRule
-	obstructs func() bool // reports whether others wait for the message's memory
-	release   func()      // may be called more than once
-	notEnded  func() bool // cancels the release at the end of the call; see context.AfterFunc
-}
-
-// deliver calls release when gRPC has written msg, or when the call ends without sending it.
-func (b *budget) deliver(ctx context.Context, msg any, rule paceRule, obstructs func() bool, release func()) *delivery {
-	d := &delivery{budget: b, call: ctx, msg: msg, rule: rule, obstructs: obstructs, release: release}
-	b.unsent.Store(msg, d)
-	d.notEnded = context.AfterFunc(ctx, d.abandon)
-	return d
-}
-
-// abandon releases the message, unless the codec has encoded it.
-func (d *delivery) abandon() {
-	if d.budget.unsent.CompareAndDelete(d.msg, d) {
-		d.release()
-	}
+	*share
+	call     context.Context
+	notEnded func() bool // cancels the release at the end of the call; see context.AfterFunc
 }
 
 // track is called by the codec with each message and its encoding, and returns the buffers that gRPC is to send.
@@ -137,20 +126,6 @@ func tooSlow(sending, stalled time.Duration, written int64) bool {
 	return stalled >= stallTimeout || float64(written) < (sending-rateGrace).Seconds()*minRate
 }
 
-// A paceRule decides when a client that holds memory which others need loses its connection.
-type paceRule struct {
-	// progress returns a number that grows while the client reads, given the message's written bytes.
-	progress func(call context.Context, written int64) int64
-	tooSlow  func(sending, stalled time.Duration, written int64) bool
-	warning  string
-}
-
-var answerPace = paceRule{
-	progress: func(_ context.Context, written int64) int64 { return written },
-	tooSlow:  tooSlow,
-	warning:  "disconnecting a client that doesn't read a large answer while others wait; have it list in pages, or raise NETSY_ANSWER_BUDGET_MB",
-}
-
 // pace tracks the progress of sending one response.
 type pace struct {
 	written atomic.Int64
@@ -176,14 +151,15 @@ func (d *delivery) watch(drop func()) *pace {
 			return
 		}
 		written := p.written.Load()
-		if progress := d.rule.progress(d.call, written); progress != before {
-			moved, before = time.Now(), progress
+		if written != before {
+			moved, before = time.Now(), written
 		}
-		if !d.obstructs() || !d.rule.tooSlow(time.Since(began), time.Since(moved), written) {
+		if d.lane.waiters.Load() == 0 || !tooSlow(time.Since(began), time.Since(moved), written) {
 			p.timer.Reset(paceInterval)
 			return
 		}
-		d.reportDropped(time.Since(began), written)
+		const warning = "disconnecting a client that doesn't read a large answer while others wait; have it list in pages, or raise NETSY_ANSWER_BUDGET_MB"
+		d.lane.budget.reportDropped(d.call, warning, time.Since(began), written)
 		drop()
 	})
 	return p
@@ -199,13 +175,15 @@ func (p *pace) stop() {
 	}
 }
 
-func (d *delivery) reportDropped(after time.Duration, written int64) {
-	client := "unknown"
-	if p, ok := peer.FromContext(d.call); ok && p.Addr != nil {
-		client = p.Addr.String()
-	}
-	b := d.budget
+func (b *budget) reportDropped(call context.Context, warning string, after time.Duration, written int64) {
 	b.dropped.Inc()
-	b.log.Warn(d.rule.warning,
-		"event", logevent.SlowClientDropped, "client", client, "sent_bytes", written, "sending_for", after.Round(time.Second))
+	b.log.Warn(warning,
+		"event", logevent.SlowClientDropped, "client", clientAddress(call), "sent_bytes", written, "sending_for", after.Round(time.Second))
+}
+
+func clientAddress(call context.Context) string {
+	if p, ok := peer.FromContext(call); ok && p.Addr != nil {
+		return p.Addr.String()
+	}
+	return "unknown"
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/mem"
 
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
+	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
 // codec encodes exactly as gRPC's own does, but sends large answers in pieces, and checks the limits of a transaction
@@ -37,6 +38,12 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		if n := largePart(m); n > 0 {
 			return partPieces(m, n)
 		}
+	case *watchMessage:
+		data, err := c.marshalResponse(m.Response)
+		if err != nil {
+			return nil, err
+		}
+		return m.follow(data), nil
 	case *pb.WatchResponse:
 		if n := largeWatch(m); n > 0 {
 			return watchPieces(m, n)
@@ -50,6 +57,13 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 		return marshal(m)
 	}
 	return c.other.Marshal(v)
+}
+
+func (c codec) marshalResponse(r watch.Response) (mem.BufferSlice, error) {
+	if len(r.Shared) > 0 {
+		return sharedPieces(r)
+	}
+	return c.Marshal(r.Own)
 }
 
 // marshal encodes m into one buffer, which returns to gRPC's pool once it is sent.

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
+	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
 const (
@@ -203,18 +204,42 @@ func largeWatch(r *pb.WatchResponse) int {
 	return c.count()
 }
 
-// watchPieces encodes a watch response in pieces. It relies on the events being the message's last field.
+// eventsField is the last field of a watch response.
+const eventsField = 11
+
+// watchPieces encodes a watch response in pieces.
 func watchPieces(r *pb.WatchResponse, n int) (mem.BufferSlice, error) {
 	p := newPieces(n)
 	if err := p.message(withoutEvents(r)); err != nil {
 		return nil, err
 	}
 	for _, e := range r.Events {
-		if err := p.event(11, e); err != nil {
+		if err := p.event(eventsField, e); err != nil {
 			return nil, err
 		}
 	}
 	return p.finish(r)
+}
+
+// sharedPieces encodes a response as its header, and references to what all streams share.
+func sharedPieces(r watch.Response) (mem.BufferSlice, error) {
+	p := newPieces(len(r.Shared) + 1) // an event may have two values
+	if err := p.message(r.Own); err != nil {
+		return nil, err
+	}
+	for _, run := range r.Shared {
+		if encoded := run.Encoding(); encoded != nil {
+			p.cut()
+			p.out = append(p.out, mem.SliceBuffer(encoded))
+		} else if err := p.event(eventsField, run.Events()[0]); err != nil {
+			return nil, err
+		}
+	}
+	p.cut()
+	if p.out.Len() != r.Size() { // see finish
+		return marshal(r.Message())
+	}
+	return p.out, nil
 }
 
 func withoutEvents(r *pb.WatchResponse) *pb.WatchResponse {

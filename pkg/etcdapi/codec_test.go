@@ -15,6 +15,8 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/watch"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 type message = etcdmsg.Message
@@ -192,6 +194,33 @@ func TestPiecesEncodeAsGRPC(t *testing.T) {
 		inAnyPieces(t, r.watchResponse())
 		inAnyPieces(t, r.part())
 	}
+}
+
+// The samples have unknown fields too.
+func TestSharedEventsEncodeAsGRPC(t *testing.T) {
+	inBubble(t, watch.Options{}, func(b *bubble) {
+		r, hub := sample{rand.New(rand.NewPCG(9, 10))}, watch.NewHub(b.store, 0, watch.Options{})
+		defer hub.Close(nil)
+		stream := hub.NewStream()
+		defer stream.Close()
+		must(b.T, stream.Create(b.Context(), livePrefix("k")))
+		_, err := stream.Next(b.Context())
+		must(b.T, err)
+		for rev := range testutil.Effort(int64(500)) {
+			var events []*mvccpb.Event
+			for range 1 + r.IntN(2) {
+				kv := &mvccpb.KeyValue{Key: []byte("k/"), ModRevision: rev + 1, Value: make([]byte, inPieces), Lease: r.number()}
+				r.addUnknown(kv)
+				events = append(events, &mvccpb.Event{Kv: kv, PrevKv: r.event().PrevKv})
+			}
+			hub.Publish(record.Revision(rev+1), events)
+			resp, err := stream.Next(b.Context())
+			must(b.T, err)
+			testutil.Equal(b, "the number of shared runs", len(resp.Shared), 1)
+			got, err := sharedPieces(resp)
+			sameEncoding(b.T, got, err, encoded(b.T, &pb.WatchResponse{Header: resp.Own.Header, Events: events}))
+		}
+	})
 }
 
 func TestCodecDecodesAsGRPC(t *testing.T) {

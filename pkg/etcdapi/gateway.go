@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -89,6 +90,7 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	rt, ok := g.routes[strings.Replace(r.URL.Path, "/v3beta/", "/v3/", 1)] // older clients use /v3beta/ by default
 	a := &jsonAnswer{w: w, route: rt, header: http.Header{}, cancel: cancel}
+	defer a.finish()
 	ctx = context.WithValue(ctx, gatewayKey{}, a)
 	if !ok {
 		a.fail(status.New(codes.NotFound, "Not Found"))
@@ -189,7 +191,12 @@ type jsonAnswer struct {
 
 	tooLarge bool // a message was beyond maxGatewayAnswer, which ends the call
 
-	delivery atomic.Pointer[delivery] // the message that gRPC writes next; nil if it isn't tracked
+	// One of these may describe the message that gRPC writes next.
+	delivery atomic.Pointer[delivery]
+	watch    atomic.Pointer[watchMessage]
+
+	mu     sync.Mutex
+	served bool // the HTTP handler has returned, so w must not be used
 }
 
 // gatewayKey is the context key for the *jsonAnswer of a gateway call.
@@ -197,6 +204,21 @@ type gatewayKey struct{}
 
 func (a *jsonAnswer) Header() http.Header { return a.header }
 func (a *jsonAnswer) WriteHeader(int)     {}
+
+func (a *jsonAnswer) finish() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.served = true
+}
+
+// abort fails the current and all later writes to the client. Any goroutine may call it.
+func (a *jsonAnswer) abort() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.served {
+		_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now()) // fails only if the client is gone
+	}
+}
 
 // maxGatewayAnswer bounds a message that the gateway translates, which takes several times its size in memory. The
 // answer to any write is smaller.
@@ -224,11 +246,9 @@ func (a *jsonAnswer) Write(b []byte) (int, error) {
 }
 
 // events returns the current message if it has watch events, for which no frames are needed.
-func (a *jsonAnswer) events() *pb.WatchResponse {
-	if d := a.delivery.Load(); d != nil {
-		if r, ok := d.msg.(*pb.WatchResponse); ok && len(r.Events) > 0 {
-			return r
-		}
+func (a *jsonAnswer) events() *watchMessage {
+	if m := a.watch.Load(); m != nil && m.Count() > 0 {
+		return m
 	}
 	return nil
 }
@@ -246,8 +266,8 @@ func (a *jsonAnswer) Flush() {
 
 // translate sends the current message, if there is one.
 func (a *jsonAnswer) translate() error {
-	if r := a.events(); r != nil {
-		return a.send(http.StatusOK, func(w io.Writer) error { return writeEvents(w, r) })
+	if m := a.events(); m != nil {
+		return a.send(http.StatusOK, func(w io.Writer) error { return writeEvents(w, m.Response) })
 	}
 	if len(a.frames) == 0 {
 		return nil
@@ -286,22 +306,25 @@ func (a *jsonAnswer) send(code int, write func(io.Writer) error) error {
 		a.w.WriteHeader(code)
 		a.began = true
 	}
-	control, pace := http.NewResponseController(a.w), new(pace)
+	to := io.Writer(a.w)
 	if d := a.delivery.Swap(nil); d != nil {
-		// Setting the deadline fails only if the write has already ended.
-		pace = d.watch(func() { _ = control.SetWriteDeadline(time.Now()) })
+		pace := d.watch(a.abort)
 		defer pace.stop()
+		to = pacedWriter{a.w, func(n int) { pace.written.Add(int64(n)) }}
 	}
-	if err := write(pacedWriter{a.w, pace}); err != nil {
+	if m := a.watch.Swap(nil); m != nil {
+		to = pacedWriter{a.w, func(int) { m.sender.moved() }}
+	}
+	if err := write(to); err != nil {
 		return err
 	}
-	return control.Flush()
+	return http.NewResponseController(a.w).Flush()
 }
 
-// pacedWriter records the progress of its writes.
+// pacedWriter reports the progress of its writes.
 type pacedWriter struct {
-	to   io.Writer
-	pace *pace
+	to    io.Writer
+	wrote func(bytes int)
 }
 
 func (w pacedWriter) Write(b []byte) (written int, err error) {
@@ -311,7 +334,7 @@ func (w pacedWriter) Write(b []byte) (written int, err error) {
 		if err != nil {
 			return written, err
 		}
-		w.pace.written.Add(int64(n))
+		w.wrote(n)
 	}
 	return written, nil
 }

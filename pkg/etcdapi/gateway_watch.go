@@ -7,17 +7,16 @@ import (
 	"slices"
 	"strconv"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/protoadapt"
 
-	"github.com/netsy-io/netsy/internal/base/etcdmsg"
+	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
 // writeEvents writes a watch response with events as a line of JSON. It encodes the values piece
 // by piece, because many watches share them, and protojson would make copies for each.
-func writeEvents(to io.Writer, r *pb.WatchResponse) error {
-	head, err := jsonFormat.Marshal(protoadapt.MessageV2Of(withoutEvents(r)))
+func writeEvents(to io.Writer, r watch.Response) error {
+	head, err := jsonFormat.Marshal(protoadapt.MessageV2Of(withoutEvents(r.Own)))
 	if err != nil {
 		return err
 	}
@@ -26,7 +25,7 @@ func writeEvents(to io.Writer, r *pb.WatchResponse) error {
 	w.Write(head[:len(head)-1]) // the object stays open, and has at least a header
 	w.field("events")
 	w.open('[')
-	for _, e := range r.Events {
+	for e := range r.Events {
 		w.next()
 		w.open('{')
 		if e.Type != mvccpb.PUT {
@@ -43,13 +42,13 @@ func writeEvents(to io.Writer, r *pb.WatchResponse) error {
 
 // lineBuffer returns the size of the buffer for r's events. A line of up to progressBytes is
 // written at once, for clients that take each HTTP chunk for a message.
-func lineBuffer(r *pb.WatchResponse) int {
+func lineBuffer(r watch.Response) int {
 	const namesAndNumbers = 384 // the most in one event
-	size := base64.StdEncoding.EncodedLen(etcdmsg.Size(r))
+	size := base64.StdEncoding.EncodedLen(r.Size())
 	if size > progressBytes {
 		return scratchBytes
 	}
-	return min(size+namesAndNumbers*len(r.Events), progressBytes)
+	return min(size+namesAndNumbers*r.Count(), progressBytes)
 }
 
 // jsonWriter writes fields as protojson does. Flush returns the first error.

@@ -102,7 +102,7 @@ func (s *street) run() {
 	for range 5 { // move these changes out of the recent events
 		s.write("filler", len(largeValue))
 	}
-	s.bytes, s.goroutines = int(liveHeap())+nodeBytes, runtime.NumGoroutine()
+	s.measureFromHere()
 
 	ordinary := s.ordinaryClient()
 	for _, c := range watchers {

@@ -172,7 +172,7 @@ func (s *Server) KV() pb.KVServer       { return &kvServer{Server: s} }
 func (s *Server) Watch() pb.WatchServer { return s.watch }
 func (s *Server) Lease() pb.LeaseServer { return &leaseServer{Server: s} }
 
-// Register adds the services to g.
+// Register adds the services to g, which must have the GRPCOptions.
 func (s *Server) Register(g *grpc.Server) {
 	for _, service := range s.services() {
 		g.RegisterService(&service, nil)

@@ -35,7 +35,7 @@ type WatchOptions struct {
 type WatchServer struct {
 	pb.UnimplementedWatchServer
 	o       WatchOptions
-	budget  *budget        // tracks responses; nil outside a Server
+	budget  *budget        // reports dropped clients; nil outside a Server
 	running sync.WaitGroup // the two goroutines of each stream
 }
 
@@ -71,12 +71,14 @@ func (s *WatchServer) Watch(g pb.Watch_WatchServer) error {
 	}
 	ctx, cancel := context.WithCancel(g.Context())
 	defer cancel()
-	stream := hub.NewStream()
+	sender := newWatchSender(g)
+	stream := hub.NewStreamTo(sender)
+	defer s.dropIfStalled(stream, sender)
 	watched := s.watchedBy(ctx)
 	ended := make(chan error, 2) // buffered, so that neither goroutine blocks after we return
 	s.running.Go(func() {
 		defer stream.Close()
-		ended <- s.send(ctx, g, stream, watched)
+		ended <- sender.run(ctx, stream, watched)
 	})
 	s.running.Go(func() {
 		if err := receive(ctx, g, stream, watched); err != nil {
@@ -98,6 +100,18 @@ func (s *WatchServer) Watch(g pb.Watch_WatchServer) error {
 	case <-g.Context().Done():
 		return rpctypes.ErrGRPCWatchCanceled
 	}
+}
+
+// dropIfStalled disconnects the client of a stream that the hub has ended to free its memory.
+func (s *WatchServer) dropIfStalled(stream *watch.Stream, sender *watchSender) {
+	if !errors.Is(stream.Err(), watch.ErrStalled) {
+		return
+	}
+	if s.budget != nil {
+		const warning = "disconnecting a client that has stopped reading its watches, whose memory is needed; check whether it hangs"
+		s.budget.reportDropped(sender.g.Context(), warning, time.Since(sender.opened), sender.sent.Load())
+	}
+	sender.disconnect()
 }
 
 // refusalPause delays the refusal of a watch. kube-apiserver reopens its hundreds of watches immediately, so this is
@@ -171,6 +185,8 @@ func (s *WatchServer) toStatus(ctx context.Context, err error) error {
 	if errors.Is(err, watch.ErrClosed) {
 		return rpctypes.ErrGRPCStopped
 	}
-	s.o.Logger.Warn("watch stream ended; its client will resume on another", "event", logevent.WatchStreamEnded, "error", err)
+	if !errors.Is(err, watch.ErrStalled) { // see dropIfStalled
+		s.o.Logger.Warn("watch stream ended; its client will resume on another", "event", logevent.WatchStreamEnded, "error", err)
+	}
 	return status.Error(codes.Unavailable, err.Error())
 }

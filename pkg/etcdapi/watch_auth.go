@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/watch"
 	"github.com/netsy-io/netsy/pkg/identity"
 )
 
@@ -75,6 +76,16 @@ func (w *watched) mayRead(ctx context.Context, events []*mvccpb.Event) error {
 		}
 	}
 	return nil
+}
+
+// mayReceive is like mayRead, for all events of a response.
+func (w *watched) mayReceive(ctx context.Context, r watch.Response) error {
+	for _, run := range r.Shared {
+		if err := w.mayRead(ctx, run.Events()); err != nil {
+			return err
+		}
+	}
+	return w.mayRead(ctx, r.Own.Events)
 }
 
 // errAuthorizeAgain makes the client reopen the stream and resume its watches, each of which is then authorized

@@ -2,6 +2,7 @@ package etcdapi
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -18,6 +19,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/protoadapt"
 	"pgregory.net/rapid"
+
+	"github.com/netsy-io/netsy/internal/kv/watch"
 )
 
 func (b *budgeted) resume(key string) unread {
@@ -119,10 +122,73 @@ func TestStalledWatchersMakeRoom(t *testing.T) {
 			b.resume(fmt.Sprint("k", i))
 		}
 		if took := b.awaitValue(b.resume("k0")); took > (largeKeys-2)*(watchStallTimeout+paceInterval) {
-			b.Errorf("a reading client waited for %v, want at most one stall timeout for each borrower before it", took)
+			b.Errorf("a reading client waited for %v, want at most one stall timeout for each client before it", took)
 		}
 		if testutil.ToFloat64(b.dropped) == 0 {
 			b.Error("no stalled client was dropped, want those that hold a value")
+		}
+	})
+}
+
+// A value is one buffer, which a slow link takes minutes to carry.
+func TestFramesCountAsProgress(t *testing.T) {
+	inBubble(t, watch.Options{BudgetBytes: 1 << 20, RingEvents: 1}, func(b *bubble) {
+		const clients, rate = 4, 2000 // the last one waits
+		s := newStreet(b, 0)
+		s.writeDistinct(clients, 1e6)
+		for i := range clients {
+			stream := s.open(s.dial(s.admins, rate, 1), wholePast(i))
+			s.readers.Go(func() { s.expect(stream, 1, time.Hour) })
+		}
+		s.readers.Wait()
+	})
+}
+
+func TestHasStalled(t *testing.T) {
+	for _, c := range []struct {
+		stream, connection time.Duration // seconds
+		streams            int64
+		want               bool
+	}{
+		{19, 3600, 1, false}, {20, 20, 1, true}, {20, 20, 1000, true},
+		{59, 19, 1, false}, {60, 0, 1, true}, {599, 0, 10, false}, {600, 0, 10, true},
+	} {
+		if got := hasStalled(c.stream*time.Second, c.connection*time.Second, c.streams); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+// expiringWriter is a stalledWriter whose write ends at its deadline.
+type expiringWriter struct {
+	stalledWriter
+	expire func()
+}
+
+func (w expiringWriter) SetWriteDeadline(time.Time) error {
+	w.expire()
+	return nil
+}
+
+func TestStalledGatewayWatchersMakeRoom(t *testing.T) {
+	withBudget(t, 1<<20, func(b *budgeted) {
+		gateway, ended := b.api.HTTP(b.grpc), make(chan struct{}, largeKeys)
+		for _, key := range []string{"azE=", "azI=", "azM="} {
+			deadline, expire := context.WithCancel(b.Context())
+			w := expiringWriter{stalledWriter{httptest.NewRecorder(), deadline.Done()}, expire}
+			body := strings.NewReader(`{"create_request": {"key": "` + key + `", "start_revision": 1}}`)
+			go func() {
+				gateway.ServeHTTP(w, httptest.NewRequestWithContext(b.Context(), http.MethodPost, "/v3/watch", body))
+				ended <- struct{}{}
+			}()
+		}
+		time.Sleep(time.Minute)
+		if took := b.awaitValue(b.resume("k0")); took > 0 {
+			b.Errorf("a reading client waited for %v, want no delay", took)
+		}
+		synctest.Wait()
+		if len(ended) != 1 {
+			b.Errorf("%d requests have ended, want one", len(ended))
 		}
 	})
 }
@@ -165,7 +231,7 @@ func TestEventsAreWrittenAsByProtojson(t *testing.T) {
 			return out.String()
 		}
 		var out countingBuffer
-		err := writeEvents(&out, r)
+		err := writeEvents(&out, watch.Response{Own: r})
 		want := `{"result":` + compact(jsonFormat.Marshal(protoadapt.MessageV2Of(r))) + "}"
 		if got := compact(out.text, err); got != want {
 			t.Fatalf("got %.500s, want %.500s", got, want)

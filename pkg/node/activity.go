@@ -39,6 +39,8 @@ func (n *Node) recordElection(cs, last *pb.ClusterState) {
 func (n *Node) addActivity(s *pb.NodeState) {
 	a := &n.activity
 	s.Clients = a.clients.Report()
+	wait := n.hub.LongWait()
+	s.Clients.WaitingWatches, s.Clients.WatchWaitNanos = int64(wait.Watches), int64(wait.Longest)
 	for _, l := range n.listeners {
 		if l.TLS != nil { // all listeners share the same certificate files
 			s.Clients.CertificateExpiresUnix, s.Clients.CaExpiresUnix = l.TLS.NotAfter()

@@ -212,7 +212,7 @@ func (n *Node) tryStore(ctx context.Context, newIncarnation bool) (*mvcc.Store, 
 
 func (n *Node) watchOptions() watch.Options {
 	return watch.Options{
-		ProgressInterval: n.o.ProgressInterval, Metrics: n.meters.watch,
+		ProgressInterval: n.o.ProgressInterval, Metrics: n.meters.watch, Logger: n.log,
 		BudgetBytes: max(int(n.o.AnswerBudget/2), watch.DefaultBudget),
 		Header: func(rev record.Revision) *etcdpb.ResponseHeader {
 			return &etcdpb.ResponseHeader{

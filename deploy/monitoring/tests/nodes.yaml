@@ -17,6 +17,21 @@ tests:
               summary: 'Watches on Netsy node node-2 are lagging'
               description: 'Netsy prod (storage/prod-netsy): 3 watches on node-2 have been lagging for 15 minutes. Their clients are reading too slowly, or the node is overloaded.'
               runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyslowwatchers'
+  - name: 'watches wait until a stalled client is gone; others wait for a slow one'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_watch_memory_wait_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-1"}', values: '20x5'}
+      - {series: 'netsy_watch_memory_wait_seconds{cluster="prod", namespace="storage", job="storage/prod-netsy", instance="node-2"}', values: '0+60x5'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: NetsyWatchesWaiting, exp_alerts: []}
+      - eval_time: 2m
+        alertname: NetsyWatchesWaiting
+        exp_alerts:
+          - exp_labels: {cluster: prod, namespace: storage, job: storage/prod-netsy, severity: warning, instance: node-2}
+            exp_annotations:
+              summary: 'Watches on Netsy node node-2 wait for memory'
+              description: 'Netsy prod (storage/prod-netsy): a watch on node-2 has waited 2m 0s for memory that slow clients hold, and gets no events meanwhile.'
+              runbook_url: 'https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsywatcheswaiting'
   - name: 'SQLite can''t be written'
     interval: 1m
     input_series:

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc/peer"
 )
@@ -15,16 +16,21 @@ import (
 // A Conn is a server-side connection that a gRPC handler can retrieve with [Of].
 type Conn struct {
 	net.Conn
+	// Watches counts the watch streams, which take turns on the connection. Their handlers keep it.
+	Watches atomic.Int64
+
 	open    context.Context
 	closed  context.CancelFunc
+	opened  time.Time
 	written atomic.Int64
+	busyAt  atomic.Int64 // the time since opened at which written last completed a KiB
 }
 
 // Wrap wraps c so that handlers can retrieve it with [Of]. A server's transport credentials must return the wrapped
 // connection from their handshake.
 func Wrap(c net.Conn) *Conn {
 	open, closed := context.WithCancel(context.Background())
-	return &Conn{Conn: c, open: open, closed: closed}
+	return &Conn{Conn: c, open: open, closed: closed, opened: time.Now()}
 }
 
 // Of returns the connection of the call that ctx belongs to, or nil if that connection was not wrapped.
@@ -47,12 +53,14 @@ func (c *Conn) LocalAddr() net.Addr { return addr{c.Conn.LocalAddr(), c} }
 
 func (c *Conn) Write(p []byte) (int, error) {
 	n, err := c.Conn.Write(p)
-	c.written.Add(int64(n))
+	if total := c.written.Add(int64(n)); total>>10 != (total-int64(n))>>10 {
+		c.busyAt.Store(int64(time.Since(c.opened)))
+	}
 	return n, err
 }
 
-// Written returns the bytes that all calls have sent on the connection.
-func (c *Conn) Written() int64 { return c.written.Load() }
+// Idle returns for how long the connection has sent less than 1 KiB. The pings of a hung client are less than that.
+func (c *Conn) Idle() time.Duration { return time.Since(c.opened) - time.Duration(c.busyAt.Load()) }
 
 // Close closes the connection, which ends all its calls.
 func (c *Conn) Close() error {

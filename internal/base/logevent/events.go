@@ -12,6 +12,8 @@ const (
 	// SlowClientDropped: A client was disconnected because it didn't read a large response while other requests were
 	// waiting for memory.
 	SlowClientDropped = "slow_client_dropped"
+	// WatchesWaiting: Watches have waited over 30 s for memory that slow clients hold. Logged once a minute.
+	WatchesWaiting = "watches_waiting"
 	// SlowRequest: A request for keys or leases took too long. The fields show where the time went.
 	SlowRequest = "slow_request"
 	// ListenerFull: A client listener has all the connections that it allows, so new clients wait.

@@ -1,6 +1,8 @@
 package watch
 
-// The hub counts the memory of all unsent events against Options.BudgetBytes. See DESIGN.md.
+import "github.com/netsy-io/netsy/pkg/record"
+
+// This file counts the memory of unsent events. See DESIGN.md.
 
 const (
 	// shortQueueDivisor is the factor by which the streams' limit shrinks while the hub is over
@@ -8,10 +10,8 @@ const (
 	shortQueueDivisor = 64
 	// maxResponse limits a response of several revisions. Many clients accept only 4 MiB.
 	maxResponse = 1 << 20
-	// eventOverhead is the memory of a queued event, beyond its encoded size.
-	eventOverhead = 200
-	// overdraft is the multiple of the budget that stalled clients may hold while nobody waits.
-	overdraft = 4
+	// ceilingBudgets is the multiple of the budget up to which any watch may pin blocks.
+	ceilingBudgets = 3
 )
 
 // queueLimit returns how many bytes of unsent events a stream may now hold.
@@ -22,44 +22,133 @@ func (h *Hub) queueLimit() int {
 	return h.opts.QueueBytes
 }
 
-// Share returns the stream's equal part of the budget. The caller of Recv should buffer no more than
-// that: the streams share their events, but each has its own encoding of them.
+// Share returns the stream's equal part of the budget. The caller of Next should buffer no more than
+// that, because each stream has its own encoding of small revisions.
 func (s *Stream) Share() int {
 	return s.hub.opts.BudgetBytes / int(max(s.hub.streamCount.Load(), 1))
 }
 
-// Obstructs reports whether the stream holds memory that the hub needs back. The caller should then
-// end it, unless its client is reading.
-func (s *Stream) Obstructs() bool {
-	h := s.hub
-	s.lockWithHub()
-	defer s.unlockWithHub()
-	awaited := s.borrowed > 0 && h.work.borrowers.Len() > 0
-	overdrawn := h.held.Load() > overdraft*int64(h.opts.BudgetBytes)
-	return awaited || overdrawn && s.pending > h.queueLimit()
+// account says where the memory of a pinned block counts.
+type account int
+
+const (
+	nowhere account = iota // there is no room for it
+	common                 // against the ceiling
+	apart                  // as the one revision that may have any size
+)
+
+// pinned is the memory of the blocks that unsent responses refer to, and its limits.
+type pinned struct {
+	budget, headroom int
+	common, apart    int
 }
 
-// borrowLocked lends w the memory for b, unless there is none or another watch has asked first.
-func (h *Hub) borrowLocked(w *watcher, b *batch, bytes int) bool {
-	q := &h.work
-	first := q.retrying == w || q.retrying == nil && q.borrowers.Len() == 0
-	if !first || q.lent >= h.opts.BudgetBytes {
-		return false
+// A need is the memory that one revision of a watch would add to the pinned blocks.
+type need struct {
+	bytes  int
+	recent bool
+}
+
+// isRecentLocked reports whether w may use the headroom for rev. What the ring has skipped, such as the whole history
+// at a start, can have any size. So it is recent only for the watches that were there at the time.
+func (h *Hub) isRecentLocked(w *watcher, rev record.Revision) bool {
+	return h.ring.isRecent(rev) && rev >= w.ringFrom
+}
+
+// fits reports whether n stays below the ceiling.
+func (p pinned) fits(n need) bool {
+	ceiling := ceilingBudgets * p.budget
+	if n.recent {
+		ceiling += p.headroom
 	}
-	b.borrowed = bytes
-	w.stream.borrowed += bytes
-	q.lent += bytes
+	return p.common+n.bytes <= ceiling
+}
+
+func (p pinned) isGiant(n need) bool { return n.bytes > p.budget }
+
+// place returns where n may count. first reports whether no other watch is ahead in a line.
+func (p pinned) place(n need, first func(line) bool) account {
+	switch {
+	case n.bytes == 0:
+		return common
+	case p.isGiant(n) && p.apart == 0 && first(giants):
+		return apart
+	case p.fits(n) && first(n.commonLine()):
+		return common
+	}
+	return nowhere
+}
+
+// unpinnedBytes returns the memory of those blocks of p that nobody pins. The caller holds Hub.mu.
+func (p *part) unpinnedBytes() (bytes int) {
+	for i, r := range p.runs {
+		counted := i > 0 && p.runs[i-1].block == r.block
+		if r.block.pins == 0 && !counted {
+			bytes += r.block.memory()
+		}
+	}
+	return bytes
+}
+
+// offerLocked queues p for w. It returns false if p is large and its blocks have no room. The caller holds Hub.mu and
+// Stream.mu.
+func (h *Hub) offerLocked(w *watcher, p part, recent bool) bool {
+	where := nowhere
+	if p.shared() && p.bytes >= h.opts.sizes.shared {
+		where = h.placeLocked(w, need{p.unpinnedBytes(), recent})
+		if where == nowhere && p.bytes > h.opts.sizes.private {
+			return false
+		}
+	}
+	if where == nowhere {
+		p = p.private()
+	}
+	w.stream.pushEventsLocked(w, p, where)
 	return true
 }
 
-func (h *Hub) repayLocked(s *Stream, bytes int) {
-	s.borrowed -= bytes
-	h.work.lent -= bytes
-	h.work.more.Signal()
+// holdLocked counts a part that enters the queue. For a shared part, the caller holds Hub.mu too.
+func (s *Stream) holdLocked(p part, where account) {
+	s.pending += p.bytes
+	if !p.shared() {
+		s.hub.held.Add(int64(p.bytes))
+		return
+	}
+	s.pins += p.bytes
+	for _, r := range p.runs {
+		r.block.pins++
+		if r.block.pins == 1 {
+			r.block.account = where
+			s.hub.chargeLocked(where, r.block.memory())
+		}
+	}
 }
 
-// releaseLocked takes a batch that was sent or discarded off the budget.
-func (s *Stream) releaseLocked(b batch) {
-	s.pending -= b.bytes
-	s.hub.held.Add(-int64(s.hub.values.release(b)))
+// releaseLocked undoes holdLocked, for a part that was sent or discarded.
+func (s *Stream) releaseLocked(p part) {
+	s.pending -= p.bytes
+	if !p.shared() {
+		s.hub.held.Add(-int64(p.bytes))
+		return
+	}
+	s.pins -= p.bytes
+	for _, r := range p.runs {
+		r.block.pins--
+		if r.block.pins == 0 {
+			s.hub.chargeLocked(r.block.account, -r.block.memory())
+		}
+	}
+	if s.hub.waiting.count() > 0 {
+		s.hub.work.more.Signal()
+	}
+}
+
+func (h *Hub) chargeLocked(where account, bytes int) {
+	h.opts.Metrics.pinned.Add(float64(bytes))
+	if where == apart {
+		h.pinned.apart += bytes
+		return
+	}
+	h.pinned.common += bytes
+	h.held.Add(int64(bytes))
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 func TestStalledStreamsShareABudget(t *testing.T) {
@@ -47,54 +49,49 @@ func TestStalledStreamsShareABudget(t *testing.T) {
 	})
 }
 
-func TestLargeEventsWaitForMemory(t *testing.T) {
-	const streams, value, budget = 20, 200_000, 590_000 // three values fill the budget, and three are lent
-	inBubble(t, Options{RingEvents: 1, BudgetBytes: budget}, func(r *rig) {
-		large := strings.Repeat("v", value)
-		for i := range streams {
-			r.write(fmt.Sprint(i), large)
+func TestPlace(t *testing.T) {
+	const budget, headroom = 2, 3
+	for i := range 11 * 11 * 2 * 2 << lines {
+		next := func(choices int) (choice int) {
+			choice, i = i%choices, i/choices
+			return choice
 		}
-		r.write("small", "v")
-		resume := func(key string) *Stream {
-			s := r.stream()
-			r.create(s, on(key, "", 2))
-			synctest.Wait()
-			return s
+		p := pinned{budget: budget, headroom: headroom, common: next(11), apart: next(2)}
+		n := need{next(11), next(2) == 1}
+		first := [lines]bool{next(2) == 1, next(2) == 1, next(2) == 1}
+		ceiling, own := 6, replays
+		if n.recent {
+			ceiling, own = 9, recents
 		}
-		var stalled []*Stream
-		for i := range streams {
-			stalled = append(stalled, resume(fmt.Sprint(i)))
+		mayShare := p.common+n.bytes <= ceiling && first[own]
+		allowed := map[account]bool{common: n.bytes == 0 || mayShare, apart: n.bytes > budget && p.apart == 0 && first[giants]}
+		allowed[nowhere] = !allowed[common] && !allowed[apart]
+		if got := p.place(n, func(l line) bool { return first[l] }); !allowed[got] {
+			t.Fatalf("%+v places %+v, first in %v, at %d; want one of %v", p, n, first, got, allowed)
 		}
-		if held, most := r.hub.held.Load(), int64(2*budget+value); held > most {
-			r.t.Errorf("stalled streams hold %d bytes, want at most %d", held, most)
-		}
-		for i, s := range stalled {
-			if got, want := s.Obstructs(), 3 <= i && i < 6; got != want {
-				r.t.Errorf("stream %d obstructs: %v, want only those that have borrowed", i, got)
-			}
-		}
+	}
+}
 
-		live, skipped := resume("live"), resume("skipped")
-		r.write("live", large)
-		r.store.write("skipped", large)
-		r.hub.SkipTo(r.store.rev)
-		for name, s := range map[string]*Stream{"live": live, "skipped": skipped, "small": resume("small"), "held": resume("0")} {
-			if got := len(r.drain(s)); got != 2 {
-				r.t.Errorf("the watch of a %s value got %d responses, want 2", name, got)
-			}
+// A stream that keeps up still doesn't take any amount of small revisions, and encodes few of them at a time.
+func TestLargePublishOfSmallRevisions(t *testing.T) {
+	const writes, queue = 1000, 200_000
+	inBubble(t, Options{QueueBytes: queue}, func(r *rig) {
+		s := r.resume(on("a", "", 0))
+		var evs []*mvccpb.Event
+		for range writes {
+			evs = append(evs, r.store.write("a", strings.Repeat("v", 1000))...)
 		}
-
-		stalled[6].Close() // it has nothing to repay
-		stalled[3].Close()
-		for i := 7; i < streams-1; i++ {
-			synctest.Wait()
-			if stalled[i+1].pending > 0 || len(r.drain(stalled[i])) != 2 {
-				r.t.Fatalf("want stream %d to get its value next", i)
-			}
+		r.hub.Publish(r.store.rev, evs)
+		synctest.Wait()
+		if s.pending > queue {
+			r.t.Errorf("%d bytes are queued, want at most %d", s.pending, queue)
 		}
-		r.hub.Close(nil)
-		if held, values := r.hub.held.Load(), len(r.hub.values.held); held != 0 || values != 0 || lentBy(r.hub) != 0 {
-			r.t.Errorf("a closed hub holds %d bytes and %d values, and has lent %d, want none", held, values, lentBy(r.hub))
+		for got := 0; got < writes; {
+			resp := r.next(s)
+			if resp.Size() > r.hub.opts.sizes.private {
+				r.t.Fatalf("a private response has %d bytes", resp.Size())
+			}
+			got += resp.Count()
 		}
 	})
 }
@@ -115,9 +112,6 @@ func TestStreamHasOneLimit(t *testing.T) {
 		synctest.Wait()
 		if s.pending != first {
 			r.t.Errorf("a full queue grew from %d to %d bytes", first, s.pending)
-		}
-		if !s.Obstructs() || r.stream().Obstructs() {
-			r.t.Error("want only the stream that overdraws the budget to obstruct")
 		}
 		if got := strings.Count(fmt.Sprint(r.drain(s)), "PUT"); got != 2*watches {
 			r.t.Errorf("got %d events, want %d", got, 2*watches)

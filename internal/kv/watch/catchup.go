@@ -1,18 +1,13 @@
 package watch
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/netsy-io/netsy/pkg/record"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 // ringRevisions limits the revisions that one step copies from the ring, because the copy holds the hub's lock.
 const ringRevisions = 1024
-
-// errChunkFull ends a read of history early; it is not a failure.
-var errChunkFull = errors.New("watch: chunk is full")
 
 // catchUp runs a worker, which serves the lagging watches round-robin, one bounded step at a time.
 func (h *Hub) catchUp() {
@@ -44,13 +39,10 @@ type step struct {
 	err       error
 }
 
-// visible strips the previous value from an event at the compaction revision, as etcd does, even if the value is still
-// available.
-func (st *step) visible(rev record.Revision, e event) event {
-	if rev <= st.compacted {
-		return e.withoutPrevious()
-	}
-	return e
+// withPrevious reports whether w gets the previous values of rev. As in etcd, the compaction revision has none, even if
+// they are still available.
+func (st *step) withPrevious(w *watcher, rev record.Revision) bool {
+	return w.prevKV && rev > st.compacted
 }
 
 // planLocked chooses w's next read. ok is false if there is nothing to read now.
@@ -94,17 +86,17 @@ func (h *Hub) stepLocked(from record.Revision) step {
 // read fills the step's batch with w's events in [from, to]. If the batch gets too large, it stops at a revision
 // boundary and lowers st.to.
 func (h *Hub) read(w *watcher, st *step) {
-	if !st.inRing {
+	if st.inRing {
+		h.take(w, st, st.recent)
+	} else {
 		h.readHistory(w, st)
-		return
 	}
-	for i := range st.recent {
-		r := &st.recent[i]
-		for _, e := range r.events {
-			if w.span.contains(string(e.full.Kv.Key)) {
-				w.take(&st.batch, r.rev, st.visible(r.rev, e))
-			}
-		}
+}
+
+func (h *Hub) take(w *watcher, st *step, revs []revision) {
+	for i := range revs {
+		r := &revs[i]
+		st.batch.addRevision(w, r, st.withPrevious(w, r.rev), &h.opts.sizes)
 		if !drained(st.batch.bytes, st.limit) {
 			st.to = r.rev
 			return
@@ -132,30 +124,18 @@ func (h *Hub) readHistory(w *watcher, st *step) {
 }
 
 func (h *Hub) readRevisions(w *watcher, st *step, first, last record.Revision) {
-	key, end := w.span.request()
-	prev := first - 1
-	events := h.history.Events
-	if bare, ok := h.history.(bareHistory); ok && !w.prevKV {
-		events = bare.BareEvents
-	}
-	err := events(h.ctx, first, last, key, end, func(rev record.Revision, evs []*mvccpb.Event) error {
-		if rev <= prev || rev > last {
-			return fmt.Errorf("history gave revision %d after %d, up to %d", rev, prev, last)
+	for first <= min(last, st.to) {
+		want := extent{w.span, st.withPrevious(w, first), first, last}
+		if want.prevKV != w.prevKV {
+			want.to = first
 		}
-		prev = rev
-		for _, ev := range evs {
-			if w.span.contains(string(ev.Kv.Key)) && !record.IsReserved(ev.Kv.Key) {
-				w.take(&st.batch, rev, st.visible(rev, newEvent(ev)))
-			}
+		revs, to, err := h.excerpts.get(h.ctx, want, stepBytes(st.limit)-st.batch.bytes)
+		if err != nil {
+			st.err = err
+			return
 		}
-		if !drained(st.batch.bytes, st.limit) {
-			st.to = rev
-			return errChunkFull
-		}
-		return nil
-	})
-	if err != nil && !errors.Is(err, errChunkFull) {
-		st.err = err
+		h.take(w, st, revs)
+		first = to + 1
 	}
 }
 
@@ -182,15 +162,33 @@ func (h *Hub) finishLocked(w *watcher, st *step) waitsFor {
 			w.span.lo, st.from, st.to, w.id, st.err))
 		return nothing
 	}
-	cost := h.values.cost(st.batch, h.ring.isRecent(st.from))
-	if !st.inRing && cost > st.limit && !h.borrowLocked(w, &st.batch, cost) {
-		return memory // w repeats the step, so it holds nothing meanwhile
+	for p := range st.batch.parts {
+		adds := p.unpinnedBytes()
+		if !h.offerLocked(w, p, h.isRecentLocked(w, p.first)) {
+			return h.deferLocked(w, p.first, adds)
+		}
+		if adds > 0 && w.ticket != nil {
+			h.wakeSharersLocked(w, p.first)
+		}
 	}
-	s.pushEventsLocked(w, st.batch)
 	w.next = st.to + 1
 	if !caughtUp(w.next, h.rev) {
 		return ownStream
 	}
 	h.joinLocked(w)
 	return nothing
+}
+
+// deferLocked returns what w waits for if the given bytes of rev have no room. It will read rev again, and holds
+// nothing meanwhile.
+func (h *Hub) deferLocked(w *watcher, rev record.Revision, bytes int) waitsFor {
+	if rev > w.next { // its ticket was for an earlier revision
+		h.leaveLineLocked(w)
+	}
+	w.next = rev
+	if !drained(w.stream.pending, h.queueLimit()) {
+		return ownStream
+	}
+	h.enterLineLocked(w, bytes)
+	return memory
 }

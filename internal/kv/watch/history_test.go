@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
+	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
@@ -25,6 +27,7 @@ type store struct {
 	gate        func()            // called at the start of Events, if set
 	calls       []record.Revision // the from argument of each call to Events
 	outlined    int               // calls to ChangedKeys
+	read        atomic.Int64      // events that Events has returned
 }
 
 func newStore() *store { return &store{live: map[string]*mvccpb.KeyValue{}} }
@@ -113,20 +116,56 @@ func (s *store) Events(ctx context.Context, from, to record.Revision, key, end [
 	sp, _ := parseSpan(key, end)
 	for len(all) > 0 {
 		rev := all[0].Kv.ModRevision
+		wanted := int64(from) <= rev && rev <= int64(to)
 		var evs []*mvccpb.Event
 		for len(all) > 0 && all[0].Kv.ModRevision == rev {
-			if sp.contains(string(all[0].Kv.Key)) {
-				evs = append(evs, all[0])
+			if wanted && sp.contains(string(all[0].Kv.Key)) {
+				evs = append(evs, copyOf(all[0]))
 			}
 			all = all[1:]
 		}
-		if r := record.Revision(rev); len(evs) > 0 && from <= r && r <= to {
-			if err := fn(r, evs); err != nil {
+		if len(evs) > 0 {
+			s.read.Add(int64(len(evs)))
+			if err := fn(record.Revision(rev), evs); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+func (s *store) BareEvents(ctx context.Context, from, to record.Revision, key, end []byte,
+	fn func(record.Revision, []*mvccpb.Event) error,
+) error {
+	return s.Events(ctx, from, to, key, end, func(rev record.Revision, evs []*mvccpb.Event) error {
+		for _, ev := range evs {
+			ev.PrevKv = nil
+		}
+		return fn(rev, evs)
+	})
+}
+
+func copyOf(ev *mvccpb.Event) *mvccpb.Event {
+	copied := new(mvccpb.Event)
+	if err := etcdmsg.Unmarshal([]byte(encoded(ev)), copied); err != nil {
+		panic(err)
+	}
+	return copied
+}
+
+func encoded(m etcdmsg.Message) string {
+	b, err := etcdmsg.Marshal(m)
+	if err != nil {
+		panic(err)
+	}
+	return string(b)
+}
+
+func sameKV(a, b *mvccpb.KeyValue) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return encoded(a) == encoded(b)
 }
 
 func (s *store) ChangedKeys(_ context.Context, from, to record.Revision, fn func(record.Revision, []byte) error) error {

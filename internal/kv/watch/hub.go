@@ -5,7 +5,6 @@ package watch
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -25,12 +24,13 @@ type Hub struct {
 
 	held        atomic.Int64 // bytes of events that count against Options.BudgetBytes
 	streamCount atomic.Int64 // len(streams), for use without mu
-	values      values
+	lastWait    atomic.Pointer[Wait]
 
-	ctx    context.Context // for reads of the history; Close cancels it
-	cancel context.CancelFunc
-	wg     sync.WaitGroup // the catch-up workers
-	past   *outlines
+	ctx      context.Context // for reads of the history; Close cancels it
+	cancel   context.CancelFunc
+	wg       sync.WaitGroup // the catch-up workers, and attend
+	past     *outlines
+	excerpts *excerpts
 
 	// mu is locked before Stream.mu. It is never held during I/O or while waiting.
 	mu        sync.Mutex
@@ -41,6 +41,8 @@ type Hub struct {
 	index     index // the synced watches
 	lagging   map[*watcher]struct{}
 	work      workQueue
+	pinned    pinned
+	waiting   waiting
 	streams   map[*Stream]struct{}
 	watchers  int
 	shares    *limit.Pool // counts each holder's watches
@@ -63,9 +65,12 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	h.compacted = history.CompactRevision()
 	h.floor = h.compacted
 	h.ctx, h.cancel = context.WithCancel(context.Background())
-	h.values.held = map[valueID]*heldValue{}
+	h.pinned = pinned{budget: opts.BudgetBytes, headroom: opts.headroom}
+	h.waiting.began = make(chan struct{}, 1)
 	h.work.more.L = &h.mu
 	h.past = newOutlines(history, opts.ChunkRevisions)
+	h.excerpts = newExcerpts(history, opts.sizes)
+	h.wg.Go(h.attend)
 	for range opts.CatchUpWorkers {
 		h.wg.Go(h.catchUp)
 	}
@@ -81,7 +86,7 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 // Publish panics if rev goes backwards, or if an event is out of order or repeats a published revision. That is a bug
 // in the caller, and no watch could be trusted after it.
 func (h *Hub) Publish(rev record.Revision, events []*mvccpb.Event) {
-	revs := byRevision(h.rev, rev, events) // only this caller writes h.rev, so reading it needs no lock
+	revs := byRevision(h.rev, rev, events, h.opts.sizes) // only this caller writes h.rev, so reading it needs no lock
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.err != nil {
@@ -113,8 +118,7 @@ func (h *Hub) SkipTo(rev record.Revision) {
 // hub's revision, and must have changed only keys from low to high. Only the watches that overlap those keys read from
 // the history.
 func (h *Hub) SkipBetween(rev record.Revision, low, high []byte) {
-	first, last := string(low), string(high)
-	h.skip(rev, func(s span) bool { return s.lo <= last && s.below(first) })
+	h.skip(rev, between(low, high).overlaps)
 }
 
 // skip advances the hub to rev. A watch reads the skipped events from the history if changed(span) is true for its
@@ -168,62 +172,46 @@ func (h *Hub) Revision() record.Revision {
 	return h.rev
 }
 
-// byRevision groups the events of (prev, rev] by revision. It leaves out the events of internal keys.
-func byRevision(prev, rev record.Revision, evs []*mvccpb.Event) []revision {
-	if rev < prev {
-		panic(fmt.Sprintf("watch: published revision %d after %d", rev, prev))
-	}
-	revs := make([]revision, 0, min(len(evs), int(rev-prev)))
-	last := prev
-	for i, ev := range evs {
-		r := record.Revision(ev.Kv.ModRevision)
-		if r <= prev || r < last || r > rev {
-			panic(fmt.Sprintf("watch: published an event of revision %d after %d, up to %d", r, last, rev))
-		}
-		last = r
-		if record.IsReserved(ev.Kv.Key) {
-			continue
-		}
-		if len(revs) == 0 || revs[len(revs)-1].rev != r {
-			revs = append(revs, revision{rev: r, events: make([]event, 0, countOf(r, evs[i:]))})
-		}
-		revs[len(revs)-1].add(newEvent(ev))
-	}
-	return revs
-}
-
-// countOf returns how many events at the start of evs belong to revision r.
-func countOf(r record.Revision, evs []*mvccpb.Event) int {
-	n := 0
-	for n < len(evs) && evs[n].Kv.ModRevision == int64(r) {
-		n++
-	}
-	return n
-}
-
-func (r *revision) add(e event) {
-	r.events = append(r.events, e)
-	r.load = r.load.plus(load{1, e.size})
-	r.lacking = r.lacking || e.lacking
-}
-
 // matchLocked adds each event of r to the batch of every synced watch that wants it.
 func (h *Hub) matchLocked(r *revision) {
+	sizes := &h.opts.sizes
 	for _, e := range r.events {
 		h.index.match(string(e.full.Kv.Key), func(w *watcher) {
-			if len(w.batch.events) > 0 {
-				w.take(&w.batch, r.rev, e)
-				return
-			}
-			if w.take(&w.batch, r.rev, e); len(w.batch.events) > 0 {
-				h.touched = append(h.touched, w)
+			if h.touchLocked(w, r, e.full) {
+				w.batch.addEvent(r, e, w.prevKV, sizes)
 			}
 		})
 	}
+	if r.large == nil {
+		return
+	}
+	for n, full := range r.large.full {
+		for i, ev := range full.events {
+			h.index.match(string(ev.Kv.Key), func(w *watcher) {
+				if h.touchLocked(w, r, ev) {
+					w.batch.addRun(r, Run{r.large.blocks(w.prevKV)[n], i, i + 1}, sizes)
+				}
+			})
+		}
+	}
+}
+
+// touchLocked reports whether w wants an event of its keys. If so, the caller must add it to w's batch.
+func (h *Hub) touchLocked(w *watcher, r *revision, ev *mvccpb.Event) bool {
+	if r.rev < w.start || w.filtered(ev.Type) {
+		return false
+	}
+	if w.batch.bytes == 0 {
+		h.touched = append(h.touched, w)
+	}
+	if r.lacking && w.prevKV && lacksPrevious(ev) {
+		w.batch.lacking = true
+	}
+	return true
 }
 
 // deliverLocked moves w's batch to its stream's queue. It makes w a lagging watch instead if the batch lacks previous
-// values that w wants, or if w's client is too slow.
+// values that w wants, if w's client is too slow, or if there is no memory.
 func (h *Hub) deliverLocked(w *watcher) {
 	b := w.batch
 	w.batch = batch{}
@@ -233,16 +221,20 @@ func (h *Hub) deliverLocked(w *watcher) {
 	if s.pending == 0 {
 		s.emptyAt = h.rev
 	}
-	hasRoom := s.emptyAt == h.rev || s.pending+b.bytes <= h.queueLimit()
-	if hasRoom && !b.lacking {
-		s.pushEventsLocked(w, b)
-		return
+	keepsUp, first := s.emptyAt == h.rev, true
+	for p := range b.parts {
+		unlimited := keepsUp && (first || p.bytes > h.opts.sizes.private)
+		hasRoom := unlimited || s.pending+p.bytes <= h.queueLimit()
+		if !hasRoom {
+			h.opts.Metrics.fellBack.Inc()
+		}
+		if !hasRoom || b.lacking || !h.offerLocked(w, p, true) {
+			h.index.remove(w)
+			h.lagLocked(w, p.first)
+			return
+		}
+		first = false
 	}
-	if !hasRoom {
-		h.opts.Metrics.fellBack.Inc()
-	}
-	h.index.remove(w)
-	h.lagLocked(w, record.Revision(b.events[0].Kv.ModRevision))
 }
 
 // lagLocked makes w catch up from the given revision. The caller holds Hub.mu and Stream.mu.
@@ -250,6 +242,7 @@ func (h *Hub) lagLocked(w *watcher, next record.Revision) {
 	w.state, w.next = lagging, next
 	h.lagging[w] = struct{}{}
 	h.opts.Metrics.lagging.Set(float64(len(h.lagging)))
+	w.stream.window++
 	h.waitLocked(w, ownStream)
 	h.dispatchLocked(w.stream)
 }
@@ -274,9 +267,7 @@ func (h *Hub) removeLocked(w *watcher) {
 		h.index.remove(w)
 	case lagging:
 		h.unlagLocked(w)
-		if w.waits == memory {
-			h.withdrawLocked(w)
-		}
+		h.leaveLineLocked(w)
 	case gone:
 		return
 	}

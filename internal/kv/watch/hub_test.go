@@ -74,7 +74,13 @@ func (r *rig) drain(s *Stream) []string {
 func recvIdle(s *Stream) (*pb.WatchResponse, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Microsecond)
 	defer cancel()
-	return s.Recv(ctx)
+	r, err := s.Next(ctx)
+	for _, run := range r.Shared {
+		if got := run.Encoding(); got != nil && string(got) != encoded(&pb.WatchResponse{Events: run.Events()}) {
+			return nil, errors.New("a run's encoding differs from its events")
+		}
+	}
+	return r.Message(), err
 }
 
 // show writes a response as "id@rev flags events", events as PUT a=1@2(prev).

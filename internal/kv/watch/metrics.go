@@ -8,15 +8,17 @@ import (
 
 // Metrics holds the Prometheus metrics of a node's watches.
 type Metrics struct {
-	streams   prometheus.Gauge
-	watchers  prometheus.Gauge
-	lagging   prometheus.Gauge
-	starved   prometheus.Gauge
-	events    prometheus.Counter
-	progress  prometheus.Counter
-	fellBack  prometheus.Counter
-	steps     *prometheus.CounterVec
-	compacted prometheus.Counter
+	streams     prometheus.Gauge
+	watchers    prometheus.Gauge
+	lagging     prometheus.Gauge
+	starved     prometheus.Gauge
+	longestWait prometheus.Gauge
+	pinned      prometheus.Gauge
+	events      prometheus.Counter
+	progress    prometheus.Counter
+	fellBack    prometheus.Counter
+	steps       *prometheus.CounterVec
+	compacted   prometheus.Counter
 }
 
 // NewMetrics makes the metrics and registers them with r. With a nil r they work
@@ -30,14 +32,16 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		return f.NewCounter(prometheus.CounterOpts{Name: "netsy_watch_" + name, Help: help})
 	}
 	m := &Metrics{
-		streams:   gauge("streams", "Open watch streams."),
-		watchers:  gauge("watchers", "Open watches."),
-		lagging:   gauge("lagging_watchers", "Watches that are catching up."),
-		starved:   gauge("watchers_awaiting_memory", "Watches that wait for memory to read a large revision from the history."),
-		events:    counter("events_sent_total", "Events sent to watch streams."),
-		progress:  counter("progress_sent_total", "Progress notifications sent to watch streams."),
-		fellBack:  counter("slow_watchers_total", "Times that a watch fell behind because its client reads slowly."),
-		compacted: counter("compacted_total", "Watches cancelled because the history they need was compacted."),
+		streams:     gauge("streams", "Open watch streams."),
+		watchers:    gauge("watchers", "Open watches."),
+		lagging:     gauge("lagging_watchers", "Watches that are catching up."),
+		starved:     gauge("watchers_awaiting_memory", "Watches that wait for memory to send a large revision."),
+		longestWait: gauge("memory_wait_seconds", "The longest current wait of a watch for memory."),
+		pinned:      gauge("pinned_bytes", "Memory of the large revisions that watches have yet to send."),
+		events:      counter("events_sent_total", "Events sent to watch streams."),
+		progress:    counter("progress_sent_total", "Progress notifications sent to watch streams."),
+		fellBack:    counter("slow_watchers_total", "Times that a watch fell behind because its client reads slowly."),
+		compacted:   counter("compacted_total", "Watches cancelled because the history they need was compacted."),
 		steps: f.NewCounterVec(prometheus.CounterOpts{
 			Name: "netsy_watch_catch_up_steps_total", Help: "Catch-up reads, by source.",
 		}, []string{"source"}),

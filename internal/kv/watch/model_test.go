@@ -96,6 +96,12 @@ func TestAgainstModel(t *testing.T) {
 			CatchUpWorkers:  rapid.IntRange(1, 3).Draw(rt, "workers"),
 			inlineRevisions: rapid.IntRange(1, 10).Draw(rt, "inline"),
 			FragmentBytes:   rapid.IntRange(1, 200).Draw(rt, "fragment"),
+			headroom:        rapid.IntRange(1, 4).Draw(rt, "headroom") * tinyEvent,
+			sizes: sizes{
+				shared:  rapid.IntRange(1, 4).Draw(rt, "shared") * eventOverhead,
+				private: rapid.IntRange(1, 6).Draw(rt, "private") * eventOverhead,
+				block:   rapid.IntRange(1, 3).Draw(rt, "block") * tinyEvent,
+			},
 		}
 		ops := rapid.SliceOfN(opGen, 1, 120).Draw(rt, "ops")
 		var err error
@@ -127,7 +133,7 @@ func runModel(o Options, ops []op) (err error) {
 		defer j.stream.Close()
 	}
 	for i, op := range append(ops, op{kind: opSettle}, op{kind: opReserve, n: 2, id: 1}) {
-		if err := errors.Join(w.do(op), checkPlaces(w.hub)); err != nil {
+		if err := errors.Join(w.do(op), checkPlaces(w.hub), checkPins(w.hub)); err != nil {
 			return fmt.Errorf("op %d (%+v): %w", i, op, err)
 		}
 	}
@@ -253,12 +259,12 @@ func (w *world) drainAll() error {
 				return err
 			}
 		}
-		if w.hub.held.Load() == 0 {
+		if w.hub.held.Load() == 0 && pinnedBy(w.hub) == 0 {
 			break
 		}
 	}
-	if held, lent := w.hub.held.Load(), lentBy(w.hub); held != 0 || lent != 0 {
-		return fmt.Errorf("everything was read, but %d bytes are held and %d lent", held, lent)
+	if held, pinned := w.hub.held.Load(), pinnedBy(w.hub); held != 0 || pinned != 0 {
+		return fmt.Errorf("everything was read, but %d bytes are held and %d pinned", held, pinned)
 	}
 	for _, j := range w.checkers {
 		if len(j.control) > 0 {
@@ -279,10 +285,43 @@ func (w *world) drainAll() error {
 	return nil
 }
 
-func lentBy(h *Hub) int {
+func pinnedBy(h *Hub) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.work.lent
+	return h.pinned.common + h.pinned.apart
+}
+
+// checkPins verifies that each block of an unsent response counts once, and that they stay within the bound.
+func checkPins(h *Hub) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	pins := map[*block]int{}
+	for s := range h.streams {
+		for _, it := range slices.Concat(s.queue.items, []item{{part: s.sending}}) {
+			for _, r := range it.part.runs {
+				pins[r.block]++
+			}
+		}
+	}
+	memory, revisionsApart := map[account]int{}, map[int64]bool{}
+	for b, n := range pins {
+		if b.pins != n {
+			return fmt.Errorf("a block has %d pins, want %d", b.pins, n)
+		}
+		memory[b.account] += b.memory()
+		if b.account == apart {
+			revisionsApart[b.events[0].Kv.ModRevision] = true
+		}
+	}
+	switch {
+	case memory[common] != h.pinned.common, memory[apart] != h.pinned.apart:
+		return fmt.Errorf("the hub counts %+v, want %v", h.pinned, memory)
+	case memory[common] > ceilingBudgets*h.opts.BudgetBytes+h.opts.headroom:
+		return fmt.Errorf("%+v exceeds the ceiling", h.pinned)
+	case len(revisionsApart) > 1:
+		return fmt.Errorf("the revisions %v don't count, want at most one", revisionsApart)
+	}
+	return nil
 }
 
 // checkPlaces verifies that each lagging watch is in exactly the one place that it names.
@@ -300,12 +339,13 @@ func checkPlaces(h *Hub) error {
 	for s := range h.streams {
 		note(ownStream, s.behind)
 	}
-	for e := h.work.borrowers.Front(); e != nil; e = e.Next() {
-		w := e.Value.(*watcher)
-		places[w] = append(places[w], memory)
+	for w := range h.waiting.all {
+		if w.waits == memory {
+			places[w] = append(places[w], memory)
+		}
 	}
 	for w := range h.lagging {
-		if w.waits == nothing && (w.stream.turn == w || h.work.retrying == w) {
+		if w.waits == nothing && (w.hasTurn || w.ticket != nil) {
 			places[w] = append(places[w], nothing)
 		}
 		if !slices.Equal(places[w], []waitsFor{w.waits}) {
@@ -379,13 +419,13 @@ func (x *expectedWatch) take(e *mvccpb.Event) error {
 			continue
 		}
 		x.seen++
-		if e.Kv != want.Kv || e.Type != want.Type {
+		if !sameKV(e.Kv, want.Kv) || e.Type != want.Type {
 			return fmt.Errorf("got %v, want %v", e, want)
 		}
 		// A watch that catches up after a compaction gets no previous value at the compaction revision.
 		rev := record.Revision(e.Kv.ModRevision)
 		gone := e.PrevKv == nil && x.store.compactions[rev] && (rev <= x.before || rev > x.promised)
-		if x.req.PrevKv && e.PrevKv != want.PrevKv && !gone || !x.req.PrevKv && e.PrevKv != nil {
+		if x.req.PrevKv && !sameKV(e.PrevKv, want.PrevKv) && !gone || !x.req.PrevKv && e.PrevKv != nil {
 			return fmt.Errorf("prev_kv of %v is wrong", e)
 		}
 		x.last = record.Revision(e.Kv.ModRevision)

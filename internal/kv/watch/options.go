@@ -3,6 +3,7 @@ package watch
 import (
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/netsy-io/netsy/pkg/record"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
@@ -22,9 +23,13 @@ type Options struct {
 	// events from Publish, and catch up once the client reads again.
 	QueueBytes int
 
-	// BudgetBytes is the total size of unsent events above which QueueBytes shrinks (default DefaultBudget). Reads from
-	// the history that exceed their stream's limit may take as much again.
+	// BudgetBytes is the total size of unsent events above which QueueBytes shrinks (default DefaultBudget). Large
+	// revisions may take three times as much before watches wait.
 	BudgetBytes int
+
+	// headroom is the further memory that only recent revisions may take (default two budgets, and at least 64 MiB).
+	headroom int
+	sizes    sizes
 
 	// ControlQueue limits the unsent responses to one stream's requests (default 128, as in etcd). Create and Cancel
 	// wait for room, so flow control holds back a client that sends requests but never reads.
@@ -57,6 +62,15 @@ type Options struct {
 
 	// Metrics defaults to unregistered metrics.
 	Metrics *Metrics
+	// Logger is optional.
+	Logger hclog.Logger
+}
+
+// sizes are the thresholds of sharing, in the bytes that events count for in a queue. Only tests change them.
+type sizes struct {
+	shared  int // from here on a revision is large, and a watch's part of it is shared
+	private int // the largest response that a stream encodes for itself
+	block   int // the largest block of several events
 }
 
 // DefaultBudget suits a node with 512 MiB.
@@ -75,6 +89,10 @@ func (o Options) withDefaults() Options {
 	orInt(&o.RingBytes, 8<<20)
 	orInt(&o.QueueBytes, 4<<20)
 	orInt(&o.BudgetBytes, DefaultBudget)
+	orInt(&o.headroom, 2*max(o.BudgetBytes, DefaultBudget))
+	orInt(&o.sizes.shared, 16<<10)
+	orInt(&o.sizes.private, 64<<10)
+	orInt(&o.sizes.block, 1<<20)
 	orInt(&o.ControlQueue, 128)
 	orInt(&o.CatchUpWorkers, 4)
 	orInt(&o.ChunkRevisions, 10000)
@@ -88,6 +106,9 @@ func (o Options) withDefaults() Options {
 	o.ProgressInterval = max(o.ProgressInterval, minProgressInterval)
 	if o.Metrics == nil {
 		o.Metrics = NewMetrics(nil)
+	}
+	if o.Logger == nil {
+		o.Logger = hclog.NewNullLogger()
 	}
 	return o
 }

@@ -25,7 +25,7 @@ type item struct {
 	rev     record.Revision
 	compact record.Revision // set for compacted
 	reason  string          // set for refused
-	batch   batch           // set for events
+	part    part            // set for events
 }
 
 // queue is a FIFO queue of items.

@@ -11,31 +11,34 @@ import (
 // order. Responses share their events, so they must not be modified. A response counts against the budget until
 // the next call.
 func (s *Stream) Recv(ctx context.Context) (*pb.WatchResponse, error) {
-	if len(s.ready) > 0 {
-		return s.fragment(), nil
+	r, err := s.Next(ctx)
+	return r.Message(), err
+}
+
+// Next is like Recv, for a caller that can send shared events without copying them.
+func (s *Stream) Next(ctx context.Context) (Response, error) {
+	if s.rest.Own != nil {
+		return s.fragment(s.rest), nil
 	}
 	s.sent()
 	for {
 		s.tick()
 		it, ok, err := s.pop()
 		if err != nil {
-			return nil, err
+			return Response{}, err
 		}
 		if ok {
-			s.ready = s.respond(it)
-			return s.fragment(), nil
+			return s.respond(it), nil
 		}
 		if err := s.wait(ctx); err != nil {
-			return nil, err
+			return Response{}, err
 		}
 	}
 }
 
-func (s *Stream) fragment() *pb.WatchResponse {
-	r := s.ready[0]
-	s.ready[0] = nil
-	s.ready = s.ready[1:]
-	return r
+func (s *Stream) fragment(r Response) (first Response) {
+	first, s.rest = r.fragment(s.hub.opts.FragmentBytes)
+	return first
 }
 
 func (s *Stream) wait(ctx context.Context) error {
@@ -78,23 +81,25 @@ func (s *Stream) notify() {
 	}
 }
 
-// sent frees the memory of the last response. Only a stream with lagging watches needs the hub's lock for that.
+// sent frees the memory of the last response. It needs the hub's lock only for blocks and lagging watches.
 func (s *Stream) sent() {
 	s.mu.Lock()
-	b := s.sending
-	s.sending = batch{}
-	s.releaseLocked(b)
-	unblocks := b.borrowed > 0 || s.mayDispatchLocked()
-	s.mu.Unlock()
-	if !unblocks {
-		return
+	if !s.sending.shared() {
+		s.sentLocked()
 	}
-	s.lockWithHub()
-	defer s.unlockWithHub()
-	if s.err == nil { // otherwise it has repaid everything
-		s.hub.repayLocked(s, b.borrowed)
+	needsHub := s.sending.shared() || s.mayDispatchLocked()
+	s.mu.Unlock()
+	if needsHub {
+		s.lockWithHub()
+		defer s.unlockWithHub()
+		s.sentLocked()
 		s.hub.dispatchLocked(s)
 	}
+}
+
+func (s *Stream) sentLocked() {
+	s.releaseLocked(s.sending)
+	s.sending = part{}
 }
 
 // pop removes the next item from the queue, and updates the stream's accounting.
@@ -105,7 +110,7 @@ func (s *Stream) pop() (item, bool, error) {
 		return item{}, false, s.err
 	}
 	it, ok := s.queue.pop()
-	s.sending = it.batch
+	s.sending = it.part
 	if ok {
 		s.poppedLocked(it)
 	}
@@ -128,8 +133,8 @@ func (s *Stream) poppedLocked(it item) {
 	}
 }
 
-// respond converts an item into a response, or into several fragments.
-func (s *Stream) respond(it item) []*pb.WatchResponse {
+// respond converts an item into a response, or into its first fragment.
+func (s *Stream) respond(it item) Response {
 	o := &s.hub.opts
 	r := &pb.WatchResponse{Header: o.Header(it.rev), WatchId: it.id}
 	switch it.kind {
@@ -144,11 +149,13 @@ func (s *Stream) respond(it item) []*pb.WatchResponse {
 	case progress, broadcast:
 		o.Metrics.progress.Inc()
 	case events:
-		o.Metrics.events.Add(float64(len(it.batch.events)))
-		r.Events = it.batch.events
+		r.Events = it.part.events
+		whole := Response{r, it.part.runs}
+		o.Metrics.events.Add(float64(whole.Count()))
 		if it.w.fragment {
-			return fragments(r, o.FragmentBytes)
+			return s.fragment(whole)
 		}
+		return whole
 	}
-	return []*pb.WatchResponse{r}
+	return Response{Own: r}
 }

@@ -4,53 +4,8 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/pkg/record"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 )
-
-// event is one change in the two forms that watches ask for. Both are shared by
-// all watches and never changed.
-type event struct {
-	full *mvccpb.Event // with PrevKv, if there is one
-	bare *mvccpb.Event // without PrevKv
-	size int           // about the memory of full
-
-	lacking bool // the previous value is missing, and must be read from the history
-}
-
-func newEvent(ev *mvccpb.Event) event {
-	e := event{full: ev, bare: ev, size: etcdmsg.Size(ev)}
-	if ev.PrevKv != nil {
-		e.bare = &mvccpb.Event{Type: ev.Type, Kv: ev.Kv}
-	} else {
-		e.lacking = ev.Type == mvccpb.DELETE || ev.Kv.Version > 1
-	}
-	return e
-}
-
-func (e event) withoutPrevious() event {
-	if prev := e.full.PrevKv; prev != nil {
-		e.size -= len(prev.Key) + len(prev.Value)
-	}
-	e.full = e.bare
-	return e
-}
-
-// revision is one revision that changed something a client may see.
-type revision struct {
-	rev    record.Revision
-	events []event
-	load   load
-
-	lacking bool // at least one event lacks its previous value
-}
-
-// load is an amount of events, by count and by size.
-type load struct{ events, bytes int }
-
-func (l load) plus(m load) load  { return load{l.events + m.events, l.bytes + m.bytes} }
-func (l load) minus(m load) load { return load{l.events - m.events, l.bytes - m.bytes} }
 
 // ring holds the most recent revisions. It covers every revision between ring.from and the hub's revision. Revisions
 // without visible events take no space.
@@ -94,7 +49,12 @@ func (r *ring) isRecent(rev record.Revision) bool { return rev > r.evicted }
 // since returns a copy of the revisions starting at rev, up to the given limit.
 func (r *ring) since(rev record.Revision, limit int) []revision {
 	live := r.revs[r.head:]
-	i := sort.Search(len(live), func(i int) bool { return live[i].rev >= rev })
+	i := firstAt(live, rev)
 	live = live[i:min(len(live), i+limit)]
 	return append([]revision(nil), live...)
+}
+
+// firstAt returns the index of the first revision that is at least rev.
+func firstAt(revs []revision, rev record.Revision) int {
+	return sort.Search(len(revs), func(i int) bool { return revs[i].rev >= rev })
 }

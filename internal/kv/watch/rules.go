@@ -79,4 +79,7 @@ func mayBroadcast(all iter.Seq[progressState], rev record.Revision) bool {
 
 // drained reports whether a lagging watch may read more, beside the given bytes of unsent events. Half of the
 // stream's limit stays free for live events.
-func drained(bytes, limit int) bool { return 2*bytes <= min(limit, maxResponse) }
+func drained(bytes, limit int) bool { return bytes <= stepBytes(limit) }
+
+// stepBytes returns the size beyond which a step takes no further revision, given the stream's limit.
+func stepBytes(limit int) int { return min(limit, maxResponse) / 2 }

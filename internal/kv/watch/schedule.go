@@ -2,7 +2,6 @@ package watch
 
 import (
 	"cmp"
-	"container/list"
 	"fmt"
 	"slices"
 	"sync"
@@ -15,19 +14,17 @@ const (
 	nothing   waitsFor = iota // a worker has the watch, or it isn't lagging
 	ownStream                 // Stream.behind: for its turn, and for its client to read
 	worker                    // workQueue.recent or workQueue.old
-	memory                    // workQueue.borrowers
+	memory                    // Hub.waiting
 )
 
 // workQueue holds the lagging watches that wait for the hub. It is guarded by Hub.mu.
 type workQueue struct {
 	more        sync.Cond
-	recent, old rounds    // by the watch's next revision, so that replays don't delay live events
-	borrowers   list.List // of *watcher, in order of arrival
-	retrying    *watcher  // the former first borrower, while it repeats its read
-	lent        int       // bytes
+	recent, old rounds // by the watch's next revision, so that replays don't delay live events
 }
 
-// waitLocked puts a lagging watch into a queue. The caller holds Hub.mu and Stream.mu.
+// waitLocked puts a lagging watch into a queue. The caller holds Hub.mu, and for ownStream Stream.mu. To wait for
+// memory, w must have a ticket.
 func (h *Hub) waitLocked(w *watcher, why waitsFor) {
 	if w.waits != nothing {
 		panic(fmt.Sprintf("watch: watch %d enters queue %d while it is in queue %d", w.id, why, w.waits))
@@ -38,36 +35,34 @@ func (h *Hub) waitLocked(w *watcher, why waitsFor) {
 		w.stream.behind.add(w)
 	case why == worker && h.ring.isRecent(w.next):
 		h.work.recent.add(w)
+		h.work.more.Signal()
 	case why == worker:
 		h.work.old.add(w)
-	case why == memory:
-		w.borrower = h.work.borrowers.PushBack(w)
-		h.opts.Metrics.starved.Inc()
-	}
-}
-
-// dispatchLocked gives the stream's turn to its next lagging watch, if its queue has room. So a
-// stream competes for the workers with one watch, however many it has.
-func (h *Hub) dispatchLocked(s *Stream) {
-	if s.mayDispatchLocked() {
-		s.turn = s.behind.take()
-		h.waitLocked(s.turn, worker)
 		h.work.more.Signal()
 	}
 }
 
+// dispatchLocked puts the stream's lagging watches into the hub's round, if its queue has room.
+func (h *Hub) dispatchLocked(s *Stream) {
+	for s.mayDispatchLocked() {
+		w := s.behind.take()
+		w.hasTurn = true
+		s.turns++
+		h.waitLocked(w, worker)
+	}
+}
+
 func (s *Stream) mayDispatchLocked() bool {
-	return s.err == nil && s.turn == nil && !s.behind.empty() && drained(s.pending, s.hub.queueLimit())
+	hasTurns := s.turns < s.window && !s.behind.empty()
+	return s.err == nil && hasTurns && drained(s.pending, s.hub.queueLimit())
 }
 
 // takeLocked waits until a watch can take a step. It returns nil once the hub is closed.
 func (h *Hub) takeLocked() *watcher {
 	for q := &h.work; h.err == nil; q.more.Wait() {
-		switch {
-		case q.borrowers.Len() > 0 && q.retrying == nil && q.lent < h.opts.BudgetBytes:
-			q.retrying = q.borrowers.Front().Value.(*watcher)
-			h.withdrawLocked(q.retrying)
-			return q.retrying
+		switch w := h.nextInLineLocked(); {
+		case w != nil:
+			return w
 		case !q.recent.empty():
 			return q.recent.take()
 		case !q.old.empty():
@@ -77,21 +72,25 @@ func (h *Hub) takeLocked() *watcher {
 	return nil
 }
 
-func (h *Hub) withdrawLocked(w *watcher) {
-	h.work.borrowers.Remove(w.borrower)
-	h.opts.Metrics.starved.Dec()
-	w.waits = nothing
-}
-
 // endStepLocked takes w from its worker.
+//
+// A full queue sends the stream's other watches back unread. The window then closes, and opens by one with each step,
+// so that a slow client's thousands of watches don't go back and forth for each response.
 func (h *Hub) endStepLocked(w *watcher, next waitsFor) {
-	if h.work.retrying == w {
-		h.work.retrying = nil
-	} else {
-		w.stream.turn = nil
+	s := w.stream
+	if w.hasTurn {
+		w.hasTurn = false
+		s.turns--
+	}
+	s.window++
+	if !drained(s.pending, h.queueLimit()) {
+		s.window = 1
+	}
+	if next != memory {
+		h.leaveLineLocked(w)
 	}
 	h.waitLocked(w, next)
-	h.dispatchLocked(w.stream)
+	h.dispatchLocked(s)
 }
 
 // rounds is a queue in which each watch has one turn in a round. A round follows the order of the

@@ -6,6 +6,11 @@ type span struct {
 	open   bool
 }
 
+var allKeys = span{lo: "\x00", open: true}
+
+// between returns the span from low to high, inclusive.
+func between(low, high []byte) span { return span{lo: string(low), hi: string(high) + "\x00"} }
+
 // parseSpan interprets a request's key and range_end as etcd does: an empty key is the smallest key, an empty end
 // selects one key, and "\x00" means no upper bound. ok is false if the range is empty.
 func parseSpan(key, end []byte) (s span, ok bool) {
@@ -50,6 +55,8 @@ func (s span) request() (key, end []byte) {
 }
 
 func (s span) contains(key string) bool { return s.lo <= key && s.below(key) }
+func (s span) overlaps(t span) bool     { return s.below(t.lo) && t.below(s.lo) }
+func (s span) covers(t span) bool       { return s.lo <= t.lo && !s.endsBefore(t) }
 
 // below reports whether key is below the span's end.
 func (s span) below(key string) bool { return s.open || key < s.hi }

@@ -36,33 +36,47 @@ var (
 // received, and sends the responses from Recv in the order returned.
 type Stream struct {
 	hub     *Hub
+	client  Client        // nil within the process
 	wake    chan struct{} // signalled when an item is queued
 	control chan struct{} // holds a token for each unsent response to a request
 	done    chan struct{} // closed by fail and Close
 
 	// Owned by the goroutine that calls Recv.
-	ready []*pb.WatchResponse // fragments to send before anything else
-	timer *time.Timer         // the next progress tick
+	rest  Response    // what remains of a response that is sent in fragments
+	timer *time.Timer // the next progress tick
 
 	// mu is locked after Hub.mu.
 	mu         sync.Mutex
 	watchers   map[int64]*watcher // only changed with Hub.mu held too
 	queue      queue
 	broadcasts int             // number of broadcasts in queue
-	sending    batch           // the events of the last response
+	sending    part            // the events of the last response
 	pending    int             // bytes of the events in queue and sending
-	borrowed   int             // the part of pending that workQueue has lent
-	emptyAt    record.Revision // the last Publish that found nothing pending; the stream takes all of its events
+	pins       int             // the part of pending that pins blocks; only changed with Hub.mu held too
+	emptyAt    record.Revision // the last Publish that found nothing pending
 	behind     rounds          // the watches that wait for ownStream
-	turn       *watcher        // the watch that has left behind, until its step ends
+	turns      int             // the watches that have left behind, until their steps end
+	window     int             // the limit of turns
 	nextID     int64
 	err        error // the reason why the stream ended
 }
 
+// A Client is the remote reader of a stream.
+type Client interface {
+	// Stalled returns for how long the client has not read the stream, or 0 if it may only be slow. It must not block.
+	Stalled() time.Duration
+	// Address names the client in the log.
+	Address() string
+}
+
 // NewStream opens a stream. The caller must Close it. If the hub is closed, Recv returns the hub's error.
-func (h *Hub) NewStream() *Stream {
+func (h *Hub) NewStream() *Stream { return h.NewStreamTo(nil) }
+
+// NewStreamTo is like NewStream, for a client that may stall. Such a stream can end with ErrStalled.
+func (h *Hub) NewStreamTo(c Client) *Stream {
 	s := &Stream{
 		hub:      h,
+		client:   c,
 		wake:     make(chan struct{}, 1),
 		control:  make(chan struct{}, h.opts.ControlQueue),
 		done:     make(chan struct{}),
@@ -140,10 +154,9 @@ func (s *Stream) failLocked(err error) {
 	s.err = err
 	s.releaseLocked(s.sending)
 	for _, it := range s.queue.items[s.queue.head:] {
-		s.releaseLocked(it.batch)
+		s.releaseLocked(it.part)
 	}
-	s.hub.repayLocked(s, s.borrowed)
-	s.sending, s.queue = batch{}, queue{}
+	s.sending, s.queue = part{}, queue{}
 	close(s.done)
 }
 
@@ -182,7 +195,7 @@ func (s *Stream) CreateFor(ctx context.Context, holder string, r *pb.WatchCreate
 		return nil
 	}
 	w := newWatcher(s, s.idLocked(r.WatchId), sp, r)
-	w.holder = holder
+	w.holder, w.ringFrom = holder, h.ring.from
 	s.admitLocked(w, how)
 	return nil
 }
@@ -311,27 +324,29 @@ func (s *Stream) pushLocked(it item) {
 		return
 	}
 	s.queue.push(it)
+	signal(s.wake)
+}
+
+// signal wakes the receiver of c, unless a signal is already pending.
+func signal(c chan<- struct{}) {
 	select {
-	case s.wake <- struct{}{}:
-	default: // a wake is already pending
+	case c <- struct{}{}:
+	default:
 	}
 }
 
-// pushEventsLocked queues b for w. It merges b into the last item if that also belongs to w, so a slow client gets
+// pushEventsLocked queues p for w. It merges p into the last item if that also belongs to w, so a slow client gets
 // fewer, larger responses.
-func (s *Stream) pushEventsLocked(w *watcher, b batch) {
-	if s.err != nil || len(b.events) == 0 {
+func (s *Stream) pushEventsLocked(w *watcher, p part, where account) {
+	if s.err != nil {
 		return
 	}
-	s.pending += b.bytes
-	s.hub.held.Add(int64(s.hub.values.hold(b)))
+	s.holdLocked(p, where)
 	t := s.queue.tail()
-	if t == nil || t.kind != events || t.w != w || t.batch.bytes+b.bytes > maxResponse {
-		s.pushLocked(item{kind: events, id: w.id, w: w, rev: b.last, batch: b})
+	follows := t != nil && t.kind == events && t.w == w
+	if follows && t.part.merge(p, s.hub.opts.sizes) {
+		t.rev = p.last
 		return
 	}
-	t.rev, t.batch.last = b.last, b.last
-	t.batch.events = append(t.batch.events, b.events...)
-	t.batch.bytes += b.bytes
-	t.batch.borrowed += b.borrowed
+	s.pushLocked(item{kind: events, id: w.id, w: w, rev: p.last, part: p})
 }

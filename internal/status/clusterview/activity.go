@@ -27,6 +27,9 @@ type Clients struct {
 	FailedWrites      int64   `json:"failed_writes"`
 	WriteMedian       float64 `json:"write_median_seconds"`
 	WriteP99          float64 `json:"write_p99_seconds"`
+
+	WaitingWatches int64   `json:"waiting_watches,omitempty"`
+	WatchWait      float64 `json:"watch_wait_seconds,omitempty"`
 }
 
 // Clients returns the node's client statistics, or the zero value if it has not reported any.
@@ -47,6 +50,7 @@ func clientsOf(c *peerpb.Clients) *Clients {
 		DueCertificates: c.DueCertificates, ClientExpires: unixOrZero(c.ClientExpiresUnix), ExpiringClient: c.ExpiringClient,
 		RefusedHandshakes: c.RefusedHandshakes, LastRefusal: c.LastRefusal, Writes: c.Writes, FailedWrites: c.FailedWrites,
 		WriteMedian: time.Duration(c.WriteMedianNanos).Seconds(), WriteP99: time.Duration(c.WriteP99Nanos).Seconds(),
+		WaitingWatches: c.WaitingWatches, WatchWait: time.Duration(c.WatchWaitNanos).Seconds(),
 	}
 }
 

@@ -81,6 +81,7 @@ func clientFindings(s *Observation) (out []Finding) {
 			found = append(found, refusedHandshakes(n.NodeID, c)...)
 		}
 		found = append(found, s.clientExpiry(n.NodeID, c)...)
+		found = append(found, waitingWatches(n.NodeID, c)...)
 		if ready(&n) { // if the node isn't ready, another finding already reports the cause
 			found = append(found, poorWrites(n.NodeID, c)...)
 		}
@@ -137,6 +138,15 @@ func refusedHandshakes(node string, c clusterview.Clients) []Finding {
 		f.Level = Attention
 	}
 	return []Finding{f}
+}
+
+func waitingWatches(node string, c clusterview.Clients) []Finding {
+	if c.WaitingWatches == 0 {
+		return nil
+	}
+	return []Finding{attention(
+		fmt.Sprintf("Watches on %s wait for memory that slow clients hold: %d of them, for up to %.0f s.", node, c.WaitingWatches, c.WatchWait),
+		"End the client that the event `watches_waiting` names in its log, or give the node more memory.")}
 }
 
 func poorWrites(node string, c clusterview.Clients) []Finding {

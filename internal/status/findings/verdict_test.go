@@ -112,6 +112,7 @@ func TestVerdictCoversClients(t *testing.T) {
 		"crowded":         {three(reports(&clients{ListenerConnections: 95, ListenerLimit: 100}), 1), "degraded: attention clients [n1]"},
 		"at the limit":    {three(reports(&clients{ListenerConnections: 100, ListenerLimit: 100}), 1), "degraded: trouble clients [n1]"},
 		"few writes fail": {all(reports(&clients{Writes: 1000, FailedWrites: 5})), "healthy"},
+		"watches wait":    {three(reports(&clients{WaitingWatches: 2, WatchWaitNanos: 31e9}), 1), "degraded: attention clients [n1]"},
 		"writes fail":     {three(reports(&clients{Writes: 10, FailedWrites: 5}), 1), "degraded: attention clients [n1]"},
 		"slow writes":     {three(reports(&clients{Writes: 10, WriteMedianNanos: 2e9}), 1), "degraded: attention clients [n1]"},
 		"default URL":     {all(advertises("http://127.0.0.1:2379")), "healthy"},

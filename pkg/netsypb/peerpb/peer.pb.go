@@ -591,8 +591,11 @@ type Clients struct {
 	DueCertificates   int64  `protobuf:"varint,12,opt,name=due_certificates,json=dueCertificates,proto3" json:"due_certificates,omitempty"`         // how many should have been renewed by now
 	ClientExpiresUnix int64  `protobuf:"varint,13,opt,name=client_expires_unix,json=clientExpiresUnix,proto3" json:"client_expires_unix,omitempty"` // the first expiry among those, or else among all; 0 if none
 	ExpiringClient    string `protobuf:"bytes,14,opt,name=expiring_client,json=expiringClient,proto3" json:"expiring_client,omitempty"`             // that certificate's name and address
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Both are 0 unless a watch has waited long for memory.
+	WaitingWatches int64 `protobuf:"varint,15,opt,name=waiting_watches,json=waitingWatches,proto3" json:"waiting_watches,omitempty"`
+	WatchWaitNanos int64 `protobuf:"varint,16,opt,name=watch_wait_nanos,json=watchWaitNanos,proto3" json:"watch_wait_nanos,omitempty"` // the longest wait
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Clients) Reset() {
@@ -721,6 +724,20 @@ func (x *Clients) GetExpiringClient() string {
 		return x.ExpiringClient
 	}
 	return ""
+}
+
+func (x *Clients) GetWaitingWatches() int64 {
+	if x != nil {
+		return x.WaitingWatches
+	}
+	return 0
+}
+
+func (x *Clients) GetWatchWaitNanos() int64 {
+	if x != nil {
+		return x.WatchWaitNanos
+	}
+	return 0
 }
 
 // SeenElection records when a node learned of a new Primary.
@@ -4451,7 +4468,7 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\telections\x18G \x03(\v2\x1b.netsy.peer.v1.SeenElectionR\telections\x120\n" +
 	"\x11elector_connected\x18H \x01(\bH\x01R\x10electorConnected\x88\x01\x01B\x12\n" +
 	"\x10_following_epochB\x14\n" +
-	"\x12_elector_connected\"\xd0\x04\n" +
+	"\x12_elector_connected\"\xa3\x05\n" +
 	"\aClients\x12 \n" +
 	"\vconnections\x18\x01 \x01(\x03R\vconnections\x121\n" +
 	"\x14listener_connections\x18\x02 \x01(\x03R\x13listenerConnections\x12%\n" +
@@ -4467,7 +4484,9 @@ const file_netsy_peer_v1_peer_proto_rawDesc = "" +
 	"\x0fwrite_p99_nanos\x18\v \x01(\x03R\rwriteP99Nanos\x12)\n" +
 	"\x10due_certificates\x18\f \x01(\x03R\x0fdueCertificates\x12.\n" +
 	"\x13client_expires_unix\x18\r \x01(\x03R\x11clientExpiresUnix\x12'\n" +
-	"\x0fexpiring_client\x18\x0e \x01(\tR\x0eexpiringClient\"[\n" +
+	"\x0fexpiring_client\x18\x0e \x01(\tR\x0eexpiringClient\x12'\n" +
+	"\x0fwaiting_watches\x18\x0f \x01(\x03R\x0ewaitingWatches\x12(\n" +
+	"\x10watch_wait_nanos\x18\x10 \x01(\x03R\x0ewatchWaitNanos\"[\n" +
 	"\fSeenElection\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x03R\x05epoch\x12\x18\n" +
 	"\aprimary\x18\x02 \x01(\tR\aprimary\x12\x1b\n" +

@@ -18,7 +18,19 @@ func TestFragmentsAddUp(t *testing.T) {
 			r.Events = append(r.Events, &mvccpb.Event{Kv: &mvccpb.KeyValue{Key: make([]byte, n)}})
 		}
 		limit := rapid.IntRange(1, 2000).Draw(t, "limit")
-		parts := fragments(r, limit)
+		rest := Response{Own: r}
+		if len(r.Events) > 0 && rapid.Bool().Draw(t, "shared") {
+			rest.Own = &pb.WatchResponse{Header: r.Header, WatchId: r.WatchId}
+			for _, b := range cutBlocks(r.Events, rapid.IntRange(1, 2000).Draw(t, "block")) {
+				rest.Shared = append(rest.Shared, b.whole())
+			}
+		}
+		var parts []*pb.WatchResponse
+		for rest.Own != nil {
+			var first Response
+			first, rest = rest.fragment(limit)
+			parts = append(parts, first.Message())
+		}
 		var back []*mvccpb.Event
 		for i, p := range parts {
 			if p.Fragment != (i < len(parts)-1) {

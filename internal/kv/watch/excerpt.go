@@ -1,0 +1,263 @@
+package watch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+	"weak"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// excerpts reads events from the history, and lets watches share what is still in memory. It keeps no events alive
+// itself, so it needs no budget: a block stays while a response pins it, and otherwise until the next garbage collection.
+type excerpts struct {
+	history History
+	sizes   sizes
+
+	mu      sync.Mutex
+	reading []extent        // at most one for each worker
+	ended   sync.Cond       // signalled when a read ends
+	known   []*excerpt      // by their first revision
+	longest record.Revision // the greatest to-from in known
+	sweepAt int             // the length of known at which collected excerpts are removed
+}
+
+func newExcerpts(history History, sizes sizes) *excerpts {
+	c := &excerpts{history: history, sizes: sizes}
+	c.ended.L = &c.mu
+	return c
+}
+
+// An extent selects the events of some keys in the revisions [from, to], in one form.
+type extent struct {
+	span     span
+	prevKV   bool
+	from, to record.Revision
+}
+
+func (e extent) overlaps(o extent) bool {
+	sameRevisions := e.from <= o.to && o.from <= e.to
+	return sameRevisions && e.prevKV == o.prevKV && e.span.overlaps(o.span)
+}
+
+// An excerpt remembers all events of an extent: either the result of a read, or the blocks of one large revision.
+type excerpt struct {
+	extent
+	result weak.Pointer[[]revision]
+	blocks []knownBlock
+	alive  atomic.Int32 // how many of those haven't been collected
+}
+
+type knownBlock struct {
+	weak.Pointer[block]
+	keys span
+}
+
+// track returns a weak pointer that counts in x.alive. Testing the pointer instead would keep garbage for another cycle.
+func track[T any](x *excerpt, p *T) weak.Pointer[T] {
+	x.alive.Add(1)
+	runtime.AddCleanup(p, func(x *excerpt) { x.alive.Add(-1) }, x)
+	return weak.Make(p)
+}
+
+// load returns revisions with all of x's events in s, or false if x doesn't have them.
+func (x *excerpt) load(s span) ([]revision, bool) {
+	if !x.span.covers(s) {
+		return nil, false
+	}
+	if result := x.result.Value(); result != nil {
+		return *result, true
+	}
+	var blocks []*block
+	for _, b := range x.blocks {
+		if b.keys.overlaps(s) {
+			blocks = append(blocks, b.Value())
+		}
+	}
+	if len(x.blocks) == 0 || slices.Contains(blocks, nil) {
+		return nil, false
+	}
+	return []revision{{rev: x.from, large: &forms{blocks, blocks}}}, true
+}
+
+// sharedEvents returns the number of events in x's remaining blocks.
+func (x *excerpt) sharedEvents() (n int) {
+	for _, known := range x.blocks {
+		if b := known.Value(); b != nil {
+			n += len(b.events)
+		}
+	}
+	return n
+}
+
+// get returns revisions with all events of want, up to the revision to, which is at least want.from. They may have
+// other keys too. A read of the history stops once it has more than limit bytes.
+func (c *excerpts) get(ctx context.Context, want extent, limit int) (revs []revision, to record.Revision, err error) {
+	f := c.claim(want)
+	if f.found {
+		return f.revs, f.to, nil
+	}
+	defer c.release(f.extent)
+	e := f.extent
+	// Overlapping ranges would each get a copy. Once those are half of the revision, one read of all keys is cheaper.
+	if f.copied > 0 && c.hasAtMost(ctx, e.from, 2*f.copied) {
+		e.span = allKeys
+	}
+	revs, e.to, err = c.read(ctx, e, limit)
+	if err != nil {
+		return nil, 0, err
+	}
+	c.remember(e, revs)
+	return revs, e.to, nil
+}
+
+// A finding is the start of a wanted extent, which is either in memory or must be read.
+type finding struct {
+	extent
+	found  bool
+	revs   []revision
+	copied int // events of the extent's only revision that are in memory for overlapping ranges
+}
+
+// claim looks for the start of want, and waits for a worker that is reading it. If it finds nothing, the caller must
+// read the returned extent, and release it.
+func (c *excerpts) claim(want extent) finding {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for {
+		f := c.findLocked(want)
+		if f.found {
+			return f
+		}
+		if !slices.ContainsFunc(c.reading, f.overlaps) {
+			c.reading = append(c.reading, f.extent)
+			return f
+		}
+		c.ended.Wait()
+	}
+}
+
+func (c *excerpts) release(e extent) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reading = slices.DeleteFunc(c.reading, func(other extent) bool { return other == e })
+	c.ended.Broadcast()
+}
+
+func (c *excerpts) findLocked(want extent) finding {
+	f := finding{extent: want}
+	for _, x := range c.known[c.indexLocked(want.from-c.longest):c.indexLocked(want.to+1)] {
+		if x.alive.Load() == 0 || !x.overlaps(want) {
+			continue
+		}
+		if x.from > want.from {
+			if len(x.blocks) > 0 || x.span.covers(want.span) {
+				f.to = x.from - 1
+				break
+			}
+			continue
+		}
+		if revs, ok := x.load(want.span); ok {
+			f.to = min(x.to, want.to)
+			f.found, f.revs = true, revs[firstAt(revs, f.from):firstAt(revs, f.to+1)]
+			return f
+		}
+		f.copied += x.sharedEvents()
+	}
+	if f.copied > 0 {
+		f.to = f.from
+	}
+	return f
+}
+
+// indexLocked returns the position in known of the first excerpt that begins at rev or later.
+func (c *excerpts) indexLocked(rev record.Revision) int {
+	return sort.Search(len(c.known), func(i int) bool { return c.known[i].from >= rev })
+}
+
+// remember makes the events of e available to other watches, unless they are too few to be worth it.
+func (c *excerpts) remember(e extent, revs []revision) {
+	var total load
+	for _, r := range revs {
+		total = total.plus(r.load)
+		if r.large == nil {
+			continue
+		}
+		x := &excerpt{extent: extent{e.span, e.prevKV, r.rev, r.rev}}
+		for _, b := range r.large.full {
+			x.blocks = append(x.blocks, knownBlock{track(x, b), between(b.key(b.low), b.key(b.high))})
+		}
+		c.add(x)
+	}
+	if len(revs) > 1 && total.queued() >= c.sizes.shared {
+		x := &excerpt{extent: e}
+		x.result = track(x, &revs)
+		c.add(x)
+	}
+}
+
+func (c *excerpts) add(x *excerpt) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.known) >= c.sweepAt {
+		c.known = slices.DeleteFunc(c.known, func(x *excerpt) bool { return x.alive.Load() == 0 })
+		c.sweepAt = 2 * len(c.known)
+	}
+	c.known = slices.Insert(c.known, c.indexLocked(x.from+1), x)
+	c.longest = max(c.longest, x.to-x.from)
+}
+
+// errEnough ends a read of the history early. It is not a failure.
+var errEnough = errors.New("watch: enough was read")
+
+// hasAtMost reports whether rev is known to have changed at most the given number of keys.
+func (c *excerpts) hasAtMost(ctx context.Context, rev record.Revision, keys int) bool {
+	err := c.history.ChangedKeys(ctx, rev, rev, func(record.Revision, []byte) error {
+		keys--
+		if keys < 0 {
+			return errEnough
+		}
+		return nil
+	})
+	return err == nil
+}
+
+// read returns the events of e from the history, up to the revision to.
+func (c *excerpts) read(ctx context.Context, e extent, limit int) (revs []revision, to record.Revision, err error) {
+	events := c.history.BareEvents
+	if e.prevKV {
+		events = c.history.Events
+	}
+	key, end := e.span.request()
+	to = e.from - 1
+	err = events(ctx, e.from, e.to, key, end, func(rev record.Revision, evs []*mvccpb.Event) error {
+		if rev <= to || rev > e.to {
+			return fmt.Errorf("history gave revision %d after %d, up to %d", rev, to, e.to)
+		}
+		to = rev
+		r := newRevision(rev, withoutInternal(evs), c.sizes)
+		if r.large != nil {
+			for _, b := range r.large.full {
+				b.pack()
+			}
+		}
+		revs = append(revs, r)
+		limit -= r.load.queued()
+		if limit < 0 {
+			return errEnough
+		}
+		return nil
+	})
+	if errors.Is(err, errEnough) {
+		return revs, to, nil
+	}
+	return revs, e.to, err
+}
