@@ -57,6 +57,10 @@ type options struct {
 	recoveries      []string
 	events, watches int
 
+	scenes   []string
+	fleet    int
+	fleetFor time.Duration
+
 	largeMB, largePod         int
 	largeHistory, largeMemory int
 
@@ -110,7 +114,7 @@ func parse(args []string) (o options, err error) {
 
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
 	names("peers", "stores to compare with (default etcd, and in most studies T4)", []string{etcdName, t4Name, kineName}, &o.peers)
-	f.StringVar(&o.beside, "beside", "", "kubernetes, failover, recovery, steady, speed, distant: `path` of another netsy-node to compare with")
+	f.StringVar(&o.beside, "beside", "", "kubernetes, failover, recovery, fleets, steady, speed, distant: `path` of another netsy-node to compare with")
 	numbers("nodes", "steady, speed, encryption, distant, follow: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
 	number("keys", "steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
@@ -120,7 +124,7 @@ func parse(args []string) (o options, err error) {
 	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
 	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
 
-	names("stores", "kubernetes, failover, recovery: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
+	names("stores", "kubernetes, failover, recovery, fleets: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
 	names("phases", "kubernetes: phases (default all)", phaseNames(), &o.phases)
 	number("pods", "kubernetes, recovery, follow: pods, with any other objects in proportion (default 150000)", &o.pods)
 	number("rate", "kubernetes, follow: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
@@ -130,6 +134,10 @@ func parse(args []string) (o options, err error) {
 	names("recoveries", "recovery: what to measure (default all)", recoveryNames, &o.recoveries)
 	number("events", "recovery: Events with leases (default 1000000)", &o.events)
 	number("watches", "recovery: watches that resume (default 3000)", &o.watches)
+
+	names("scenes", "fleets: scenes (default all)", sceneNames(), &o.scenes)
+	number("fleet", "fleets: clients (default 900)", &o.fleet)
+	f.DurationVar(&o.fleetFor, "fleet-for", 0, "fleets: the longest round of a scene (default 30s)")
 
 	names("steps", "large: steps after the fill (default all)", largeStepNames(), &o.steps)
 	number("large-mb", "large: MB of pods, history included (default 30000)", &o.largeMB)
@@ -169,18 +177,19 @@ func (o *options) setDefaults() {
 	d := options{
 		keys: 100_000, duration: 1500 * time.Millisecond, rounds: 5, pods: fullPods, period: 45 * time.Second,
 		largeMB: 30_000, clusterKeys: 1_000_000, leases: 130_000, renewFor: 2 * time.Minute, wearFor: time.Minute,
-		events: 1_000_000, watches: 3000,
+		events: 1_000_000, watches: 3000, fleet: 900, fleetFor: 30 * time.Second,
 	}
 	if o.quick {
 		d = options{
 			keys: 2000, duration: 200 * time.Millisecond, rounds: 2, pods: 1500, period: 2 * time.Second,
 			largeMB: 100, clusterKeys: 10_000, leases: 1300, renewFor: 2 * time.Second, wearFor: 3 * time.Second,
-			events: 10_000, watches: 300,
+			events: 10_000, watches: 300, fleet: 18, fleetFor: 3 * time.Second,
 		}
 	}
 	o.keys, o.size = cmp.Or(o.keys, d.keys), cmp.Or(o.size, 2048)
 	o.rate, o.period = cmp.Or(o.rate, defaultRate), cmp.Or(o.period, d.period)
 	o.events, o.watches = cmp.Or(o.events, d.events), cmp.Or(o.watches, d.watches)
+	o.fleet, o.fleetFor = cmp.Or(o.fleet, d.fleet), cmp.Or(o.fleetFor, d.fleetFor)
 	o.updates = cmp.Or(o.updates, o.keys/5)
 	o.duration, o.rounds = cmp.Or(o.duration, d.duration), cmp.Or(o.rounds, d.rounds)
 	o.pods, o.largeMB = cmp.Or(o.pods, d.pods), cmp.Or(o.largeMB, d.largeMB)

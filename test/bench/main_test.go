@@ -59,6 +59,26 @@ func TestRun(t *testing.T) {
 	}
 }
 
+func TestFleets(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts servers")
+	}
+	o, err := parse([]string{"-run", "fleets", "-scenes", "deletion,ranges,fragments,json,fast", "-fleet", "9", "-rounds", "1", "-dir", t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	o.out = &out
+	if err := run(t.Context(), o); err != nil {
+		t.Error(err)
+	}
+	for row, want := range map[string]int{"| 9 of 9 | 0 |": 6, "| 1 of 1 | 0 |": 4} {
+		if got := strings.Count(out.String(), row); got != want {
+			t.Errorf("%d rows have %s, want %d in%s", got, row, want, &out)
+		}
+	}
+}
+
 func TestRunChecksForRoomFirst(t *testing.T) {
 	dir := t.TempDir()
 	o, err := parse([]string{"-large-mb", "1000000000", "-dir", dir})

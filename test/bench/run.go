@@ -100,6 +100,9 @@ func (o options) room() int64 {
 	if o.runs("recovery") {
 		need = max(need, int64(o.pods)*50_000, int64(o.events)*8000)
 	}
+	if o.runs("fleets") {
+		need = max(need, int64(o.fleet)*3e6)
+	}
 	if o.runs("cluster") {
 		need = max(need, o.cluster().room())
 	}

@@ -13,6 +13,7 @@ var studies = []study{
 	{"kubernetes", measureKubernetes},
 	{"failover", measureFailover},
 	{"recovery", measureRecovery},
+	{"fleets", measureFleets},
 	{"follow", measureFollow},
 	{"steady", measureSteady},
 	{"speed", measureSpeed},
