@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -28,7 +29,8 @@ func followFlags() []cli.Flag {
 	}
 }
 
-func follows(c *cli.Context) bool { return c.String("follow-etcd") != "" }
+// follows is true for an empty flag too, which would otherwise start a compactor that backs up nothing.
+func follows(c *cli.Context) bool { return c.IsSet("follow-etcd") }
 
 // following reads followFlags.
 func following(c *cli.Context, p *config.Process) (server.Following, error) {
@@ -40,6 +42,8 @@ func following(c *cli.Context, p *config.Process) (server.Following, error) {
 	f.Etcd.SetEndpoints(c.String("follow-etcd"))
 	var err error
 	switch {
+	case strings.TrimSpace(c.String("follow-etcd")) == "":
+		err = errors.New("it is empty: name etcd's members, or leave out the flag and NETSY_FOLLOW_ETCD")
 	case c.Bool("once"), c.Bool("dry-run"):
 		err = errors.New("it keeps running, so it has no --once or --dry-run: --check tests the settings")
 	case c.Bool("backup-only"), p.Cluster.Backup.Bucket != "":

@@ -41,7 +41,7 @@ second bucket. With --backup-only it does nothing else, and only reads the first
 
 With --follow-etcd it keeps a continuous backup of an etcd, which it only reads, in a bucket
 or prefix that is empty at first. It then makes a pass every five minutes, unless --interval
-is set. See docs/guides/follow-etcd.md.
+is set, and its health port, with the status page, is 8083. See docs/guides/follow-etcd.md.
 
    netsy-compactor --bucket s3://my-bucket/etcd --follow-etcd http://127.0.0.1:2379
 

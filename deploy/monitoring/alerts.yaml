@@ -526,3 +526,19 @@ groups:
           summary: Netsy's backup of etcd has stopped
           description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): etcd contradicts the bucket, probably because it was restored. Nothing is copied until you follow it into a new prefix.'
           runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackupstopped
+      - alert: NetsyEtcdBackupDamaged
+        expr: max by (cluster, namespace, job) (netsy_follower_damaged) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Netsy's backup of etcd can't be restored
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): objects are missing or damaged, and the follower has not replaced them yet.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackupdamaged
+      - alert: NetsyEtcdBackupUpkeepFailing
+        expr: max by (cluster, namespace, job) (netsy_follower_upkeep_failing) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The upkeep of Netsy's backup of etcd is failing
+          description: 'Netsy{{ with $labels.cluster }} {{ . }}{{ end }} ({{ $labels.job }}): writes are still copied, but the bucket is not checked or compacted, or has old users.'
+          runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackupupkeepfailing

@@ -11,12 +11,15 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/etcd/follow"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/internal/status/statuspage"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 )
@@ -35,8 +38,6 @@ func RunFollower(ctx context.Context, o Options, f Following) error {
 	case errors.Is(err, follow.ErrDone):
 		o.Logger.Info(follow.ErrDone.Error(), "event", logevent.EtcdFollowEnded)
 		return nil
-	case errors.Is(err, remote.ErrOtherCluster):
-		return &Misconfigured{fmt.Errorf("%w; a restored etcd needs a new prefix", err)}
 	case follow.IsFinal(err):
 		return &Misconfigured{err}
 	default:
@@ -83,11 +84,19 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 		_, line := followerState(f.Report())
 		return true, line
 	}
+	handler := d.followerHealth(f)
+	if d.StatusPage == "true" {
+		page := statuspage.NewFollower(statuspage.Options{
+			Store: d.store, Role: "the follower", Name: d.compactorID(), Logger: d.log.Named("statuspage"),
+		})
+		defer page.Close()
+		handler = page.Handler(handler)
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return f.Run(ctx) })
 	g.Go(func() error { return d.followKeys(ctx) })
 	g.Go(func() error { return d.notifyManager(ctx, poll) })
-	g.Go(func() error { return health.serve(ctx, d.followerHealth(f)) })
+	g.Go(func() error { return health.serve(ctx, handler) })
 	return g.Wait()
 }
 
@@ -124,10 +133,12 @@ func readWithoutFiles(ctx context.Context, st objectstore.Store) (policy.Record,
 }
 
 // followerState returns a readiness code, and a line for people.
-func followerState(r follow.Report) (code, line string) {
+func followerState(r followed.Report) (code, line string) {
 	switch {
 	case r.Error != "":
 		return "lagging", r.Error
+	case r.Damaged:
+		return "lagging", "objects of the bucket are missing or damaged"
 	case r.Lags(time.Now()):
 		return "lagging", "the bucket has not caught up with etcd"
 	case r.Writer == "":
@@ -155,10 +166,19 @@ func CheckFollower(ctx context.Context, o Options, f Following, out io.Writer) e
 	c := &checks{process: newBareProcess(o), out: out}
 	defer c.closeStores()
 	c.ports(keyring.RoleCompactor)
+	c.note("temporary files (--dir)", tryScratch(f.Dir))
 	if c.store = c.bucket(ctx); c.store != nil {
 		_, err := follow.Admit(ctx, etcd, c.store, c.Cluster.Encryption.Key != "")
 		c.note("this etcd and this bucket", err)
 		c.keyring(ctx)
 	}
 	return c.result()
+}
+
+func tryScratch(dir string) error {
+	file, err := fsutil.Scratch(dir)
+	if err != nil {
+		return err
+	}
+	return file.Close()
 }

@@ -40,7 +40,7 @@ type Process struct {
 	BindPeer, AdvertisePeer         string
 	BindElection, AdvertiseElection string
 	BindHealth                      string
-	StatusPage                      string // "true" or "false"; empty for a compactor, which has none
+	StatusPage                      string // "true" or "false"
 	EnablePprof                     string // "true" or "false"
 
 	Listeners Listeners // a node's listeners in addition to its client port
@@ -242,7 +242,7 @@ func (r *resolver) checkNames() {
 	if d, err := flags.ParseDuration(p.SleepAfter); r.program&NodeProgram != 0 && (err != nil || d != 0 && d < time.Second) {
 		r.add("sleep-after", "must be a duration of at least 1s, such as 15m, or 0 for never (got %q)", p.SleepAfter)
 	}
-	if r.program&overTLS != 0 && !slices.Contains(switches, p.StatusPage) {
+	if !slices.Contains(switches, p.StatusPage) {
 		r.add("status-page", "must be one of %v (got %q)", switches, p.StatusPage)
 	}
 	if !slices.Contains(switches, p.EnablePprof) {

@@ -35,6 +35,7 @@ type delayingProxy struct {
 	gateway  *gateway
 	fixed    time.Duration // if not 0, the delay of every request
 	near     atomic.Bool   // requests pass without a delay
+	cut      atomic.Bool   // requests fail
 	requests atomic.Int64
 }
 
@@ -53,7 +54,9 @@ func newDelayingProxy(gw *gateway) (*delayingProxy, error) {
 	}
 	p := &delayingProxy{gateway: gw}
 	p.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if wait.For(r.Context(), p.nextDelay()) == nil {
+		if p.cut.Load() {
+			w.WriteHeader(http.StatusBadGateway)
+		} else if wait.For(r.Context(), p.nextDelay()) == nil {
 			forward.ServeHTTP(w, r)
 		}
 	}))

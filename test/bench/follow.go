@@ -30,12 +30,20 @@ type followRun struct {
 func measureFollow(ctx context.Context, b *builds, o options, r *results) error {
 	for _, members := range o.nodes {
 		f := &followRun{b: b, o: o}
-		r.attempt(ctx, o, "follow", func() error { return f.measure(ctx, members) })
+		steps := []step{
+			{"fill", f.fillEtcd},
+			{"the first copy", f.copyAll},
+			{"a comparison of all keys, and a snapshot", f.upkeep},
+			{fmt.Sprintf("%d writes a second", f.o.rate), f.alternate},
+			{"a cutover to one node", f.cutOver},
+		}
+		title := nodesText(members) + " of etcd, and a follower"
+		r.attempt(ctx, o, "follow", func() error { return f.measure(ctx, title, members, onS3, steps) })
 	}
 	return nil
 }
 
-func (f *followRun) measure(ctx context.Context, members int) error {
+func (f *followRun) measure(ctx context.Context, title string, members int, in newStorage, steps []step) error {
 	resources, err := clusterResources(ctx, f.b, f.o.pods)
 	if err != nil {
 		return err
@@ -44,7 +52,7 @@ func (f *followRun) measure(ctx context.Context, members int) error {
 		return err
 	}
 	defer f.end()
-	if f.bucket, err = onS3(ctx, f.b, f.t.dir); err != nil {
+	if f.bucket, err = in(ctx, f.b, f.t.dir); err != nil {
 		return err
 	}
 	f.t.bucket = f.bucket.bucket
@@ -54,14 +62,8 @@ func (f *followRun) measure(ctx context.Context, members int) error {
 	defer f.close()
 	ctx, stop := untilShortage(ctx, f.t.dir)
 	defer stop()
-	table := newTable(f.o.out, nodesText(members)+" of etcd, and a follower", "step", "result")
-	for _, s := range []step{
-		{"fill", f.fillEtcd},
-		{"the first copy", f.copyAll},
-		{"a comparison of all keys, and a snapshot", f.upkeep},
-		{fmt.Sprintf("%d writes a second", f.o.rate), f.alternate},
-		{"a cutover to one node", f.cutOver},
-	} {
+	table := newTable(f.o.out, title, "step", "result")
+	for _, s := range steps {
 		logf("follow: %s", s.what)
 		var figures string
 		err := f.t.within(ctx, largeTimeout, func(ctx context.Context) (err error) {
@@ -118,11 +120,14 @@ func (f *followRun) followUntil(ctx context.Context, metric string, args ...stri
 	peak := watchMemory(ctx, 50*time.Millisecond, f.follower)
 	err = f.follower.until(ctx, 250*time.Millisecond, func() bool {
 		m, _ := scrape(ctx, f.health) // it may not listen yet
-		hasCaughtUp := m[lagMetric] < 1 && f.follower.hasLogged("etcd_follow_synced")
+		hasCaughtUp := m[lagMetric] < levelLag.Seconds() && f.follower.hasLogged("etcd_follow_synced")
 		return hasCaughtUp && m[metric] > 0
 	})
 	return fmt.Sprintf("%s, with %s", seconds(time.Since(begun)), peakText(peak())), err
 }
+
+// levelLag is the lag right after the upload of a follower that has caught up, on a busy machine.
+const levelLag = 3 * time.Second
 
 const lagMetric, writerMetric = "netsy_follower_lag_seconds", "netsy_follower_writer"
 

@@ -51,8 +51,8 @@ type options struct {
 	rounds     int
 	updates    int
 
-	pods, rate       int
-	period, patience time.Duration
+	pods, rate               int
+	period, patience, outage time.Duration
 
 	recoveries      []string
 	events, watches int
@@ -115,7 +115,7 @@ func parse(args []string) (o options, err error) {
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
 	names("peers", "stores to compare with (default etcd, and in most studies T4)", []string{etcdName, t4Name, kineName}, &o.peers)
 	f.StringVar(&o.beside, "beside", "", "kubernetes, failover, recovery, fleets, steady, speed, distant: `path` of another netsy-node to compare with")
-	numbers("nodes", "steady, speed, encryption, distant, follow: sizes of the clusters (default 3,1)", &o.nodes)
+	numbers("nodes", "steady, speed, encryption, distant, follow, strain: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
 	number("keys", "steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
 	number("value", "steady, speed, encryption, distant, cluster: bytes of a value (default 2048)", &o.size)
@@ -126,9 +126,10 @@ func parse(args []string) (o options, err error) {
 
 	names("stores", "kubernetes, failover, recovery, fleets: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
 	names("phases", "kubernetes: phases (default all)", phaseNames(), &o.phases)
-	number("pods", "kubernetes, recovery, follow: pods, with any other objects in proportion (default 150000)", &o.pods)
-	number("rate", "kubernetes, follow: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
+	number("pods", "kubernetes, recovery, follow, strain: pods, with any other objects in proportion (default 150000)", &o.pods)
+	number("rate", "kubernetes, follow, strain: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
 	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a measurement in follow, and of a profile in large (default 45s)")
+	f.DurationVar(&o.outage, "outage", 0, "strain: how long the bucket or the follower is away (default 5m)")
 	f.DurationVar(&o.patience, "patience", 3*time.Minute, "kubernetes: by how much a phase may exceed the period; the fill may take twice this")
 
 	names("recoveries", "recovery: what to measure (default all)", recoveryNames, &o.recoveries)
@@ -177,17 +178,18 @@ func (o *options) setDefaults() {
 	d := options{
 		keys: 100_000, duration: 1500 * time.Millisecond, rounds: 5, pods: fullPods, period: 45 * time.Second,
 		largeMB: 30_000, clusterKeys: 1_000_000, leases: 130_000, renewFor: 2 * time.Minute, wearFor: time.Minute,
-		events: 1_000_000, watches: 3000, fleet: 900, fleetFor: 30 * time.Second,
+		events: 1_000_000, watches: 3000, fleet: 900, fleetFor: 30 * time.Second, outage: 5 * time.Minute,
 	}
 	if o.quick {
 		d = options{
 			keys: 2000, duration: 200 * time.Millisecond, rounds: 2, pods: 1500, period: 2 * time.Second,
 			largeMB: 100, clusterKeys: 10_000, leases: 1300, renewFor: 2 * time.Second, wearFor: 3 * time.Second,
-			events: 10_000, watches: 300, fleet: 18, fleetFor: 3 * time.Second,
+			events: 10_000, watches: 300, fleet: 18, fleetFor: 3 * time.Second, outage: 3 * time.Second,
 		}
 	}
 	o.keys, o.size = cmp.Or(o.keys, d.keys), cmp.Or(o.size, 2048)
 	o.rate, o.period = cmp.Or(o.rate, defaultRate), cmp.Or(o.period, d.period)
+	o.outage = cmp.Or(o.outage, d.outage)
 	o.events, o.watches = cmp.Or(o.events, d.events), cmp.Or(o.watches, d.watches)
 	o.fleet, o.fleetFor = cmp.Or(o.fleet, d.fleet), cmp.Or(o.fleetFor, d.fleetFor)
 	o.updates = cmp.Or(o.updates, o.keys/5)

@@ -16,8 +16,8 @@ func TestRun(t *testing.T) {
 	}
 	dir, samples := t.TempDir(), filepath.Join(t.TempDir(), "json")
 	o, err := parse([]string{
-		"-run", "kubernetes,recovery,follow,steady,speed,encryption,cluster,large", "-peers", "etcd", "-nodes", "3",
-		"-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2", "-period", "300ms",
+		"-run", "kubernetes,recovery,follow,strain,steady,speed,encryption,cluster,large", "-peers", "etcd", "-nodes", "3",
+		"-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2", "-period", "300ms", "-outage", "1s",
 		"-pods", "300", "-events", "300", "-watches", "30", "-rate", "100", "-large-mb", "10", "-large-memory", "0",
 		"-cluster-keys", "100", "-leases", "1000", "-renew-for", "1s", "-dir", dir, "-json", samples,
 	})
@@ -32,7 +32,7 @@ func TestRun(t *testing.T) {
 	wants := []string{
 		"| p99 of watch lag, ms |", "| result | ok | ok |",
 		"| netsy × etcd | small-cache × etcd |", "compaction: µs for a record", "until it votes | **",
-		"300 Events", "30 watches", "from a lost region", "USD** a month", "from the fence to the hand-over",
+		"300 Events", "30 watches", "from a lost region", "USD** a month", "from the fence to the hand-over", "the follower is away for 1s | in",
 		"etcd v3.7", "| × etcd |", "× the values", "3 nodes: creates a second",
 		"start after kill -9 | ready after", "start after a clean stop | ready after",
 		"in sequence", "the node's memory goes from", "cores** for 100 a second", "**exit status 0**", "The run took",

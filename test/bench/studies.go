@@ -15,6 +15,7 @@ var studies = []study{
 	{"recovery", measureRecovery},
 	{"fleets", measureFleets},
 	{"follow", measureFollow},
+	{"strain", measureStrain},
 	{"steady", measureSteady},
 	{"speed", measureSpeed},
 	{"encryption", measureEncryption},

@@ -40,3 +40,33 @@ tests:
               summary: Netsy's backup of etcd is lagging
               description: 'Netsy (netsy-follower): the bucket was last up to date 4m 4s ago. Later writes would be lost with etcd, and those that etcd compacts meanwhile become a gap in the history.'
               runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackuplagging
+  - name: 'netsy_follower_damaged stays set'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_follower_damaged{job="netsy-follower", instance="cp-1"}', values: '0 1x60'}
+      - {series: 'netsy_follower_damaged{job="netsy-follower", instance="cp-2"}', values: '0x61'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: NetsyEtcdBackupDamaged, exp_alerts: []}
+      - eval_time: 3m
+        alertname: NetsyEtcdBackupDamaged
+        exp_alerts:
+          - exp_labels: {job: netsy-follower, severity: warning}
+            exp_annotations:
+              summary: Netsy's backup of etcd can't be restored
+              description: 'Netsy (netsy-follower): objects are missing or damaged, and the follower has not replaced them yet.'
+              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackupdamaged
+  - name: 'netsy_follower_upkeep_failing stays set'
+    interval: 1m
+    input_series:
+      - {series: 'netsy_follower_upkeep_failing{job="netsy-follower", instance="cp-1"}', values: '0 1x60'}
+      - {series: 'netsy_follower_upkeep_failing{job="netsy-follower", instance="cp-2"}', values: '0x61'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: NetsyEtcdBackupUpkeepFailing, exp_alerts: []}
+      - eval_time: 31m
+        alertname: NetsyEtcdBackupUpkeepFailing
+        exp_alerts:
+          - exp_labels: {job: netsy-follower, severity: warning}
+            exp_annotations:
+              summary: The upkeep of Netsy's backup of etcd is failing
+              description: 'Netsy (netsy-follower): writes are still copied, but the bucket is not checked or compacted, or has old users.'
+              runbook_url: https://github.com/netsy-io/netsy/blob/main/docs/guides/troubleshooting.md#netsyetcdbackupupkeepfailing

@@ -444,14 +444,16 @@ const (
 const (
 	// EtcdFollowTurn: This follower has become the one that writes, or stands by.
 	EtcdFollowTurn = "etcd_follow_turn"
-	// EtcdFollowSnapshot: The follower takes a snapshot of etcd, at the beginning or after a gap.
+	// EtcdFollowSnapshot: The follower takes a snapshot of etcd, to continue from it or to compare it.
 	EtcdFollowSnapshot = "etcd_follow_snapshot"
 	// EtcdFollowSynced: The bucket has caught up with etcd.
 	EtcdFollowSynced = "etcd_follow_synced"
-	// EtcdFollowFailed: Copying or comparing has failed, and will be retried.
+	// EtcdFollowFailed: Copying or upkeep has failed, and will be retried.
 	EtcdFollowFailed = "etcd_follow_failed"
 	// EtcdFollowGap: The bucket lacks some of etcd's revisions, and continues after them.
 	EtcdFollowGap = "etcd_follow_gap"
+	// EtcdFollowRepaired: The follower has replaced a lost or damaged object.
+	EtcdFollowRepaired = "etcd_follow_repaired"
 	// EtcdFollowCompared: All keys are equal in the bucket and in etcd.
 	EtcdFollowCompared = "etcd_follow_compared"
 	// EtcdFollowStopped: etcd contradicts the bucket, so nothing more is added or deleted.

@@ -136,6 +136,10 @@ func SwapCutover(ctx context.Context, store objectstore.Store, from, to Cutover)
 	if from.State != "" {
 		cond = objectstore.IfMatch(from.version)
 	}
+	return putCutover(ctx, store, to, cond)
+}
+
+func putCutover(ctx context.Context, store objectstore.Store, to Cutover, cond objectstore.Condition) error {
 	writeID := newWriteID()
 	o := object{}
 	o.set(cutoverField, to)

@@ -49,7 +49,7 @@ func (e *DisplacedError) Error() string {
 	return fmt.Sprintf("registry: another process is registered as %s%s, at %s", e.By.NodeID, how, e.By.PeerURLs[0])
 }
 
-// DamagedError reports an invalid document. The registry never overwrites such a document.
+// DamagedError reports an invalid document. Only RestoreFollowed overwrites such a document.
 type DamagedError struct {
 	Key   string
 	Field string // dotted path; empty for the document as a whole

@@ -1,9 +1,12 @@
 package registry
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"time"
 
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -44,8 +47,11 @@ const maxGaps = 16
 // AddGap appends a gap. It absorbs those that it touches, such as one whose snapshot was never
 // stored. Beyond maxGaps, the two oldest become one.
 func (f *Followed) AddGap(g Gap) {
+	if g.After == g.Before {
+		return
+	}
 	gaps := slices.Clone(f.Gaps)
-	if n := len(gaps); n > 0 && gaps[n-1].Before > g.After {
+	for n := len(gaps); n > 0 && gaps[n-1].Before > g.After; n-- {
 		g.After = min(g.After, gaps[n-1].After)
 		gaps = gaps[:n-1]
 	}
@@ -74,3 +80,26 @@ func (f Followed) Lacks(revision record.Revision) bool {
 
 // Follows reports whether the history is followed, and still belongs to etcd.
 func (c Cutover) Follows() bool { return !c.Followed.IsZero() && c.State != CutoverDone }
+
+// Garbled reports whether err is about a document that is not even JSON, and so of no later release.
+func Garbled(err error) bool {
+	damaged, ok := errors.AsType[*DamagedError](err)
+	return ok && damaged.Field == ""
+}
+
+// RestoreFollowed writes a copy in place of a cluster.json that is missing or garbled. The result
+// names no writer, because the copy's may have been replaced.
+func RestoreFollowed(ctx context.Context, store objectstore.Store, c Cutover) error {
+	c.Followed.Writer = ""
+	b, info, err := objectstore.ReadAll(ctx, store, ClusterKey, maxDocument)
+	switch {
+	case errors.Is(err, objectstore.ErrNotFound):
+		return putCutover(ctx, store, c, objectstore.IfAbsent())
+	case err != nil:
+		return readError(ClusterKey, err)
+	}
+	if _, err := parseObject(b); err == nil {
+		return ErrConflict
+	}
+	return putCutover(ctx, store, c, objectstore.IfMatch(info.Version))
+}

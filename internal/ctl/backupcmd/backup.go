@@ -75,10 +75,12 @@ func CopyOptions(c *command.Call, orSecond bool) (o backup.Options, err error) {
 		return o, command.WrongUse("--%s %w", cmp.Or(flag, "into"), err)
 	}
 	cluster, err := command.SourceCluster(c.Context, o.Source, o.ClusterID)
-	if errors.Is(err, registry.ErrNotFound) {
+	switch doc, _ := registry.DocumentOf(cluster, err); {
+	case doc.Kind == registry.KindFollowed:
+		return o, fmt.Errorf("%s: %w: run another follower for another bucket", o.Source, err)
+	case doc.Kind == registry.KindAbsent && errors.Is(err, registry.ErrNotFound):
 		return o, fmt.Errorf("%w: no cluster has begun in %s, or the bucket was emptied; nothing was written", backup.ErrNoCluster, o.Source)
-	}
-	if err != nil {
+	case err != nil:
 		return o, err
 	}
 	o.ClusterID, o.Dir, o.Progress = cluster.ClusterID, c.TempDir(), c.Progress.At

@@ -17,6 +17,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/past"
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/etcd/compare"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -31,7 +32,7 @@ since the import or the export, pass the revision of etcd that it printed. etcd 
 leases, so those granted or ended since then are not reported. A bucket that follows the etcd is compared
 at its last revision.
 
-Exits with 0 if the two are equal, 1 if they differ, and 2 if they couldn't be compared.
+Exits with 0 if the two are equal, 1 if they or etcd's members differ, and 2 if they couldn't be compared.
 
   netsyctl compare --endpoints http://old:2379 --bucket s3://prod/netsy
   netsyctl compare --endpoints http://old:2379 --revision 4711 --bucket s3://prod/netsy`,
@@ -93,6 +94,13 @@ func runCompare(c *command.Call) (command.Result, error) {
 		Differences: diff(inEtcd, inBucket),
 		Warnings:    past.Warnings(read),
 		limit:       c.Int("limit"),
+	}
+	hashErr := etcd.CheckHashes(c.Context)
+	if hashErr != nil {
+		r.Warnings = append(r.Warnings, "only one member was read: "+hashErr.Error())
+	}
+	if errors.Is(hashErr, remote.ErrMembersDiffer) {
+		return r, hashErr
 	}
 	c.WarnLast(r.Warnings)
 	if n := len(r.Differences); n > 0 {

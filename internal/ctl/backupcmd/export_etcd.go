@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -33,7 +34,7 @@ docs/migration.md for the full procedure.
 		Shared: command.Cluster | command.Nodes | command.TempDir | command.Output,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "out", Required: true, Usage: "the file to write; it must not exist"},
-			&cli.StringFlag{Name: "initial-cluster", Usage: "for the printed commands: etcd's members, as `NAME=PEER_URL,...` (default: those at the cutover)"},
+			&cli.StringFlag{Name: "initial-cluster", Usage: "for the printed commands: etcd's members, as `NAME=PEER_URL,...` (default: those that the bucket records)"},
 			&cli.StringFlag{Name: "etcd-data-dir", Value: "/var/lib/etcd", Usage: "for the printed commands: etcd's data directory"},
 			past.AtFlag(),
 			past.ToRevisionFlag(),
@@ -55,19 +56,19 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	doc, err := b.ReadDocument(c.Context)
+	if err != nil {
+		return nil, err
+	}
 	if members == nil {
-		cutover, err := registry.ReadCutover(c.Context, b.Store)
-		if err != nil {
-			return nil, err
-		}
-		members = cutover.Members
+		members = doc.Cutover.Members
 	}
 	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), advice: c.Advice, dir: c.TempDir()}
 	to, doubts, err := ex.revisionAt(c.Context, at)
 	if err != nil {
 		return nil, err
 	}
-	result, err := ex.run(c.Context, c.String("out"), to)
+	result, err := ex.run(c.Context, doc, c.String("out"), to)
 	if err != nil {
 		return nil, err
 	}
@@ -88,29 +89,34 @@ type etcdExport struct {
 
 // ExportResult is the output of export etcd.
 type ExportResult struct {
-	File     string          `json:"file"`
-	Store    string          `json:"store"`
-	Base     record.Revision `json:"base"` // revision of the base snapshot, or 0 if none
-	Warnings []string        `json:"warnings,omitempty"`
-	Restore  EtcdRestore     `json:"restore"`
+	File      string          `json:"file"`
+	Store     string          `json:"store"`
+	Base      record.Revision `json:"base"` // revision of the base snapshot, or 0 if none
+	LastWrite time.Time       `json:"last_write,omitzero"`
+	Warnings  []string        `json:"warnings,omitempty"`
+	Restore   EtcdRestore     `json:"restore"`
 	etcdsnap.ExportSummary
 }
 
-func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (result ExportResult, err error) {
-	doc, err := registry.DocumentOf(ex.Registry.Cluster(ctx))
-	if err != nil {
-		return result, err
-	}
+// etcdQuota is the default of etcd's --quota-backend-bytes.
+const etcdQuota = 2 << 30
+
+func (ex *etcdExport) run(ctx context.Context, doc registry.Document, out string, to record.Revision) (result ExportResult, err error) {
 	cluster, followed := doc.Cluster, doc.Cutover.Follows()
-	outdated := outdatedWarnings(doc)
+	outdated := outdatedWarnings(ctx, ex.Store, doc)
 	isFinal := to == 0 && cluster.Durability.Mode != registry.ModeQuorum && !ex.mayContinue(ctx)
-	d, read, err := ex.merge(ctx, to, cluster.CompactionRevision)
+	compaction := cluster.CompactionRevision
+	if !isFinal { // the printed commands mark all history as compacted, but it would still count against etcd's quota
+		compaction = snapshot.Everything
+	}
+	d, read, err := ex.merge(ctx, to, compaction)
 	if err != nil {
 		return result, err
 	}
 	defer func() { err = errors.Join(err, d.Close()) }()
 	ex.Step("writing %s", out)
 	result = ExportResult{File: out, Store: ex.Store.String(), Base: read.Base.Revision, Restore: EtcdRestore{followed: followed}}
+	result.LastWrite = read.At.Time
 	if !isFinal {
 		if result.Restore.Bump, err = ex.bump(ctx, cluster, read.At.Revision); err != nil {
 			return result, err
@@ -125,6 +131,10 @@ func (ex *etcdExport) run(ctx context.Context, out string, to record.Revision) (
 	result.Warnings = append(result.Warnings, outdated...)
 	if cluster.Encrypted || encryption.Begun(ex.Store) {
 		result.Warnings = append(result.Warnings, "the bucket is encrypted, but this file is not: it shows every key, value and password hash")
+	}
+	if result.Size > etcdQuota*3/4 {
+		result.Warnings = append(result.Warnings, fmt.Sprintf("etcd refuses writes once its database reaches %s: "+
+			"unless it has more room, start it with --quota-backend-bytes %d", text.Size(etcdQuota), 2*result.Size))
 	}
 	if n := result.Unreadable; n > 0 {
 		result.Warnings = append(result.Warnings, fmt.Sprintf("%d records have a lease id that isn't Netsy's: they are written without a lease", n))
@@ -152,7 +162,7 @@ func (ex *etcdExport) revisionAt(ctx context.Context, at replay.Moment) (_ recor
 	return read.At.Revision, past.Warnings(read), err
 }
 
-// merge reads the history up to the given revision, dropping the versions that the cluster has compacted.
+// merge reads the history up to the given revision, dropping the versions below the compaction revision.
 func (ex *etcdExport) merge(ctx context.Context, to, compaction record.Revision) (*snapshot.Draft, replay.Result, error) {
 	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: ex.dir, Compaction: compaction, Strict: true, Progress: ex.Building})
 	defer b.Close()
@@ -182,6 +192,9 @@ func (ex *etcdExport) write(ctx context.Context, out string, d *snapshot.Draft) 
 
 func (r *ExportResult) Table(w io.Writer) {
 	table.Row(w, "exported:", r.Store, "to", r.File)
+	if !r.LastWrite.IsZero() {
+		table.Row(w, "last write:", table.Time(r.LastWrite)+", "+text.Ago(time.Now(), r.LastWrite))
+	}
 	table.Row(w, "size:", text.Size(r.Size))
 	table.Row(w, "keys:", table.Int(r.Keys))
 	table.Row(w, "entries:", table.Int(r.Entries))

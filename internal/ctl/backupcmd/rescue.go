@@ -163,8 +163,8 @@ func rescueDialer(c *command.Call) (d peer.Dialer, err error) {
 	if err == nil {
 		d, err = c.Dialer(b.ClusterID)
 	}
-	if err == nil {
-		return d, nil
+	if err == nil || errors.As(err, new(*registry.CutoverError)) {
+		return d, err
 	}
 	cause := ""
 	if !errors.Is(err, target.ErrNeedsCertificate) {

@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -251,8 +252,11 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 		return result, err
 	}
 	found, unknown := registry.DocumentOf(command.SourceCluster(ctx, r.source, r.clusterID))
+	if copied, lost, _ := followed.ReadDocument(ctx, r.source); lost {
+		found, unknown = copied, nil
+	}
 	cluster := found.Cluster
-	outdated := outdatedWarnings(found)
+	outdated := outdatedWarnings(ctx, r.source, found)
 	if found.Cutover.Follows() && r.jump.when == restore.JumpIfKubernetes {
 		r.jump.when = restore.JumpAlways // as for any copy
 	}

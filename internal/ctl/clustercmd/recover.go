@@ -98,6 +98,9 @@ func awaitMembers(c *command.Call, b *command.Bucket) (observe.Observation, erro
 		if err != nil || !c.Bool("from-nodes") || time.Since(began) > noticedWithin {
 			return o, err
 		}
+		if errors.As(o.Trouble, new(*registry.CutoverError)) {
+			return o, b.ExplainNotFound(c.Context, o.Trouble)
+		}
 		plan, obstacle := o.RebuildPlan()
 		empty := findings.NotBegun(o.Trouble) && o.Copy == nil
 		if !empty && obstacle == nil && (plan == nil || len(plan.Missing) == 0) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -20,6 +21,18 @@ func (b *Bucket) ReadCluster(ctx context.Context) (registry.Cluster, error) {
 	return c, b.ExplainNotFound(ctx, err)
 }
 
+// ReadDocument reads cluster.json of any kind, or a follower's copy of it. A cluster must be the
+// chosen one, and not retired.
+func (b *Bucket) ReadDocument(ctx context.Context) (registry.Document, error) {
+	doc, err := registry.DocumentOf(b.Registry.Cluster(ctx))
+	if doc.Kind == registry.KindAbsent {
+		if copied, lost, _ := followed.ReadDocument(ctx, b.Store); lost {
+			return copied, nil
+		}
+	}
+	return doc, err
+}
+
 // ReadClusterOrFollowed is like ReadCluster, but returns the zero Cluster if the bucket follows an etcd.
 func (b *Bucket) ReadClusterOrFollowed(ctx context.Context) (registry.Cluster, error) {
 	c, err := b.ReadCluster(ctx)
@@ -31,19 +44,19 @@ func (b *Bucket) ReadClusterOrFollowed(ctx context.Context) (registry.Cluster, e
 
 // ExplainNotFound adds the likely cause to an error about a missing document.
 func (b *Bucket) ExplainNotFound(ctx context.Context, err error) error {
-	if errors.As(err, new(*registry.CutoverError)) {
-		return advice.Errorf("%s: %w: see %s", b.Store, err, advice.Netsyctl("status"))
+	if !errors.Is(err, registry.ErrNotFound) {
+		return err
 	}
-	if errors.Is(err, registry.ErrNotFound) {
-		if marker, _ := backup.ReadMarker(ctx, b.Store); marker != nil {
-			return advice.Errorf("%s holds a copy of %s, and no cluster: %s shows the next step",
-				b.Store, marker.Source, advice.Netsyctl("status"))
-		}
-		return advice.Errorf("%w: cluster.json: no elector has initialized %s: check storage in the cluster file or --bucket, or start the cluster; "+
-			"if the bucket was emptied, %s shows the next step",
-			registry.ErrNotFound, b.Store, advice.Netsyctl("status"))
+	if doc, _ := b.ReadDocument(ctx); doc.BelongsToEtcd() || doc.Kind == registry.KindHandedOver {
+		return advice.Errorf("%s: %w: see %s", b.Store, &registry.CutoverError{Cutover: doc.Cutover}, advice.Netsyctl("status"))
 	}
-	return err
+	if marker, _ := backup.ReadMarker(ctx, b.Store); marker != nil {
+		return advice.Errorf("%s holds a copy of %s, and no cluster: %s shows the next step",
+			b.Store, marker.Source, advice.Netsyctl("status"))
+	}
+	return advice.Errorf("%w: cluster.json: no elector has initialized %s: check storage in the cluster file or --bucket, or start the cluster; "+
+		"if the bucket was emptied, %s shows the next step",
+		registry.ErrNotFound, b.Store, advice.Netsyctl("status"))
 }
 
 // View returns the cluster's state. If ask is nil, it reads only the bucket.

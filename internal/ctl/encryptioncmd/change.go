@@ -134,7 +134,7 @@ func openKeyring(c *command.Call) (*command.Bucket, *keyring.Ring, error) {
 		if s, _ := keyring.ReadStatus(c.Context, b.Store, nil); s != nil {
 			return nil, nil, keyring.ErrLost
 		}
-		return nil, nil, errNotEncrypted
+		return nil, nil, errors.New("the bucket is not encrypted: " + howToEncrypt(c, b))
 	case err == nil && ring.MasterID() == "":
 		return nil, nil, &keyring.WrongKeyError{Needed: ring.Document().Masters}
 	}

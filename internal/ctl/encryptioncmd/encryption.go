@@ -10,6 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -54,9 +55,20 @@ type KeysOutput struct {
 	OpenedWith string `json:"opened_with,omitempty"` // the id of the command's master key
 	Key        string `json:"key,omitempty"`         // the id of the key that was added, made or retired
 	done       string // summary line, shown only in table output
+	toSwitchOn string
 }
 
-var errNotEncrypted = errors.New("the bucket is not encrypted: make a key with netsyctl encryption generate, and restart each process with --encryption-key")
+// howToEncrypt returns the next step for a plain bucket. A follower would refuse a key there.
+func howToEncrypt(c *command.Call, b *command.Bucket) string {
+	const generate = "run netsyctl encryption generate, and "
+	switch doc, _ := b.ReadDocument(c.Context); {
+	case doc.Cutover.Follows():
+		return generate + "follow into a new prefix with --encryption-key, because a bucket that follows an etcd can't switch"
+	case doc.Kind == registry.KindCuttingOver, doc.Kind == registry.KindHandedOver:
+		return generate + "give the nodes --encryption-key once they have taken over from etcd"
+	}
+	return generate + "restart each process with --encryption-key"
+}
 
 func runList(c *command.Call, b *command.Bucket) (command.Result, error) {
 	out := &KeysOutput{}
@@ -84,6 +96,9 @@ func (o *KeysOutput) withStatus(c *command.Call, b *command.Bucket) (_ command.R
 			return nil, fmt.Errorf("%s is a copy, whose keyring opens with %v: name the cluster's own bucket", o.Store, d.Masters)
 		}
 		o.Status = &keyring.Status{State: keyring.StateOff, DataKeys: []keyring.DataKeyStatus{}, Masters: []keyring.MasterStatus{}}
+	}
+	if o.State == keyring.StateOff {
+		o.toSwitchOn = howToEncrypt(c, b)
 	}
 	return command.WithTable(o, func(w io.Writer) { o.write(c, w) }), nil
 }
@@ -139,7 +154,7 @@ func neededBy(u *keyring.Use) string {
 func (o *KeysOutput) hints(t advice.Target) (hints []string) {
 	switch o.State {
 	case keyring.StateOff:
-		return []string{"to switch it on, run netsyctl encryption generate, and restart each process with --encryption-key."}
+		return []string{"to switch it on, " + o.toSwitchOn + "."}
 	case keyring.StatePending:
 		hints = append(hints, "restart each process with the master key.")
 	case keyring.StateOn:

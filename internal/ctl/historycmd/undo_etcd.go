@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
@@ -54,7 +55,7 @@ func adviseEtcd(c *command.Call) {
 
 func warnOfGaps(c *command.Call, doc registry.Cutover) {
 	for _, g := range doc.Followed.Gaps {
-		if g.After > 0 && time.Since(g.Ended) < follow.GapShown {
+		if g.After > 0 && time.Since(g.Ended) < followed.GapShown {
 			fmt.Fprintf(c.Stderr, "warning: no deletion between the revisions %d and %d can be found, because of a gap until %s: "+
 				"--at %[1]d restores the state before it\n", g.After, g.Before, table.Time(g.Ended))
 		}
@@ -165,7 +166,7 @@ func awaitLatest(c *command.Call, b *command.Bucket, etcd *remote.Client) error 
 
 // awaitFollower gives a running follower time to store a revision, and returns the bucket's last one.
 func awaitFollower(ctx context.Context, b *command.Bucket, want record.Revision) (record.Revision, error) {
-	report, err := follow.ReadReport(ctx, b.Store)
+	report, err := followed.ReadReport(ctx, b.Store)
 	if err != nil {
 		return 0, err
 	}

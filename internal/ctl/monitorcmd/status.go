@@ -32,7 +32,7 @@ func Status() *command.Spec {
 		Usage: "show the cluster's health, problems and nodes",
 		Description: `The first line is the verdict: healthy, degraded, down or unknown. It is followed by each problem with
 its cause and fix, then the nodes and the details. For a bucket that follows an etcd, it shows the lag
-and the gaps, and down means that etcd's writes don't reach the bucket.
+and the gaps, and down means that etcd's latest state can't be restored.
 
 Querying the nodes requires an admin certificate or, in a cluster without a CA, write access to the
 bucket. Otherwise the command only reads the bucket, and never reports healthy.
@@ -61,6 +61,9 @@ func runStatus(c *command.Call) (command.Result, error) {
 	b, err := c.OpenBucket()
 	if err == nil && c.Target.NamesCertificate() {
 		_, err = c.Dialer(b.ClusterID) // report a wrong certificate instead of silently skipping the nodes
+		if errors.As(err, new(*registry.CutoverError)) {
+			err = nil
+		}
 	}
 	switch {
 	case c.Bool("watch") && (err == nil || errors.Is(err, target.ErrNoDirectory)):
@@ -78,12 +81,15 @@ func readStatus(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, unobserved(c, err)
 	}
+	switch v, err := clusterview.ReadFollowed(c.Context, b.Store); {
+	case err == nil && v.Document.Kind == registry.KindFollowed:
+		return judgeFollowed(c, v)
+	case errors.Is(err, objectstore.ErrUnavailable): // other errors get their diagnosis below
+		return nil, unobserved(c, err)
+	}
 	o, err := observe.Cluster(c, b)
 	if err != nil {
 		return nil, unobserved(c, err)
-	}
-	if doc := o.Document(); doc.Kind == registry.KindFollowed {
-		return readFollowedStatus(c, b, doc.Cutover)
 	}
 	if c.Bool("check") && o.Trouble == nil {
 		if o.View.Checks.Bucket, err = b.Checker("").Check(c.Context, scrub.Present); err != nil {

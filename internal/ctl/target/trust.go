@@ -149,6 +149,9 @@ func (t *Target) Close(ctx context.Context) {
 // bucket imply TrustBucket. If there are none, it returns ErrNeedsCertificate.
 func kindOfTrust(ctx context.Context, st objectstore.Store) (registry.Trust, error) {
 	head, err := registry.ReadHead(ctx, st)
+	if errors.As(err, new(*registry.CutoverError)) {
+		return "", fmt.Errorf("%s: %w", st, err)
+	}
 	if !errors.Is(err, registry.ErrNotFound) && !errors.As(err, new(*registry.DamagedError)) {
 		return head.Trust, err
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/internal/history/replay"
@@ -58,15 +60,20 @@ func ReadEtcd(ctx context.Context, etcd *grpc.ClientConn, at record.Revision, pr
 }
 
 const (
-	pageBytes   = 4 << 20 // the aim, to which the number of keys is adjusted
-	maxPageKeys = 1000    // stays below gRPC's 2 GiB even with etcd's largest values
+	pageBytes    = 4 << 20  // the aim, to which the number of keys is adjusted
+	maxPageBytes = 32 << 20 // a larger page is refused unread, because etcd can't limit a range by size
+	maxPageKeys  = 1000     // stays below gRPC's 2 GiB even with etcd's largest values
 )
 
 func (s *State) readKeys(ctx context.Context, kv pb.KVClient, progress func(keys, of int64)) error {
 	req := &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}, Limit: 16}
 	for {
 		req.Revision = int64(s.Revision)
-		resp, err := kv.Range(ctx, req)
+		resp, err := kv.Range(ctx, req, grpc.MaxCallRecvMsgSize(maxPageBytes))
+		if status.Code(err) == codes.ResourceExhausted && req.Limit > 1 {
+			req.Limit = 1
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -83,6 +90,6 @@ func (s *State) readKeys(ctx context.Context, kv pb.KVClient, progress func(keys
 			return nil
 		}
 		req.Key = append(resp.Kvs[len(resp.Kvs)-1].Key, 0)
-		req.Limit = min(1+req.Limit*pageBytes/int64(size), maxPageKeys)
+		req.Limit = min(1+req.Limit*pageBytes/int64(size), 2*req.Limit, maxPageKeys)
 	}
 }

@@ -1,9 +1,11 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -14,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/etcd/compare"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -23,11 +26,22 @@ var everyKey = []byte{0}
 // sampleKeys is the number of keys in each of checkSame's two samples.
 const sampleKeys = 16
 
-// checkNotBehind returns etcd's revision, which must not be below the state's.
-func (s *state) checkNotBehind(ctx context.Context, etcd *grpc.ClientConn) (record.Revision, error) {
+// behindError means that etcd lacks revisions that it has had. That is not final, because it may have
+// started without its disk. It matches remote.ErrOtherCluster, so that other members are tried.
+type behindError struct{ revision, after record.Revision }
+
+func (e *behindError) Error() string {
+	return fmt.Sprintf("etcd is back at revision %d, after %d: if it lacks its disk, mount that; "+
+		"if it was restored, follow it into a new prefix", e.revision, e.after)
+}
+
+func (e *behindError) Unwrap() error { return remote.ErrOtherCluster }
+
+// checkNotBehind returns etcd's revision, which must not be below one that it has had.
+func checkNotBehind(ctx context.Context, etcd *grpc.ClientConn, had record.Revision) (record.Revision, error) {
 	current, err := remote.Revision(ctx, etcd)
-	if err == nil && current < s.revision {
-		err = diverged("etcd is back at revision %d, after %d", current, s.revision)
+	if err == nil && current < had {
+		err = &behindError{current, had}
 	}
 	return current, err
 }
@@ -35,7 +49,7 @@ func (s *state) checkNotBehind(ctx context.Context, etcd *grpc.ClientConn) (reco
 // checkSame is a cheap test for another history: by the number of keys, the first keys, and those
 // that were changed last. If etcd has compacted the state's revision, it reads the current one.
 func (s *state) checkSame(ctx context.Context, etcd *grpc.ClientConn) error {
-	if _, err := s.checkNotBehind(ctx, etcd); err != nil {
+	if _, err := checkNotBehind(ctx, etcd, s.revision); err != nil {
 		return err
 	}
 	err := s.checkSamples(ctx, pb.NewKVClient(etcd), s.revision)
@@ -67,6 +81,29 @@ func (s *state) checkSamples(ctx context.Context, etcd pb.KVClient, at record.Re
 		}
 	}
 	return nil
+}
+
+// checkEquals compares all keys with a snapshot of etcd, which must have the state's revision.
+func (s *state) checkEquals(ctx context.Context, file *etcdsnap.File) error {
+	differences := len(s.keys)
+	plan := etcdsnap.Plan{Revision: s.revision, Purged: s.revision, Start: s.revision + 1}
+	_, err := file.Convert(ctx, plan, etcdsnap.Options{Now: time.Now(), KeepLeases: true}, func(r *record.Record) error {
+		ours, exists := s.keys[string(r.Key)]
+		theirs := entryOf(r)
+		theirs.lease = cmp.Or(theirs.lease, ours.lease) // a conversion detaches leases that have ended
+		switch {
+		case r.Internal():
+		case !exists:
+			differences++
+		case ours == theirs:
+			differences--
+		}
+		return nil
+	})
+	if err == nil && differences > 0 {
+		return diverged("they have %s at revision %d", text.Plural(differences, "difference"), s.revision)
+	}
+	return err
 }
 
 // CheckCluster checks that an etcd has the followed one's id, and that following has not stopped.

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -24,6 +26,7 @@ var (
 	// ErrDone means that a cutover has ended the following.
 	ErrDone = errors.New("the bucket has taken over from etcd, so there is nothing to follow: remove the follower")
 
+	errNoRecord  = errors.New("the bucket's cluster.json is not the follower's: put it back, or name an empty prefix")
 	errStopped   = errors.New("following has stopped")
 	errNotWriter = errors.New("another follower or a cutover writes to the bucket")
 )
@@ -42,7 +45,7 @@ func checkOpen(doc registry.Cutover) error {
 	case doc.State == registry.CutoverDone:
 		return ErrDone
 	case doc.Followed.IsZero():
-		return refuse("the bucket's %s is no longer the follower's: put it back, or name an empty prefix", registry.ClusterKey)
+		return errNoRecord
 	case doc.Followed.Stopped != "":
 		return stopped(doc)
 	case doc.State == registry.CutoverPending:
@@ -68,11 +71,13 @@ func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, ha
 	// The listing comes first, so that the objects of a follower that has just begun are explained.
 	state := bucket.Inspect(ctx, store)
 	keys, _ := state.Keys(3)
-	doc := state.Document().Cutover
-	hasNodes := state.InUse()
-	switch isNew := doc.Followed.IsZero(); {
-	case state.Err() != nil:
-		return doc, state.Err()
+	hasNodes := state.Has(registry.NodesPrefix)
+	found, lost, err := followed.ReadDocument(ctx, store)
+	doc := found.Cutover
+	wasEmptied := lost && len(keys) == 0
+	switch isNew := doc.Followed.IsZero() || wasEmptied; {
+	case state.Err() != nil, err != nil:
+		return doc, cmp.Or(state.Err(), err)
 	case isNew && len(keys) > 0:
 		return doc, refuse("%s is not empty (%s): name a bucket or prefix of its own", store, strings.Join(keys, ", "))
 	case isNew && hasNodes:
@@ -85,10 +90,22 @@ func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, ha
 	if err := CheckKey(doc, hasKey); err != nil {
 		return doc, refuse("%v", err)
 	}
-	if err := checkServer(ctx, etcd); err != nil {
-		return doc, err
+	etcd.Expect(doc.EtcdID)
+	if allForeign(ctx, etcd) {
+		return doc, refuse("%v than the bucket's data, whose id is %x: name that etcd; a restored one needs a new prefix",
+			remote.ErrOtherCluster, doc.EtcdID)
 	}
-	return doc, etcd.CheckID(doc.EtcdID)
+	return doc, checkServer(ctx, etcd)
+}
+
+// allForeign reports whether each endpoint answers for another cluster.
+func allForeign(ctx context.Context, etcd *remote.Client) bool {
+	for _, e := range etcd.Endpoints() {
+		if _, err := remote.Revision(ctx, e.Conn); !errors.Is(err, remote.ErrOtherCluster) {
+			return false
+		}
+	}
+	return true
 }
 
 // CheckKey keeps a followed history either encrypted or plain. Only nodes can switch.
@@ -142,6 +159,7 @@ func Claim(ctx context.Context, etcd *remote.Client, store objectstore.Store, ha
 	if err != nil || doc.Follows() {
 		return err
 	}
+	etcd.Expect(etcd.ClusterID())
 	return registry.SwapCutover(ctx, store, doc, registry.Cutover{
 		State:    registry.CutoverFollowing,
 		EtcdID:   etcd.ClusterID(),
@@ -149,7 +167,7 @@ func Claim(ctx context.Context, etcd *remote.Client, store objectstore.Store, ha
 	})
 }
 
-// IsFinal reports whether trying again can't overcome an error.
+// IsFinal reports whether an error of Claim needs other settings.
 func IsFinal(err error) bool {
-	return errors.Is(err, ErrRefused) || errors.Is(err, ErrDone) || errors.Is(err, remote.ErrOtherCluster)
+	return errors.Is(err, ErrRefused) || errors.Is(err, ErrDone)
 }

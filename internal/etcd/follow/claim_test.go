@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -28,6 +30,7 @@ func TestOnlyTheWriterWrites(t *testing.T) {
 }
 
 func TestTurn(t *testing.T) {
+	type Report = followed.Report
 	now := time.Now()
 	long := now.Add(-time.Hour)
 	for name, c := range map[string]struct {
@@ -36,20 +39,20 @@ func TestTurn(t *testing.T) {
 		taken  time.Time
 		holds  bool
 	}{
-		"working":        {Report{At: now, Synced: now}, "a", long, true},
-		"copying":        {Report{At: now}, "a", long, true},
-		"a short fault":  {Report{At: now, Synced: now, Error: "x"}, "a", long, true},
-		"a long fault":   {Report{At: now, Synced: long, Error: "x"}, "a", long, false},
-		"inherited":      {Report{At: now, Synced: long, Error: "x"}, "a", now, true},
-		"dead":           {Report{At: long, Synced: long}, "a", long, false},
-		"exited":         {Report{At: now, Synced: now, Exited: true}, "a", now, false},
-		"new":            {Report{At: long}, "b", now, true},
-		"never reported": {Report{At: now, Synced: now}, "b", long, false},
-		"after an abort": {Report{At: now, Synced: now}, "", now, false},
+		"working":         {Report{At: now, Synced: now}, "a", long, true},
+		"copying":         {Report{At: now}, "a", long, true},
+		"a short fault":   {Report{At: now, Synced: now, Error: "x"}, "a", long, true},
+		"a long fault":    {Report{At: now, Synced: long, Error: "x"}, "a", long, false},
+		"inherited":       {Report{At: now, Synced: long, Error: "x"}, "a", now, true},
+		"dead":            {Report{At: long, Synced: long}, "a", long, false},
+		"after an outage": {Report{At: long, Synced: long}, "a", now, true},
+		"exited":          {Report{At: now, Synced: now, Exited: true}, "a", now, false},
+		"new":             {Report{At: long}, "b", now, true},
+		"never reported":  {Report{At: now, Synced: now}, "b", long, false},
+		"after an abort":  {Report{At: now, Synced: now}, "", now, false},
 	} {
 		c.report.Writer = "a"
-		doc := registry.Cutover{Followed: registry.Followed{Writer: c.writer, Taken: c.taken}}
-		if got := c.report.holdsTurn(doc, DefaultInterval, now); got != c.holds {
+		if got := holdsTurn(c.report, c.writer, now.Sub(c.taken), DefaultInterval, now); got != c.holds {
 			t.Errorf("%s: %t", name, got)
 		}
 	}
@@ -73,5 +76,17 @@ func TestGaps(t *testing.T) {
 				t.Fatalf("revision %d: %v", lost, history.Gaps)
 			}
 		}
+	}
+}
+
+func TestSightingIgnoresOtherClocks(t *testing.T) {
+	now := time.Now()
+	for _, ahead := range []time.Duration{-time.Hour, 0, time.Hour} {
+		var s sighting
+		stamp, later := now.Add(ahead), now.Add(time.Minute)
+		first := s.see(stamp, now)
+		testutil.Equal(t, "the first age", now.Sub(first), max(-ahead, 0))
+		testutil.Equal(t, "the date of the same write", s.see(stamp, later), first)
+		testutil.Equal(t, "the date of the next write", s.see(stamp.Add(time.Second), later), later)
 	}
 }

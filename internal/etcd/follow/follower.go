@@ -3,24 +3,25 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/hazard"
-	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
-	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -30,13 +31,14 @@ const (
 	DefaultInterval = 5 * time.Second
 	// DefaultUpkeepInterval is the time between two passes of the compactor.
 	DefaultUpkeepInterval = 5 * time.Minute
-	// GapShown is how long commands warn of a gap.
-	GapShown = 24 * time.Hour
 
 	// exitTimeout bounds the last chunk and the last report.
 	exitTimeout = 10 * time.Second
-	// damagePause spaces the attempts to read a damaged history, each of which downloads snapshots.
-	damagePause = 10 * time.Minute
+	// unreadablePause spaces the attempts to load files that are archived, or of a later release.
+	unreadablePause = 10 * time.Minute
+	// maxBacklog is the number of revisions beyond which a snapshot costs etcd less than a watch. For
+	// each 1,000 that it sends, etcd decodes all the rest, and takes no write meanwhile.
+	maxBacklog = 20_000
 )
 
 // Options configures a Follower. All fields but Dir are required.
@@ -62,37 +64,50 @@ type Follower struct {
 	o         Options
 	id        string
 	snapshots *snapshot.Store
+	ration    ration
+	updating  sync.Mutex // serializes this follower's changes to cluster.json
+	reporting sync.Mutex // keeps its reports in order
 
 	// These fields belong to Run's goroutine.
-	log           *log      // nil until it is opened
+	log           *log      // nil until it is loaded
+	watch         *watch    // may be nil; it outlasts failures of the bucket
 	gap           *gapError // why the log can't be continued
+	damaged       []string  // the objects that the gap's snapshot replaces
 	difference    error     // an ErrDiverged that the bucket doesn't record yet
 	hadTurn       bool
+	lastTurn      sighting
+	lastReport    sighting
 	phase         phase
 	snapshotEnded time.Time
-	snapshotPause time.Duration
-	snapshotErr   error // what to report during that pause
+	snapshotErr   error
 
-	differences chan error    // from the comparison; capacity 1
-	news        chan struct{} // the report is due early; capacity 1
+	alarms chan error    // from the upkeep
+	news   chan struct{} // the report is due early; capacity 1
 
-	mu     sync.Mutex
-	report Report // the writer's, who may be another follower
+	isLevel atomic.Bool // the watch has caught up, and still runs
+
+	mu        sync.Mutex
+	report    followed.Report // the writer's, who may be another follower
+	users     knownUsers
+	confirmed time.Time // when etcd last seemed to have the bucket's history
 }
 
 // New returns a Follower.
 func New(o Options) *Follower {
 	return &Follower{
-		o:           o,
-		id:          rand.Text(),
-		snapshots:   snapshot.New(o.Store, snapshot.Options{Logger: o.Logger, Dir: o.Dir}),
-		differences: make(chan error, 1),
-		news:        make(chan struct{}, 1),
+		o:         o,
+		id:        rand.Text(),
+		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger, Dir: o.Dir}),
+		ration:    ration{refill: min(refillPasses*o.UpkeepInterval, longestRefill)},
+		alarms:    make(chan error),
+		news:      make(chan struct{}, 1),
 	}
 }
 
-// Run follows until ctx is done, and then returns nil. It outlasts any error that is not final.
+// Run follows until ctx is done, or returns ErrDone after a cutover. Any other error means that it
+// has received revisions, and could not store them before it had to exit.
 func (f *Follower) Run(ctx context.Context) error {
+	defer f.closeWatch()
 	background, cancel := context.WithCancel(ctx)
 	var jobs sync.WaitGroup
 	jobs.Go(func() { f.keepReporting(background) })
@@ -100,66 +115,114 @@ func (f *Follower) Run(ctx context.Context) error {
 	err := f.keepFollowing(ctx)
 	cancel()
 	jobs.Wait()
-
+	if err != nil {
+		return err
+	}
 	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), exitTimeout)
 	defer cancel()
-	if f.log != nil && f.difference == nil && f.log.flush(ctx) == nil {
-		f.note(func(r *Report) { r.Revision = f.log.stored() })
-	}
-	f.note(func(r *Report) { r.Exited = true })
+	err = f.drain(ctx)
+	f.note(func(r *followed.Report) { r.Exited = true })
 	f.writeReport(ctx)
 	return err
+}
+
+// drain stores what has been received, which may be the last writes of an etcd that is lost.
+func (f *Follower) drain(ctx context.Context) error {
+	w := f.watch
+	if w == nil || f.log == nil || w.log != f.log || f.difference != nil {
+		return nil
+	}
+	w.feed.stop()
+	for {
+		_, err := w.store(ctx)
+		f.note(func(r *followed.Report) { r.Revision = max(r.Revision, f.log.stored()) })
+		switch {
+		case w.ended, errors.Is(err, errNotWriter), errors.Is(err, ErrDone), errors.Is(err, errReload):
+			return nil
+		case errors.As(err, new(*gapError)):
+			return f.log.flush(ctx)
+		case err != nil && wait.For(ctx, time.Second) != nil:
+			return fmt.Errorf("the revisions after %d are not in the bucket: %s", f.log.stored(), message(err))
+		}
+	}
 }
 
 func (f *Follower) keepFollowing(ctx context.Context) error {
 	for {
 		err := f.follow(ctx)
+		gap, isGap := errors.AsType[*gapError](err)
 		pause := f.o.Interval
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err == nil, errors.As(err, &f.gap):
+		case err == nil:
+			continue
+		case errors.Is(err, ErrDone):
+			return err
+		case isGap:
+			if gap.revision > f.log.revision { // otherwise a snapshot has covered it meanwhile
+				f.gap = gap
+			}
 			continue
 		case errors.Is(err, ErrDiverged):
 			f.difference = err
 			continue
-		case errors.Is(err, errReload), errors.Is(err, errNotWriter), errors.Is(err, errStopped):
+		case errors.Is(err, errDamaged):
+			f.noteDamage()
 			f.log = nil
-		case errors.Is(err, replay.ErrUnreachable):
-			pause = damagePause
+		case errors.Is(err, errReload):
+			f.log = nil
+		case errors.Is(err, datafile.ErrUnsupported), errors.Is(err, objectstore.ErrArchived):
+			pause = unreadablePause
+		case bucket.IsFault(err):
+			f.lastTurn.at = time.Now() // the writer may have been cut off too, and has the revisions since
 		}
 		f.noteFailure(err)
-		if IsFinal(err) {
-			return err
-		}
 		_ = wait.For(ctx, pause)
 	}
 }
 
 // follow takes the next step: it returns nil after a snapshot or a stop, and otherwise copies until
 // something fails.
-func (f *Follower) follow(ctx context.Context) (err error) {
+func (f *Follower) follow(ctx context.Context) error {
+	if err := f.alarm(); err != nil {
+		return err
+	}
 	doc, err := f.takeTurn(ctx)
 	if err != nil {
 		return err
 	}
 	if f.difference != nil {
-		return f.update(ctx, func(doc *registry.Cutover) { doc.Followed.Stopped = f.difference.Error() })
-	}
-	if f.log == nil {
-		if f.log, err = openLog(ctx, f.o.Store, objectlog.Options{Logger: f.o.Logger}, f.mayWrite); err != nil {
-			return err
-		}
-		f.gap = openGap(doc.Followed, f.log.revision)
-	}
-	if f.gap == nil {
-		return f.log.withWatch(ctx, f.o.Etcd, func(w *watch) error { return f.copy(ctx, w) })
-	}
-	if err := f.startOver(ctx, f.gap); err != nil {
+		err := f.update(ctx, func(doc *registry.Cutover) { doc.Followed.Stopped = f.difference.Error() })
+		f.writeReport(ctx) // the last one, whose copy of cluster.json must have the stop
 		return err
 	}
-	f.log = nil
-	return nil
+	if f.log == nil {
+		f.watchEarly(ctx)
+		if err := f.load(ctx, doc.Followed); err != nil {
+			return err
+		}
+		f.noteUsers(func(k *knownUsers) { *k = knownUsers{} })
+	}
+	if f.gap != nil {
+		return f.startOver(ctx)
+	}
+	return f.o.Etcd.Do(ctx, func(member *remote.Endpoint) error {
+		err := f.copy(ctx, member)
+		if errors.As(err, new(*behindError)) {
+			f.note(func(r *followed.Report) { r.Doubted = true })
+		}
+		return err
+	})
+}
+
+func (f *Follower) alarm() error {
+	select {
+	case err := <-f.alarms:
+		return err
+	default:
+		return nil
+	}
 }
 
 // openGap returns the gap at the end of a history, or nil. Once a gap is recorded, its snapshot
@@ -176,95 +239,26 @@ func openGap(history registry.Followed, end record.Revision) *gapError {
 	return nil
 }
 
-func (f *Follower) copy(ctx context.Context, w *watch) error {
+// copy continues the watch, or else begins one at the given member.
+func (f *Follower) copy(ctx context.Context, member *remote.Endpoint) error {
+	if err := f.connect(ctx, member); err != nil {
+		f.closeWatch()
+		return err
+	}
+	defer f.isLevel.Store(false)
 	for {
-		began := time.Now()
-		if err := w.sync(ctx); err != nil {
+		before := f.log.stored()
+		synced, err := f.watch.store(ctx)
+		if err == nil && f.log.stored() == before { // no chunk has asked
+			err = f.mayWrite(ctx)
+		}
+		if err := cmp.Or(err, f.alarm()); err != nil {
 			return err
 		}
-		f.noteSynced(f.log.stored(), began)
-		if err := w.collect(ctx, began.Add(f.o.Interval)); err != nil {
-			return err
-		}
-		if len(f.differences) > 0 {
-			return <-f.differences
-		}
-		if len(f.log.pending) == 0 { // no chunk will ask
-			if err := f.mayWrite(ctx); err != nil {
-				return err
-			}
+		f.log.newUsers = f.noteUsers(func(k *knownUsers) { k.inBucket = authVersionOf(f.log.users) }).toStore()
+		if !synced.IsZero() {
+			f.noteSynced(f.log.stored(), synced)
+			f.isLevel.Store(true)
 		}
 	}
-}
-
-func (f *Follower) mayWrite(ctx context.Context) error {
-	doc, err := registry.ReadCutover(ctx, f.o.Store)
-	if err != nil {
-		return err
-	}
-	return checkWriter(doc, f.id)
-}
-
-// update changes cluster.json, provided that it names this follower.
-func (f *Follower) update(ctx context.Context, change func(*registry.Cutover)) error {
-	doc, err := registry.ReadCutover(ctx, f.o.Store)
-	if err != nil {
-		return err
-	}
-	if err := checkWriter(doc, f.id); err != nil {
-		return err
-	}
-	changed := doc
-	change(&changed)
-	return registry.SwapCutover(ctx, f.o.Store, doc, changed)
-}
-
-// takeTurn makes this follower the writer, unless another one works.
-func (f *Follower) takeTurn(ctx context.Context) (registry.Cutover, error) {
-	doc, err := registry.ReadCutover(ctx, f.o.Store)
-	if err != nil {
-		return doc, err
-	}
-	if checkWriter(doc, f.id) == nil {
-		f.noteTurn()
-		return doc, nil
-	}
-	f.log = nil
-	last, err := ReadReport(ctx, f.o.Store)
-	if err != nil {
-		return doc, err
-	}
-	f.noteStandby(last)
-	if err := checkOpen(doc); err != nil {
-		return doc, err
-	}
-	isPredecessor := last.By == f.o.Name && !f.hadTurn
-	if !isPredecessor && last.holdsTurn(doc, f.o.Interval, time.Now()) {
-		return doc, errNotWriter
-	}
-	mine := doc
-	mine.Followed.Writer, mine.Followed.Taken = f.id, time.Now().UTC()
-	if mine.Members, err = f.members(ctx); err != nil { // so a follower that is cut off takes no turn
-		return doc, err
-	}
-	if err := registry.SwapCutover(ctx, f.o.Store, doc, mine); err != nil {
-		return doc, err
-	}
-	f.o.Logger.Info("this follower now writes to the bucket", "event", logevent.EtcdFollowTurn)
-	f.noteTurn()
-	return mine, nil
-}
-
-// members lists etcd's members, for the commands that an export prints.
-func (f *Follower) members(ctx context.Context) (members []registry.Member, err error) {
-	list, err := pb.NewClusterClient(f.o.Etcd.Conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
-	if err != nil {
-		return nil, fmt.Errorf("listing etcd's members: %w", err)
-	}
-	for _, m := range list.Members {
-		if m.Name != "" { // otherwise it has never started
-			members = append(members, registry.Member{Name: m.Name, PeerURLs: m.PeerURLs})
-		}
-	}
-	return members, nil
 }

@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -11,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/text"
@@ -23,7 +20,6 @@ import (
 	"github.com/netsy-io/netsy/internal/etcd/cutover"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/internal/history/restore"
-	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
@@ -48,11 +44,6 @@ type Importer struct {
 	users   map[string][]byte // by the keys of their records; nil while the bucket's are current
 }
 
-type authVersion struct {
-	enabled  bool
-	revision uint64
-}
-
 // Prepare implements cutover.Importer.
 func (c *Importer) Prepare(ctx context.Context, attempt registry.Cutover) error {
 	c.attempt = attempt
@@ -60,7 +51,7 @@ func (c *Importer) Prepare(ctx context.Context, attempt registry.Cutover) error 
 	if err := c.catchUp(ctx); err != nil {
 		return err
 	}
-	c.auth = authVersion{c.log.users.Enabled(), c.log.users.Revision()}
+	c.auth = authVersionOf(c.log.users)
 	if err := c.refreshUsers(ctx); err != nil {
 		return err
 	}
@@ -82,7 +73,7 @@ func (c *Importer) catchUp(ctx context.Context) (err error) {
 		if openGap(c.attempt.Followed, c.log.revision) != nil {
 			return errors.New("the bucket needs a snapshot of etcd: let the follower catch up first")
 		}
-		err = c.log.withWatch(ctx, c.Etcd, func(w *watch) error { return w.sync(ctx) })
+		err = c.log.withWatch(ctx, c.Etcd, c.Dir, func(w *watch) error { return w.sync(ctx) })
 		if !errors.As(err, new(*objectlog.SlotLostError)) && !errors.Is(err, objectlog.ErrSlotFreed) {
 			break
 		}
@@ -96,13 +87,9 @@ func (c *Importer) catchUp(ctx context.Context) (err error) {
 
 // refreshUsers reads the users and roles if they have changed. Only a snapshot has the passwords.
 func (c *Importer) refreshUsers(ctx context.Context) error {
-	status, err := pb.NewAuthClient(c.Etcd.Conn).AuthStatus(ctx, &pb.AuthStatusRequest{})
-	if err != nil {
-		return fmt.Errorf("reading the state of etcd's Auth: %w", err)
-	}
-	current := authVersion{status.Enabled, status.AuthRevision}
-	if current == c.auth {
-		return nil
+	current, err := askAuthVersion(ctx, c.Etcd)
+	if err != nil || current == c.auth {
+		return err
 	}
 	c.Progress.Step("users or roles have changed, so reading them from a snapshot of etcd")
 	file, err := c.Etcd.Snapshot(ctx, c.Dir, func(n, of int64) { c.Progress.At("bytes of etcd's snapshot", n, of) })
@@ -110,15 +97,12 @@ func (c *Importer) refreshUsers(ctx context.Context) error {
 		return err
 	}
 	defer file.Close()
-	c.auth, c.users = current, map[string][]byte{}
-	withoutKeys := etcdsnap.Plan{Start: 1}
-	_, err = file.Convert(ctx, withoutKeys, etcdsnap.Options{Now: time.Now()}, func(r *record.Record) error {
-		if auth.Concerns(r.Key) {
-			c.users[string(r.Key)] = bytes.Clone(r.Value)
-		}
-		return nil
-	})
-	return err
+	users, err := readUsers(ctx, file, current)
+	if err != nil {
+		return err
+	}
+	c.auth, c.users = users.version, users.values
+	return nil
 }
 
 // Copy implements cutover.Importer. Each lease takes a request, so they are read meanwhile.
@@ -170,7 +154,6 @@ func (s *state) conclude(ttls map[int64]int64, users map[string][]byte, now time
 	c := s.begin(handoverEpoch, now)
 	c.put([]byte(record.EpochStartKey), nil, 0)
 	wanted := map[string][]byte{}
-	maps.Copy(wanted, users)
 	for id, ttl := range ttls {
 		wanted[string(record.LeaseKey(id))] = leaseValue(ttl)
 	}
@@ -179,16 +162,10 @@ func (s *state) conclude(ttls map[int64]int64, users map[string][]byte, now time
 			c.delete(record.LeaseKey(id))
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(s.internal)) {
-		if _, stays := users[key]; users != nil && !stays && auth.Concerns([]byte(key)) {
-			c.delete([]byte(key))
-		}
+	if users != nil {
+		c.setUsers(users)
 	}
-	for _, key := range slices.Sorted(maps.Keys(wanted)) {
-		if was, exists := s.internal[key]; !exists || was.valueHash != xxhash.Sum64(wanted[key]) {
-			c.put([]byte(key), wanted[key], 0)
-		}
-	}
+	c.putChanged(wanted)
 	return c.records
 }
 

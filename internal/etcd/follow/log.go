@@ -1,14 +1,15 @@
 package follow
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
-
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/limit"
@@ -17,29 +18,36 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// appendTimeout bounds the time for which an unavailable bucket makes etcd serve a stalled watch.
+// appendTimeout bounds an upload, so that its failure is reported.
 const appendTimeout = time.Minute
 
-// errReload means that the end of the bucket's log is unknown, so the log must be opened again.
-var errReload = errors.New("a chunk was not confirmed")
+// errReload means that the bucket has another end than the log, so the log must be opened again.
+var errReload = errors.New("another writer has extended the log")
 
 // log extends the bucket's history. One goroutine at a time may use it.
 type log struct {
 	*state // includes the pending records
 
+	store    objectstore.Store
+	chunks   *objectlog.Log
 	writer   *objectlog.Writer
 	mayWrite func(context.Context) error
 	pending  []record.Record
 	size     int64 // of pending
+	sent     bool  // pending may be in the bucket, so it must not grow
 }
 
 // loadState reads the bucket's history. It returns an empty state if there is none.
 func loadState(ctx context.Context, src replay.Source) (*state, error) {
-	s := newState()
 	if snapshots, err := bucket.Snapshots(ctx, src.Store); err != nil || len(snapshots) == 0 {
-		return s, err
+		return newState(), err
 	}
-	_, err := replay.Read(ctx, src, replay.Target{}, replay.Visitor{
+	return loadStateAt(ctx, src, 0)
+}
+
+func loadStateAt(ctx context.Context, src replay.Source, at record.Revision) (*state, error) {
+	s := newState()
+	_, err := replay.Read(ctx, src, replay.Target{Revision: at}, replay.Visitor{
 		Reset: func(replay.Base) error {
 			s = newState()
 			return nil
@@ -55,23 +63,33 @@ func openLog(ctx context.Context, store objectstore.Store, o objectlog.Options, 
 	if err != nil {
 		return nil, err
 	}
-	w := objectlog.New(store, o).NewWriter(etcdsnap.Epoch, bucket.FollowerID, s.revision+1)
-	w.OutlastRefusal = true
-	return &log{state: s, writer: w, mayWrite: mayWrite}, nil
+	return newLog(store, o, s, mayWrite), nil
+}
+
+func newLog(store objectstore.Store, o objectlog.Options, s *state, mayWrite func(context.Context) error) *log {
+	l := &log{state: s, store: store, chunks: objectlog.New(store, o), mayWrite: mayWrite}
+	l.writeFrom(s.revision + 1)
+	return l
+}
+
+func (l *log) writeFrom(slot record.Revision) {
+	l.writer = l.chunks.NewWriter(etcdsnap.Epoch, bucket.FollowerID, slot)
+	l.writer.OutlastRefusal = true
 }
 
 // stored returns the last revision in the bucket.
 func (l *log) stored() record.Revision { return l.writer.Next() - 1 }
 
 // add queues the next revision. If the pending chunk has no room for it, that is uploaded first.
-func (l *log) add(ctx context.Context, events []*mvccpb.Event, ttls map[int64]int64) error {
-	now, size := time.Now(), l.sizeOf(events)
-	if l.size+size > limit.Chunk || len(l.pending) >= objectlog.ChunkRecords {
+func (l *log) add(ctx context.Context, a *arrival) error {
+	isFull := l.size+l.sizeOf(a.Events) > limit.Chunk || len(l.pending) >= objectlog.ChunkRecords
+	mayOverflow := l.newUsers != nil && l.size+limit.Revision > limit.Chunk
+	if l.sent || isFull || mayOverflow {
 		if err := l.flush(ctx); err != nil {
 			return err
 		}
 	}
-	records, err := l.advance(events, ttls, now)
+	records, err := l.advance(a)
 	l.pending = append(l.pending, records...)
 	l.size += recordsSize(records)
 	return err
@@ -95,8 +113,37 @@ func (l *log) flush(ctx context.Context) error {
 		return err
 	}
 	if _, err := l.writer.Append(ctx, l.pending); err != nil {
-		return fmt.Errorf("%w: %w", errReload, err)
+		l.sent = true
+		l.writeFrom(l.writer.Next())
+		if err := l.checkArrived(ctx, err); err != nil {
+			return err
+		}
+		l.writeFrom(l.revision + 1)
 	}
-	l.pending, l.size = nil, 0
+	l.pending, l.size, l.sent = nil, 0, false
+	return nil
+}
+
+// checkArrived returns nil if an upload has failed only because an earlier attempt had succeeded.
+func (l *log) checkArrived(ctx context.Context, failure error) error {
+	reload := fmt.Errorf("%w: %w", errReload, failure)
+	switch {
+	case errors.Is(failure, objectlog.ErrSlotFreed), objectlog.Damaged(failure):
+		return reload
+	case !errors.As(failure, new(*objectlog.SlotLostError)):
+		return failure
+	}
+	slot := l.writer.Next()
+	body, err := objectlog.GetSlot(ctx, l.store, slot)
+	if err != nil {
+		return err
+	}
+	found := objectlog.Decode(objectlog.File{Revision: slot}, body, encryption.Keys(ctx, l.store), nil)
+	same := func(a, b record.Record) bool {
+		return a.Place() == b.Place() && bytes.Equal(a.Key, b.Key) && a.CreatedAt.Equal(b.CreatedAt)
+	}
+	if !slices.EqualFunc(found.Records, l.pending, same) {
+		return reload
+	}
 	return nil
 }

@@ -8,14 +8,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/netsy-io/netsy/internal/base/metric"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 )
 
 // Metrics are a Follower's metrics.
 type Metrics struct {
 	synced atomic.Pointer[time.Time]
 
-	revision, writer, stopped, upkeepFails prometheus.Gauge
-	gaps                                   prometheus.Counter
+	revision, writer, stopped, damaged, upkeepFails prometheus.Gauge
+	gaps                                            prometheus.Counter
 }
 
 // NewMetrics registers the metrics, unless r is nil. The lag starts to grow at once.
@@ -28,7 +29,8 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 		revision:    gauge("netsy_follower_revision", "The last of etcd's revisions that is in the bucket."),
 		writer:      gauge("netsy_follower_writer", "1 while this follower writes to the bucket, and 0 while it stands by."),
 		stopped:     gauge("netsy_follower_stopped", "1 once following has stopped, because etcd's history is not the bucket's."),
-		upkeepFails: gauge("netsy_follower_upkeep_failing", "1 if the last comparison with etcd, or the last pass of the compactor, has failed."),
+		damaged:     gauge("netsy_follower_damaged", "1 while lost or damaged objects keep the latest state from being restored."),
+		upkeepFails: gauge("netsy_follower_upkeep_failing", "1 if the last check, comparison or compaction has failed, or the bucket has old users."),
 		gaps: f.NewCounter(prometheus.CounterOpts{
 			Name: "netsy_follower_gaps_total", Help: "Gaps in the history after which this follower has continued from a snapshot of etcd.",
 		}),
@@ -41,9 +43,11 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	return m
 }
 
-func (m *Metrics) set(r Report) {
+func (m *Metrics) set(r followed.Report) {
 	m.revision.Set(float64(r.Revision))
 	m.writer.Set(metric.Bool(r.Writer != ""))
+	m.damaged.Set(metric.Bool(r.Damaged))
+	m.upkeepFails.Set(metric.Bool(r.UpkeepError != "" || r.OldUsers))
 	if !r.Synced.IsZero() {
 		m.synced.Store(&r.Synced)
 	}

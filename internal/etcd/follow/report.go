@@ -2,84 +2,27 @@ package follow
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/metric"
 	"github.com/netsy-io/netsy/internal/base/wait"
-	"github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/hazard"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-const (
-	reportIntervals = 6 // between two reports
-	maxReport       = 1 << 20
-)
-
-// Report is the writing follower's account of itself, by its own clock. Safety doesn't depend on it.
-type Report struct {
-	By       string        `json:"by"`
-	Writer   string        `json:"writer"`
-	At       time.Time     `json:"at"`
-	Interval time.Duration `json:"interval_nanos"`
-	Exited   bool          `json:"exited,omitempty"`
-
-	Revision record.Revision `json:"revision"`
-	Synced   time.Time       `json:"synced,omitzero"` // the bucket has every write from before this time
-	Compared time.Time       `json:"compared,omitzero"`
-
-	Error       string          `json:"error,omitempty"`
-	UpkeepError string          `json:"upkeep_error,omitempty"`
-	Hazards     []hazard.Hazard `json:"hazards,omitempty"`
-}
-
-// patience is the time after which a follower with the given interval has missed three reports.
-func patience(interval time.Duration) time.Duration {
-	return max(3*reportIntervals*interval, 10*time.Second)
-}
-
-// Gone reports whether the follower has exited, died, or lost the bucket.
-func (r Report) Gone(now time.Time) bool { return r.Exited || now.Sub(r.At) > patience(r.Interval) }
-
-// Lags reports whether the bucket is much further behind than the interval explains.
-func (r Report) Lags(now time.Time) bool { return now.Sub(r.Synced) > patience(r.Interval) }
-
-// holdsTurn reports whether other followers leave the turn to the writer in doc. A new writer gets
-// time to report and to succeed, so that followers that all fail don't keep loading the bucket.
-func (r Report) holdsTurn(doc registry.Cutover, interval time.Duration, now time.Time) bool {
-	held := now.Sub(doc.Followed.Taken)
-	switch {
-	case doc.Followed.Writer == "":
-		return false
-	case doc.Followed.Writer != r.Writer:
-		return held < patience(interval)
-	}
-	keepsFailing := r.Error != "" && r.Lags(now) && held > patience(r.Interval)
-	return !r.Gone(now) && !keepsFailing
-}
-
-// ReadReport returns the bucket's report. It is zero if it is missing or damaged.
-func ReadReport(ctx context.Context, store objectstore.Store) (r Report, err error) {
-	body, _, err := objectstore.ReadAll(ctx, store, bucket.FollowerReportKey, maxReport)
-	if bucket.Gone(err) || err == nil && json.Unmarshal(body, &r) != nil {
-		return Report{}, nil
-	}
-	return r, err
-}
-
 // Report returns what this follower knows. Writer is empty while it stands by.
-func (f *Follower) Report() Report {
+func (f *Follower) Report() followed.Report {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.report
 }
 
-func (f *Follower) note(change func(*Report)) (before Report) {
+func (f *Follower) note(change func(*followed.Report)) (before followed.Report) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	before = f.report
@@ -88,48 +31,79 @@ func (f *Follower) note(change func(*Report)) (before Report) {
 	return before
 }
 
-// announce has the report written now.
-func (f *Follower) announce() {
-	select {
-	case f.news <- struct{}{}:
-	default:
+// noteStandby adopts the writer's report, unless that is left over from before the bucket was emptied.
+func (f *Follower) noteStandby(last followed.Report, doc registry.Cutover) {
+	if len(doc.Followed.Gaps) == 0 {
+		last = followed.Report{}
 	}
-}
-
-func (f *Follower) noteStandby(last Report) {
-	f.note(func(r *Report) {
-		*r = Report{Interval: last.Interval, Revision: last.Revision, Synced: last.Synced, Compared: last.Compared, Error: r.Error}
+	f.note(func(r *followed.Report) {
+		*r = followed.Report{
+			Interval: last.Interval, Revision: last.Revision, Synced: last.Synced, Compared: last.Compared,
+			Damaged: last.Damaged, Doubted: last.Doubted, OldUsers: last.OldUsers, Error: r.Error,
+		}
 	})
 }
 
-func (f *Follower) noteTurn() {
+// noteUsers changes what is known about users, and returns the result.
+func (f *Follower) noteUsers(change func(*knownUsers)) (known knownUsers) {
+	f.note(func(r *followed.Report) {
+		change(&f.users)
+		known = f.users
+		if known.inEtcd != (authVersion{}) {
+			r.OldUsers = known.areOld()
+		}
+	})
+	return known
+}
+
+func (f *Follower) noteUpkeep(err error) {
+	before := f.note(func(r *followed.Report) { r.UpkeepError = message(err) })
+	if err != nil && before.UpkeepError != message(err) {
+		f.o.Logger.Warn("the bucket's upkeep has failed", "event", logevent.EtcdFollowFailed, "error", message(err))
+	}
+}
+
+func (f *Follower) confirmEtcd() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.confirmed = time.Now()
+}
+
+func (f *Follower) etcdIsConfirmed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return !f.report.Doubted && f.report.Revision > 0 && time.Since(f.confirmed) < followed.Patience(f.o.Interval)
+}
+
+func (f *Follower) noteTurn(doc registry.Cutover) {
 	f.hadTurn = true
-	before := f.note(func(r *Report) { r.By, r.Writer, r.Interval = f.o.Name, f.id, f.o.Interval })
+	before := f.note(func(r *followed.Report) { r.By, r.Writer, r.Interval, r.Record = f.o.Name, f.id, f.o.Interval, doc })
 	if before.Writer == "" {
 		f.phase = starting
-		f.announce()
+		signal(f.news)
 	}
 }
 
 func (f *Follower) noteSynced(revision record.Revision, at time.Time) {
-	f.note(func(r *Report) { r.Revision, r.Synced, r.Error = revision, at, "" })
+	f.confirmEtcd()
+	f.note(func(r *followed.Report) { r.Revision, r.Synced, r.Error, r.Damaged = revision, at, "", false })
 	if f.phase != upToDate {
 		f.phase = upToDate
 		f.o.Logger.Info("the bucket is up to date", "event", logevent.EtcdFollowSynced, "revision", revision)
-		f.announce()
+		signal(f.news)
 	}
 }
 
 func (f *Follower) noteFailure(err error) {
-	if errors.Is(err, errNotWriter) || errors.Is(err, ErrDone) {
-		f.note(func(r *Report) { r.Writer, r.Error = "", "" })
-		if f.phase != standingBy && !errors.Is(err, ErrDone) {
+	if errors.Is(err, errNotWriter) {
+		f.note(func(r *followed.Report) { r.Writer, r.Error = "", "" })
+		if f.phase != standingBy {
 			f.o.Logger.Info("standing by: "+errNotWriter.Error(), "event", logevent.EtcdFollowTurn)
 		}
 		f.phase = standingBy
 		return
 	}
-	before := f.note(func(r *Report) { r.Error = message(err) })
+	before := f.note(func(r *followed.Report) { r.Error = message(err) })
 	f.o.Metrics.stopped.Set(metric.Bool(errors.Is(err, errStopped) || f.difference != nil))
 	switch {
 	case before.Error == message(err):
@@ -140,7 +114,7 @@ func (f *Follower) noteFailure(err error) {
 	}
 	if f.phase != failing {
 		f.phase = failing
-		f.announce()
+		signal(f.news)
 	}
 }
 
@@ -158,7 +132,7 @@ func message(err error) string {
 	if err == nil {
 		return ""
 	}
-	return objectstore.Message(err)
+	return strings.ReplaceAll(objectstore.Message(err), "\n", "; ")
 }
 
 func (f *Follower) keepReporting(ctx context.Context) {
@@ -167,7 +141,7 @@ func (f *Follower) keepReporting(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-f.news:
-		case <-time.After(reportIntervals * f.o.Interval):
+		case <-time.After(followed.ReportIntervals * f.o.Interval):
 		}
 		f.writeReport(ctx)
 		_ = wait.For(ctx, time.Second) // some stores take one write a second to a name
@@ -175,19 +149,17 @@ func (f *Follower) keepReporting(ctx context.Context) {
 }
 
 func (f *Follower) writeReport(ctx context.Context) {
+	f.reporting.Lock()
+	defer f.reporting.Unlock()
 	r := f.Report()
 	if r.Writer == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience(f.o.Interval))
+	ctx, cancel := context.WithTimeout(ctx, followed.Patience(f.o.Interval))
 	defer cancel()
-	r.At, r.Synced = time.Now().UTC(), r.Synced.UTC()
 	r.Hazards = f.o.Hazards(ctx)
-	body, err := json.Marshal(r)
-	if err == nil {
-		_, err = f.o.Store.Put(ctx, bucket.FollowerReportKey, body, objectstore.Always())
-	}
-	if err != nil {
+	r.At, r.Synced = time.Now().UTC(), r.Synced.UTC()
+	if err := followed.WriteReport(ctx, f.o.Store, r); err != nil {
 		f.o.Logger.Debug("the report is not written", "error", err)
 	}
 }

@@ -2,80 +2,85 @@ package follow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A snapshot is real work for etcd, so the pause between two begins at snapshotIntervals, and
-// doubles while they fail.
-const (
-	snapshotIntervals    = 12
-	longestSnapshotPause = time.Hour
-)
+// snapshotIntervals is the pause after an attempt to start over, so that a brief fault doesn't use up the ration.
+const snapshotIntervals = 12
 
 // startOver continues the history from a new snapshot of etcd. It also takes the first one.
-func (f *Follower) startOver(ctx context.Context, gap *gapError) error {
+func (f *Follower) startOver(ctx context.Context) error {
+	f.closeWatch()
 	if err := f.log.flush(ctx); err != nil {
 		return err
 	}
-	if err := f.checkSnapshotPossible(ctx, gap); err != nil {
-		return err
-	}
-	if time.Since(f.snapshotEnded) < f.snapshotPause {
-		return f.snapshotErr
-	}
-	err := f.storeSnapshot(ctx, gap)
-	shortest := snapshotIntervals * f.o.Interval
-	f.snapshotEnded = time.Now()
+	current, err := f.checkSnapshotPossible(ctx)
 	if err != nil {
-		f.snapshotPause = min(max(2*f.snapshotPause, shortest), longestSnapshotPause)
-		f.snapshotErr = fmt.Errorf("%v; the next attempt comes %v later", err, f.snapshotPause)
 		return err
 	}
-	f.snapshotPause = shortest
-	f.snapshotErr = fmt.Errorf("another gap needs a snapshot of etcd, and the last is less than %v old", shortest)
+	if pause := snapshotIntervals * f.o.Interval; time.Since(f.snapshotEnded) < pause {
+		return errors.Join(f.snapshotErr, fmt.Errorf("a snapshot of etcd is needed, and the last is less than %v old", pause))
+	}
+	f.watch = newWatch(f.o.Etcd.Endpoints()[0], current, f.o.Interval, f.o.Dir)
+	err = f.storeSnapshot(ctx)
+	if errors.As(err, new(*rationError)) {
+		return errors.Join(f.snapshotErr, err)
+	}
+	f.snapshotEnded, f.snapshotErr = time.Now(), nil
+	if err != nil {
+		f.snapshotErr = errors.New(message(err)) // only to be reported again
+		return err
+	}
+	f.log = nil
 	return nil
 }
 
-// checkSnapshotPossible checks that etcd's last revision can end a snapshot, which must have all
+// checkSnapshotPossible returns etcd's last revision if that can end a snapshot, which must have all
 // changes of that revision.
-func (f *Follower) checkSnapshotPossible(ctx context.Context, gap *gapError) error {
-	compacted, err := remote.Compacted(ctx, f.o.Etcd.Conn)
+func (f *Follower) checkSnapshotPossible(ctx context.Context) (current record.Revision, err error) {
+	err = f.o.Etcd.Do(ctx, func(member *remote.Endpoint) (err error) {
+		current, err = checkNotBehind(ctx, member.Conn, max(f.log.revision, f.Report().Revision))
+		return err
+	})
 	if err != nil {
-		return err
+		return 0, err
 	}
-	current, err := f.log.checkNotBehind(ctx, f.o.Etcd.Conn)
-	switch {
+	f.confirmEtcd()
+	switch compacted, err := remote.Compacted(ctx, f.o.Etcd.Conn); {
 	case err != nil:
-		return err
-	case current <= gap.revision:
-		return fmt.Errorf("%v, so the bucket continues after the next write to etcd", gap)
+		return 0, err
+	case current <= f.gap.revision:
+		return 0, fmt.Errorf("%v, so the bucket continues after the next write to etcd", f.gap)
 	case current <= compacted:
-		return errCompactedToEnd(current)
+		return 0, errCompactedToEnd(current)
 	}
-	return nil
+	return current, nil
 }
 
 func errCompactedToEnd(revision record.Revision) error {
 	return fmt.Errorf("etcd is compacted up to its last revision, %d, and can be copied after its next write: write any key", revision)
 }
 
-func (f *Follower) storeSnapshot(ctx context.Context, gap *gapError) error {
-	if err := f.closeLog(ctx); err != nil {
-		return err
+// snapshotEtcd downloads etcd's database, unless the ration would fall below keep.
+func (f *Follower) snapshotEtcd(ctx context.Context, keep int) (*etcdsnap.File, etcdsnap.Plan, error) {
+	logged := time.Now()
+	if err := f.ration.spend(logged, keep); err != nil {
+		return nil, etcdsnap.Plan{}, err
 	}
 	f.o.Logger.Info("taking a snapshot of etcd", "event", logevent.EtcdFollowSnapshot)
-	began := time.Now()
-	logged := began
 	file, err := f.o.Etcd.Snapshot(ctx, f.o.Dir, func(bytes, of int64) {
 		if time.Since(logged) > 10*time.Second {
 			logged = time.Now()
@@ -83,38 +88,74 @@ func (f *Follower) storeSnapshot(ctx context.Context, gap *gapError) error {
 		}
 	})
 	if err != nil {
+		return nil, etcdsnap.Plan{}, err
+	}
+	plan, err := file.Plan(ctx)
+	if err != nil {
+		return nil, plan, errors.Join(err, file.Close())
+	}
+	return file, plan, nil
+}
+
+func (f *Follower) storeSnapshot(ctx context.Context) error {
+	if err := f.closeLog(ctx); err != nil {
+		return err
+	}
+	began := time.Now()
+	file, plan, err := f.snapshotEtcd(ctx, 0)
+	if err != nil {
 		return err
 	}
 	defer file.Close()
-	draft, err := f.log.convert(ctx, file, f.o.Dir, began)
+	if plan.Revision < f.watch.taken {
+		return &behindError{plan.Revision, f.watch.taken}
+	}
+	draft, err := f.log.convert(ctx, file, plan, f.o.Dir, began)
 	if err != nil {
 		return err
 	}
 	defer draft.Close()
-	g := registry.Gap{After: f.log.revision, Before: draft.Info().Last.Revision, Ended: began.UTC(), Cause: gap.cause}
+	g := registry.Gap{After: f.log.revision, Before: plan.Revision, Ended: began.UTC(), Cause: f.gap.cause}
 	if err := f.update(ctx, func(doc *registry.Cutover) { doc.Followed.AddGap(g) }); err != nil {
+		return err
+	}
+	if err := f.deleteDamaged(ctx); err != nil {
 		return err
 	}
 	if _, err := f.snapshots.Publish(ctx, draft, nil); err != nil {
 		return err
 	}
-	if g.After > 0 {
+	f.note(func(r *followed.Report) {
+		r.Revision, r.Synced, r.Damaged, r.Doubted = plan.Revision, began, false, false
+	})
+	if g.Cause != "" && g.After < g.Before {
 		f.o.Metrics.gaps.Inc()
 		f.o.Logger.Warn("the bucket lacks some of etcd's revisions", "event", logevent.EtcdFollowGap,
-			"after", g.After, "before", g.Before, "because", gap.Error())
+			"after", g.After, "before", g.Before, "because", "a revision "+g.Cause)
 	}
 	return nil
 }
 
-// closeLog writes a snapshot at the end of the log. Readers trust old chunks only up to a snapshot.
+// closeLog writes a snapshot where the log ends or breaks. Readers trust old chunks only up to a snapshot.
 func (f *Follower) closeLog(ctx context.Context) error {
-	listed, err := bucket.Snapshots(ctx, f.o.Store)
-	base := objectlog.Newest(listed).Revision
-	if err != nil || base >= f.log.revision {
+	end := f.log.revision
+	if end == 0 {
+		return nil
+	}
+	if _, err := f.o.Store.Stat(ctx, objectlog.SnapshotKey(end)); !bucket.Gone(err) {
 		return err
 	}
-	chunks := objectlog.New(f.o.Store, objectlog.Options{})
-	draft, _, err := f.snapshots.Merge(ctx, chunks, snapshot.MergeOptions{Base: base, Compaction: snapshot.Everything, OneCore: true})
+	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: f.o.Dir, Compaction: snapshot.Everything, OneCore: true})
+	defer b.Close()
+	src := replay.Source{Store: f.o.Store}
+	_, err := replay.Read(ctx, src, replay.Target{Revision: end}, replay.Visitor{Reset: b.Begin, Record: b.Add})
+	if errors.Is(err, replay.ErrUnreachable) {
+		return errDamaged
+	}
+	if err != nil {
+		return err
+	}
+	draft, err := b.Finish("")
 	if err != nil {
 		return err
 	}
@@ -125,14 +166,8 @@ func (f *Follower) closeLog(ctx context.Context) error {
 
 // convert returns a snapshot with the state in etcd's file, which must descend from s. It omits
 // etcd's history, whose times are unknown, and the revision that an import would add.
-func (s *state) convert(ctx context.Context, file *etcdsnap.File, dir string, now time.Time) (*snapshot.Draft, error) {
-	plan, err := file.Plan(ctx)
-	switch {
-	case err != nil:
-		return nil, err
-	case plan.Revision <= s.revision:
-		return nil, diverged("etcd's snapshot is back at revision %d", plan.Revision)
-	case plan.Revision == plan.Purged && plan.Revision > 1:
+func (s *state) convert(ctx context.Context, file *etcdsnap.File, plan etcdsnap.Plan, dir string, now time.Time) (*snapshot.Draft, error) {
+	if plan.Revision == plan.Purged && plan.Revision > 1 {
 		return nil, errCompactedToEnd(plan.Revision)
 	}
 	plan.Purged, plan.Start = plan.Revision-1, plan.Revision
@@ -159,7 +194,7 @@ func (s *state) convert(ctx context.Context, file *etcdsnap.File, dir string, no
 	if err := add(first.records[0]); err != nil {
 		return nil, err
 	}
-	_, err = file.Convert(ctx, plan, etcdsnap.Options{Now: now, KeepLeases: true}, func(r *record.Record) error {
+	_, err := file.Convert(ctx, plan, etcdsnap.Options{Now: now, KeepLeases: true}, func(r *record.Record) error {
 		switch key := string(r.Key); {
 		case key == record.EpochStartKey, key == record.LeasesKey:
 			return nil
@@ -168,6 +203,9 @@ func (s *state) convert(ctx context.Context, file *etcdsnap.File, dir string, no
 			if err := s.checkDescends(at, r.Key, r.Value); err != nil {
 				return err
 			}
+		}
+		if r.Revision == plan.Revision {
+			r.LeaderID = bucket.CatchUpID
 		}
 		return add(*r)
 	})

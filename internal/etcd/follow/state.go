@@ -40,6 +40,7 @@ type state struct {
 	changed  map[string]bool // the keys of the last revision
 	internal map[string]entry
 	users    *auth.State
+	newUsers *userSet // for the next revision that has room; may be nil
 
 	holders map[int64]int  // the number of keys of each lease that has any
 	unused  map[int64]bool // the leases that have a record, but no key
@@ -49,6 +50,11 @@ type entry struct {
 	record.KeyState
 	lease     int64
 	valueHash uint64
+}
+
+func entryOf(r *record.Record) entry {
+	at := record.KeyState{CreateRevision: r.CreateRevision, ModRevision: r.Revision, Version: r.Version}
+	return entry{at, r.Lease, xxhash.Sum64(r.Value)}
 }
 
 func newState() *state {
@@ -85,8 +91,7 @@ func (s *state) apply(r *record.Record) {
 	if r.Deleted {
 		delete(table, key)
 	} else {
-		at := record.KeyState{CreateRevision: r.CreateRevision, ModRevision: r.Revision, Version: r.Version}
-		table[key] = entry{at, r.Lease, xxhash.Sum64(r.Value)}
+		table[key] = entryOf(r)
 	}
 	switch id, _, isLease := record.ParseLease(r); {
 	case isLease && r.Deleted:
@@ -200,13 +205,16 @@ func afterPut(was record.KeyState, revision record.Revision) record.KeyState {
 	return record.KeyState{CreateRevision: was.CreateRevision, ModRevision: revision, Version: was.Version + 1}
 }
 
-// advance applies all events of the next revision, and returns its records. ttls lacks the leases
-// that have ended already. After an error, the state is unchanged.
-func (s *state) advance(events []*mvccpb.Event, ttls map[int64]int64, now time.Time) ([]record.Record, error) {
+// advance applies the next revision, and returns its records. If it refuses that, the state is unchanged.
+func (s *state) advance(a *arrival) ([]record.Record, error) {
+	events := a.Events
 	if err := s.checkStorable(events); err != nil {
 		return nil, err
 	}
-	c := s.begin(etcdsnap.Epoch, now)
+	c := s.begin(etcdsnap.Epoch, a.At)
+	if a.Late {
+		c.by = bucket.CatchUpID
+	}
 	for _, e := range events {
 		if !continues(s.keys[string(e.Kv.Key)].KeyState, e, c.at.Revision) {
 			return nil, diverged("revision %d doesn't continue the state of its key", c.at.Revision)
@@ -218,7 +226,7 @@ func (s *state) advance(events []*mvccpb.Event, ttls map[int64]int64, now time.T
 			continue
 		}
 		if id := e.Kv.Lease; s.lacksLease(id) {
-			c.put(record.LeaseKey(id), leaseValue(ttls[id]), 0)
+			c.put(record.LeaseKey(id), leaseValue(a.TTLs[id]), 0)
 		}
 		c.put(e.Kv.Key, e.Kv.Value, e.Kv.Lease)
 	}
@@ -229,7 +237,8 @@ func (s *state) advance(events []*mvccpb.Event, ttls map[int64]int64, now time.T
 		}
 		c.delete(record.LeaseKey(id))
 	}
-	return c.records, nil
+	err := c.carryUsers()
+	return c.records, err
 }
 
 func leaseValue(ttl int64) []byte { return strconv.AppendInt(nil, max(ttl, lease.MinTTL), 10) }
@@ -239,11 +248,12 @@ type change struct {
 	state   *state
 	at      record.Pos
 	now     time.Time
+	by      string
 	records []record.Record
 }
 
 func (s *state) begin(epoch record.Epoch, now time.Time) *change {
-	return &change{state: s, at: record.Pos{Epoch: epoch, Revision: s.revision + 1}, now: now}
+	return &change{state: s, at: record.Pos{Epoch: epoch, Revision: s.revision + 1}, now: now, by: bucket.FollowerID}
 }
 
 func (c *change) put(key, value []byte, leaseID int64) {
@@ -262,7 +272,7 @@ func (c *change) delete(key []byte) {
 
 func (c *change) add(r record.Record) {
 	r.Epoch, r.Revision, r.Sub = c.at.Epoch, c.at.Revision, int32(len(c.records))
-	r.CreatedAt, r.LeaderID = c.now, bucket.FollowerID
+	r.CreatedAt, r.LeaderID = c.now, c.by
 	c.state.apply(&r)
 	c.records = append(c.records, r)
 }

@@ -10,7 +10,9 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -66,7 +68,7 @@ func TestLeasesFollowTheirKeys(t *testing.T) {
 		{events{put("c", 3, 4, 2, 8)}, "+8:2s +c -7:0s"},
 		{events{put("a", 5, 5, 1, 7)}, "+7:60s +a"},
 	} {
-		records, err := s.advance(step.events, map[int64]int64{7: 60}, time.Time{})
+		records, err := s.advance(&arrival{Events: step.events, TTLs: map[int64]int64{7: 60}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -91,7 +93,7 @@ func TestRefusedRevisions(t *testing.T) {
 		"version skipped": {events{put("a", 1, 3, 3, 0)}, false},
 	} {
 		s := twoKeys()
-		_, err := s.advance(c.events, nil, time.Time{})
+		_, err := s.advance(&arrival{Events: c.events})
 		if errors.As(err, new(*gapError)) != c.isGap || errors.Is(err, ErrDiverged) == c.isGap || s.revision != 2 || len(s.keys) != 2 {
 			t.Errorf("%s: %v, with %d keys at revision %d", name, err, len(s.keys), s.revision)
 		}
@@ -125,5 +127,25 @@ func TestDescends(t *testing.T) {
 				t.Errorf("%+v: %v", kv, err)
 			}
 		}
+	}
+}
+
+func TestNextRevisionCarriesTheUsers(t *testing.T) {
+	s, checker := newState(), replay.NewChecker(0)
+	for i, name := range []string{"first", "second"} {
+		n := int64(i + 1)
+		imported, err := auth.Import(1, true, uint64(n), map[string][]byte{name: nil}, nil)
+		testutil.Must(t, err)
+		s.newUsers = &userSet{values: map[string][]byte{}}
+		for _, r := range imported {
+			s.newUsers.values[string(r.Key)] = r.Value
+		}
+		records, err := s.advance(&arrival{Events: events{put("a", 1, n, n, 0)}})
+		testutil.Must(t, err)
+		for _, r := range records {
+			testutil.Must(t, checker.Add(&r))
+		}
+		testutil.Equal(t, "the list of users", strings.Join(s.users.Users(), " "), name)
+		testutil.Equal(t, "their version", authVersionOf(s.users), authVersion{true, uint64(n)})
 	}
 }

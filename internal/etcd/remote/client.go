@@ -30,6 +30,7 @@ type Client struct {
 
 	config    Config
 	clusterID atomic.Uint64
+	expects   atomic.Bool
 
 	mu        sync.Mutex
 	endpoints []*Endpoint // the first is in use
@@ -64,6 +65,12 @@ func (c *Client) Close() {
 // ClusterID returns the id in the first response. Any other id later causes ErrOtherCluster.
 func (c *Client) ClusterID() uint64 { return c.clusterID.Load() }
 
+// Expect fixes the cluster's id. From then on, an endpoint of another cluster counts as being down.
+func (c *Client) Expect(id uint64) {
+	c.clusterID.Store(id)
+	c.expects.Store(true)
+}
+
 // CheckID returns ErrOtherCluster unless this is the cluster from which a bucket's data came.
 func (c *Client) CheckID(source uint64) error {
 	if c.ClusterID() == source {
@@ -94,7 +101,8 @@ func (c *Client) Do(ctx context.Context, fn func(*Endpoint) error) error {
 	for attempt := 1; ; attempt++ {
 		endpoints := c.Endpoints()
 		err := fn(endpoints[0])
-		if !isOutage(err) {
+		isForeign := c.expects.Load() && errors.Is(err, ErrOtherCluster)
+		if !isOutage(err) && !isForeign {
 			return err
 		}
 		c.demote(endpoints[0])

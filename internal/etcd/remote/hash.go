@@ -36,6 +36,7 @@ func (c *Client) CheckHashes(ctx context.Context) error {
 	}
 	defer own.Close()
 	own.clusterID.Store(c.ClusterID())
+	own.expects.Store(c.expects.Load())
 	members, err := own.Members(ctx)
 	if err != nil {
 		return err

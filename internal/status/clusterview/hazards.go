@@ -46,10 +46,13 @@ func (v *View) AddHazards(by string, found []hazard.Hazard) {
 // redactHazards removes errors, and the names of rules and pins.
 func redactHazards(v *View) {
 	for i := range v.Hazards {
-		h := &v.Hazards[i]
-		h.Cause = ""
-		if strings.HasPrefix(h.Key, bucket.PinPrefix) {
-			h.Key = bucket.PinPrefix + "…"
-		}
+		redactHazard(&v.Hazards[i].Hazard)
+	}
+}
+
+func redactHazard(h *hazard.Hazard) {
+	h.Cause = ""
+	if strings.HasPrefix(h.Key, bucket.PinPrefix) {
+		h.Key = bucket.PinPrefix + "…"
 	}
 }

@@ -60,17 +60,19 @@ func (c *Collector) readRestoreWindow(ctx context.Context, r *Reading) error {
 	return nil
 }
 
-// redactRestoreWindow redacts pin names, which users choose.
-func redactRestoreWindow(v *View) {
-	if v.Reach == nil {
-		return
+func redactRestoreWindow(v *View) { v.Reach = v.Reach.redacted() }
+
+// redacted returns a copy without pin names, which users choose.
+func (r *RestoreWindow) redacted() *RestoreWindow {
+	if r == nil {
+		return nil
 	}
-	r := *v.Reach
-	r.Pins = slices.Clone(r.Pins)
-	for i := range r.Pins {
-		r.Pins[i].Name = ""
+	public := *r
+	public.Pins = slices.Clone(r.Pins)
+	for i := range public.Pins {
+		public.Pins[i].Name = ""
 	}
-	v.Reach = &r
+	return &public
 }
 
 // ReadRestoreWindow costs up to four listings and 2*log2(snapshots) + 2 small reads.

@@ -16,6 +16,9 @@ func (s *Observation) Document() registry.Document {
 	return doc
 }
 
+var revoked = trouble("A cutover from etcd was aborted after its hand-over, which has ended this prefix.",
+	"Follow or cut over into a new prefix. If etcd still refuses writes, run the import with `--abort`.")
+
 // inactiveBucketFindings reports a bucket in which no cluster may run, because it is retired, is a copy, or awaits a
 // cutover.
 func inactiveBucketFindings(s *Observation) []Finding {
@@ -28,10 +31,12 @@ func inactiveBucketFindings(s *Observation) []Finding {
 	case doc.Cutover.State == registry.CutoverAborted:
 		return []Finding{trouble("A cutover from etcd into this bucket was aborted, so no cluster can begin here.",
 			"Run the import with `--cutover` again. If etcd still refuses writes, run it with `--abort`.")}
+	case doc.Cutover.State == registry.CutoverRevoked:
+		return []Finding{revoked}
 	case doc.Kind == registry.KindCuttingOver:
 		return []Finding{trouble("A cutover from etcd is pending: etcd may refuse writes, and no cluster can begin here yet.",
 			"If the import was interrupted, run it with `--cutover` again, or free etcd with `--abort`.")}
-	case doc.Cutover.Followed.Handover.Key != "" && !s.anyNode(answered):
+	case doc.Kind == registry.KindHandedOver && !s.anyNode(answered):
 		return []Finding{trouble("A cutover from etcd has handed over, and no cluster has begun here yet.",
 			"Start the nodes. If they wait for the cutover, it was interrupted: run it again.")}
 	case retired != nil:

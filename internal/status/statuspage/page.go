@@ -51,14 +51,21 @@ const maxViewers = 256
 // writeTimeout bounds the time spent writing to a slow client.
 const writeTimeout = 10 * time.Second
 
+// site is what the pages of a cluster and of a follower share.
+type site struct {
+	o       Options
+	viewers chan struct{}
+}
+
+func newSite(o Options) site { return site{o, make(chan struct{}, maxViewers)} }
+
 // Page serves the status page. Its handler is safe for concurrent use.
 type Page struct {
-	o         Options
+	site
 	bucket    cache[clusterview.Reading]
 	answers   cache[answers]
 	collector *clusterview.Collector
 	cancel    context.CancelFunc
-	viewers   chan struct{}
 }
 
 // New returns a Page, which stays idle until its first request. The caller must call Close.
@@ -70,7 +77,7 @@ func New(o Options) *Page {
 		o.Known = func() *peerpb.ClusterState { return nil }
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	p := &Page{o: o, cancel: cancel, viewers: make(chan struct{}, maxViewers)}
+	p := &Page{site: newSite(o), cancel: cancel}
 	p.collector = clusterview.NewCollector(clusterview.Options{
 		Store: o.Store, ClusterID: o.ClusterID, Ask: o.Ask, Source: o.Source,
 	})
@@ -89,19 +96,23 @@ func (p *Page) Close() {
 // Handler serves the page at /status and its JSON form at /status.json, and redirects / to the page. It passes all
 // other requests to the given handler.
 func (p *Page) Handler(rest http.Handler) http.Handler {
+	return p.routes(rest, p.serveHTML, p.serveJSON)
+}
+
+func (p *site) routes(rest http.Handler, asHTML, asJSON http.HandlerFunc) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("/", rest)
 	mux.Handle("/{$}", p.guard(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Location", "status") // relative, so that it works behind a proxy with a path prefix
 		w.WriteHeader(http.StatusFound)
 	}))
-	mux.Handle("/status", p.guard(p.serveHTML))
-	mux.Handle("/status.json", p.guard(p.serveJSON))
+	mux.Handle("/status", p.guard(asHTML))
+	mux.Handle("/status.json", p.guard(asJSON))
 	return mux
 }
 
 // guard sets the security headers, allows only GET and HEAD, and limits concurrent requests.
-func (p *Page) guard(next http.HandlerFunc) http.Handler {
+func (p *site) guard(next http.HandlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for k, v := range securityHeaders {
 			w.Header().Set(k, v)
@@ -126,15 +137,19 @@ func (p *Page) guard(next http.HandlerFunc) http.Handler {
 	})
 }
 
-// serveHTML serves the whole page or, with ?fragment, only the parts that an open page refreshes.
 func (p *Page) serveHTML(w http.ResponseWriter, r *http.Request) {
 	s := p.collect(r.Context())
+	p.render(w, r, p.o.show(&s))
+}
+
+// render serves the whole page or, with ?fragment, only the parts that an open page refreshes.
+func (p *site) render(w http.ResponseWriter, r *http.Request, shown *page) {
 	name := "page"
 	if r.URL.Query().Has("fragment") {
 		name = "fragment"
 	}
 	var b bytes.Buffer
-	if err := templates.ExecuteTemplate(&b, name, p.o.show(&s)); err != nil {
+	if err := templates.ExecuteTemplate(&b, name, shown); err != nil {
 		p.o.Logger.Error("the status page can't be shown", "event", logevent.StatusPageFailed, "error", err)
 		http.Error(w, "the page can't be shown: see this process's log", http.StatusInternalServerError)
 		return
@@ -175,6 +190,10 @@ func (p *Page) serveJSON(w http.ResponseWriter, r *http.Request) {
 	for i, f := range d.StatusPage.Findings {
 		d.StatusPage.Findings[i].What, d.StatusPage.Findings[i].Next = plain(f.What), f.Next
 	}
+	writeJSON(w, d)
+}
+
+func writeJSON(w http.ResponseWriter, d any) {
 	b, err := json.MarshalIndent(d, "", "  ")
 	if err != nil { // unreachable: the document holds only plain values
 		panic(errors.Join(errors.New("statuspage: encoding the view as JSON"), err))

@@ -34,6 +34,8 @@ type page struct {
 	More      int // number of nodes that are omitted from the table
 	Ages      string
 	Refresh   int // refresh interval in seconds when JavaScript is disabled
+
+	OfFollower bool // there is no cluster
 }
 
 type findingRow struct {
@@ -66,14 +68,12 @@ type nodeRow struct {
 	Note              string
 }
 
-func (o *Options) show(s *pageData) *page {
-	v := s.View
-	report := s.Report()
+// newPage returns a page that has only its heading and the diagnosis.
+func (o *Options) newPage(heading string, report findings.Report, now time.Time) *page {
 	p := &page{
-		Cluster: v.ClusterID, Process: o.Role + " " + o.Name, Refresh: 5,
-		Verdict: verdictStyles[report.Verdict], Summary: report.Summary, Elections: electionFacts(s),
-		Taken: s.Now.UTC().Format(time.RFC3339), TakenTime: s.Now.UTC().Format("15:04:05 UTC"),
-		Facts: append(facts(s), encryptionFacts(s)...), Recovery: append(recoveryFacts(s), checkFacts(s)...), Usage: showUsage(s.Usage), Ages: ages(s),
+		Cluster: heading, Process: o.Role + " " + o.Name, Refresh: 5,
+		Verdict: verdictStyles[report.Verdict], Summary: report.Summary,
+		Taken: now.UTC().Format(time.RFC3339), TakenTime: now.UTC().Format("15:04:05 UTC"),
 	}
 	if o.Status != nil {
 		p.Process += ", " + o.Status()
@@ -81,6 +81,16 @@ func (o *Options) show(s *pageData) *page {
 	for _, f := range report.Findings {
 		p.Findings = append(p.Findings, findingRow{f.Level, levelWords[f.Level], pieces(f.What), pieces(f.Next), f.Risk, f.Command})
 	}
+	p.Title = fmt.Sprintf("%s %s – Netsy", p.Verdict.Sign, p.Cluster)
+	return p
+}
+
+func (o *Options) show(s *pageData) *page {
+	v := s.View
+	p := o.newPage(v.ClusterID, s.Report(), s.Now)
+	p.Facts = append(facts(s), encryptionFacts(s)...)
+	p.Recovery = append(recoveryFacts(s), checkFacts(s)...)
+	p.Elections, p.Usage, p.Ages = electionFacts(s), showUsage(s.Usage), ages(s)
 	for i := range v.Nodes {
 		if i == maxNodes {
 			p.More = len(v.Nodes) - maxNodes
@@ -88,7 +98,6 @@ func (o *Options) show(s *pageData) *page {
 		}
 		p.Nodes = append(p.Nodes, row(s, &v.Nodes[i]))
 	}
-	p.Title = fmt.Sprintf("%s %s – Netsy", p.Verdict.Sign, p.Cluster)
 	return p
 }
 

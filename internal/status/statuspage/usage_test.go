@@ -63,12 +63,12 @@ func TestUsageIsAskedOfTheOldestNode(t *testing.T) {
 			Answer:     &peerpb.NodeState{StartTimeUnixNano: t0.Add(-up).UnixNano(), Readiness: &peerpb.Readiness{Code: ready}},
 		}
 	}
-	p := &Page{o: Options{Overview: func(_ context.Context, n registry.Node) (*peerpb.Overview, error) {
+	p := &Page{site: newSite(Options{Overview: func(_ context.Context, n registry.Node) (*peerpb.Overview, error) {
 		if n.NodeID == "earlier-version" {
 			return nil, errors.New("unknown service")
 		}
 		return &peerpb.Overview{}, nil
-	}}}
+	}})}
 	u := p.askUsage(t.Context(), []clusterview.Asked{
 		{}, node("young", "ok", time.Minute), node("cut-off", "no_primary", 9*day), node("earlier-version", "ok", 2*day), node("old", "ok", day),
 	})

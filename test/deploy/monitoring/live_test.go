@@ -30,8 +30,10 @@ var unseen = map[string]bool{
 	"netsy_primary_tenant_in_use_bytes": true, // no role has a quota
 	"netsy_primary_tenant_quota_bytes":  true,
 
-	"netsy_follower_lag_seconds": true, // no etcd is followed
-	"netsy_follower_stopped":     true,
+	"netsy_follower_lag_seconds":    true, // no etcd is followed
+	"netsy_follower_damaged":        true,
+	"netsy_follower_upkeep_failing": true,
+	"netsy_follower_stopped":        true,
 
 	"netsy_tls_listener_certificate_not_after_timestamp_seconds": true, // no client listener has TLS
 	"netsy_tls_listener_file_unusable":                           true,

@@ -23,7 +23,7 @@ import (
 	"github.com/netsy-io/netsy/test/compat/etcddiff"
 )
 
-var firstSeed = flag.Int("seed", 0, "the first of TestNeverWrong's three seeds")
+var firstSeed = flag.Int("seed", 0, "the seed of TestLifeOfABackup, and the first of TestNeverWrong's three")
 
 // witness knows etcd's keys at every revision. Unlike the follower, it reads them instead of watching.
 type witness struct {
@@ -217,8 +217,12 @@ func TestNeverWrong(t *testing.T) {
 			truth.check(end)
 
 			switch seed % 3 {
-			case 0:
+			case 0: // that is final only once it contradicts the bucket
 				w.restoreEtcd("old.db")
+				w.statusSays(3, "is back at revision")
+				for range end {
+					w.write(w.etcd)
+				}
 			case 1: // it passes the bucket unseen
 				f.Kill()
 				w.restoreEtcd("old.db")

@@ -315,7 +315,7 @@ func (w *world) putLarge(times, size int) {
 	}
 }
 
-// Writes of 250 MB wait in etcd, not in the follower. A response that it won't hold becomes a gap.
+// Writes of 250 MB wait on the follower's disk. A response that it won't hold becomes a gap.
 func TestMemoryDuringOutage(t *testing.T) {
 	w := newWorld(t, "etcd", false)
 	w.members[2].Kill() // which saves a third of the work

@@ -1,0 +1,89 @@
+package follow
+
+import (
+	"context"
+
+	"github.com/netsy-io/netsy/internal/bucket/followed"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// connect gives the log a watch that continues it.
+func (f *Follower) connect(ctx context.Context, member *remote.Endpoint) error {
+	switch w := f.watch; {
+	case w == nil:
+	case w.ended, w.taken > f.log.revision:
+		f.closeWatch()
+	case w.log == f.log:
+		return nil
+	default:
+		member = w.feed.member
+	}
+	if err := f.log.checkSame(ctx, member.Conn); err != nil {
+		return err
+	}
+	if err := f.beginWatch(ctx, member, f.log.revision); err != nil {
+		return err
+	}
+	if err := f.settleDoubt(ctx); err != nil {
+		return err
+	}
+	version, err := askAuthVersion(ctx, f.o.Etcd)
+	if err != nil {
+		return err
+	}
+	f.noteUsers(func(k *knownUsers) { k.inEtcd, k.inBucket = version, authVersionOf(f.log.users) })
+	f.watch.log = f.log
+	return nil
+}
+
+// beginWatch does nothing if there is a watch.
+func (f *Follower) beginWatch(ctx context.Context, member *remote.Endpoint, from record.Revision) error {
+	if f.watch != nil {
+		return nil
+	}
+	switch current, err := checkNotBehind(ctx, member.Conn, max(from, f.Report().Revision)); {
+	case err != nil:
+		return err
+	case current-from > maxBacklog:
+		return &gapError{from + 1, "was in a backlog that would have stalled etcd"}
+	}
+	f.watch = newWatch(member, from, f.o.Interval, f.o.Dir)
+	return nil
+}
+
+// watchEarly keeps the time that loading takes out of etcd's backlog. If it fails, connect tries again.
+func (f *Follower) watchEarly(ctx context.Context) {
+	if end, err := objectlog.FindEnd(ctx, f.o.Store); err == nil && end.Last.Revision > 0 {
+		_ = f.beginWatch(ctx, f.o.Etcd.Endpoints()[0], end.Last.Revision)
+	}
+}
+
+func (f *Follower) closeWatch() {
+	if f.watch != nil {
+		f.watch.feed.close()
+		f.watch = nil
+	}
+}
+
+// settleDoubt compares all keys with an etcd that has been behind, and so may have been restored.
+func (f *Follower) settleDoubt(ctx context.Context) error {
+	if !f.Report().Doubted {
+		return nil
+	}
+	file, plan, err := f.snapshotEtcd(ctx, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	switch {
+	case plan.Revision < f.log.revision:
+		return &behindError{plan.Revision, f.log.revision}
+	case plan.Purged > f.log.revision:
+		return overtaken(f.log.revision)
+	}
+	err = f.log.checkEquals(ctx, file)
+	f.note(func(r *followed.Report) { r.Doubted = err != nil })
+	return err
+}

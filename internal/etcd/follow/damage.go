@@ -1,0 +1,136 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const causeDamage = "was lost or damaged in the bucket"
+
+// errDamaged makes the follower load the bucket again, and only that decides on a repair.
+var errDamaged = errors.New("objects of the bucket are missing or damaged")
+
+func (f *Follower) newChecker() *scrub.Checker {
+	return scrub.New(scrub.Options{Store: f.o.Store, ReadOnly: true, Logger: f.o.Logger})
+}
+
+// checkRestorable returns errDamaged unless the bucket can be read to its end, and has a revision.
+func checkRestorable(ctx context.Context, c *scrub.Checker, store objectstore.Store, through record.Revision) error {
+	switch err := c.Loadable(ctx, through); {
+	case errors.Is(err, scrub.ErrBroken), errors.Is(err, scrub.ErrShort):
+		return errDamaged
+	case err != nil:
+		return fmt.Errorf("checking the bucket: %w", err)
+	}
+	key, err := damagedEnd(ctx, store)
+	if key != "" {
+		return errDamaged
+	}
+	return err
+}
+
+// damagedEnd returns the key of the last chunk if a snapshot covers it and it is damaged, or else "".
+// A Checker skips that chunk, but an export reads it.
+func damagedEnd(ctx context.Context, store objectstore.Store) (key string, _ error) {
+	snapshots, err := bucket.Snapshots(ctx, store)
+	if err != nil {
+		return "", err
+	}
+	covered := objectlog.Newest(snapshots).Revision
+	if later, err := objectlog.ListPage(ctx, store, objectlog.ChunkPrefix, covered, 1); len(later.Files) > 0 || err != nil {
+		return "", err
+	}
+	slot, err := objectlog.LastSlot(ctx, store)
+	if err != nil {
+		return "", err
+	}
+	if _, err = objectlog.New(store, objectlog.Options{}).Splits(ctx, slot); objectlog.Corrupt(err) {
+		return objectlog.ChunkKey(slot), nil
+	}
+	return "", err
+}
+
+// load reads the bucket as far as it is intact, and finds out whether it needs a snapshot of etcd.
+func (f *Follower) load(ctx context.Context, history registry.Followed) error {
+	src := replay.Source{Store: f.o.Store}
+	s, err := loadState(ctx, src)
+	unreachable, isBroken := errors.AsType[*replay.UnreachableError](err)
+	switch {
+	case isBroken && unreachable.Below == nil:
+		s, err = newState(), nil
+	case isBroken:
+		s, err = loadStateAt(ctx, src, unreachable.Below.Revision)
+	}
+	if err != nil {
+		return err
+	}
+	reached := f.Report().Revision
+	f.gap, f.damaged = openGap(history, s.revision), nil
+	if isBroken || s.revision < reached {
+		f.noteDamage()
+	}
+	if f.Report().Damaged {
+		if err := f.planRepair(ctx, isBroken || s.revision == 0, reached); err != nil {
+			return err
+		}
+	}
+	f.log = newLog(f.o.Store, objectlog.Options{Logger: f.o.Logger}, s, f.mayWrite)
+	return nil
+}
+
+// planRepair opens a gap, unless only the last chunks are missing, which the watch brings again.
+func (f *Follower) planRepair(ctx context.Context, isBroken bool, reached record.Revision) error {
+	found, err := f.newChecker().Check(ctx, scrub.Present) // it fails on a later release's format
+	if err != nil {
+		return err
+	}
+	if !isBroken && !found.Broken {
+		return nil
+	}
+	for _, d := range found.Damaged {
+		if exists := d.Version != ""; exists {
+			f.damaged = append(f.damaged, d.Key)
+		}
+	}
+	switch key, err := damagedEnd(ctx, f.o.Store); {
+	case err != nil:
+		return err
+	case key != "":
+		f.damaged = append(f.damaged, key)
+	}
+	last, err := objectlog.LastSlot(ctx, f.o.Store)
+	if err != nil {
+		return err
+	}
+	f.gap = &gapError{max(reached, last, 1) - 1, causeDamage}
+	return nil
+}
+
+func (f *Follower) noteDamage() {
+	f.note(func(r *followed.Report) { r.Damaged = true })
+	signal(f.news)
+}
+
+// deleteDamaged makes way for a repair. A damaged snapshot may have the new one's name, and a damaged
+// chunk would fail readers and the compactor.
+func (f *Follower) deleteDamaged(ctx context.Context) error {
+	for _, key := range f.damaged {
+		if err := f.o.Store.Delete(ctx, key, objectstore.Always()); err != nil && !bucket.Gone(err) {
+			return err
+		}
+		f.o.Logger.Warn("a snapshot of etcd replaces a damaged object", "event", logevent.EtcdFollowRepaired, "key", key)
+	}
+	f.damaged = nil
+	return nil
+}

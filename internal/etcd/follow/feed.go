@@ -1,0 +1,247 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const (
+	// silenceTimeout is how long a member may withhold a revision that it has.
+	silenceTimeout = 30 * time.Second
+	// maxResponse bounds the memory for a backlog, which etcd sends 1,000 revisions at a time. Fragments
+	// are no alternative: etcd takes quadratic time to make them, which is minutes for a large deletion.
+	maxResponse = 128 << 20
+	// lateAfter is how long a mark may be overdue before the times of arrivals mean little.
+	lateAfter = 5 * time.Second
+)
+
+// feed reads one member's watch into a spool, whatever the bucket does, and adds a mark each interval.
+type feed struct {
+	member   *remote.Endpoint
+	interval time.Duration
+	spool    spool
+	news     chan struct{} // the spool has grown; capacity 1
+	cancel   context.CancelFunc
+	done     chan struct{}
+	err      error // why done is closed
+
+	// These fields belong to the feed's goroutine.
+	responses chan *pb.WatchResponse
+	streamErr error // why responses is closed
+	received  record.Revision
+	marked    time.Time
+	leases    leaseCache
+}
+
+// startFeed watches from a revision that the caller has already, so that this very stream shows
+// which history it has. The caller must close the feed.
+func startFeed(member *remote.Endpoint, from record.Revision, interval time.Duration, dir string) *feed {
+	ctx, cancel := context.WithCancel(context.Background())
+	f := &feed{
+		member:    member,
+		interval:  interval,
+		spool:     spool{dir: dir},
+		news:      make(chan struct{}, 1),
+		cancel:    cancel,
+		done:      make(chan struct{}),
+		responses: make(chan *pb.WatchResponse),
+		received:  from,
+		leases:    newLeaseCache(),
+	}
+	var receiving sync.WaitGroup
+	receiving.Go(func() {
+		defer close(f.responses)
+		f.streamErr = fmt.Errorf("watching %s: %w", member.URL, f.receive(ctx, from))
+	})
+	go func() {
+		defer close(f.done)
+		for f.err == nil {
+			f.err = f.round(ctx)
+		}
+		cancel()
+		receiving.Wait()
+	}()
+	return f
+}
+
+// stop ends the watch. The spool can still be read.
+func (f *feed) stop() {
+	f.cancel()
+	<-f.done
+}
+
+func (f *feed) close() {
+	f.stop()
+	f.spool.close()
+}
+
+// peek waits for the next arrival, and returns nil if ctx ends first. Once the spool is empty, it
+// returns the error that has ended the watch.
+func (f *feed) peek(ctx context.Context) (*arrival, error) {
+	for ended := false; ; {
+		switch a, err := f.spool.peek(); {
+		case err != nil:
+			return nil, fmt.Errorf("reading a temporary file: %w", err)
+		case a != nil:
+			return a, nil
+		case ended:
+			return nil, f.err
+		}
+		select {
+		case <-f.news:
+		case <-f.done:
+			ended = true
+		case <-ctx.Done():
+			return nil, nil
+		}
+	}
+}
+
+func (f *feed) push(a *arrival) error {
+	defer signal(f.news)
+	return f.spool.push(a)
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func (f *feed) receive(ctx context.Context, from record.Revision) error {
+	ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
+	stream, err := pb.NewWatchClient(f.member.Conn).Watch(ctx, grpc.MaxCallRecvMsgSize(maxResponse))
+	if err != nil {
+		return err
+	}
+	create := &pb.WatchCreateRequest{Key: everyKey, RangeEnd: everyKey, StartRevision: int64(from)}
+	err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}})
+	if err != nil && !errors.Is(err, io.EOF) { // Recv has the cause of an EOF
+		return err
+	}
+	for {
+		resp, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		select {
+		case f.responses <- resp:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// round receives every write that etcd has acknowledged, adds a mark, and receives until the next is due.
+func (f *feed) round(ctx context.Context) error {
+	began, due := time.Now(), time.After(f.interval)
+	target, err := checkNotBehind(ctx, f.member.Conn, f.received)
+	if err != nil {
+		return err
+	}
+	for f.received < target {
+		silent, err := f.step(ctx, time.After(silenceTimeout))
+		if err != nil {
+			return err
+		}
+		if silent {
+			return status.Errorf(codes.DeadlineExceeded, "etcd's watch has not delivered revision %d", f.received+1)
+		}
+	}
+	f.marked = began
+	if err := f.push(&arrival{At: began}); err != nil {
+		return err
+	}
+	for {
+		if fired, err := f.step(ctx, due); fired || err != nil {
+			return err
+		}
+	}
+}
+
+// step takes one response, unless the timer fires first.
+func (f *feed) step(ctx context.Context, timer <-chan time.Time) (fired bool, err error) {
+	select {
+	case <-timer:
+		return true, nil
+	case resp, open := <-f.responses:
+		switch {
+		case open:
+			return false, f.take(ctx, resp)
+		case status.Code(f.streamErr) == codes.ResourceExhausted:
+			return false, &gapError{f.received + 1, "came in a response that is too large"}
+		}
+		return false, f.streamErr
+	}
+}
+
+func (f *feed) take(ctx context.Context, resp *pb.WatchResponse) error {
+	switch {
+	case resp.CompactRevision > 0:
+		return overtaken(f.received)
+	case resp.Canceled:
+		return fmt.Errorf("etcd has cancelled the watch: %s", resp.CancelReason)
+	}
+	now := time.Now()
+	late := now.Sub(f.marked) > f.interval+lateAfter
+	ttls, err := f.leases.lookUp(ctx, f.member.Conn, resp.Events)
+	if err != nil {
+		return err
+	}
+	for _, events := range splitRevisions(resp.Events) {
+		a := &arrival{Events: events, TTLs: ttlsOf(events, ttls), At: now, Late: late}
+		if err := f.checkContinues(ctx, a.revision()); err != nil {
+			return err
+		}
+		f.received = a.revision()
+		if err := f.push(a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *feed) checkContinues(ctx context.Context, revision record.Revision) error {
+	if revision == f.received || revision == f.received+1 {
+		return nil
+	}
+	switch compacted, err := remote.Compacted(ctx, f.member.Conn); {
+	case err != nil:
+		return err
+	case compacted > f.received: // older versions of etcd drop a deletion at that very revision
+		return overtaken(f.received)
+	}
+	return diverged("the watch went from revision %d to %d, which etcd never does", f.received, revision)
+}
+
+func overtaken(after record.Revision) error {
+	return &gapError{after + 1, "was compacted before it could be copied"}
+}
+
+// splitRevisions groups a response's events by revision.
+func splitRevisions(events []*mvccpb.Event) (revisions [][]*mvccpb.Event) {
+	first := 0
+	for i, e := range events {
+		if next := i + 1; next == len(events) || events[next].Kv.ModRevision != e.Kv.ModRevision {
+			revisions = append(revisions, events[first:next])
+			first = next
+		}
+	}
+	return revisions
+}

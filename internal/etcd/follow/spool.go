@@ -1,0 +1,180 @@
+package follow
+
+import (
+	"encoding/gob"
+	"errors"
+	"io"
+	"math"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/internal/base/fsutil"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// spoolMemory covers an ordinary upload, so that a follower that keeps up needs no disk.
+const spoolMemory = 8 << 20
+
+var errSpoolFull = errors.New("the revisions that wait for the bucket have used up their share of --dir")
+
+// arrival is one revision of etcd. Without events it is a mark: every write from before At precedes it.
+type arrival struct {
+	Events []*mvccpb.Event
+	TTLs   map[int64]int64 // of the events' leases; 0 for one that has ended
+	At     time.Time
+	Late   bool // the write may be much older than At
+}
+
+func (a *arrival) isMark() bool { return len(a.Events) == 0 }
+
+func (a *arrival) revision() record.Revision { return record.Revision(a.Events[0].Kv.ModRevision) }
+
+func (a *arrival) size() int {
+	const overhead = 200
+	size := overhead
+	for _, e := range a.Events {
+		size += overhead + len(e.Kv.Key) + len(e.Kv.Value)
+	}
+	return size
+}
+
+// spool is a queue that overflows into an unlinked file. It is safe for concurrent use.
+type spool struct {
+	dir string
+
+	mu     sync.Mutex
+	memory []*arrival // older than those in the file
+	size   int        // of memory
+	file   *spoolFile // nil while it would be empty
+	marks  int
+}
+
+// push never waits for the reader. It must not be called again after an error.
+func (s *spool) push(a *arrival) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.file == nil && s.size < spoolMemory {
+		s.hold(a)
+	} else if err := s.overflow(a); err != nil {
+		return err
+	}
+	if a.isMark() {
+		s.marks++
+	}
+	return nil
+}
+
+func (s *spool) hold(a *arrival) {
+	s.memory = append(s.memory, a)
+	s.size += a.size()
+}
+
+func (s *spool) overflow(a *arrival) (err error) {
+	if s.file == nil {
+		if s.file, err = newSpoolFile(s.dir); err != nil {
+			return err
+		}
+	}
+	return s.file.write(a)
+}
+
+// peek returns the oldest arrival, or nil.
+func (s *spool) peek() (*arrival, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.memory) > 0 {
+		return s.memory[0], nil
+	}
+	if s.file == nil || s.file.read == s.file.written {
+		s.closeFile()
+		return nil, nil
+	}
+	a, err := s.file.next()
+	if err != nil {
+		return nil, err
+	}
+	s.hold(a)
+	return a, nil
+}
+
+// pop removes the result of peek.
+func (s *spool) pop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.memory[0].isMark() {
+		s.marks--
+	}
+	s.size -= s.memory[0].size()
+	s.memory[0] = nil
+	s.memory = s.memory[1:]
+}
+
+func (s *spool) hasMark() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.marks > 0
+}
+
+func (s *spool) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closeFile()
+}
+
+func (s *spool) closeFile() {
+	if s.file != nil {
+		_ = s.file.file.Close() // nobody will read it
+		s.file = nil
+	}
+}
+
+// spoolFile is a compressed stream that is read while it grows.
+type spoolFile struct {
+	file       *os.File
+	room       int64
+	compressor *s2.Writer
+	encoder    *gob.Encoder
+	decoder    *gob.Decoder
+
+	written, flushed, read int // arrivals
+}
+
+func newSpoolFile(dir string) (*spoolFile, error) {
+	file, err := fsutil.Scratch(dir)
+	if err != nil {
+		return nil, err
+	}
+	f := &spoolFile{file: file, room: fsutil.Spare(file)} // etcd may need the rest of this disk
+	f.compressor = s2.NewWriter(f, s2.WriterConcurrency(1))
+	f.encoder = gob.NewEncoder(f.compressor)
+	f.decoder = gob.NewDecoder(s2.NewReader(io.NewSectionReader(file, 0, math.MaxInt64)))
+	return f, nil
+}
+
+// Write takes the compressor's output.
+func (f *spoolFile) Write(p []byte) (int, error) {
+	f.room -= int64(len(p))
+	return f.file.Write(p)
+}
+
+func (f *spoolFile) write(a *arrival) error {
+	if f.room <= 0 {
+		return errSpoolFull
+	}
+	f.written++
+	return f.encoder.Encode(a)
+}
+
+func (f *spoolFile) next() (*arrival, error) {
+	if f.read == f.flushed {
+		_ = f.compressor.Flush() // on a full disk, the decoder fails where the file ends
+		f.flushed = f.written
+	}
+	f.read++
+	a := new(arrival)
+	return a, f.decoder.Decode(a)
+}

@@ -1,0 +1,151 @@
+package follow
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/bucket/followed"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+)
+
+// sighting dates another process's latest write by this one's clock, so that the two needn't agree.
+type sighting struct {
+	stamp time.Time // in that write
+	at    time.Time
+}
+
+// see returns when a stamp was first seen. Only the very first one may be older than that.
+func (s *sighting) see(stamp, now time.Time) time.Time {
+	switch {
+	case s.at.IsZero() && stamp.Before(now):
+		s.at = stamp
+	case !stamp.Equal(s.stamp):
+		s.at = now
+	}
+	s.stamp = stamp
+	return s.at
+}
+
+// holdsTurn reports whether other followers leave the turn to a writer. A new writer gets time to
+// report and to succeed, so that followers that all fail don't keep loading the bucket.
+func holdsTurn(r followed.Report, writer string, held, interval time.Duration, now time.Time) bool {
+	switch {
+	case writer == "":
+		return false
+	case writer != r.Writer:
+		return held < followed.Patience(interval)
+	case r.Exited:
+		return false
+	case held < followed.Patience(r.Interval):
+		return true
+	}
+	keepsFailing := r.Error != "" && r.Lags(now)
+	return !r.Gone(now) && !keepsFailing
+}
+
+// takeTurn makes this follower the writer, unless another one works.
+func (f *Follower) takeTurn(ctx context.Context) (registry.Cutover, error) {
+	doc, err := f.readRecord(ctx)
+	if err != nil {
+		return doc, err
+	}
+	if checkWriter(doc, f.id) == nil {
+		f.noteTurn(doc)
+		return doc, nil
+	}
+	f.log = nil
+	f.closeWatch()
+	last, err := followed.ReadReport(ctx, f.o.Store)
+	if err != nil {
+		return doc, err
+	}
+	now := time.Now()
+	later := last.At.Add(max(last.Ahead, 0)) // of the writer's time and the store's
+	last = last.WrittenAt(f.lastReport.see(later, now))
+	held := now.Sub(f.lastTurn.see(doc.Followed.Taken, now))
+	f.noteStandby(last, doc)
+	if err := checkOpen(doc); err != nil {
+		return doc, err
+	}
+	isPredecessor := last.By == f.o.Name && !f.hadTurn
+	if !isPredecessor && holdsTurn(last, doc.Followed.Writer, held, f.o.Interval, now) {
+		return doc, errNotWriter
+	}
+	mine := doc
+	mine.Followed.Writer, mine.Followed.Taken = f.id, now.UTC()
+	if mine.Members, err = f.members(ctx); err != nil { // so a follower that is cut off takes no turn
+		return doc, err
+	}
+	if err := registry.SwapCutover(ctx, f.o.Store, doc, mine); err != nil {
+		return doc, err
+	}
+	f.o.Logger.Info("this follower now writes to the bucket", "event", logevent.EtcdFollowTurn)
+	f.lastReport.at, f.lastTurn.at = now, now
+	f.noteTurn(mine)
+	return mine, nil
+}
+
+// readRecord reads cluster.json, and first writes it again if it is lost.
+func (f *Follower) readRecord(ctx context.Context) (registry.Cutover, error) {
+	doc, lost, err := followed.ReadDocument(ctx, f.o.Store)
+	switch {
+	case err != nil:
+		return doc.Cutover, err
+	case doc.Kind == registry.KindAbsent: // the writer's next report has a copy
+		return doc.Cutover, errNoRecord
+	case !lost:
+		return doc.Cutover, nil
+	}
+	if err := registry.RestoreFollowed(ctx, f.o.Store, doc.Cutover); err != nil {
+		return doc.Cutover, err
+	}
+	f.o.Logger.Warn("an object was lost, and is written again", "event", logevent.EtcdFollowRepaired, "key", registry.ClusterKey)
+	return registry.ReadCutover(ctx, f.o.Store)
+}
+
+func (f *Follower) mayWrite(ctx context.Context) error {
+	doc, err := registry.ReadCutover(ctx, f.o.Store)
+	if err != nil {
+		return err
+	}
+	return checkWriter(doc, f.id)
+}
+
+// update changes cluster.json, provided that it names this follower.
+func (f *Follower) update(ctx context.Context, change func(*registry.Cutover)) error {
+	f.updating.Lock()
+	defer f.updating.Unlock()
+	doc, err := registry.ReadCutover(ctx, f.o.Store)
+	if err != nil {
+		return err
+	}
+	if err := checkWriter(doc, f.id); err != nil {
+		return err
+	}
+	changed := doc
+	change(&changed)
+	if err := registry.SwapCutover(ctx, f.o.Store, doc, changed); err != nil {
+		return err
+	}
+	f.note(func(r *followed.Report) { r.Record = changed })
+	signal(f.news)
+	return nil
+}
+
+// members lists etcd's voters, for the commands that an export prints.
+func (f *Follower) members(ctx context.Context) (members []registry.Member, err error) {
+	list, err := pb.NewClusterClient(f.o.Etcd.Conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
+	if err != nil {
+		return nil, fmt.Errorf("listing etcd's members: %w", err)
+	}
+	for _, m := range list.Members {
+		if hasStarted := m.Name != ""; hasStarted && !m.IsLearner {
+			members = append(members, registry.Member{Name: m.Name, PeerURLs: m.PeerURLs})
+		}
+	}
+	return members, nil
+}
