@@ -37,6 +37,8 @@ func TestWrittenBy(t *testing.T) {
 		{func() { s.pipe(webManifest("web:5"), "apply --server-side --force-conflicts --field-manager ci -f -") }, image, "ci"},
 		{kubectl(`patch deploy/web -p {"spec":{"minReadySeconds":5}}`), "spec.minReadySeconds", "kubectl-patch"},
 		{kubectl(`patch deploy/web -p {"spec":{"minReadySeconds":null}}`), "spec.minReadySeconds", ""},
+		{kubectl("scale deploy/web --replicas 2"), "spec.replicas", ""}, // untracked while the field has no manager
+		{kubectl(`patch deploy/web -p {"spec":{"replicas":1}}`), "spec.replicas", "kubectl-patch"},
 		{kubectl("scale deploy/web --replicas 3"), "spec.replicas", "kubectl"},
 		{kubectl("scale deploy/web --replicas 0"), "spec.replicas", ""},
 	} {
