@@ -42,13 +42,13 @@ systemctl() {
       while [ -e "/proc/$pid/exe" ]; do sleep 0.02; done
       return ;;
     "enable etcd")
-      flags+=(--name "$machine" --data-dir /var/lib/etcd --listen-peer-urls "https://$ip:2380" --initial-cluster "$members"
+      flags+=(--name "$machine" --data-dir "${etcd_dir:-/var/lib/etcd}" --listen-peer-urls "https://$ip:2380" --initial-cluster "$members"
         --initial-advertise-peer-urls "https://$machine:2380" --peer-cert-file server.crt --peer-key-file server.key --peer-trusted-ca-file ca.crt) ;;
     "enable netsy-node")
       flags+=(--node-id "$machine" --data-dir /var/lib/netsy
         --bind-client "$ip:2378" --bind-peer "$ip:2381" --bind-election "$ip:8443" --bind-health "$ip:8080") ;;
   esac
-  "$unit" "${flags[@]}" >> "logs/$machine-$unit.log" 2>&1 &
+  env $(grep -s ^NETSY_ /etc/netsy/node.env) "$unit" "${flags[@]}" >> "logs/$machine-$unit.log" 2>&1 &
   echo $! > "$machine/$unit.pid"
 }
 export -f systemctl

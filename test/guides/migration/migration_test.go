@@ -21,6 +21,7 @@ func TestRoundTrip(t *testing.T) {
 	o := underKubernetes(t, "deployment,replicaset")
 	o.Page = "../../../docs/migration.md"
 	o.Hidden = "hidden.md"
+	o.Env = append(o.Env, "etcd_dir=/var/lib/etcd/default")
 	o.Before += "start_witness"
 	guide.LogPauses(t, guide.Run(t, o))
 }
