@@ -49,6 +49,9 @@ func (d *process) join(ctx context.Context, role identity.Role) (err error) {
 		return err
 	}
 	d.source = d.member.Source
+	if d.reporter != nil { // writes are paused until the cluster has formed
+		d.member.StartsWithOthers()
+	}
 	if err := d.awaitStorage(ctx, func() error { return d.member.Publish(ctx) }); err != nil {
 		return err
 	}

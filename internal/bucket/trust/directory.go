@@ -78,6 +78,7 @@ type directory struct {
 	turn        chan struct{}
 	refreshes   atomic.Int64 // number of refreshes started
 	lastRefresh time.Time    // when the last refresh began
+	prompt      int          // how many listings may still skip the pause
 	lastErr     error
 
 	mu      sync.Mutex
@@ -126,6 +127,10 @@ func (d *directory) all() map[string]*entry {
 	return maps.Clone(d.entries)
 }
 
+// StartsWithOthers lets the first three listings follow each other at once, because processes that
+// start together miss each other's certificates. Call it before Publish.
+func (m *Member) StartsWithOthers() { m.dir.prompt = 3 }
+
 // refresh waits for a listing that starts after the call. Concurrent callers share one listing.
 func (d *directory) refresh(ctx context.Context) error {
 	before := d.refreshes.Load()
@@ -134,7 +139,11 @@ func (d *directory) refresh(ctx context.Context) error {
 	if d.refreshes.Load() > before {
 		return d.lastErr
 	}
-	time.Sleep(time.Until(d.lastRefresh.Add(refreshPause)))
+	if d.prompt > 0 {
+		d.prompt--
+	} else {
+		time.Sleep(time.Until(d.lastRefresh.Add(refreshPause)))
+	}
 	d.refreshes.Add(1)
 	d.lastRefresh = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

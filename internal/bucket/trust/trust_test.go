@@ -164,6 +164,19 @@ func TestUnknownKeysCostOneReadASecond(t *testing.T) {
 	})
 }
 
+func TestStartingTogether(t *testing.T) {
+	inBubble(t, func(f *fixture) {
+		a, began := f.unpublished("demo", identity.RolePeer, "a"), time.Now()
+		a.StartsWithOthers()
+		for i, want := range []time.Duration{0, 0, 0, refreshPause} {
+			f.admitted(a, f.published(identity.RolePeer, strings.Repeat("b", i+1)))
+			if got := time.Since(began); got != want {
+				f.Errorf("peer %d is admitted after %v, want %v", i, got, want)
+			}
+		}
+	})
+}
+
 func TestRestartWithANewKey(t *testing.T) {
 	inBubble(t, func(f *fixture) {
 		a, old := f.published(identity.RolePeer, "a"), f.published(identity.RolePeer, "b")
