@@ -7,10 +7,14 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 )
+
+// hintEvery exceeds the 7 s for which a member is silent after SIGTERM.
+const hintEvery = 10 * time.Second
 
 // operator is the cutover.Operator at this process's terminal.
 type operator struct {
@@ -18,7 +22,7 @@ type operator struct {
 	progress *command.Progress
 	input    *bufio.Reader // nil if nobody can be asked
 	answer   chan string   // not nil while a question is open; closed at the end of the input
-	hinted   string        // the last member that nobody could be asked about
+	hintAt   time.Time     // when to explain a wait that nobody can end
 
 	gone    <-chan struct{}
 	release func()
@@ -71,8 +75,11 @@ func (o *operator) Confirmed(members []string) bool {
 		o.progress.Step("%s doesn't answer, and may still serve clients. Once it is stopped, type its name:", name)
 		o.answer = make(chan string, 1)
 		go readLine(o.input, o.answer) // nobody waits for it, because a read of stdin can't be cancelled
-	case !o.CanAnswer() && o.hinted != name:
-		o.hinted = name
+	case o.CanAnswer():
+	case o.hintAt.IsZero():
+		o.hintAt = time.Now().Add(hintEvery)
+	case time.Now().After(o.hintAt):
+		o.hintAt = time.Time{}
 		o.progress.Step("  waiting until the ports of %s refuse connections. If its machine is gone, start the other "+
 			"members, end this command, and repeat it with %s", name, text.Command("--assume-stopped", name))
 	}

@@ -162,6 +162,7 @@ func TestMemberLeftRunning(t *testing.T) {
 	p.AwaitOutput(t.Context(), "still running: m2; stopped: m0, m1")
 	w.members[2].Pause()
 	p.AwaitOutput(t.Context(), "not answering: m2; stopped: m0, m1")
+	p.AwaitOutput(t.Context(), "--assume-stopped m2")
 	w.startNode()
 	w.node.AwaitOutput(t.Context(), "the cutover from etcd is pending")
 	w.members[2].Kill()
