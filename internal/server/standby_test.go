@@ -190,19 +190,21 @@ func TestStandbysDiskBelongsToItsHistory(t *testing.T) {
 
 // A new snapshot of etcd may have other internal records at a revision that the node has loaded.
 func TestStandbyReloadsAfterAGap(t *testing.T) {
-	inLAN(t, func(l *lan) {
-		b := l.followed()
-		b.Write("owner")
-		b.Flush()
-		h := l.start(b.command("node", "n"))
-		b.change(func(c *registry.Cutover) { c.Followed.AddGap(registry.Gap{After: 3, Before: 4}) })
-		l.says(b.roster(), "has yet to store its snapshot")
-		b.Recs[3].Value = []byte("repaired")
-		b.Snapshot(3, 4)
-		b.handOver()
-		l.says(b.roster(), "is serving")
-		h.serves("repaired")
-	})
+	for _, gap := range []registry.Gap{{After: 3, Before: 4}, {After: 4, Before: 4}} {
+		inLAN(t, func(l *lan) {
+			b := l.followed()
+			b.Write("owner")
+			b.Flush()
+			h := l.start(b.command("node", "n"))
+			b.change(func(c *registry.Cutover) { c.Followed.AddGap(gap) })
+			l.says(b.roster(), "has yet to store its snapshot")
+			b.Recs[3].Value = []byte("repaired")
+			b.Snapshot(3, 4)
+			b.handOver()
+			l.says(b.roster(), "is serving")
+			h.serves("repaired")
+		})
+	}
 }
 
 func TestStandbyCompacts(t *testing.T) {

@@ -19,6 +19,7 @@ type Followed struct {
 	Taken     time.Time `json:"taken,omitzero"`    // when it became the writer
 	Stopped   string    `json:"stopped,omitempty"` // why nothing may be added, for ever
 	Gaps      []Gap     `json:"gaps,omitempty"`    // ascending; the first precedes the first snapshot
+	Retaken   Gap       `json:"retaken,omitzero"`  // the last snapshot of etcd, if it has left no gap
 	Handover  Handover  `json:"handover,omitzero"`
 }
 
@@ -48,8 +49,10 @@ const maxGaps = 16
 // stored. Beyond maxGaps, the two oldest become one.
 func (f *Followed) AddGap(g Gap) {
 	if g.After == g.Before {
+		f.Retaken = g
 		return
 	}
+	f.Retaken = Gap{}
 	gaps := slices.Clone(f.Gaps)
 	for n := len(gaps); n > 0 && gaps[n-1].Before > g.After; n-- {
 		g.After = min(g.After, gaps[n-1].After)

@@ -11,20 +11,23 @@ import (
 type FollowedLog struct {
 	History string          `json:"history"`
 	Origin  record.Revision `json:"origin"`
+	Taken   int64           `json:"taken_millis"` // an idle etcd's snapshots all have one revision
 }
 
 // IsZero reports whether there is no followed history.
 func (l FollowedLog) IsZero() bool { return l.History == "" }
 
-// FollowedLog returns the part that a cluster continues. It uses only fields that every release keeps.
-func (c Cutover) FollowedLog() (l FollowedLog) {
-	if !c.Followed.IsZero() {
-		l.History = fmt.Sprintf("%x-%d", c.EtcdID, c.Followed.Since.UnixNano())
+// FollowedLog returns the part that a cluster continues.
+func (c Cutover) FollowedLog() FollowedLog {
+	f := c.Followed
+	if f.IsZero() {
+		return FollowedLog{}
 	}
-	if n := len(c.Followed.Gaps); n > 0 {
-		l.Origin = c.Followed.Gaps[n-1].Before
+	last := f.Retaken
+	if n := len(f.Gaps); n > 0 && last.Before == 0 {
+		last = f.Gaps[n-1]
 	}
-	return l
+	return FollowedLog{fmt.Sprintf("%x-%d", c.EtcdID, f.Since.UnixNano()), last.Before, last.Ended.UnixMilli()}
 }
 
 // StandbyLineage names the history on a node's disk until a ClusterVersion does.
