@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
+	"github.com/netsy-io/netsy/internal/bucket/standby"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/observe"
 	"github.com/netsy-io/netsy/internal/ctl/table"
@@ -83,7 +84,7 @@ func readStatus(c *command.Call) (command.Result, error) {
 	}
 	switch v, err := clusterview.ReadFollowed(c.Context, b.Store); {
 	case err == nil && v.Document.Kind == registry.KindFollowed:
-		return judgeFollowed(c, v)
+		return judgeFollowed(c, b, v)
 	case errors.Is(err, objectstore.ErrUnavailable): // other errors get their diagnosis below
 		return nil, unobserved(c, err)
 	}
@@ -104,7 +105,12 @@ func readStatus(c *command.Call) (command.Result, error) {
 	if err := inspectBackup(c, b, o.View); err != nil {
 		return nil, err
 	}
-	s := statusOutput{o.View, o.Report(), o.Unasked}
+	s := statusOutput{View: o.View, Report: o.Report(), unasked: o.Unasked}
+	if kind := o.Document().Kind; kind == registry.KindCuttingOver || kind == registry.KindHandedOver {
+		if s.Standby, err = standby.Read(c.Context, b.Store); err != nil {
+			return nil, unobserved(c, err)
+		}
+	}
 	if o.Trouble != nil { // there is no cluster, so the table has only the verdict and the finding
 		return command.WithTable(s, s.writeVerdict), &observe.DiagnosedError{Finding: s.Findings[0]}
 	}
@@ -123,12 +129,14 @@ func unobserved(c *command.Call, err error) error {
 type statusOutput struct {
 	*clusterview.View
 	findings.Report
+	Standby standby.Roster `json:"standby,omitempty"` // only during a cutover
 
 	unasked error
 }
 
 func (s *statusOutput) writeVerdict(w io.Writer) {
 	fmt.Fprintf(w, "%s: %s\n", s.Verdict, text.Printable(s.Summary))
+	writeStandby(w, s.Standby)
 }
 
 func (s *statusOutput) trouble() error {

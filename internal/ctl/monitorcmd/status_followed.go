@@ -7,6 +7,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket/standby"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
@@ -14,7 +15,10 @@ import (
 )
 
 // followedStatus is the output of status for a bucket that follows an etcd.
-type followedStatus struct{ findings.FollowedReport }
+type followedStatus struct {
+	findings.FollowedReport
+	Standby standby.Roster `json:"standby,omitempty"`
+}
 
 // notFollowingError is ErrTrouble where there is no cluster.
 type notFollowingError struct{}
@@ -22,11 +26,15 @@ type notFollowingError struct{}
 func (notFollowingError) Error() string { return "etcd's latest state can't be restored: see above" }
 func (notFollowingError) Unwrap() error { return ErrTrouble }
 
-func judgeFollowed(c *command.Call, v *clusterview.Followed) (command.Result, error) {
+func judgeFollowed(c *command.Call, b *command.Bucket, v *clusterview.Followed) (command.Result, error) {
 	if c.Bool("check") {
 		return nil, advice.Errorf("--check is for a cluster: %s reads a bucket that follows an etcd", advice.Netsyctl("bucket", "verify"))
 	}
-	s := &followedStatus{findings.OfFollowed(v, time.Now())}
+	roster, err := standby.Read(c.Context, b.Store)
+	if err != nil {
+		return nil, unobserved(c, err)
+	}
+	s := &followedStatus{findings.OfFollowed(v, time.Now()), roster}
 	if s.Verdict == findings.Down {
 		return s, notFollowingError{}
 	}
@@ -56,4 +64,11 @@ func (s *followedStatus) Table(w io.Writer) {
 	}
 	table.Row(w, "compared", compared)
 	table.Row(w, "encryption", encryption)
+	writeStandby(w, s.Standby)
+}
+
+func writeStandby(w io.Writer, roster standby.Roster) {
+	for _, r := range roster {
+		table.Row(w, "standby", r.String())
+	}
 }

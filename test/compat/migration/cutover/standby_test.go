@@ -30,6 +30,7 @@ func TestCutoverToStandby(t *testing.T) {
 	p := w.ctl(cutover + " --yes")
 	p.AwaitOutput(ctx, "is failing")
 	w.ends(w.ctl(cutover+" --dry-run"), 1, "is failing")
+	w.statusSays(0, "is failing")
 	w.write(w.etcd)
 	w.node.Stop()
 
@@ -85,6 +86,7 @@ func TestAbortAfterTheHandOver(t *testing.T) {
 	w.startEtcd()
 	w.node.Signal(syscall.SIGCONT)
 	p.AwaitOutput(ctx, "already in use")
+	w.statusSays(1, "already in use")
 	p.Signal(syscall.SIGINT)
 	w.ends(p, 1, "0 of 1 nodes serve")
 
