@@ -84,6 +84,9 @@ func (f *Follower) load(ctx context.Context, history registry.Followed) error {
 		if err := f.planRepair(ctx, isBroken || s.revision == 0, reached); err != nil {
 			return err
 		}
+		if f.gap == nil && s.revision >= reached { // the objects have been put back
+			f.note(func(r *followed.Report) { r.Damaged = false })
+		}
 	}
 	f.log = newLog(f.o.Store, objectlog.Options{Logger: f.o.Logger}, s, f.mayWrite)
 	return nil

@@ -123,28 +123,39 @@ func (f *Follower) Run(ctx context.Context) error {
 	err = f.drain(ctx)
 	f.note(func(r *followed.Report) { r.Exited = true })
 	f.writeReport(ctx)
-	return err
+	if err != nil && !isReplaced(err) {
+		return fmt.Errorf("the revisions after %d are not in the bucket: %s", f.log.stored(), message(err))
+	}
+	return nil
 }
 
 // drain stores what has been received, which may be the last writes of an etcd that is lost.
 func (f *Follower) drain(ctx context.Context) error {
 	w := f.watch
-	if w == nil || f.log == nil || w.log != f.log || f.difference != nil {
+	switch {
+	case f.log == nil, f.difference != nil:
 		return nil
+	case w == nil, w.log != f.log:
+		return f.log.flush(ctx)
 	}
 	w.feed.stop()
 	for {
 		_, err := w.store(ctx)
 		f.note(func(r *followed.Report) { r.Revision = max(r.Revision, f.log.stored()) })
 		switch {
-		case w.ended, errors.Is(err, errNotWriter), errors.Is(err, ErrDone), errors.Is(err, errReload):
+		case w.ended:
 			return nil
 		case errors.As(err, new(*gapError)):
 			return f.log.flush(ctx)
-		case err != nil && wait.For(ctx, time.Second) != nil:
-			return fmt.Errorf("the revisions after %d are not in the bucket: %s", f.log.stored(), message(err))
+		case isReplaced(err), err != nil && wait.For(ctx, time.Second) != nil:
+			return err
 		}
 	}
+}
+
+// isReplaced reports whether err means that another process continues the history.
+func isReplaced(err error) bool {
+	return errors.Is(err, errNotWriter) || errors.Is(err, ErrDone) || errors.Is(err, errReload)
 }
 
 func (f *Follower) keepFollowing(ctx context.Context) error {

@@ -29,6 +29,7 @@ type scriptedEtcd struct {
 	pb.UnimplementedKVServer
 	pb.UnimplementedWatchServer
 	pb.UnimplementedLeaseServer
+	pb.UnimplementedMaintenanceServer
 	revision, lookups atomic.Int64
 	frozen            atomic.Bool
 	responses         chan *pb.WatchResponse
@@ -60,6 +61,10 @@ func (e *scriptedEtcd) Watch(stream pb.Watch_WatchServer) error {
 	}
 }
 
+func (e *scriptedEtcd) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
+	return stream.Send(&pb.SnapshotResponse{Blob: []byte("a secret")})
+}
+
 func (e *scriptedEtcd) create(size int) {
 	n := e.revision.Add(1)
 	e.responses <- &pb.WatchResponse{Events: events{withValue(put(fmt.Sprint(n), n, n, 1, 0), size)}}
@@ -85,6 +90,7 @@ func (s *mutedStore) Put(ctx context.Context, key string, b []byte, c objectstor
 type copying struct {
 	*testing.T
 	etcd    *scriptedEtcd
+	client  *remote.Client
 	member  *remote.Endpoint
 	store   *mutedStore
 	log     *log
@@ -100,6 +106,7 @@ func whileCopying(t *testing.T, test func(*copying)) {
 		pb.RegisterKVServer(server, c.etcd)
 		pb.RegisterWatchServer(server, c.etcd)
 		pb.RegisterLeaseServer(server, c.etcd)
+		pb.RegisterMaintenanceServer(server, c.etcd)
 		go server.Serve(listener)
 		t.Cleanup(server.Stop)
 		client, err := remote.New(remote.Config{
@@ -108,7 +115,7 @@ func whileCopying(t *testing.T, test func(*copying)) {
 		})
 		testutil.Must(t, err)
 		t.Cleanup(client.Close)
-		c.member = client.Endpoints()[0]
+		c.client, c.member = client, client.Endpoints()[0]
 		c.log = newLog(c.store, objectlog.Options{}, twoKeys(), func(context.Context) error { return c.refusal })
 		test(c)
 	})
@@ -242,5 +249,17 @@ func TestLeaseIsLookedUpOnceWhileItHasKeys(t *testing.T) {
 			testutil.Equal(c, "the TTL", ttls[7], step.ttl)
 		}
 		testutil.Equal(c, "the cache's size", len(cache.ttls)+len(cache.first), 0)
+	})
+}
+
+func TestKillDuringASnapshotLeavesNoFile(t *testing.T) {
+	whileCopying(t, func(c *copying) {
+		dir, named := c.TempDir(), -1
+		_, _ = c.client.Snapshot(c.Context(), dir, func(_, _ int64) { // it is no database
+			files, err := os.ReadDir(dir)
+			testutil.Must(c, err)
+			named = len(files)
+		})
+		testutil.Equal(c, "the number of named files", named, 0)
 	})
 }

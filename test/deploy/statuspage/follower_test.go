@@ -19,7 +19,7 @@ func TestFollowerPage(t *testing.T) {
 	start := func(program string, args ...string) *proc.Proc {
 		return proc.Start(t, proc.Config{Name: program, Binary: program, Args: args, LogFile: filepath.Join(dir, program+".log")})
 	}
-	etcd := start("etcd", "--listen-client-urls", url, "--advertise-client-urls", url,
+	etcd := start("etcd", "--log-level", "error", "--listen-client-urls", url, "--advertise-client-urls", url,
 		"--listen-peer-urls", "http://"+testutil.FreeAddr(t))
 	follower := start("netsy-compactor", "--bucket", bucket, "--follow-etcd", url, "--bind-health", health,
 		"--follow-interval", "200ms", "--interval", "1s")

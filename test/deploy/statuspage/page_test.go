@@ -140,7 +140,7 @@ func fits(t *testing.T, page context.Context, s screen) {
 }
 
 const brokenWords = `(() => {
-	const broken = [], texts = document.createTreeWalker(document.querySelector('table'), NodeFilter.SHOW_TEXT);
+	const broken = [], texts = document.createTreeWalker(document.querySelector('table') ?? document.querySelector('main'), NodeFilter.SHOW_TEXT);
 	for (let text; text = texts.nextNode();) {
 		for (const word of text.data.matchAll(/\w+/g)) {
 			const range = new Range();

@@ -388,3 +388,26 @@ func TestEtcdThatWasBehindMustEqualTheBucket(t *testing.T) {
 	w.follower("--interval", "1h", "--follow-etcd", other.members[0].url+","+w.members[0].url)
 	w.statusSays(3, "1 difference")
 }
+
+func TestFollowersWrongSettings(t *testing.T) {
+	w := newWorld(t, "etcd", true)
+	address := strings.TrimPrefix(w.members[0].url, "https://")
+	w.ends(w.follower("--check", "--follow-etcd", address), 0, "ok      this etcd")
+	w.ends(w.follower("--check", "--dir", "missing"), 1, "FAILED  temporary files")
+	w.ends(w.follower("--follow-etcd", ""), 78, "it is empty")
+	w.ends(w.follower("--follow-etcd", "https://root:"+password+"@"+address), 78, "must not contain")
+	w.ends(w.inBucket("compare --endpoints http://"+address), 2, "write https://")
+}
+
+func TestMembersThatDifferAreReported(t *testing.T) {
+	w := newWorld(t, "etcd", false)
+	w.ok(w.connect(w.members[0].url).Get(t.Context(), "applied"))
+	w.saveEtcd("m2.db")
+	w.write(w.connect(w.members[0].url))
+	w.saveEtcd("m0.db")
+	w.saveEtcd("m1.db")
+	w.restoreEtcd("MEMBER.db")
+	w.follower()
+	w.statusSays(0, "members differ")
+	w.ends(w.ctl("compare"), 1, "members differ")
+}

@@ -256,11 +256,11 @@ func TestCommandsOnFollowedBucket(t *testing.T) {
 	w.statusSays(3, "exited")
 }
 
-// restoreEtcd replaces all disks with a snapshot, which keeps the cluster id.
+// restoreEtcd replaces all disks with a snapshot, which keeps the cluster id. MEMBER stands for each name.
 func (w *world) restoreEtcd(file string, flags ...string) {
 	w.stopEtcd()
 	for _, m := range w.members {
-		args := append([]string{"snapshot", "restore", file}, flags...)
+		args := append([]string{"snapshot", "restore", strings.ReplaceAll(file, "MEMBER", m.args[1])}, flags...)
 		for _, flag := range []string{"--name", "--initial-cluster", "--initial-advertise-peer-urls"} {
 			args = append(args, flag, m.args[slices.Index(m.args, flag)+1])
 		}
