@@ -78,6 +78,11 @@ func answerOf(err error) (answer, bool) {
 	if ae, ok := errors.AsType[smithy.APIError](err); ok {
 		ans.code = ae.ErrorCode()
 	}
+	// The answer to a HEAD has no body, so only its status line can carry the code.
+	isHead := re.Response.Request != nil && re.Response.Request.Method == http.MethodHead
+	if isHead && re.Response.Status == "503 Slow Down" {
+		ans.code = "SlowDown"
+	}
 	return ans, true
 }
 

@@ -2,7 +2,11 @@ package s3
 
 import (
 	"errors"
+	"net/http"
 	"testing"
+
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -106,6 +110,17 @@ func TestThrottlingIsMarked(t *testing.T) {
 	} {
 		if got := errors.Is(marked(ans, errors.New("no")), upkeep.ErrThrottled); got != want {
 			t.Errorf("%+v: throttled is %v, want %v", ans, got, want)
+		}
+	}
+}
+
+func TestThrottledHead(t *testing.T) {
+	for line, want := range map[string]bool{"503 Slow Down": true, "503 Service Unavailable": false} {
+		resp := &http.Response{StatusCode: 503, Status: line, Request: &http.Request{Method: http.MethodHead}}
+		err := &smithyhttp.ResponseError{Response: &smithyhttp.Response{Response: resp}, Err: errors.New("no")}
+		ans, _ := answerOf(&awshttp.ResponseError{ResponseError: err})
+		if got := errors.Is(marked(ans, err), upkeep.ErrThrottled); got != want {
+			t.Errorf("%s: throttled is %v, want %v", line, got, want)
 		}
 	}
 }
