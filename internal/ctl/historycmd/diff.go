@@ -32,7 +32,8 @@ their old value are not listed. Reads the bucket, so it works even when all node
 			showSecretsFlag(),
 			&cli.StringFlag{Name: "since", Required: true, Usage: "the start of the comparison: " + replay.MomentForms},
 			&cli.StringFlag{Name: "until", Usage: "the end of the comparison (default: now)"},
-			command.LimitFlag(1000, "maximum number of table rows, and of changes shown with their fields and writers; 0 shows all")),
+			command.LimitFlag(1000,
+				"maximum number of table rows, and of changes shown with their fields and writers; 0 shows all")),
 		Run: runDiff,
 	}
 }

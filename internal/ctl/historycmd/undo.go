@@ -149,8 +149,9 @@ func beforeDeletion(c *command.Call, p *past.Reader, sel query.Selection) (_ *un
 			"To bring it back too: %s", objectText(d.First), d.Command))
 	}
 	for _, d := range deletionRows(c, state.Elsewhere) {
-		state.Warnings = append(state.Warnings, fmt.Sprintf("%s was deleted meanwhile under the prefix %q. If that belongs to "+
-			"the same cluster, bring it back afterwards: %s", deletionText(d.Deletion), d.Selection.Prefix, d.Command))
+		state.Warnings = append(state.Warnings, fmt.Sprintf("%s was deleted meanwhile under the prefix %q. "+
+			"If that belongs to the same cluster, bring it back afterwards: %s",
+			deletionText(d.Deletion), d.Selection.Prefix, d.Command))
 	}
 	const othersShown = 3
 	others, _ := table.Limited(state.Others, othersShown)

@@ -173,7 +173,8 @@ func (p *Plan) livingOwners(ctx context.Context, steps []*Step) (ownerIndex, err
 	for _, s := range steps {
 		for _, o := range s.owners {
 			prefixes[s.kube.Cluster()] = true
-			wanted[objectName{s.kube.Cluster(), s.Namespace, o.Name}], wanted[objectName{s.kube.Cluster(), "", o.Name}] = true, true
+			wanted[objectName{s.kube.Cluster(), s.Namespace, o.Name}] = true
+			wanted[objectName{s.kube.Cluster(), "", o.Name}] = true
 		}
 	}
 	var found []*Step

@@ -177,8 +177,9 @@ func (f *finder) check() error {
 		if f.span != (Span{}) {
 			where = fmt.Sprintf("that began in revision %v", f.span)
 		}
-		return fmt.Errorf("the bucket has no deletion of %v%s %s: check the name and --namespace. Without a selection, this command "+
-			"lists the deletions. For keys that were overwritten, or deleted earlier, give a moment with --at", f.sel, orObject, where)
+		return fmt.Errorf("the bucket has no deletion of %v%s %s: check the name and --namespace. "+
+			"Without a selection, this command lists the deletions. "+
+			"For keys that were overwritten, or deleted earlier, give a moment with --at", f.sel, orObject, where)
 	}
 	for _, r := range f.heads {
 		chosen := f.chosen[0]

@@ -69,9 +69,18 @@ func TestUndoOnFollowedEtcd(t *testing.T) {
 	w.paste(w.inBucket("import keys shop.netsy "+now, etcd...), "To take this back:", now)
 	w.hasValues(shopSecret, "")
 
+	w.ok(w.etcd.Put(ctx, "/away/revoked", "revoked"))
+	w.ok(w.etcd.Put(ctx, "/away/needed", "needed"))
 	f.Stop()
 	w.ends(w.inBucket("undo"), 0, "secrets shop/db")
 	w.ends(w.inBucket("undo --endpoints "+testutil.FreeAddr(t)), 0, "secrets shop/db")
+
+	w.ok(w.etcd.Delete(ctx, "/away/revoked"))
+	w.ok(w.etcd.Delete(ctx, "/away/needed"))
+	w.follower()
+	w.caughtUp()
+	w.ends(w.inBucket("undo --prefix /away/ --yes", etcd...), 0, "before a catch-up")
+	w.hasValues("/away/", "needed")
 }
 
 // TestImportKeysIntoEtcd fetches one namespace from a snapshot of etcd, without a bucket.
