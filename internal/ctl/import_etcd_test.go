@@ -163,7 +163,7 @@ func TestExportEtcd(t *testing.T) {
 	if err := json.Unmarshal([]byte(text[strings.Index(text, "{"):]), &got); err != nil {
 		t.Fatal(err)
 	}
-	if got.Keys != 3 || got.ExportSummary.Revision != 5 || got.Base != 5 || got.Compacted != 4 || got.File != out {
+	if got.Keys != 3 || got.ExportSummary.Revision != 5 || got.Base != 5 || got.Compacted != 1 || got.File != out {
 		t.Errorf("%+v", got)
 	}
 	if _, err := run(t, "export", "etcd", "--out", out, "--config", config); !errors.Is(err, os.ErrExist) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -105,11 +106,7 @@ func (ex *etcdExport) run(ctx context.Context, doc registry.Document, out string
 	cluster, followed := doc.Cluster, doc.Cutover.Follows()
 	outdated := outdatedWarnings(ctx, ex.Store, doc)
 	isFinal := to == 0 && cluster.Durability.Mode != registry.ModeQuorum && !ex.mayContinue(ctx)
-	compaction := cluster.CompactionRevision
-	if !isFinal { // the printed commands mark all history as compacted, but it would still count against etcd's quota
-		compaction = snapshot.Everything
-	}
-	d, read, err := ex.merge(ctx, to, compaction)
+	d, read, err := ex.merge(ctx, to, ex.compaction(ctx, doc))
 	if err != nil {
 		return result, err
 	}
@@ -143,6 +140,19 @@ func (ex *etcdExport) run(ctx context.Context, doc registry.Document, out string
 		result.Warnings = append(result.Warnings, fmt.Sprintf("%d roles have a quota, which etcd doesn't enforce: the file keeps them for netsyctl import etcd", n))
 	}
 	return result, nil
+}
+
+// compaction returns the revision below which the file has no history, which counts against etcd's
+// quota. A cluster has what its clients haven't compacted, as etcd would. A backup doesn't know that
+// revision, and its printed commands mark all history as compacted anyway.
+func (ex *etcdExport) compaction(ctx context.Context, doc registry.Document) record.Revision {
+	switch {
+	case doc.Kind == registry.KindCluster:
+		return doc.Cluster.CompactionRevision
+	case doc.Cutover.Followed.IsZero() && bucket.Inspect(ctx, ex.Store).Kind() == bucket.Seeded:
+		return 0 // an import, with the history that etcd had
+	}
+	return snapshot.Everything
 }
 
 // revisionAt returns the last revision at a moment, or 0 if the moment is "now". Resolving a time takes an extra pass

@@ -42,7 +42,8 @@ func followerWarnings(r followed.Report, lostEnd bool, now time.Time) []string {
 	}
 	warnings := []string{"the bucket follows an etcd, and " + lacks, "leases without keys may be missing"}
 	if r.OldUsers {
-		warnings = append(warnings, "etcd's last changes to users, roles or auth enable are missing: repeat them before clients connect")
+		warnings = append(warnings,
+			"etcd's last changes to users, roles or auth enable are missing: repeat them before clients connect")
 	}
 	return warnings
 }

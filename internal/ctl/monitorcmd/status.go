@@ -33,7 +33,7 @@ func Status() *command.Spec {
 		Usage: "show the cluster's health, problems and nodes",
 		Description: `The first line is the verdict: healthy, degraded, down or unknown. It is followed by each problem with
 its cause and fix, then the nodes and the details. For a bucket that follows an etcd, it shows the lag
-and the gaps, and down means that etcd's latest state can't be restored.
+and the gaps, and down means that copying has stopped, or that needed objects are missing.
 
 Querying the nodes requires an admin certificate or, in a cluster without a CA, write access to the
 bucket. Otherwise the command only reads the bucket, and never reports healthy.

@@ -23,7 +23,9 @@ type followedStatus struct {
 // notFollowingError is ErrTrouble where there is no cluster.
 type notFollowingError struct{}
 
-func (notFollowingError) Error() string { return "etcd's latest state can't be restored: see above" }
+func (notFollowingError) Error() string {
+	return "the backup is not kept up to date, or is incomplete: see above"
+}
 func (notFollowingError) Unwrap() error { return ErrTrouble }
 
 func judgeFollowed(c *command.Call, b *command.Bucket, v *clusterview.Followed) (command.Result, error) {

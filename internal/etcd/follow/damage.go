@@ -48,7 +48,8 @@ func damagedEnd(ctx context.Context, store objectstore.Store) (key string, _ err
 		return "", err
 	}
 	covered := objectlog.Newest(snapshots).Revision
-	if later, err := objectlog.ListPage(ctx, store, objectlog.ChunkPrefix, covered, 1); len(later.Files) > 0 || err != nil {
+	later, err := objectlog.ListPage(ctx, store, objectlog.ChunkPrefix, covered, 1)
+	if len(later.Files) > 0 || err != nil {
 		return "", err
 	}
 	slot, err := objectlog.LastSlot(ctx, store)

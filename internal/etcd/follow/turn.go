@@ -103,7 +103,8 @@ func (f *Follower) readRecord(ctx context.Context) (registry.Cutover, error) {
 	if err := registry.RestoreFollowed(ctx, f.o.Store, doc.Cutover); err != nil {
 		return doc.Cutover, err
 	}
-	f.o.Logger.Warn("an object was lost, and is written again", "event", logevent.EtcdFollowRepaired, "key", registry.ClusterKey)
+	f.o.Logger.Warn("an object was lost, and is written again",
+		"event", logevent.EtcdFollowRepaired, "key", registry.ClusterKey)
 	return registry.ReadCutover(ctx, f.o.Store)
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
-// FollowedReport is the diagnosis of a bucket that follows an etcd. Down means that etcd's latest
-// state can't be restored.
+// FollowedReport is the diagnosis of a bucket that follows an etcd. Down means that copying has
+// stopped, or that needed objects are missing.
 type FollowedReport struct {
 	Report
 	*clusterview.Followed
@@ -69,9 +69,11 @@ func copyingFindings(v *clusterview.Followed, now time.Time) []Finding {
 	case r.At.IsZero():
 		what = "No follower has reported."
 	case r.Exited:
-		what = fmt.Sprintf("The follower %s exited %s: %s.", r.By, text.Ago(now, r.At), cmp.Or(r.Error, "it was told to stop"))
+		what = fmt.Sprintf("The follower %s exited %s: %s.",
+			r.By, text.Ago(now, r.At), cmp.Or(r.Error, "it was told to stop"))
 	case r.Gone(now):
-		what = fmt.Sprintf("The follower %s last reported %s: it has died, or can't write to the bucket.", r.By, text.Ago(now, r.At))
+		what = fmt.Sprintf("The follower %s last reported %s: it has died, or can't write to the bucket.",
+			r.By, text.Ago(now, r.At))
 	case r.Error != "":
 		what, next = fmt.Sprintf("The follower %s can't copy: %s.", r.By, r.Error), "It keeps trying."
 	default:
@@ -87,10 +89,12 @@ func restorableFindings(v *clusterview.Followed) []Finding {
 		return []Finding{trouble("keyring.json is missing or damaged, so nothing can be decrypted.",
 			"Keep the follower running: it writes the keyring again. If none runs, put back an earlier version of the object.")}
 	case !hasBase && v.Follower.Revision == 0:
-		return []Finding{trouble("Nothing can be restored yet.", "Wait for the first copy. The follower's log shows its progress.")}
+		return []Finding{trouble("Nothing can be restored yet.",
+			"Wait for the first copy. The follower's log shows its progress.")}
 	case !hasBase, v.Follower.Damaged:
 		return []Finding{trouble("Objects that a restore needs are missing or can't be read.",
-			"A running follower replaces lost and damaged ones from etcd. If etcd is lost, an export names the last moment that is left.")}
+			"A running follower replaces lost and damaged ones from etcd. "+
+				"If etcd is lost, an export names the last moment that is left.")}
 	}
 	return nil
 }
@@ -104,13 +108,16 @@ func followerFindings(v *clusterview.Followed, now time.Time) (found []Finding) 
 		}
 	}
 	patience := followed.Patience(r.Interval)
-	add(r.Error == "" && !r.Gone(now) && r.Lags(r.At), attention("The follower is still copying.", "If this lasts, see its log."))
+	isWorking := r.Error == "" && !r.Gone(now)
+	add(isWorking && r.Lags(r.At), attention("The follower is still copying.", "If this lasts, see its log."))
 	add(v.DocumentLost, attention("The bucket has lost its cluster.json.", "A running follower writes it again."))
 	add(r.OldUsers, attention("etcd's users or roles have changed, and a restore would bring back the earlier ones.",
-		"The follower reads them from a snapshot, and stores them with etcd's next revision. If etcd is idle, write any key."))
+		"The follower reads them from a snapshot, and stores them with etcd's next revision. "+
+			"If etcd is idle, write any key."))
 	add(r.UpkeepError != "", attention("The follower's upkeep fails: "+r.UpkeepError+".", "See its log."))
 	add(r.At.Sub(now) > patience, attention(
-		fmt.Sprintf("This machine's clock is %s behind the bucket's, so a dead follower would go unnoticed.", text.Age(r.At.Sub(now))),
+		fmt.Sprintf("This machine's clock is %s behind the bucket's, so a dead follower would go unnoticed.",
+			text.Age(r.At.Sub(now))),
 		"Synchronize the clocks."))
 	add(r.Ahead.Abs() > patience, attention(
 		fmt.Sprintf("The follower's clock differs from the bucket's by %s, so times may be wrong.", text.Age(r.Ahead.Abs())),
