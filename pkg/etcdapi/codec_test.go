@@ -196,7 +196,6 @@ func TestPiecesEncodeAsGRPC(t *testing.T) {
 	}
 }
 
-// The samples have unknown fields too.
 func TestSharedEventsEncodeAsGRPC(t *testing.T) {
 	inBubble(t, watch.Options{}, func(b *bubble) {
 		r, hub := sample{rand.New(rand.NewPCG(9, 10))}, watch.NewHub(b.store, 0, watch.Options{})
@@ -210,7 +209,9 @@ func TestSharedEventsEncodeAsGRPC(t *testing.T) {
 			var events []*mvccpb.Event
 			for range 1 + r.IntN(2) {
 				kv := &mvccpb.KeyValue{Key: []byte("k/"), ModRevision: rev + 1, Value: make([]byte, inPieces), Lease: r.number()}
-				r.addUnknown(kv)
+				if rev%2 == 0 {
+					must(b.T, etcdmsg.Unmarshal([]byte{0xf8, 0x07, 1}, kv)) // an unknown field
+				}
 				events = append(events, &mvccpb.Event{Kv: kv, PrevKv: r.event().PrevKv})
 			}
 			hub.Publish(record.Revision(rev+1), events)
