@@ -9,9 +9,6 @@ import (
 	"strings"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"golang.org/x/sync/errgroup"
-
 	prices "github.com/netsy-io/netsy/internal/ctl/cost"
 )
 
@@ -35,7 +32,7 @@ func measureFollow(ctx context.Context, b *builds, o options, r *results) error 
 			{"the first copy", f.copyAll},
 			{"a comparison of all keys, and a snapshot", f.upkeep},
 			{fmt.Sprintf("%d writes a second", f.o.rate), f.alternate},
-			{"a cutover to one node", f.cutOver},
+			{fmt.Sprintf("a cutover to %s, %v from the bucket", nodesText(members), usualDelay), f.cutOver},
 		}
 		title := nodesText(members) + " of etcd, and a follower"
 		r.attempt(ctx, o, "follow", func() error { return f.measure(ctx, title, members, onS3, steps) })
@@ -247,47 +244,4 @@ func priceOf(metrics map[string]float64) (usd float64) {
 		}
 	}
 	return usd
-}
-
-// cutOver kills etcd and starts a node as soon as the command asks for it.
-func (f *followRun) cutOver(ctx context.Context) (string, error) {
-	ctl, err := f.start(ctx, "netsyctl", append([]string{"import", "etcd", "--cutover", "--yes"}, f.etcdFlags("--from")...)...)
-	if err != nil {
-		return "", err
-	}
-	begun := time.Now()
-	lastWrite := begun
-	err = ctl.until(ctx, 20*time.Millisecond, func() bool {
-		if _, err := f.pods().kv(0).Put(ctx, &pb.PutRequest{Key: []byte("/registry/last")}); err == nil {
-			lastWrite = time.Now()
-		}
-		return ctl.hasLogged("Now stop every member")
-	})
-	if err != nil {
-		return "", err
-	}
-	for _, member := range f.t.procs {
-		member.retire()
-	}
-	var handedOver, firstWrite time.Time
-	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error {
-		err := ctl.wait(ctx)
-		handedOver = time.Now()
-		return err
-	})
-	g.Go(func() error {
-		followed := func(context.Context, *builds, string) (storage, error) { return f.bucket, nil }
-		node, err := f.b.fresh(ctx, kind{"netsy", "netsy-node --bucket", bucketNodes("", 1, followed)})
-		if err != nil {
-			return err
-		}
-		defer node.end()
-		_, err = node.firstWrite(ctx, 0)
-		firstWrite = time.Now()
-		return errors.Join(err, node.checkPods(ctx, f.o.pods), ctl.wait(ctx))
-	})
-	err = g.Wait()
-	return fmt.Sprintf("after %s of preparation, writes pause for **%s**: %s from the fence to the hand-over, and %s from there to the first write",
-		seconds(lastWrite.Sub(begun)), seconds(firstWrite.Sub(lastWrite)), seconds(handedOver.Sub(lastWrite)), seconds(firstWrite.Sub(handedOver))), err
 }
