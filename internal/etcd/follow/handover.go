@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
@@ -38,6 +36,9 @@ type Importer struct {
 	Dir      string
 	Progress cutover.Progress
 
+	ttls      map[int64]int64 // of all leases, before the fence
+	ttlsAfter record.Revision // etcd had this revision when they were read
+
 	attempt registry.Cutover
 	log     *log
 	auth    authVersion       // of users
@@ -45,7 +46,7 @@ type Importer struct {
 }
 
 // Prepare implements cutover.Importer.
-func (c *Importer) Prepare(ctx context.Context, attempt registry.Cutover) error {
+func (c *Importer) Prepare(ctx context.Context, attempt registry.Cutover) (err error) {
 	c.attempt = attempt
 	c.Progress.Step("taking over from the follower, while etcd keeps working")
 	if err := c.catchUp(ctx); err != nil {
@@ -53,6 +54,11 @@ func (c *Importer) Prepare(ctx context.Context, attempt registry.Cutover) error 
 	}
 	c.auth = authVersionOf(c.log.users)
 	if err := c.refreshUsers(ctx); err != nil {
+		return err
+	}
+	c.Etcd.PreferLeader()
+	c.ttlsAfter = c.log.revision
+	if c.ttls, _, err = remote.Leases(ctx, c.Etcd.Conn); err != nil { // each takes a request, too long for the pause
 		return err
 	}
 	return c.catchUp(ctx)
@@ -105,22 +111,16 @@ func (c *Importer) refreshUsers(ctx context.Context) error {
 	return nil
 }
 
-// Copy implements cutover.Importer. Each lease takes a request, so they are read meanwhile.
+// Copy implements cutover.Importer.
 func (c *Importer) Copy(ctx context.Context, fenced record.Revision) (h registry.Handover, err error) {
-	var ttls map[int64]int64
-	both, during := errgroup.WithContext(ctx)
-	both.Go(func() (err error) {
-		ttls, _, err = remote.Leases(during, c.Etcd.Conn)
-		return err
-	})
-	both.Go(func() (err error) {
-		if err := c.copyLastWrites(during, fenced); err != nil {
-			return err
-		}
-		h.Compaction, err = c.compaction(during)
-		return err
-	})
-	if err := both.Wait(); err != nil {
+	if err := c.copyLastWrites(ctx, fenced); err != nil {
+		return h, err
+	}
+	ttls, _, err := remote.LeasesGiven(ctx, c.Etcd.Conn, c.log.heldSince(c.ttlsAfter, c.ttls))
+	if err != nil {
+		return h, err
+	}
+	if h.Compaction, err = c.compaction(ctx); err != nil {
 		return h, err
 	}
 	now := time.Now()
@@ -140,6 +140,18 @@ func (c *Importer) copyLastWrites(ctx context.Context, fenced record.Revision) e
 		return err
 	}
 	return c.refreshUsers(ctx)
+}
+
+// heldSince returns the TTLs of the leases that have had one same key since a revision. Any other
+// may have been revoked, and granted again with another TTL.
+func (s *state) heldSince(revision record.Revision, ttls map[int64]int64) map[int64]int64 {
+	held := map[int64]int64{}
+	for _, e := range s.keys {
+		if ttl, known := ttls[e.lease]; known && e.ModRevision <= revision {
+			held[e.lease] = ttl
+		}
+	}
+	return held
 }
 
 // compaction returns a revision that no snapshot's history begins above.

@@ -27,3 +27,14 @@ func TestHandOverChangesOnlyChangedUsers(t *testing.T) {
 		testutil.Equal(t, "the change", got, want)
 	}
 }
+
+func TestOnlyLeasesWithAnUnchangedKeyKeepTheirTTL(t *testing.T) {
+	const unchanged, rewritten, keyless = 1, 2, 3
+	s := newState()
+	first := s.begin(1, time.Now())
+	first.put([]byte("a"), nil, unchanged)
+	first.put([]byte("b"), nil, rewritten)
+	s.begin(1, time.Now()).put([]byte("b"), nil, rewritten)
+	held := s.heldSince(1, map[int64]int64{unchanged: 10, rewritten: 20, keyless: 30})
+	testutil.Equal(t, "the TTLs", fmt.Sprint(held), "map[1:10]")
+}

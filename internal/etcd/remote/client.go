@@ -34,6 +34,7 @@ type Client struct {
 
 	mu        sync.Mutex
 	endpoints []*Endpoint // the first is in use
+	leader    *Endpoint   // as Members has found it, or nil
 	token     string      // valid on all members
 }
 

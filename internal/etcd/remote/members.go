@@ -135,5 +135,18 @@ func (c *Client) reach(ctx context.Context, url string, id uint64) (e *Endpoint,
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endpoints = append(c.endpoints, e)
+	if resp.Leader == id {
+		c.leader = e
+	}
 	return e, resp.Version, nil
+}
+
+// PreferLeader sends the next requests to the leader that Members has found. Other members pass
+// each question about a lease on to it.
+func (c *Client) PreferLeader() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.Index(c.endpoints, c.leader); i > 0 {
+		c.endpoints[0], c.endpoints[i] = c.leader, c.endpoints[0]
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -55,15 +56,26 @@ func Compacted(ctx context.Context, conn *grpc.ClientConn) (record.Revision, err
 
 // Leases returns the granted TTL of each lease, by id, and the revision at which they were listed.
 func Leases(ctx context.Context, conn *grpc.ClientConn) (map[int64]int64, record.Revision, error) {
+	return LeasesGiven(ctx, conn, nil)
+}
+
+// LeasesGiven is like Leases, and doesn't ask for the known TTLs.
+func LeasesGiven(ctx context.Context, conn *grpc.ClientConn, known map[int64]int64) (map[int64]int64, record.Revision, error) {
 	list, err := pb.NewLeaseClient(conn).LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
 	if err != nil {
 		return nil, 0, fmt.Errorf("reading etcd's leases: %w", err)
 	}
-	ids := make([]int64, len(list.Leases))
-	for i, l := range list.Leases {
-		ids[i] = l.ID
+	var unknown []int64
+	ttls := map[int64]int64{}
+	for _, l := range list.Leases {
+		if ttl, ok := known[l.ID]; ok {
+			ttls[l.ID] = ttl
+		} else {
+			unknown = append(unknown, l.ID)
+		}
 	}
-	ttls, err := LeaseTTLs(ctx, conn, ids)
+	asked, err := LeaseTTLs(ctx, conn, unknown)
+	maps.Copy(ttls, asked)
 	return ttls, record.Revision(list.GetHeader().GetRevision()), err
 }
 
