@@ -50,7 +50,7 @@ func main() {
 			Name: "with-compactor", EnvVars: []string{"NETSY_WITH_COMPACTOR"},
 			Usage: "run a compactor in this process; set it to false if you run netsy-compactor", DefaultText: "true with --bucket",
 		}, &cli.StringFlag{
-			Name: initialState, EnvVars: []string{"NETSY_INITIAL_CLUSTER_STATE"}, Value: "new",
+			Name: initialState, EnvVars: []string{"NETSY_INITIAL_CLUSTER_STATE"}, DefaultText: "new",
 			Usage: "new, or existing: a node without data then refuses an empty bucket, such as a mistyped one",
 			Action: func(_ *cli.Context, state string) error {
 				if state != "" && state != "new" && state != "existing" {
