@@ -22,6 +22,9 @@ type strainRun struct {
 }
 
 func measureStrain(ctx context.Context, b *builds, o options, r *results) error {
+	if _, err := b.netsy(ctx, "netsy-compactor"); err != nil { // so that no step builds it
+		return err
+	}
 	gw, err := b.s3(ctx)
 	if err != nil {
 		return err
