@@ -35,6 +35,7 @@ const (
 	nowhere account = iota // there is no room for it
 	common                 // against the ceiling
 	apart                  // as the one revision that may have any size
+	accounts
 )
 
 // pinned is the memory of the blocks that unsent responses refer to, and its limits.
@@ -49,7 +50,7 @@ type need struct {
 	recent bool
 }
 
-// isRecentLocked reports whether w may use the headroom for rev. What the ring has skipped, such as the whole history
+// isRecentLocked reports whether rev goes before replays for w. What the ring has skipped, such as the whole history
 // at a start, can have any size. So it is recent only for the watches that were there at the time.
 func (h *Hub) isRecentLocked(w *watcher, rev record.Revision) bool {
 	return h.ring.isRecent(rev) && rev >= w.ringFrom
@@ -114,13 +115,13 @@ func (s *Stream) holdLocked(p part, where account) {
 		s.hub.held.Add(int64(p.bytes))
 		return
 	}
-	s.pins += p.bytes
 	for _, r := range p.runs {
 		r.block.pins++
 		if r.block.pins == 1 {
 			r.block.account = where
 			s.hub.chargeLocked(where, r.block.memory())
 		}
+		s.pins[r.block.account] += r.size()
 	}
 }
 
@@ -131,8 +132,8 @@ func (s *Stream) releaseLocked(p part) {
 		s.hub.held.Add(-int64(p.bytes))
 		return
 	}
-	s.pins -= p.bytes
 	for _, r := range p.runs {
+		s.pins[r.block.account] -= r.size()
 		r.block.pins--
 		if r.block.pins == 0 {
 			s.hub.chargeLocked(r.block.account, -r.block.memory())

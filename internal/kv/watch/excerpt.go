@@ -107,8 +107,8 @@ func (c *excerpts) get(ctx context.Context, want extent, limit int) (revs []revi
 	}
 	defer c.release(f.extent)
 	e := f.extent
-	// Overlapping ranges would each get a copy. Once those are half of the revision, one read of all keys is cheaper.
-	if f.copied > 0 && c.hasAtMost(ctx, e.from, 2*f.copied) {
+	// Overlapping ranges would each get a copy. Once those have as many events as the revision, read all of it.
+	if f.copied > 0 && c.hasAtMost(ctx, e.from, f.copied) {
 		e.span = allKeys
 	}
 	revs, e.to, err = c.read(ctx, e, limit)

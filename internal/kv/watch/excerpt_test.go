@@ -104,8 +104,9 @@ func TestSmallRevisionsShareARead(t *testing.T) {
 func TestOverlappingRanges(t *testing.T) {
 	const keys = 10_000
 	for _, c := range []struct{ watches, each, wantRead int }{
-		{2, 500, 2 * 500},          // the rest of the revision might not fit into memory
-		{100, 4000, 2*4000 + keys}, // then the copies are half of it
+		{2, 500, 2 * 500}, // the rest of the revision might not fit into memory
+		{2, 9000, 2 * 9000},
+		{100, 4000, 3*4000 + keys}, // then the copies outnumber it
 	} {
 		inBubble(t, Options{RingEvents: 1}, func(r *rig) {
 			r.writeKeys(keys, 10)

@@ -242,7 +242,8 @@ func (h *Hub) lagLocked(w *watcher, next record.Revision) {
 	w.state, w.next = lagging, next
 	h.lagging[w] = struct{}{}
 	h.opts.Metrics.lagging.Set(float64(len(h.lagging)))
-	w.stream.window++
+	w.goesFirst = w.stream.replays.idle()
+	w.stream.replays.window++
 	h.waitLocked(w, ownStream)
 	h.dispatchLocked(w.stream)
 }

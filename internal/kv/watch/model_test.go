@@ -335,9 +335,11 @@ func checkPlaces(h *Hub) error {
 		}
 	}
 	note(worker, h.work.recent)
+	note(worker, h.work.first)
 	note(worker, h.work.old)
 	for s := range h.streams {
-		note(ownStream, s.behind)
+		note(ownStream, s.recent.behind)
+		note(ownStream, s.replays.behind)
 	}
 	for w := range h.waiting.all {
 		if w.waits == memory {
@@ -345,7 +347,7 @@ func checkPlaces(h *Hub) error {
 		}
 	}
 	for w := range h.lagging {
-		if w.waits == nothing && (w.hasTurn || w.ticket != nil) {
+		if w.waits == nothing && (w.turnIn != nil || w.ticket != nil) {
 			places[w] = append(places[w], nothing)
 		}
 		if !slices.Equal(places[w], []waitsFor{w.waits}) {

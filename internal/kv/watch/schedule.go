@@ -12,16 +12,29 @@ type waitsFor int
 
 const (
 	nothing   waitsFor = iota // a worker has the watch, or it isn't lagging
-	ownStream                 // Stream.behind: for its turn, and for its client to read
-	worker                    // workQueue.recent or workQueue.old
+	ownStream                 // a lane: for its turn, and for its client to read
+	worker                    // workQueue
 	memory                    // Hub.waiting
 )
 
 // workQueue holds the lagging watches that wait for the hub. It is guarded by Hub.mu.
 type workQueue struct {
-	more        sync.Cond
-	recent, old rounds // by the watch's next revision, so that replays don't delay live events
+	more sync.Cond
+	// The workers serve these in order, so that replays delay neither live events nor a client that has missed little.
+	recent rounds
+	first  rounds // the first step of a stream's only replay
+	old    rounds
 }
+
+// A lane holds lagging watches of one stream, and limits how many of them the workQueue has at a time.
+type lane struct {
+	behind rounds
+	turns  int // the watches that have left behind, until their steps end
+	window int // the limit of turns
+}
+
+func (l *lane) idle() bool    { return l.turns == 0 && l.behind.empty() }
+func (l *lane) hasTurn() bool { return l.turns < l.window && !l.behind.empty() }
 
 // waitLocked puts a lagging watch into a queue. The caller holds Hub.mu, and for ownStream Stream.mu. To wait for
 // memory, w must have a ticket.
@@ -30,31 +43,46 @@ func (h *Hub) waitLocked(w *watcher, why waitsFor) {
 		panic(fmt.Sprintf("watch: watch %d enters queue %d while it is in queue %d", w.id, why, w.waits))
 	}
 	w.waits = why
-	switch {
+	switch s, recent := w.stream, h.isRecentLocked(w, w.next); {
+	case why == ownStream && recent:
+		s.recent.behind.add(w)
 	case why == ownStream:
-		w.stream.behind.add(w)
-	case why == worker && h.ring.isRecent(w.next):
-		h.work.recent.add(w)
-		h.work.more.Signal()
+		s.replays.behind.add(w)
 	case why == worker:
-		h.work.old.add(w)
-		h.work.more.Signal()
+		h.work.add(w, recent)
 	}
 }
 
-// dispatchLocked puts the stream's lagging watches into the hub's round, if its queue has room.
+func (q *workQueue) add(w *watcher, recent bool) {
+	switch {
+	case recent:
+		q.recent.add(w)
+	case w.goesFirst:
+		q.first.add(w)
+	default:
+		q.old.add(w)
+	}
+	w.goesFirst = false
+	q.more.Signal()
+}
+
+// dispatchLocked puts the stream's lagging watches into the hub's rounds, if its queue has room.
 func (h *Hub) dispatchLocked(s *Stream) {
 	for s.mayDispatchLocked() {
-		w := s.behind.take()
-		w.hasTurn = true
-		s.turns++
+		l := &s.recent
+		if !l.hasTurn() {
+			l = &s.replays
+		}
+		w := l.behind.take()
+		w.turnIn = l
+		l.turns++
 		h.waitLocked(w, worker)
 	}
 }
 
 func (s *Stream) mayDispatchLocked() bool {
-	hasTurns := s.turns < s.window && !s.behind.empty()
-	return s.err == nil && hasTurns && drained(s.pending, s.hub.queueLimit())
+	hasTurn := s.recent.hasTurn() || s.replays.hasTurn()
+	return s.err == nil && hasTurn && drained(s.pending, s.hub.queueLimit())
 }
 
 // takeLocked waits until a watch can take a step. It returns nil once the hub is closed.
@@ -65,6 +93,8 @@ func (h *Hub) takeLocked() *watcher {
 			return w
 		case !q.recent.empty():
 			return q.recent.take()
+		case !q.first.empty():
+			return q.first.take()
 		case !q.old.empty():
 			return q.old.take()
 		}
@@ -78,13 +108,13 @@ func (h *Hub) takeLocked() *watcher {
 // so that a slow client's thousands of watches don't go back and forth for each response.
 func (h *Hub) endStepLocked(w *watcher, next waitsFor) {
 	s := w.stream
-	if w.hasTurn {
-		w.hasTurn = false
-		s.turns--
+	if w.turnIn != nil {
+		w.turnIn.turns--
+		w.turnIn = nil
 	}
-	s.window++
+	s.replays.window++
 	if !drained(s.pending, h.queueLimit()) {
-		s.window = 1
+		s.replays.window = 1
 	}
 	if next != memory {
 		h.leaveLineLocked(w)

@@ -34,7 +34,8 @@ func TestStreamsShareOneRound(t *testing.T) {
 			}
 		})
 		testutil.Equal(r.t, "the number of steps", len(steps), watches)
-		if !slices.IsSorted(steps) {
+		testutil.Equal(r.t, "the step after the first stream's first", steps[1], 3+25)
+		if !slices.IsSorted(steps[2:]) {
 			r.t.Errorf("the steps began at %v, want the order of the history", steps)
 		}
 	})
@@ -55,6 +56,24 @@ func TestLiveEventsGoBeforeReplays(t *testing.T) {
 	})
 }
 
+func TestStreamsTakeTurnsForLiveEvents(t *testing.T) {
+	inBubble(t, Options{RingEvents: 1, CatchUpWorkers: 1}, func(r *rig) {
+		r.write("busy", "v", "old", "v")
+		many := r.stream()
+		for range 100 {
+			r.create(many, on("many", "", 0))
+		}
+		r.resume(on("one", "", 0))
+		steps := stepsOf(r, func() {
+			for _, key := range []string{"many", "one"} {
+				r.store.write(key, "v")
+				r.hub.SkipBetween(r.store.rev, []byte(key), []byte(key))
+			}
+		})
+		testutil.Equal(r.t, "the number of steps before the single watch's", slices.Index(steps, 4), 1)
+	})
+}
+
 func TestFullStreamSendsFewWatchesIntoTheRound(t *testing.T) {
 	inBubble(t, Options{RingEvents: 1, CatchUpWorkers: 1, QueueBytes: tinyEvent}, func(r *rig) {
 		r.write("a", "v", "busy", "v")
@@ -69,6 +88,6 @@ func TestFullStreamSendsFewWatchesIntoTheRound(t *testing.T) {
 		r.store.gate = func() { <-busy }
 		r.drain(s)
 		synctest.Wait()
-		testutil.Equal(r.t, "the number of watches in the round", s.turns, 1)
+		testutil.Equal(r.t, "the number of watches in the round", s.replays.turns, 1)
 	})
 }

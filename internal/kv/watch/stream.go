@@ -52,11 +52,10 @@ type Stream struct {
 	broadcasts int             // number of broadcasts in queue
 	sending    part            // the events of the last response
 	pending    int             // bytes of the events in queue and sending
-	pins       int             // the part of pending that pins blocks; only changed with Hub.mu held too
+	pins       [accounts]int   // bytes of the shared events among them; only changed with Hub.mu held too
 	emptyAt    record.Revision // the last Publish that found nothing pending
-	behind     rounds          // the watches that wait for ownStream
-	turns      int             // the watches that have left behind, until their steps end
-	window     int             // the limit of turns
+	recent     lane            // has one turn, so that streams take turns however many watches they have
+	replays    lane
 	nextID     int64
 	err        error // the reason why the stream ended
 }
@@ -77,6 +76,7 @@ func (h *Hub) NewStreamTo(c Client) *Stream {
 	s := &Stream{
 		hub:      h,
 		client:   c,
+		recent:   lane{window: 1},
 		wake:     make(chan struct{}, 1),
 		control:  make(chan struct{}, h.opts.ControlQueue),
 		done:     make(chan struct{}),

@@ -190,24 +190,44 @@ func (h *Hub) attend() {
 		}
 		if wait.Longest >= longWait && time.Since(warned) >= warningInterval {
 			warned = time.Now()
-			h.opts.Logger.Warn("watches wait for memory that slow clients hold; give the node more memory, or raise NETSY_ANSWER_BUDGET_MB",
+			h.opts.Logger.Warn("watches wait for memory that slow clients hold; end the largest holder, or give the node more memory",
 				"event", logevent.WatchesWaiting, "watches", wait.Watches, "longest", wait.Longest.Round(time.Second),
 				"largest_holder", h.largestHolder())
 		}
 	}
 }
 
-// largestHolder returns the address of the client that has most shared events left to read.
+// wantedLocked returns the bytes that each line waits for.
+func (h *Hub) wantedLocked() (wanted [lines]int) {
+	for w := range h.waiting.all {
+		wanted[w.ticket.line] += w.ticket.bytes
+	}
+	return wanted
+}
+
+// inTheWay returns how many of a stream's pinned bytes are in an account that lacks room for what the lines want.
+func (p pinned) inTheWay(pins [accounts]int, wanted [lines]int) (bytes int) {
+	lacks := func(l line) bool { return wanted[l] > 0 && !p.fits(need{wanted[l], l == recents}) }
+	if lacks(recents) || lacks(replays) {
+		bytes += pins[common]
+	}
+	if lacks(giants) {
+		bytes += pins[apart]
+	}
+	return bytes
+}
+
+// largestHolder returns the address of the client that has most of the awaited memory.
 func (h *Hub) largestHolder() (address string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	held := map[string]int{}
+	wanted, held := h.wantedLocked(), map[string]int{}
 	for s := range h.streams {
-		if s.pins == 0 || s.client == nil {
+		if s.client == nil {
 			continue
 		}
 		client := s.client.Address()
-		held[client] += s.pins
+		held[client] += h.pinned.inTheWay(s.pins, wanted)
 		if held[client] > held[address] {
 			address = client
 		}
@@ -215,29 +235,16 @@ func (h *Hub) largestHolder() (address string) {
 	return address
 }
 
-// endStalled ends stalled streams that pin blocks, the longest stalled first, until all waiting watches have room.
+// endStalled ends stalled streams that hold awaited memory, the longest stalled first, until there is enough.
 func (h *Hub) endStalled() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var wanted [lines]int
-	for w := range h.waiting.all {
-		wanted[w.ticket.line] += w.ticket.bytes
-	}
-	if h.pinned.suffices(wanted) {
-		return
-	}
+	wanted := h.wantedLocked()
 	for _, s := range h.stalledLocked() {
-		s.fail(ErrStalled)
-		if h.pinned.suffices(wanted) {
-			return
+		if h.pinned.inTheWay(s.pins, wanted) > 0 {
+			s.fail(ErrStalled)
 		}
 	}
-}
-
-// suffices reports whether there is room for the bytes that each line wants. Giants go one at a time.
-func (p pinned) suffices(wanted [lines]int) bool {
-	fits := func(l line) bool { return wanted[l] == 0 || p.fits(need{wanted[l], l == recents}) }
-	return fits(recents) && fits(replays) && (fits(giants) || p.apart == 0)
 }
 
 // stalledLocked returns the stalled streams that pin blocks, the longest stalled first.
@@ -245,7 +252,7 @@ func (h *Hub) stalledLocked() []*Stream {
 	var streams []*Stream
 	stalled := map[*Stream]time.Duration{}
 	for s := range h.streams {
-		if s.pins == 0 || s.client == nil {
+		if s.pins[common]+s.pins[apart] == 0 || s.client == nil {
 			continue
 		}
 		if d := s.client.Stalled(); d > 0 {

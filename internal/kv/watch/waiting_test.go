@@ -27,7 +27,7 @@ const atCeiling = 6
 type stalledFor time.Duration
 
 func (d stalledFor) Stalled() time.Duration { return time.Duration(d) }
-func (d stalledFor) Address() string        { return "slow" }
+func (d stalledFor) Address() string        { return fmt.Sprint("stalled-", int(d)) }
 
 // replay writes a value, and returns a stream that resumes over it once it is no longer recent.
 func (r *rig) replay(c Client, key, value string) *Stream {
@@ -156,6 +156,7 @@ func TestStalledStreamsEndOnlyForWaitingWatches(t *testing.T) {
 		for i, d := range [atCeiling]stalledFor{0, 1, 3, 2, 0, 0} {
 			streams = append(streams, r.replay(d, fmt.Sprint(i), value))
 		}
+		streams = append(streams, r.replay(stalledFor(time.Hour), "counts apart", strings.Repeat(value, 20)))
 		for i, want := range []string{"[]", "[3]", "[3 4]", "[2 3 4]", "[2 3 4]"} {
 			time.Sleep(time.Minute)
 			var ended []int
@@ -186,12 +187,13 @@ func TestLongWaitIsReported(t *testing.T) {
 			r.hub.measureWait() // orders the read of the log before its next line
 		}
 		slow := r.fillCeiling()
+		r.replay(stalledFor(1), "counts apart", strings.Repeat(value, 20))
 		r.replay(nil, "late", value)
 		after(29*time.Second, 29, 0)
 		after(time.Second, 30, 1)
 		after(time.Minute, 90, 2)
 		slow[0].Close()
 		after(time.Hour, 0, 2)
-		testutil.Equal(r.t, "the number of named clients", strings.Count(log.String(), "largest_holder=slow"), 2)
+		testutil.Equal(r.t, "the number of named clients", strings.Count(log.String(), "largest_holder=stalled-0"), 2)
 	})
 }
