@@ -187,7 +187,7 @@ compactor:
   # Space for one snapshot, which includes the retained history, or for two of up to 2 GiB.
   workDir: {sizeLimit: 10Gi}
   resources:
-    requests: {cpu: 100m, memory: 256Mi}
+    requests: {cpu: 100m, memory: 512Mi}
     limits: {memory: 1Gi}
   successfulJobsHistoryLimit: 1
   failedJobsHistoryLimit: 3
