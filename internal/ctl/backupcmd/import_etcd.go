@@ -56,7 +56,7 @@ forces a kube-apiserver that has seen later revisions to relist. For other clien
 		}, command.EtcdFlags("instead of a snapshot: the `URLS` of a running server, with commas"), cutoverFlags(), []cli.Flag{
 			&cli.Int64Flag{Name: "revision", Usage: "with --from: ignore writes after this revision"},
 			&cli.BoolFlag{Name: "dry-run", Usage: "read and check everything, change nothing"},
-			&cli.BoolFlag{Name: "skip-hash-check", Usage: "accept a file without a hash, such as a stopped member's member/snap/db"},
+			skipHashFlag(),
 		}, jumpFlags()),
 		OwnArgs: true,
 		Run:     runImportEtcd,
@@ -346,4 +346,11 @@ func (r *ImportResult) Table(w io.Writer) {
 	table.Optional(w, "encrypted:", r.Encrypted)
 	table.Row(w, "settings:", r.Settings)
 	table.Rows(w, "warning:", r.Warnings)
+}
+
+func skipHashFlag() cli.Flag {
+	return &cli.BoolFlag{
+		Name:  "skip-hash-check",
+		Usage: "accept a file without a hash, such as a stopped member's member/snap/db",
+	}
 }

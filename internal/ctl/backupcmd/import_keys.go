@@ -38,8 +38,9 @@ are skipped. If the command is interrupted, run it again.
 		Shared: command.Cluster | command.Nodes | command.Yes | command.Output,
 		Flags: slices.Concat(past.SelectionFlags(), historycmd.PlanFlags(), []cli.Flag{
 			bucketcmd.KeyringFlag(),
+			skipHashFlag(),
 			&cli.StringFlag{Name: "from-encryption-key", Usage: "the master key of an encrypted file: a key `FILE` or unix://SOCKET (default: the cluster's)"},
-		}, command.EtcdFlags("write into the etcd whose members have these `URLS`, with commas; needs no bucket")),
+		}, command.EtcdDestinationFlags("write into the etcd at these `URLS`, with commas; needs no bucket")),
 		Run: runImportKeys,
 	}
 }
@@ -75,7 +76,8 @@ func loadKeys(c *command.Call, path string, sel query.Selection) (*undo.State, e
 	keys := bucketcmd.FileKeys(c, path, cmp.Or(c.String("from-encryption-key"), c.Target.MasterKey()))
 	state, err := undo.LoadState(c.Context, file, keys, sel, c.TempDir())
 	if errors.Is(err, undo.ErrNoDataFile) {
-		snapshot, etcdErr := etcdsnap.Open(c.Context, path, etcdsnap.OpenOptions{Dir: c.TempDir()})
+		o := etcdsnap.OpenOptions{SkipHash: c.Bool("skip-hash-check"), Dir: c.TempDir()}
+		snapshot, etcdErr := etcdsnap.Open(c.Context, path, o)
 		if etcdErr != nil {
 			return nil, fmt.Errorf("%s: %w; nor one of etcdctl snapshot save: %w", path, err, etcdErr)
 		}

@@ -33,7 +33,7 @@ their old value are not listed. Reads the bucket, so it works even when all node
 			&cli.StringFlag{Name: "since", Required: true, Usage: "the start of the comparison: " + replay.MomentForms},
 			&cli.StringFlag{Name: "until", Usage: "the end of the comparison (default: now)"},
 			command.LimitFlag(1000,
-				"maximum number of table rows, and of changes shown with their fields and writers; 0 shows all")),
+				"maximum number of table rows, and of changes shown with their fields; 0 shows all")),
 		Run: runDiff,
 	}
 }
@@ -89,9 +89,12 @@ func runDiff(c *command.Call) (command.Result, error) {
 	return command.WithTable(out, func(w io.Writer) { out.write(w, c.Int("limit")) }), nil
 }
 
-func addFields(c *command.Call, p *past.Reader, read replay.Result, changes []query.Difference) error {
-	changes, _ = table.Limited(changes, c.Int("limit"))
+func addFields(c *command.Call, p *past.Reader, read replay.Result, all []query.Difference) error {
+	changes, _ := table.Limited(all, c.Int("limit"))
 	err := query.AddFields(c.Context, p.Source, read, changes)
+	if err == nil && !c.IsTable() {
+		err = query.AddWriters(c.Context, p.Source, read, all[len(changes):])
+	}
 	for i, d := range changes {
 		if d.Secret && !c.Bool("show-secrets") {
 			changes[i].Fields = query.HideFields(d.Fields)

@@ -49,7 +49,7 @@ it is interrupted, run it again to resume. See docs/guides/undo.md.
 			&cli.StringFlag{Name: "take-back", Usage: "reverse the writes of an undo or an import, given the `REVISIONS` or the @FILE that it printed"},
 			&cli.StringFlag{Name: "to-time", Category: command.OlderSpellings, Usage: "like --at"},
 			&cli.Int64Flag{Name: "to-revision", Category: command.OlderSpellings, Usage: "like --at with a revision"},
-		}, command.EtcdFlags("for a followed bucket: "+command.EndpointsUsage), PlanFlags()),
+		}, command.EtcdDestinationFlags("for a followed bucket: "+command.EndpointsUsage), PlanFlags()),
 		Run: runUndo,
 	}
 }
@@ -97,7 +97,7 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 	if doc.Follows() {
 		warnOfGaps(c, doc)
 		if lists {
-			err = prepareListing(c, b)
+			err = prepareListing(c, b, doc)
 		} else if w, err = connectFollowed(c, b, doc, p.Source); err == nil {
 			defer w.close()
 		}

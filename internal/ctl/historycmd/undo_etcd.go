@@ -2,6 +2,7 @@ package historycmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
+	"github.com/netsy-io/netsy/internal/base/flags"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/followed"
@@ -108,6 +110,10 @@ func connectImport(c *command.Call) (*keyWriter, error) {
 	if err == nil || !c.IsSet("endpoints") {
 		return w, err
 	}
+	noHistory := c.Advice.Message(err)
+	if errors.As(err, new(*flags.UsageError)) {
+		noHistory = "--bucket doesn't name a bucket that follows this etcd"
+	}
 	if w, err = connectEtcd(c); err != nil {
 		return nil, err
 	}
@@ -115,6 +121,7 @@ func connectImport(c *command.Call) (*keyWriter, error) {
 		w.close()
 		return nil, err
 	}
+	w.noHistory = noHistory
 	return w, nil
 }
 
@@ -134,7 +141,7 @@ func connectByBucket(c *command.Call) (*keyWriter, error) {
 }
 
 // prepareListing waits for etcd's latest deletions, if it can. A listing needs only the bucket.
-func prepareListing(c *command.Call, b *command.Bucket) error {
+func prepareListing(c *command.Call, b *command.Bucket, doc registry.Cutover) error {
 	if !c.NamesEtcd() {
 		fmt.Fprintln(c.Stderr, "warning: this bucket follows an etcd: add --endpoints, here or to the listed commands")
 		return nil
@@ -144,7 +151,14 @@ func prepareListing(c *command.Call, b *command.Bucket) error {
 		return err
 	}
 	defer etcd.Close()
-	if err := awaitLatest(c, b, etcd); err != nil {
+	err = follow.CheckCluster(c.Context, etcd, doc)
+	if errors.Is(err, remote.ErrOtherCluster) { // none of the listed commands would run
+		return err
+	}
+	if err == nil {
+		err = awaitLatest(c, b, etcd)
+	}
+	if err != nil {
 		fmt.Fprintln(c.Stderr, "warning: the latest deletions may be missing:", text.Printable(err.Error()))
 	}
 	return nil

@@ -45,6 +45,8 @@ type keyWriter struct {
 	conns   []*grpc.ClientConn
 	etcd    *remote.Client  // instead of conns
 	history *command.Bucket // records the writes; nil for an etcd that is not followed
+
+	noHistory string // why history is nil
 }
 
 // connectWriter connects to the nodes' client ports and checks that at least one is serving. The caller must close the
@@ -127,8 +129,7 @@ func Import(c *command.Call, file string, load func() (*undo.State, error)) (_ c
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
 	if w.history == nil {
-		state.Warnings = append(state.Warnings,
-			"this import can't be taken back, because --bucket doesn't name a bucket that follows this etcd")
+		state.Warnings = append(state.Warnings, "this import can't be taken back: "+w.noHistory)
 	}
 	return planAndApply(c, w, state, planOutput{File: file}, "run the same command again")
 }

@@ -13,6 +13,16 @@ import (
 // AddFields sets Fields and Writer for the Kubernetes objects in a Diff result. Diff keeps no values, so AddFields
 // reads the span again, and holds three values per difference in memory.
 func AddFields(ctx context.Context, src replay.Source, read replay.Result, diffs []Difference) error {
+	return explainAll(ctx, src, read, diffs, true)
+}
+
+// AddWriters is like AddFields, but holds no values. So it sets only Writer: to the creator of a new object, or to
+// whoever made every write.
+func AddWriters(ctx context.Context, src replay.Source, read replay.Result, diffs []Difference) error {
+	return explainAll(ctx, src, read, diffs, false)
+}
+
+func explainAll(ctx context.Context, src replay.Source, read replay.Result, diffs []Difference, withFields bool) error {
 	objects := map[string]*Difference{}
 	for i := range diffs {
 		if diffs[i].readable {
@@ -22,7 +32,7 @@ func AddFields(ctx context.Context, src replay.Source, read replay.Result, diffs
 	if len(objects) == 0 {
 		return nil
 	}
-	edits, err := readEdits(ctx, src, read, objects)
+	edits, err := readEdits(ctx, src, read, objects, withFields)
 	if err != nil {
 		return err
 	}
@@ -33,14 +43,16 @@ func AddFields(ctx context.Context, src replay.Source, read replay.Result, diffs
 }
 
 func readEdits(
-	ctx context.Context, src replay.Source, read replay.Result, keys map[string]*Difference,
+	ctx context.Context, src replay.Source, read replay.Result, keys map[string]*Difference, withFields bool,
 ) (map[string]*edits, error) {
 	since, until := replay.Target{Revision: read.Since.Revision}, replay.Target{Revision: read.At.Revision}
 	all, initial := map[string]*edits{}, map[string][]byte{}
 	v := replay.Visitor{
 		Reset: func(replay.Base) error {
 			for key := range keys {
-				all[key] = &edits{since: since.Revision, first: initial[key], byPath: map[string]string{}}
+				all[key] = &edits{
+					since: since.Revision, withFields: withFields, first: initial[key], byPath: map[string]string{},
+				}
 			}
 			return nil
 		},
@@ -69,19 +81,25 @@ func readEdits(
 //
 // Decoding is slow, so consecutive writes of one writer, such as heartbeats, are compared as one run.
 type edits struct {
-	since   record.Revision
-	writers writers
-	secret  bool
+	since      record.Revision
+	withFields bool // false if no values are kept
+	writers    writers
+	secret     bool
 
 	first, beforeRun, last []byte
 	runWriter              string
+	runs                   int // in the span
 
 	byPath  map[string]string // the writers of the fields that finished runs have changed
 	creator string            // the writer of all other fields, if the object was created in the span
 }
 
 func (e *edits) take(r *record.Record) {
-	v, value := describe(r, kube.Key{}, &e.writers), bytes.Clone(r.Value)
+	v := describe(r, kube.Key{}, &e.writers)
+	var value []byte
+	if e.withFields {
+		value = bytes.Clone(r.Value)
+	}
 	e.secret = e.secret || v.Secret
 	switch {
 	case r.Revision <= e.since:
@@ -89,8 +107,10 @@ func (e *edits) take(r *record.Record) {
 	case v.Change == Created, v.Encoding == kube.Encrypted:
 		clear(e.byPath)
 		e.creator, e.beforeRun = v.Writer, value
-	case v.Writer != e.runWriter:
+		e.runs = 1
+	case e.runs == 0, v.Writer != e.runWriter:
 		e.finishRun()
+		e.runs++
 	}
 	e.last, e.runWriter = value, v.Writer
 }
@@ -112,9 +132,13 @@ func (e *edits) explain(d *Difference) {
 		}
 		d.Fields[i].Writer = writer
 	}
-	d.Writer = e.creator
-	if len(d.Fields) > 0 {
+	switch {
+	case len(d.Fields) > 0:
 		d.Writer = SoleWriter(d.Fields)
+	case d.Change == Created:
+		d.Writer = e.creator
+	case e.runs == 1:
+		d.Writer = e.runWriter
 	}
 }
 

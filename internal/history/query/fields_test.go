@@ -2,6 +2,7 @@ package query
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,7 +36,11 @@ func TestEachFieldHasItsWriter(t *testing.T) {
 		src, from, to := replay.Source{Store: b.Store}, replay.Target{Revision: since}, replay.Target{Revision: until}
 		diffs, read, err := Diff(t.Context(), src, Selection{}, from, to)
 		testutil.Must(t, err)
+		brief := slices.Clone(diffs)
 		testutil.Must(t, AddFields(t.Context(), src, read, diffs))
+		testutil.Must(t, AddWriters(t.Context(), src, read, brief))
+		testutil.Equal(t, "the writer without fields", brief[0].Writer, diffs[0].Writer)
+		testutil.Equal(t, "the fields of AddWriters", len(brief[0].Fields), 0)
 		text := diffs[0].Writer + ":"
 		for _, f := range diffs[0].Fields {
 			text += " " + f.Path + "=" + f.Writer

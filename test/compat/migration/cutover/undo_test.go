@@ -3,6 +3,7 @@
 package cutover
 
 import (
+	"crypto/sha256"
 	"io"
 	"os"
 	"path/filepath"
@@ -71,6 +72,11 @@ func TestUndoOnFollowedEtcd(t *testing.T) {
 
 	w.ok(w.etcd.Put(ctx, "/away/revoked", "revoked"))
 	w.ok(w.etcd.Put(ctx, "/away/needed", "needed"))
+	other := newWorld(t, "etcd", false).members[0].url
+	w.ends(w.inBucket("undo --endpoints "+other), 1, "another cluster")
+	w.ends(w.inBucket("import keys shop.netsy --dry-run --endpoints "+other), 0, "another cluster")
+	w.ends(w.inBucket("import keys shop.netsy --yes --from "+other), 2, "from")
+
 	f.Stop()
 	w.ends(w.inBucket("undo"), 0, "secrets shop/db")
 	w.ends(w.inBucket("undo --endpoints "+testutil.FreeAddr(t)), 0, "secrets shop/db")
@@ -107,6 +113,9 @@ func TestImportKeysIntoEtcd(t *testing.T) {
 		return w.start("netsyctl", slices.Concat(line, w.etcdFlags("--endpoints"))...)
 	}
 	w.ends(run("cut.db --yes"), 1, "etcdctl snapshot save")
+	w.must(os.WriteFile(filepath.Join(w.dir, "db"), snapshot[:len(snapshot)-sha256.Size], 0o600))
+	w.ends(run("db --dry-run"), 1, "--skip-hash-check")
+	w.ends(run("db --dry-run --skip-hash-check"), 0, "1 to create")
 	w.ends(run("etcd.db"), 1, "not confirmed")
 	w.hasValues("/registry/secrets/", "")
 	imported := run("etcd.db --yes")
