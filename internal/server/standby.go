@@ -63,7 +63,7 @@ func (d *process) startOrStandBy(ctx context.Context, role keyring.Role, start f
 	}
 	d.awaited.Store(nil)
 	d.reporter.Update(func(r *standby.Report) { r.Set(standby.Starting, nil) })
-	d.log.Info("the cutover has handed over; starting", "event", logevent.CutoverAwaited)
+	d.log.Info("the cutover has ended; starting", "event", logevent.CutoverAwaited)
 	return start()
 }
 
@@ -98,6 +98,7 @@ type standingBy struct {
 	readable objectstore.Store // the bucket with its keys; nil unless the last rehearsal has passed
 	fence    uint64            // the attempt at the last rehearsal
 	worked   time.Time
+	sawNodes bool // an elector has found a node's report since the hand-over
 }
 
 // awaitHandOver returns nil when the process should start. It outlasts a failed rehearsal, so that
@@ -124,7 +125,7 @@ func (s *standingBy) awaitHandOver(ctx context.Context) error {
 			return nil // admission refuses it
 		case isNew, isDue:
 			s.work(ctx, c)
-		case isOver && s.mayStart(state):
+		case isOver && s.mayStart(ctx, state):
 			return nil
 		}
 		_ = wait.For(ctx, every.poll)
@@ -132,9 +133,9 @@ func (s *standingBy) awaitHandOver(ctx context.Context) error {
 }
 
 // mayStart keeps an abort possible for as long as no node can run.
-func (s *standingBy) mayStart(state *bucket.State) bool {
+func (s *standingBy) mayStart(ctx context.Context, state *bucket.State) bool {
 	if s.role == keyring.RoleElector {
-		return state.InUse()
+		return state.InUse() || !s.awaitsNodes(ctx, state.Document().Cutover)
 	}
 	c := state.Document().Cutover
 	err := s.checkEtcdHasLeft(c)
@@ -142,6 +143,21 @@ func (s *standingBy) mayStart(state *bucket.State) bool {
 		s.announce(c, err)
 	}
 	return err == nil
+}
+
+// awaitsNodes reports whether a node has stood by, even if it was then stopped for an abort.
+// Otherwise the nodes may be started only once the elector is ready.
+func (s *standingBy) awaitsNodes(ctx context.Context, c registry.Cutover) bool {
+	if s.sawNodes {
+		return true
+	}
+	roster, err := standby.Read(ctx, s.store)
+	s.sawNodes = roster.Nodes() > 0
+	awaits := s.sawNodes || err != nil
+	if awaits {
+		s.announce(c, err)
+	}
+	return awaits
 }
 
 // work rehearses the start for each attempt and after each failure, and loads what is new.
@@ -183,6 +199,9 @@ func (s *standingBy) announce(c registry.Cutover, problem error) {
 		why = "the bucket follows an etcd"
 	}
 	line := fmt.Sprintf("%v: %s", admission.ErrCutoverPending, why)
+	if s.sawNodes {
+		line = "the cutover has handed over; waiting for a node to start"
+	}
 	if problem != nil {
 		line = "standing by, but unable to start: " + s.reporter.Report().Error
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
@@ -225,11 +226,39 @@ func TestStandbyCompacts(t *testing.T) {
 	})
 }
 
-// A node that starts after the hand-over can't be elected until it has loaded, and an elector alone begins nothing.
+// A script may start the nodes only once the elector is ready, as consecutive calls of systemctl do.
+func TestElectorAwaitsOnlyNodesThatStandBy(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		l.start(b.command("elector", "e"))
+		b.handOver()
+		b.roster()
+		testutil.Equal(l, "a cluster", b.inUse(), true)
+		l.start(b.command("bare-node", "n")).serves("owner@2")
+	})
+}
+
+// The operator stops the nodes in order to abort.
+func TestElectorKeepsWaitingForStoppedNodes(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		l.start(b.command("elector", "e"))
+		report := standby.Report{Role: standby.Node, Name: "n", State: standby.Failing}
+		node := standby.StartReporter(l.Context(), b.Store, report, hclog.NewNullLogger())
+		b.handOver()
+		b.roster()
+		node.Close(nil)
+		b.roster()
+		testutil.Equal(l, "a cluster", b.inUse(), false)
+	})
+}
+
+// A node that starts after the hand-over can't be elected until it has loaded, and the elector waits for it.
 func TestNoClusterBeginsWithoutALoadedNode(t *testing.T) {
 	inLAN(t, func(l *lan) {
 		b := l.followed()
 		elector := l.start(b.command("elector", "e"))
+		time.Sleep(attemptPace.poll / 2) // the node starts between two of its polls
 		b.handOver()
 		late, release := b.command("node", "n"), make(chan struct{})
 		late.store = fault.New(b.Store, fault.If(fault.Ops("snapshots/", "get"), fault.Hold(release)))
