@@ -59,6 +59,9 @@ func (cmd *cutoverCommand) describeHandOver(result string) *cutoverResult {
 			"if no node can start, or etcd has only restarted, --abort still frees etcd",
 		}
 	}
+	if cmd.cutover.Nodes > 0 && cmd.plan.Begun {
+		r.Warnings = []string{"a cluster had begun already, so no node was checked: see netsyctl status"}
+	}
 	r.Next = append(r.Next, "keep etcd from starting again; its disks stay fenced, and docs/migration.md has the way back")
 	return r
 }

@@ -77,7 +77,7 @@ func (c *Cutover) Run(ctx context.Context, p Plan) error {
 	if err != nil {
 		return err
 	}
-	h := &handOver{Cutover: c, members: p.Members}
+	h := &handOver{Cutover: c, members: p.Members, couldAsk: c.Operator.CanAnswer()}
 	if err := h.prepare(attended, attempt); err != nil {
 		return c.giveUp(attended, attempt, err)
 	}

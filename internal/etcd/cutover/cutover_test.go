@@ -67,6 +67,24 @@ func TestLostTunnelNeedsTheOperatorsWord(t *testing.T) {
 	}
 }
 
+// One lost SSH session ends the tunnel, the terminal and the input.
+func TestHangUpConfirmsNoStop(t *testing.T) {
+	inWorld(t, 1, false, func(w *world) {
+		w.members[0].host, w.members[0].tunnelled = "localhost", true
+		c := w.command()
+		c.answers = true
+		c.onCopied = func() {
+			w.setDown(true)
+			c.answers = false
+			close(c.gone)
+		}
+		result := c.start()
+		w.setDown(false)
+		w.wantError(<-result, ErrAborted)
+		testutil.Equal(w, "the store", w.serving(), "etcd")
+	})
+}
+
 // While the hand-over waits for the bucket, the operator returns to etcd by hand.
 func TestNoHandOverAfterADisarm(t *testing.T) {
 	inWorld(t, 1, false, func(w *world) {
@@ -142,6 +160,18 @@ func TestWaitsForNodes(t *testing.T) {
 		testutil.Equal(w, "while one node serves, the number of results", len(result), 0)
 		w.report(standby.Serving, b)
 		w.wantError(<-result, nil)
+	})
+}
+
+func TestAbortEndsTheWaitForServingNodes(t *testing.T) {
+	inWorld(t, 1, true, func(w *world) {
+		c, a := w.command(), w.standBy("a")
+		c.Nodes = 1
+		result := c.start()
+		w.report(standby.Ready, a)
+		w.setDown(false)
+		w.wantError(w.command().abortAll(), nil)
+		w.wantError(<-result, registry.ErrRevoked)
 	})
 }
 

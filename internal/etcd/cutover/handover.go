@@ -22,7 +22,8 @@ const remindEvery = 10 * time.Second
 // handOver takes one attempt from pending to done.
 type handOver struct {
 	*Cutover
-	members []remote.Member
+	members  []remote.Member
+	couldAsk bool // when the attempt began
 
 	// These are set by prepare.
 	pending, done registry.Cutover
@@ -131,7 +132,9 @@ func (h *handOver) await(ctx context.Context) error {
 
 // try hands over if etcd has stopped, and then returns ErrDone. It returns nil to be called again.
 func (h *handOver) try(ctx context.Context, state *news) error {
-	names := probeAll(ctx, h.members, h.Operator.CanAnswer())
+	// A lost session ends the input and a tunnel at once, which is no word that etcd has stopped.
+	needsWord := h.Operator.CanAnswer() || (h.couldAsk && h.isUnattended())
+	names := probeAll(ctx, h.members, needsWord)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -157,11 +160,18 @@ func (h *handOver) try(ctx context.Context, state *news) error {
 	return nil
 }
 
-// checkAttended ends a run that nobody watches, unless etcd lacks the quorum to lift its fence.
-func (h *handOver) checkAttended(running []string) error {
+func (h *handOver) isUnattended() bool {
 	select {
 	case <-h.Operator.Gone():
+		return true
 	default:
+		return false
+	}
+}
+
+// checkAttended ends a run that nobody watches, unless etcd lacks the quorum to lift its fence.
+func (h *handOver) checkAttended(running []string) error {
+	if !h.isUnattended() {
 		return nil
 	}
 	lead := 0

@@ -125,6 +125,9 @@ func (c *Cutover) awaitServing(ctx context.Context) error {
 		if serving >= c.Nodes {
 			return nil
 		}
+		if latest, err := registry.ReadCutover(ctx, c.Store); err == nil && latest.State == registry.CutoverRevoked {
+			return registry.ErrRevoked
+		}
 		if roster.Nodes()-roster.In(standby.Failing, standby.Silent).Nodes() >= c.Nodes {
 			promising = time.Now()
 		}

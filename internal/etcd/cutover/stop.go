@@ -28,9 +28,9 @@ const (
 	stopped
 )
 
-// probeAll returns the members' names by their liveness. A tunnel's refusal counts as a stop only if
-// nobody can be asked.
-func probeAll(ctx context.Context, members []remote.Member, canAsk bool) map[liveness][]string {
+// probeAll returns the members' names by their liveness. A tunnel's refusal counts as a stop unless
+// that needs the operator's word.
+func probeAll(ctx context.Context, members []remote.Member, needsWord bool) map[liveness][]string {
 	found := make([]liveness, len(members))
 	var probes sync.WaitGroup
 	for i, m := range members {
@@ -39,7 +39,7 @@ func probeAll(ctx context.Context, members []remote.Member, canAsk bool) map[liv
 	probes.Wait()
 	names := map[liveness][]string{}
 	for i, m := range members {
-		if found[i] == stopped && m.Forwarded() && canAsk {
+		if found[i] == stopped && m.Forwarded() && needsWord {
 			found[i] = silent
 		}
 		names[found[i]] = append(names[found[i]], m.Name)

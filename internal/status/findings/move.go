@@ -38,7 +38,8 @@ func inactiveBucketFindings(s *Observation) []Finding {
 			"If the import was interrupted, run it with `--cutover` again, or free etcd with `--abort`.")}
 	case doc.Kind == registry.KindHandedOver && !s.anyNode(answered):
 		return []Finding{trouble("A cutover from etcd has handed over, and no cluster has begun here yet.",
-			"Start the nodes. If they wait for the cutover, it was interrupted: run it again.")}
+			"Start the nodes. If they wait for the cutover, it was interrupted: run it again. "+
+				"If none can start, stop them, start etcd, and run the import with `--abort`.")}
 	case retired != nil:
 		to := "another bucket"
 		if s.URL != "" {

@@ -1,0 +1,20 @@
+package backupcmd
+
+import (
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/etcd/cutover"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
+)
+
+func TestRepeatedCutoverWarnsOfUncheckedNodes(t *testing.T) {
+	for _, begun := range []bool{false, true} {
+		cmd := &cutoverCommand{
+			cutover: cutover.Cutover{Store: memstore.New(time.Now), Nodes: 3},
+			plan:    cutover.Plan{Begun: begun},
+		}
+		testutil.Equal(t, "a warning", len(cmd.describeHandOver("").Warnings) > 0, begun)
+	}
+}
