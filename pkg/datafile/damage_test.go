@@ -3,6 +3,7 @@ package datafile
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"testing"
@@ -265,7 +266,7 @@ func TestChunkBound(t *testing.T) {
 
 // An I/O error from the source must not be reported as corruption.
 func TestSourceErrorsAreNotDamage(t *testing.T) {
-	boom := errors.New("connection reset")
+	boom := fmt.Errorf("the connection ended: %w", io.ErrUnexpectedEOF) // as for an HTTP body
 	for _, c := range []Compression{None, Zstd} {
 		file := mustEncode(t, testHeader(Chunk, c, 0), testRecords(10))
 		for n := range file {

@@ -271,14 +271,15 @@ func TestMissingKeyIsNoDamage(t *testing.T) {
 }
 
 func TestFailingSourceIsNoDamage(t *testing.T) {
+	cut := fmt.Errorf("the connection ended: %w", io.ErrUnexpectedEOF)
 	for _, c := range []Compression{None, Zstd} {
 		file, err := EncryptChunk(testKey, testHeader(Chunk, c, 6), noisy(2*segmentSize))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, n := range []int{300, len(cutSegments(t, file)[0]) + segmentSize + tagSize, len(file)} {
-			src := io.MultiReader(bytes.NewReader(file[:n]), iotest.ErrReader(os.ErrDeadlineExceeded))
-			if _, _, err := readWith(src, testKeys); !errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, ErrCorrupt) {
+			src := io.MultiReader(bytes.NewReader(file[:n]), iotest.ErrReader(cut))
+			if _, _, err := readWith(src, testKeys); !errors.Is(err, cut) || errors.Is(err, ErrCorrupt) {
 				t.Errorf("%v, after %d bytes: %v", c, n, err)
 			}
 		}

@@ -295,7 +295,7 @@ func (r *Reader) readError(err error) error {
 	switch {
 	case errors.As(err, &f):
 		return err
-	case errors.Is(err, io.ErrUnexpectedEOF):
+	case err == io.ErrUnexpectedEOF: // a source wraps it if its connection has ended, and not the file
 		return corrupt(ErrTruncated, "the file ends within it")
 	case r.frame != nil && (r.frame.err == nil || r.frame.err == io.EOF):
 		return corrupt(ErrZstd, "%w", err)
