@@ -62,10 +62,10 @@ func damagedEnd(ctx context.Context, store objectstore.Store) (key string, _ err
 	return "", err
 }
 
-// load reads the bucket as far as it is intact, and finds out whether it needs a snapshot of etcd.
-func (f *Follower) load(ctx context.Context, history registry.Followed) error {
-	src := replay.Source{Store: f.o.Store}
-	s, err := loadState(ctx, src)
+// loadIntact reads the bucket as far as it is intact.
+func loadIntact(ctx context.Context, store objectstore.Store) (s *state, isBroken bool, err error) {
+	src := replay.Source{Store: store}
+	s, err = loadState(ctx, src)
 	unreachable, isBroken := errors.AsType[*replay.UnreachableError](err)
 	switch {
 	case isBroken && unreachable.Below == nil:
@@ -73,11 +73,17 @@ func (f *Follower) load(ctx context.Context, history registry.Followed) error {
 	case isBroken:
 		s, err = loadStateAt(ctx, src, unreachable.Below.Revision)
 	}
+	return s, isBroken, err
+}
+
+// load opens the log, and finds out whether it needs a snapshot of etcd.
+func (f *Follower) load(ctx context.Context, history registry.Followed) error {
+	s, isBroken, err := loadIntact(ctx, f.o.Store)
 	if err != nil {
 		return err
 	}
 	reached := f.Report().Revision
-	f.gap, f.damaged = openGap(history, s.revision), nil
+	f.gap = openGap(history, s.revision)
 	if isBroken || s.revision < reached {
 		f.noteDamage()
 	}
@@ -102,17 +108,6 @@ func (f *Follower) planRepair(ctx context.Context, isBroken bool, reached record
 	if !isBroken && !found.Broken {
 		return nil
 	}
-	for _, d := range found.Damaged {
-		if exists := d.Version != ""; exists {
-			f.damaged = append(f.damaged, d.Key)
-		}
-	}
-	switch key, err := damagedEnd(ctx, f.o.Store); {
-	case err != nil:
-		return err
-	case key != "":
-		f.damaged = append(f.damaged, key)
-	}
 	last, err := objectlog.LastSlot(ctx, f.o.Store)
 	if err != nil {
 		return err
@@ -126,15 +121,42 @@ func (f *Follower) noteDamage() {
 	signal(f.news)
 }
 
+// stillDamaged returns the objects that the gap's snapshot replaces. It reads them again, because a
+// repair may have waited for etcd while an operator put back good versions.
+func (f *Follower) stillDamaged(ctx context.Context) (keys []string, _ error) {
+	if f.gap.cause != causeDamage {
+		return nil, nil
+	}
+	switch s, _, err := loadIntact(ctx, f.o.Store); {
+	case err != nil:
+		return nil, err
+	case s.revision > f.log.revision:
+		return nil, fmt.Errorf("objects have been put back, or %w", errReload)
+	}
+	found, err := f.newChecker().Check(ctx, scrub.Present)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range found.Damaged {
+		if exists := d.Version != ""; exists {
+			keys = append(keys, d.Key)
+		}
+	}
+	key, err := damagedEnd(ctx, f.o.Store)
+	if key != "" {
+		keys = append(keys, key)
+	}
+	return keys, err
+}
+
 // deleteDamaged makes way for a repair. A damaged snapshot may have the new one's name, and a damaged
 // chunk would fail readers and the compactor.
-func (f *Follower) deleteDamaged(ctx context.Context) error {
-	for _, key := range f.damaged {
+func (f *Follower) deleteDamaged(ctx context.Context, keys []string) error {
+	for _, key := range keys {
 		if err := f.o.Store.Delete(ctx, key, objectstore.Always()); err != nil && !bucket.Gone(err) {
 			return err
 		}
 		f.o.Logger.Warn("a snapshot of etcd replaces a damaged object", "event", logevent.EtcdFollowRepaired, "key", key)
 	}
-	f.damaged = nil
 	return nil
 }

@@ -72,7 +72,6 @@ type Follower struct {
 	log           *log      // nil until it is loaded
 	watch         *watch    // may be nil; it outlasts failures of the bucket
 	gap           *gapError // why the log can't be continued
-	damaged       []string  // the objects that the gap's snapshot replaces
 	difference    error     // an ErrDiverged that the bucket doesn't record yet
 	hadTurn       bool
 	lastTurn      sighting

@@ -115,11 +115,15 @@ func (f *Follower) storeSnapshot(ctx context.Context) error {
 		return err
 	}
 	defer draft.Close()
+	damaged, err := f.stillDamaged(ctx)
+	if err != nil {
+		return err
+	}
 	g := registry.Gap{After: f.log.revision, Before: plan.Revision, Ended: began.UTC(), Cause: f.gap.cause}
 	if err := f.update(ctx, func(doc *registry.Cutover) { doc.Followed.AddGap(g) }); err != nil {
 		return err
 	}
-	if err := f.deleteDamaged(ctx); err != nil {
+	if err := f.deleteDamaged(ctx, damaged); err != nil {
 		return err
 	}
 	if _, err := f.snapshots.Publish(ctx, draft, nil); err != nil {

@@ -263,6 +263,28 @@ func TestRestoreAfterRepair(t *testing.T) {
 	b.checkRestore()
 }
 
+// An operator puts back a good version while the repair waits for etcd.
+func TestRepairSparesWhatWasPutBack(t *testing.T) {
+	b := newBackup(t, 0)
+	chunk := b.newChunk(1)
+	good, _, err := objectstore.ReadAll(t.Context(), b.store(), chunk, 1<<30)
+	b.must(err)
+	b.stopEtcd()
+	b.damage(chunk)
+	b.until("the check and the repair have both read the chunk", func(context.Context) error {
+		if n := strings.Count(b.f.Out.String(), "bucket_damaged"); n < 2 {
+			return fmt.Errorf("it was reported %d times", n)
+		}
+		return nil
+	})
+	b.ok(b.store().Put(t.Context(), chunk, good, objectstore.Always()))
+	b.restartEtcd()
+	b.caughtUp()
+	b.ok(b.store().Stat(t.Context(), chunk))
+	b.statusSays(0, "healthy")
+	b.ends(b.inBucket("bucket verify"), 0, "")
+}
+
 // TestLifeOfABackup restores etcd after each accident. They come in random order, and the follower
 // may be killed or stopped while it deals with one.
 func TestLifeOfABackup(t *testing.T) {
@@ -395,6 +417,8 @@ func TestFollowersWrongSettings(t *testing.T) {
 	w.ends(w.follower("--check", "--follow-etcd", address), 0, "ok      this etcd")
 	w.ends(w.follower("--check", "--dir", "missing"), 1, "FAILED  temporary files")
 	w.ends(w.follower("--follow-etcd", ""), 78, "it is empty")
+	compactor := []string{"NETSY_FOLLOW_ETCD=", tools.Path(t, "netsy-compactor"), "--bucket", t.TempDir(), "--validate"}
+	w.ends(w.start("/usr/bin/env", compactor...), 0, "are valid")
 	w.ends(w.follower("--follow-etcd", "https://root:"+password+"@"+address), 78, "must not contain")
 	w.ends(w.inBucket("compare --endpoints http://"+address), 2, "write https://")
 }
