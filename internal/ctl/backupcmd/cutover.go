@@ -238,7 +238,7 @@ func (cmd *cutoverCommand) abortCommand() string {
 }
 
 func (cmd *cutoverCommand) lastResort() string {
-	words := append([]string{"etcdctl", "alarm", "disarm", "--endpoints", cmd.endpoints()}, cmd.EtcdctlCredentials()...)
+	words := cmd.Etcdctl(cmd.endpoints(), "alarm", "disarm")
 	return "Only if the bucket stays unavailable, no cutover is running, you have stopped no member, and etcd has no other alarm:\n  " + text.Command(words...)
 }
 

@@ -101,15 +101,10 @@ func (c *Call) EtcdUser() string {
 
 // EtcdCredentials repeats the credentials of EtcdConfig, without the password, so that a suggested
 // command of netsyctl works in any shell.
-func (c *Call) EtcdCredentials() []string { return c.credentials(func(string) bool { return true }) }
-
-// EtcdctlCredentials is like EtcdCredentials for etcdctl, which refuses a flag whose variable is set.
-func (c *Call) EtcdctlCredentials() []string { return c.credentials(c.IsSet) }
-
-func (c *Call) credentials(wanted func(flag string) bool) (words []string) {
+func (c *Call) EtcdCredentials() (words []string) {
 	config, _ := c.EtcdConfig() // a command that suggests another has connected already
 	add := func(flag, value string) {
-		if value != "" && wanted(flag) {
+		if value != "" {
 			words = append(words, "--"+flag, value)
 		}
 	}
@@ -118,6 +113,22 @@ func (c *Call) credentials(wanted func(flag string) bool) (words []string) {
 	add("key", absolute(config.Key))
 	add("user", config.User)
 	return words
+}
+
+// Etcdctl returns a suggested command of etcdctl, with EtcdCredentials. It unsets this shell's
+// variables for those flags, because etcdctl refuses to have both.
+func (c *Call) Etcdctl(endpoints string, args ...string) []string {
+	var unset []string
+	for _, flag := range []string{"endpoints", "cacert", "cert", "key", "user"} {
+		if variable := etcdVariable(flag); os.Getenv(variable) != "" {
+			unset = append(unset, "-u", variable)
+		}
+	}
+	words := slices.Concat([]string{"etcdctl"}, args, []string{"--endpoints", endpoints}, c.EtcdCredentials())
+	if len(unset) == 0 {
+		return words
+	}
+	return slices.Concat([]string{"env"}, unset, words)
 }
 
 func absolute(path string) string {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -200,13 +199,10 @@ func awaitFollower(ctx context.Context, b *command.Bucket, want record.Revision)
 // removalLines returns the commands of etcdctl that delete the values which a plan has created, and
 // which may be unreadable. They stand in for a take-back.
 func removalLines(c *command.Call, p *undo.Plan) (lines []string) {
-	etcdctl := []string{"etcdctl", "--endpoints", strings.Join(c.EtcdEndpoints(), ",")}
-	if _, set := os.LookupEnv("ETCDCTL_ENDPOINTS"); set { // etcdctl refuses a flag whose variable is set
-		etcdctl = slices.Insert(etcdctl, 0, "env", "-u", "ETCDCTL_ENDPOINTS")
-	}
+	etcdctl := c.Etcdctl(strings.Join(c.EtcdEndpoints(), ","))
 	for _, u := range p.Unreadable {
 		for _, key := range u.Created() {
-			lines = append(lines, text.Command(slices.Concat(etcdctl, c.EtcdctlCredentials(), []string{"del", key})...))
+			lines = append(lines, text.Command(slices.Concat(etcdctl, []string{"del", key})...))
 		}
 	}
 	return lines
