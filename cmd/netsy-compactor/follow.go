@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -15,9 +16,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
+const followVariable = "NETSY_FOLLOW_ETCD"
+
 func followFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringFlag{Name: "follow-etcd", EnvVars: []string{"NETSY_FOLLOW_ETCD"},
+		&cli.StringFlag{Name: "follow-etcd", EnvVars: []string{followVariable},
 			Usage: "the URLs of etcd's members, with commas: copy each of its revisions into the bucket"},
 		&cli.DurationFlag{Name: "follow-interval", EnvVars: []string{"NETSY_FOLLOW_INTERVAL"}, Value: follow.DefaultInterval,
 			Usage: "time between two uploads, from 100ms to 1m"},
@@ -26,6 +29,13 @@ func followFlags() []cli.Flag {
 		&cli.StringFlag{Name: "key", EnvVars: []string{"ETCDCTL_KEY"}, Usage: "the key of --cert"},
 		&cli.StringFlag{Name: "user", EnvVars: []string{"ETCDCTL_USER"},
 			Usage: "for etcd's Auth, a user with the role root: NAME:PASSWORD, or NAME with " + remote.PasswordVariable},
+	}
+}
+
+// dropEmptyFollowVariable makes it count as unset, like every other. The CLI library can't tell it from an empty flag.
+func dropEmptyFollowVariable() {
+	if os.Getenv(followVariable) == "" {
+		_ = os.Unsetenv(followVariable) // it fails only for an invalid name
 	}
 }
 
@@ -43,7 +53,7 @@ func following(c *cli.Context, p *config.Process) (server.Following, error) {
 	var err error
 	switch {
 	case strings.TrimSpace(c.String("follow-etcd")) == "":
-		err = errors.New("it is empty: name etcd's members, or leave out the flag and NETSY_FOLLOW_ETCD")
+		err = errors.New("it is empty: name etcd's members, or leave out the flag")
 	case c.Bool("once"), c.Bool("dry-run"):
 		err = errors.New("it keeps running, so it has no --once or --dry-run: --check tests the settings")
 	case c.Bool("backup-only"), p.Cluster.Backup.Bucket != "":

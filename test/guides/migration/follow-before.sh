@@ -10,7 +10,7 @@ follower_unit() {
   setting() { sed -n "s/^$1=-\?//p" "$REPOSITORY/systemd/netsy-follower.service"; }
   case $1 in
     enable | start)
-      env $(setting Environment) $(grep -h '^[A-Z]' $(setting EnvironmentFile)) $(setting ExecStart | sed 's,/usr/bin/,,') >> logs/follower.log 2>&1 &
+      env $(setting Environment) $(grep -h '^[A-Z]' $(setting EnvironmentFile)) sh -c "exec $(setting ExecStart | sed 's,/usr/bin/,,')" >> logs/follower.log 2>&1 &
       follower=$! ;;
     stop)
       kill $follower
