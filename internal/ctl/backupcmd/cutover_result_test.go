@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/etcd/cutover"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
@@ -12,6 +13,7 @@ import (
 func TestRepeatedCutoverWarnsOfUncheckedNodes(t *testing.T) {
 	for _, begun := range []bool{false, true} {
 		cmd := &cutoverCommand{
+			Call:    &command.Call{},
 			cutover: cutover.Cutover{Store: memstore.New(time.Now), Nodes: 3},
 			plan:    cutover.Plan{Begun: begun},
 		}
