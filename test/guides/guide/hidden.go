@@ -9,6 +9,9 @@ import (
 
 // load returns the blocks of o.Page, with the sections of o.Hidden in the place of their marks.
 func load(o Options) ([]block, error) {
+	if o.Page == "" {
+		return nil, nil
+	}
 	page, err := parseFile(o.Page)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ package guide
 import (
 	"cmp"
 	"context"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -18,7 +19,7 @@ import (
 
 // Options selects a page and configures its environment.
 type Options struct {
-	Page string   // path of the Markdown file
+	Page string   // path of the Markdown file; if empty, only Before and After run
 	Dir  string   // where the commands begin; a temporary directory if empty
 	Path []string // directories that come first in PATH
 	Env  []string // added to the test's environment
@@ -34,6 +35,8 @@ type Options struct {
 	Before string
 	// After is a script that runs last. It replaces steps that the test can't run as written, or makes further checks.
 	After string
+	// Progress, if set, receives the output while the commands run.
+	Progress io.Writer
 	// Timeout bounds the whole run. The default is 5 minutes.
 	Timeout time.Duration
 }
@@ -101,19 +104,23 @@ func run(ctx context.Context, o Options, script string) (output string, err erro
 	cmd.Env = append(cmd.Env, o.Env...)
 	cmd.Env = append(cmd.Env, "PATH="+strings.Join(append(o.Path, os.Getenv("PATH")), ":"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{
-		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID,
-		Pdeathsig:  syscall.SIGKILL,
+		Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS | syscall.CLONE_NEWPID | syscall.CLONE_NEWUTS |
+			syscall.CLONE_NEWIPC,
+		Pdeathsig: syscall.SIGKILL,
 	}
 	if uid := os.Geteuid(); uid != 0 {
 		cmd.SysProcAttr.Cloneflags |= syscall.CLONE_NEWUSER
 		cmd.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{HostID: uid, Size: 1}}
 		cmd.SysProcAttr.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}}
 	}
-	out, err := cmd.CombinedOutput()
+	var out strings.Builder
+	cmd.Stdout = io.MultiWriter(&out, cmp.Or(o.Progress, io.Discard))
+	cmd.Stderr = cmd.Stdout
+	err = cmd.Run()
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	return string(out), err
+	return out.String(), err
 }
 
 // judge fails the test if a block failed, or if its output differs from the page.
@@ -137,6 +144,9 @@ func judge(t *testing.T, page string, blocks []block, output string, failure err
 	}
 	if failure != nil {
 		t.Fatalf("%s: %v\n%s", page, failure, output)
+	}
+	if page == "" {
+		return
 	}
 	if ran == 0 {
 		t.Fatalf("%s has no commands", page)

@@ -21,7 +21,7 @@ func controlGroup(t *testing.T, children ...string) string {
 	const mount = "/sys/fs/cgroup"
 	group := fmt.Sprintf("/netsy-kubeadm-%d", os.Getpid())
 	hierarchies := []string{mount}
-	controllers, err := os.ReadFile(mount + "/cgroup.controllers")
+	controllers, err := os.ReadFile(mount + "/cgroup.subtree_control")
 	if err != nil {
 		hierarchies, _ = filepath.Glob(mount + "/*")
 	}
@@ -34,11 +34,9 @@ func controlGroup(t *testing.T, children ...string) string {
 		}
 	}
 	// Under cgroup v2, a group has only the controllers that its parent enables.
-	for _, parent := range []string{mount, mount + group} {
-		for c := range strings.FieldsSeq(string(controllers)) {
-			if err := os.WriteFile(parent+"/cgroup.subtree_control", []byte("+"+c), 0); err != nil {
-				tools.Unable(t, "containers need the controller %s: %v", c, err)
-			}
+	for c := range strings.FieldsSeq(string(controllers)) {
+		if err := os.WriteFile(mount+group+"/cgroup.subtree_control", []byte("+"+c), 0); err != nil {
+			tools.Unable(t, "containers need the controller %s: %v", c, err)
 		}
 	}
 	return group

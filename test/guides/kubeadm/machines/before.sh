@@ -1,12 +1,13 @@
-# Creates the page's machines. This shell runs on cp-1, and there is a cp-N for each N in OTHERS (default: 2).
+# Creates the page's machines. This shell runs on cp-1, and there is a cp-N for each N in OTHERS.
 trap 'echo "failed: $BASH_COMMAND"' ERR
 trap '[ $? = 0 ] || tail -n 30 "$work"/logs/*cp-?.log /var/log/pods/*/*/*.log' EXIT
 work=$PWD
+mkdir -p logs
 "$MACHINES/image.sh"
 "$MACHINES/services.sh" cp-1
 on() { nsenter -t "$(cat "$work/$1.pid")" --net --uts --ipc --mount --pid -- "${@:2}"; }
 on_second() { on cp-2 "$@"; }
-for n in ${OTHERS:=2}; do
+for n in $OTHERS; do
   echo "10.0.0.2$n cp-$n" >> /etc/hosts
   unshare --net --uts --ipc --mount --pid --fork --kill-child "$MACHINES/second.sh" "$n" > "logs/cp-$n.log" 2>&1 &
   until [ -s "cp-$n.pid" ]; do sleep 0.1; done

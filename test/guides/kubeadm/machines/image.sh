@@ -13,14 +13,14 @@ for program in kube-apiserver kube-controller-manager kube-scheduler ${ETCD_IMAG
   # A program without libraries may still need the dynamic loader, which only readelf names then.
   for lib in $({ ldd "$path"; readelf -l "$path"; } | grep -o '/[^] :]*\.so[^] :]*'); do install -D "$lib" "$dir/layer$lib"; done
 done
-echo 'int main(void) { signal(SIGTERM, _exit); for (;;) pause(); }' | cc -x c -include signal.h -include unistd.h -static -o "$bin/pause" -
+cc -static -o "$bin/pause" "$MACHINES/pause.c"
 ln "$bin/pause" "$bin/kube-proxy"
 [ -z "${ETCD_IMAGE:-}" ] || ln -s netsy-node "$bin/etcd"
 [ -z "${REAL_ETCD:-}" ] || install -D "$(command -v etcd)" "$dir/layer/opt/etcd"
 tar -C "$dir/layer" -cf "$dir/layer.tar" .
 names=$(kubeadm config images list --kubernetes-version "$(kubeadm version -o short)" | grep -v /etcd: | sed 's/.*/"&"/' | paste -sd,)${ETCD_IMAGE:+,\"$ETCD_IMAGE:v1.2.3\",\"$ETCD_IMAGE:v1.2.4\"}
 cat > "$dir/config.json" << END
-{"os": "linux", "architecture": "$(go env GOARCH)", "config": {"Env": ["PATH=/usr/local/bin", "AWS_EC2_METADATA_DISABLED=true"], "Entrypoint": ["pause"]},
+{"os": "linux", "architecture": "$ARCH", "config": {"Env": ["PATH=/usr/local/bin", "AWS_EC2_METADATA_DISABLED=true"], "Entrypoint": ["pause"]},
  "rootfs": {"type": "layers", "diff_ids": ["sha256:$(sha256sum "$dir/layer.tar" | cut -d' ' -f1)"]}}
 END
 image() { echo "{\"Config\": \"$1\", \"Layers\": [\"layer.tar\"], \"RepoTags\": [$2]}"; }

@@ -2,7 +2,7 @@
 # services.sh NAME starts kubeadm's prerequisites: containerd with image.tar, and a kubelet that waits for its
 # configuration. CGROUP is a control group that has a child NAME.
 set -euo pipefail
-mount -t tmpfs tmpfs /run
+"$MACHINES/mask.sh"
 mkdir -p /var/lib/containerd
 mount -t tmpfs tmpfs /var/lib/containerd # the files of containers can't be on an overlay
 rm -f /etc/resolv.conf
