@@ -135,6 +135,19 @@ func TestFindEndOfGrowingLog(t *testing.T) {
 	}
 }
 
+// A chunk and its snapshot are written after the last listing of chunks.
+func TestFindEndOvertakenByASnapshot(t *testing.T) {
+	s := fault.New(memstore.New(time.Now))
+	plant(t, s, 1, 1, 1)
+	s.Inject(fault.Once(fault.Ops(objectlog.ChunkPrefix, "get"), fault.Hook(func(*fault.Request) {
+		plant(t, s, 1, 2, 3)
+		plantSnapshot(t, s, record.Pos{Epoch: 1, Revision: 4})
+	})))
+	if end, err := objectlog.FindEnd(t.Context(), s); err != nil || end.Last.Revision != 4 {
+		t.Errorf("%+v, %v", end, err)
+	}
+}
+
 // A damaged last chunk is reported, never skipped.
 func TestFindEndOfDamagedLog(t *testing.T) {
 	s := memstore.New(time.Now)

@@ -81,9 +81,23 @@ func keyRevision(key string) record.Revision {
 	return rev
 }
 
-// findEnd searches the keys at or above the given revision. If those objects have all been deleted, it searches the
+// endAttempts bounds the searches for the end of the log.
+const endAttempts = 3
+
+// findEnd repeats a search that a new snapshot may have overtaken, because that looks like a broken chain.
+func findEnd(ctx context.Context, store objectstore.Store, from record.Revision) (end LogEnd, err error) {
+	for range endAttempts {
+		end, err = searchEnd(ctx, store, from)
+		if !errors.Is(err, ErrSuperseded) && !errors.Is(err, ErrGap) {
+			break
+		}
+	}
+	return end, err
+}
+
+// searchEnd searches the keys at or above the given revision. If those objects have all been deleted, it searches the
 // whole log. If the last file can't be read, the result's Last and Written are not set.
-func findEnd(ctx context.Context, store objectstore.Store, from record.Revision) (LogEnd, error) {
+func searchEnd(ctx context.Context, store objectstore.Store, from record.Revision) (LogEnd, error) {
 	chunk, strays, err := lastKey(ctx, store, ChunkPrefix, from)
 	if err != nil {
 		return LogEnd{}, err
@@ -96,7 +110,7 @@ func findEnd(ctx context.Context, store objectstore.Store, from record.Revision)
 	strays = append(strays, more...)
 	if chunk == 0 && snapshot == 0 {
 		if from > 0 {
-			return findEnd(ctx, store, 0)
+			return searchEnd(ctx, store, 0)
 		}
 		return LogEnd{Strays: len(strays) > 0}, CheckStrays(ctx, store, strays...)
 	}

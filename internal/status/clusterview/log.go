@@ -2,24 +2,14 @@ package clusterview
 
 import (
 	"context"
-	"errors"
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 )
 
-// endAttempts bounds the searches for the end of the log, which can fail while the compactor frees slots.
-const endAttempts = 3
-
 // readEnd costs about 2*log2(revisions) requests at first, and eight if the end hasn't moved since.
-func (c *Collector) readEnd(ctx context.Context, r *Reading) (err error) {
-	var end objectlog.LogEnd
-	for range endAttempts {
-		end, err = objectlog.FindEndToShow(ctx, c.o.Store, r.knownEnd())
-		if !errors.Is(err, objectlog.ErrSuperseded) && !errors.Is(err, objectlog.ErrGap) {
-			break
-		}
-	}
+func (c *Collector) readEnd(ctx context.Context, r *Reading) error {
+	end, err := objectlog.FindEndToShow(ctx, c.o.Store, r.knownEnd())
 	if err == nil {
 		r.End = &end
 	}
