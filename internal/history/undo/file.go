@@ -11,6 +11,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/query"
+	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -58,6 +59,20 @@ func StateOf(read func(take func(*record.Record) error) error, sel query.Selecti
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
+}
+
+// knownPrefixes returns those prefixes of a cluster under which s shows what was absent. A file without OpenShift's own
+// objects doesn't show that there were none: up to 0.8.0, exports left them out.
+func (s *State) knownPrefixes(prefix string) []string {
+	if s.origin != fromFile {
+		return kube.Prefixes(prefix)
+	}
+	for _, k := range s.keys {
+		if k.kube.OfOpenShift() {
+			return kube.Prefixes(prefix)
+		}
+	}
+	return []string{prefix}
 }
 
 func readFile(ctx context.Context, file io.Reader, keys datafile.Keys, take func(*record.Record) error) error {

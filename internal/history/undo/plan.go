@@ -186,7 +186,7 @@ func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 		k, _ := kube.ParseKeyIn(kubePrefix, string(key))
 		return sel.Contains(string(key), k)
 	}
-	err := p.cluster.list(ctx, kube.Prefixes(prefix), func(kv *mvccpb.KeyValue) {
+	err := p.cluster.list(ctx, p.state.knownPrefixes(prefix), func(kv *mvccpb.KeyValue) {
 		old := p.state.keys[string(kv.Key)]
 		if old != nil {
 			listed[old] = true

@@ -95,3 +95,27 @@ func TestPlanSpansOpenShiftsPrefixes(t *testing.T) {
 	testutil.Equal(t, "the steps", got, "create gone;create s;delete new;")
 	testutil.Equal(t, "the warnings", fmt.Sprint(plan.Warnings), "[]")
 }
+
+func TestFileWithoutRoutesDeletesNone(t *testing.T) {
+	const script = "/kubernetes.io/namespaces/n /openshift.io/routes/n/old /openshift.io/routes/n/new"
+	recs := play(t, script).Recs
+	kv := endOfScript{keys: map[string]record.Record{}}
+	for _, r := range recs {
+		kv.keys[string(r.Key)] = r
+	}
+	for lacks, deletions := range map[string]int{"/routes/": 0, "/new": 1} {
+		state, err := StateOf(func(take func(*record.Record) error) error {
+			for _, r := range recs {
+				if !strings.Contains(string(r.Key), lacks) {
+					testutil.Must(t, take(&r))
+				}
+			}
+			return nil
+		}, query.Selection{Namespace: "n"}, "")
+		testutil.Must(t, err)
+		defer state.Close()
+		plan, err := MakePlan(t.Context(), state, NewCluster(kv), Options{DeleteNew: true})
+		testutil.Must(t, err)
+		testutil.Equal(t, "steps for a file without "+lacks, len(plan.Steps), deletions)
+	}
+}
