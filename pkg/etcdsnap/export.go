@@ -55,7 +55,7 @@ func Export(ctx context.Context, path string, src Source, o ExportOptions) (s Ex
 		}
 		return s, fmt.Errorf("etcdsnap: %s: %w", path, err)
 	}
-	draft, err := fsutil.NewDraft(filepath.Dir(path))
+	draft, err := fsutil.NewUnnamedDraft(filepath.Dir(path))
 	if err != nil {
 		return s, fmt.Errorf("etcdsnap: %w", err)
 	}

@@ -53,7 +53,10 @@ const (
 )
 
 // Draft is a file under a temporary name, which only its owner can read. Create or Replace gives it its real name.
-type Draft struct{ *os.File }
+type Draft struct {
+	*os.File
+	link func(path string) error // nil unless the draft is unnamed
+}
 
 // NewDraft creates an empty draft in dir, or in os.TempDir if dir is empty. The caller should defer Discard.
 func NewDraft(dir string) (*Draft, error) {
@@ -61,12 +64,23 @@ func NewDraft(dir string) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Draft{f}, nil
+	return &Draft{File: f}, nil
 }
 
 // Create closes the draft and durably renames it to path, which must be in the same directory. It returns fs.ErrExist
 // if path already exists.
-func (d *Draft) Create(path string) error { return d.publish(path, renameIfFree) }
+func (d *Draft) Create(path string) error {
+	if d.link == nil {
+		return d.publish(path, renameIfFree)
+	}
+	if err := d.Sync(); err != nil {
+		return err
+	}
+	if err := d.link(path); err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close(), syncName(path)) // the file's count of links has changed too
+}
 
 // Replace is like Create, but replaces any existing file.
 func (d *Draft) Replace(path string) error { return d.publish(path, os.Rename) }
@@ -84,7 +98,9 @@ func (d *Draft) publish(path string, rename func(from, to string) error) error {
 // Discard closes the draft and removes its temporary name. After Create or Replace it does nothing.
 func (d *Draft) Discard() {
 	_ = d.Close()
-	_ = os.Remove(d.Name())
+	if d.link == nil {
+		_ = os.Remove(d.Name())
+	}
 }
 
 func renameIfFree(from, to string) error {

@@ -361,13 +361,13 @@ func checkNewDataFile(path string) error {
 
 // writeNew creates a file atomically.
 func writeNew(path string, content io.WriterTo) error {
-	d, err := fsutil.NewDraft(filepath.Dir(path))
+	d, err := fsutil.NewUnnamedDraft(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
 	defer d.Discard()
 	if _, err := content.WriteTo(d); err != nil {
-		return err
+		return fmt.Errorf("%s: %w", path, err)
 	}
 	return d.Create(path)
 }
