@@ -178,7 +178,7 @@ func (n *Node) open(ctx context.Context) (err error) {
 // may be an older copy of the node's disk keeps its data. In both cases the node becomes a new incarnation, so that it
 // isn't trusted to remember its earlier promises and acks.
 func (n *Node) openStore(ctx context.Context) (*mvcc.Store, error) {
-	st, err := n.tryStore(ctx, false)
+	st, err := n.tryStore(ctx, n.o.NewIncarnation)
 	switch {
 	case errors.Is(err, registry.ErrRolledBack):
 		n.log.Warn("the data directory may be older than this node's last promise: it becomes a new incarnation", "event", logevent.NewIncarnation, "reason", err)

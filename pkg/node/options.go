@@ -34,6 +34,8 @@ type Options struct {
 	Store             objectstore.Store
 	// StoreProven says that Store has passed objectstore.Probe, which New then skips.
 	StoreProven bool
+	// NewIncarnation says that DataDir was opened without a registration, so that no earlier start can be confirmed.
+	NewIncarnation bool
 	// Reach tracks the availability of object storage, based on this process's requests. If it is nil, the node learns
 	// of an outage only from its own probes and failed terms.
 	Reach *instrumented.Availability

@@ -39,6 +39,7 @@ func TestCutoverToStandby(t *testing.T) {
 	w.operate(p)
 	w.ends(p, 0, "is serving")
 	w.netsyHasWon()
+	testutil.Equal(t, "a warning of an old disk", strings.Contains(w.node.Out.String(), "new_incarnation"), false)
 	status, err := w.netsy.AuthStatus(ctx)
 	w.must(err)
 	testutil.Equal(t, "Auth", status.Enabled, true)
