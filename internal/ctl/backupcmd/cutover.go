@@ -203,7 +203,9 @@ func (cmd *cutoverCommand) abort() (command.Result, error) {
 	case errors.Is(err, remote.ErrOtherCluster):
 		return nil, err
 	case errors.Is(err, cutover.ErrNone):
-		return nil, fmt.Errorf("%s: %w, so nothing was changed: if etcd is fenced, name the bucket of that cutover", cmd.cutover.Store, err)
+		return nil, fmt.Errorf("%s: %w, so nothing was changed: if etcd is fenced, name the bucket of that cutover\n"+
+			"Only if this is that bucket, its %s was deleted, no node has ever served from it, and etcd has no other alarm, "+
+			"stop Netsy's processes and run:\n  %s", cmd.cutover.Store, err, registry.ClusterKey, cmd.disarmCommand())
 	case err != nil:
 		return nil, cmd.withWayOut(err)
 	}
@@ -238,8 +240,12 @@ func (cmd *cutoverCommand) abortCommand() string {
 }
 
 func (cmd *cutoverCommand) lastResort() string {
-	words := cmd.Etcdctl(cmd.endpoints(), "alarm", "disarm")
-	return "Only if the bucket stays unavailable, no cutover is running, you have stopped no member, and etcd has no other alarm:\n  " + text.Command(words...)
+	return "Only if the bucket stays unavailable, no cutover is running, you have stopped no member, " +
+		"and etcd has no other alarm:\n  " + cmd.disarmCommand()
+}
+
+func (cmd *cutoverCommand) disarmCommand() string {
+	return text.Command(cmd.Etcdctl(cmd.endpoints(), "alarm", "disarm")...)
 }
 
 // endpoints lists all known members, because the one in --from may be down when it is needed.

@@ -14,18 +14,18 @@ import (
 
 // EtcdFlags returns the flags by which every command reaches etcd, given the help of --endpoints.
 // The CLI library doesn't read their variables, so IsSet is true only for a flag that was typed.
-func EtcdFlags(endpoints string) []cli.Flag { return etcdFlags(endpoints, "from") }
+func EtcdFlags(endpoints string) []cli.Flag { return etcdFlags(endpoints, "from", "endpoints") }
 
 // EtcdDestinationFlags is like EtcdFlags for a command that writes keys, where --from would name the
 // opposite of what it does.
-func EtcdDestinationFlags(endpoints string) []cli.Flag { return etcdFlags(endpoints) }
+func EtcdDestinationFlags(endpoints string) []cli.Flag { return etcdFlags(endpoints, "endpoints") }
 
-func etcdFlags(endpoints string, aliases ...string) []cli.Flag {
+func etcdFlags(endpoints, name string, aliases ...string) []cli.Flag {
 	credential := func(name, usage string) cli.Flag {
 		return &cli.StringFlag{Name: name, Usage: usage + " [$" + etcdVariable(name) + "]"}
 	}
 	return []cli.Flag{
-		&cli.StringFlag{Name: "endpoints", Aliases: aliases, Usage: endpoints},
+		&cli.StringFlag{Name: name, Aliases: aliases, Usage: endpoints},
 		credential("cacert", "etcd's CA (default: the system's)"),
 		credential("cert", "a client certificate for etcd"),
 		credential("key", "the key of --cert"),

@@ -144,6 +144,7 @@ func TestMixedUp(t *testing.T) {
 	w.ends(mixed(other, w, "--abort"), 1, "another cluster")
 	w.ends(mixed(other, w, "--yes"), 1, "another cluster")
 	w.ends(mixed(w, other, "--abort"), 1, "no record")
+	w.ends(mixed(w, other, "--abort"), 1, "Only if this is that bucket")
 	w.ends(mixed(w, other, "--yes"), 1, "another cutover")
 	w.ends(w.start("netsyctl", append([]string{"status"}, w.bucketFlags(w.s3.URL())...)...), 1, "cutover from etcd is pending")
 	w.operate(p)
