@@ -17,6 +17,16 @@ import (
 // cutoverLeases is the most leases that etcd gets before the cutover.
 const cutoverLeases = 10_000
 
+func measureCutover(ctx context.Context, b *builds, o options, r *results) error {
+	for _, members := range o.nodes {
+		f := &followRun{b: b, o: o}
+		steps := []step{{"fill", f.fillEtcd}, {"the first copy", f.copyAll}, {"the cutover", f.cutOver}}
+		title := fmt.Sprintf("A cutover to %s, %v from the bucket", nodesText(members), usualDelay)
+		r.attempt(ctx, o, "cutover", func() error { return f.measure(ctx, title, members, onS3, steps) })
+	}
+	return nil
+}
+
 // cutOver replaces each member of etcd with a node that has stood by, on a distant bucket.
 func (f *followRun) cutOver(ctx context.Context) (string, error) {
 	leases := min(f.o.leases, cutoverLeases)

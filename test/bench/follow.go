@@ -12,7 +12,7 @@ import (
 	prices "github.com/netsy-io/netsy/internal/ctl/cost"
 )
 
-// followRun follows an etcd with the objects and the load of a large cluster, and cuts over.
+// followRun follows an etcd with the objects and the load of a large cluster.
 type followRun struct {
 	kubernetesRun
 	b      *builds
@@ -32,7 +32,6 @@ func measureFollow(ctx context.Context, b *builds, o options, r *results) error 
 			{"the first copy", f.copyAll},
 			{"a comparison of all keys, and a snapshot", f.upkeep},
 			{fmt.Sprintf("%d writes a second", f.o.rate), f.alternate},
-			{fmt.Sprintf("a cutover to %s, %v from the bucket", nodesText(members), usualDelay), f.cutOver},
 		}
 		title := nodesText(members) + " of etcd, and a follower"
 		r.attempt(ctx, o, "follow", func() error { return f.measure(ctx, title, members, onS3, steps) })

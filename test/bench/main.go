@@ -115,7 +115,7 @@ func parse(args []string) (o options, err error) {
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
 	names("peers", "stores to compare with (default etcd, and in most studies T4)", []string{etcdName, t4Name, kineName}, &o.peers)
 	f.StringVar(&o.beside, "beside", "", "kubernetes, failover, recovery, fleets, steady, speed, distant: `path` of another netsy-node to compare with")
-	numbers("nodes", "steady, speed, encryption, distant, follow, strain: sizes of the clusters (default 3,1)", &o.nodes)
+	numbers("nodes", "steady, speed, encryption, distant, follow, strain, cutover: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
 	number("keys", "steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
 	number("value", "steady, speed, encryption, distant, cluster: bytes of a value (default 2048)", &o.size)
@@ -126,7 +126,7 @@ func parse(args []string) (o options, err error) {
 
 	names("stores", "kubernetes, failover, recovery, fleets: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
 	names("phases", "kubernetes: phases (default all)", phaseNames(), &o.phases)
-	number("pods", "kubernetes, recovery, follow, strain: pods, with any other objects in proportion (default 150000)", &o.pods)
+	number("pods", "kubernetes, recovery, follow, strain, cutover: pods, with any other objects in proportion (default 150000)", &o.pods)
 	number("rate", "kubernetes, follow, strain: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
 	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a measurement in follow, and of a profile in large (default 45s)")
 	f.DurationVar(&o.outage, "outage", 0, "strain: how long the bucket or the follower is away (default 5m)")

@@ -16,7 +16,7 @@ func TestRun(t *testing.T) {
 	}
 	dir, samples := t.TempDir(), filepath.Join(t.TempDir(), "json")
 	o, err := parse([]string{
-		"-run", "kubernetes,recovery,follow,strain,steady,speed,encryption,cluster,large", "-peers", "etcd", "-nodes", "3",
+		"-run", "kubernetes,recovery,follow,strain,cutover,steady,speed,encryption,cluster,large", "-peers", "etcd", "-nodes", "3",
 		"-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2", "-period", "300ms", "-outage", "1s",
 		"-pods", "300", "-events", "300", "-watches", "30", "-rate", "100", "-large-mb", "10", "-large-memory", "0",
 		"-cluster-keys", "100", "-leases", "1000", "-renew-for", "1s", "-dir", dir, "-json", samples,

@@ -94,7 +94,7 @@ func (o options) room() int64 {
 	if o.runs("steady") { // twelve members, and three buckets that keep every update
 		need = max(need, int64(o.size)*int64(36*o.keys+12*o.updates*o.rounds))
 	}
-	if o.runs("kubernetes") || o.runs("follow") { // four members with their logs, and a bucket
+	if o.runs("kubernetes") || o.runs("follow") || o.runs("strain") || o.runs("cutover") { // four members with their logs, and a bucket
 		need = max(need, int64(o.pods)*150_000)
 	}
 	if o.runs("recovery") {

@@ -16,6 +16,7 @@ var studies = []study{
 	{"fleets", measureFleets},
 	{"follow", measureFollow},
 	{"strain", measureStrain},
+	{"cutover", measureCutover},
 	{"steady", measureSteady},
 	{"speed", measureSpeed},
 	{"encryption", measureEncryption},
