@@ -1,9 +1,9 @@
 package primary
 
 import (
-	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -50,14 +50,15 @@ func TestLedgerExhaustively(t *testing.T) {
 		mayHold [4]bool // by index in rules
 		swap    int     // the index of the last swap that was sent, or -1
 	}
+	nodes := refs(4)
 	// found returns the newest revision that every election under d finds, by trying them all.
 	found := func(l *ledger, d registry.Durability) record.Revision {
 		least := l.assigned
 		for set := range 1 << 4 {
 			best, promised := l.logged, []registry.NodeRef{}
-			for i, rev := range []record.Revision{l.stored, l.acks[ref(1)], l.acks[ref(2)], l.acks[ref(3)]} {
+			for i, rev := range []record.Revision{l.stored, l.acks[nodes[1]], l.acks[nodes[2]], l.acks[nodes[3]]} {
 				if set>>i&1 != 0 {
-					best, promised = max(best, rev), append(promised, ref(i))
+					best, promised = max(best, rev), append(promised, nodes[i])
 				}
 			}
 			if d.Mode != registry.ModeQuorum { // a new node may be elected
@@ -83,7 +84,7 @@ func TestLedgerExhaustively(t *testing.T) {
 		},
 	}
 	for i := 1; i <= 3; i++ {
-		steps = append(steps, func(s *state) { s.l.acks[ref(i)] = min(s.l.acks[ref(i)]+1, s.l.assigned) })
+		steps = append(steps, func(s *state) { s.l.acks[nodes[i]] = min(s.l.acks[nodes[i]]+1, s.l.assigned) })
 	}
 	for i, d := range rules {
 		steps = append(steps, func(s *state) {
@@ -95,12 +96,34 @@ func TestLedgerExhaustively(t *testing.T) {
 			}
 		})
 	}
-	seen := map[string]bool{}
+	// index stands for a rule in a state's key, because formatting whole rules would take most of the test's time.
+	index := func(d *registry.Durability) int {
+		return slices.IndexFunc(rules, func(r registry.Durability) bool {
+			return d != nil && r.Equal(*d)
+		})
+	}
+	type stateKey struct {
+		stored, logged, committed record.Revision
+		acks                      [3]record.Revision
+		rule, next, swap          int
+		sent                      string
+		mayHold                   [4]bool
+	}
+	seen := map[stateKey]bool{}
 	var walk func(state)
 	walk = func(s state) {
 		l := &s.l
 		committed, allowed := l.commit(), l.stored
-		key := fmt.Sprint(l.stored, l.logged, committed, l.acks, l.rule, l.next, l.sent, s.mayHold, s.swap)
+		key := stateKey{
+			stored: l.stored, logged: l.logged, committed: committed,
+			rule: index(l.rule), next: index(l.next), swap: s.swap, mayHold: s.mayHold,
+		}
+		for i, replica := range nodes[1:] {
+			key.acks[i] = l.acks[replica]
+		}
+		for _, d := range l.sent {
+			key.sent += strconv.Itoa(index(&d))
+		}
 		if seen[key] {
 			return
 		}
@@ -111,15 +134,15 @@ func TestLedgerExhaustively(t *testing.T) {
 			}
 			got := found(l, d)
 			if got < committed || s.swap >= 0 && i > 0 && got < l.seal {
-				t.Fatalf("%s: an election under %v may find only revision %d", key, d, got)
+				t.Fatalf("%+v: an election under %v may find only revision %d", key, d, got)
 			}
 			allowed = min(allowed, got)
 		}
 		if l.rule != nil && l.next == nil && allowed >= l.seal && committed < allowed {
-			t.Fatalf("%s: committed %d, want %d", key, committed, allowed)
+			t.Fatalf("%+v: committed %d, want %d", key, committed, allowed)
 		}
 		if committed > l.logged && committed < l.seal {
-			t.Fatalf("%s: acks have committed revision %d without the seal", key, committed)
+			t.Fatalf("%+v: acks have committed revision %d without the seal", key, committed)
 		}
 		for _, step := range steps {
 			next := s
