@@ -27,7 +27,7 @@ TESTFLAGS ?=
 GOTEST = "$$(go -C '$(CURDIR)' tool -modfile=tools/go.mod -n gotestsum)" --format standard-$(if $(filter -v,$(TESTFLAGS)),verbose,quiet) --
 MODULES := . test test/kubernetes test/tools/coredns deploy/packages
 
-.PHONY: help build dev test test-long test-suite integration programs lint generate fuzz simulate model soak bench microbench packages release clean
+.PHONY: help build dev test test-short test-long test-suite integration programs lint generate fuzz simulate model soak bench microbench packages release clean
 
 help: ## List the targets.
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -38,13 +38,19 @@ build: ## Build the binaries into bin/.
 dev: build ## Run a local cluster until Ctrl-C, and show a write and a read (NODES=1, DIR=dev-data).
 	@exec bin/netsyctl dev --demo --nodes $(NODES) --dir $(DIR)
 
-# make test skips these tests by name. They ignore -short, because the race detector's run uses that flag.
+# make test and make test-short skip these tests by name. They ignore -short, because the race detector's run uses that flag.
 LONG_TESTS := ^(TestStorm|TestManyConnections|TestRangeStreamIsRange|TestFollowRule|TestSorter|FuzzDamagedFile)$$
 # Test more packages at once than there are cores, because cluster tests mostly wait.
 PACKAGES_AT_ONCE := -p $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 2)))
+SHORT_TESTS = -short -skip '$(LONG_TESTS)' $(PACKAGES_AT_ONCE) $(TESTFLAGS) $$(go list ./pkg/... ./internal/... ./docs | grep -v /devcluster)
 
-test: ## Run the quick tests of the packages, some with whole clusters.
-	$(GOTEST) -short -skip '$(LONG_TESTS)' $(PACKAGES_AT_ONCE) $(TESTFLAGS) $$(go list ./pkg/... ./internal/... ./docs | grep -v /devcluster)
+# NETSY_TEST_QUICK skips the tests that call testutil.RealTime or testutil.Heavy.
+# Simulated time takes less processor time on one thread, and with rarer garbage collection.
+test: ## Run the quick tests of the packages, which also pass on a busy machine.
+	NETSY_TEST_QUICK=true GOGC=400 go test -cpu 1 $(SHORT_TESTS)
+
+test-short: ## Also run those in real time, some with whole clusters, as the gate does.
+	$(GOTEST) $(SHORT_TESTS)
 
 test-long: ## Run all tests of the packages (PACKAGES=./pkg/elector, TESTFLAGS=-race).
 	$(GOTEST) -timeout 30m $(TESTFLAGS) $(or $(PACKAGES),./...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/base/version"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 )
@@ -108,6 +109,7 @@ func TestVersion(t *testing.T) {
 
 // All numeric flags are parsed as decimal. The test uses 08, which is invalid in octal.
 func TestNumbersAreDecimal(t *testing.T) {
+	testutil.Heavy(t)
 	var walk func(path []string, list []*cli.Command)
 	walk = func(path []string, list []*cli.Command) {
 		for _, c := range list {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -19,6 +20,7 @@ import (
 
 // TestQuotaRealCluster sets, changes and removes a tenant's quota in a real cluster.
 func TestQuotaRealCluster(t *testing.T) {
+	testutil.RealTime(t)
 	ctx, cancel := context.WithTimeout(t.Context(), realTimeout)
 	defer cancel()
 	dir := t.TempDir()

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -24,6 +25,7 @@ const realTimeout = time.Minute
 // Two of three real nodes are lost, along with their disks and writes that a quorum acknowledged. The third can't be
 // elected. recover reports the writes at risk, and the survivor then becomes Primary with its data intact.
 func TestRecoverRealCluster(t *testing.T) {
+	testutil.RealTime(t)
 	if testing.Short() {
 		t.Skip("the jump takes minutes with the race detector")
 	}

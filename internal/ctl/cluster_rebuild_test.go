@@ -37,6 +37,7 @@ func runOn(t *testing.T, bucketOf, adminOf *devcluster.Cluster, command string, 
 
 // The bucket of a running node is emptied. status reports the cause and the fix, and the fix preserves the data.
 func TestRebuildRealCluster(t *testing.T) {
+	testutil.RealTime(t)
 	if testing.Short() {
 		t.Skip("waits for the node and its elector to notice")
 	}
@@ -95,6 +96,7 @@ func testRebuild(t *testing.T, key string, empty func(ctx context.Context, store
 // A user with a copy of the cluster file but a different CA can't start a cluster in the bucket, deregister a running
 // node, or declare it lost.
 func TestForeignCAIsRefused(t *testing.T) {
+	testutil.RealTime(t)
 	ctx, cancel := context.WithTimeout(t.Context(), realTimeout)
 	defer cancel()
 	dir, second := t.TempDir(), t.TempDir()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/transfer"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -22,6 +23,7 @@ import (
 // The Primary of a real cluster hands over to any node, then to a named one. Impossible requests are refused and change
 // nothing.
 func TestStepDownRealCluster(t *testing.T) {
+	testutil.RealTime(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
 	defer cancel()
 	dir := t.TempDir()

@@ -68,6 +68,7 @@ func (n *labNode) GetNodeState(context.Context, *peerpb.GetNodeStateRequest) (*p
 // newLab registers three voters in quorum mode, with the first as Primary. None is started.
 func newLab(t *testing.T) *lab {
 	t.Helper()
+	testutil.RealTime(t)
 	l := &lab{t: t, dir: t.TempDir(), nodes: map[string]*labNode{}}
 	objects := filepath.Join(l.dir, "objects")
 	l.must(os.Mkdir(objects, 0o755))

@@ -12,10 +12,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // dev prints instructions that fit on one screen, serves its status page, and stops without warnings.
 func TestDev(t *testing.T) {
+	testutil.RealTime(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
@@ -26,6 +27,7 @@ type encryptedLab struct {
 }
 
 func newEncryptedLab(t *testing.T) *encryptedLab {
+	testutil.RealTime(t)
 	l := &encryptedLab{dir: t.TempDir()}
 	l.key, l.recovery, l.other = l.path("master.key"), l.path("recovery.key"), l.path("other.key")
 	master := orPanic(keyring.GenerateKeyFile(l.key))

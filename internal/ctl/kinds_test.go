@@ -122,6 +122,7 @@ func (k bucketKind) record(t *testing.T, st objectstore.Store) {
 }
 
 func TestEveryCommandKnowsEveryKindOfBucket(t *testing.T) {
+	testutil.Heavy(t)
 	for _, kind := range bucketKinds {
 		t.Run(kind.name, func(t *testing.T) {
 			config, st := emptyPlace(t)

@@ -16,6 +16,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -37,6 +38,7 @@ type pastLab struct {
 }
 
 func newPastLab(t *testing.T, nodes int, profile etcdapi.Profile) *pastLab {
+	testutil.RealTime(t)
 	dir := t.TempDir()
 	c, err := devcluster.Start(t.Context(), devcluster.Options{Dir: dir, Nodes: nodes, Profile: profile})
 	if err != nil {

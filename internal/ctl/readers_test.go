@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/backup"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
@@ -163,6 +164,7 @@ func damageCases() map[string]damageCase {
 // TestReadersAgree gives every kind of damage to every reader of the history. Each must find the
 // whole history if, and only if, a new node does.
 func TestReadersAgree(t *testing.T) {
+	testutil.Heavy(t)
 	master := orPanic(keyring.GenerateKeyFile(filepath.Join(t.TempDir(), "key")))
 	truth := buckettest.Long(t).Recs
 	disk := emptyDisk(t)

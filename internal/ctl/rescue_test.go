@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
@@ -60,6 +61,7 @@ func filesIn(t *testing.T, dir string) map[string]string {
 }
 
 func TestRescue(t *testing.T) {
+	testutil.RealTime(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
 	defer cancel()
 	dir := t.TempDir()

@@ -14,6 +14,7 @@ import (
 
 	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/target"
@@ -244,6 +245,7 @@ func TestStatusWatch(t *testing.T) {
 
 // TestStatusRealCluster checks a real cluster while it runs and after it has stopped.
 func TestStatusRealCluster(t *testing.T) {
+	testutil.RealTime(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*realTimeout)
 	defer cancel()
 	dir := t.TempDir()

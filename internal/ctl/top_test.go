@@ -11,6 +11,7 @@ import (
 
 	clientpb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/ctl/monitorcmd"
 	"github.com/netsy-io/netsy/pkg/devcluster"
@@ -27,6 +28,7 @@ func TestTopWrongUse(t *testing.T) {
 
 // Writes through the Primary and through a replica are both seen, and only by an admin.
 func TestTopRealCluster(t *testing.T) {
+	testutil.RealTime(t)
 	ctx, cancel := context.WithTimeout(t.Context(), realTimeout)
 	c, err := devcluster.Start(ctx, devcluster.Options{Dir: t.TempDir(), Nodes: 2})
 	if err != nil {

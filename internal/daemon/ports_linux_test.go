@@ -8,6 +8,7 @@ import (
 )
 
 func TestAChosenPortIsTakenBeforeItIsOpen(t *testing.T) {
+	testutil.RealTime(t)
 	port := int(netip.MustParseAddrPort(testutil.FreeAddr(t)).Port())
 	var first, second portClaims
 	defer second.release()

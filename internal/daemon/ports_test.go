@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
@@ -43,6 +44,7 @@ func TestDefaultPortsOfSplitRoles(t *testing.T) {
 
 // A single pass opens no port, so its --check must not fail beside a node that has the health port.
 func TestCheckOfASinglePassNeedsNoPort(t *testing.T) {
+	testutil.RealTime(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/netsy-io/netsy/internal/base/memory"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/daemon/etcdflags"
 	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -60,6 +61,7 @@ func healthPortOf(t *testing.T, flags ...string) string {
 }
 
 func TestProfiles(t *testing.T) {
+	testutil.RealTime(t)
 	on, off := healthPortOf(t, "--enable-pprof"), healthPortOf(t)
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for url, want := range map[string]int{

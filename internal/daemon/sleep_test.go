@@ -7,11 +7,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // opened opens a socket as a service manager would. It returns the manager's listener and a file to pass to the node.
 func opened(t *testing.T) (*net.TCPListener, *os.File) {
 	t.Helper()
+	testutil.RealTime(t)
 	l, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/identity"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -45,6 +46,7 @@ func TestCauseOf(t *testing.T) {
 
 // The type of a handshake's error must survive gRPC, in calls and in streams.
 func TestCauseOfARealHandshake(t *testing.T) {
+	testutil.RealTime(t)
 	check := func(err error) {
 		t.Helper()
 		if err != nil {

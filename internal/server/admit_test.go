@@ -57,6 +57,7 @@ func (s startCase) hasData() bool { return s.dir == "own" || s.dir == "third" }
 // TestCombinedMistakes combines data directories, buckets, keys, trust and roles, in plain and encrypted clusters with both
 // kinds of trust. It follows the advice of each refusal until the process runs.
 func TestCombinedMistakes(t *testing.T) {
+	testutil.Heavy(t)
 	stride := 11 // it divides no dimension, so the sample has every value of each
 	if testing.Short() {
 		stride = 97

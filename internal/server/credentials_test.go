@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/redact"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
@@ -84,6 +85,7 @@ func (f *fixture) signsWith(s objectstore.Store, key string) {
 }
 
 func TestFilesComeLateAndChange(t *testing.T) {
+	testutil.RealTime(t)
 	for name, prepare := range map[string]func(*fixture) (setKey func(string)){
 		"AWS's shared file": func(f *fixture) func(string) {
 			return func(key string) { f.write("shared", "[default]\naws_secret_access_key=s\naws_access_key_id="+key) }
@@ -117,6 +119,7 @@ func TestFilesComeLateAndChange(t *testing.T) {
 }
 
 func TestServiceComesLate(t *testing.T) {
+	testutil.RealTime(t)
 	f := newFixture(t)
 	var up atomic.Bool
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", f.serve(func(w http.ResponseWriter, _ *http.Request) {
@@ -132,6 +135,7 @@ func TestServiceComesLate(t *testing.T) {
 }
 
 func TestMistakeIsNotWaitedFor(t *testing.T) {
+	testutil.RealTime(t)
 	f := newFixture(t)
 	f.cfg.Class = "GLACIER"
 	if _, err := openReloadingStore(t.Context(), f.cfg, hclog.NewNullLogger()); !errors.Is(err, objectstore.ErrPermanent) {

@@ -21,6 +21,7 @@ import (
 )
 
 func TestPortsInWords(t *testing.T) {
+	testutil.RealTime(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

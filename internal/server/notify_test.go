@@ -11,11 +11,13 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
 )
 
 // A failed readiness notification is logged once and retried, while the process keeps running.
 func TestReadinessIsToldAgain(t *testing.T) {
+	testutil.RealTime(t)
 	name := filepath.Join(t.TempDir(), "notify")
 	t.Setenv("NOTIFY_SOCKET", name)
 	manager, err := sdnotify.FromEnvironment()

@@ -217,6 +217,7 @@ func TestStatusNamesAProcessThatDiffers(t *testing.T) {
 }
 
 func TestStatusShowsEveryRole(t *testing.T) {
+	testutil.Heavy(t)
 	inLAN(t, func(l *lan) {
 		st := memstore.New(time.Now)
 		l.start(command{role: "elector", name: "e1", store: st})

@@ -276,6 +276,7 @@ func TestNoClusterBeginsWithoutALoadedNode(t *testing.T) {
 }
 
 func TestStandbyToleratesOnlyEtcdsPorts(t *testing.T) {
+	testutil.RealTime(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
 	defer taken.Close()

@@ -38,6 +38,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
+	testutil.RealTime(t)
 	c := config.Defaults()
 	w := &world{dir: t.TempDir(), cluster: c}
 	c.ClusterID, c.Storage.Provider, c.Storage.BucketName = "metrics", "file", filepath.Join(w.dir, "objects")

@@ -24,6 +24,7 @@ const childBucket = "NETSY_TEST_COMPACTOR_BUCKET"
 // TestKilled kills compactor processes at arbitrary points while the log is being written, and then verifies the whole
 // bucket.
 func TestKilled(t *testing.T) {
+	testutil.RealTime(t)
 	w := newWorld(t)
 	dir := t.TempDir()
 	s, err := file.Open(w.ctx(), file.Config{Dir: dir})
@@ -34,7 +35,7 @@ func TestKilled(t *testing.T) {
 
 	var wg sync.WaitGroup
 	killed := make(chan struct{})
-	rng := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 0))
+	rng := rand.New(rand.NewPCG(1, 0))
 	wg.Go(func() {
 		defer close(killed)
 		for range testutil.Effort(25) {

@@ -77,6 +77,7 @@ func (s *steps) call(string) error {
 // An elector is killed between any two of its steps, and another takes over. The steps run from an empty bucket to the
 // re-election after a Primary's restart.
 func TestElectorKilledAnywhere(t *testing.T) {
+	testutil.Heavy(t)
 	for _, after := range []bool{false, true} {
 		for at, survived := 1, false; !survived; at++ {
 			t.Run(fmt.Sprintf("step %d after %v", at, after), func(t *testing.T) {

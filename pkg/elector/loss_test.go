@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
@@ -158,6 +159,7 @@ func (b *bed) lostAlone(wait time.Duration, change ...func(*Options)) (gone, oth
 
 // Until an operator accepts the loss, neither another node nor this one with a new disk is elected.
 func TestNobodyAcceptsALossAlone(t *testing.T) {
+	testutil.Heavy(t)
 	inBubble(t, func(t *testing.T, b *bed) {
 		var l logs
 		gone, _, e := b.lostAlone(0, l.logger)

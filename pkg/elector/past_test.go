@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
@@ -33,6 +34,7 @@ func TestNewElectorKeepsTheTimer(t *testing.T) {
 // Every ten seconds the Primary dies, mostly with the leading elector and otherwise with the standby, and a machine with
 // a new name starts. Each election is quick, and the bucket's documents stop growing.
 func TestMachinesComeAndGo(t *testing.T) {
+	testutil.Heavy(t)
 	inBubble(t, func(t *testing.T, b *bed) {
 		var electors []*process // oldest first
 		stores := map[*process]*faulty{}

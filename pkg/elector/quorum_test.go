@@ -56,6 +56,7 @@ func TestOneVoterDown(t *testing.T) {
 
 // With two of three voters gone, nothing changes, and the log names the missing voters.
 func TestTwoVotersDown(t *testing.T) {
+	testutil.Heavy(t)
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
 		var l logs
@@ -82,6 +83,7 @@ func TestTwoVotersDown(t *testing.T) {
 
 // A voter that returns with an empty disk no longer counts.
 func TestWipedVoterDoesntCount(t *testing.T) {
+	testutil.Heavy(t)
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
 		e := b.elector("e1")
@@ -217,6 +219,7 @@ func TestCandidateDiesAfterItsPromise(t *testing.T) {
 // A voter that has promised an epoch unknown to cluster.json stops the attempt before any promise is requested. A voter
 // that refuses to promise doesn't count.
 func TestRefusedPromise(t *testing.T) {
+	testutil.Heavy(t)
 	inBubble(t, func(t *testing.T, b *bed) {
 		n1, n2, n3 := b.three()
 		armed := false

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
@@ -461,22 +462,24 @@ func TestOnlyAnActivePrimaryIsAsked(t *testing.T) {
 
 // A new start or incarnation resets the node's last contact and its shutdown flag.
 func TestNewRegistrationIsASignOfLife(t *testing.T) {
-	long := time.Now().Add(-time.Hour)
-	node := func(incarnation string, starts int64, version string) registry.Node {
-		return registry.Node{NodeID: "n1", Incarnation: incarnation, StartCount: starts, Version: version}
-	}
-	for name, c := range map[string]struct {
-		now  registry.Node
-		life bool
-	}{
-		"the same": {node("i", 1, "a"), false}, "another version": {node("i", 1, "b"), false},
-		"a start": {node("i", 2, "a"), true}, "a disk": {node("j", 1, "a"), true},
-	} {
-		conn := &conn{contact: contact{reg: node("i", 1, "a"), lastContact: long, leaves: true}}
-		if got := conn.registerLocked(c.now); got != c.life || conn.lastContact.Equal(long) == c.life || conn.leaves == c.life || conn.reg.Version != c.now.Version {
-			t.Errorf("%s: changed %v, heard %v ago, leaves %v", name, got, time.Since(conn.lastContact), conn.leaves)
+	synctest.Test(t, func(t *testing.T) {
+		long := time.Now().Add(-time.Hour)
+		node := func(incarnation string, starts int64, version string) registry.Node {
+			return registry.Node{NodeID: "n1", Incarnation: incarnation, StartCount: starts, Version: version}
 		}
-	}
+		for name, c := range map[string]struct {
+			now  registry.Node
+			life bool
+		}{
+			"the same": {node("i", 1, "a"), false}, "another version": {node("i", 1, "b"), false},
+			"a start": {node("i", 2, "a"), true}, "a disk": {node("j", 1, "a"), true},
+		} {
+			conn := &conn{contact: contact{reg: node("i", 1, "a"), lastContact: long, leaves: true}}
+			if got := conn.registerLocked(c.now); got != c.life || conn.lastContact.Equal(long) == c.life || conn.leaves == c.life || conn.reg.Version != c.now.Version {
+				t.Errorf("%s: changed %v, heard %v ago, leaves %v", name, got, time.Since(conn.lastContact), conn.leaves)
+			}
+		}
+	})
 }
 
 // A node that restarts but is unreachable gets the whole timeout again.

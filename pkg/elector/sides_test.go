@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -66,6 +67,7 @@ func (b *bed) electorBehind(f *firewall, machine byte, change ...func(*Options))
 
 // Machine 1 is Primary and leading elector when the firewall goes up.
 func TestLargerSideLeads(t *testing.T) {
+	testutil.Heavy(t)
 	for name, c := range map[string]struct {
 		blocks          func(from, to byte) bool
 		offices, epochs int64 // the number of each that the firewall causes

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -20,6 +21,7 @@ import (
 )
 
 func TestNameFollowsTheDataDirectory(t *testing.T) {
+	testutil.RealTime(t)
 	t.Parallel()
 	bucket, volume, clone := t.TempDir(), t.TempDir(), t.TempDir()
 	first, client := run(t, Config{Bucket: bucket, DataDir: volume, Name: "earlier-host"})
@@ -64,6 +66,7 @@ var errLogged = fmt.Errorf("the log has the cause: %w", context.DeadlineExceeded
 
 // Two members lose the bucket and their disks at the same moment.
 func TestCrashTogether(t *testing.T) {
+	testutil.RealTime(t)
 	if testing.Short() {
 		t.Skip("it waits for the lock of a dead elector")
 	}
@@ -112,6 +115,7 @@ func TestCrashTogether(t *testing.T) {
 
 // A failed start releases the bucket in the same way as Close, and needs no working server.
 func TestConnectionsAreClosed(t *testing.T) {
+	testutil.RealTime(t)
 	for name, value := range map[string]string{
 		"AWS_ACCESS_KEY_ID": "fake", "AWS_SECRET_ACCESS_KEY": "fake", "AWS_EC2_METADATA_DISABLED": "true", "AWS_PROFILE": "",
 		"AZURE_STORAGE_SAS_TOKEN": "sig=fake", "AZURE_STORAGE_CONNECTION_STRING": "", "AZURE_STORAGE_KEY": "",

@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -75,6 +76,7 @@ func expectKeys(t *testing.T, client *clientv3.Client, want int64) {
 
 // Two members in one process are one cluster. After both have been closed at once, a third one needs only the bucket.
 func TestCloseLeavesNothingBehind(t *testing.T) {
+	testutil.RealTime(t)
 	t.Parallel()
 	bucket, environment := t.TempDir(), os.Environ()
 	a, viaA := run(t, Config{Bucket: bucket, DataDir: t.TempDir(), Name: "a"})
@@ -101,6 +103,7 @@ func TestCloseLeavesNothingBehind(t *testing.T) {
 // If the bucket is unavailable, a member can't upload the writes in its loss window. Close reports this, and the next
 // start uploads them.
 func TestCloseWithoutBucket(t *testing.T) {
+	testutil.RealTime(t)
 	t.Parallel()
 	store, c := fault.New(memstore.New(time.Now)), Config{Bucket: t.TempDir(), DataDir: t.TempDir(), Log: t.Output()}
 	begin := func(stopTimeout time.Duration) (*Member, *clientv3.Client) {
@@ -132,6 +135,7 @@ func TestCloseWithoutBucket(t *testing.T) {
 }
 
 func TestEncryptionAndUsers(t *testing.T) {
+	testutil.RealTime(t)
 	t.Parallel()
 	ctx, key := patience(t), filepath.Join(t.TempDir(), "key")
 	_, err := keyring.GenerateKeyFile(key)
@@ -158,6 +162,7 @@ func TestEncryptionAndUsers(t *testing.T) {
 
 // A start that fails names the field to change, and leaves a running member alone.
 func TestMistakes(t *testing.T) {
+	testutil.RealTime(t)
 	t.Parallel()
 	first := Config{Bucket: t.TempDir(), DataDir: t.TempDir(), Name: "first"}
 	_, client := run(t, first)
@@ -194,6 +199,7 @@ func TestMistakes(t *testing.T) {
 }
 
 func TestStartGivesUp(t *testing.T) {
+	testutil.RealTime(t)
 	t.Parallel()
 	o, err := Config{Bucket: t.TempDir(), DataDir: t.TempDir()}.serverOptions()
 	must(t, err)

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -40,6 +41,7 @@ func start(t *testing.T, p etcdapi.Profile) *cluster {
 // startFaulty is like start, but wraps the object store.
 func startFaulty(t *testing.T, p etcdapi.Profile, wrap func(objectstore.Store) objectstore.Store) *cluster {
 	t.Helper()
+	testutil.RealTime(t)
 	before := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, before) })
 	dir := t.TempDir()

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 )
@@ -218,6 +219,7 @@ func errOf[T any](_ T, err error) error { return err }
 
 // A caller that waits on another node keeps waiting across a change of Primary.
 func TestLockOutlivesThePrimary(t *testing.T) {
+	testutil.RealTime(t)
 	if testing.Short() {
 		t.Skip("three nodes")
 	}

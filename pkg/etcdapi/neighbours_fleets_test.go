@@ -22,6 +22,7 @@ import (
 
 // TestNeighboursInFleets is TestNeighbours for many clients that want the same thing, or each another.
 func TestNeighboursInFleets(t *testing.T) {
+	testutil.Heavy(t)
 	for name, scene := range map[string]func(*street){
 		"a live deletion of small keys":       func(s *street) { s.watchDeletion(3000) },
 		"a deletion from the history":         func(s *street) { s.watchDeletion(5000) },

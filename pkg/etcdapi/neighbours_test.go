@@ -42,6 +42,7 @@ const (
 // TestNeighbours runs an ordinary client beside random slow, stalled, resuming and greedy ones. It
 // is never delayed, every client that reads gets everything, and the node's resources are bounded.
 func TestNeighbours(t *testing.T) {
+	testutil.Heavy(t)
 	for seed := range testutil.Effort(uint64(15)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			inBubble(t, watch.Options{BudgetBytes: 1 << 20}, func(b *bubble) {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/mem"
 
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/internal/peer"
 )
@@ -30,6 +31,7 @@ func tree(t testing.TB, widths ...int) []byte {
 }
 
 func TestTransactionsAreMeasuredBeforeDecoding(t *testing.T) {
+	testutil.Heavy(t)
 	for name, c := range map[string]struct {
 		encoded []byte
 		want    error

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -90,6 +91,7 @@ func (s *live) RoleList(context.Context, *pb.AuthRoleListRequest) (*pb.AuthRoleL
 
 func (s *live) serve(t *testing.T) *grpc.ClientConn {
 	t.Helper()
+	testutil.RealTime(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // A running process notices that its certificate, and later its CA, has expired, and that it was renewed.
@@ -60,6 +62,7 @@ func TestExpiryIsOfTheIssuer(t *testing.T) {
 }
 
 func TestServerExpiry(t *testing.T) {
+	testutil.RealTime(t)
 	ca := newTestCA(t, testCluster)
 	admin := sourceOf(t, ca, ca.mustIssue(t, RoleAdmin, "alice"))
 	for name, c := range map[string]struct {

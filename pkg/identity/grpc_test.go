@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 const (
@@ -53,6 +55,7 @@ type testServer struct {
 // serve runs a real gRPC server on loopback with the source's certificate.
 func serve(t *testing.T, src *Source, port Port, p Policy) *testServer {
 	t.Helper()
+	testutil.RealTime(t)
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -230,6 +233,7 @@ func openWatch(t *testing.T, addr string, creds credentials.TransportCredentials
 
 // An unverified certificate must not grant access, whether the server has no TLS or merely doesn't verify clients.
 func TestAuthorizerNeedsAVerifiedConnection(t *testing.T) {
+	testutil.RealTime(t)
 	ca := newTestCA(t, testCluster)
 	p := ca.mustIssue(t, RolePeer, "node-1")
 	pair, err := tls.X509KeyPair(p.CertPEM, p.KeyPEM)
@@ -259,6 +263,7 @@ func TestAuthorizerNeedsAVerifiedConnection(t *testing.T) {
 }
 
 func TestClientTurnsAwayHostileServers(t *testing.T) {
+	testutil.RealTime(t)
 	ca, other := newTestCA(t, testCluster), newTestCA(t, testCluster)
 	client := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1"))
 	ago, soon := time.Now().Add(-time.Minute), time.Now().Add(10*time.Minute)
@@ -376,6 +381,7 @@ func TestPortsSetTheOldestTLS(t *testing.T) {
 // handshake connects the two over loopback and returns the first error of either.
 func handshake(t *testing.T, server, client *tls.Config) error {
 	t.Helper()
+	testutil.RealTime(t)
 	lis, err := tls.Listen("tcp", "127.0.0.1:0", server)
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 func newHTTP(t *testing.T) *HTTP {
@@ -119,6 +121,7 @@ func TestHTTPFullIsNoRefusal(t *testing.T) {
 // TestHTTPStops checks that Serve waits for the last request and leaks nothing, and that a quick request isn't
 // interrupted.
 func TestHTTPStops(t *testing.T) {
+	testutil.RealTime(t)
 	t.Run("soon done", func(t *testing.T) { stopDuring(t, 100*time.Millisecond, time.Minute) })
 	t.Run("long", func(t *testing.T) { stopDuring(t, time.Minute, 100*time.Millisecond) })
 }
@@ -166,6 +169,7 @@ func stopDuring(t *testing.T, takes, drain time.Duration) {
 
 // TestPlainHTTPIsAnswered checks that a client that uses http:// instead of https:// gets an explanation.
 func TestPlainHTTPIsAnswered(t *testing.T) {
+	testutil.RealTime(t)
 	ca := newTestCA(t, testCluster)
 	src := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1"))
 	h := newHTTP(t)

@@ -69,6 +69,7 @@ func callerIn(ctx context.Context) string {
 
 func listenWith(t *testing.T, l Listener, o *ListenerTLSOptions) *openListener {
 	t.Helper()
+	testutil.RealTime(t)
 	s := &openListener{}
 	l.Logger = hclog.New(&hclog.LoggerOptions{Output: &s.log})
 	if o != nil {
@@ -186,6 +187,7 @@ func TestWhoGetsInAndAsWhom(t *testing.T) {
 }
 
 func TestCiphersOnTheClientPort(t *testing.T) {
+	testutil.RealTime(t)
 	ca := newTestCA(t, testCluster)
 	src := sourceOf(t, ca, ca.mustIssue(t, RolePeer, "node-1"))
 	tls12 := &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12, Certificates: []tls.Certificate{src.current().pair}}

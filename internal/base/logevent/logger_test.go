@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // place has a String method, which encoding/json ignores.
@@ -83,6 +85,7 @@ func TestLevels(t *testing.T) {
 // TestOneTypeForEachField type-checks all of Netsy to ensure that each log field has the same JSON type in every event,
 // as log indexers require.
 func TestOneTypeForEachField(t *testing.T) {
+	testutil.Heavy(t)
 	type use struct {
 		kind string
 		at   token.Position

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // pipes is a listener without a network, so that tests can use fake time.
@@ -166,6 +168,7 @@ func TestRepeatTakesNewConnection(t *testing.T) {
 // TestSocketBufferHidesNoStall sends a body that fits into the sender's buffer, but not into the
 // receiver's.
 func TestSocketBufferHidesNoStall(t *testing.T) {
+	testutil.RealTime(t)
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells what is unacknowledged")
 	}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 const latency = 40 * time.Millisecond
@@ -37,6 +39,7 @@ func admit() error  { return nil }
 func refuse() error { return ErrThrottled }
 
 func TestJobFindsTheRate(t *testing.T) {
+	testutil.Heavy(t)
 	for _, rate := range []int{10, 240, 1000} {
 		synctest.Test(t, func(t *testing.T) {
 			n, refused := 60*rate, 0

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 	kmsapi "k8s.io/kms/apis/v2"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
@@ -75,6 +76,7 @@ func (k *pinnedKMS) Decrypt(_ context.Context, r *kmsapi.DecryptRequest) (*kmsap
 }
 
 func TestKMSPinnedToOneVersion(t *testing.T) {
+	testutil.RealTime(t)
 	f := &fixture{T: t, ctx: t.Context(), store: memstore.New(time.Now)}
 	old, next := f.plugin(&pinnedKMS{keyID: "key/1"}), f.plugin(&pinnedKMS{keyID: "key/2"})
 	f.write(f.create(old))
@@ -88,6 +90,7 @@ func TestKMSPinnedToOneVersion(t *testing.T) {
 }
 
 func TestKMSHiccupAfterRotation(t *testing.T) {
+	testutil.RealTime(t)
 	f, service := &fixture{T: t}, &rotatedKMS{}
 	master := f.plugin(service)
 	for failures := range int64(5) {

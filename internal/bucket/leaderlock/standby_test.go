@@ -256,6 +256,7 @@ func TestStandbyTakesOverLate(t *testing.T) {
 // Three processes compete while requests and probes are delayed or lost. Two never act at once, and the leader's Vacant
 // time is always correct.
 func TestNeverTwoActWhateverHappens(t *testing.T) {
+	testutil.Heavy(t)
 	took := 0
 	for seed := range testutil.Effort(uint64(30)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

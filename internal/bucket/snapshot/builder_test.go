@@ -57,6 +57,7 @@ func TestCompactAtAnyRecord(t *testing.T) {
 
 // Readers accept only one zstd frame. The data is large enough for three workers.
 func TestWorkersWriteOneFrame(t *testing.T) {
+	testutil.Heavy(t)
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	h := newHistory(1)
 	for i := range 400 {

@@ -37,6 +37,7 @@ var (
 //
 //	go test ./internal/bucket/snapshot -run 'TestLarge$' -large -large.value 10000 -large.records 100000 -large.memory 1024 -v -timeout 30m
 func TestLarge(t *testing.T) {
+	testutil.RealTime(t)
 	if !*large {
 		t.Skip("-large")
 	}

@@ -72,6 +72,7 @@ func randomHistory(rng *rand.Rand, n int) *history {
 // TestMergeRandomly builds each snapshot from the previous one, as a compactor does. It compares the results with the
 // model in rule_test.go.
 func TestMergeRandomly(t *testing.T) {
+	testutil.Heavy(t)
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 7))
 		h := randomHistory(rng, 120)
@@ -309,6 +310,7 @@ func TestMergeEndsWithItsContext(t *testing.T) {
 // A large base is decoded twice instead of being spooled, wherever the reduction ends. It is
 // downloaded once if the disk has room for it.
 func TestMergeRereadsALargeBase(t *testing.T) {
+	testutil.Heavy(t)
 	h, st := randomHistory(rand.New(rand.NewPCG(1, 7)), 1200), memstore.New(nil)
 	h.chunks(t, st, 0, 100)
 	plantSnapshot(t, st, 0, h.recs[:len(h.recs)-len(since(h.recs, 1000))])

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -186,6 +187,7 @@ func wantPurged(base, compaction, last record.Revision) record.Revision {
 // at every revision, in one step and in two, with every base, whether the end is known
 // from the beginning or not.
 func TestReduceExhaustively(t *testing.T) {
+	testutil.Heavy(t)
 	merges := 0
 	histories(*ruleRevisions, func(h *history) {
 		full, end := h.recs, h.last()

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/kv/lease"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -117,6 +118,7 @@ func (s *server) Forward(stream pb.Peer_ForwardServer) error {
 
 func serveAt(tb testing.TB, addr string, primaryOf PrimaryFunc, opts ...grpc.ServerOption) *server {
 	tb.Helper()
+	testutil.RealTime(tb)
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		tb.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
 	"github.com/netsy-io/netsy/internal/peer"
@@ -33,6 +34,7 @@ const clusterID = "test"
 
 func newPort(t *testing.T, n Node) *port {
 	t.Helper()
+	testutil.RealTime(t)
 	ca, err := identity.NewCA(clusterID, time.Hour)
 	if err != nil {
 		t.Fatal(err)

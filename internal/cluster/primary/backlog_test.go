@@ -13,6 +13,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -45,6 +46,7 @@ func inOutage(t *testing.T) (w *world, m *machine, replica *fakeFollower) {
 
 // A replica dies during the outage, so a change of voters is due while the backlog is uploaded.
 func TestLongBacklogUploadsWhileClientsWrite(t *testing.T) {
+	testutil.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		w, m, replica := inOutage(t)
 		replica.gone()

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/cluster/replication"
@@ -48,6 +49,7 @@ func TestMayDeferSeal(t *testing.T) {
 
 // A Primary starts with a backlog of ten chunks, each of which takes a second to upload.
 func TestStartWithALongBacklog(t *testing.T) {
+	testutil.Heavy(t)
 	for name, tc := range map[string]struct {
 		follower    registry.NodeRef
 		oldNodes    error
@@ -141,6 +143,7 @@ func (m *machine) unlogged() (recs []record.Record) {
 // A node has the revisions 2 to 5 beyond the log, and knows that 2 and 3 are committed. The Primary
 // of epoch 2 has deferred its seal, and is gone.
 func TestSupersededRecordsAreNotUploaded(t *testing.T) {
+	testutil.Heavy(t)
 	listed := quorum.DeferredSeal{Epoch: 2, Starts: []registry.EpochStart{{Epoch: 2, Revision: 5}}}
 	unlisted := quorum.DeferredSeal{Epoch: 2}
 	for name, c := range map[string]struct {

@@ -9,6 +9,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
@@ -44,6 +45,7 @@ func (m *machine) crashAndStart() {
 
 // The Primary crashes every minute, and every other time it loses its disk.
 func TestLongLeasesExpireAcrossTerms(t *testing.T) {
+	testutil.Heavy(t)
 	for name, recorded := range map[string]bool{"with a record": true, "without": false} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -176,61 +176,62 @@ func TestAnswersAboutLeasesAreCommitted(t *testing.T) {
 		"run out": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			m := newWorld(t).machine("a")
-			m.mustStart()
-			ttl := int64(3600)
-			if change == nil {
-				ttl = lease.MinTTL
-			}
-			if _, err := m.term.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: ttl}); err != nil {
-				t.Fatal(err)
-			}
-			release := make(chan struct{})
-			m.net.Inject(fault.Once(fault.Puts("chunks/"), fault.Hold(release)))
-			before := m.st.Tail().Revision
-			changed := make(chan error, 1)
-			go func() {
+			synctest.Test(t, func(t *testing.T) {
+				m := newWorld(t).machine("a")
+				m.mustStart()
+				ttl := int64(3600)
 				if change == nil {
-					changed <- nil
-				} else {
-					changed <- change(within(t), m.term)
+					ttl = lease.MinTTL
 				}
-			}()
-			for m.st.Tail().Revision == before {
-				time.Sleep(time.Millisecond)
-			}
-			id := int64(1)
-			if name == "granted" {
-				id = 2
-			}
-			for what, ask := range map[string]func(context.Context) error{
-				"KeepLease": func(ctx context.Context) error {
-					_, err := m.term.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: id})
-					return err
-				},
-				"LeaseTerms": func(ctx context.Context) error {
-					_, err := m.term.LeaseTerms(ctx, &pb.LeaseTimeToLiveRequest{ID: id})
-					return err
-				},
-				"Put": func(ctx context.Context) error {
-					_, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("k"), Lease: id})
-					return err
-				},
-			} {
-				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-				if err := ask(ctx); !errors.Is(err, context.DeadlineExceeded) {
-					t.Errorf("%s is answered before the commit: %v", what, err)
+				if _, err := m.term.GrantLease(t.Context(), &pb.LeaseGrantRequest{ID: 1, TTL: ttl}); err != nil {
+					t.Fatal(err)
 				}
-				cancel()
-			}
-			close(release)
-			if err := <-changed; err != nil {
-				t.Error(err)
-			}
-			if _, err := m.term.KeepLease(t.Context(), &pb.LeaseKeepAliveRequest{ID: id}); (err != nil) != (name != "granted") {
-				t.Error(err)
-			}
+				release := make(chan struct{})
+				m.net.Inject(fault.Once(fault.Puts("chunks/"), fault.Hold(release)))
+				before := m.st.Tail().Revision
+				changed := make(chan error, 1)
+				go func() {
+					if change == nil {
+						changed <- nil
+					} else {
+						changed <- change(within(t), m.term)
+					}
+				}()
+				for m.st.Tail().Revision == before {
+					time.Sleep(time.Millisecond)
+				}
+				id := int64(1)
+				if name == "granted" {
+					id = 2
+				}
+				for what, ask := range map[string]func(context.Context) error{
+					"KeepLease": func(ctx context.Context) error {
+						_, err := m.term.KeepLease(ctx, &pb.LeaseKeepAliveRequest{ID: id})
+						return err
+					},
+					"LeaseTerms": func(ctx context.Context) error {
+						_, err := m.term.LeaseTerms(ctx, &pb.LeaseTimeToLiveRequest{ID: id})
+						return err
+					},
+					"Put": func(ctx context.Context) error {
+						_, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("k"), Lease: id})
+						return err
+					},
+				} {
+					ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+					if err := ask(ctx); !errors.Is(err, context.DeadlineExceeded) {
+						t.Errorf("%s is answered before the commit: %v", what, err)
+					}
+					cancel()
+				}
+				close(release)
+				if err := <-changed; err != nil {
+					t.Error(err)
+				}
+				if _, err := m.term.KeepLease(t.Context(), &pb.LeaseKeepAliveRequest{ID: id}); (err != nil) != (name != "granted") {
+					t.Error(err)
+				}
+			})
 		})
 	}
 }

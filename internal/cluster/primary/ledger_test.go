@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -34,6 +35,7 @@ func TestLedgerOfALoneNode(t *testing.T) {
 // hold finds the seal and every acknowledged write. And a write that all those rules allow is
 // committed.
 func TestLedgerExhaustively(t *testing.T) {
+	testutil.Heavy(t)
 	rule := func(mode registry.Mode, voters ...int) registry.Durability {
 		d := registry.Durability{Mode: mode, Quorum: registry.QuorumMajority}
 		for _, v := range voters {

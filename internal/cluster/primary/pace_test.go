@@ -11,6 +11,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -38,6 +39,7 @@ func (m *machine) timedPut(key string, size int) time.Duration {
 
 // Four clients would write 2 MiB a second, and the bucket takes 1 MiB.
 func TestWritersAreSlowedToTheBucket(t *testing.T) {
+	testutil.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		_, m, _, _ := inQuorum(t)
 		m.net.Inject(uplink(1 << 20))

@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/cluster/replication"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -392,6 +393,7 @@ func provedByRound(t *testing.T, m *machine) (bool, error) {
 
 // A full backlog rejects only puts. Deletes, reads and lease expiry still work.
 func TestTooMuchThatIsNotLoggedIsRefused(t *testing.T) {
+	testutil.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		w, m, _, _ := inQuorum(t)
 		w.set(func() { w.reserveErr = &OldNodesError{} })

@@ -134,62 +134,64 @@ func TestUsersNeedAllNodes(t *testing.T) {
 
 // A role's quota limits only its own users, and carries over to the next Primary.
 func TestTenants(t *testing.T) {
-	m := newWorld(t).machine("a")
-	m.mustStart()
-	makeUsers(t, m)
-	if err := m.term.SetQuota(t.Context(), "nobody", auth.Quota{Bytes: 1}); !errors.Is(err, rpctypes.ErrGRPCRoleNotFound) {
-		t.Error(err)
-	}
-	joe := auth.WithCaller(t.Context(), &auth.Caller{Name: "joe"})
-	put := func(ctx context.Context, size int) error {
-		_, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("own"), Value: make([]byte, size)})
-		return err
-	}
-	if err := put(trusted(t), 997); err != nil {
-		t.Fatal(err)
-	}
-	if err := m.term.SetQuota(t.Context(), "r", auth.Quota{Bytes: 2000}); err != nil {
-		t.Fatal(err)
-	}
-	for _, next := range []bool{false, true} {
-		if next {
-			m.halt()
-			m.boot()
-			m.mustStart()
-		}
-		for m.term.TenantUse()[0].InUse == 0 {
-			time.Sleep(time.Millisecond) // it is counted in the background
-		}
-		if use := m.term.TenantUse(); len(use) != 1 || use[0] != (quota.TenantUse{Role: "r", Quota: auth.Quota{Bytes: 2000}, InUse: 1000}) {
-			t.Errorf("%+v", use)
-		}
-		if err := put(joe, 1000); !errors.Is(err, ErrTenantQuota) || !errors.Is(err, ErrNoSpace) {
-			t.Errorf("next %t: %v", next, err)
-		}
-		if err := put(joe, 900); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		m := newWorld(t).machine("a")
+		m.mustStart()
+		makeUsers(t, m)
+		if err := m.term.SetQuota(t.Context(), "nobody", auth.Quota{Bytes: 1}); !errors.Is(err, rpctypes.ErrGRPCRoleNotFound) {
 			t.Error(err)
 		}
-		if err := put(trusted(t), 5000); err != nil {
-			t.Errorf("who is no tenant: %v", err)
+		joe := auth.WithCaller(t.Context(), &auth.Caller{Name: "joe"})
+		put := func(ctx context.Context, size int) error {
+			_, err := m.term.Put(ctx, &pb.PutRequest{Key: []byte("own"), Value: make([]byte, size)})
+			return err
 		}
-		if _, err := m.term.DeleteRange(joe, &pb.DeleteRangeRequest{Key: []byte("own")}); err != nil {
-			t.Errorf("a deletion: %v", err)
+		if err := put(trusted(t), 997); err != nil {
+			t.Fatal(err)
 		}
-		if err := put(joe, 997); err != nil {
-			t.Errorf("after it: %v", err)
+		if err := m.term.SetQuota(t.Context(), "r", auth.Quota{Bytes: 2000}); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if err := m.term.SetQuota(t.Context(), "r", auth.Quota{Writes: 1}); err != nil {
-		t.Fatal(err)
-	}
-	var refused error
-	var all errgroup.Group
-	for range 20 { // five may wait
-		all.Go(func() error { return put(joe, 1) })
-	}
-	if refused = all.Wait(); !errors.Is(refused, ErrTenantWrites) || !errors.Is(refused, ErrQueueFull) {
-		t.Error(refused)
-	}
+		for _, next := range []bool{false, true} {
+			if next {
+				m.halt()
+				m.boot()
+				m.mustStart()
+			}
+			for m.term.TenantUse()[0].InUse == 0 {
+				time.Sleep(time.Millisecond) // it is counted in the background
+			}
+			if use := m.term.TenantUse(); len(use) != 1 || use[0] != (quota.TenantUse{Role: "r", Quota: auth.Quota{Bytes: 2000}, InUse: 1000}) {
+				t.Errorf("%+v", use)
+			}
+			if err := put(joe, 1000); !errors.Is(err, ErrTenantQuota) || !errors.Is(err, ErrNoSpace) {
+				t.Errorf("next %t: %v", next, err)
+			}
+			if err := put(joe, 900); err != nil {
+				t.Error(err)
+			}
+			if err := put(trusted(t), 5000); err != nil {
+				t.Errorf("who is no tenant: %v", err)
+			}
+			if _, err := m.term.DeleteRange(joe, &pb.DeleteRangeRequest{Key: []byte("own")}); err != nil {
+				t.Errorf("a deletion: %v", err)
+			}
+			if err := put(joe, 997); err != nil {
+				t.Errorf("after it: %v", err)
+			}
+		}
+		if err := m.term.SetQuota(t.Context(), "r", auth.Quota{Writes: 1}); err != nil {
+			t.Fatal(err)
+		}
+		var refused error
+		var all errgroup.Group
+		for range 20 { // five may wait
+			all.Go(func() error { return put(joe, 1) })
+		}
+		if refused = all.Wait(); !errors.Is(refused, ErrTenantWrites) || !errors.Is(refused, ErrQueueFull) {
+			t.Error(refused)
+		}
+	})
 }
 
 // A request that names no caller is refused once Auth is on. A lease's expiry is Netsy's own request, and goes through.

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -76,6 +77,7 @@ func withHistory(t *testing.T, epochs ...record.Epoch) *node {
 
 // Of any two copies, the one with the older tail becomes the other, and the other stays as it is.
 func TestAdopt(t *testing.T) {
+	testutil.Heavy(t)
 	histories := [][]record.Epoch{
 		{}, {1}, {1, 1, 1, 1, 1}, {1, 1, 2}, {1, 1, 2, 2, 4, 4}, {1, 1, 1, 3}, {1, 1, 1, 3, 3, 3, 5},
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -318,55 +319,57 @@ func TestAcksFollowStoring(t *testing.T) {
 // After promising a later epoch, a replica acknowledges no further records or rounds from the old Primary. The test
 // repeats to vary the timing.
 func TestPromiseEndsAcks(t *testing.T) {
-	p, r := newNode(t, "p"), newNode(t, "r")
-	for round := range 30 {
-		e := record.Epoch(2*round + 1)
-		f := p.term(e)
-		following := r.follow(e, newLink(t, f, "r"))
-		following.mustAgree()
-		var writing atomic.Bool
-		writing.Store(true)
-		stopped := make(chan struct{})
-		go func() { // rounds keep the acks coming
-			defer close(stopped)
-			for writing.Load() {
-				ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
-				f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) > 0 })
-				cancel()
+	synctest.Test(t, func(t *testing.T) {
+		p, r := newNode(t, "p"), newNode(t, "r")
+		for round := range 30 {
+			e := record.Epoch(2*round + 1)
+			f := p.term(e)
+			following := r.follow(e, newLink(t, f, "r"))
+			following.mustAgree()
+			var writing atomic.Bool
+			writing.Store(true)
+			stopped := make(chan struct{})
+			go func() { // rounds keep the acks coming
+				defer close(stopped)
+				for writing.Load() {
+					ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
+					f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) > 0 })
+					cancel()
+				}
+			}()
+			for range round % 7 {
+				p.write(1)
 			}
-		}()
-		for range round % 7 {
+			es, err := r.st.Promise(t.Context(), e+1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			// From here on it must be mute.
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+			err = f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) > 0 })
+			cancel()
+			if err == nil {
+				t.Fatalf("a round that began after the promise was answered")
+			}
 			p.write(1)
+			writing.Store(false)
+			<-stopped
+			var promised *mvcc.PromisedError
+			if err := following.ended(); !errors.As(err, &promised) || promised.Promised != e+1 {
+				t.Fatal(err)
+			}
+			if got := f.Followers()[0].Receipt; got > es.Tail.Revision {
+				t.Fatalf("revision %d was receipted, the promise was made with a tail of %d", got, es.Tail.Revision)
+			}
+			if err := r.follow(e, newLink(t, f, "r")).ended(); !errors.As(err, &promised) {
+				t.Fatal(err)
+			}
+			p.commit()
+			if _, err := p.st.Promise(t.Context(), e+1); err != nil {
+				t.Fatal(err)
+			}
 		}
-		es, err := r.st.Promise(t.Context(), e+1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		// From here on it must be mute.
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-		err = f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) > 0 })
-		cancel()
-		if err == nil {
-			t.Fatalf("a round that began after the promise was answered")
-		}
-		p.write(1)
-		writing.Store(false)
-		<-stopped
-		var promised *mvcc.PromisedError
-		if err := following.ended(); !errors.As(err, &promised) || promised.Promised != e+1 {
-			t.Fatal(err)
-		}
-		if got := f.Followers()[0].Receipt; got > es.Tail.Revision {
-			t.Fatalf("revision %d was receipted, the promise was made with a tail of %d", got, es.Tail.Revision)
-		}
-		if err := r.follow(e, newLink(t, f, "r")).ended(); !errors.As(err, &promised) {
-			t.Fatal(err)
-		}
-		p.commit()
-		if _, err := p.st.Promise(t.Context(), e+1); err != nil {
-			t.Fatal(err)
-		}
-	}
+	})
 }
 
 // nextAck checks the promise after it has read the round.
@@ -399,57 +402,59 @@ func TestPromiseIsReadLast(t *testing.T) {
 
 // Only answers given after a round began count for it.
 func TestRounds(t *testing.T) {
-	p, a, b := newNode(t, "p"), newNode(t, "a"), newNode(t, "b")
-	f := p.term(1)
-	nobody := func(refs []registry.NodeRef) bool { return len(refs) == 0 }
-	if err := f.Round(t.Context(), nobody); err != nil {
-		t.Fatal(err)
-	}
-	following := a.follow(1, newLink(t, f, "a"))
-	following.mustAgree()
-	b.follow(1, newLink(t, f, "b")).mustAgree()
-	var wait []<-chan error
-	for n := range 8 {
-		want := n%2 + 1
-		got := make(chan error, 1)
-		wait = append(wait, got)
-		go func() {
-			got <- f.Round(t.Context(), func(refs []registry.NodeRef) bool { return len(refs) >= want })
-		}()
-	}
-	for _, w := range wait {
-		if err := <-w; err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		p, a, b := newNode(t, "p"), newNode(t, "a"), newNode(t, "b")
+		f := p.term(1)
+		nobody := func(refs []registry.NodeRef) bool { return len(refs) == 0 }
+		if err := f.Round(t.Context(), nobody); err != nil {
+			t.Fatal(err)
+		}
+		following := a.follow(1, newLink(t, f, "a"))
+		following.mustAgree()
+		b.follow(1, newLink(t, f, "b")).mustAgree()
+		var wait []<-chan error
+		for n := range 8 {
+			want := n%2 + 1
+			got := make(chan error, 1)
+			wait = append(wait, got)
+			go func() {
+				got <- f.Round(t.Context(), func(refs []registry.NodeRef) bool { return len(refs) >= want })
+			}()
+		}
+		for _, w := range wait {
+			if err := <-w; err != nil {
+				t.Error(err)
+			}
+		}
+		following.stop()
+		await(t, f, "a to leave", func(fs []Follower) bool { return !fs[0].Connected })
+		// a's earlier answers don't count in a new round.
+		if err := f.Round(t.Context(), func(refs []registry.NodeRef) bool {
+			if len(refs) > 1 || len(refs) == 1 && refs[0] != b.ref() {
+				t.Errorf("answered by %v", refs)
+			}
+			return len(refs) == 1
+		}); err != nil {
 			t.Error(err)
 		}
-	}
-	following.stop()
-	await(t, f, "a to leave", func(fs []Follower) bool { return !fs[0].Connected })
-	// a's earlier answers don't count in a new round.
-	if err := f.Round(t.Context(), func(refs []registry.NodeRef) bool {
-		if len(refs) > 1 || len(refs) == 1 && refs[0] != b.ref() {
-			t.Errorf("answered by %v", refs)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*testInterval)
+		defer cancel()
+		if err := f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) == 2 }); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
 		}
-		return len(refs) == 1
-	}); err != nil {
-		t.Error(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*testInterval)
-	defer cancel()
-	if err := f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) == 2 }); !errors.Is(err, context.DeadlineExceeded) {
-		t.Error(err)
-	}
-	// It comes back while a round waits, and answers it.
-	got := make(chan error, 1)
-	go func() { got <- f.Round(t.Context(), func(refs []registry.NodeRef) bool { return len(refs) == 2 }) }()
-	a.follow(1, newLink(t, f, "a"))
-	if err := <-got; err != nil {
-		t.Error(err)
-	}
-	go func() { got <- f.Round(t.Context(), func(refs []registry.NodeRef) bool { return len(refs) == 3 }) }()
-	p.abdicate()
-	if err := <-got; err == nil {
-		t.Error("a round of a closed feed")
-	}
+		// It comes back while a round waits, and answers it.
+		got := make(chan error, 1)
+		go func() { got <- f.Round(t.Context(), func(refs []registry.NodeRef) bool { return len(refs) == 2 }) }()
+		a.follow(1, newLink(t, f, "a"))
+		if err := <-got; err != nil {
+			t.Error(err)
+		}
+		go func() { got <- f.Round(t.Context(), func(refs []registry.NodeRef) bool { return len(refs) == 3 }) }()
+		p.abdicate()
+		if err := <-got; err == nil {
+			t.Error("a round of a closed feed")
+		}
+	})
 }
 
 // The Primary's error reaches the replica even if the stream has ended before the first ack is sent.

@@ -59,6 +59,7 @@ func serveGRPC(t testing.TB, f *Feed) peerpb.PeerClient {
 // Over real connections, the test covers catching up, a record above gRPC's default size limit, commits, a round, and
 // the end of the term.
 func TestOverGRPC(t *testing.T) {
+	testutil.RealTime(t)
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
 	p.write(2000)
@@ -85,6 +86,7 @@ func TestOverGRPC(t *testing.T) {
 
 // A replica that doesn't read fills gRPC's buffers and blocks its sender, but not Send or Close.
 func TestStuckReaderOverGRPC(t *testing.T) {
+	testutil.RealTime(t)
 	p := newNode(t, "p")
 	f := p.term(1)
 	client := serveGRPC(t, f)

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -24,6 +25,7 @@ import (
 // HTTP_PROXY applies to object storage, not to cluster processes. This test must run first, because Go reads the
 // variable only once.
 func TestScrapeGoesDirectly(t *testing.T) {
+	testutil.RealTime(t)
 	t.Setenv("HTTP_PROXY", "http://127.0.0.1:1")
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte("process_start_time_seconds 1\nnetsy_objectstore_operations_total{operation=\"get\",result=\"ok\"} 2\n"))
@@ -37,6 +39,7 @@ func TestScrapeGoesDirectly(t *testing.T) {
 
 // The scraped counters match the requests made to an instrumented store.
 func TestScrape(t *testing.T) {
+	testutil.RealTime(t)
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	st := instrumented.Wrap(memstore.New(nil), instrumented.NewMetrics(reg))

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -70,6 +71,7 @@ func (n nodes) run(t *testing.T, successor string) error {
 // For every combination of two replicas' states, with or without a named successor, the Primary is asked to step down
 // if and only if a candidate is fit or there is no candidate to query.
 func TestAskedOnlyForTheFit(t *testing.T) {
+	testutil.Heavy(t)
 	const healthy, degraded = peerpb.Health_HEALTH_HEALTHY, peerpb.Health_HEALTH_DEGRADED
 	states := map[string]*peerpb.NodeState{
 		"": {Health: healthy}, "doesn't answer": nil, "is stopping": {Health: degraded, Leaving: true},

@@ -92,6 +92,7 @@ func (w *world) settleByAbort() {
 }
 
 func TestAbortAfterAnyMishap(t *testing.T) {
+	testutil.Heavy(t)
 	atEachRequest(t, func(w *world, victim *command) {
 		if err := victim.cutOver(); err != nil && w.fenced() {
 			testutil.Equal(w, "MayBeFenced", victim.MayBeFenced(), true)

@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -185,6 +186,7 @@ func TestClocksThatGoBack(t *testing.T) {
 // A deposed Primary's chunk in a freed slot is never mistaken for part of the log. The test tries each kind of leftover
 // in each such slot.
 func TestLeftoversAreNotTrusted(t *testing.T) {
+	testutil.Heavy(t)
 	intact := buckettest.Long(t)
 	intact.Seal(6)
 	intact.Write("a", "b")

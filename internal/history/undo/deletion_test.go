@@ -102,6 +102,7 @@ const openShift = "/kubernetes.io/namespaces/n /kubernetes.io/jobs/n/a /openshif
 
 // The result must not depend on the revision of the newest snapshot.
 func TestReadDeletion(t *testing.T) {
+	testutil.Heavy(t)
 	type sel = query.Selection
 	const web = "deployments/n/web replicasets/n/rs<web "
 	inN := sel{Namespace: "n"}

@@ -181,6 +181,7 @@ func (c endsAfter) Err() error {
 
 // Both Open and Downgrade finish a conversion that was interrupted after any of its transactions.
 func TestInterruptedConversion(t *testing.T) {
+	testutil.Heavy(t)
 	e := newEarlier(t, pieceRecords+100, 20) // a downgrade takes two steps
 	e.check(t)
 	stepped := func(convert func(converter, context.Context) error, steps int) (finished bool) {
@@ -245,6 +246,7 @@ func TestConvertingChild(t *testing.T) {
 }
 
 func TestKilledWhileConverting(t *testing.T) {
+	testutil.RealTime(t)
 	e, random := newEarlier(t, convertBytes*5/4/9000, 9000), rand.New(rand.NewPCG(1, 2))
 	for round := range testutil.Effort(10) {
 		if _, err := Downgrade(ctx, e.dir, quietly); err != nil {

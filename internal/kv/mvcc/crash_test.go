@@ -330,6 +330,7 @@ func TestLoadCrashChild(t *testing.T) {
 // complete generation, between the last one reported and the last one begun. Promises must survive, and the leftovers
 // of the unfinished load must be removed.
 func TestKilledWhileLoading(t *testing.T) {
+	testutil.RealTime(t)
 	dir := t.TempDir()
 	round, each := 0, testutil.Effort(4)
 	for _, at := range []string{"begun", "staged", "committing", "committed"} {

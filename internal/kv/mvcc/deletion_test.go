@@ -253,6 +253,7 @@ func madeAndDeleted(rev record.Revision) (recs []record.Record) {
 
 // Every reported revision survives intact, whenever the process is killed.
 func TestKilledWhileDeleting(t *testing.T) {
+	testutil.RealTime(t)
 	dir := t.TempDir()
 	for round := range testutil.Effort(8) {
 		stored, seen := record.Revision(0), 0

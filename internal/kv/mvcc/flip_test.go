@@ -147,6 +147,7 @@ func publishAll(s *Store) error {
 // Whichever bit of the data directory is flipped, each query returns the right result or an error. The queries cover
 // the promises and the tail, so one incarnation never reuses an epoch or a revision. RAPID_SEED chooses the bits.
 func TestNoFlippedBitIsServed(t *testing.T) {
+	testutil.Heavy(t)
 	b, dir := wellUsed(t), filepath.Join(t.TempDir(), "data")
 	killed := imageOf(t, b.dir)
 	noErrors(t, b.Close())

@@ -292,6 +292,7 @@ func TestWorthVacuum(t *testing.T) {
 
 // After a large purge the file shrinks, and the remaining data is intact.
 func TestPurgeGivesSpaceBack(t *testing.T) {
+	testutil.RealTime(t)
 	b := begin(t)
 	value := testutil.Incompressible(64 << 10)
 	for range 20 {

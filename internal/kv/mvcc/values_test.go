@@ -225,6 +225,7 @@ func TestLongListsShareReaders(t *testing.T) {
 
 // The pool limits concurrent readers, replaces a reader that failed, and refuses reads after close.
 func TestValueReaders(t *testing.T) {
+	testutil.RealTime(t)
 	b := begin(t)
 	big := []byte(testutil.Incompressible(10_000))
 	b.put(t, "a", string(big))

@@ -10,6 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/internal/kv/watch"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -53,6 +54,7 @@ func (h *held) BareEvents(ctx context.Context, from, to record.Revision, key, en
 // TestReserveIsExact compacts a real store at every revision while a watch catches up. The watch must get all events
 // and previous values exactly when Reserve accepted that revision.
 func TestReserveIsExact(t *testing.T) {
+	testutil.Heavy(t)
 	const last = 8
 	for _, prevKV := range []bool{false, true} {
 		for start := record.Revision(1); start <= last; start++ {

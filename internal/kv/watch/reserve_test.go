@@ -11,6 +11,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -109,6 +110,7 @@ func testReserve(t *testing.T, target, next record.Revision, prevKV, force bool)
 
 // TestReserveConcurrently creates watches concurrently with reservations. No watch may be left below the floor.
 func TestReserveConcurrently(t *testing.T) {
+	testutil.RealTime(t) // its goroutines spin, and the outcomes depend on how they are scheduled
 	const writes = 3000
 	s := newStore()
 	s.write("a", "0")

@@ -8,12 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
 )
 
 // manager listens like a service manager. The returned function yields the next notification.
 func manager(t *testing.T, name string) (told func() string) {
 	t.Helper()
+	testutil.RealTime(t)
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: name, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
@@ -501,6 +502,7 @@ func TestHTTP(t *testing.T) {
 
 // Over a real connection, HEAD returns no body and excess requests are told to retry.
 func TestFlood(t *testing.T) {
+	testutil.RealTime(t)
 	w, p := newWorld(t)
 	gate, in := make(chan struct{}), make(chan struct{}, 1)
 	w.set(func() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -123,6 +124,7 @@ func TestNoCredentials(t *testing.T) {
 
 // TestSignatureStaysOutOfErrors checks the underlying SDK error, which callers can reach with errors.As.
 func TestSignatureStaysOutOfErrors(t *testing.T) {
+	testutil.RealTime(t)
 	srv := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer srv.Close()
 	t.Setenv("AZURE_STORAGE_SAS_TOKEN", "?sv=1&sig=hunter2\r")

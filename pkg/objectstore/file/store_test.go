@@ -5,6 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/storetest"
 )
@@ -27,6 +28,7 @@ func TestConformance(t *testing.T) {
 }
 
 func TestConformanceWithPrefix(t *testing.T) {
+	testutil.Heavy(t)
 	storetest.RunWith(t, storetest.Options{Rounds: 5}, func(t *testing.T) objectstore.Store {
 		return openTest(t, Config{Prefix: "clusters/prod"})
 	})

@@ -11,11 +11,13 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/base/transport"
 )
 
 // TestX509Federation needs Linux, where the library's own client obeys SSL_CERT_FILE.
 func TestX509Federation(t *testing.T) {
+	testutil.RealTime(t)
 	sts := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `{"access_token":"federated","expires_in":3600}`)
 	}))

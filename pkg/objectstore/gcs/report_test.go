@@ -14,6 +14,7 @@ import (
 
 	"cloud.google.com/go/auth"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
@@ -26,6 +27,7 @@ func refuse(w http.ResponseWriter, status int, reason, message string) {
 
 func open(t *testing.T, h http.HandlerFunc) *Store {
 	t.Helper()
+	testutil.RealTime(t)
 	srv := httptest.NewServer(h)
 	t.Cleanup(srv.Close)
 	s, err := Open(t.Context(), Config{Bucket: "b", Prefix: "prod", Endpoint: srv.URL})

@@ -13,6 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -61,6 +62,7 @@ func TestRefusedByName(t *testing.T) {
 
 // TestRegionOfInstance checks that the region defaults to the instance's.
 func TestRegionOfInstance(t *testing.T) {
+	testutil.RealTime(t)
 	isolateSDK(t)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut {
@@ -85,6 +87,7 @@ func TestRegionOfInstance(t *testing.T) {
 // TestPutHeaders checks that puts carry the checksum required by buckets with a default Object Lock retention, and that
 // the Requester Pays header is sent only to Amazon.
 func TestPutHeaders(t *testing.T) {
+	testutil.RealTime(t)
 	isolateSDK(t)
 	var got http.Header
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -125,6 +128,7 @@ func TestPutHeaders(t *testing.T) {
 
 // TestRetained checks that noncurrent versions are reported with their sizes, across all pages.
 func TestRetained(t *testing.T) {
+	testutil.RealTime(t)
 	isolateSDK(t)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
@@ -149,6 +153,7 @@ func TestRetained(t *testing.T) {
 }
 
 func TestRetainedEndsIfVersionsAreIgnored(t *testing.T) {
+	testutil.RealTime(t)
 	isolateSDK(t)
 	for _, marker := range []string{"", "<NextKeyMarker>a</NextKeyMarker>"} {
 		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

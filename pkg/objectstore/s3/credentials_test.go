@@ -12,11 +12,13 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // refusing returns a store whose keys are numbered, and whose server refuses some requests.
 func refusing(t *testing.T, code string, refuses func(*http.Request) bool) (*Store, *atomic.Int32) {
+	testutil.RealTime(t)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if refuses(r) {
 			w.WriteHeader(http.StatusForbidden)

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -52,6 +53,7 @@ func (o *oneObject) expect(t *testing.T, requests ...string) {
 
 // TestETagForms checks that a store discovers the server's form without a probe, and then sends each write only once.
 func TestETagForms(t *testing.T) {
+	testutil.RealTime(t)
 	for form, finding := range map[string][]string{`"%s"`: {"PUT"}, "%s": {"PUT", "HEAD", "PUT"}} {
 		o := &oneObject{form: form}
 		srv := httptest.NewServer(o)

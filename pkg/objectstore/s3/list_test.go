@@ -6,10 +6,13 @@ import (
 	"net/http/httptest"
 	"strconv"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
 )
 
 // TestListAfter checks that pages are the same whether the server's start-after is exclusive or inclusive.
 func TestListAfter(t *testing.T) {
+	testutil.RealTime(t)
 	for _, inclusive := range []bool{false, true} {
 		srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			after, more := r.FormValue("start-after"), false
@@ -43,6 +46,7 @@ func TestListAfter(t *testing.T) {
 
 // TestListSeaweedFS checks that a versioned bucket is listed by versions, because its object listing ends early.
 func TestListSeaweedFS(t *testing.T) {
+	testutil.RealTime(t)
 	entry := func(kind, key string, size int, latest bool) string {
 		return fmt.Sprintf("<%s><Key>prod/%s</Key><Size>%d</Size><IsLatest>%t</IsLatest></%[1]s>", kind, key, size, latest)
 	}

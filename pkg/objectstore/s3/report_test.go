@@ -13,12 +13,14 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/credentials"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // answers starts a server that gives the same response to every request.
 func answers(t *testing.T, status int, code string, header ...string) *httptest.Server {
 	t.Helper()
+	testutil.RealTime(t)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for i := 0; i < len(header); i += 2 {
 			w.Header().Set(header[i], header[i+1])
@@ -80,6 +82,7 @@ func TestHints(t *testing.T) {
 
 // TestHintsUnanswered is like TestHints, for requests that never reach an S3 server.
 func TestHintsUnanswered(t *testing.T) {
+	testutil.RealTime(t)
 	h := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	plain, secure := httptest.NewServer(h), httptest.NewUnstartedServer(h)
 	secure.Config.ErrorLog = log.New(io.Discard, "", 0)

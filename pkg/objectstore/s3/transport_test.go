@@ -14,6 +14,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -21,6 +22,7 @@ const expiredKey = `{"Code":"Success","AccessKeyId":"id","SecretAccessKey":"secr
 
 // serveCredentials makes h the only source of credentials, under the given variable.
 func serveCredentials(t *testing.T, variable string, h http.HandlerFunc) Config {
+	testutil.RealTime(t)
 	for _, e := range os.Environ() {
 		if name, _, _ := strings.Cut(e, "="); strings.HasPrefix(name, "AWS_") {
 			t.Setenv(name, "")

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 	kmsapi "k8s.io/kms/apis/v2"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring/kms"
 )
 
@@ -76,6 +77,7 @@ func newClient(t *testing.T) (*kms.Client, string) {
 // serve runs a gRPC server until the test ends. If p is nil, it registers no service.
 func serve(t *testing.T, socket string, p *plugin) {
 	t.Helper()
+	testutil.RealTime(t)
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
