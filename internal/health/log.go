@@ -49,7 +49,11 @@ func (m *Monitor) logResources(before, now report) {
 	case u == nil:
 		log.Info("this node is fit again", "event", logevent.NodeFit, "resource", before.Unfit.Resource)
 	default:
-		log.Warn("this node is unfit to "+fitness.Resource(u.Resource).Duties()+": repair or replace the machine",
+		resource, remedy := fitness.Resource(u.Resource), "repair or replace the machine"
+		if resource == fitness.Network {
+			remedy = "if its address is new, wait for DNS caches to expire; otherwise " + remedy
+		}
+		log.Warn("this node is unfit to "+resource.Duties()+": "+remedy,
 			"event", logevent.NodeUnfit, "resource", u.Resource, "reason", u.Reason, "data_dir", m.cfg.DataDir)
 	}
 }

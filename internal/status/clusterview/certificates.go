@@ -50,7 +50,7 @@ func (c *Collector) handshakes(ctx context.Context, r *Reading) (h Handshakes) {
 	v := r.View(c.o.ClusterID, "")
 	var wg sync.WaitGroup
 	wg.Go(func() { h.certificates = Certificates(ctx, c.o.Source, v) })
-	wg.Go(func() { h.stoppedElectors = stoppedElectors(ctx, c.o.Source, v) })
+	wg.Go(func() { h.stoppedElectors = stoppedElectors(ctx, v) })
 	wg.Wait()
 	return h
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +17,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/protocol"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/settings"
-	"github.com/netsy-io/netsy/pkg/identity"
 )
 
 // Roles describes the electors and the compactors, from their own reports.
@@ -118,8 +118,8 @@ func (l *Leader) is(h Holder) bool {
 }
 
 // stoppedElectors returns the names of the separate electors at whose ports nothing listens. A killed
-// elector's report takes minutes to expire.
-func stoppedElectors(ctx context.Context, src *identity.Source, v *View) (names []string) {
+// elector's report takes minutes to expire. It begins no handshake, which the elector could log as a refusal.
+func stoppedElectors(ctx context.Context, v *View) (names []string) {
 	if v.Roles == nil {
 		return nil
 	}
@@ -132,8 +132,10 @@ func stoppedElectors(ctx context.Context, src *identity.Source, v *View) (names 
 			continue
 		}
 		wg.Go(func() {
-			_, _, err := src.ServerExpiry(ctx, e.address, identity.ExpectElector(v.ClusterID))
-			if errors.Is(err, syscall.ECONNREFUSED) {
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", e.address)
+			if err == nil {
+				_ = conn.Close() // nothing was sent
+			} else if errors.Is(err, syscall.ECONNREFUSED) {
 				names[i] = e.Name
 			}
 		})

@@ -2,8 +2,10 @@ package findings
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 )
 
@@ -24,6 +26,18 @@ var probed = []struct {
 // nameTheAddress is the remedy for a wrong guess, which looks like a firewall.
 const nameTheAddress = "If a node advertises an address that the others can't reach, such as a VPN's, set `--advertise-peer`."
 
+// awaitDNS is the remedy for a cached address, which also looks like a firewall.
+const awaitDNS = "If a pod or machine was just replaced, DNS caches may still have its old address: " +
+	"wait until they expire, typically for 30 s, and stop no other node. "
+
+// advertisesName reports whether a node's peers find it through DNS.
+func advertisesName(n *clusterview.Node) bool {
+	return slices.ContainsFunc(n.PeerURLs, func(url string) bool {
+		_, err := netip.ParseAddrPort(registry.Address(url))
+		return err != nil
+	})
+}
+
 // faultFindings reports the faults detected by the nodes' probes. A fault shared by all nodes yields a single finding.
 func faultFindings(s *Observation) (out []Finding) {
 	for _, p := range probed {
@@ -34,14 +48,18 @@ func faultFindings(s *Observation) (out []Finding) {
 			if !has(&n) {
 				continue
 			}
+			one, all := p.one, p.shared
+			if p.resource == OnNetwork && s.anyNode(advertisesName) {
+				one, all = awaitDNS+one, awaitDNS+all
+			}
 			if shared {
 				what := fmt.Sprintf("All %d nodes that answer share a %s fault, so replacing one won't help. On %s, %s", len(nodes), p.resource, n.NodeID, n.State.Fault.Reason)
-				out = append(out, s.troubleIfDown(attention(sentence(what), p.shared).blames(p.resource, nodes...)))
+				out = append(out, s.troubleIfDown(attention(sentence(what), all).blames(p.resource, nodes...)))
 				break
 			}
 			// writeFindings already reports a bucket fault that blocks this node's writes.
 			if h := blockedOnStorage(s.View); p.resource != OnBucket || h == nil || h.NodeID != n.NodeID {
-				out = append(out, s.troubleIfDown(faultFinding(n.NodeID, n.State.Fault, p.one)))
+				out = append(out, s.troubleIfDown(faultFinding(n.NodeID, n.State.Fault, one)))
 			}
 		}
 	}
