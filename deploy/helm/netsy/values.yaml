@@ -137,8 +137,9 @@ nodes:
   # A delay before SIGTERM, so that the Service stops sending new connections first. It adds to the node's time
   # to stop.
   preStopSleepSeconds: 5
-  # A rolling update waits this long after a node is ready, so that the node can become a voter again.
-  minReadySeconds: 15
+  # A rolling update waits this long after a node is ready, so that DNS caches drop its old address (30 s with
+  # CoreDNS), and it can become a voter again.
+  minReadySeconds: 45
   # Omitted if there is only one node.
   podDisruptionBudget: {enabled: true, maxUnavailable: 1}
   # Nodes on different hosts: hard (required), soft (preferred) or off.

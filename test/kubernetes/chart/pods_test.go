@@ -512,13 +512,13 @@ func TestStop(t *testing.T) {
 	})
 }
 
-// cluster-autoscaler may evict every pod, except a node whose emptyDir no disruption budget protects.
+// cluster-autoscaler may evict every pod, except a node with an emptyDir whose disruption budget is disabled.
 func TestAutoscalerMayEvict(t *testing.T) {
 	const annotation = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
 	for settings, want := range map[string]string{
 		`{backup: {bucket: "s3://my-copy/prod"}}`:                       "",
 		`{nodes: {replicas: 1, persistence: {enabled: true}}}`:          "",
-		`{nodes: {replicas: 1}}`:                                        "node/data",
+		`{nodes: {replicas: 1}}`:                                        "",
 		`{nodes: {podDisruptionBudget: {enabled: false}}}`:              "node/data",
 		`{nodes: {podAnnotations: {` + annotation + `: netsyctl-tmp}}}`: "node/data",
 	} {
@@ -533,6 +533,18 @@ func TestAutoscalerMayEvict(t *testing.T) {
 		if blocking != want {
 			t.Errorf("%s: the blocking volumes are %q, want %q", settings, blocking, want)
 		}
+	}
+}
+
+// A changed template would make Kubernetes stop the remaining pods together with the removed one.
+func TestScalingKeepsThePods(t *testing.T) {
+	template := func(replicas int) string {
+		settings := fmt.Sprintf(`{nodes: {replicas: %d}}`, replicas)
+		pod := mustRender(t, values(t, chartDir+"/ci/bucket-only.yaml", settings)).pods()["node"]
+		return pod.String()
+	}
+	for _, replicas := range []int{1, 2, 5} {
+		testutil.Equal(t, fmt.Sprintf("the template of %d nodes", replicas), template(replicas), template(3))
 	}
 }
 
