@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/datafile"
@@ -319,57 +320,56 @@ func TestAcksFollowStoring(t *testing.T) {
 // After promising a later epoch, a replica acknowledges no further records or rounds from the old Primary. The test
 // repeats to vary the timing.
 func TestPromiseEndsAcks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p, r := newNode(t, "p"), newNode(t, "r")
-		for round := range 30 {
-			e := record.Epoch(2*round + 1)
-			f := p.term(e)
-			following := r.follow(e, newLink(t, f, "r"))
-			following.mustAgree()
-			var writing atomic.Bool
-			writing.Store(true)
-			stopped := make(chan struct{})
-			go func() { // rounds keep the acks coming
-				defer close(stopped)
-				for writing.Load() {
-					ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
-					f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) > 0 })
-					cancel()
-				}
-			}()
-			for range round % 7 {
-				p.write(1)
+	testutil.RealTime(t)
+	p, r := newNode(t, "p"), newNode(t, "r")
+	for round := range 30 {
+		e := record.Epoch(2*round + 1)
+		f := p.term(e)
+		following := r.follow(e, newLink(t, f, "r"))
+		following.mustAgree()
+		var writing atomic.Bool
+		writing.Store(true)
+		stopped := make(chan struct{})
+		go func() { // rounds keep the acks coming
+			defer close(stopped)
+			for writing.Load() {
+				ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
+				f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) > 0 })
+				cancel()
 			}
-			es, err := r.st.Promise(t.Context(), e+1)
-			if err != nil {
-				t.Fatal(err)
-			}
-			// From here on it must be mute.
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-			err = f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) > 0 })
-			cancel()
-			if err == nil {
-				t.Fatalf("a round that began after the promise was answered")
-			}
+		}()
+		for range round % 7 {
 			p.write(1)
-			writing.Store(false)
-			<-stopped
-			var promised *mvcc.PromisedError
-			if err := following.ended(); !errors.As(err, &promised) || promised.Promised != e+1 {
-				t.Fatal(err)
-			}
-			if got := f.Followers()[0].Receipt; got > es.Tail.Revision {
-				t.Fatalf("revision %d was receipted, the promise was made with a tail of %d", got, es.Tail.Revision)
-			}
-			if err := r.follow(e, newLink(t, f, "r")).ended(); !errors.As(err, &promised) {
-				t.Fatal(err)
-			}
-			p.commit()
-			if _, err := p.st.Promise(t.Context(), e+1); err != nil {
-				t.Fatal(err)
-			}
 		}
-	})
+		es, err := r.st.Promise(t.Context(), e+1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// From here on it must be mute.
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+		err = f.Round(ctx, func(refs []registry.NodeRef) bool { return len(refs) > 0 })
+		cancel()
+		if err == nil {
+			t.Fatalf("a round that began after the promise was answered")
+		}
+		p.write(1)
+		writing.Store(false)
+		<-stopped
+		var promised *mvcc.PromisedError
+		if err := following.ended(); !errors.As(err, &promised) || promised.Promised != e+1 {
+			t.Fatal(err)
+		}
+		if got := f.Followers()[0].Receipt; got > es.Tail.Revision {
+			t.Fatalf("revision %d was receipted, the promise was made with a tail of %d", got, es.Tail.Revision)
+		}
+		if err := r.follow(e, newLink(t, f, "r")).ended(); !errors.As(err, &promised) {
+			t.Fatal(err)
+		}
+		p.commit()
+		if _, err := p.st.Promise(t.Context(), e+1); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // nextAck checks the promise after it has read the round.
