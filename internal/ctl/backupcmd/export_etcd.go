@@ -100,7 +100,7 @@ type ExportResult struct {
 }
 
 // etcdQuota is the default of etcd's --quota-backend-bytes.
-const etcdQuota = 2 << 30
+const etcdQuota int64 = 2 << 30
 
 func (ex *etcdExport) run(ctx context.Context, doc registry.Document, out string, to record.Revision) (result ExportResult, err error) {
 	cluster, followed := doc.Cluster, doc.Cutover.Follows()
