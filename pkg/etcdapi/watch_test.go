@@ -273,7 +273,7 @@ func TestStuckClient(t *testing.T) {
 		}
 	}
 	rev := int64(1)
-	for range 10 { // the stuck client gets every event once it reads
+	for rev < 61 { // the stuck client gets every event once it reads
 		resp, err := stuck.Recv()
 		must(t, err)
 		for _, e := range resp.Events {
