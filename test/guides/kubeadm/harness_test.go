@@ -23,14 +23,18 @@ import (
 func onMachines(t *testing.T, n int, o guide.Options) string {
 	t.Helper()
 	needRoot(t)
-	tools.Path(t, "containerd")
+	for _, name := range []string{"containerd", "buildah", "iptables"} {
+		tools.Path(t, name)
+	}
 	names, others := []string{"cp-1"}, []string{}
 	for i := 2; i <= n; i++ {
 		names = append(names, fmt.Sprintf("cp-%d", i))
 		others = append(others, strconv.Itoa(i))
 	}
-	o.Env = append(o.Env, "ARCH="+runtime.GOARCH, "OTHERS="+strings.Join(others, " "), "CGROUP="+controlGroup(t, names...))
-	o.Path = append(o.Path, programs(t, "kubelet@1.34", "kube-controller-manager@1.34", "kube-scheduler@1.34")...)
+	o.Env = append(o.Env, "OTHERS="+strings.Join(others, " "), "CGROUP="+controlGroup(t, names...),
+		"ARCH="+runtime.GOARCH, "SOURCE="+absolute(t, "../../.."), "CNI="+filepath.Dir(tools.Path(t, "/usr/lib/cni/bridge")))
+	o.Path = append(o.Path, programs(t, "kubelet@1.34", "kube-controller-manager@1.34", "kube-scheduler@1.34",
+		"kube-proxy@1.34", "coredns@1.8", "versitygw")...)
 	o.Hosts = append(o.Hosts,
 		guide.Host{Name: "s3.example.com", IP: "10.0.0.10"},
 		guide.Host{Name: "k8s.example.com", IP: "10.0.0.20"},
@@ -54,7 +58,7 @@ func needRoot(t *testing.T) {
 func isolated(t *testing.T, o guide.Options) string {
 	t.Helper()
 	o.Env = append(o.Env, "MACHINES="+absolute(t, "machines"), "TMPDIR="+t.TempDir())
-	o.Own = []string{"/var", "/opt", "/usr/libexec"}
+	o.Own = []string{"/var", "/opt", "/usr"}
 	o.Before = guide.Script(t, "machines/isolate.sh") + o.Before
 	for _, path := range endangered {
 		before := describe(path)
@@ -75,6 +79,7 @@ var endangered = []string{
 	"/proc/sys/net/ipv4/ip_forward", "/proc/sys/net/netfilter/nf_conntrack_max",
 	"/sys/module/nf_conntrack/parameters/hashsize", "/sys/fs/cgroup/cgroup.subtree_control",
 	"/etc/kubernetes", "/opt/containerd", "/run/containerd", "/usr/libexec/kubernetes", "/var/lib/kubelet",
+	"/tmp/job-e2e",
 }
 
 // describe returns a file's text, or else the error, which tells a directory from a missing path.

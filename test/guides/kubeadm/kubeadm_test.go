@@ -2,9 +2,9 @@
 
 // Package kubeadm runs docs/guides/kubeadm.md as it is written, with Kubernetes' programs unmodified.
 //
-// TestMachines, a long test, runs the external setup on two machines with kubelets and containers. TestKubeadm needs neither,
-// and is quicker: for kubeadm init and join, after.sh goes through their phases, and lets a kube-apiserver
-// with the manifest's command line work while a node is killed and wiped.
+// The long tests use machines with kubelets and containers (onMachines), as do the chart's test and Kubernetes'
+// conformance tests. TestKubeadm is quicker: for kubeadm init and join, after.sh goes through their phases, and lets a
+// kube-apiserver with the manifest's command line work while a node is killed and wiped.
 package kubeadm
 
 import (

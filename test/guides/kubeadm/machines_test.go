@@ -26,24 +26,22 @@ func TestStacked(t *testing.T) {
 	testutil.Long(t)
 	onMachines(t, 3, guide.Options{
 		Env:  []string{"ETCD_IMAGE=registry.example.com/netsy/etcd"},
-		Page: page, Section: "Stacked", Path: programs(t, "etcdctl", "versitygw"),
+		Page: page, Section: "Stacked", Path: programs(t, "etcdctl"),
 		Hidden: "stacked/hidden.md",
 		Before: guide.Script(t, "stacked/before.sh"),
 		After:  guide.Script(t, "stacked/after.sh"),
 	})
 }
 
-// TestCutover replaces the stacked etcd of three control planes in place, and cutover/after.sh rolls that back. It logs
-// how long writes have paused.
+// TestCutover follows the stacked etcd of three control planes, also after a stop of the follower's pod and a restart
+// of its machine's services. It then replaces etcd, upgrades, and rolls back. It logs how long writes have paused.
 func TestCutover(t *testing.T) {
 	testutil.Long(t)
 	guide.LogPauses(t, onMachines(t, 3, guide.Options{
-		Env:  []string{"ETCD_IMAGE=registry.example.com/netsy/etcd", "REAL_ETCD=yes"},
-		Page: page, Section: "Migrate an existing cluster",
-		Path:   programs(t, "etcd", "etcdctl", "etcdutl", "versitygw"),
-		Hidden: "cutover/hidden.md",
-		Before: guide.Script(t, "stacked/before.sh") + guide.Witness +
-			guide.Script(t, "cutover/before.sh"),
-		After: guide.Script(t, "cutover/after.sh"),
+		Page: page, Section: "Migrate an existing cluster", Hidden: "cutover/hidden.md",
+		Env:    []string{"ETCD_IMAGE=registry.example.com/netsy/etcd"},
+		Path:   programs(t, "etcd", "etcdutl", "fuser"),
+		Before: guide.Witness + guide.Script(t, "cutover/before.sh"),
+		After:  guide.Script(t, "cutover/after.sh"),
 	}))
 }

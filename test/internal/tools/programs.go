@@ -33,12 +33,22 @@ var programs = map[string]source{
 	"kube-scheduler@1.34":          kubernetesServer,
 	"kubeadm@1.34":                 kubernetesNode,
 	"kubelet@1.34":                 kubernetesNode,
+	"kube-proxy@1.34":              kubernetesNode,
 	"kubectl@1.34":                 kubernetesClient,
 	"k3s-datastore":                compiled{"test/kubernetes", "./standin/k3s"},
 	"cert-manager-issue":           compiled{"test/kubernetes", "./standin/certmanager"},
 	"kms-plugin":                   compiled{"test/kubernetes", "./standin/kms"},
 	"kwok":                         compiled{"test/tools/kwok", "sigs.k8s.io/kwok/cmd/kwok"},
 	"exemplar":                     compiled{"test/kubernetes", "./exemplar"},
+
+	"e2e.test":         compiled{"test/tools/kubernetes-e2e", "k8s.io/kubernetes/test/e2e"},
+	"agnhost":          compiled{"test/tools/kubernetes-e2e", "k8s.io/kubernetes/test/images/agnhost"},
+	"sample-apiserver": compiled{"test/tools/kubernetes-e2e", "k8s.io/sample-apiserver"},
+	"ginkgo":           compiled{"test/tools/kubernetes-e2e", "github.com/onsi/ginkgo/v2/ginkgo"},
+
+	"coredns@1.8":         conda("coredns=1.8.4"), // with the plugin for Kubernetes
+	"/usr/lib/cni/bridge": debian("containernetworking-plugins"),
+	"iptables":            debian("iptables"),
 
 	"versitygw":    compiled{"test", "github.com/versity/versitygw/cmd/versitygw"},
 	"weed":         conda("seaweedfs=4.18"),
@@ -91,6 +101,7 @@ var programs = map[string]source{
 	"curl":     debian("curl"),
 	"envsubst": debian("gettext-base"),
 
+	"fuser":       debian("psmisc"),
 	"fusermount3": debian("fuse3"),
 	"ip":          debian("iproute2"),
 	"jq":          debian("jq"),

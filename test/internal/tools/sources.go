@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -54,10 +55,14 @@ func (c compiled) provide(name string) (string, error) {
 	return goBuild(module, c.pkg, filepath.Join(dir, command(name)), ldflags)
 }
 
-// goBuild builds pkg to path. If the file is up to date, go build leaves it alone.
+// goBuild builds pkg to path, or its tests if path ends in .test. If the file is up to date, go leaves it alone.
 func goBuild(module, pkg, path string, flags ...string) (string, error) {
+	verb := []string{"build"}
+	if filepath.Ext(path) == ".test" {
+		verb = []string{"test", "-c"}
+	}
 	return path, locked(path, func() error {
-		_, err := output(module, "go", append(append([]string{"build", "-o", path}, flags...), pkg)...)
+		_, err := output(module, "go", slices.Concat(verb, flags, []string{"-o", path, pkg})...)
 		return err
 	})
 }

@@ -1,9 +1,11 @@
-# kubeadm's stored configuration must give Netsy's manifest.
-printf 'apiVersion: kubeadm.k8s.io/v1beta4\nkind: InitConfiguration\nlocalAPIEndpoint: {advertiseAddress: 10.0.0.21}\n---\n' > stored.yaml
-kubectl -n kube-system get configmap kubeadm-config -o jsonpath='{.data.ClusterConfiguration}' >> stored.yaml
-mkdir generated
-unshare --mount sh -ec 'mount --bind generated /etc/kubernetes/manifests; kubeadm init phase etcd local --config stored.yaml'
-for line in "image: $ETCD_IMAGE:v1.2.3" data-dir=/var/lib/netsy NETSY_BUCKET; do grep -F "$line" generated/etcd.yaml; done
+# An upgrade writes the manifest anew, from kubeadm's stored configuration. It must keep Netsy.
+kubectl -n kube-system get configmap kubeadm-config -o yaml | sed 's/imageTag: .*/imageTag: v1.2.4/' | kubectl replace -f -
+kubeadm upgrade apply "$(kubeadm version -o short)" --yes
+for line in "image: $ETCD_IMAGE:v1.2.4" data-dir=/var/lib/netsy NETSY_BUCKET; do
+  grep -F "$line" /etc/kubernetes/manifests/etcd.yaml
+done
+judge_switch upgrade
+await three_voters
 
 # The page's rollback. cp-1 comes last, because it sees the processes of all machines.
 for i in 3 2 1; do
@@ -11,7 +13,7 @@ for i in 3 2 1; do
     while pgrep -x etcd > /dev/null; do sleep 0.1; done
     mv /var/lib/etcd /var/lib/etcd.fenced'
 done
-netsyctl export etcd --out netsy.db --bucket s3://my-bucket/prod
+netsyctl export etcd --out netsy.db --etcd-data-dir /var/lib/etcd "${bucket[@]}"
 restore_as_printed cp-{1,2,3}
 for i in 1 2 3; do on cp-$i 'mv /etc/kubernetes/etcd-before.yaml /etc/kubernetes/manifests/etcd.yaml'; done
 judge_switch back-to-etcd

@@ -1,17 +1,41 @@
 # Three control planes with kubeadm's own etcd.
+start_s3
+etcd_image
+netsy_image etcd "$ETCD_IMAGE":v1.2.{3,4}
 kubeadm init --kubernetes-version "$(kubeadm version -o short)" --node-name cp-1 --apiserver-advertise-address 10.0.0.21 \
   --control-plane-endpoint k8s.example.com:6443 --upload-certs
-kubeadm join k8s.example.com:6443 --control-plane --certificate-key … --token … --discovery-token-ca-cert-hash …
+# The witness's watch must outlast the rollback, which can take longer than kube-apiserver's liveness probe allows.
+mkdir patches
+echo 'spec: {containers: [{name: kube-apiserver, livenessProbe: {failureThreshold: 60}}]}' > patches/kube-apiserver.yaml
+kubeadm join k8s.example.com:6443 --patches "$work/patches" \
+  --control-plane --certificate-key … --token … --discovery-token-ca-cert-hash …
 export KUBECONFIG=/etc/kubernetes/admin.conf
-all_ready() { await kubectl -n kube-system wait --for=condition=Ready --timeout=1s pod/{etcd,kube-apiserver}-cp-{1,2,3}; }
+all_ready() { await kubectl -n kube-system wait --for=condition=Ready --timeout=20s pod/{etcd,kube-apiserver}-cp-{1,2,3}; }
+three_voters() { jq -e '.durability.voters | length == 3' "$work/s3/my-bucket/prod/cluster.json"; }
 all_ready
 
-# on NAME COMMANDS, as the page's blocks call it.
-echo $$ > cp-1.pid
-on() { nsenter -t "$(cat "$work/$1.pid")" --net --uts --ipc --mount --pid -- bash -ec "$2"; }
+# The follower runs on one machine, so that no other can cover for it.
+key=/etc/kubernetes/pki/etcd/netsy-master.key
+bucket=(--bucket s3://my-bucket/prod --encryption-key "$key")
+netsyctl encryption generate master.key
+everywhere "install -m 0600 $work/master.key $key"
+sed s,my-bucket/etcd,my-bucket/prod, "$SOURCE/deploy/kubeadm/netsy-follower.yaml" |
+  kubectl set env --local -f - -o yaml "${s3[@]}" > netsy-follower.yaml
+enter cp-3 cp "$work/netsy-follower.yaml" /etc/kubernetes/manifests
 
-s3=(AWS_ENDPOINT_URL=http://10.0.0.10:7070 AWS_REGION=us-east-1 AWS_SHARED_CREDENTIALS_FILE=/etc/kubernetes/pki/etcd/bucket-credentials)
-export "${s3[@]}" AWS_EC2_METADATA_DISABLED=true
+in_backup() { command netsyctl history "configmap/$1" --namespace default "${bucket[@]}" | grep created; }
+backs_up() {
+  await sh -c "kubectl create configmap $1 || kubectl get configmap $1"
+  await in_backup "$1"
+  echo "the follower works $1"
+}
+backs_up at-first
+on cp-3 'follower=$(fuser 8083/tcp); kill $follower; tail --pid $follower -f /dev/null'
+backs_up after-a-stop
+enter cp-3 "$MACHINES/services.sh" restart
+backs_up after-a-restart
+await kubectl --server https://10.0.0.23:6443 get --raw /readyz
+all_ready
 
 pki=/etc/kubernetes/pki
 api() { curl -s --cacert $pki/ca.crt --cert admin.pem "https://10.0.0.2$1:6443$2" "${@:3}"; }

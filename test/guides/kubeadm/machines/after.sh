@@ -1,14 +1,6 @@
 # Checks that both control planes work, even while a Netsy node is killed and wiped.
 cd "$work"
 export KUBECONFIG=/etc/kubernetes/admin.conf
-# await COMMAND retries the command for two minutes.
-await() {
-  for _ in $(seq 600); do
-    "$@" > /dev/null 2>&1 && return
-    sleep 0.2
-  done
-  "$@"
-}
 second() { kubectl --server https://10.0.0.22:6443 "$@"; }
 
 # Each kubelet has registered its machine, and kubeadm has made it a control plane, whose API server has Netsy alone.
@@ -18,7 +10,7 @@ for kube in kubectl second; do
 done
 [ ! -e /etc/kubernetes/manifests/etcd.yaml ]
 for f in etcd/ca.crt apiserver-etcd-client.crt apiserver-etcd-client.key; do
-  on_second cat /etc/kubernetes/pki/$f | cmp - /etc/kubernetes/pki/$f
+  enter cp-2 cat /etc/kubernetes/pki/$f | cmp - /etc/kubernetes/pki/$f
 done
 
 # The controllers, both schedulers and both kubelets bring up a pod on each machine.

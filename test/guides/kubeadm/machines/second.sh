@@ -18,6 +18,6 @@ echo "$pid" > "cp-$1.pid"
 until ip link set eth0 up 2> /dev/null; do sleep 0.1; done
 ip addr add "10.0.0.2$1/24" dev eth0
 ip route add default via 10.0.0.21
-"$MACHINES/services.sh" "cp-$1"
+"$MACHINES/services.sh" start
 touch "cp-$1.up"
 while :; do sleep 3600 & wait $!; done # also reaps orphaned processes

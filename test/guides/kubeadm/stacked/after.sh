@@ -15,10 +15,10 @@ kill -9 "$(cat "$work/cp-2.pid")" # its processes and its file systems end with 
 await write 3 after-the-deletion
 await kubectl delete node cp-2 --ignore-not-found
 
-on cp-3 kubeadm reset --force 2>&1 | tee "$work/reset.log"
+enter cp-3 kubeadm reset --force 2>&1 | tee "$work/reset.log"
 if grep -i 'failed to remove etcd member' "$work/reset.log"; then exit 1; fi
 [ -z "$(id_of cp-3)" ]
-if on cp-3 ls -A /var/lib/etcd | grep .; then left=yes; fi # a later join would refuse the machine
+if enter cp-3 ls -A /var/lib/etcd | grep .; then left=yes; fi # a later join would refuse the machine
 await write 1 after-the-reset
 kubectl get configmaps through-cp-{1,2,3} after-the-deletion after-the-reset
 

@@ -1,0 +1,56 @@
+# life NAMESPACE WITH_ELECTOR takes a release through all that the page describes, under a writer.
+life() {
+  ns=$1
+  trap 'echo "$ns: failed: $BASH_COMMAND"; k get pods -o wide; k exec prod-netsy-0 -- netsyctl status' EXIT
+  mkdir "$ns"
+  cd "$ns"
+  documented 'create namespace'
+  kubectl label namespace "$ns" pod-security.kubernetes.io/enforce=restricted
+  documented 'create secret'
+  write_values "$2"
+
+  ln -s "$RELEASED_SOURCE/deploy" deploy
+  install_chart
+  touch acknowledged
+  keep_writing &
+  check 3 'the installation'
+
+  ln -sfn "$SOURCE/deploy" deploy
+  documented 'helm upgrade prod deploy/helm/netsy --namespace storage --reset-then-reuse-values --values'
+  check 3 'the upgrade'
+  [ "$(k get pods prod-netsy-{0,1,2} -o jsonpath='{..containers[0].image}' | grep -o v1.2.4 | wc -l)" = 3 ]
+
+  for pod in $(k get pods -l 'app.kubernetes.io/component in (node, elector)' -o jsonpath='{.items[*].metadata.name}'); do
+    evict "$pod"
+    check 3 "the eviction of $pod"
+  done
+  if k logs -l app.kubernetes.io/component=elector --tail=-1 | grep identity_refused; then false; fi
+
+  survivor=$(uid prod-netsy-0)
+  for nodes in 2 1 3; do
+    helm upgrade prod deploy/helm/netsy --namespace "$ns" --reuse-values --set nodes.replicas=$nodes > /dev/null
+    check $nodes "scaling to $nodes"
+    [ "$(uid prod-netsy-0)" = "$survivor" ]
+  done
+
+  await has_compacted
+  helm uninstall prod --namespace "$ns"
+  await is_empty
+  install_chart --set image.tag=v1.2.4
+  check 3 'the reinstallation'
+  k logs prod-netsy-0 | grep -c snapshot_loaded # only the CronJob writes snapshots
+  kill $!
+  trap - EXIT
+}
+
+start_s3
+OTHERS='' etcd_image
+PATH=$RELEASED_PROGRAMS:$PATH netsy_image '' registry.example.com/netsy:v1.2.3
+netsy_image '' registry.example.com/netsy:v1.2.4
+start_kubernetes
+
+life split false &
+split=$!
+life combined true &
+wait $!
+wait $split

@@ -1,0 +1,38 @@
+//go:build linux
+
+package kubeadm
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/test/guides/guide"
+	"github.com/netsy-io/netsy/test/internal/tools"
+)
+
+// release is the commit of 0.8.0, from whose chart and programs TestChart upgrades.
+const release = "7193a107bc53259bcfc364b1c2f42b11ae92bcb6"
+
+// TestChart follows docs/kubernetes-deployment.md on three machines, with separate electors and with built-in ones.
+func TestChart(t *testing.T) {
+	testutil.Long(t)
+	needRoot(t)
+	if out, err := exec.Command("../../e2e/upgrade/build.sh", release).CombinedOutput(); err != nil {
+		tools.Unable(t, "building the release: %v\n%s", err, out)
+	}
+	source, err := exec.Command("../../e2e/released/source.sh", release).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	onMachines(t, 3, guide.Options{
+		Env: []string{
+			"RELEASED_SOURCE=" + strings.TrimSpace(string(source)),
+			"RELEASED_PROGRAMS=" + absolute(t, "../../../bin/"+release[:7]),
+		},
+		Path:   programs(t, "etcd", "etcdctl", "helm"),
+		Before: guide.Script(t, "chart/release.sh"),
+		After:  guide.Script(t, "chart/life.sh"),
+	})
+}
