@@ -27,7 +27,7 @@ TESTFLAGS ?=
 GOTEST = "$$(go -C '$(CURDIR)' tool -modfile=tools/go.mod -n gotestsum)" --format standard-$(if $(filter -v,$(TESTFLAGS)),verbose,quiet) --
 MODULES := . test test/kubernetes test/tools/coredns deploy/packages
 
-.PHONY: help build dev test test-short test-long test-suite integration programs lint generate fuzz simulate model soak bench microbench packages release clean
+.PHONY: help build dev test test-short test-long test-suite integration conformance programs lint generate fuzz simulate model soak bench microbench packages release clean
 
 help: ## List the targets.
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -64,6 +64,9 @@ test-suite: ## Run the suites in folders of test/ (SUITE="compat/etcddiff bucket
 
 integration: ## Run Kubernetes' own integration tests with Netsy as their etcd (INTEGRATIONFLAGS="-run Cascading garbagecollector").
 	go -C test/kubernetes run ./integration $(INTEGRATIONFLAGS)
+
+conformance: ## Run or continue Kubernetes' conformance tests on kubeadm, as root, into bin/conformance/ (CONFORMANCEFLAGS="-budget 1h").
+	CI=true go -C test/guides/kubeadm test -v -timeout 0 -run '^TestConformance$$' -out '$(CURDIR)/bin/conformance' $(CONFORMANCEFLAGS)
 
 programs: ## Build or install programs that the suites run, ahead of time (PROGRAMS="etcd kube-apiserver").
 	go -C test run ./internal/tools/get $(PROGRAMS)

@@ -1,0 +1,172 @@
+//go:build linux
+
+package kubeadm
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+)
+
+// A run is a store under the conformance tests.
+type run string
+
+const (
+	onNetsy    run = "netsy"
+	underKills run = "kills" // Netsy, while it loses a node and its disk every two minutes
+	onEtcd     run = "etcd"
+)
+
+var allRuns = []run{onNetsy, underKills, onEtcd}
+
+type outcome int
+
+const (
+	untried outcome = iota
+	passed
+	failed
+)
+
+// isCore reports whether a test is in one of the groups that depend most on the store.
+var isCore = regexp.MustCompile(`^\[sig-(api-machinery|apps|auth)\]`).MatchString
+
+type trial struct {
+	run  run
+	test string
+}
+
+// results holds the outcomes of the conformance tests, oldest first.
+type results struct {
+	tests    []string
+	outcomes map[trial][]outcome
+}
+
+func readResults(t *testing.T, tests []string) results {
+	r := results{tests, map[trial][]outcome{}}
+	for _, run := range allRuns {
+		reports, err := filepath.Glob(filepath.Join(*out, string(run), "*.json"))
+		check(t, err)
+		for _, report := range reports {
+			for test, o := range readReport(t, report) {
+				r.outcomes[trial{run, test}] = append(r.outcomes[trial{run, test}], o)
+			}
+		}
+	}
+	return r
+}
+
+// readReport reads one of Ginkgo's reports. It omits the tests that were not selected, or were cut off with their part.
+func readReport(t *testing.T, path string) map[string]outcome {
+	var suites []struct {
+		SpecReports []struct {
+			ContainerHierarchyTexts           []string
+			LeafNodeType, LeafNodeText, State string
+			Failure                           struct{ Message string }
+		}
+	}
+	text, err := os.ReadFile(path)
+	check(t, err)
+	check(t, json.Unmarshal(text, &suites))
+	if len(suites) == 0 {
+		t.Fatalf("%s is empty: see its log, and delete it", path)
+	}
+	outcomes := map[string]outcome{}
+	for _, s := range suites[0].SpecReports {
+		name := strings.Join(append(s.ContainerHierarchyTexts, s.LeafNodeText), " ")
+		switch {
+		case s.LeafNodeType != "It", s.Failure.Message == "A suite timeout occurred":
+		case s.State == "passed":
+			outcomes[name] = passed
+		case s.Failure.Message != "": // also if the test has skipped itself
+			outcomes[name] = failed
+		}
+	}
+	return outcomes
+}
+
+func (r results) latest(run run, test string) outcome {
+	all := r.outcomes[trial{run, test}]
+	if len(all) == 0 {
+		return untried
+	}
+	return all[len(all)-1]
+}
+
+// due reports whether a run includes a test: all on Netsy, the core under kills, and each failure on etcd.
+func (r results) due(run run, test string) bool {
+	switch run {
+	case underKills:
+		return isCore(test)
+	case onEtcd:
+		return r.latest(onNetsy, test) == failed || r.latest(underKills, test) == failed
+	}
+	return true
+}
+
+// with returns the tests of a run whose latest outcome is o.
+func (r results) with(run run, o outcome) (tests []string) {
+	for _, test := range r.tests {
+		if r.due(run, test) && r.latest(run, test) == o {
+			tests = append(tests, test)
+		}
+	}
+	return tests
+}
+
+// problems is empty once all runs are complete, and each test that passes on etcd has passed on Netsy.
+func (r results) problems() (all []string) {
+	for _, run := range allRuns {
+		if left := len(r.with(run, untried)); left > 0 {
+			all = append(all, fmt.Sprintf("%s: %d to go: repeat the command to continue", run, left))
+		}
+		for _, test := range r.with(run, failed) {
+			if r.latest(onEtcd, test) == passed {
+				all = append(all, fmt.Sprintf("%s: fails, but passes on etcd: %s", run, test))
+			}
+		}
+	}
+	return all
+}
+
+func (r results) summary() string {
+	var s strings.Builder
+	for _, run := range allRuns {
+		fmt.Fprintf(&s, "%s: %d passed, %d failed, %d to go\n",
+			run, len(r.with(run, passed)), len(r.with(run, failed)), len(r.with(run, untried)))
+		for _, test := range r.tests {
+			if r.latest(run, test) == failed {
+				fmt.Fprintln(&s, "  failed:", test)
+			} else if slices.Contains(r.outcomes[trial{run, test}], failed) {
+				fmt.Fprintln(&s, "  passed only when repeated:", test)
+			}
+		}
+	}
+	return s.String()
+}
+
+func TestProblems(t *testing.T) {
+	const test = "[sig-apps] a"
+	for _, c := range []struct {
+		netsy, kills, etcd outcome
+		want               string
+	}{
+		{passed, passed, untried, ""},
+		{failed, failed, failed, ""},
+		{passed, untried, untried, "kills: 1 to go: repeat the command to continue"},
+		{failed, passed, untried, "etcd: 1 to go: repeat the command to continue"},
+		{failed, passed, passed, "netsy: fails, but passes on etcd: " + test},
+		{passed, failed, passed, "kills: fails, but passes on etcd: " + test},
+	} {
+		r := results{[]string{test}, map[trial][]outcome{
+			{onNetsy, test}: {c.netsy}, {underKills, test}: {c.kills}, {onEtcd, test}: {c.etcd},
+		}}
+		testutil.Equal(t, fmt.Sprint(c), strings.Join(r.problems(), "\n"), c.want)
+	}
+}
