@@ -4,11 +4,7 @@ etcd_image
 netsy_image etcd "$ETCD_IMAGE":v1.2.{3,4}
 kubeadm init --kubernetes-version "$(kubeadm version -o short)" --node-name cp-1 --apiserver-advertise-address 10.0.0.21 \
   --control-plane-endpoint k8s.example.com:6443 --upload-certs
-# The witness's watch must outlast the rollback, which can take longer than kube-apiserver's liveness probe allows.
-mkdir patches
-echo 'spec: {containers: [{name: kube-apiserver, livenessProbe: {failureThreshold: 60}}]}' > patches/kube-apiserver.yaml
-kubeadm join k8s.example.com:6443 --patches "$work/patches" \
-  --control-plane --certificate-key … --token … --discovery-token-ca-cert-hash …
+kubeadm join k8s.example.com:6443 --control-plane --certificate-key … --token … --discovery-token-ca-cert-hash …
 export KUBECONFIG=/etc/kubernetes/admin.conf
 all_ready() { await kubectl -n kube-system wait --for=condition=Ready --timeout=20s pod/{etcd,kube-apiserver}-cp-{1,2,3}; }
 three_voters() { jq -e '.durability.voters | length == 3' "$work/s3/my-bucket/prod/cluster.json"; }
