@@ -216,7 +216,7 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		SlowRequest:      d.SlowRequest(),
 		Store:            d.store,
 		StoreProven:      d.proven,
-		NewIncarnation:   d.reporter != nil, // it has stood by
+		NewIncarnation:   d.preloaded,
 		Handoff:          &d.handoff,
 		Reach:            d.reach,
 		Sleeps:           d.Sleep() > 0,

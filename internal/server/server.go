@@ -68,6 +68,7 @@ type process struct {
 	mayStandBy bool              // admit returns admission.ErrCutoverPending, instead of waiting
 	reporter   *standby.Reporter // nil unless the process has stood by
 	proven     bool              // the bucket has passed its probe meanwhile
+	preloaded  bool              // it has opened the data directory meanwhile, which it never does with a voter's
 
 	follower  follower
 	scheduled bool // the process makes one pass and exits

@@ -71,6 +71,7 @@ func (sc *standbyCopy) open(ctx context.Context, c registry.Cutover) error {
 	if err != nil {
 		return err
 	}
+	d.preloaded = true
 	sc.source, sc.newest = c.FollowedLog(), 0
 	if !loaded.IsZero() && loaded != sc.source {
 		if err := mvcc.Remove(d.DataDir); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/standby"
+	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
@@ -186,6 +187,31 @@ func TestStandbysDiskBelongsToItsHistory(t *testing.T) {
 		astray.store = other.Store
 		l.start(astray)
 		l.says(other.roster(), "holds the data of a cluster")
+	})
+}
+
+// Somebody restores the wrong version of cluster.json, and then the right one.
+func TestVoterThatStandsByKeepsItsDisk(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		c, following := b.command("node", "n"), b.Get(registry.ClusterKey)
+		incarnationOf := func(h *host) string {
+			l.says(b.roster(), "is serving")
+			h.stop()
+			peeked, err := mvcc.Peek(l.Context(), c.dir)
+			l.must(err)
+			return peeked.Incarnation
+		}
+		h := l.start(c)
+		b.handOver()
+		before := incarnationOf(h)
+
+		current := b.Get(registry.ClusterKey)
+		b.Put(registry.ClusterKey, following)
+		h = l.start(c)
+		l.says(b.roster(), "holds the data of a cluster")
+		b.Put(registry.ClusterKey, current)
+		testutil.Equal(l, "the incarnation", incarnationOf(h), before)
 	})
 }
 
