@@ -11,7 +11,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/history/query"
-	"github.com/netsy-io/netsy/internal/kv/kube"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -43,7 +42,12 @@ var ErrNoDataFile = errors.New("not a file of netsyctl export keys")
 // LoadState reads the selected keys from a data file, such as one written by Export. It verifies the whole file. The
 // encryption keys may be nil if the file is unencrypted.
 func LoadState(ctx context.Context, file io.Reader, keys datafile.Keys, sel query.Selection, dir string) (*State, error) {
-	return StateOf(func(take func(*record.Record) error) error { return readFile(ctx, file, keys, take) }, sel, dir)
+	s, err := StateOf(func(take func(*record.Record) error) error { return readFile(ctx, file, keys, take) }, sel, dir)
+	if err != nil {
+		return nil, err
+	}
+	s.mayOmitOpenShift = !s.hasOpenShiftKeys()
+	return s, nil
 }
 
 // StateOf is like LoadState for another kind of file, whose records read passes on in order.
@@ -61,18 +65,13 @@ func StateOf(read func(take func(*record.Record) error) error, sel query.Selecti
 	return s, nil
 }
 
-// knownPrefixes returns those prefixes of a cluster under which s shows what was absent. A file without OpenShift's own
-// objects doesn't show that there were none: up to 0.8.0, exports left them out.
-func (s *State) knownPrefixes(prefix string) []string {
-	if s.origin != fromFile {
-		return kube.Prefixes(prefix)
-	}
+func (s *State) hasOpenShiftKeys() bool {
 	for _, k := range s.keys {
 		if k.kube.OfOpenShift() {
-			return kube.Prefixes(prefix)
+			return true
 		}
 	}
-	return []string{prefix}
+	return false
 }
 
 func readFile(ctx context.Context, file io.Reader, keys datafile.Keys, take func(*record.Record) error) error {

@@ -186,7 +186,7 @@ func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 		k, _ := kube.ParseKeyIn(kubePrefix, string(key))
 		return sel.Contains(string(key), k)
 	}
-	err := p.cluster.list(ctx, p.state.knownPrefixes(prefix), func(kv *mvccpb.KeyValue) {
+	err := p.cluster.list(ctx, kube.Prefixes(prefix), func(kv *mvccpb.KeyValue) {
 		old := p.state.keys[string(kv.Key)]
 		if old != nil {
 			listed[old] = true
@@ -246,6 +246,9 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 		o := p.o
 		o.Overwrite = o.Overwrite || p.state.origin == fromDeletion && now.object.Helm.Status == kube.Uninstalled
 		s.Action, reason = decide(old, now, o, p.verbatim())
+	}
+	if s.Action == Delete && s.kube.OfOpenShift() && p.state.mayOmitOpenShift {
+		reason = reasonNotExported
 	}
 	equal := old.exists && now.exists && bytes.Equal(before.Value, present.Value)
 

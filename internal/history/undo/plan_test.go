@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -96,26 +97,48 @@ func TestPlanSpansOpenShiftsPrefixes(t *testing.T) {
 	testutil.Equal(t, "the warnings", fmt.Sprint(plan.Warnings), "[]")
 }
 
-func TestFileWithoutRoutesDeletesNone(t *testing.T) {
+func TestExportWithoutRoutesDeletesNone(t *testing.T) {
 	const script = "/kubernetes.io/namespaces/n /openshift.io/routes/n/old /openshift.io/routes/n/new"
 	recs := play(t, script).Recs
 	kv := endOfScript{keys: map[string]record.Record{}}
 	for _, r := range recs {
 		kv.keys[string(r.Key)] = r
 	}
-	for lacks, deletions := range map[string]int{"/routes/": 0, "/new": 1} {
+	sel := query.Selection{Namespace: "n"}
+	for _, c := range []struct {
+		lacks              string
+		exported           bool
+		deletions, leftOut int
+	}{{"/routes/", true, 0, 2}, {"/new", true, 1, 0}, {"/routes/", false, 2, 0}} {
 		state, err := StateOf(func(take func(*record.Record) error) error {
 			for _, r := range recs {
-				if !strings.Contains(string(r.Key), lacks) {
+				if !strings.Contains(string(r.Key), c.lacks) {
 					testutil.Must(t, take(&r))
 				}
 			}
 			return nil
-		}, query.Selection{Namespace: "n"}, "")
+		}, sel, "")
 		testutil.Must(t, err)
 		defer state.Close()
+		if c.exported {
+			state = exportAndLoad(t, state)
+		}
 		plan, err := MakePlan(t.Context(), state, NewCluster(kv), Options{DeleteNew: true})
 		testutil.Must(t, err)
-		testutil.Equal(t, "steps for a file without "+lacks, len(plan.Steps), deletions)
+		testutil.Equal(t, fmt.Sprint(c, ": the steps"), len(plan.Steps), c.deletions)
+		testutil.Equal(t, fmt.Sprint(c, ": the keys left out"), len(plan.LeftOut), c.leftOut)
 	}
+}
+
+func exportAndLoad(t *testing.T, s *State) *State {
+	draft, err := s.Export(t.Context(), t.TempDir())
+	testutil.Must(t, err)
+	defer draft.Close()
+	var file bytes.Buffer
+	_, err = draft.WriteTo(&file)
+	testutil.Must(t, err)
+	loaded, err := LoadState(t.Context(), &file, nil, s.sel, "")
+	testutil.Must(t, err)
+	t.Cleanup(func() { loaded.Close() })
+	return loaded
 }

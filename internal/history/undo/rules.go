@@ -25,6 +25,7 @@ const (
 const (
 	reasonChanged      = "changed since (--overwrite puts the old value back)"
 	reasonNew          = "created since (--delete-new deletes it)"
+	reasonNotExported  = "may not be new, because the file has none of OpenShift's own objects"
 	reasonLease        = "has an etcd lease, and belongs to the lease's holder"
 	reasonEvent        = "an Event"
 	reasonLeaseObject  = "a Lease object, which its holder renews"

@@ -41,6 +41,8 @@ type State struct {
 	source *replay.Source // set only by ReadState
 	keys   map[string]*oldKey
 
+	mayOmitOpenShift bool // up to 0.8.0, exports left out OpenShift's own objects
+
 	file *os.File
 	buf  *bufio.Writer
 	size int64
