@@ -61,11 +61,11 @@ func Export(ctx context.Context, path string, src Source, o ExportOptions) (s Ex
 	}
 	defer draft.Discard()
 	db, err := createDB(draft.Name())
-	if err != nil {
-		return s, err
+	if err == nil {
+		s, err = write(ctx, db, src, o)
 	}
-	if s, err = write(ctx, db, src, o); err != nil {
-		return s, err
+	if err != nil {
+		return s, fmt.Errorf("writing %s: %w", path, err) // the draft's name doesn't tell the disk
 	}
 	if s.Size, err = appendHash(ctx, draft.File); err == nil {
 		err = draft.Create(path)

@@ -246,6 +246,14 @@ func TestExportRefusesEncryptedValues(t *testing.T) {
 	wantError(t, err, ErrUnsupported)
 }
 
+func TestFailedExportNamesItsFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "out.db")
+	_, err := Export(t.Context(), path, &failing{err: io.ErrUnexpectedEOF}, ExportOptions{})
+	if want := "writing " + path + ": unexpected EOF"; err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
 // failing is a Source that fails.
 type failing struct {
 	slice
