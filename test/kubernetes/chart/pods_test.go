@@ -512,13 +512,14 @@ func TestStop(t *testing.T) {
 	})
 }
 
-// cluster-autoscaler may evict every pod, except a node with an emptyDir whose disruption budget is disabled.
+// cluster-autoscaler may evict every pod, except a node with an emptyDir that has a loss window or no disruption budget.
 func TestAutoscalerMayEvict(t *testing.T) {
 	const annotation = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"
 	for settings, want := range map[string]string{
 		`{backup: {bucket: "s3://my-copy/prod"}}`:                       "",
 		`{nodes: {replicas: 1, persistence: {enabled: true}}}`:          "",
 		`{nodes: {replicas: 1}}`:                                        "",
+		`{nodes: {replicas: 1}, cluster: {durability: {window: 5s}}}`:   "node/data",
 		`{nodes: {podDisruptionBudget: {enabled: false}}}`:              "node/data",
 		`{nodes: {podAnnotations: {` + annotation + `: netsyctl-tmp}}}`: "node/data",
 	} {

@@ -98,12 +98,13 @@ app.kubernetes.io/component: {{ .component }}
 {{/*
 The checksum restarts the pods when the cluster file changes.
 cluster-autoscaler keeps a host while a pod there has an emptyDir that isn't listed as safe to evict. A node's data is
-listed only if a disruption budget makes the nodes move one at a time. Nothing here may depend on the number of replicas,
-or scaling would also replace the pods that remain.
+listed only if a disruption budget makes the nodes move one at a time, and no loss window makes it the only copy.
+Nothing here may depend on the number of replicas, or scaling would also replace the pods that remain.
 */}}
 {{- define "netsy.podAnnotations" -}}
 {{- $volumes := get (dict "node" "netsyctl-tmp" "compactor" "work" "backup" "work") .component -}}
-{{- if and (eq .component "node") .values.podDisruptionBudget.enabled (eq (toString .values.podDisruptionBudget.maxUnavailable) "1") -}}
+{{- $hasWindow := regexMatch "[1-9]" (dig "durability" "window" "" (.root.Values.cluster | default dict)) -}}
+{{- if and (eq .component "node") (not $hasWindow) .values.podDisruptionBudget.enabled (eq (toString .values.podDisruptionBudget.maxUnavailable) "1") -}}
   {{- $volumes = print $volumes ",data" -}}
 {{- end -}}
 {{- $annotations := dict "checksum/cluster-file" (include "netsy.clusterFile" .root | sha256sum) -}}
