@@ -7,16 +7,15 @@ kubeadm init --kubernetes-version "$(kubeadm version -o short)" --node-name cp-1
 kubeadm join k8s.example.com:6443 --control-plane --certificate-key … --token … --discovery-token-ca-cert-hash …
 export KUBECONFIG=/etc/kubernetes/admin.conf
 all_ready() { await kubectl -n kube-system wait --for=condition=Ready --timeout=20s pod/{etcd,kube-apiserver}-cp-{1,2,3}; }
-three_voters() { jq -e '.durability.voters | length == 3' "$work/s3/my-bucket/prod/cluster.json"; }
+three_voters() { jq -e '.durability.voters | length == 3' "$work/s3/my-bucket/etcd/cluster.json"; }
 all_ready
 
 # The follower runs on one machine, so that no other can cover for it.
 key=/etc/kubernetes/pki/etcd/netsy-master.key
-bucket=(--bucket s3://my-bucket/prod --encryption-key "$key")
+bucket=(--bucket s3://my-bucket/etcd --encryption-key "$key")
 netsyctl encryption generate master.key
 everywhere "install -m 0600 $work/master.key $key"
-sed s,my-bucket/etcd,my-bucket/prod, "$SOURCE/deploy/kubeadm/netsy-follower.yaml" |
-  kubectl set env --local -f - -o yaml "${s3[@]}" > netsy-follower.yaml
+kubectl set env --local -f "$SOURCE/deploy/kubeadm/netsy-follower.yaml" -o yaml "${s3[@]}" > netsy-follower.yaml
 enter cp-3 cp "$work/netsy-follower.yaml" /etc/kubernetes/manifests
 
 in_backup() { command netsyctl history "configmap/$1" --namespace default "${bucket[@]}" | grep created; }
