@@ -72,6 +72,7 @@ type command struct {
 	second         objectstore.Store // the second bucket, or nil
 	file           map[string]string // the settings in its cluster file; nil without one
 	compacts       bool              // a node with a compactor
+	metricsURL     string
 }
 
 // host is a running command, and its Network.
@@ -105,6 +106,7 @@ func (h *host) options() Options {
 		AdvertiseClient: h.name + ":1", AdvertisePeer: h.name + ":2", AdvertiseElection: h.name + ":2",
 	}
 	p.Cluster.ClusterID, p.Cluster.EtcdAPI, p.Cluster.Encryption.Key = config.DefaultClusterID, config.APIEtcd, h.key
+	p.Listeners.MetricsURLs = h.metricsURL
 	p.FileSettings, p.WithCompactor = h.file, h.compacts
 	for path, value := range h.file {
 		h.lan.must(p.Cluster.Set(path, value))

@@ -77,11 +77,8 @@ func (s *nodeStart) notStarted(ctx context.Context, o Options, err error) error 
 func (s *nodeStart) serve(ctx context.Context, d *process) (err error) {
 	electors := &electorClient{d: d}
 	defer func() { err = errors.Join(err, electors.close()) }()
-	probes, err := d.openMetricsListeners()
+	probes, err := s.openProbes(ctx, d)
 	if err != nil {
-		if d.mayStandBy && errors.Is(d.decide(ctx, keyring.RoleNode), admission.ErrCutoverPending) {
-			return admission.ErrCutoverPending // the port may still be etcd's
-		}
 		return err
 	}
 	defer func() { err = errors.Join(err, probes.close()) }()
@@ -96,6 +93,28 @@ func (s *nodeStart) serve(ctx context.Context, d *process) (err error) {
 	}
 	probes.use(n.API())
 	return d.serveNode(ctx, n, s.health)
+}
+
+// openProbes opens the metrics listeners, unless a cutover is ahead: their ports are then still etcd's.
+func (s *nodeStart) openProbes(ctx context.Context, d *process) (*metricsListeners, error) {
+	decide := func() error { return d.decide(ctx, keyring.RoleNode) }
+	if d.mayStandBy && !s.hadData && hasOnlyStoodBy(ctx, d.DataDir) { // after a reboot, etcd may have yet to listen
+		if err := d.awaitStorage(ctx, decide); errors.Is(err, admission.ErrCutoverPending) {
+			return nil, err
+		}
+	}
+	probes, err := d.openMetricsListeners()
+	if err == nil || !d.mayStandBy {
+		return probes, err
+	}
+	// The port's error would advise stopping etcd, although the node was meant to stand by.
+	switch cause := decide(); {
+	case errors.Is(cause, admission.ErrCutoverPending), !s.hadData && bucket.IsFault(cause):
+		return nil, cause
+	case !s.hadData && errors.As(cause, new(*admission.RefusedError)):
+		return nil, &Misconfigured{cause}
+	}
+	return nil, err
 }
 
 // openNode is the part of a node's start that may wait for the bucket.

@@ -54,6 +54,11 @@ func MayHoldData(ctx context.Context, dir string) bool {
 	return err != nil || hasJoined || len(space.Aside) > 0
 }
 
+func hasOnlyStoodBy(ctx context.Context, dir string) bool {
+	peeked, err := mvcc.Peek(ctx, dir)
+	return err == nil && !admission.StoodBy(peeked).IsZero()
+}
+
 // serveHealth lets d answer on the health port, which stays open between attempts.
 func (s *nodeStart) serveHealth(d *process) (err error) {
 	if s.health == nil {

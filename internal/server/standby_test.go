@@ -314,6 +314,30 @@ func TestStandbyToleratesOnlyEtcdsPorts(t *testing.T) {
 	testutil.Equal(t, "etcd's absence", s.checkEtcdHasLeft(etcd) == nil, false)
 }
 
+// After a reboot, etcd may start later than the node, and needs its port.
+func TestStandbyLeavesEtcdItsMetricsPort(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		c := b.command("node", "n")
+		h := l.start(c)
+		l.says(b.roster(), "is ready")
+		h.stop()
+
+		etcd, err := net.Listen("tcp", "127.0.0.1:0")
+		l.must(err)
+		c.metricsURL = "http://" + etcd.Addr().String()
+		c.store = memstore.New(time.Now)
+		l.says(l.start(c).failure(), "check the bucket and its prefix")
+
+		away := fault.New(b.Store, fault.Fail(objectstore.ErrUnavailable))
+		c.store = away
+		l.start(c) // an attempt to listen would end it
+		l.must(etcd.Close())
+		away.Heal()
+		l.says(b.roster(), "is ready")
+	})
+}
+
 func (l *lan) newKey() string {
 	path := l.TempDir() + "/master.key"
 	_, err := keyring.GenerateKeyFile(path)
