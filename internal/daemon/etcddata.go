@@ -42,7 +42,7 @@ func checkNoOtherData(ctx context.Context, c *etcdflags.Config) error {
 	case p.Bucket == own || !isActiveBucket(ctx, own):
 		return nil
 	}
-	if filled, err := holdsHistory(ctx, p.Cluster.Storage, p.CredentialsDir); err != nil || filled {
+	if filled, err := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, holdsHistory); err != nil || filled {
 		return err // if the bucket has a history, the node later compares it with its own
 	}
 	return refusal("the data is in %s, which has served as the bucket, and %s holds no cluster. Keep the data directory. If the member "+
@@ -69,6 +69,9 @@ func bucketURL(p *config.Process) string {
 // adviseImport returns instructions for importing the files in etcd's member directory into a bucket.
 func adviseImport(ctx context.Context, c *etcdflags.Config, member string) string {
 	p := c.Process
+	if ahead, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, awaitsCutover); ahead {
+		return "etcd needs them until the cutover has ended, so give this node its own --data-dir"
+	}
 	command := func(target ...string) string {
 		words := advice.Netsyctl("import", "etcd", "--snapshot", filepath.Join(member, "snap", "db"), "--skip-hash-check")
 		if key := p.Cluster.Encryption.Key; key != "" {
@@ -80,7 +83,7 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 	if p.Bucket == "" {
 		target = []string{"--config", p.ConfigFile}
 	}
-	if filled, _ := holdsHistory(ctx, p.Cluster.Storage, p.CredentialsDir); filled { // the import will report any bucket error
+	if filled, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, holdsHistory); filled { // the import will report any bucket error
 		path, query, _ := strings.Cut(bucketURL(p), "?")
 		if path = strings.TrimSuffix(path, "/"); p.Cluster.Storage.KeyPrefix == "" && p.Cluster.Storage.Provider != config.ProviderFile {
 			path += "-restored/netsy" // a cluster at the bucket's root uses every prefix, so suggest another bucket
@@ -97,16 +100,21 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 // isActiveBucket reports whether dir is a bucket whose data has not been moved elsewhere.
 func isActiveBucket(ctx context.Context, dir string) bool {
 	s := config.Storage{Provider: config.ProviderFile, BucketName: dir}
-	if filled, _ := holdsHistory(ctx, s, ""); !filled {
-		return false
-	}
-	st, err := open.Open(ctx, s.Open())
-	return err == nil && !slices.Contains([]bucket.Kind{bucket.Copy, bucket.MoveTarget, bucket.Retired}, bucket.Inspect(ctx, st).Kind())
+	active, _ := askBucket(ctx, s, "", func(state *bucket.State) bool {
+		return holdsHistory(state) && !slices.Contains([]bucket.Kind{bucket.Copy, bucket.MoveTarget, bucket.Retired}, state.Kind())
+	})
+	return active
 }
 
-// holdsHistory reports whether a bucket contains a cluster, or a snapshot to start one from. It never creates a
-// directory.
-func holdsHistory(ctx context.Context, s config.Storage, credentialsDir string) (bool, error) {
+// holdsHistory reports whether a bucket contains a cluster, or a snapshot to start one from.
+func holdsHistory(state *bucket.State) bool {
+	return state.Has(registry.ClusterKey, objectlog.SnapshotPrefix)
+}
+
+func awaitsCutover(state *bucket.State) bool { return state.Kind() == bucket.CutoverTarget }
+
+// askBucket answers a question about a bucket. For a missing directory it returns false, and doesn't create it.
+func askBucket(ctx context.Context, s config.Storage, credentialsDir string, question func(*bucket.State) bool) (bool, error) {
 	cfg := s.Open()
 	if cfg.CredentialsDir = credentialsDir; cfg.MissingDir() {
 		return false, nil
@@ -116,5 +124,5 @@ func holdsHistory(ctx context.Context, s config.Storage, credentialsDir string) 
 		return false, err
 	}
 	state := bucket.Inspect(ctx, st)
-	return state.Has(registry.ClusterKey, objectlog.SnapshotPrefix), state.Err()
+	return question(state), state.Err()
 }

@@ -3,6 +3,7 @@
 package asetcd
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
@@ -126,4 +128,20 @@ func TestImportOfAKilledEtcd(t *testing.T) {
 	_, fresh, _ := strings.Cut(m.advice(), "--bucket ")
 	m.wipe()
 	m.inBucket(fresh).start().has("last")
+}
+
+// The files are those of the etcd that still serves, so nobody may be told to move them.
+func TestStandbyInEtcdsDirectory(t *testing.T) {
+	t.Parallel()
+	bucket := proc.Dir(t)
+	m := newMember(t, "a", bucket)
+	m.startEtcd().put("k")
+	proc.Start(t, proc.Config{
+		Name: "the follower", Binary: "netsy-compactor", LogFile: filepath.Join(m.dir, "follower.log"),
+		Args: []string{"--bucket", bucket, "--follow-etcd", m.url(), "--bind-health", testutil.FreeAddr(t)},
+	}).Await(t.Context(), "has claimed the bucket", func(context.Context) error {
+		_, err := os.Stat(filepath.Join(bucket, "cluster.json"))
+		return err
+	})
+	m.start().ends(78, "give this node its own --data-dir")
 }
