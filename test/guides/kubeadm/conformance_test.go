@@ -34,11 +34,13 @@ func TestConformance(t *testing.T) {
 	}
 	deadline := time.Now().Add(*budget)
 	all := conformanceTests(t)
+	var chosen []run
 	for name := range strings.SplitSeq(*runs, ",") {
 		run := run(name)
 		if !slices.Contains(allRuns, run) {
 			t.Fatalf("-runs has %q, want some of %v", run, allRuns)
 		}
+		chosen = append(chosen, run)
 		r := readResults(t, all)
 		tests := r.with(run, untried)
 		if *again {
@@ -49,8 +51,8 @@ func TestConformance(t *testing.T) {
 		}
 	}
 	r := readResults(t, all)
-	t.Log("\n" + r.summary())
-	for _, problem := range r.problems() {
+	t.Logf("The results in %s, including those of earlier builds. Delete it to begin anew.\n%s", *out, r.summary())
+	for _, problem := range r.problems(chosen) {
 		t.Error(problem)
 	}
 }

@@ -73,9 +73,8 @@ func readReport(t *testing.T, path string) map[string]outcome {
 	}
 	text, err := os.ReadFile(path)
 	check(t, err)
-	check(t, json.Unmarshal(text, &suites))
-	if len(suites) == 0 {
-		t.Fatalf("%s is empty: see its log, and delete it", path)
+	if json.Unmarshal(text, &suites) != nil || len(suites) == 0 {
+		t.Fatalf("%s is incomplete: see its log, and delete it", path)
 	}
 	outcomes := map[string]outcome{}
 	for _, s := range suites[0].SpecReports {
@@ -120,16 +119,22 @@ func (r results) with(run run, o outcome) (tests []string) {
 	return tests
 }
 
-// problems is empty once all runs are complete, and each test that passes on etcd has passed on Netsy.
-func (r results) problems() (all []string) {
-	for _, run := range allRuns {
+// problems is empty once these runs are complete, and the latest outcome of each test on Netsy is a pass.
+func (r results) problems(runs []run) (all []string) {
+	verdicts := map[outcome]string{
+		untried: "fails, and has yet to run on etcd",
+		passed:  "fails, but passes on etcd (-again repeats it)",
+		failed:  "fails on etcd too, so check the harness",
+	}
+	for _, run := range runs {
 		if left := len(r.with(run, untried)); left > 0 {
 			all = append(all, fmt.Sprintf("%s: %d to go: repeat the command to continue", run, left))
 		}
+		if run == onEtcd {
+			continue
+		}
 		for _, test := range r.with(run, failed) {
-			if r.latest(onEtcd, test) == passed {
-				all = append(all, fmt.Sprintf("%s: fails, but passes on etcd: %s", run, test))
-			}
+			all = append(all, fmt.Sprintf("%s: %s: %s", run, verdicts[r.latest(onEtcd, test)], test))
 		}
 	}
 	return all
@@ -158,15 +163,15 @@ func TestProblems(t *testing.T) {
 		want               string
 	}{
 		{passed, passed, untried, ""},
-		{failed, failed, failed, ""},
+		{failed, passed, failed, "netsy: fails on etcd too, so check the harness: " + test},
 		{passed, untried, untried, "kills: 1 to go: repeat the command to continue"},
-		{failed, passed, untried, "etcd: 1 to go: repeat the command to continue"},
-		{failed, passed, passed, "netsy: fails, but passes on etcd: " + test},
-		{passed, failed, passed, "kills: fails, but passes on etcd: " + test},
+		{failed, passed, untried, "netsy: fails, and has yet to run on etcd: " + test + "\netcd: 1 to go: repeat the command to continue"},
+		{failed, passed, passed, "netsy: fails, but passes on etcd (-again repeats it): " + test},
+		{passed, failed, passed, "kills: fails, but passes on etcd (-again repeats it): " + test},
 	} {
 		r := results{[]string{test}, map[trial][]outcome{
 			{onNetsy, test}: {c.netsy}, {underKills, test}: {c.kills}, {onEtcd, test}: {c.etcd},
 		}}
-		testutil.Equal(t, fmt.Sprint(c), strings.Join(r.problems(), "\n"), c.want)
+		testutil.Equal(t, fmt.Sprint(c), strings.Join(r.problems(allRuns), "\n"), c.want)
 	}
 }

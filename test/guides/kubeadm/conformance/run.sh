@@ -62,6 +62,7 @@ for part in "$PARTS"/*; do
     ./e2e.test -- --kubeconfig "$KUBECONFIG" \
     > "$REPORTS/$report.log" 2>&1 || :
   [ "$RUN" != kills ] || kill -0 "$killer"
+  [ "$RUN" != netsy ] || for i in 1 2 3; do kill -0 "$(< node-$i.pid)"; done # the others would hide a crash
   grep -E '^(SUCCESS|FAIL)!' "$REPORTS/$report.log" # without this line, the report is empty
   mv report.json "$REPORTS/$report.partial"
   mv "$REPORTS/$report".{partial,json}
