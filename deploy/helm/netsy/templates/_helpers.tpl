@@ -95,6 +95,10 @@ app.kubernetes.io/component: {{ .component }}
 {{ toPrettyJson .Values.cluster }}
 {{- end -}}
 
+{{- define "netsy.hasLossWindow" -}}
+{{- if regexMatch "[1-9]" (dig "durability" "window" "" (.Values.cluster | default dict)) }}true{{ end -}}
+{{- end -}}
+
 {{/*
 The checksum restarts the pods when the cluster file changes.
 cluster-autoscaler keeps a host while a pod there has an emptyDir that isn't listed as safe to evict. A node's data is
@@ -103,8 +107,7 @@ Nothing here may depend on the number of replicas, or scaling would also replace
 */}}
 {{- define "netsy.podAnnotations" -}}
 {{- $volumes := get (dict "node" "netsyctl-tmp" "compactor" "work" "backup" "work") .component -}}
-{{- $hasWindow := regexMatch "[1-9]" (dig "durability" "window" "" (.root.Values.cluster | default dict)) -}}
-{{- if and (eq .component "node") (not $hasWindow) .values.podDisruptionBudget.enabled (eq (toString .values.podDisruptionBudget.maxUnavailable) "1") -}}
+{{- if and (eq .component "node") (not (include "netsy.hasLossWindow" .root)) .values.podDisruptionBudget.enabled (eq (toString .values.podDisruptionBudget.maxUnavailable) "1") -}}
   {{- $volumes = print $volumes ",data" -}}
 {{- end -}}
 {{- $annotations := dict "checksum/cluster-file" (include "netsy.clusterFile" .root | sha256sum) -}}
