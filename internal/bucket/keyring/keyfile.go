@@ -35,7 +35,7 @@ type KeyFile struct {
 func ReadKeyFile(path string) (Master, error) {
 	b, err := fsutil.ReadLimited(path, maxKeyFile)
 	if err != nil {
-		return nil, fmt.Errorf("reading the master key: %w (netsyctl encryption generate makes a key file)", err)
+		return nil, fmt.Errorf("reading the master key: %w (copy the cluster's key there; for a new cluster, netsyctl encryption generate makes a key file)", err)
 	}
 	secret, err := parseKey(b)
 	if err != nil {
