@@ -6,11 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	harness "github.com/netsy-io/netsy/test/internal/cluster"
 )
 
-// No release begins a cluster in a bucket whose cutover from etcd is pending or aborted.
+// No release begins a cluster in a bucket whose cutover from etcd is pending or aborted. Those that know cutovers
+// wait, and the others refuse it.
 func TestUnfinishedCutover(t *testing.T) {
 	if why := skip(); why != "" {
 		t.Skip(why)
@@ -25,7 +27,10 @@ func TestUnfinishedCutover(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, m := range []*harness.Member{node, elector} {
-				if m.Run() == 0 || !strings.Contains(m.Out.String(), registry.ClusterKey) {
+				if old == latest {
+					m.Start().AwaitOutput(t.Context(), logevent.CutoverAwaited)
+					m.Kill()
+				} else if m.Run() == 0 || !strings.Contains(m.Out.String(), registry.ClusterKey) {
 					t.Errorf("%s: %s doesn't refuse the bucket:\n%s", state, m.ID, m.Out)
 				}
 			}
