@@ -28,7 +28,7 @@ func TestUnfinishedCutover(t *testing.T) {
 			}
 			for _, m := range []*harness.Member{node, elector} {
 				if old == latest {
-					m.Start().AwaitOutput(t.Context(), logevent.CutoverAwaited)
+					m.Start().AwaitOutput(logevent.CutoverAwaited)
 					m.Kill()
 				} else if m.Run() == 0 || !strings.Contains(m.Out.String(), registry.ClusterKey) {
 					t.Errorf("%s: %s doesn't refuse the bucket:\n%s", state, m.ID, m.Out)
