@@ -3,6 +3,7 @@ package kubernetes_test
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,7 +24,11 @@ func startSmallNodes(t *testing.T) (_ *controlPlane, updateLarge func()) {
 	last := harness.CleanUpLast(t)
 	netsy := cluster.New(last, cluster.WithCA(), cluster.EtcdAPI(), cluster.Nodes(3), cluster.Electors(2),
 		cluster.Env("GOMEMLIMIT", "448MiB"))
-	c := prepare(t, harness.On(last, netsy), harness.Options{}, explainedOutage...)
+	closedWatch := harness.Explained{
+		Pattern: regexp.MustCompile(`watch\.go:\d+\] .* err="http2: stream closed"`),
+		Reason:  "the test has its large event, and ends the watch before kube-apiserver's write returns",
+	}
+	c := prepare(t, harness.On(last, netsy), harness.Options{}, append(explainedOutage, closedWatch)...)
 	c.store.Start()
 	c.startAPI(t)
 	maps := c.client.CoreV1().ConfigMaps(c.namespace(t, "neighbour"))
