@@ -16,6 +16,9 @@ type part struct {
 
 func (p *part) shared() bool { return len(p.runs) > 0 }
 
+// encoded returns the size of a private part on the wire.
+func (p *part) encoded() int { return p.bytes - len(p.events)*eventOverhead }
+
 // private returns the same events as a part that needs no block.
 func (p part) private() part {
 	for _, r := range p.runs {
@@ -34,11 +37,15 @@ func (p *part) merge(next part, sizes sizes) bool {
 	if p.shared() != next.shared() || p.bytes+next.bytes > limit {
 		return false
 	}
+	p.extend(next)
+	return true
+}
+
+func (p *part) extend(next part) {
 	p.events = append(p.events, next.events...)
 	p.runs = append(p.runs, next.runs...)
 	p.bytes += next.bytes
 	p.last = next.last
-	return true
 }
 
 // A batch collects the events of one watch. Each large revision becomes a shared part of its own.

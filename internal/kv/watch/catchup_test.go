@@ -30,3 +30,25 @@ func TestCatchUpOfManyWatchesIsBounded(t *testing.T) {
 		}
 	})
 }
+
+// As with etcd, a short history arrives in one response, whose header has the current revision.
+func TestResponseIsLimitedByItsEncoding(t *testing.T) {
+	for valueSize, responses := range map[int]int{1: 1, 80: 3} { // only whole parts are joined
+		inBubble(t, Options{}, func(r *rig) {
+			for range 1000 {
+				r.write("a", strings.Repeat("v", valueSize))
+			}
+			s := r.stream()
+			r.create(s, on("a", "", 2))
+			synctest.Wait()
+			got := -1 // without the answer to the creation
+			for _, ok, _ := s.pop(); ok; _, ok, _ = s.pop() {
+				s.sent()
+				got++
+			}
+			if got != responses {
+				t.Errorf("values of %d bytes take %d responses, want %d", valueSize, got, responses)
+			}
+		})
+	}
+}

@@ -69,7 +69,7 @@ type Options struct {
 // sizes are the thresholds of sharing, in the bytes that events count for in a queue. Only tests change them.
 type sizes struct {
 	shared  int // from here on a revision is large, and a watch's part of it is shared
-	private int // the largest response that a stream encodes for itself
+	private int // the largest private part, and in encoded bytes the largest response that is joined from such parts
 	block   int // the largest block of several events
 }
 

@@ -28,6 +28,8 @@ type item struct {
 	part    part            // set for events
 }
 
+func (it *item) isPrivate() bool { return it.kind == events && !it.part.shared() }
+
 // queue is a FIFO queue of items.
 type queue struct {
 	items []item // live part: items[head:]
@@ -51,6 +53,22 @@ func (q *queue) pop() (item, bool) {
 		q.head = 0
 	}
 	return it, true
+}
+
+// popResponse is like pop, but joins consecutive private parts of a watch while their encoding fits into limit. Parts
+// are cut by their memory, which for small events is many times their encoding.
+func (q *queue) popResponse(limit int) (item, bool) {
+	it, ok := q.pop()
+	for it.isPrivate() && q.head < len(q.items) {
+		next := q.items[q.head]
+		if !next.isPrivate() || next.w != it.w || it.part.encoded()+next.part.encoded() > limit {
+			break
+		}
+		q.pop()
+		it.part.extend(next.part)
+		it.rev = next.rev
+	}
+	return it, ok
 }
 
 // tail returns the last item in the queue, or nil if it is empty.

@@ -109,7 +109,7 @@ func (s *Stream) pop() (item, bool, error) {
 	if s.err != nil {
 		return item{}, false, s.err
 	}
-	it, ok := s.queue.pop()
+	it, ok := s.queue.popResponse(s.hub.opts.sizes.private)
 	s.sending = it.part
 	if ok {
 		s.poppedLocked(it)
