@@ -230,6 +230,10 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 			return err
 		}
 	}
+	// The listing had no values. If this one puts the key outside the selection, the state lacks it even if it is old.
+	if k == nil && !p.state.sel.Contains(c.key, now.key) {
+		return nil
+	}
 	s := newStep(c.key, old, now)
 	s.value, s.From, s.Size = value, before.Revision, len(before.Value)
 	s.cipher = kube.CipherOf(before.Value)

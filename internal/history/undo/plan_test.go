@@ -130,6 +130,29 @@ func TestExportWithoutRoutesDeletesNone(t *testing.T) {
 	}
 }
 
+func TestImportIntoAnUnchangedClusterDeletesNothing(t *testing.T) {
+	for _, ns := range []string{"shop", "nodes", "ranges"} {
+		recs := play(t, fmt.Sprintf("/kubernetes.io/namespaces/%s /openshift.io/routes/%[1]s/web /kubernetes.io/notes/%[1]s/a", ns)).Recs
+		recs[len(recs)-1].Value = []byte("not an object")
+		kv := endOfScript{keys: map[string]record.Record{}}
+		state, err := StateOf(func(take func(*record.Record) error) error {
+			for _, r := range recs {
+				kv.keys[string(r.Key)] = r
+				testutil.Must(t, take(&r))
+			}
+			return nil
+		}, query.Selection{Namespace: ns}, "")
+		testutil.Must(t, err)
+		defer state.Close()
+		for _, s := range []*State{state, exportAndLoad(t, state)} {
+			plan, err := MakePlan(t.Context(), s, NewCluster(kv), Options{DeleteNew: true})
+			testutil.Must(t, err)
+			testutil.Equal(t, ns+": the steps", len(plan.Steps), 0)
+			testutil.Equal(t, ns+": the unchanged keys", plan.Unchanged, 2)
+		}
+	}
+}
+
 func exportAndLoad(t *testing.T, s *State) *State {
 	draft, err := s.Export(t.Context(), t.TempDir())
 	testutil.Must(t, err)

@@ -50,6 +50,9 @@ func Recognize(key string, value []byte) (Key, bool) {
 		return Key{}, false
 	}
 	builtIn, ok := ParseKey(key)
+	if k, own := ParseKeyUnder("", key); own && strings.HasPrefix(builtIn.Prefix, openShiftOwn) {
+		return k, true // its namespace is named like a resource, as in "/openshift.io/routes/nodes/a"
+	}
 	if ok && encoding == Protobuf { // custom resources are never stored as protobuf
 		return builtIn, true
 	}
