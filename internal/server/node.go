@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,7 +100,7 @@ func (s *nodeStart) serve(ctx context.Context, d *process) (err error) {
 func (s *nodeStart) openProbes(ctx context.Context, d *process) (*metricsListeners, error) {
 	decide := func() error { return d.decide(ctx, keyring.RoleNode) }
 	if d.mayStandBy && !s.hadData && hasOnlyStoodBy(ctx, d.DataDir) { // after a reboot, etcd may have yet to listen
-		if err := d.awaitStorage(ctx, decide); errors.Is(err, admission.ErrCutoverPending) {
+		if err := s.obstacle(d.awaitStorage(ctx, decide)); err != nil {
 			return nil, err
 		}
 	}
@@ -108,13 +109,18 @@ func (s *nodeStart) openProbes(ctx context.Context, d *process) (*metricsListene
 		return probes, err
 	}
 	// The port's error would advise stopping etcd, although the node was meant to stand by.
-	switch cause := decide(); {
-	case errors.Is(cause, admission.ErrCutoverPending), !s.hadData && bucket.IsFault(cause):
-		return nil, cause
-	case !s.hadData && errors.As(cause, new(*admission.RefusedError)):
-		return nil, &Misconfigured{cause}
+	return nil, cmp.Or(s.obstacle(decide()), err)
+}
+
+// obstacle returns the error with which a result of admission ends this attempt to serve, or nil.
+func (s *nodeStart) obstacle(verdict error) error {
+	switch {
+	case errors.Is(verdict, admission.ErrCutoverPending), !s.hadData && bucket.IsFault(verdict):
+		return verdict
+	case !s.hadData && errors.As(verdict, new(*admission.RefusedError)):
+		return &Misconfigured{verdict}
 	}
-	return nil, err
+	return nil
 }
 
 // openNode is the part of a node's start that may wait for the bucket.
