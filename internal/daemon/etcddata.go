@@ -69,6 +69,9 @@ func bucketURL(p *config.Process) string {
 // adviseImport returns instructions for importing the files in etcd's member directory into a bucket.
 func adviseImport(ctx context.Context, c *etcdflags.Config, member string) string {
 	p := c.Process
+	if revoked, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, isRevoked); revoked {
+		return fmt.Sprintf("etcd needs them, because %v: cut over into a new prefix, and give this node its own --data-dir", registry.ErrRevoked)
+	}
 	if ahead, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, awaitsCutover); ahead {
 		return "etcd needs them until the cutover has ended, so give this node its own --data-dir"
 	}
@@ -112,6 +115,10 @@ func holdsHistory(state *bucket.State) bool {
 }
 
 func awaitsCutover(state *bucket.State) bool { return state.Kind() == bucket.CutoverTarget }
+
+func isRevoked(state *bucket.State) bool {
+	return state.Document().Cutover.State == registry.CutoverRevoked
+}
 
 // askBucket answers a question about a bucket. For a missing directory it returns false, and doesn't create it.
 func askBucket(ctx context.Context, s config.Storage, credentialsDir string, question func(*bucket.State) bool) (bool, error) {

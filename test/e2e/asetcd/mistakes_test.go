@@ -144,4 +144,8 @@ func TestStandbyInEtcdsDirectory(t *testing.T) {
 		return err
 	})
 	m.start().ends(78, "give this node its own --data-dir")
+
+	revoked := proc.Dir(t)
+	testutil.Must(t, os.WriteFile(filepath.Join(revoked, "cluster.json"), []byte(`{"cutover":{"state":"revoked"}}`), 0o600))
+	m.inBucket(revoked).start().ends(78, "cut over into a new prefix")
 }
