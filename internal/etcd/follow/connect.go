@@ -3,6 +3,7 @@ package follow
 import (
 	"context"
 
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
@@ -13,7 +14,11 @@ import (
 func (f *Follower) connect(ctx context.Context, member *remote.Endpoint) error {
 	switch w := f.watch; {
 	case w == nil:
-	case w.ended, w.taken > f.log.revision:
+	case w.ended:
+		f.o.Logger.Warn("the watch of etcd has ended", "event", logevent.EtcdFollowFailed,
+			"revision", w.taken, "error", message(w.feed.err))
+		f.closeWatch()
+	case w.taken > f.log.revision:
 		f.closeWatch()
 	case w.log == f.log:
 		return nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
 
@@ -33,6 +34,7 @@ type scriptedEtcd struct {
 	revision, lookups atomic.Int64
 	frozen            atomic.Bool
 	responses         chan *pb.WatchResponse
+	refusals          chan error // the answers to the next requests for a lease
 }
 
 func (e *scriptedEtcd) Range(ctx context.Context, _ *pb.RangeRequest) (*pb.RangeResponse, error) {
@@ -45,7 +47,12 @@ func (e *scriptedEtcd) Range(ctx context.Context, _ *pb.RangeRequest) (*pb.Range
 
 // LeaseTimeToLive answers with the number of the request.
 func (e *scriptedEtcd) LeaseTimeToLive(context.Context, *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
-	return &pb.LeaseTimeToLiveResponse{GrantedTTL: e.lookups.Add(1)}, nil
+	select {
+	case err := <-e.refusals:
+		return nil, err
+	default:
+		return &pb.LeaseTimeToLiveResponse{GrantedTTL: e.lookups.Add(1)}, nil
+	}
 }
 
 func (e *scriptedEtcd) Watch(stream pb.Watch_WatchServer) error {
@@ -100,7 +107,7 @@ type copying struct {
 func whileCopying(t *testing.T, test func(*copying)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &copying{T: t, store: &mutedStore{Store: memstore.New(time.Now)}}
-		c.etcd = &scriptedEtcd{responses: make(chan *pb.WatchResponse, 1)}
+		c.etcd = &scriptedEtcd{responses: make(chan *pb.WatchResponse, 1), refusals: make(chan error, 1000)}
 		c.etcd.revision.Store(2)
 		server, listener := grpc.NewServer(), bufconn.Listen(1<<16)
 		pb.RegisterKVServer(server, c.etcd)
@@ -230,6 +237,33 @@ func TestFrozenEtcdDelaysNoChunk(t *testing.T) {
 		testutil.Equal(c, "the last revision", c.log.stored(), 3)
 		testutil.Equal(c, "the delay", time.Since(began), DefaultInterval+markGrace)
 	})
+}
+
+// During a snapshot nothing replaces a watch, so its end would cost a busy etcd the next snapshot.
+func TestWatchOutlastsABusyEtcd(t *testing.T) {
+	for _, tc := range []struct {
+		refusal error
+		times   int
+		ends    bool
+	}{
+		{rpctypes.ErrGRPCTimeoutWaitAppliedIndex, 100, false},
+		{rpctypes.ErrGRPCTimeoutWaitAppliedIndex, 1000, true},
+		{rpctypes.ErrGRPCLeaderChanged, 1, false},
+		{rpctypes.ErrGRPCNoLeader, 1, true},
+	} {
+		whileCopying(t, func(c *copying) {
+			w := c.watch(c.TempDir())
+			for range tc.times {
+				c.etcd.refusals <- tc.refusal
+			}
+			c.etcd.revision.Store(3)
+			c.etcd.responses <- &pb.WatchResponse{Events: events{put("leased", 3, 3, 1, 7)}}
+			err := w.sync(c.Context())
+			after := fmt.Sprintf("after %d times %q, ", tc.times, tc.refusal)
+			testutil.Equal(c, after+"the watch has ended", err != nil, tc.ends)
+			testutil.Equal(c, after+"the revision is stored", c.log.stored() == 3, !tc.ends)
+		})
+	}
 }
 
 func TestLeaseIsLookedUpOnceWhileItHasKeys(t *testing.T) {

@@ -19,6 +19,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
 // requestTimeout exceeds the 7 s after which etcd fails a request by default.
@@ -80,6 +82,9 @@ func (e *Endpoint) send(ctx context.Context, method string, req, resp any, optio
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(e.client.config.Timeout, requestTimeout))
 	defer cancel()
 	err := e.direct.Invoke(ctx, method, req, resp, options...)
+	for isBusy(err) && wait.For(ctx, retryPause) == nil {
+		err = e.direct.Invoke(ctx, method, req, resp, options...)
+	}
 	if r, ok := resp.(interface{ GetHeader() *pb.ResponseHeader }); ok && err == nil {
 		id := r.GetHeader().GetClusterId()
 		e.client.clusterID.CompareAndSwap(0, id)
@@ -91,6 +96,12 @@ func (e *Endpoint) send(ctx context.Context, method string, req, resp any, optio
 		return fmt.Errorf("%s: %w%s", e.URL, err, schemeHint(e.URL, err))
 	}
 	return nil
+}
+
+// isBusy reports whether a member has given up on a request early, and no other would do better. The
+// leader does so with any request about a lease while it is a second behind in applying its log.
+func isBusy(err error) bool {
+	return errors.Is(err, rpctypes.ErrGRPCTimeoutWaitAppliedIndex) || errors.Is(err, rpctypes.ErrGRPCLeaderChanged)
 }
 
 // schemeHint explains how a server with TLS hangs up on a client without. gRPC reports that only as text.
