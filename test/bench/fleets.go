@@ -15,8 +15,14 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// fleetMemory is what a node gives Go in a container of 512 MiB. It is no hard limit, so that an excess can be measured.
-const fleetMemory = "GOMEMLIMIT=448MiB"
+// fleetMemory returns what a store gives Go in a container of 512 MiB. It is no hard limit, so that an excess can be
+// measured. etcd sets none, and would spend its CPU on garbage collection under Netsy's, so its limit only protects the machine.
+func fleetMemory(k kind) string {
+	if k.name == etcdName {
+		return "GOMEMLIMIT=8GiB"
+	}
+	return "GOMEMLIMIT=448MiB"
+}
 
 // measureFleets measures one member under hundreds of watching clients.
 func measureFleets(ctx context.Context, b *builds, o options, r *results) error {
@@ -94,7 +100,7 @@ func (s *stage) rounds(ctx context.Context, sc scene) (rounds []*fleetResult, er
 		}
 		s.past = sc.past
 		cmd := s.t.procs[0].cmd
-		cmd.Env = append(cmd.Environ(), fleetMemory, "NETSY_WITH_COMPACTOR=false") // a merge of the past would count too
+		cmd.Env = append(cmd.Environ(), fleetMemory(s.kind), "NETSY_WITH_COMPACTOR=false") // a merge of the past would count too
 	}
 	ctx, stop := untilShortage(ctx, s.t.dir)
 	defer stop()
