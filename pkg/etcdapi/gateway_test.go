@@ -1,9 +1,11 @@
 package etcdapi_test
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -186,6 +188,32 @@ func TestGatewayManyWatches(t *testing.T) {
 		watch := c.post("/v3/watch", object{"create_request": object{"key": b64("k")}})
 		var created object
 		must(t, json.NewDecoder(watch.Body).Decode(&created)) // the watch stays open
+	}
+}
+
+// Some clients take each HTTP chunk for a message, and the gateway writes at most 128 KiB at once.
+func TestGatewaySendsSmallEventsInShortLines(t *testing.T) {
+	const revisions, keysEach = 50, 40
+	cl := start(t, etcdapi.ProfileEtcd)
+	c := gatewayClient{t, cl.httpClient(t, "client"), "https://" + cl.clientAddr()}
+	for rev := range revisions {
+		var puts []object
+		for key := range keysEach {
+			puts = append(puts, object{"request_put": object{"key": b64(fmt.Sprintf("k%d/%d", rev, key)), "value": b64("v")}})
+		}
+		if code, answer := c.do("/v3/kv/txn", object{"success": puts}); code != 200 {
+			t.Fatalf("txn: %d, %v", code, answer)
+		}
+	}
+	watch := c.post("/v3/watch", object{"create_request": object{"key": b64("k"), "range_end": b64("l"), "start_revision": 1}})
+	lines := bufio.NewReader(watch.Body)
+	for events := 0; events < revisions*keysEach; {
+		line, err := lines.ReadBytes('\n')
+		must(t, err)
+		if len(line) > 128<<10 {
+			t.Errorf("a line has %d bytes", len(line))
+		}
+		events += bytes.Count(line, []byte(`"kv":`))
 	}
 }
 

@@ -119,6 +119,9 @@ func (s *watchSender) moved() {
 // Address implements watch.Client.
 func (s *watchSender) Address() string { return clientAddress(s.g.Context()) }
 
+// ReadsJSON implements watch.Client.
+func (s *watchSender) ReadsJSON() bool { return s.gateway != nil }
+
 // Stalled implements watch.Client.
 func (s *watchSender) Stalled() time.Duration {
 	if !s.blocked.Load() {

@@ -109,12 +109,21 @@ func (s *Stream) pop() (item, bool, error) {
 	if s.err != nil {
 		return item{}, false, s.err
 	}
-	it, ok := s.queue.popResponse(s.hub.opts.sizes.private)
+	it, ok := s.queue.popResponse(s.joinLimit())
 	s.sending = it.part
 	if ok {
 		s.poppedLocked(it)
 	}
 	return it, ok, nil
+}
+
+// joinLimit returns the size of the largest response that is joined from several parts. A JSON client gets them one by
+// one, so that each line fits into an HTTP chunk.
+func (s *Stream) joinLimit() int {
+	if s.client != nil && s.client.ReadsJSON() {
+		return 0
+	}
+	return s.hub.opts.sizes.private
 }
 
 func (s *Stream) poppedLocked(it item) {

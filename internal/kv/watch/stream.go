@@ -66,6 +66,8 @@ type Client interface {
 	Stalled() time.Duration
 	// Address names the client in the log.
 	Address() string
+	// ReadsJSON reports whether the client gets events as text, in which small ones are several times as long.
+	ReadsJSON() bool
 }
 
 // NewStream opens a stream. The caller must Close it. If the hub is closed, Recv returns the hub's error.

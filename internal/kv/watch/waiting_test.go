@@ -28,6 +28,7 @@ type stalledFor time.Duration
 
 func (d stalledFor) Stalled() time.Duration { return time.Duration(d) }
 func (d stalledFor) Address() string        { return fmt.Sprint("stalled-", int(d)) }
+func (d stalledFor) ReadsJSON() bool        { return false }
 
 // replay writes a value, and returns a stream that resumes over it once it is no longer recent.
 func (r *rig) replay(c Client, key, value string) *Stream {
