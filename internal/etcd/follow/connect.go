@@ -14,9 +14,9 @@ import (
 func (f *Follower) connect(ctx context.Context, member *remote.Endpoint) error {
 	switch w := f.watch; {
 	case w == nil:
-	case w.ended:
+	case w.ended != nil:
 		f.o.Logger.Warn("the watch of etcd has ended", "event", logevent.EtcdFollowFailed,
-			"revision", w.taken, "error", message(w.feed.err))
+			"revision", w.taken, "error", message(w.ended))
 		f.closeWatch()
 	case w.taken > f.log.revision:
 		f.closeWatch()

@@ -142,7 +142,7 @@ func (f *Follower) drain(ctx context.Context) error {
 		_, err := w.store(ctx)
 		f.note(func(r *followed.Report) { r.Revision = max(r.Revision, f.log.stored()) })
 		switch {
-		case w.ended:
+		case w.ended != nil:
 			return nil
 		case errors.As(err, new(*gapError)):
 			return f.log.flush(ctx)

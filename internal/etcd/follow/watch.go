@@ -1,7 +1,6 @@
 package follow
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -18,7 +17,7 @@ type watch struct {
 	feed  *feed
 	log   *log            // nil until the feed's member is known to have its history
 	taken record.Revision // the feed has no earlier revision
-	ended bool            // the feed has failed, and its spool is empty
+	ended error           // why the feed has nothing more, once all that it had is stored
 }
 
 func newWatch(member *remote.Endpoint, from record.Revision, interval time.Duration, dir string) *watch {
@@ -55,9 +54,11 @@ func (w *watch) store(ctx context.Context) (synced time.Time, _ error) {
 	for ctx.Err() == nil {
 		a, feedErr := w.feed.peek(due)
 		if a == nil {
-			err := w.log.flush(ctx)
-			w.ended = feedErr != nil && err == nil
-			return synced, cmp.Or(err, feedErr)
+			if err := w.log.flush(ctx); err != nil {
+				return synced, err
+			}
+			w.ended = feedErr
+			return synced, feedErr
 		}
 		if err := w.take(ctx, a); err != nil {
 			return synced, err

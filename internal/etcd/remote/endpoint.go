@@ -79,11 +79,15 @@ func (e *Endpoint) NewStream(ctx context.Context, desc *grpc.StreamDesc, method 
 }
 
 func (e *Endpoint) send(ctx context.Context, method string, req, resp any, options ...grpc.CallOption) error {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(e.client.config.Timeout, requestTimeout))
-	defer cancel()
-	err := e.direct.Invoke(ctx, method, req, resp, options...)
-	for isBusy(err) && wait.For(ctx, retryPause) == nil {
-		err = e.direct.Invoke(ctx, method, req, resp, options...)
+	attempt := func() error {
+		ctx, cancel := context.WithTimeout(ctx, cmp.Or(e.client.config.Timeout, requestTimeout))
+		defer cancel()
+		return e.direct.Invoke(ctx, method, req, resp, options...)
+	}
+	giveUp := time.Now().Add(requestTimeout) // between attempts, so that the error is the member's own
+	err := attempt()
+	for isBusy(err) && time.Now().Before(giveUp) && wait.For(ctx, retryPause) == nil {
+		err = attempt()
 	}
 	if r, ok := resp.(interface{ GetHeader() *pb.ResponseHeader }); ok && err == nil {
 		id := r.GetHeader().GetClusterId()
