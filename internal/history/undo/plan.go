@@ -231,7 +231,8 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 		}
 	}
 	// The listing had no values. If this one puts the key outside the selection, the state lacks it even if it is old.
-	if k == nil && !p.state.sel.Contains(c.key, now.key) {
+	unselected := k == nil && !p.state.sel.Contains(c.key, now.key)
+	if isObject := now.key != (kube.Key{}); unselected && isObject {
 		return nil
 	}
 	s := newStep(c.key, old, now)
@@ -253,6 +254,9 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	}
 	if s.Action == Delete && s.kube.OfOpenShift() && p.state.mayOmitOpenShift {
 		reason = reasonNotExported
+	}
+	if unselected {
+		reason = reasonNoObject
 	}
 	equal := old.exists && now.exists && bytes.Equal(before.Value, present.Value)
 

@@ -149,6 +149,10 @@ func TestImportIntoAnUnchangedClusterDeletesNothing(t *testing.T) {
 			testutil.Must(t, err)
 			testutil.Equal(t, ns+": the steps", len(plan.Steps), 0)
 			testutil.Equal(t, ns+": the unchanged keys", plan.Unchanged, 2)
+			testutil.Equal(t, ns+": the keys left out", len(plan.LeftOut), 1)
+			for _, left := range plan.LeftOut {
+				testutil.Equal(t, ns+": why "+left.Key+" stays", left.Reason, reasonNoObject)
+			}
 		}
 	}
 }
