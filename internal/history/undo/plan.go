@@ -42,7 +42,7 @@ type Options struct {
 // Plan lists the writes that make a cluster's keys match a State.
 type Plan struct {
 	Steps      []*Step      `json:"steps"`    // in execution order
-	LeftOut    []LeftOut    `json:"left_out"` // keys that differ and are not written, ordered by key
+	LeftOut    []LeftOut    `json:"left_out"` // keys that may differ and are not written, ordered by key
 	Unchanged  int          `json:"unchanged"`
 	Warnings   []string     `json:"warnings,omitempty"`
 	Later      []Later      `json:"later_changes,omitempty"` // ordered by key
