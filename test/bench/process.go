@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -15,6 +16,7 @@ import (
 type process struct {
 	cmd   *exec.Cmd
 	log   string        // the file with its output
+	from  int64         // where that begins, after the output of earlier runs
 	ended chan struct{} // closed once it has exited
 
 	retired atomic.Bool // it was killed on purpose, and is no longer a member
@@ -27,12 +29,16 @@ func launch(cmd *exec.Cmd, log string) (*process, error) {
 		return nil, err
 	}
 	defer out.Close()
+	from, err := out.Seek(0, io.SeekEnd)
+	if err != nil {
+		return nil, err
+	}
 	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL} // it never outlives this program
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	p := &process{cmd: cmd, log: log, ended: make(chan struct{})}
+	p := &process{cmd: cmd, log: log, from: from, ended: make(chan struct{})}
 	go func() {
 		_ = cmd.Wait() // cmd.ProcessState has the result
 		close(p.ended)
@@ -113,7 +119,7 @@ func (p *process) exitError() error {
 
 func (p *process) hasLogged(text string) bool {
 	b, _ := os.ReadFile(p.log)
-	return strings.Contains(string(b), text)
+	return int64(len(b)) > p.from && strings.Contains(string(b[p.from:]), text)
 }
 
 // lastLines returns the end of the log, which is removed with the data.
