@@ -146,6 +146,7 @@ func TestStandbyInEtcdsDirectory(t *testing.T) {
 	m.start().ends(78, "give this node its own --data-dir")
 
 	revoked := proc.Dir(t)
-	testutil.Must(t, os.WriteFile(filepath.Join(revoked, "cluster.json"), []byte(`{"cutover":{"state":"revoked"}}`), 0o600))
+	const record = `{"cutover": {"state": "revoked"}, "write_id": "a"}`
+	testutil.Must(t, os.WriteFile(filepath.Join(revoked, "cluster.json"), []byte(record), 0o600))
 	m.inBucket(revoked).start().ends(78, "cut over into a new prefix")
 }
