@@ -56,6 +56,10 @@ var decisions = []decision{
 	{"vacant", replacedAs, given(killed, silentFor(time.Minute)), fitness.Fit},
 	{"bucket-unproven", replacedAs, given(silentFor(fitness.SilenceLimit), unprobed), fitness.Fit},
 	{"", replacedAs, given(silentFor(testSuccessorsFor), unprobed), fitness.Failing},
+	{"link-unjudged", replacedAs, given(silentFor(fitness.SilenceLimit), strandedFor(fitness.SilenceLimit)), fitness.Fit},
+	{"", replacedAs, given(silentFor(fitness.SilenceLimit), strandedReplica), fitness.Failing},
+	{"", replacedAs, given(silentFor(testSuccessorsFor), strandedFor(time.Second)), fitness.Failing},
+	{"", replacedAs, given(slowDisk(0), strandedFor(time.Second)), fitness.Slow},
 	{"reached-by-more", replacedAs, given(strandedReplica), fitness.CutOff},
 	{"fitter", replacedAs, given(slowDisk(0)), fitness.Slow},
 	{"", replacedAs, given(slowDisk(0), slowDisk(1)), fitness.Fit}, // the election would need a slow disk

@@ -1,6 +1,7 @@
 package elector
 
 import (
+	"slices"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/protocol"
@@ -65,6 +66,14 @@ func (s succession) bucketUnproven() bool {
 	return s.testsSuccessors() && (!probes.GetCurrent() || probes.GetBad())
 }
 
+// linkUnjudged reports whether a node's calls to the Primary are failing, but not yet for long enough to lower its rank.
+func (s succession) linkUnjudged() bool {
+	return s.testsSuccessors() && slices.ContainsFunc(s.heard, func(n *peerpb.NodeState) bool {
+		link := n.GetVitals().GetLinks()[s.cluster.Primary.NodeID]
+		return link.GetBad() && !fitness.Network.Lasting(link)
+	})
+}
+
 func (s succession) reachedByMore() bool {
 	_, strands := fitness.Stranded(s.heir, s.heard)
 	return !s.own.Grade.Unfit() && s.next.Rank().Grade == fitness.Fit && strands < s.own.Strands
@@ -72,10 +81,10 @@ func (s succession) reachedByMore() bool {
 
 func (v *view) unheardButFollowed() bool { return v.primary().state == nil && v.followed() }
 
-// testSuccessorsFor is long enough for failing probes of the bucket to lower a node's rank.
+// testSuccessorsFor is long enough for failing probes of the bucket, or of a link, to lower a node's rank.
 const testSuccessorsFor = 10 * time.Second
 
-// testsSuccessors reports whether the nodes must show that they can write to the bucket.
+// testsSuccessors reports whether the Primary's replacement waits for the other nodes' probes.
 func (v *view) testsSuccessors() bool {
 	return v.unheardButFollowed() && v.now.Sub(v.primary().lastContact) < testSuccessorsFor
 }

@@ -68,6 +68,7 @@ var successorRules = rules[succession, action]{
 	{"too-soon", when(succession.tooSoon, keep)},
 	{"vacant", when(succession.vacant, keep)},
 	{"bucket-unproven", when(succession.bucketUnproven, keep)},
+	{"link-unjudged", when(succession.linkUnjudged, keep)},
 	{"reached-by-more", when(succession.reachedByMore, deposeCutOff)},
 	{"fitter", when(succession.fitter, depose)},
 }

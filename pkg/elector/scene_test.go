@@ -150,3 +150,10 @@ func strandedReplica(s *scene) {
 	*s.states[1].FollowingEpoch = 0
 	s.states[1].Vitals.Links["n0"] = failingProbes()
 }
+
+func strandedFor(d time.Duration) change {
+	return func(s *scene) {
+		strandedReplica(s)
+		s.states[1].Vitals.Links["n0"].LostNanos = int64(d)
+	}
+}
