@@ -58,7 +58,7 @@ var decisions = []decision{
 	{"", replacedAs, given(silentFor(testSuccessorsFor), unprobed), fitness.Failing},
 	{"link-unjudged", replacedAs, given(silentFor(fitness.SilenceLimit), strandedFor(fitness.SilenceLimit)), fitness.Fit},
 	{"", replacedAs, given(silentFor(fitness.SilenceLimit), strandedReplica), fitness.Failing},
-	{"", replacedAs, given(silentFor(testSuccessorsFor), strandedFor(time.Second)), fitness.Failing},
+	{"", replacedAs, given(silentFor(judgeLinksFor), strandedFor(time.Second)), fitness.Failing},
 	{"", replacedAs, given(slowDisk(0), strandedFor(time.Second)), fitness.Slow},
 	{"reached-by-more", replacedAs, given(strandedReplica), fitness.CutOff},
 	{"fitter", replacedAs, given(slowDisk(0)), fitness.Slow},

@@ -66,9 +66,14 @@ func (s succession) bucketUnproven() bool {
 	return s.testsSuccessors() && (!probes.GetCurrent() || probes.GetBad())
 }
 
+// judgeLinksFor is long enough for a link that failed along with the leader's own to lower a node's rank. A longer wait
+// would leave no time to change the voters before the next machine may fail, ten seconds after the first.
+const judgeLinksFor = 7 * time.Second
+
 // linkUnjudged reports whether a node's calls to the Primary are failing, but not yet for long enough to lower its rank.
 func (s succession) linkUnjudged() bool {
-	return s.testsSuccessors() && slices.ContainsFunc(s.heard, func(n *peerpb.NodeState) bool {
+	justLost := s.unheardButFollowed() && s.now.Sub(s.primary().lastContact) < judgeLinksFor
+	return justLost && slices.ContainsFunc(s.heard, func(n *peerpb.NodeState) bool {
 		link := n.GetVitals().GetLinks()[s.cluster.Primary.NodeID]
 		return link.GetBad() && !fitness.Network.Lasting(link)
 	})
@@ -81,10 +86,10 @@ func (s succession) reachedByMore() bool {
 
 func (v *view) unheardButFollowed() bool { return v.primary().state == nil && v.followed() }
 
-// testSuccessorsFor is long enough for failing probes of the bucket, or of a link, to lower a node's rank.
+// testSuccessorsFor is long enough for failing probes of the bucket to lower a node's rank.
 const testSuccessorsFor = 10 * time.Second
 
-// testsSuccessors reports whether the Primary's replacement waits for the other nodes' probes.
+// testsSuccessors reports whether the nodes must show that they can write to the bucket.
 func (v *view) testsSuccessors() bool {
 	return v.unheardButFollowed() && v.now.Sub(v.primary().lastContact) < testSuccessorsFor
 }

@@ -81,6 +81,25 @@ func TestOneBadLink(t *testing.T) {
 	}
 }
 
+// TestSpreadingPartition cuts the Primary off from the only elector, and then from a replica. That replica must survive
+// the loss of the other, ten seconds after the first cut.
+func TestSpreadingPartition(t *testing.T) {
+	const spreadsAfter = 4500 * time.Millisecond
+	s := groupSwarm(*seed)
+	s.API = etcdapi.ProfileEtcd
+	s.Electors = 1
+	s.Clients = 0
+	simulate(t, s, asCluster(3, func(g *group) {
+		primary, replicas := g.primary(), g.replicas()
+		g.cutLink(primary, g.leader(), true)
+		g.wait(spreadsAfter)
+		g.cutLink(primary, replicas[0], true)
+		g.wait(apart - spreadsAfter)
+		g.unplug(replicas[1])
+		g.write(replicas[0])
+	}))
+}
+
 // TestUnheardNodeFindsThePrimary cuts the Primary off from the only elector. It must follow its successor.
 func TestUnheardNodeFindsThePrimary(t *testing.T) {
 	for name, also := range map[string]func(*group, *machine){
