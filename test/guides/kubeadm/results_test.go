@@ -37,6 +37,10 @@ const (
 // isCore reports whether a test is in one of the groups that depend most on the store.
 var isCore = regexp.MustCompile(`^\[sig-(api-machinery|apps|auth)\]`).MatchString
 
+// needsBusyBoxShell is the test that can't pass with our images: it expects the wording of BusyBox's shell. See images.sh.
+const needsBusyBoxShell = "[sig-node] Kubelet when scheduling a read only busybox container " +
+	"should not write to root filesystem [LinuxOnly] [NodeConformance] [Conformance]"
+
 type trial struct {
 	run  run
 	test string
@@ -120,6 +124,7 @@ func (r results) with(run run, o outcome) (tests []string) {
 }
 
 // problems is empty once these runs are complete, and the latest outcome of each test on Netsy is a pass.
+// Only needsBusyBoxShell may fail, if it does on etcd too.
 func (r results) problems(runs []run) (all []string) {
 	verdicts := map[outcome]string{
 		untried: "fails, and has yet to run on etcd",
@@ -134,6 +139,9 @@ func (r results) problems(runs []run) (all []string) {
 			continue
 		}
 		for _, test := range r.with(run, failed) {
+			if test == needsBusyBoxShell && r.latest(onEtcd, test) == failed {
+				continue
+			}
 			all = append(all, fmt.Sprintf("%s: %s: %s", run, verdicts[r.latest(onEtcd, test)], test))
 		}
 	}
@@ -159,18 +167,21 @@ func (r results) summary() string {
 func TestProblems(t *testing.T) {
 	const test = "[sig-apps] a"
 	for _, c := range []struct {
+		test               string
 		netsy, kills, etcd outcome
 		want               string
 	}{
-		{passed, passed, untried, ""},
-		{failed, passed, failed, "netsy: fails on etcd too, so check the harness: " + test},
-		{passed, untried, untried, "kills: 1 to go: repeat the command to continue"},
-		{failed, passed, untried, "netsy: fails, and has yet to run on etcd: " + test + "\netcd: 1 to go: repeat the command to continue"},
-		{failed, passed, passed, "netsy: fails, but passes on etcd (-again repeats it): " + test},
-		{passed, failed, passed, "kills: fails, but passes on etcd (-again repeats it): " + test},
+		{test, passed, passed, untried, ""},
+		{test, failed, passed, failed, "netsy: fails on etcd too, so check the harness: " + test},
+		{test, passed, untried, untried, "kills: 1 to go: repeat the command to continue"},
+		{test, failed, passed, untried, "netsy: fails, and has yet to run on etcd: " + test + "\netcd: 1 to go: repeat the command to continue"},
+		{test, failed, passed, passed, "netsy: fails, but passes on etcd (-again repeats it): " + test},
+		{test, passed, failed, passed, "kills: fails, but passes on etcd (-again repeats it): " + test},
+		{needsBusyBoxShell, failed, untried, failed, ""},
+		{needsBusyBoxShell, failed, untried, passed, "netsy: fails, but passes on etcd (-again repeats it): " + needsBusyBoxShell},
 	} {
-		r := results{[]string{test}, map[trial][]outcome{
-			{onNetsy, test}: {c.netsy}, {underKills, test}: {c.kills}, {onEtcd, test}: {c.etcd},
+		r := results{[]string{c.test}, map[trial][]outcome{
+			{onNetsy, c.test}: {c.netsy}, {underKills, c.test}: {c.kills}, {onEtcd, c.test}: {c.etcd},
 		}}
 		testutil.Equal(t, fmt.Sprint(c), strings.Join(r.problems(allRuns), "\n"), c.want)
 	}
