@@ -72,8 +72,7 @@ const judgeLinksFor = 7 * time.Second
 
 // linkUnjudged reports whether a node's calls to the Primary are failing, but not yet for long enough to lower its rank.
 func (s succession) linkUnjudged() bool {
-	justLost := s.unheardButFollowed() && s.now.Sub(s.primary().lastContact) < judgeLinksFor
-	return justLost && slices.ContainsFunc(s.heard, func(n *peerpb.NodeState) bool {
+	return s.lostFollowedWithin(judgeLinksFor) && slices.ContainsFunc(s.heard, func(n *peerpb.NodeState) bool {
 		link := n.GetVitals().GetLinks()[s.cluster.Primary.NodeID]
 		return link.GetBad() && !fitness.Network.Lasting(link)
 	})
@@ -86,13 +85,16 @@ func (s succession) reachedByMore() bool {
 
 func (v *view) unheardButFollowed() bool { return v.primary().state == nil && v.followed() }
 
+// lostFollowedWithin reports whether the leader lost contact with a followed Primary less than d ago.
+func (v *view) lostFollowedWithin(d time.Duration) bool {
+	return v.unheardButFollowed() && v.now.Sub(v.primary().lastContact) < d
+}
+
 // testSuccessorsFor is long enough for failing probes of the bucket to lower a node's rank.
 const testSuccessorsFor = 10 * time.Second
 
 // testsSuccessors reports whether the nodes must show that they can write to the bucket.
-func (v *view) testsSuccessors() bool {
-	return v.unheardButFollowed() && v.now.Sub(v.primary().lastContact) < testSuccessorsFor
-}
+func (v *view) testsSuccessors() bool { return v.lostFollowedWithin(testSuccessorsFor) }
 
 const (
 	firstReplacementPause   = 15 * time.Second
