@@ -195,7 +195,7 @@ func script(t *testing.T, s swarm, f func(*drill)) {
 
 func (d *drill) suffer(a accident) {
 	d.write()
-	time.Sleep(15 * time.Second)
+	time.Sleep(20 * time.Second) // after 15 s the Primary may still copy the settings into cluster.json
 	d.write()
 	old := d.bucket.mem.Clone()
 	for range a.copyAge - 1 {
