@@ -26,7 +26,7 @@ const (
 	reasonChanged      = "changed since (--overwrite puts the old value back)"
 	reasonNew          = "created since (--delete-new deletes it)"
 	reasonNotExported  = "may not be new, because the file has none of OpenShift's own objects"
-	reasonNoObject     = "its value is no Kubernetes object, so select it with --prefix alone"
+	reasonNoObject     = "its value is no Kubernetes object, so it is not selected, and may not be new"
 	reasonLease        = "has an etcd lease, and belongs to the lease's holder"
 	reasonEvent        = "an Event"
 	reasonLeaseObject  = "a Lease object, which its holder renews"
