@@ -2,6 +2,7 @@ package fitness
 
 import (
 	"cmp"
+	"time"
 
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 )
@@ -64,6 +65,19 @@ func Stranded(candidate *pb.NodeState, states []*pb.NodeState) (surely, possibly
 		}
 	}
 	return surely, possibly
+}
+
+// Missed counts the nodes that peer reaches, while the candidate's calls to them are bad. It shows a cut link some
+// seconds before Stranded does. A node that has stopped never counts, because peer's next probe shows that too.
+func Missed(candidate, peer *pb.NodeState) (n int) {
+	noticedWithin := scales[Network].every + scales[Network].slow
+	for id, l := range candidate.GetVitals().GetLinks() {
+		staysBad := l.GetBad() && time.Duration(l.LostNanos) > noticedWithin
+		if staysBad && works(peer.GetVitals().GetLinks()[id]) {
+			n++
+		}
+	}
+	return n
 }
 
 // Severed reports whether one node's calls to another have failed for some seconds.

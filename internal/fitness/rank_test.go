@@ -45,6 +45,29 @@ func TestStranded(t *testing.T) {
 	}
 }
 
+func TestMissed(t *testing.T) {
+	good := &pb.Reading{Current: true}
+	badFor := func(d time.Duration) *pb.Reading { return &pb.Reading{Bad: true, LostNanos: int64(d)} }
+	calling := func(x *pb.Reading) *pb.NodeState {
+		return &pb.NodeState{Vitals: &pb.Vitals{Links: map[string]*pb.Reading{"x": x}}}
+	}
+	for name, c := range map[string]struct {
+		candidate, peer *pb.Reading
+		want            int
+	}{
+		"both reach x":                {good, good, 0},
+		"only the peer does":          {badFor(1400 * time.Millisecond), good, 1},
+		"the peer may yet lose it":    {badFor(1300 * time.Millisecond), good, 0},
+		"the peer has lost it too":    {badFor(2 * time.Second), badFor(time.Second), 0},
+		"the peer hasn't tried":       {badFor(2 * time.Second), nil, 0},
+		"the candidate has recovered": {&pb.Reading{LostNanos: int64(time.Minute)}, good, 0},
+	} {
+		if got := Missed(calling(c.candidate), calling(c.peer)); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestFailingBucketRanksLastWithoutAVerdict(t *testing.T) {
 	refused := &pb.Reading{Bad: true, Error: "access denied", LostNanos: int64(time.Minute)}
 	c := Judge([]*pb.NodeState{{NodeId: "a", Vitals: &pb.Vitals{Bucket: refused}}}, nil)["a"]

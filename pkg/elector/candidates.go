@@ -60,6 +60,7 @@ type pair struct {
 func (p pair) byRank() int  { return p.conds[p.b.NodeId].Rank().Compare(p.conds[p.a.NodeId].Rank()) }
 func (p pair) byGrade() int { return cmp.Compare(p.conds[p.b.NodeId].Grade, p.conds[p.a.NodeId].Grade) }
 func (p pair) byHint() int  { return cmp.Compare(p.hint.rank(p.a), p.hint.rank(p.b)) }
+func (p pair) byLinks() int { return cmp.Compare(fitness.Missed(p.b, p.a), fitness.Missed(p.a, p.b)) }
 func (p pair) byStart() int { return cmp.Compare(p.a.StartTimeUnixNano, p.b.StartTimeUnixNano) }
 func (p pair) byID() int    { return cmp.Compare(p.a.NodeId, p.b.NodeId) }
 

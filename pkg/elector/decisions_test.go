@@ -56,9 +56,8 @@ var decisions = []decision{
 	{"vacant", replacedAs, given(killed, silentFor(time.Minute)), fitness.Fit},
 	{"bucket-unproven", replacedAs, given(silentFor(fitness.SilenceLimit), unprobed), fitness.Fit},
 	{"", replacedAs, given(silentFor(testSuccessorsFor), unprobed), fitness.Failing},
-	{"link-unjudged", replacedAs, given(silentFor(fitness.SilenceLimit), strandedFor(fitness.SilenceLimit)), fitness.Fit},
+	{"", replacedAs, given(silentFor(fitness.SilenceLimit), strandedFor(time.Second)), fitness.Failing}, // at once
 	{"", replacedAs, given(silentFor(fitness.SilenceLimit), strandedReplica), fitness.Failing},
-	{"", replacedAs, given(silentFor(judgeLinksFor), strandedFor(time.Second)), fitness.Failing},
 	{"", replacedAs, given(slowDisk(0), strandedFor(time.Second)), fitness.Slow},
 	{"reached-by-more", replacedAs, given(strandedReplica), fitness.CutOff},
 	{"fitter", replacedAs, given(slowDisk(0)), fitness.Slow},
@@ -92,6 +91,8 @@ var decisions = []decision{
 	{"", winner, given(slowAgainstNoBucket, startedLast(1), newlyLeading), "n2"},
 	{"history", winner, given(ahead(1), hinted(2)), "n1"},
 	{"hint", winner, given(hinted(1), startedLast(2)), "n1"},
+	{"links", winner, given(silentFor(fitness.SilenceLimit), strandedFor(2*time.Second), startedLast(1)), "n2"},
+	{"", winner, given(killed, strandedFor(time.Second), startedLast(1)), "n1"}, // n2 has yet to notice
 	{"start", winner, given(startedLast(1)), "n1"},
 	{"id", winner, nil, "n2"},
 

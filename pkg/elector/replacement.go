@@ -1,7 +1,6 @@
 package elector
 
 import (
-	"slices"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/protocol"
@@ -66,18 +65,6 @@ func (s succession) bucketUnproven() bool {
 	return s.testsSuccessors() && (!probes.GetCurrent() || probes.GetBad())
 }
 
-// judgeLinksFor is long enough for a link that failed along with the leader's own to lower a node's rank. A longer wait
-// would leave no time to change the voters before the next machine may fail, ten seconds after the first.
-const judgeLinksFor = 7 * time.Second
-
-// linkUnjudged reports whether a node's calls to the Primary are failing, but not yet for long enough to lower its rank.
-func (s succession) linkUnjudged() bool {
-	return s.lostFollowedWithin(judgeLinksFor) && slices.ContainsFunc(s.heard, func(n *peerpb.NodeState) bool {
-		link := n.GetVitals().GetLinks()[s.cluster.Primary.NodeID]
-		return link.GetBad() && !fitness.Network.Lasting(link)
-	})
-}
-
 func (s succession) reachedByMore() bool {
 	_, strands := fitness.Stranded(s.heir, s.heard)
 	return !s.own.Grade.Unfit() && s.next.Rank().Grade == fitness.Fit && strands < s.own.Strands
@@ -85,16 +72,13 @@ func (s succession) reachedByMore() bool {
 
 func (v *view) unheardButFollowed() bool { return v.primary().state == nil && v.followed() }
 
-// lostFollowedWithin reports whether the leader lost contact with a followed Primary less than d ago.
-func (v *view) lostFollowedWithin(d time.Duration) bool {
-	return v.unheardButFollowed() && v.now.Sub(v.primary().lastContact) < d
-}
-
 // testSuccessorsFor is long enough for failing probes of the bucket to lower a node's rank.
 const testSuccessorsFor = 10 * time.Second
 
 // testsSuccessors reports whether the nodes must show that they can write to the bucket.
-func (v *view) testsSuccessors() bool { return v.lostFollowedWithin(testSuccessorsFor) }
+func (v *view) testsSuccessors() bool {
+	return v.unheardButFollowed() && v.now.Sub(v.primary().lastContact) < testSuccessorsFor
+}
 
 const (
 	firstReplacementPause   = 15 * time.Second

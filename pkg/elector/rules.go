@@ -68,7 +68,6 @@ var successorRules = rules[succession, action]{
 	{"too-soon", when(succession.tooSoon, keep)},
 	{"vacant", when(succession.vacant, keep)},
 	{"bucket-unproven", when(succession.bucketUnproven, keep)},
-	{"link-unjudged", when(succession.linkUnjudged, keep)},
 	{"reached-by-more", when(succession.reachedByMore, deposeCutOff)},
 	{"fitter", when(succession.fitter, depose)},
 }
@@ -113,6 +112,7 @@ var fitnessRules = rules[pair, int]{
 var choiceRules = rules[pair, int]{
 	{"history", pair.byHistory},
 	{"hint", pair.byHint},
+	{"links", pair.byLinks},
 	{"start", pair.byStart},
 	{"id", pair.byID},
 }

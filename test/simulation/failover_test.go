@@ -173,9 +173,9 @@ func TestCutOffNodeSendsWatchesElsewhere(t *testing.T) {
 	}
 }
 
-func (g *group) cutLink(a, b *machine, cut bool) {
-	g.net.sever(a.name, b.name, cut)
-	g.net.sever(b.name, a.name, cut)
+func (w *world) cutLink(a, b *machine, cut bool) {
+	w.net.sever(a.name, b.name, cut)
+	w.net.sever(b.name, a.name, cut)
 }
 
 // TestNoNeedlessElection disturbs the connections of a Primary that keeps working.

@@ -81,6 +81,27 @@ func TestOneBadLink(t *testing.T) {
 	}
 }
 
+// TestFreshlyCutLink cuts an idle Primary off from the only elector, and then from the replica that started last. The
+// election comes before that replica's rank falls. If it won the tie, a second election would follow.
+func TestFreshlyCutLink(t *testing.T) {
+	script(t, calmSwarm(3), func(d *drill) {
+		d.write()
+		time.Sleep(time.Minute)
+		primary, before := d.primary(), d.cluster().Epoch
+		replicas := slices.DeleteFunc(slices.Clone(d.nodes), func(m *machine) bool { return m == primary })
+		newest := slices.MaxFunc(replicas, func(a, b *machine) int {
+			return cmp.Compare(a.state().StartTimeUnixNano, b.state().StartTimeUnixNano)
+		})
+		d.cutLink(primary, d.electors[0], true)
+		time.Sleep(2 * time.Second)
+		d.cutLink(primary, newest, true)
+		time.Sleep(time.Minute)
+		if now := d.cluster().Epoch; now != before+1 {
+			_ = d.fail("the epoch went from %d to %d, want one election", before, now)
+		}
+	})
+}
+
 // TestSpreadingPartition cuts the Primary off from the only elector, and then from a replica. That replica must survive
 // the loss of the other, ten seconds after the first cut.
 func TestSpreadingPartition(t *testing.T) {
