@@ -68,12 +68,13 @@ func Stranded(candidate *pb.NodeState, states []*pb.NodeState) (surely, possibly
 }
 
 // Missed counts the nodes that peer reaches, while the candidate's calls to them are bad. It shows a cut link some
-// seconds before Stranded does. A node that has stopped never counts, because peer's next probe shows that too.
+// seconds before Stranded does.
 func Missed(candidate, peer *pb.NodeState) (n int) {
-	noticedWithin := scales[Network].every + scales[Network].slow
+	noticedWithin := scales[Network].every + scales[Network].slow // until then, the node may simply have stopped
 	for id, l := range candidate.GetVitals().GetLinks() {
 		staysBad := l.GetBad() && time.Duration(l.LostNanos) > noticedWithin
-		if staysBad && works(peer.GetVitals().GetLinks()[id]) {
+		other := peer.GetVitals().GetLinks()[id]
+		if staysBad && other.GetCurrent() && !other.Bad {
 			n++
 		}
 	}

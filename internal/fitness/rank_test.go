@@ -47,7 +47,8 @@ func TestStranded(t *testing.T) {
 
 func TestMissed(t *testing.T) {
 	good := &pb.Reading{Current: true}
-	badFor := func(d time.Duration) *pb.Reading { return &pb.Reading{Bad: true, LostNanos: int64(d)} }
+	badFor := func(d time.Duration) *pb.Reading { return &pb.Reading{Current: true, Bad: true, LostNanos: int64(d)} }
+	recovered := &pb.Reading{Current: true, LostNanos: int64(5 * time.Second)}
 	calling := func(x *pb.Reading) *pb.NodeState {
 		return &pb.NodeState{Vitals: &pb.Vitals{Links: map[string]*pb.Reading{"x": x}}}
 	}
@@ -60,7 +61,8 @@ func TestMissed(t *testing.T) {
 		"the peer may yet lose it":    {badFor(1300 * time.Millisecond), good, 0},
 		"the peer has lost it too":    {badFor(2 * time.Second), badFor(time.Second), 0},
 		"the peer hasn't tried":       {badFor(2 * time.Second), nil, 0},
-		"the candidate has recovered": {&pb.Reading{LostNanos: int64(time.Minute)}, good, 0},
+		"the candidate has recovered": {recovered, good, 0},
+		"the peer has recovered":      {badFor(2 * time.Second), recovered, 1},
 	} {
 		if got := Missed(calling(c.candidate), calling(c.peer)); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
