@@ -2,6 +2,7 @@ package fitness
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
@@ -67,18 +68,16 @@ func Stranded(candidate *pb.NodeState, states []*pb.NodeState) (surely, possibly
 	return surely, possibly
 }
 
-// Missed counts the nodes that peer reaches, while the candidate's calls to them are bad. It shows a cut link some
-// seconds before Stranded does.
-func Missed(candidate, peer *pb.NodeState) (n int) {
+// Misses reports whether the candidate's calls to the node id stay bad, although one of the peers reaches it. It shows a
+// cut link some seconds before Stranded does.
+func Misses(candidate *pb.NodeState, id string, peers []*pb.NodeState) bool {
 	noticedWithin := scales[Network].every + scales[Network].slow // until then, the node may simply have stopped
-	for id, l := range candidate.GetVitals().GetLinks() {
-		staysBad := l.GetBad() && time.Duration(l.LostNanos) > noticedWithin
-		other := peer.GetVitals().GetLinks()[id]
-		if staysBad && other.GetCurrent() && !other.Bad {
-			n++
-		}
-	}
-	return n
+	own := candidate.GetVitals().GetLinks()[id]
+	staysBad := own.GetBad() && time.Duration(own.LostNanos) > noticedWithin
+	return staysBad && slices.ContainsFunc(peers, func(peer *pb.NodeState) bool {
+		link := peer.GetVitals().GetLinks()[id]
+		return link.GetCurrent() && !link.Bad
+	})
 }
 
 // Severed reports whether one node's calls to another have failed for some seconds.

@@ -45,7 +45,7 @@ func TestStranded(t *testing.T) {
 	}
 }
 
-func TestMissed(t *testing.T) {
+func TestMisses(t *testing.T) {
 	good := &pb.Reading{Current: true}
 	badFor := func(d time.Duration) *pb.Reading { return &pb.Reading{Current: true, Bad: true, LostNanos: int64(d)} }
 	recovered := &pb.Reading{Current: true, LostNanos: int64(5 * time.Second)}
@@ -54,18 +54,20 @@ func TestMissed(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		candidate, peer *pb.Reading
-		want            int
+		want            bool
 	}{
-		"both reach x":                {good, good, 0},
-		"only the peer does":          {badFor(1400 * time.Millisecond), good, 1},
-		"the peer may yet lose it":    {badFor(1300 * time.Millisecond), good, 0},
-		"the peer has lost it too":    {badFor(2 * time.Second), badFor(time.Second), 0},
-		"the peer hasn't tried":       {badFor(2 * time.Second), nil, 0},
-		"the candidate has recovered": {recovered, good, 0},
-		"the peer has recovered":      {badFor(2 * time.Second), recovered, 1},
+		"both reach x":                {good, good, false},
+		"only the peer does":          {badFor(1400 * time.Millisecond), good, true},
+		"the peer may yet lose it":    {badFor(1300 * time.Millisecond), good, false},
+		"the peer has lost it too":    {badFor(2 * time.Second), badFor(time.Second), false},
+		"the peer hasn't tried":       {badFor(2 * time.Second), nil, false},
+		"the peer's reading is stale": {badFor(2 * time.Second), &pb.Reading{}, false},
+		"the candidate has recovered": {recovered, good, false},
+		"the peer has recovered":      {badFor(2 * time.Second), recovered, true},
 	} {
-		if got := Missed(calling(c.candidate), calling(c.peer)); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
+		states := []*pb.NodeState{calling(c.candidate), calling(c.peer)}
+		if got := Misses(states[0], "x", states); got != c.want {
+			t.Errorf("%s: %t, want %t", name, got, c.want)
 		}
 	}
 }

@@ -52,21 +52,31 @@ func source(heir *peerpb.NodeState, answers []*peerpb.NodeState) *peerpb.NodeSta
 
 // pair is the input of fitnessRules and choiceRules. Each comparison is positive if a is the better node.
 type pair struct {
-	a, b  *peerpb.NodeState
-	conds conditions
-	hint  TransferHint
+	a, b   *peerpb.NodeState
+	conds  conditions
+	hint   TransferHint
+	misses func(*peerpb.NodeState) bool // whether a node misses the previous Primary
 }
 
 func (p pair) byRank() int  { return p.conds[p.b.NodeId].Rank().Compare(p.conds[p.a.NodeId].Rank()) }
 func (p pair) byGrade() int { return cmp.Compare(p.conds[p.b.NodeId].Grade, p.conds[p.a.NodeId].Grade) }
 func (p pair) byHint() int  { return cmp.Compare(p.hint.rank(p.a), p.hint.rank(p.b)) }
-func (p pair) byLinks() int { return cmp.Compare(fitness.Missed(p.b, p.a), fitness.Missed(p.a, p.b)) }
 func (p pair) byStart() int { return cmp.Compare(p.a.StartTimeUnixNano, p.b.StartTimeUnixNano) }
 func (p pair) byID() int    { return cmp.Compare(p.a.NodeId, p.b.NodeId) }
 
 func (p pair) byHistory() int {
 	a, b := peer.TailOf(p.a), peer.TailOf(p.b)
 	return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Revision, b.Revision))
+}
+
+func (p pair) byLinks() int {
+	switch {
+	case p.misses(p.a) == p.misses(p.b):
+		return 0
+	case p.misses(p.a):
+		return -1
+	}
+	return 1
 }
 
 // fittest returns the nodes that no other beats by fitnessRules.
@@ -77,9 +87,12 @@ func fittest(nodes []*peerpb.NodeState, conds conditions) []*peerpb.NodeState {
 	})
 }
 
-// choose returns the best node by choiceRules. The list must not be empty.
-func choose(nodes []*peerpb.NodeState, hint TransferHint) *peerpb.NodeState {
-	return slices.MaxFunc(nodes, func(a, b *peerpb.NodeState) int { return choiceRules.decide(pair{a: a, b: b, hint: hint}) })
+// choose returns the best successor to the Primary previous, by choiceRules. The list must not be empty.
+func choose(nodes []*peerpb.NodeState, hint TransferHint, previous string) *peerpb.NodeState {
+	misses := func(s *peerpb.NodeState) bool { return fitness.Misses(s, previous, nodes) }
+	return slices.MaxFunc(nodes, func(a, b *peerpb.NodeState) int {
+		return choiceRules.decide(pair{a: a, b: b, hint: hint, misses: misses})
+	})
 }
 
 // longest returns a node with the newest last record. The list must not be empty.

@@ -189,7 +189,7 @@ func winner(s *scene) any {
 	if t.noWinner() {
 		return nil
 	}
-	return choose(t.winners(), t.hint).NodeId
+	return choose(t.winners(), t.hint, s.cluster.Primary.NodeID).NodeId
 }
 
 func stands(s standing) func(*scene) any { return func(*scene) any { return s.standsAside() } }

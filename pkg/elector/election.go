@@ -247,7 +247,7 @@ func (l *leader) collect(ctx context.Context, willing []*peerpb.NodeState, b *ba
 		case hold:
 			return nil, transientError{errors.Join(errSlowSuccessor, errors.Join(r.silent...))}
 		default:
-			return choose(t.winners(), b.hint), nil
+			return choose(t.winners(), b.hint, l.cluster.Primary.NodeID), nil
 		}
 	}
 }

@@ -38,7 +38,7 @@ func chooseAmong(cs []candidate, w TransferHint) candidate {
 		tail := &peerpb.Pos{Epoch: int64(c.Tail.Epoch), Revision: int64(c.Tail.Revision)}
 		states = append(states, &peerpb.NodeState{NodeId: c.Node.NodeID, Tail: tail, StartTimeUnixNano: c.StartTime})
 	}
-	return cs[slices.Index(states, choose(states, w))]
+	return cs[slices.Index(states, choose(states, w, ""))]
 }
 
 // For every pair and triple of candidates in a small domain, and every hint, choose picks the best one regardless of

@@ -102,6 +102,34 @@ func TestFreshlyCutLink(t *testing.T) {
 	})
 }
 
+// TestFreshOneWayLink blocks the calls of the newest replica to the second newest, shortly before the Primary dies. It
+// is the second whose rank will fall, so the link must not count against the newest.
+func TestFreshOneWayLink(t *testing.T) {
+	script(t, calmSwarm(4), func(d *drill) {
+		d.write()
+		time.Sleep(20 * time.Second)
+		primary := d.primary()
+		replicas := slices.DeleteFunc(slices.Clone(d.nodes), func(m *machine) bool { return m == primary })
+		oldest, second, newest := replicas[1], replicas[2], replicas[0]
+		for _, m := range []*machine{oldest, second, newest} {
+			_ = m.terminate()
+			m.start()
+			time.Sleep(15 * time.Second)
+		}
+		d.write()
+		time.Sleep(time.Minute)
+		before := d.cluster().Epoch
+		d.net.block(newest.name, second.name, isHung)
+		time.Sleep(2500 * time.Millisecond)
+		primary.crash()
+		time.Sleep(time.Minute)
+		if now := d.cluster().Epoch; now != before+1 {
+			_ = d.fail("the epoch went from %d to %d, want one election", before, now)
+		}
+		d.net.heal()
+	})
+}
+
 // TestSpreadingPartition cuts the Primary off from the only elector, and then from a replica. That replica must survive
 // the loss of the other, ten seconds after the first cut.
 func TestSpreadingPartition(t *testing.T) {
