@@ -118,6 +118,22 @@ func TestLosingReplicaAndBucketStopsNoWrite(t *testing.T) {
 	})
 }
 
+// Such a store refuses to delete the probe for a second. The swap must not wait for that.
+func TestDropWithOneWriteASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m, a, b := inQuorum(t)
+		time.Sleep(10 * time.Second) // idle, so that only a probe opens the window
+		m.net.Inject(fault.OneWriteASecond())
+		b.gone()
+		time.Sleep(silenceLimit + livenessCheckInterval + 100*time.Millisecond)
+		m.wantRule(registry.ModeQuorum, a)
+		time.Sleep(2 * time.Second)
+		if left, err := m.net.List(t.Context(), "probe/", "", 0); err != nil || len(left.Objects) > 0 {
+			t.Errorf("the probe has left %v, %v", left.Objects, err)
+		}
+	})
+}
+
 func TestQuorumOutlastsARefusal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, _, _ := inQuorum(t)

@@ -1,7 +1,6 @@
 package primary
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -42,7 +41,8 @@ func (c *committer) probeBucket(now time.Time) {
 	c.job(func(ctx context.Context) func() error {
 		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		err := cmp.Or(objectstore.Writable(ctx, c.r.cfg.Log.Store()), ctx.Err()) // check ctx too: the probe's clean-up may have hung
+		cleanUp, err := objectstore.TryWrite(ctx, c.r.cfg.Log.Store(), 0)
+		c.r.goFunc(func(context.Context) { cleanUp() }) // a store may delay that for up to two seconds
 		return func() error {
 			w.probing, w.retry = false, time.Now().Add(probeRetry)
 			if err == nil {
