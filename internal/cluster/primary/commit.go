@@ -96,13 +96,15 @@ func batchError(b *batch, err error) error {
 // job runs the function work in a new goroutine. The function that work returns is then run on the committer's
 // goroutine, unless the term has ended.
 func (c *committer) job(work func(context.Context) (apply func() error)) {
-	c.r.goFunc(func(ctx context.Context) {
-		apply := work(ctx)
-		select {
-		case c.results <- apply:
-		case <-ctx.Done():
-		}
-	})
+	c.r.goFunc(func(ctx context.Context) { c.deliver(ctx, work(ctx)) })
+}
+
+// deliver passes a job's result to the committer's goroutine.
+func (c *committer) deliver(ctx context.Context, apply func() error) {
+	select {
+	case c.results <- apply:
+	case <-ctx.Done():
+	}
 }
 
 // loop commits batches until done returns true, or the term must end.

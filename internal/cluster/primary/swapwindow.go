@@ -1,6 +1,7 @@
 package primary
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -31,7 +32,8 @@ func (w *swapWindow) open(sent time.Time) {
 	w.until = now.Add(min(max(shortestSwapWindow, 3*now.Sub(sent)), probeTimeout))
 }
 
-// probeBucket starts a job that writes a small object, and opens the window if that succeeds.
+// probeBucket starts a job that writes a small object, and opens the window if that succeeds. A store may throttle the
+// object's deletion for seconds, so the window opens both before and after that.
 func (c *committer) probeBucket(now time.Time) {
 	w := &c.swapWindow
 	if w.probing || now.Before(w.retry) {
@@ -39,10 +41,17 @@ func (c *committer) probeBucket(now time.Time) {
 	}
 	w.probing = true
 	c.job(func(ctx context.Context) func() error {
-		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		probe, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		cleanUp, err := objectstore.TryWrite(ctx, c.r.cfg.Log.Store(), 0)
-		c.r.goFunc(func(context.Context) { cleanUp() }) // a store may delay that for up to two seconds
+		cleanUp, err := objectstore.TryWrite(probe, c.r.cfg.Log.Store(), 0)
+		if err == nil {
+			c.deliver(ctx, func() error {
+				w.open(now)
+				return nil
+			})
+		}
+		cleanUp()
+		err = cmp.Or(err, probe.Err()) // the clean-up may have hung
 		return func() error {
 			w.probing, w.retry = false, time.Now().Add(probeRetry)
 			if err == nil {
