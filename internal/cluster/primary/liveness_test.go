@@ -3,13 +3,16 @@ package primary
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/quorum"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -132,6 +135,54 @@ func TestDropWithOneWriteASecond(t *testing.T) {
 			t.Errorf("the probe has left %v, %v", left.Objects, err)
 		}
 	})
+}
+
+// The remaining voter and the uploads both take longer than the shortest window. The removal then needs the longer
+// window that follows a throttled deletion of the probe.
+func TestSlowRemovalWithOneWriteASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, m, a, b := inQuorum(t)
+		throttle := fault.OneWriteASecond()
+		m.net.Inject(func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+			if r.Op == "put" && strings.HasPrefix(r.Key, "chunks/") {
+				time.Sleep(1500 * time.Millisecond)
+			}
+			return throttle(ctx, r, next)
+		})
+		b.ackLate(t, 1300*time.Millisecond)
+		m.keepWriting(130*time.Millisecond, 10*time.Second)
+		time.Sleep(5 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		if err := m.term.RemoveVoter(ctx, a.ref); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// ackLate makes the follower acknowledge each record only after lag, until the test ends.
+func (p *fakeFollower) ackLate(t *testing.T, lag time.Duration) {
+	const tick = 50 * time.Millisecond
+	p.mute(true)
+	go func() {
+		var received []record.Revision // one for each tick of the lag
+		for wait.For(t.Context(), tick) == nil {
+			p.mu.Lock()
+			received = append(received, p.got)
+			r := &peerpb.Receipt{
+				Incarnation: p.ref.Incarnation, Epoch: int64(p.epoch), Stream: p.stream, Round: p.round,
+				Revision: int64(received[0]),
+			}
+			p.mu.Unlock()
+			if len(received) > int(lag/tick) {
+				received = received[1:]
+			}
+			select {
+			case p.say <- &peerpb.FollowRequest{Message: &peerpb.FollowRequest_Receipt{Receipt: r}}:
+			default:
+			}
+		}
+	}()
 }
 
 func TestQuorumOutlastsARefusal(t *testing.T) {
