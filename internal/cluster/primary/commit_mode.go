@@ -300,7 +300,7 @@ func (c *committer) swap(d registry.Durability) {
 	}
 	c.ledger.sending(d)
 	c.publishRules()
-	c.swapWindow.until, c.swapWindow.retry = time.Time{}, time.Time{}
+	c.swapWindow.use()
 	if d.Mode == registry.ModeQuorum {
 		c.r.allLogged.Store(false)
 	}

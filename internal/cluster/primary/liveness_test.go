@@ -160,6 +160,42 @@ func TestSlowRemovalWithOneWriteASecond(t *testing.T) {
 	})
 }
 
+// The bucket fails after a voter was dropped, while the probe's deletion is still throttled. The end of that deletion
+// must not admit a second swap, which would go into the outage.
+func TestProbeAdmitsOneSwap(t *testing.T) {
+	for blip := 250 * time.Millisecond; blip < 8*time.Second; blip += time.Second {
+		t.Run(blip.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, m, a, b := inQuorum(t)
+				time.Sleep(10 * time.Second) // idle, so that only a probe opens the window
+				m.net.Inject(fault.OneWriteASecond())
+				dropped := make(chan struct{})
+				noteDrop := sync.OnceFunc(func() { close(dropped) })
+				w.set(func() { w.onSwap = func(registry.Durability) error { noteDrop(); return nil } })
+				b.gone()
+				<-dropped
+				time.Sleep(100 * time.Millisecond)
+				m.net.Heal()
+				m.net.Inject(fault.Fail(objectstore.ErrUnavailable))
+				defer m.net.Heal()
+				w.set(func() { w.onSwap = func(registry.Durability) error { return registry.ErrUnknownOutcome } })
+				defer w.set(func() { w.onSwap = nil })
+
+				time.Sleep(blip)
+				a.gone()
+				time.Sleep(300 * time.Millisecond)
+				m.follow(a.ref)
+				time.Sleep(15 * time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				if _, err := create(ctx, m.term, "k", "v"); err != nil {
+					t.Errorf("a write in the outage, with two healthy voters: %v", err)
+				}
+			})
+		})
+	}
+}
+
 // ackLate makes the follower acknowledge each record only after lag, until the test ends.
 func (p *fakeFollower) ackLate(t *testing.T, lag time.Duration) {
 	const tick = 50 * time.Millisecond

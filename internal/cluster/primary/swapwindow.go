@@ -14,6 +14,7 @@ import (
 type swapWindow struct {
 	until   time.Time
 	probing bool
+	used    bool      // a swap was sent after the last probe began
 	retry   time.Time // no probe is sent before this time
 }
 
@@ -32,14 +33,20 @@ func (w *swapWindow) open(sent time.Time) {
 	w.until = now.Add(min(max(shortestSwapWindow, 3*now.Sub(sent)), probeTimeout))
 }
 
+// use closes the window when a swap is sent. The next swap needs a new write, which may start at once.
+func (w *swapWindow) use() {
+	w.until, w.retry = time.Time{}, time.Time{}
+	w.used = true
+}
+
 // probeBucket starts a job that writes a small object, and opens the window if that succeeds. A store may throttle the
-// object's deletion for seconds, so the window opens both before and after that.
+// object's deletion for seconds, so the window opens before that, and again afterwards unless a swap has used it.
 func (c *committer) probeBucket(now time.Time) {
 	w := &c.swapWindow
 	if w.probing || now.Before(w.retry) {
 		return
 	}
-	w.probing = true
+	w.probing, w.used = true, false
 	c.job(func(ctx context.Context) func() error {
 		probe, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
@@ -53,7 +60,11 @@ func (c *committer) probeBucket(now time.Time) {
 		cleanUp()
 		err = cmp.Or(err, probe.Err()) // the clean-up may have hung
 		return func() error {
-			w.probing, w.retry = false, time.Now().Add(probeRetry)
+			w.probing = false
+			if w.used {
+				return nil
+			}
+			w.retry = time.Now().Add(probeRetry)
 			if err == nil {
 				w.open(now)
 				w.retry = w.until.Add(probeRetry) // if the uploads fail, writes continue between windows
