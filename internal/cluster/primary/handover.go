@@ -123,7 +123,7 @@ func (c *committer) mayPassBacklog(now time.Time) bool {
 		c.probeBucket(now)
 		return false
 	}
-	return true
+	return !c.swapWindow.awaitsDeletion() // an ended term would wait for it too, but serve no reads
 }
 
 // successors returns the followers that could take over now. If the argument named is not empty, only the node with

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -315,5 +316,39 @@ func TestMayInheritExhaustively(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// A hand-over with a long backlog probes the bucket. If the probe's deletion hangs, reads are served meanwhile, and the
+// hand-over doesn't also wait for the probe of an earlier swap.
+func TestHandOverWithSlowDeletions(t *testing.T) {
+	for _, afterDrop := range []bool{false, true} {
+		t.Run(fmt.Sprint("afterDrop=", afterDrop), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w, m, _, b := inQuorum(t)
+				time.Sleep(10 * time.Second)
+				m.net.Inject(fault.If(fault.Ops("probe/", "delete"), fault.Hold(nil)))
+				m.net.Inject(fault.If(fault.Ops("chunks/", "put"), fault.Hold(nil)))
+				for i := range 6 {
+					m.mustCreate(fmt.Sprint("big", i), strings.Repeat("x", 1<<20))
+				}
+				if afterDrop {
+					b.gone()
+					for len(w.rule().Voters) > 2 {
+						time.Sleep(10 * time.Millisecond)
+					}
+				}
+				done := make(chan error, 1)
+				began := time.Now()
+				go func() { done <- m.term.HandOver(within(t), "") }()
+				time.Sleep(time.Second)
+				if _, _, _, err := m.read(t.Context(), "k"); err != nil {
+					t.Errorf("a read during the deletion: %v", err)
+				}
+				if err := <-done; err != nil || time.Since(began) > 3*time.Second {
+					t.Errorf("the hand-over took %v, want one deletion's timeout: %v", time.Since(began), err)
+				}
+			})
+		})
 	}
 }

@@ -12,10 +12,14 @@ import (
 // give up a rule under which acks commit. After a swap into an outage of the bucket, writes would
 // have to satisfy the new rule too, for as long as the outage lasts.
 type swapWindow struct {
-	until   time.Time
-	probing bool
-	used    bool      // a swap was sent after the last probe began
-	retry   time.Time // no probe is sent before this time
+	until time.Time
+	probe *probe    // the running probe that may still open the window, or nil
+	retry time.Time // no probe is sent before this time
+}
+
+// A probe writes a small object, and then deletes it. A store may throttle the deletion for seconds.
+type probe struct {
+	deleting bool
 }
 
 const (
@@ -33,38 +37,39 @@ func (w *swapWindow) open(sent time.Time) {
 	w.until = now.Add(min(max(shortestSwapWindow, 3*now.Sub(sent)), probeTimeout))
 }
 
-// use closes the window when a swap is sent. The next swap needs a new write, which may start at once.
-func (w *swapWindow) use() {
-	w.until, w.retry = time.Time{}, time.Time{}
-	w.used = true
-}
+// use closes the window when a swap is sent. The next swap needs a new probe, which may start at once.
+func (w *swapWindow) use() { *w = swapWindow{} }
 
-// probeBucket starts a job that writes a small object, and opens the window if that succeeds. A store may throttle the
-// object's deletion for seconds, so the window opens before that, and again afterwards unless a swap has used it.
+func (w *swapWindow) awaitsDeletion() bool { return w.probe != nil && w.probe.deleting }
+
+// probeBucket starts a probe. If its write succeeds, the window opens both before and after the deletion.
 func (c *committer) probeBucket(now time.Time) {
 	w := &c.swapWindow
-	if w.probing || now.Before(w.retry) {
+	if w.probe != nil || now.Before(w.retry) {
 		return
 	}
-	w.probing, w.used = true, false
+	p := new(probe)
+	w.probe = p
 	c.job(func(ctx context.Context) func() error {
-		probe, cancel := context.WithTimeout(ctx, probeTimeout)
+		bounded, cancel := context.WithTimeout(ctx, probeTimeout)
 		defer cancel()
-		cleanUp, err := objectstore.TryWrite(probe, c.r.cfg.Log.Store(), 0)
+		cleanUp, err := objectstore.TryWrite(bounded, c.r.cfg.Log.Store(), 0)
 		if err == nil {
 			c.deliver(ctx, func() error {
-				w.open(now)
+				if w.probe == p {
+					p.deleting = true
+					w.open(now)
+				}
 				return nil
 			})
 		}
 		cleanUp()
-		err = cmp.Or(err, probe.Err()) // the clean-up may have hung
+		err = cmp.Or(err, bounded.Err()) // the clean-up may have hung
 		return func() error {
-			w.probing = false
-			if w.used {
+			if w.probe != p {
 				return nil
 			}
-			w.retry = time.Now().Add(probeRetry)
+			w.probe, w.retry = nil, time.Now().Add(probeRetry)
 			if err == nil {
 				w.open(now)
 				w.retry = w.until.Add(probeRetry) // if the uploads fail, writes continue between windows
