@@ -36,8 +36,11 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent time.Time, err error) 
 				w.resetName()
 				l.noteVacant(vacant)
 				s, sent, err := l.changeHolder(ctx, now, l.o.LeaderID)
-				if err == nil || ctx.Err() != nil || isPermanent(err) {
+				if err == nil || isPermanent(err) {
 					return s, sent, err
+				}
+				if ctx.Err() != nil {
+					return seen{}, time.Time{}, context.Cause(ctx)
 				}
 				w.recordRead(s, time.Now()) // the winner has no standby yet, so its timeout must count from now
 				l.o.Logger.Info("did not get the leader lock", "event", logevent.LeaderLockMissed, "key", l.o.Key, "reason", err)

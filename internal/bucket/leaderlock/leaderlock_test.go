@@ -229,6 +229,16 @@ func TestRenewalCountsFromSending(t *testing.T) {
 	})
 }
 
+// Run reports why it was stopped, even if a write of the lock has just failed for another reason.
+func TestStopDuringAFailedTake(t *testing.T) {
+	bubble(t, func(t *testing.T, s objectstore.Store) {
+		lost := fault.If(fault.Puts(key), fault.Fail(objectstore.ErrUnknownOutcome))
+		a := contend(t, s, "a", func(o *Options) { o.Store = fault.New(s, lost) })
+		synctest.Wait()
+		a.stop(t)
+	})
+}
+
 // TestBadTake acquires the lock after each way in which the first write can fail.
 func TestBadTake(t *testing.T) {
 	var late fault.Late
