@@ -27,8 +27,8 @@ const (
 )
 
 // committer makes batches durable, publishes them in order once they are committed, and answers their proposals. One
-// goroutine owns all its fields. Slow work runs in jobs, at most one of each kind, which return their results as
-// functions for that goroutine to run.
+// goroutine owns all its fields. Slow work runs in jobs, which return their results as functions for that goroutine to
+// run. At most one job of each kind runs, apart from probes that a swap has used (see swapWindow.use).
 type committer struct {
 	r    *Term
 	feed replicas
