@@ -12,7 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/etcd/etcdimport"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/devcluster"
 )
@@ -213,7 +213,7 @@ func TestRestoreThatWasInterruptedAfterItsKeyring(t *testing.T) {
 func TestImportIntoAnEncryptedBucket(t *testing.T) {
 	into, key, file := t.TempDir(), filepath.Join(t.TempDir(), "key"), etcdFile(t, "k")
 	orPanic(keyring.GenerateKeyFile(key))
-	for _, want := range []string{"encrypted:", backupcmd.AlreadyImported} {
+	for _, want := range []string{"encrypted:", etcdimport.AlreadyImported} {
 		if out := mustRun(t, "import", "etcd", "--bucket", into, "--encryption-key", key, "--snapshot", file); !strings.Contains(out, want) || !isEncrypted(into) {
 			t.Errorf("want %q, and an encrypted snapshot:\n%s", want, out)
 		}

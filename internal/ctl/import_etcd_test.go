@@ -11,7 +11,8 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/etcdcmd"
+	"github.com/netsy-io/netsy/internal/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -97,7 +98,7 @@ func TestImportEtcd(t *testing.T) {
 	}
 	for _, other := range []string{etcdFile(t, "a", "x"), etcdFile(t, "a"), etcdFile(t, "a", "b", "c")} {
 		out, err := run(t, "import", "etcd", "--snapshot", other, "--config", config)
-		if !errors.Is(err, backupcmd.ErrNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
+		if !errors.Is(err, newbucket.ErrNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
 			t.Errorf("another file: %v\n%s", err, out)
 		}
 	}
@@ -114,7 +115,7 @@ func TestImportNeedsAnEmptyBucket(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := run(t, "import", "etcd", "--snapshot", path, "--config", config)
-		if !errors.Is(err, backupcmd.ErrNotEmpty) || !strings.Contains(err.Error(), there) {
+		if !errors.Is(err, newbucket.ErrNotEmpty) || !strings.Contains(err.Error(), there) {
 			t.Errorf("with %s: %v", there, err)
 		}
 		if got := objects(t, st); len(got) != 1 {
@@ -158,7 +159,7 @@ func TestExportEtcd(t *testing.T) {
 		t.Error("nothing was exported")
 	}
 	mustRun(t, "import", "etcd", "--snapshot", etcdFile(t, "a", "b", "c"), "--config", config)
-	var got backupcmd.ExportResult
+	var got etcdcmd.ExportResult
 	text := mustRun(t, "export", "etcd", "--out", out, "--config", config, "-o", "json")
 	if err := json.Unmarshal([]byte(text[strings.Index(text, "{"):]), &got); err != nil {
 		t.Fatal(err)

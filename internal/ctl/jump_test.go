@@ -8,6 +8,9 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/etcdcmd"
+	"github.com/netsy-io/netsy/internal/etcd/etcdimport"
+	"github.com/netsy-io/netsy/internal/history/newbucket"
 	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -71,14 +74,14 @@ func TestImportJumps(t *testing.T) {
 		if out := mustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != c.warns || strings.Contains(out, "jump:  ") != c.jumps {
 			t.Errorf("%+v:\n%s", c, out)
 		}
-		var first, again backupcmd.ImportResult
+		var first, again etcdcmd.ImportResult
 		err := errors.Join(splitJSON(t, &first, append(args, "-o", "json")...), splitJSON(t, &again, append(args, "-o", "json")...))
 		if err != nil || (first.Start > 100_000) != c.jumps || objects(t, st)[0] != objectlog.SnapshotKey(first.Start) ||
-			again.Result != backupcmd.AlreadyImported || again.Start != first.Start {
+			again.Result != etcdimport.AlreadyImported || again.Start != first.Start {
 			t.Errorf("%+v: %+v, then %+v, %v", c, first, again, err)
 		}
 		third := etcdFile(t, "a", "/registry/pods/default/db")
-		if _, err := run(t, "import", "etcd", "--config", config, "--snapshot", third); !errors.Is(err, backupcmd.ErrNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
+		if _, err := run(t, "import", "etcd", "--config", config, "--snapshot", third); !errors.Is(err, newbucket.ErrNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
 			t.Errorf("%+v, then another file: %v", c, err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/configcmd"
 	"github.com/netsy-io/netsy/internal/ctl/encryptioncmd"
+	"github.com/netsy-io/netsy/internal/ctl/etcdcmd"
 	"github.com/netsy-io/netsy/internal/ctl/historycmd"
 	"github.com/netsy-io/netsy/internal/ctl/monitorcmd"
 	"github.com/netsy-io/netsy/internal/ctl/setupcmd"
@@ -25,7 +26,7 @@ func commandTree() []*command.Spec {
 			historycmd.Undo(), historycmd.Pin()),
 		under("Back up and migrate",
 			backupcmd.Backup(), backupcmd.Restore(), backupcmd.Rescue(),
-			backupcmd.Import(), backupcmd.Export(), backupcmd.Compare()),
+			backupcmd.Import(etcdcmd.Import()), backupcmd.Export(etcdcmd.Export()), etcdcmd.Compare()),
 		under("Manage",
 			clustercmd.Group(), bucketcmd.Group()),
 		under("Set up",

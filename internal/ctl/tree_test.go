@@ -10,6 +10,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/etcdcmd"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 )
 
@@ -54,7 +55,7 @@ func TestExportAtATime(t *testing.T) {
 	if err := splitJSON(t, &nine, "restore", "--at", "9", "--dry-run", "-o", "json"); err != nil {
 		t.Fatal(err)
 	}
-	var got backupcmd.ExportResult
+	var got etcdcmd.ExportResult
 	err := splitJSON(t, &got, "export", "etcd", "--at", nine.Time.Format(time.RFC3339Nano), "--out", filepath.Join(t.TempDir(), "db"), "-o", "json")
 	if err != nil || got.Revision != 9 {
 		t.Errorf("%+v, %v", got, err)

@@ -183,3 +183,9 @@ func (r *Registry) adoptOrSucceed(ctx context.Context, c Cluster) (Cluster, erro
 	}
 	return c, err
 }
+
+// FollowsEtcd reports whether a bucket is known to follow an etcd.
+func FollowsEtcd(ctx context.Context, store objectstore.Store) bool {
+	doc, _ := ReadCutover(ctx, store) // a history can be read without cluster.json
+	return doc.Follows()
+}

@@ -1,5 +1,5 @@
 // Package backupcmd has the commands that take data out of a cluster or into one: backup, restore,
-// rescue, import and export.
+// rescue, import keys and export keys. Those for etcd are in etcdcmd.
 package backupcmd
 
 import (

@@ -92,7 +92,7 @@ func runExportKeys(c *command.Call) (_ command.Result, err error) {
 		return nil, err
 	}
 	out.Encrypted = keys.String()
-	out.Size, err = keys.writeFile(c.Context, path, d)
+	out.Size, err = writeDraft(c.Context, path, d, keys)
 	if err := errors.Join(err, d.Close()); err != nil {
 		return nil, err
 	}

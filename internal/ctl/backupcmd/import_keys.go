@@ -38,7 +38,7 @@ are skipped. If the command is interrupted, run it again.
 		Shared: command.Cluster | command.Nodes | command.Yes | command.Output,
 		Flags: slices.Concat(past.SelectionFlags(), historycmd.PlanFlags(), []cli.Flag{
 			bucketcmd.KeyringFlag(),
-			skipHashFlag(),
+			command.SkipHashFlag(),
 			&cli.StringFlag{Name: "from-encryption-key", Usage: "the master key of an encrypted file: a key `FILE` or unix://SOCKET (default: the cluster's)"},
 		}, command.EtcdDestinationFlags("write into the etcd at these `URLS`, with commas; needs no bucket")),
 		Run: runImportKeys,

@@ -10,8 +10,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// jumpFlags returns the flags that control whether a new cluster's revisions jump.
-func jumpFlags() []cli.Flag {
+// JumpFlags returns the flags that control whether a new cluster's revisions jump.
+func JumpFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "bump-revision", Usage: "continue far above every revision that clients have seen, with all history compacted (the default for Kubernetes data)"},
 		&cli.BoolFlag{Name: "keep-revisions", Usage: "continue right after the last revision, and keep the history; every client that watches must be restarted"},
@@ -23,15 +23,15 @@ func aboveRevisionFlag() cli.Flag {
 	return &cli.Int64Flag{Name: "above-revision", Usage: "make revisions jump above this `REVISION` too, if clients have seen it elsewhere"}
 }
 
-// jumpChoice holds the parsed jumpFlags.
-type jumpChoice struct {
-	when restore.Jump
-	past restore.Past
+// JumpChoice holds the parsed JumpFlags.
+type JumpChoice struct {
+	When restore.Jump
+	Past restore.Past
 }
 
-// noArgsAfterBump is Call.NoArgs for commands with jumpFlags. It has a specific error for "--bump-revision N", which is
+// NoArgsAfterBump is Call.NoArgs for commands with JumpFlags. It has a specific error for "--bump-revision N", which is
 // etcdutl's syntax.
-func noArgsAfterBump(c *command.Call) error {
+func NoArgsAfterBump(c *command.Call) error {
 	if c.Bool("bump-revision") && len(c.Args) > 0 {
 		return command.WrongUse("--bump-revision takes no number (got %q), because Netsy calculates the jump; "+
 			"to jump past a specific revision, use --above-revision", c.Arg())
@@ -39,30 +39,32 @@ func noArgsAfterBump(c *command.Call) error {
 	return c.NoArgs()
 }
 
-func chosenJump(c *command.Call) (jumpChoice, error) {
-	j := jumpChoice{when: restore.JumpIfKubernetes, past: restore.Past{Revision: record.Revision(c.Int64("above-revision"))}}
+// ChosenJump parses the JumpFlags.
+func ChosenJump(c *command.Call) (JumpChoice, error) {
+	j := JumpChoice{When: restore.JumpIfKubernetes, Past: restore.Past{Revision: record.Revision(c.Int64("above-revision"))}}
 	bump := c.Bool("bump-revision") || c.IsSet("above-revision")
 	switch {
-	case j.past.Revision < 0:
-		return j, command.WrongUse("--above-revision must not be negative (got %d)", j.past.Revision)
+	case j.Past.Revision < 0:
+		return j, command.WrongUse("--above-revision must not be negative (got %d)", j.Past.Revision)
 	case bump && c.Bool("keep-revisions"):
 		return j, command.WrongUse("--keep-revisions contradicts --bump-revision and --above-revision: give one")
 	case bump:
-		j.when = restore.JumpAlways
+		j.When = restore.JumpAlways
 	case c.Bool("keep-revisions"):
-		j.when = restore.JumpNever
+		j.When = restore.JumpNever
 	}
 	return j, nil
 }
 
-// warn prints a warning if revisions did not jump, unless the user explicitly disabled the jump.
-func (j jumpChoice) warn(c *command.Call, jumpedTo record.Revision) {
-	if jumpedTo == 0 && j.when != restore.JumpNever {
+// Warn prints a warning if revisions did not jump, unless the user explicitly disabled the jump.
+func (j JumpChoice) Warn(c *command.Call, jumpedTo record.Revision) {
+	if jumpedTo == 0 && j.When != restore.JumpNever {
 		fmt.Fprintln(c.Stderr, "warning: revisions don't jump. A client that has seen later ones may miss changes: restart all clients that watch, "+
 			"or start over in an empty bucket with --bump-revision. --keep-revisions silences this warning.")
 	}
 }
 
-func showJump(to record.Revision) string {
+// ShowJump describes a jump in a table.
+func ShowJump(to record.Revision) string {
 	return fmt.Sprintf("to revision %d; all earlier history is compacted, so watching clients list again", to)
 }

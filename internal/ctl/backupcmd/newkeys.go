@@ -12,12 +12,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/recovery"
 	"github.com/netsy-io/netsy/internal/ctl/target"
+	"github.com/netsy-io/netsy/internal/history/newbucket"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
@@ -32,15 +32,9 @@ func newKeysFlags() []cli.Flag {
 	}
 }
 
-// newKeys selects the master keys of a new history. The zero value means no encryption.
-type newKeys struct {
-	inherited *keyring.Ring  // the source's keyring, each of whose master keys can decrypt the output
-	master    keyring.Master // if set, the only master key that can decrypt the output
-}
-
 // chooseKeys decides how a command's output is encrypted. Its arguments are the source's keyring, which may be nil, the
 // master key given for that keyring, and the master key configured in the new cluster file.
-func chooseKeys(c *command.Call, source *keyring.Ring, sourceKey, configured string) (k newKeys, err error) {
+func chooseKeys(c *command.Call, source *keyring.Ring, sourceKey, configured string) (k newbucket.Keys, err error) {
 	own := cmp.Or(c.String("into-encryption-key"), configured)
 	switch plain := c.Bool("into-plain"); {
 	case plain && own != "":
@@ -48,45 +42,45 @@ func chooseKeys(c *command.Call, source *keyring.Ring, sourceKey, configured str
 	case plain:
 		return k, nil
 	}
-	if k.master, err = keyring.ParseMaster(cmp.Or(own, sourceKey)); err != nil || source == nil {
+	if k.Master, err = keyring.ParseMaster(cmp.Or(own, sourceKey)); err != nil || source == nil {
 		return k, err
 	}
-	if k.master == nil {
+	if k.Master == nil {
 		return k, fmt.Errorf("%w; or name another key for the result with --into-encryption-key, or choose --into-plain",
 			&keyring.WrongKeyError{Needed: source.Document().Masters})
 	}
 	// If the key opens the source's keyring, inherit all of its master keys, most importantly the recovery key.
-	switch ring, err := keyring.OpenBytes(c.Context, source.Document().Bytes(), k.master); {
+	switch ring, err := keyring.OpenBytes(c.Context, source.Document().Bytes(), k.Master); {
 	case err == nil:
-		return newKeys{inherited: ring}, nil
+		return newbucket.Keys{Inherited: ring}, nil
 	case own != "" && errors.Is(err, keyring.ErrWrongKey):
 		return k, nil
 	default:
-		return newKeys{}, err
+		return newbucket.Keys{}, err
 	}
 }
 
 // keysLike calls chooseKeys with the keyring of a source bucket.
-func keysLike(c *command.Call, source objectstore.Store, configured string) (newKeys, error) {
+func keysLike(c *command.Call, source objectstore.Store, configured string) (newbucket.Keys, error) {
 	ring, err := keyring.Of(c.Context, source)
 	switch {
 	case errors.Is(err, keyring.ErrNoKeyring), err == nil && !ring.Encrypting():
 		ring = nil
 	case err != nil:
-		return newKeys{}, err
+		return newbucket.Keys{}, err
 	case ring.MasterID() == "": // reading the source requires a master key, even if the output is unencrypted
-		return newKeys{}, &keyring.WrongKeyError{Needed: ring.Document().Masters}
+		return newbucket.Keys{}, &keyring.WrongKeyError{Needed: ring.Document().Masters}
 	}
 	return chooseKeys(c, ring, c.Target.MasterKey(), configured)
 }
 
 // keysLikeDisk calls chooseKeys with the keyring stored on a node's disk.
-func keysLikeDisk(c *command.Call, disk recovery.Disk, configured string) (newKeys, error) {
+func keysLikeDisk(c *command.Call, disk recovery.Disk, configured string) (newbucket.Keys, error) {
 	var ring *keyring.Ring
 	if len(disk.Keyring) > 0 {
 		var err error
 		if ring, err = keyring.OpenBytes(c.Context, disk.Keyring, nil); err != nil && c.String("into-encryption-key") == "" && !c.Bool("into-plain") {
-			return newKeys{}, fmt.Errorf("the node's keyring: %w; or give --into-encryption-key", err)
+			return newbucket.Keys{}, fmt.Errorf("the node's keyring: %w; or give --into-encryption-key", err)
 		}
 	}
 	keys, err := chooseKeys(c, ring, c.Target.GivenKey(), configured)
@@ -97,45 +91,13 @@ func keysLikeDisk(c *command.Call, disk recovery.Disk, configured string) (newKe
 	return keys, err
 }
 
-// String describes the result's master keys. It returns "" if the result is unencrypted.
-func (k newKeys) String() string {
-	switch {
-	case k.inherited != nil:
-		return fmt.Sprintf("with a new data key, for the source's master keys: %v", k.inherited.Document().Masters)
-	case k.master != nil:
-		return fmt.Sprintf("with a new data key, for %v alone", k.master)
-	}
-	return ""
-}
-
-// install creates the keyring in an empty bucket, and returns a store that uses it.
-func (k newKeys) install(ctx context.Context, st objectstore.Store) (objectstore.Store, error) {
-	var ring *keyring.Ring
-	var err error
-	switch {
-	case k.inherited != nil:
-		ring, err = k.inherited.Fork(ctx, st)
-	case k.master != nil:
-		ring, err = keyring.Create(ctx, st, k.master)
-	default:
-		return keyring.OpenReadOnly(ctx, st, ""), nil // rejects unencrypted files if the bucket has a keyring
-	}
-	if err != nil {
-		return nil, fmt.Errorf("making the keyring of %s: %w", st, err)
-	}
-	if !ring.Encrypting() {
-		return nil, notEmpty(st, []string{keyring.Key})
-	}
-	return encryption.With(st, ring), nil
-}
-
-// writeFile writes a draft to a new file. If the file is encrypted, its keyring is written to the same directory. It
+// writeDraft writes a draft to a new file. If the file is encrypted, its keyring is written to the same directory. It
 // returns the size of the file.
-func (k newKeys) writeFile(ctx context.Context, path string, d *snapshot.Draft) (size int64, err error) {
-	if k == (newKeys{}) {
+func writeDraft(ctx context.Context, path string, d *snapshot.Draft, k newbucket.Keys) (size int64, err error) {
+	if k == (newbucket.Keys{}) {
 		return d.Info().Size, writeNew(path, d)
 	}
-	st, err := k.install(ctx, memstore.New(time.Now))
+	st, err := k.Install(ctx, memstore.New(time.Now))
 	if err != nil {
 		return 0, err
 	}

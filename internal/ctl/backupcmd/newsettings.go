@@ -16,8 +16,8 @@ func setInNewBucket(flags []string, values ...string) string {
 	return slices.Concat(advice.Netsyctl("config", "set"), flags, values).String()
 }
 
-// settingsNotCarried is the advice for a cluster that is seeded from something other than a bucket.
-func settingsNotCarried(source string, flags []string) string {
+// SettingsNotCarried is the advice for a cluster that is seeded from something other than a bucket.
+func SettingsNotCarried(source string, flags []string) string {
 	return source + " holds none, so retention, quota and compaction have their defaults unless a cluster file sets them. " +
 		"To keep yours: " + setInNewBucket(flags, "SETTING=VALUE")
 }

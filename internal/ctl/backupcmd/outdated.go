@@ -13,9 +13,9 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// outdatedWarnings returns what the reader of a bucket that belongs to etcd must know. It is no
+// OutdatedWarnings returns what the reader of a bucket that belongs to etcd must know. It is no
 // refusal, because the copy may be all that is left of etcd.
-func outdatedWarnings(ctx context.Context, st objectstore.Store, doc registry.Document) []string {
+func OutdatedWarnings(ctx context.Context, st objectstore.Store, doc registry.Document) []string {
 	switch {
 	case !doc.BelongsToEtcd():
 		return nil

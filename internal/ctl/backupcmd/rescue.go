@@ -89,7 +89,7 @@ func runRescue(c *command.Call) (_ command.Result, err error) {
 	if (c.String("from-data-dir") == "") == (c.String("from-node") == "") {
 		return nil, c.SeeHelp("no source: give one of --from-data-dir and --from-node")
 	}
-	jump, err := chosenJump(c)
+	jump, err := ChosenJump(c)
 	if err != nil {
 		return nil, err
 	}
@@ -115,10 +115,10 @@ func runRescue(c *command.Call) (_ command.Result, err error) {
 		// Disks can be compared without a key.
 		result.Warnings = append(result.Warnings, "without --dry-run, this would fail: "+c.Advice.Message(err))
 	}
-	result.Settings = settingsNotCarried("a disk", into.flags)
+	result.Settings = SettingsNotCarried("a disk", into.flags)
 	result.Encrypted = into.keys.String()
 	p.Step("compacting its records")
-	d, err := seed.Finish("rescue", jump.past.With(record.Pos{Epoch: disk.Promised}), time.Now())
+	d, err := seed.Finish("rescue", jump.Past.With(record.Pos{Epoch: disk.Promised}), time.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -239,7 +239,7 @@ func (r *RescueResult) Table(w io.Writer) {
 	table.Row(w, "last revision", fmt.Sprintf("%d of epoch %d, stamped %s", r.Revision, r.Epoch, table.Time(r.Time)))
 	table.Row(w, "holds", strings.Join([]string{text.Plural(r.Keys, "key"), text.Plural(r.Leases, "lease"), text.Plural(r.Users, "user"), text.Plural(r.Quotas, "quota")}, ", "))
 	table.Row(w, "may be missing", r.Missing)
-	table.Row(w, "jump", showJump(r.JumpedTo))
+	table.Row(w, "jump", ShowJump(r.JumpedTo))
 	table.Optional(w, "encrypted", r.Encrypted)
 	table.Row(w, "settings", r.Settings)
 	if r.Key != "" {

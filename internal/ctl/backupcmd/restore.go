@@ -27,6 +27,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/past"
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/ctl/target"
+	"github.com/netsy-io/netsy/internal/history/newbucket"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -63,7 +64,7 @@ master keys.
 			past.ToRevisionFlag(),
 			command.OlderFlag("to-time", "at"),
 			command.OlderFlag("to-pin", "at"),
-		}, intoFlags(), jumpFlags(), []cli.Flag{
+		}, intoFlags(), JumpFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "dry-run", Usage: "show where the result would end, and write nothing"},
 		}),
 		OwnArgs: true,
@@ -91,16 +92,16 @@ type restoreJob struct {
 	target    restore.Target
 	dir       string
 	into      destination
-	jump      jumpChoice
+	jump      JumpChoice
 }
 
 // destination is the bucket or file that receives the snapshot. In a dry run, neither is set.
 type destination struct {
-	bucket *command.Bucket
+	bucket *newbucket.Bucket
 	flags  []string // select the bucket in another command
 	file   string
 	key    string // the master key in the new cluster's file
-	keys   newKeys
+	keys   newbucket.Keys
 
 	settings policy.Record // for a bucket; a file has none
 	readBack snapshot.ReadBack
@@ -132,7 +133,7 @@ type RestoreResult struct {
 }
 
 func runRestore(c *command.Call) (command.Result, error) {
-	if err := noArgsAfterBump(c); err != nil {
+	if err := NoArgsAfterBump(c); err != nil {
 		return nil, err
 	}
 	r := restoreJob{Progress: c.Progress, advice: c.Advice, dir: c.TempDir()}
@@ -140,7 +141,7 @@ func runRestore(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.jump, err = chosenJump(c); err != nil {
+	if r.jump, err = ChosenJump(c); err != nil {
 		return nil, err
 	}
 	source, _ := c.Target.Settings() // OpenBucket reports an error below
@@ -165,7 +166,7 @@ func runRestore(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.jump.warn(c, result.JumpedTo)
+	r.jump.Warn(c, result.JumpedTo)
 	if result.file && len(r.into.settings.Values) > 0 {
 		result.Warnings = append(result.Warnings, settingsNotInFile(r.into.settings))
 	}
@@ -230,7 +231,7 @@ func openDestination(c *command.Call, flag string, source *config.Cluster) (p de
 	if names.Bucket != "" {
 		selects = []string{"--bucket", settings.Storage.FullURL(names.Bucket)}
 	}
-	return destination{bucket: &command.Bucket{Store: st}, flags: selects, key: settings.Encryption.Key}, err
+	return destination{bucket: &newbucket.Bucket{Store: st, FindLive: target.FindLive}, flags: selects, key: settings.Encryption.Key}, err
 }
 
 // inside reports whether inner is nested under outer's bucket and prefix.
@@ -243,7 +244,7 @@ func (p destination) empty(ctx context.Context) error {
 	if p.bucket == nil {
 		return nil
 	}
-	_, err := checkEmpty(ctx, p.bucket)
+	_, err := p.bucket.CheckEmpty(ctx)
 	return err
 }
 
@@ -256,9 +257,9 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 		found, unknown = copied, nil
 	}
 	cluster := found.Cluster
-	outdated := outdatedWarnings(ctx, r.source, found)
-	if found.Cutover.Follows() && r.jump.when == restore.JumpIfKubernetes {
-		r.jump.when = restore.JumpAlways // as for any copy
+	outdated := OutdatedWarnings(ctx, r.source, found)
+	if found.Cutover.Follows() && r.jump.When == restore.JumpIfKubernetes {
+		r.jump.When = restore.JumpAlways // as for any copy
 	}
 	marker, err := r.fromCopy(ctx)
 	if err != nil {
@@ -273,7 +274,7 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 	r.Step("reading %s", r.source)
 	d, made, err := restore.Make(ctx, restore.Options{
 		Source: r.source, Tail: r.tail, Target: r.target, Dir: r.dir,
-		Jump: r.jump.when, Past: r.jump.past.With(record.Pos{Epoch: cluster.Epoch, Revision: cluster.Loss.Until}),
+		Jump: r.jump.When, Past: r.jump.Past.With(record.Pos{Epoch: cluster.Epoch, Revision: cluster.Loss.Until}),
 		Progress: r.Records, Reducing: r.Building,
 	})
 	if err != nil {
@@ -321,7 +322,7 @@ func (p destination) put(ctx context.Context, d *snapshot.Draft, progress *comma
 	info, into := d.Info(), p.bucket
 	if p.file != "" {
 		progress.Step("writing %s, %s", p.file, text.Size(info.Size))
-		_, err := p.keys.writeFile(ctx, p.file, d)
+		_, err := writeDraft(ctx, p.file, d, p.keys)
 		return err
 	}
 	if into == nil {
@@ -330,7 +331,7 @@ func (p destination) put(ctx context.Context, d *snapshot.Draft, progress *comma
 	if err := objectstore.Probe(ctx, into.Store); err != nil {
 		return err
 	}
-	return fill(ctx, p, d, progress)
+	return into.Fill(ctx, d, newbucket.FillOptions{Keys: p.keys, Settings: p.settings, ReadBack: p.readBack}, progress)
 }
 
 // nextStep explains how to start a cluster from the snapshot with the given key.
@@ -396,7 +397,7 @@ func (r *RestoreResult) Table(w io.Writer) {
 		table.Row(w, "left out", "nothing")
 	}
 	if r.JumpedTo > 0 {
-		table.Row(w, "jump", showJump(r.JumpedTo))
+		table.Row(w, "jump", ShowJump(r.JumpedTo))
 	}
 	table.Row(w, "history from", fmt.Sprintf("revision %d", r.Purged+1))
 	table.Row(w, "snapshot", fmt.Sprintf("%d records, %s", r.Records, text.Size(r.Size)))

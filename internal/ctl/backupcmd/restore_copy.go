@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/netsy-io/netsy/internal/bucket/backup"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/ctl/target"
@@ -18,15 +19,15 @@ func sourceIsCopy(c *command.Call) (bool, error) {
 		return false, err
 	}
 	marker, err := backup.ReadMarker(c.Context, b.Store)
-	return marker != nil || followsEtcd(c.Context, b.Store) || target.IsSnapshotFile(b.Settings.Storage.Open()), err
+	return marker != nil || registry.FollowsEtcd(c.Context, b.Store) || target.IsSnapshotFile(b.Settings.Storage.Open()), err
 }
 
 // fromCopy returns the source's copy marker, or nil if the source is not a copy. Clients may have seen revisions that
 // the copy lacks, so restoring from a copy makes revisions jump by default, even if it has no Kubernetes keys.
 func (r *restoreJob) fromCopy(ctx context.Context) (*backup.Marker, error) {
 	marker, err := backup.ReadMarker(ctx, r.source)
-	if marker != nil && r.jump.when == restore.JumpIfKubernetes {
-		r.jump.when = restore.JumpAlways
+	if marker != nil && r.jump.When == restore.JumpIfKubernetes {
+		r.jump.When = restore.JumpAlways
 	}
 	return marker, err
 }

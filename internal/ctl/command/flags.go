@@ -138,3 +138,11 @@ func FindFlag(list []cli.Flag, name string) cli.Flag {
 	}
 	return nil
 }
+
+// SkipHashFlag is for commands that read a snapshot of etcd.
+func SkipHashFlag() cli.Flag {
+	return &cli.BoolFlag{
+		Name:  "skip-hash-check",
+		Usage: "accept a file without a hash, such as a stopped member's member/snap/db",
+	}
+}

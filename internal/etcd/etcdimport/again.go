@@ -1,4 +1,4 @@
-package backupcmd
+package etcdimport
 
 import (
 	"bytes"
@@ -8,28 +8,29 @@ import (
 	"io"
 
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/history/newbucket"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // compareJumped checks whether the bucket's existing snapshot is an import of f with a revision jump.
-func (im *etcdImport) compareJumped(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, there record.Revision) (result ImportResult, err error) {
-	r, err := snapshot.New(im.Store, snapshot.Options{}).Open(ctx, there)
+func (im *Import) compareJumped(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan, there record.Revision) (result Result, err error) {
+	r, err := snapshot.New(im.Bucket.Store, snapshot.Options{}).Open(ctx, there)
 	if err != nil {
 		return result, err
 	}
 	defer r.Close()
-	occupied := notEmpty(im.Store, []string{fmt.Sprintf("a snapshot at revision %d", there)})
+	occupied := newbucket.NotEmpty(im.Bucket.Store, []string{fmt.Sprintf("a snapshot at revision %d", there)})
 	if r.Header().Epoch == etcdsnap.Epoch { // the existing snapshot has no jump
 		return result, fmt.Errorf("%w (%w: it ends at revision %d, not %d)", occupied, etcdsnap.ErrDiffers, there, plan.Start)
 	}
-	seed := restore.NewSeed(restore.JumpAlways, snapshot.BuildOptions{Dir: im.dir})
+	seed := restore.NewSeed(restore.JumpAlways, snapshot.BuildOptions{Dir: im.Dir})
 	defer seed.Close()
 	if result, err = im.convertInto(ctx, f, plan, seed); err != nil {
 		return result, err
 	}
-	im.Step("comparing with the existing snapshot at revision %d", there)
+	im.Progress.Step("comparing with the existing snapshot at revision %d", there)
 	want, err := seed.JumpTo(etcdsnap.LeaderID, record.Pos{Epoch: r.Header().Epoch, Revision: there})
 	if err == nil {
 		err = errors.Join(sameImport(want, r), want.Close())

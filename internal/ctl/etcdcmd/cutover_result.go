@@ -1,4 +1,4 @@
-package backupcmd
+package etcdcmd
 
 import (
 	"fmt"
@@ -9,16 +9,17 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/standby"
 	"github.com/netsy-io/netsy/internal/ctl/table"
+	"github.com/netsy-io/netsy/internal/etcd/etcdimport"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 )
 
 // cutoverResult is the plan of a cutover, and its result.
 type cutoverResult struct {
-	Result  string          `json:"result"`
-	Store   string          `json:"store"`
-	Members []cutoverMember `json:"members,omitempty"`
-	Standby standby.Roster  `json:"standby,omitempty"`
-	Copy    *ImportResult   `json:"copy,omitempty"`
+	Result  string             `json:"result"`
+	Store   string             `json:"store"`
+	Members []cutoverMember    `json:"members,omitempty"`
+	Standby standby.Roster     `json:"standby,omitempty"`
+	Copy    *etcdimport.Result `json:"copy,omitempty"`
 
 	Compared *comparedSide `json:"compared,omitempty"` // instead of Copy, for a followed bucket
 
@@ -119,7 +120,7 @@ func (r *cutoverResult) Table(w io.Writer) {
 		table.Row(w, "data:", fmt.Sprintf("%s, %s and %s at revision %d; %s in the bucket",
 			text.Plural(c.Keys, "key"), text.Plural(c.Leases, "lease"), text.Plural(c.Users, "user"), c.Revision, text.Size(c.Size)))
 		table.Optional(w, "encrypted:", c.Encrypted)
-		if c.Result == imported { // the advice works only after the hand-over
+		if c.Result == etcdimport.Imported { // the advice works only after the hand-over
 			table.Row(w, "settings:", c.Settings)
 		}
 		table.Rows(w, "warning:", c.Warnings)

@@ -1,4 +1,4 @@
-package backupcmd
+package etcdcmd
 
 import (
 	"context"

@@ -1,7 +1,6 @@
-package backupcmd
+package etcdcmd
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,9 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/table"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/internal/etcd/cutover"
-	"github.com/netsy-io/netsy/internal/etcd/follow"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
-	"github.com/netsy-io/netsy/internal/history/restore"
 )
 
 func cutoverFlags() []cli.Flag {
@@ -116,7 +113,7 @@ func (cmd *cutoverCommand) run(b *command.Bucket) (_ *cutoverResult, err error) 
 		return nil, err
 	}
 	if !cmd.plan.Fenced { // otherwise a rehearsal would only prolong the pause
-		if err := importer.check(cmd.Context, cmd.plan.Previous); err != nil {
+		if err := importer.Check(cmd.Context, cmd.plan.Previous); err != nil {
 			return nil, err
 		}
 	}
@@ -155,26 +152,6 @@ func (cmd *cutoverCommand) checkStandby(plan *cutoverResult) error {
 		return fmt.Errorf("%w; %s", err, cutover.MissingNodesHint)
 	}
 	return nil
-}
-
-// importer is a cutover.Importer that also serves the plan.
-type importer interface {
-	cutover.Importer
-	check(ctx context.Context, previous registry.Cutover) error
-	describe(*cutoverResult)
-}
-
-func (cmd *cutoverCommand) newImporter(b *command.Bucket) (importer, error) {
-	etcd := cmd.cutover.Etcd
-	if cmd.plan.Previous.Follows() {
-		return &followedImporter{call: cmd.Call, Importer: follow.Importer{Etcd: etcd, Store: b.Store, Dir: cmd.TempDir(), Progress: cmd.Progress}}, nil
-	}
-	im, err := newEtcdImport(cmd.Call, b, jumpChoice{when: restore.JumpNever})
-	if err != nil {
-		return nil, err
-	}
-	im.keepLeases = true // running clients go on using their ids
-	return &snapshotImporter{etcdImport: im, etcd: etcd}, nil
 }
 
 // checkAssumptions refuses a run that would fence etcd, and then wait for a word that can't come.

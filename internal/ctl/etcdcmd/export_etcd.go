@@ -1,4 +1,4 @@
-package backupcmd
+package etcdcmd
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/past"
 	"github.com/netsy-io/netsy/internal/ctl/table"
@@ -23,7 +24,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-func exportEtcdCommand() *command.Spec {
+// Export declares netsyctl export etcd.
+func Export() *command.Spec {
 	return &command.Spec{
 		Name:  "etcd",
 		Usage: "write a cluster's contents as an etcd snapshot",
@@ -104,7 +106,7 @@ const etcdQuota int64 = 2 << 30
 
 func (ex *etcdExport) run(ctx context.Context, doc registry.Document, out string, to record.Revision) (result ExportResult, err error) {
 	cluster, followed := doc.Cluster, doc.Cutover.Follows()
-	outdated := outdatedWarnings(ctx, ex.Store, doc)
+	outdated := backupcmd.OutdatedWarnings(ctx, ex.Store, doc)
 	isFinal := to == 0 && cluster.Durability.Mode != registry.ModeQuorum && !ex.mayContinue(ctx)
 	d, read, err := ex.merge(ctx, to, ex.compaction(ctx, doc))
 	if err != nil {

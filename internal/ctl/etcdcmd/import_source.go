@@ -1,4 +1,4 @@
-package backupcmd
+package etcdcmd
 
 import (
 	"context"
@@ -7,16 +7,14 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/etcd/etcdimport"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// opener opens the data of an import.
-type opener func(context.Context, *command.Progress) (*etcdsnap.File, error)
-
 // etcdSource returns an opener for the snapshot file or running server that the flags select.
-func etcdSource(c *command.Call) (opener, error) {
+func etcdSource(c *command.Call) (etcdimport.Opener, error) {
 	path, from := c.String("snapshot"), c.String("from")
 	if (path == "") == (from == "") {
 		return nil, c.SeeHelp("no source: --snapshot names a file, --from a running server: give one")
@@ -30,9 +28,9 @@ func etcdSource(c *command.Call) (opener, error) {
 		}
 	}
 	o := etcdsnap.OpenOptions{SkipHash: c.Bool("skip-hash-check"), Dir: c.TempDir()}
-	return func(ctx context.Context, p *command.Progress) (*etcdsnap.File, error) {
-		p.Step("checking %s", path)
-		o.Progress = func(n, of int64) { p.At("bytes", n, of) }
+	return func(ctx context.Context) (*etcdsnap.File, error) {
+		c.Progress.Step("checking %s", path)
+		o.Progress = func(n, of int64) { c.Progress.At("bytes", n, of) }
 		f, err := etcdsnap.Open(ctx, path, o)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
@@ -45,21 +43,21 @@ func etcdSource(c *command.Call) (opener, error) {
 const pageTimeout = 30 * time.Minute
 
 // liveEtcd returns an opener that reads from a running server.
-func liveEtcd(c *command.Call, from string) (opener, error) {
+func liveEtcd(c *command.Call, from string) (etcdimport.Opener, error) {
 	config, err := c.EtcdConfig()
 	if err != nil {
 		return nil, err
 	}
 	config.Timeout = pageTimeout
 	o := etcdsnap.FetchOptions{Dir: c.TempDir(), Revision: record.Revision(c.Int64("revision"))}
-	return func(ctx context.Context, p *command.Progress) (*etcdsnap.File, error) {
+	return func(ctx context.Context) (*etcdsnap.File, error) {
 		etcd, err := remote.New(config)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", from, err)
 		}
 		defer etcd.Close()
-		p.Step("reading %s", from)
-		o.Progress = func(n, of int64) { p.At("keys", n, of) }
+		c.Progress.Step("reading %s", from)
+		o.Progress = func(n, of int64) { c.Progress.At("keys", n, of) }
 		f, err := etcdsnap.Fetch(ctx, etcd.Conn, o)
 		if errors.Is(err, etcdsnap.ErrWentOn) {
 			err = fmt.Errorf("%w: stop all clients that write to it and import again, or ignore later writes with --revision", err)

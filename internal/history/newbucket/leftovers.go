@@ -1,4 +1,4 @@
-package backupcmd
+package newbucket
 
 import (
 	"context"
@@ -10,8 +10,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/encryption"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/ctl/command"
-	"github.com/netsy-io/netsy/internal/ctl/target"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -21,7 +19,7 @@ const maxLeftover = 1 << 20
 // staleClaims returns the keys of the registrations and locks left over in a bucket that has no history. It returns
 // ErrNotEmpty if any of these objects wasn't written by Netsy, or if the process that wrote it is still running. A
 // running node may hold newer data and be waiting for the bucket to be rebuilt.
-func staleClaims(ctx context.Context, b *command.Bucket, leftovers []string) (claims []string, err error) {
+func (b Bucket) staleClaims(ctx context.Context, leftovers []string) (claims []string, err error) {
 	clusterIDs := map[string]bool{}
 	for _, key := range leftovers {
 		if !bucket.IsLock(key) && !strings.HasPrefix(key, registry.NodesPrefix) {
@@ -38,13 +36,13 @@ func staleClaims(ctx context.Context, b *command.Bucket, leftovers []string) (cl
 			WriteID   string `json:"write_id"`
 		}
 		if json.Unmarshal(body, &doc) != nil || doc.ClusterID == "" || doc.WriteID == "" {
-			return nil, notEmpty(b.Store, []string{key})
+			return nil, NotEmpty(b.Store, []string{key})
 		}
 		id, _ := encryption.UnmarkID(doc.ClusterID)
 		claims, clusterIDs[id] = append(claims, key), true
 	}
 	for id := range clusterIDs {
-		if name, address, err := target.FindLive(ctx, b.Store, id); err != nil {
+		if name, address, err := b.FindLive(ctx, b.Store, id); err != nil {
 			return nil, err
 		} else if name != "" {
 			return nil, fmt.Errorf("%s: %w: %s uses it, and answers at %s: stop that process first; "+
@@ -54,9 +52,9 @@ func staleClaims(ctx context.Context, b *command.Bucket, leftovers []string) (cl
 	return claims, nil
 }
 
-// deleteClaims deletes the objects returned by staleClaims. If a registration remained, its node could join the new
+// DeleteClaims deletes the objects that CheckEmpty has returned. If a registration remained, its node could join the new
 // cluster with the old cluster's data on its disk.
-func deleteClaims(ctx context.Context, b *command.Bucket, claims []string, p *command.Progress) error {
+func (b Bucket) DeleteClaims(ctx context.Context, claims []string, p Progress) error {
 	for _, key := range claims {
 		err := b.Store.Delete(ctx, key, objectstore.Always())
 		switch {

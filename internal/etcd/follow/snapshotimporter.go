@@ -1,4 +1,4 @@
-package backupcmd
+package follow
 
 import (
 	"context"
@@ -15,9 +15,10 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/etcd/compare"
+	"github.com/netsy-io/netsy/internal/etcd/etcdimport"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/internal/history/newbucket"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/etcdsnap"
 	"github.com/netsy-io/netsy/pkg/objectstore"
@@ -26,22 +27,23 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// snapshotImporter is the cutover.Importer that imports a snapshot of etcd.
-type snapshotImporter struct {
-	*etcdImport
-	etcd *remote.Client
+// SnapshotImporter is the cutover.Importer for a bucket that no follower has filled. It imports a
+// snapshot of the fenced etcd.
+type SnapshotImporter struct {
+	*etcdimport.Import
+	Etcd *remote.Client
 
 	first     bool              // the bucket has had no earlier attempt
-	leftovers []string          // see staleClaims
+	leftovers []string          // see newbucket.Bucket.CheckEmpty
 	readable  objectstore.Store // the bucket with its keys
 	snapshots *snapshot.Store
-	result    *ImportResult // of the last conversion
+	result    *etcdimport.Result // of the last conversion
 }
 
-// check finds what would fail the copy, by doing all of it but the upload.
-func (si *snapshotImporter) check(ctx context.Context, previous registry.Cutover) (err error) {
+// Check finds what would fail the copy, by doing all of it but the upload.
+func (si *SnapshotImporter) Check(ctx context.Context, previous registry.Cutover) (err error) {
 	if si.first = previous.State == ""; si.first {
-		if si.leftovers, err = checkEmpty(ctx, si.Bucket); err != nil {
+		if si.leftovers, err = si.Bucket.CheckEmpty(ctx); err != nil {
 			return err
 		}
 	}
@@ -51,24 +53,24 @@ func (si *snapshotImporter) check(ctx context.Context, previous registry.Cutover
 	if err := si.checkPermissions(ctx); err != nil {
 		return err
 	}
-	si.Step("rehearsing the copy, while etcd keeps working")
-	return si.withDraft(ctx, command.DryRun, func(*etcdsnap.File, *snapshot.Draft) error { return nil })
+	si.Progress.Step("rehearsing the copy, while etcd keeps working")
+	return si.withDraft(ctx, etcdimport.Rehearsed, func(*etcdsnap.File, *snapshot.Draft) error { return nil })
 }
 
-func (si *snapshotImporter) checkPermissions(ctx context.Context) error {
+func (si *SnapshotImporter) checkPermissions(ctx context.Context) error {
 	unused := objectlog.SnapshotKey(0)
 	keys := []string{unused}
-	if si.keys.master != nil {
+	if si.Keys.Master != nil {
 		keys = append(keys, keyring.Key)
 	}
-	if err := checkMayCutOver(ctx, si.Store, "operator-admin", keys...); err != nil {
+	if err := checkMayCutOver(ctx, si.Bucket.Store, "operator-admin", keys...); err != nil {
 		return err
 	}
-	revision, err := remote.Revision(ctx, si.etcd.Conn)
+	revision, err := remote.Revision(ctx, si.Etcd.Conn)
 	if err != nil {
 		return err
 	}
-	return si.eachOutdated(ctx, revision, func(string) error { return si.Store.Delete(ctx, unused, objectstore.Always()) })
+	return si.eachOutdated(ctx, revision, func(string) error { return si.Bucket.Store.Delete(ctx, unused, objectstore.Always()) })
 }
 
 // checkMayCutOver tests the bucket, and the permissions for the record and for the keys, which the named policy has.
@@ -83,23 +85,23 @@ func checkMayCutOver(ctx context.Context, store objectstore.Store, policy string
 }
 
 // checkKey checks that the master key opens the bucket's keyring, or could make one.
-func (si *snapshotImporter) checkKey(ctx context.Context) error {
-	doc, err := keyring.Read(ctx, si.Store)
+func (si *SnapshotImporter) checkKey(ctx context.Context) error {
+	doc, err := keyring.Read(ctx, si.Bucket.Store)
 	switch {
 	case errors.Is(err, keyring.ErrNoKeyring):
-		_, err = si.keys.install(ctx, memstore.New(time.Now))
+		_, err = si.Keys.Install(ctx, memstore.New(time.Now))
 	case err != nil:
-	case si.keys.master == nil:
+	case si.Keys.Master == nil:
 		err = &keyring.WrongKeyError{Needed: doc.Masters}
 	default:
-		_, err = keyring.OpenBytes(ctx, doc.Bytes(), si.keys.master)
+		_, err = keyring.OpenBytes(ctx, doc.Bytes(), si.Keys.Master)
 	}
 	return err
 }
 
 // withDraft converts a new snapshot of etcd, and passes both forms to use.
-func (si *snapshotImporter) withDraft(ctx context.Context, outcome string, use func(*etcdsnap.File, *snapshot.Draft) error) error {
-	f, err := si.etcd.Snapshot(ctx, si.dir, func(n, of int64) { si.At("bytes of etcd's snapshot", n, of) })
+func (si *SnapshotImporter) withDraft(ctx context.Context, outcome string, use func(*etcdsnap.File, *snapshot.Draft) error) error {
+	f, err := si.Etcd.Snapshot(ctx, si.Dir, func(n, of int64) { si.Progress.At("bytes of etcd's snapshot", n, of) })
 	if err != nil {
 		return err
 	}
@@ -108,34 +110,34 @@ func (si *snapshotImporter) withDraft(ctx context.Context, outcome string, use f
 	if err != nil {
 		return err
 	}
-	result, d, err := si.draft(ctx, f, plan)
+	result, d, err := si.Draft(ctx, f, plan)
 	if err != nil {
 		return err
 	}
 	result.Result = outcome
-	si.complete(&result, true)
+	si.Complete(&result, true)
 	si.result = &result
 	return errors.Join(use(f, d), d.Close())
 }
 
 // Prepare implements cutover.Importer.
-func (si *snapshotImporter) Prepare(ctx context.Context, _ registry.Cutover) error {
-	if err := deleteClaims(ctx, si.Bucket, si.leftovers, si.Progress); err != nil {
+func (si *SnapshotImporter) Prepare(ctx context.Context, _ registry.Cutover) error {
+	if err := si.Bucket.DeleteClaims(ctx, si.leftovers, si.Progress); err != nil {
 		return err
 	}
 	if si.first {
-		if err := policy.Seed(ctx, si.Store, policy.Record{}); err != nil {
+		if err := policy.Seed(ctx, si.Bucket.Store, policy.Record{}); err != nil {
 			return err
 		}
 	}
-	revision, err := remote.Revision(ctx, si.etcd.Conn)
+	revision, err := remote.Revision(ctx, si.Etcd.Conn)
 	if err != nil {
 		return err
 	}
 	if err := si.deleteOutdated(ctx, revision); err != nil {
 		return err
 	}
-	st, err := si.keys.install(ctx, si.Store)
+	st, err := si.Keys.Install(ctx, si.Bucket.Store)
 	if err != nil {
 		return err
 	}
@@ -146,19 +148,19 @@ func (si *snapshotImporter) Prepare(ctx context.Context, _ registry.Cutover) err
 
 // Copy implements cutover.Importer. It reads etcd for the comparison while the copy is made, to
 // shorten the pause.
-func (si *snapshotImporter) Copy(ctx context.Context, fenced record.Revision) (none registry.Handover, _ error) {
+func (si *SnapshotImporter) Copy(ctx context.Context, fenced record.Revision) (none registry.Handover, _ error) {
 	var inEtcd, inBucket *compare.State
 	both, ctx := errgroup.WithContext(ctx)
 	both.Go(func() (err error) {
-		inEtcd, err = compare.ReadEtcd(ctx, si.etcd.Conn, fenced, func(n, of int64) { si.At("keys of etcd", n, of) })
+		inEtcd, err = compare.ReadEtcd(ctx, si.Etcd.Conn, fenced, func(n, of int64) { si.Progress.At("keys of etcd", n, of) })
 		return err
 	})
 	both.Go(func() (err error) {
 		if err := si.upload(ctx); err != nil {
 			return err
 		}
-		si.Step("comparing the bucket with etcd")
-		progress := func(p replay.Progress) { si.At("records of the bucket", p.Records, 0) }
+		si.Progress.Step("comparing the bucket with etcd")
+		progress := func(p replay.Progress) { si.Progress.At("records of the bucket", p.Records, 0) }
 		inBucket, _, err = compare.ReadBucket(ctx, replay.Source{Store: si.readable, Progress: progress}, si.result.Start)
 		return err
 	})
@@ -175,12 +177,13 @@ func (si *snapshotImporter) Copy(ctx context.Context, fenced record.Revision) (n
 	return none, nil
 }
 
-func (si *snapshotImporter) describe(r *cutoverResult) { r.Copy = si.result }
+// Result describes the last conversion. It is nil before the first.
+func (si *SnapshotImporter) Result() *etcdimport.Result { return si.result }
 
-func (si *snapshotImporter) upload(ctx context.Context) error {
-	err := si.withDraft(ctx, imported, func(f *etcdsnap.File, d *snapshot.Draft) error {
-		si.Step("writing %s into %s, %s", d.Info().Key, si.Store, text.Size(d.Info().Size))
-		created, err := si.snapshots.Publish(ctx, d, si.Bytes)
+func (si *SnapshotImporter) upload(ctx context.Context) error {
+	err := si.withDraft(ctx, etcdimport.Imported, func(f *etcdsnap.File, d *snapshot.Draft) error {
+		si.Progress.Step("writing %s into %s, %s", d.Info().Key, si.Bucket.Store, text.Size(d.Info().Size))
+		created, err := si.snapshots.Publish(ctx, d, si.Progress.Bytes)
 		if err != nil || created {
 			return err
 		}
@@ -194,16 +197,16 @@ func (si *snapshotImporter) upload(ctx context.Context) error {
 
 // checkExisting checks the snapshot that another run has stored for the same revision. etcd's
 // leases and users can change without a new revision.
-func (si *snapshotImporter) checkExisting(ctx context.Context, f *etcdsnap.File) error {
+func (si *SnapshotImporter) checkExisting(ctx context.Context, f *etcdsnap.File) error {
 	r, err := si.snapshots.Open(ctx, si.result.Start)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	if h := r.Header(); si.keys.master != nil && !h.Encrypted() {
+	if h := r.Header(); si.Keys.Master != nil && !h.Encrypted() {
 		err = fmt.Errorf("%w: it is not encrypted", etcdsnap.ErrDiffers)
 	} else {
-		err = f.Same(ctx, si.result.Plan, si.options(), r)
+		err = f.Same(ctx, si.result.Plan, si.Options(), r)
 	}
 	if errors.Is(err, etcdsnap.ErrDiffers) {
 		return fmt.Errorf("%s, from an earlier attempt, is outdated (%w): write any key to etcd, or name an empty prefix", si.result.Key, err)
@@ -214,18 +217,18 @@ func (si *snapshotImporter) checkExisting(ctx context.Context, f *etcdsnap.File)
 // deleteOutdated deletes the snapshots of attempts after which etcd has reached the given revision.
 // A copy ends one above etcd's revision, so however late a deletion arrives, it can't hit the one
 // with which the cluster begins.
-func (si *snapshotImporter) deleteOutdated(ctx context.Context, revision record.Revision) error {
-	return si.eachOutdated(ctx, revision, func(key string) error { return si.Store.Delete(ctx, key, objectstore.Always()) })
+func (si *SnapshotImporter) deleteOutdated(ctx context.Context, revision record.Revision) error {
+	return si.eachOutdated(ctx, revision, func(key string) error { return si.Bucket.Store.Delete(ctx, key, objectstore.Always()) })
 }
 
-func (si *snapshotImporter) eachOutdated(ctx context.Context, revision record.Revision, remove func(key string) error) error {
-	files, err := bucket.Snapshots(ctx, si.Store)
+func (si *SnapshotImporter) eachOutdated(ctx context.Context, revision record.Revision, remove func(key string) error) error {
+	files, err := bucket.Snapshots(ctx, si.Bucket.Store)
 	if err != nil {
 		return err
 	}
 	for _, f := range files {
 		if f.Revision > revision+1 {
-			return notEmpty(si.Store, []string{f.Key})
+			return newbucket.NotEmpty(si.Bucket.Store, []string{f.Key})
 		}
 		if f.Revision <= revision {
 			err := retry.Request(ctx, func() error { return remove(f.Key) })

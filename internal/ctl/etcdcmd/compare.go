@@ -1,4 +1,4 @@
-package backupcmd
+package etcdcmd
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/ctl/past"
 	"github.com/netsy-io/netsy/internal/ctl/table"
@@ -73,7 +74,7 @@ func runCompare(c *command.Call) (command.Result, error) {
 	}
 	at := record.Revision(c.Int64("revision"))
 	diff := compare.Diff
-	if store := history.Source.Store; followsEtcd(c.Context, store) {
+	if store := history.Source.Store; registry.FollowsEtcd(c.Context, store) {
 		end, err := objectlog.FindEnd(c.Context, store)
 		if err != nil {
 			return nil, err

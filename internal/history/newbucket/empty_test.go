@@ -1,4 +1,4 @@
-package backupcmd
+package newbucket
 
 import (
 	"errors"
@@ -7,13 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
 func TestCertificatesLeaveABucketEmpty(t *testing.T) {
-	b := &command.Bucket{Store: memstore.New(time.Now)}
+	b := Bucket{Store: memstore.New(time.Now)}
 	put := func(key string) {
 		if _, err := b.Store.Put(t.Context(), key, []byte("x"), objectstore.Always()); err != nil {
 			t.Fatal(err)
@@ -22,12 +21,12 @@ func TestCertificatesLeaveABucketEmpty(t *testing.T) {
 	for i := range 10 {
 		put(fmt.Sprint("trust/peer/", i))
 	}
-	if _, _, err := soleSnapshot(t.Context(), b); err != nil {
+	if _, _, err := b.SoleSnapshot(t.Context()); err != nil {
 		t.Errorf("with only certificates: %v", err)
 	}
 	for i := range 10 {
 		put(fmt.Sprint("zoo/", i))
-		if _, _, err := soleSnapshot(t.Context(), b); !errors.Is(err, ErrNotEmpty) || !strings.Contains(err.Error(), "zoo/0") {
+		if _, _, err := b.SoleSnapshot(t.Context()); !errors.Is(err, ErrNotEmpty) || !strings.Contains(err.Error(), "zoo/0") {
 			t.Errorf("with %d objects behind the certificates: %v", i+1, err)
 		}
 	}
