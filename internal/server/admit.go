@@ -16,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/policy"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
+	"github.com/netsy-io/netsy/internal/etcd/standing"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -45,7 +46,7 @@ func (d *process) admit(ctx context.Context, role keyring.Role) error {
 		case errors.Is(err, admission.ErrMovePending):
 			announceMove()
 			err = wait.For(ctx, movePoll)
-		case errors.Is(err, admission.ErrCutoverPending) && !d.mayStandBy:
+		case errors.Is(err, admission.ErrCutoverPending) && !d.mayStandBy(role):
 			d.neverJoined.Store(false)
 			d.setStatus(err.Error())
 			if announced != err.Error() {
@@ -83,7 +84,7 @@ func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
 			return err
 		}
 	}
-	if d.mayStandBy && othersStandBy(state) {
+	if d.mayStandBy(role) && standing.OthersStandBy(state) {
 		return admission.ErrCutoverPending
 	}
 	if d.decision, err = admission.Decide(ctx, state, d.describe(role)); err != nil {

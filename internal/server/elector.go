@@ -76,7 +76,7 @@ func (d *process) openElector(ctx context.Context) (*elector.Elector, error) {
 	if err := d.join(ctx, identity.RoleElector); err != nil {
 		return nil, err
 	}
-	if !d.proven {
+	if !d.stoodBy.StoreProven {
 		if err := retry.Prove(ctx, d.store, d.log); err != nil {
 			return nil, err
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
+	"github.com/netsy-io/netsy/internal/etcd/standing"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -99,13 +100,13 @@ func (s *nodeStart) serve(ctx context.Context, d *process) (err error) {
 // openProbes opens the metrics listeners, unless a cutover is ahead: their ports are then still etcd's.
 func (s *nodeStart) openProbes(ctx context.Context, d *process) (*metricsListeners, error) {
 	decide := func() error { return d.decide(ctx, keyring.RoleNode) }
-	if d.mayStandBy && !s.hadData && hasOnlyStoodBy(ctx, d.DataDir) { // after a reboot, etcd may have yet to listen
+	if d.mayStandBy(keyring.RoleNode) && !s.hadData && hasOnlyStoodBy(ctx, d.DataDir) { // after a reboot, etcd may have yet to listen
 		if err := s.obstacle(d.awaitStorage(ctx, decide)); err != nil {
 			return nil, err
 		}
 	}
 	probes, err := d.openMetricsListeners()
-	if err == nil || !d.mayStandBy {
+	if err == nil || !d.mayStandBy(keyring.RoleNode) {
 		return probes, err
 	}
 	// The port's error would advise stopping etcd, although the node was meant to stand by.
@@ -197,7 +198,9 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 func (d *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Node) {
 	g.Go(func() error { return d.followSettings(ctx, n) })
 	g.Go(func() error {
-		d.reportServing(ctx, func() bool { return n.Readiness().OK() })
+		if d.reporter != nil {
+			standing.ReportServing(ctx, d.reporter, func() bool { return n.Readiness().OK() })
+		}
 		return nil
 	})
 	if d.Bucket != "" {
@@ -240,8 +243,8 @@ func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.
 		AnswerBudget:     d.AnswerBudget(),
 		SlowRequest:      d.SlowRequest(),
 		Store:            d.store,
-		StoreProven:      d.proven,
-		NewIncarnation:   d.preloaded,
+		StoreProven:      d.stoodBy.StoreProven,
+		NewIncarnation:   d.stoodBy.OpenedDir,
 		Handoff:          &d.handoff,
 		Reach:            d.reach,
 		Sleeps:           d.Sleep() > 0,

@@ -28,6 +28,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/standby"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/bucket/usage"
+	"github.com/netsy-io/netsy/internal/etcd/standing"
 	"github.com/netsy-io/netsy/internal/server/sdnotify"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/elector"
@@ -65,10 +66,8 @@ type process struct {
 	awaited atomic.Pointer[string] // what startup is waiting for, or nil
 	status  atomic.Pointer[string] // the last line passed to setStatus
 
-	mayStandBy bool              // admit returns admission.ErrCutoverPending, instead of waiting
-	reporter   *standby.Reporter // nil unless the process has stood by
-	proven     bool              // the bucket has passed its probe meanwhile
-	preloaded  bool              // it has opened the data directory meanwhile, which it never does with a voter's
+	reporter *standby.Reporter // nil unless the process stands by, or has stood by
+	stoodBy  standing.Result
 
 	follower  follower
 	scheduled bool // the process makes one pass and exits

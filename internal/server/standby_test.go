@@ -19,7 +19,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/standby"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -284,7 +283,7 @@ func TestNoClusterBeginsWithoutALoadedNode(t *testing.T) {
 	inLAN(t, func(l *lan) {
 		b := l.followed()
 		elector := l.start(b.command("elector", "e"))
-		time.Sleep(attemptPace.poll / 2) // the node starts between two of its polls
+		time.Sleep(25 * time.Millisecond) // the node starts between two of its polls
 		b.handOver()
 		late, release := b.command("node", "n"), make(chan struct{})
 		late.store = fault.New(b.Store, fault.If(fault.Ops("snapshots/", "get"), fault.Hold(release)))
@@ -299,19 +298,6 @@ func TestNoClusterBeginsWithoutALoadedNode(t *testing.T) {
 			testutil.Equal(l, "the refusal of "+h.name, errors.Is(h.failure(), registry.ErrRevoked), true)
 		}
 	})
-}
-
-func TestStandbyToleratesOnlyEtcdsPorts(t *testing.T) {
-	testutil.RealTime(t)
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	testutil.Must(t, err)
-	defer taken.Close()
-	address := taken.Addr().String()
-	s := &standingBy{role: keyring.RoleNode, process: newBareProcess(silent(&config.Process{BindPeer: address}))}
-	etcd := registry.Cutover{Members: []registry.Member{{PeerURLs: []string{"https://" + address}}}}
-	testutil.Equal(t, "beside another program, the success", s.rehearsePorts(registry.Cutover{}) == nil, false)
-	testutil.Equal(t, "beside etcd, the error", s.rehearsePorts(etcd), nil)
-	testutil.Equal(t, "etcd's absence", s.checkEtcdHasLeft(etcd) == nil, false)
 }
 
 // After a reboot, etcd may start later than the node, and needs its port.

@@ -1,5 +1,5 @@
 // Package standby holds the reports by which nodes and electors tell a cutover from etcd whether they
-// could start. Safety doesn't depend on them. See internal/etcd/cutover/DESIGN.md.
+// could start. Safety doesn't depend on them. See internal/etcd/standing/DESIGN.md.
 package standby
 
 import (

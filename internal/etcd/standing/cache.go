@@ -1,4 +1,4 @@
-package server
+package standing
 
 import (
 	"context"
@@ -8,8 +8,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/netsy-io/netsy/internal/admission"
-	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
@@ -19,16 +17,20 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// standbyCopy is the data directory of a node that stands by.
-type standbyCopy struct {
-	process *process
-	store   *mvcc.Store          // nil while it is closed
-	source  registry.FollowedLog // what store is loaded from
-	newest  record.Revision      // the last snapshot by which store was compacted
+// cache is the data directory of a node that stands by.
+type cache struct {
+	dir, clusterID, nodeID string
+	log                    hclog.Logger
+	admit                  func(context.Context, registry.Cutover) (registry.FollowedLog, error)
+
+	wasOpened bool
+	store     *mvcc.Store          // nil while it is closed
+	source    registry.FollowedLog // what store is loaded from
+	newest    record.Revision      // the last snapshot by which store was compacted
 }
 
 // update opens the directory, brings it to the end of a followed bucket's log, and returns that end.
-func (sc *standbyCopy) update(ctx context.Context, from objectstore.Store, c registry.Cutover) (record.Revision, error) {
+func (sc *cache) update(ctx context.Context, from objectstore.Store, c registry.Cutover) (record.Revision, error) {
 	if sc.store == nil || sc.source != c.FollowedLog() {
 		if err := errors.Join(sc.close(), sc.open(ctx, c)); err != nil {
 			return 0, errors.Join(err, sc.close())
@@ -50,7 +52,7 @@ func (sc *standbyCopy) update(ctx context.Context, from objectstore.Store, c reg
 	}
 	log := hclog.NewNullLogger() // or each poll would add a line
 	if sc.store.Tail().Revision == 0 {
-		log = sc.process.log.Named("loading")
+		log = sc.log.Named("loading")
 	}
 	end, err := catchup.CatchUp(ctx, catchup.Config{
 		Store: sc.store, Log: objectlog.New(from, objectlog.Options{}), Snapshots: snapshots,
@@ -65,27 +67,26 @@ func (sc *standbyCopy) update(ctx context.Context, from objectstore.Store, c reg
 	return end.Last.Revision, err
 }
 
-func (sc *standbyCopy) open(ctx context.Context, c registry.Cutover) error {
-	d := sc.process
-	loaded, err := admission.CheckStandby(ctx, d.describe(keyring.RoleNode), c)
+func (sc *cache) open(ctx context.Context, c registry.Cutover) error {
+	loaded, err := sc.admit(ctx, c)
 	if err != nil {
 		return err
 	}
-	d.preloaded = true
+	sc.wasOpened = true
 	sc.source, sc.newest = c.FollowedLog(), 0
 	if !loaded.IsZero() && loaded != sc.source {
-		if err := mvcc.Remove(d.DataDir); err != nil {
+		if err := mvcc.Remove(sc.dir); err != nil {
 			return err
 		}
 	}
 	sc.store, err = mvcc.Open(ctx, mvcc.Options{
-		Dir: d.DataDir, ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, Logger: d.log.Named("mvcc"),
+		Dir: sc.dir, ClusterID: sc.clusterID, NodeID: sc.nodeID, Logger: sc.log.Named("mvcc"),
 	})
 	switch {
 	case err != nil:
-		return fmt.Errorf("opening the data directory %s: %w", d.DataDir, err)
+		return fmt.Errorf("opening the data directory %s: %w", sc.dir, err)
 	case loaded.IsZero() && sc.store.Tail().Revision > 0:
-		return fmt.Errorf("%s holds a part of another history: move it away", d.DataDir)
+		return fmt.Errorf("%s holds a part of another history: move it away", sc.dir)
 	case sc.source.IsZero():
 		return nil
 	}
@@ -97,7 +98,7 @@ func (sc *standbyCopy) open(ctx context.Context, c registry.Cutover) error {
 }
 
 // compact drops the history that a snapshot lacks, so that the directory doesn't grow for ever.
-func (sc *standbyCopy) compact(ctx context.Context, snapshots *snapshot.Store, newest record.Revision) error {
+func (sc *cache) compact(ctx context.Context, snapshots *snapshot.Store, newest record.Revision) error {
 	if newest == sc.newest {
 		return nil
 	}
@@ -121,7 +122,7 @@ func (sc *standbyCopy) compact(ctx context.Context, snapshots *snapshot.Store, n
 	return nil
 }
 
-func (sc *standbyCopy) close() error {
+func (sc *cache) close() error {
 	store := sc.store
 	if store == nil {
 		return nil
