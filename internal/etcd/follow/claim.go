@@ -39,7 +39,7 @@ func stopped(doc registry.Cutover) error {
 	return fmt.Errorf("%w, because %s. The bucket keeps what it has: follow into a new prefix", errStopped, doc.Followed.Stopped)
 }
 
-// checkOpen returns why no follower may take the turn, or nil.
+// checkOpen returns why no follower may become the writer, or nil.
 func checkOpen(doc registry.Cutover) error {
 	switch {
 	case doc.State == registry.CutoverDone:

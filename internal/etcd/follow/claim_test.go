@@ -29,7 +29,7 @@ func TestOnlyTheWriterWrites(t *testing.T) {
 	}
 }
 
-func TestTurn(t *testing.T) {
+func TestWriterIsActive(t *testing.T) {
 	type Report = followed.Report
 	now := time.Now()
 	long := now.Add(-time.Hour)
@@ -52,7 +52,7 @@ func TestTurn(t *testing.T) {
 		"after an abort":  {Report{At: now, Synced: now}, "", now, false},
 	} {
 		c.report.Writer = "a"
-		if got := holdsTurn(c.report, c.writer, now.Sub(c.taken), DefaultInterval, now); got != c.holds {
+		if got := writerIsActive(c.report, c.writer, now.Sub(c.taken), DefaultInterval, now); got != c.holds {
 			t.Errorf("%s: %t", name, got)
 		}
 	}
@@ -79,14 +79,14 @@ func TestGaps(t *testing.T) {
 	}
 }
 
-func TestSightingIgnoresOtherClocks(t *testing.T) {
+func TestObservedTimeIgnoresOtherClocks(t *testing.T) {
 	now := time.Now()
 	for _, ahead := range []time.Duration{-time.Hour, 0, time.Hour} {
-		var s sighting
+		var s observedTime
 		stamp, later := now.Add(ahead), now.Add(time.Minute)
-		first := s.see(stamp, now)
+		first := s.observe(stamp, now)
 		testutil.Equal(t, "the first age", now.Sub(first), max(-ahead, 0))
-		testutil.Equal(t, "the date of the same write", s.see(stamp, later), first)
-		testutil.Equal(t, "the date of the next write", s.see(stamp.Add(time.Second), later), later)
+		testutil.Equal(t, "the date of the same write", s.observe(stamp, later), first)
+		testutil.Equal(t, "the date of the next write", s.observe(stamp.Add(time.Second), later), later)
 	}
 }

@@ -118,7 +118,7 @@ func (f *Follower) planRepair(ctx context.Context, isBroken bool, reached record
 
 func (f *Follower) noteDamage() {
 	f.note(func(r *followed.Report) { r.Damaged = true })
-	signal(f.news)
+	signal(f.reportDue)
 }
 
 // stillDamaged returns the objects that the gap's snapshot replaces. It reads them again, because a

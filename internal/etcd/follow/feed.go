@@ -26,16 +26,16 @@ const (
 	// maxResponse bounds the memory for a backlog, which etcd sends 1,000 revisions at a time. Fragments
 	// are no alternative: etcd takes quadratic time to make them, which is minutes for a large deletion.
 	maxResponse = 128 << 20
-	// lateAfter is how long a mark may be overdue before the times of arrivals mean little.
+	// lateAfter is how long a sync point may be overdue before the times of entries mean little.
 	lateAfter = 5 * time.Second
 )
 
-// feed reads one member's watch into a spool, whatever the bucket does, and adds a mark each interval.
+// feed reads one member's watch into a spool, whatever the bucket does, and adds a sync point each interval.
 type feed struct {
 	member   *remote.Endpoint
 	interval time.Duration
 	spool    spool
-	news     chan struct{} // the spool has grown; capacity 1
+	wake     chan struct{} // the spool has grown; capacity 1
 	cancel   context.CancelFunc
 	done     chan struct{}
 	err      error // why done is closed
@@ -44,7 +44,7 @@ type feed struct {
 	responses chan *pb.WatchResponse
 	streamErr error // why responses is closed
 	received  record.Revision
-	marked    time.Time
+	lastSync  time.Time
 	leases    leaseCache
 }
 
@@ -56,7 +56,7 @@ func startFeed(member *remote.Endpoint, from record.Revision, interval time.Dura
 		member:    member,
 		interval:  interval,
 		spool:     spool{dir: dir},
-		news:      make(chan struct{}, 1),
+		wake:      make(chan struct{}, 1),
 		cancel:    cancel,
 		done:      make(chan struct{}),
 		responses: make(chan *pb.WatchResponse),
@@ -90,20 +90,20 @@ func (f *feed) close() {
 	f.spool.close()
 }
 
-// peek waits for the next arrival, and returns nil if ctx ends first. Once the spool is empty, it
+// peek waits for the next entry, and returns nil if ctx ends first. Once the spool is empty, it
 // returns the error that has ended the watch.
-func (f *feed) peek(ctx context.Context) (*arrival, error) {
+func (f *feed) peek(ctx context.Context) (*spoolEntry, error) {
 	for ended := false; ; {
-		switch a, err := f.spool.peek(); {
+		switch entry, err := f.spool.peek(); {
 		case err != nil:
 			return nil, fmt.Errorf("reading a temporary file: %w", err)
-		case a != nil:
-			return a, nil
+		case entry != nil:
+			return entry, nil
 		case ended:
 			return nil, f.err
 		}
 		select {
-		case <-f.news:
+		case <-f.wake:
 		case <-f.done:
 			ended = true
 		case <-ctx.Done():
@@ -112,9 +112,9 @@ func (f *feed) peek(ctx context.Context) (*arrival, error) {
 	}
 }
 
-func (f *feed) push(a *arrival) error {
-	defer signal(f.news)
-	return f.spool.push(a)
+func (f *feed) push(entry *spoolEntry) error {
+	defer signal(f.wake)
+	return f.spool.push(entry)
 }
 
 func signal(c chan<- struct{}) {
@@ -148,7 +148,7 @@ func (f *feed) receive(ctx context.Context, from record.Revision) error {
 	}
 }
 
-// round receives every write that etcd has acknowledged, adds a mark, and receives until the next is due.
+// round receives every write that etcd has acknowledged, adds a sync point, and receives until the next is due.
 func (f *feed) round(ctx context.Context) error {
 	began, due := time.Now(), time.After(f.interval)
 	target, err := checkNotBehind(ctx, f.member.Conn, f.received)
@@ -164,8 +164,8 @@ func (f *feed) round(ctx context.Context) error {
 			return status.Errorf(codes.DeadlineExceeded, "etcd's watch has not delivered revision %d", f.received+1)
 		}
 	}
-	f.marked = began
-	if err := f.push(&arrival{At: began}); err != nil {
+	f.lastSync = began
+	if err := f.push(&spoolEntry{At: began}); err != nil {
 		return err
 	}
 	for {
@@ -199,18 +199,18 @@ func (f *feed) take(ctx context.Context, resp *pb.WatchResponse) error {
 		return fmt.Errorf("etcd has cancelled the watch: %s", resp.CancelReason)
 	}
 	now := time.Now()
-	late := now.Sub(f.marked) > f.interval+lateAfter
+	late := now.Sub(f.lastSync) > f.interval+lateAfter
 	ttls, err := f.leases.lookUp(ctx, f.member.Conn, resp.Events)
 	if err != nil {
 		return err
 	}
 	for _, events := range splitRevisions(resp.Events) {
-		a := &arrival{Events: events, TTLs: ttlsOf(events, ttls), At: now, Late: late}
-		if err := f.checkContinues(ctx, a.revision()); err != nil {
+		entry := &spoolEntry{Events: events, TTLs: ttlsOf(events, ttls), At: now, Late: late}
+		if err := f.checkContinues(ctx, entry.revision()); err != nil {
 			return err
 		}
-		f.received = a.revision()
-		if err := f.push(a); err != nil {
+		f.received = entry.revision()
+		if err := f.push(entry); err != nil {
 			return err
 		}
 	}

@@ -27,7 +27,7 @@ import (
 )
 
 const (
-	// DefaultInterval is the time between two chunks. It costs 2.60 USD a month on S3.
+	// DefaultInterval is the time between two chunks.
 	DefaultInterval = 5 * time.Second
 	// DefaultUpkeepInterval is the time between two passes of the compactor.
 	DefaultUpkeepInterval = 5 * time.Minute
@@ -64,7 +64,7 @@ type Follower struct {
 	o         Options
 	id        string
 	snapshots *snapshot.Store
-	ration    ration
+	limiter   snapshotLimiter
 	updating  sync.Mutex // serializes this follower's changes to cluster.json
 	reporting sync.Mutex // keeps its reports in order
 
@@ -73,17 +73,17 @@ type Follower struct {
 	watch         *watch    // may be nil; it outlasts failures of the bucket
 	gap           *gapError // why the log can't be continued
 	difference    error     // an ErrDiverged that the bucket doesn't record yet
-	hadTurn       bool
-	lastTurn      sighting
-	lastReport    sighting
+	wasWriter     bool
+	writerSince   observedTime
+	lastReport    observedTime
 	phase         phase
 	snapshotEnded time.Time
 	snapshotErr   error
 
-	alarms chan error    // from the upkeep
-	news   chan struct{} // the report is due early; capacity 1
+	maintenanceErrs chan error    // those that stop copying
+	reportDue       chan struct{} // capacity 1
 
-	isLevel atomic.Bool // the watch has caught up, and still runs
+	caughtUp atomic.Bool // the watch has caught up, and still runs
 
 	mu        sync.Mutex
 	report    followed.Report // the writer's, who may be another follower
@@ -94,12 +94,12 @@ type Follower struct {
 // New returns a Follower.
 func New(o Options) *Follower {
 	return &Follower{
-		o:         o,
-		id:        rand.Text(),
-		snapshots: snapshot.New(o.Store, snapshot.Options{Logger: o.Logger, Dir: o.Dir}),
-		ration:    ration{refill: min(refillPasses*o.UpkeepInterval, longestRefill)},
-		alarms:    make(chan error),
-		news:      make(chan struct{}, 1),
+		o:               o,
+		id:              rand.Text(),
+		snapshots:       snapshot.New(o.Store, snapshot.Options{Logger: o.Logger, Dir: o.Dir}),
+		limiter:         snapshotLimiter{refill: min(refillPasses*o.UpkeepInterval, longestRefill)},
+		maintenanceErrs: make(chan error),
+		reportDue:       make(chan struct{}, 1),
 	}
 }
 
@@ -110,7 +110,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	background, cancel := context.WithCancel(ctx)
 	var jobs sync.WaitGroup
 	jobs.Go(func() { f.keepReporting(background) })
-	jobs.Go(func() { f.keepUp(background) })
+	jobs.Go(func() { f.runMaintenance(background) })
 	err := f.keepFollowing(ctx)
 	cancel()
 	jobs.Wait()
@@ -146,8 +146,12 @@ func (f *Follower) drain(ctx context.Context) error {
 			return nil
 		case errors.As(err, new(*gapError)):
 			return f.log.flush(ctx)
-		case isReplaced(err), err != nil && wait.For(ctx, time.Second) != nil:
+		case isReplaced(err):
 			return err
+		case err != nil: // the bucket is failing: retry until ctx expires
+			if wait.For(ctx, time.Second) != nil {
+				return err
+			}
 		}
 	}
 }
@@ -185,7 +189,7 @@ func (f *Follower) keepFollowing(ctx context.Context) error {
 		case errors.Is(err, datafile.ErrUnsupported), errors.Is(err, objectstore.ErrArchived):
 			pause = unreadablePause
 		case bucket.IsFault(err):
-			f.lastTurn.at = time.Now() // the writer may have been cut off too, and has the revisions since
+			f.writerSince.at = time.Now() // the writer may have been cut off too, and has the revisions since
 		}
 		f.noteFailure(err)
 		_ = wait.For(ctx, pause)
@@ -195,10 +199,10 @@ func (f *Follower) keepFollowing(ctx context.Context) error {
 // follow takes the next step: it returns nil after a snapshot or a stop, and otherwise copies until
 // something fails.
 func (f *Follower) follow(ctx context.Context) error {
-	if err := f.alarm(); err != nil {
+	if err := f.maintenanceErr(); err != nil {
 		return err
 	}
-	doc, err := f.takeTurn(ctx)
+	doc, err := f.becomeWriter(ctx)
 	if err != nil {
 		return err
 	}
@@ -226,9 +230,10 @@ func (f *Follower) follow(ctx context.Context) error {
 	})
 }
 
-func (f *Follower) alarm() error {
+// maintenanceErr returns an error of the maintenance that stops copying, if one is waiting.
+func (f *Follower) maintenanceErr() error {
 	select {
-	case err := <-f.alarms:
+	case err := <-f.maintenanceErrs:
 		return err
 	default:
 		return nil
@@ -255,20 +260,21 @@ func (f *Follower) copy(ctx context.Context, member *remote.Endpoint) error {
 		f.closeWatch()
 		return err
 	}
-	defer f.isLevel.Store(false)
+	defer f.caughtUp.Store(false)
 	for {
 		before := f.log.stored()
 		synced, err := f.watch.store(ctx)
-		if err == nil && f.log.stored() == before { // no chunk has asked
+		if err == nil && f.log.stored() == before {
+			// Uploads check that this follower is still the writer. Nothing was uploaded in this round, so check here.
 			err = f.mayWrite(ctx)
 		}
-		if err := cmp.Or(err, f.alarm()); err != nil {
+		if err := cmp.Or(err, f.maintenanceErr()); err != nil {
 			return err
 		}
 		f.log.newUsers = f.noteUsers(func(k *knownUsers) { k.inBucket = authVersionOf(f.log.users) }).toStore()
 		if !synced.IsZero() {
 			f.noteSynced(f.log.stored(), synced)
-			f.isLevel.Store(true)
+			f.caughtUp.Store(true)
 		}
 	}
 }

@@ -125,7 +125,7 @@ func (c *Importer) Copy(ctx context.Context, fenced record.Revision) (h registry
 	}
 	now := time.Now()
 	h.Epoch = restore.Past{}.With(record.Pos{Epoch: handoverEpoch}).EpochAbove(now)
-	h.Key, err = c.setAside(ctx, c.log.conclude(ttls, c.users, now))
+	h.Key, err = c.setAside(ctx, c.log.handoverRecords(ttls, c.users, now))
 	return h, err
 }
 
@@ -154,15 +154,15 @@ func (s *state) heldSince(revision record.Revision, ttls map[int64]int64) map[in
 	return held
 }
 
-// compaction returns a revision that no snapshot's history begins above.
+// compaction returns the new cluster's compaction revision: etcd's, or the bucket's origin if that is later.
 func (c *Importer) compaction(ctx context.Context) (record.Revision, error) {
 	compacted, err := remote.Compacted(ctx, c.Etcd.Conn)
 	return max(compacted, c.attempt.Followed.Origin(c.log.revision)), err
 }
 
-// conclude returns the revision that gives the history what a watch doesn't show: all leases, and
+// handoverRecords returns the revision that gives the history what a watch doesn't show: all leases, and
 // the users, unless those are nil.
-func (s *state) conclude(ttls map[int64]int64, users map[string][]byte, now time.Time) []record.Record {
+func (s *state) handoverRecords(ttls map[int64]int64, users map[string][]byte, now time.Time) []record.Record {
 	c := s.begin(handoverEpoch, now)
 	c.put([]byte(record.EpochStartKey), nil, 0)
 	wanted := map[string][]byte{}
@@ -210,7 +210,10 @@ func create(ctx context.Context, store objectstore.Store, key string, body []byt
 		if err == nil || errors.Is(err, objectstore.ErrPreconditionFailed) {
 			return nil
 		}
-		if errors.Is(err, objectstore.ErrPermanent) || n == retry.Attempts || retry.Pause(ctx, n) != nil {
+		if errors.Is(err, objectstore.ErrPermanent) || n == retry.Attempts {
+			return err
+		}
+		if retry.Pause(ctx, n) != nil {
 			return err
 		}
 	}

@@ -17,9 +17,9 @@ func TestHandOverChangesOnlyChangedUsers(t *testing.T) {
 		b + " deleted=true;":  {a: []byte("old")},
 	} {
 		s := newState()
-		s.conclude(nil, map[string][]byte{a: []byte("old"), b: []byte("old")}, time.Now())
+		s.handoverRecords(nil, map[string][]byte{a: []byte("old"), b: []byte("old")}, time.Now())
 		got := ""
-		for _, r := range s.conclude(nil, users, time.Now()) {
+		for _, r := range s.handoverRecords(nil, users, time.Now()) {
 			if auth.Concerns(r.Key) {
 				got += fmt.Sprintf("%s deleted=%t;", r.Key, r.Deleted)
 			}

@@ -81,15 +81,15 @@ func (l *log) writeFrom(slot record.Revision) {
 func (l *log) stored() record.Revision { return l.writer.Next() - 1 }
 
 // add queues the next revision. If the pending chunk has no room for it, that is uploaded first.
-func (l *log) add(ctx context.Context, a *arrival) error {
-	isFull := l.size+l.sizeOf(a.Events) > limit.Chunk || len(l.pending) >= objectlog.ChunkRecords
+func (l *log) add(ctx context.Context, entry *spoolEntry) error {
+	isFull := l.size+l.sizeOf(entry.Events) > limit.Chunk || len(l.pending) >= objectlog.ChunkRecords
 	mayOverflow := l.newUsers != nil && l.size+limit.Revision > limit.Chunk
 	if l.sent || isFull || mayOverflow {
 		if err := l.flush(ctx); err != nil {
 			return err
 		}
 	}
-	records, err := l.advance(a)
+	records, err := l.advance(entry)
 	l.pending = append(l.pending, records...)
 	l.size += recordsSize(records)
 	return err

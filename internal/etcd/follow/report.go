@@ -15,7 +15,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Report returns what this follower knows. Writer is empty while it stands by.
+// Report returns what this follower knows. Writer is empty while it is a spare.
 func (f *Follower) Report() followed.Report {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -31,8 +31,8 @@ func (f *Follower) note(change func(*followed.Report)) (before followed.Report) 
 	return before
 }
 
-// noteStandby adopts the writer's report, unless that is left over from before the bucket was emptied.
-func (f *Follower) noteStandby(last followed.Report, doc registry.Cutover) {
+// noteSpare adopts the writer's report, unless that is left over from before the bucket was emptied.
+func (f *Follower) noteSpare(last followed.Report, doc registry.Cutover) {
 	if len(doc.Followed.Gaps) == 0 {
 		last = followed.Report{}
 	}
@@ -75,12 +75,12 @@ func (f *Follower) etcdIsConfirmed() bool {
 	return !f.report.Doubted && f.report.Revision > 0 && time.Since(f.confirmed) < followed.Patience(f.o.Interval)
 }
 
-func (f *Follower) noteTurn(doc registry.Cutover) {
-	f.hadTurn = true
+func (f *Follower) noteWriter(doc registry.Cutover) {
+	f.wasWriter = true
 	before := f.note(func(r *followed.Report) { r.By, r.Writer, r.Interval, r.Record = f.o.Name, f.id, f.o.Interval, doc })
 	if before.Writer == "" {
 		f.phase = starting
-		signal(f.news)
+		signal(f.reportDue)
 	}
 }
 
@@ -90,7 +90,7 @@ func (f *Follower) noteSynced(revision record.Revision, at time.Time) {
 	if f.phase != upToDate {
 		f.phase = upToDate
 		f.o.Logger.Info("the bucket is up to date", "event", logevent.EtcdFollowSynced, "revision", revision)
-		signal(f.news)
+		signal(f.reportDue)
 	}
 }
 
@@ -114,7 +114,7 @@ func (f *Follower) noteFailure(err error) {
 	}
 	if f.phase != failing {
 		f.phase = failing
-		signal(f.news)
+		signal(f.reportDue)
 	}
 }
 
@@ -140,7 +140,7 @@ func (f *Follower) keepReporting(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-f.news:
+		case <-f.reportDue:
 		case <-time.After(followed.ReportIntervals * f.o.Interval):
 		}
 		f.writeReport(ctx)

@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// snapshotIntervals is the pause after an attempt to start over, so that a brief fault doesn't use up the ration.
+// snapshotIntervals is the pause after an attempt to start over, so that a brief fault doesn't use up the limiter's snapshots.
 const snapshotIntervals = 12
 
 // startOver continues the history from a new snapshot of etcd. It also takes the first one.
@@ -36,7 +36,7 @@ func (f *Follower) startOver(ctx context.Context) error {
 	}
 	f.watch = newWatch(f.o.Etcd.Endpoints()[0], current, f.o.Interval, f.o.Dir)
 	err = f.storeSnapshot(ctx)
-	if errors.As(err, new(*rationError)) {
+	if errors.As(err, new(*snapshotLimitError)) {
 		return errors.Join(f.snapshotErr, err)
 	}
 	f.snapshotEnded, f.snapshotErr = time.Now(), nil
@@ -74,10 +74,10 @@ func errCompactedToEnd(revision record.Revision) error {
 	return fmt.Errorf("etcd is compacted up to its last revision, %d, and can be copied after its next write: write any key", revision)
 }
 
-// snapshotEtcd downloads etcd's database, unless the ration would fall below keep.
+// snapshotEtcd downloads etcd's database, unless the limiter would have fewer than keep snapshots left.
 func (f *Follower) snapshotEtcd(ctx context.Context, keep int) (*etcdsnap.File, etcdsnap.Plan, error) {
 	logged := time.Now()
-	if err := f.ration.spend(logged, keep); err != nil {
+	if err := f.limiter.spend(logged, keep); err != nil {
 		return nil, etcdsnap.Plan{}, err
 	}
 	f.o.Logger.Info("taking a snapshot of etcd", "event", logevent.EtcdFollowSnapshot)

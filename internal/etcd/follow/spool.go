@@ -21,22 +21,24 @@ const spoolMemory = 8 << 20
 
 var errSpoolFull = errors.New("the revisions that wait for the bucket have used up their share of --dir")
 
-// arrival is one revision of etcd. Without events it is a mark: every write from before At precedes it.
-type arrival struct {
+// spoolEntry is one revision of etcd. Without events it is a sync point: every write from before At precedes it.
+type spoolEntry struct {
 	Events []*mvccpb.Event
 	TTLs   map[int64]int64 // of the events' leases; 0 for one that has ended
 	At     time.Time
 	Late   bool // the write may be much older than At
 }
 
-func (a *arrival) isMark() bool { return len(a.Events) == 0 }
+func (entry *spoolEntry) isSyncPoint() bool { return len(entry.Events) == 0 }
 
-func (a *arrival) revision() record.Revision { return record.Revision(a.Events[0].Kv.ModRevision) }
+func (entry *spoolEntry) revision() record.Revision {
+	return record.Revision(entry.Events[0].Kv.ModRevision)
+}
 
-func (a *arrival) size() int {
+func (entry *spoolEntry) size() int {
 	const overhead = 200
 	size := overhead
-	for _, e := range a.Events {
+	for _, e := range entry.Events {
 		size += overhead + len(e.Kv.Key) + len(e.Kv.Value)
 	}
 	return size
@@ -46,44 +48,44 @@ func (a *arrival) size() int {
 type spool struct {
 	dir string
 
-	mu     sync.Mutex
-	memory []*arrival // older than those in the file
-	size   int        // of memory
-	file   *spoolFile // nil while it would be empty
-	marks  int
+	mu         sync.Mutex
+	memory     []*spoolEntry // older than those in the file
+	size       int           // of memory
+	file       *spoolFile    // nil while it would be empty
+	syncPoints int
 }
 
 // push never waits for the reader. It must not be called again after an error.
-func (s *spool) push(a *arrival) error {
+func (s *spool) push(entry *spoolEntry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.file == nil && s.size < spoolMemory {
-		s.hold(a)
-	} else if err := s.overflow(a); err != nil {
+		s.hold(entry)
+	} else if err := s.overflow(entry); err != nil {
 		return err
 	}
-	if a.isMark() {
-		s.marks++
+	if entry.isSyncPoint() {
+		s.syncPoints++
 	}
 	return nil
 }
 
-func (s *spool) hold(a *arrival) {
-	s.memory = append(s.memory, a)
-	s.size += a.size()
+func (s *spool) hold(entry *spoolEntry) {
+	s.memory = append(s.memory, entry)
+	s.size += entry.size()
 }
 
-func (s *spool) overflow(a *arrival) (err error) {
+func (s *spool) overflow(entry *spoolEntry) (err error) {
 	if s.file == nil {
 		if s.file, err = newSpoolFile(s.dir); err != nil {
 			return err
 		}
 	}
-	return s.file.write(a)
+	return s.file.write(entry)
 }
 
-// peek returns the oldest arrival, or nil.
-func (s *spool) peek() (*arrival, error) {
+// peek returns the oldest entry, or nil.
+func (s *spool) peek() (*spoolEntry, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.memory) > 0 {
@@ -93,30 +95,30 @@ func (s *spool) peek() (*arrival, error) {
 		s.closeFile()
 		return nil, nil
 	}
-	a, err := s.file.next()
+	entry, err := s.file.next()
 	if err != nil {
 		return nil, err
 	}
-	s.hold(a)
-	return a, nil
+	s.hold(entry)
+	return entry, nil
 }
 
 // pop removes the result of peek.
 func (s *spool) pop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.memory[0].isMark() {
-		s.marks--
+	if s.memory[0].isSyncPoint() {
+		s.syncPoints--
 	}
 	s.size -= s.memory[0].size()
 	s.memory[0] = nil
 	s.memory = s.memory[1:]
 }
 
-func (s *spool) hasMark() bool {
+func (s *spool) hasSyncPoint() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.marks > 0
+	return s.syncPoints > 0
 }
 
 func (s *spool) close() {
@@ -140,7 +142,7 @@ type spoolFile struct {
 	encoder    *gob.Encoder
 	decoder    *gob.Decoder
 
-	written, flushed, read int // arrivals
+	written, flushed, read int // entries
 }
 
 func newSpoolFile(dir string) (*spoolFile, error) {
@@ -161,20 +163,20 @@ func (f *spoolFile) Write(p []byte) (int, error) {
 	return f.file.Write(p)
 }
 
-func (f *spoolFile) write(a *arrival) error {
+func (f *spoolFile) write(entry *spoolEntry) error {
 	if f.room <= 0 {
 		return errSpoolFull
 	}
 	f.written++
-	return f.encoder.Encode(a)
+	return f.encoder.Encode(entry)
 }
 
-func (f *spoolFile) next() (*arrival, error) {
+func (f *spoolFile) next() (*spoolEntry, error) {
 	if f.read == f.flushed {
 		_ = f.compressor.Flush() // on a full disk, the decoder fails where the file ends
 		f.flushed = f.written
 	}
 	f.read++
-	a := new(arrival)
-	return a, f.decoder.Decode(a)
+	entry := new(spoolEntry)
+	return entry, f.decoder.Decode(entry)
 }

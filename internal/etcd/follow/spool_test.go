@@ -13,7 +13,7 @@ func TestSpoolKeepsTheOrder(t *testing.T) {
 	defer s.close()
 	var pushed, popped int64
 	push := func() error {
-		a := &arrival{Events: events{withValue(put("a", 1, pushed+1, 1, 7), rng.IntN(1<<20))}, TTLs: map[int64]int64{7: 9}}
+		a := &spoolEntry{Events: events{withValue(put("a", 1, pushed+1, 1, 7), rng.IntN(1<<20))}, TTLs: map[int64]int64{7: 9}}
 		err := s.push(a)
 		if err == nil {
 			pushed++

@@ -36,9 +36,9 @@ func (e *gapError) Error() string { return fmt.Sprintf("revision %d %s", e.revis
 // I/O. Its errors name no key, because they are stored unencrypted.
 type state struct {
 	revision record.Revision
-	keys     map[string]entry
+	keys     map[string]keyEntry
 	changed  map[string]bool // the keys of the last revision
-	internal map[string]entry
+	internal map[string]keyEntry
 	users    *auth.State
 	newUsers *userSet // for the next revision that has room; may be nil
 
@@ -46,20 +46,20 @@ type state struct {
 	unused  map[int64]bool // the leases that have a record, but no key
 }
 
-type entry struct {
+type keyEntry struct {
 	record.KeyState
 	lease     int64
 	valueHash uint64
 }
 
-func entryOf(r *record.Record) entry {
+func entryOf(r *record.Record) keyEntry {
 	at := record.KeyState{CreateRevision: r.CreateRevision, ModRevision: r.Revision, Version: r.Version}
-	return entry{at, r.Lease, xxhash.Sum64(r.Value)}
+	return keyEntry{at, r.Lease, xxhash.Sum64(r.Value)}
 }
 
 func newState() *state {
 	return &state{
-		keys: map[string]entry{}, internal: map[string]entry{}, users: auth.New(),
+		keys: map[string]keyEntry{}, internal: map[string]keyEntry{}, users: auth.New(),
 		holders: map[int64]int{}, unused: map[int64]bool{},
 	}
 }
@@ -73,7 +73,7 @@ func (s *state) load(r *record.Record) error {
 	return nil
 }
 
-func (s *state) tableOf(key []byte) map[string]entry {
+func (s *state) tableOf(key []byte) map[string]keyEntry {
 	if record.IsReserved(key) {
 		return s.internal
 	}
@@ -206,13 +206,13 @@ func afterPut(was record.KeyState, revision record.Revision) record.KeyState {
 }
 
 // advance applies the next revision, and returns its records. If it refuses that, the state is unchanged.
-func (s *state) advance(a *arrival) ([]record.Record, error) {
-	events := a.Events
+func (s *state) advance(entry *spoolEntry) ([]record.Record, error) {
+	events := entry.Events
 	if err := s.checkStorable(events); err != nil {
 		return nil, err
 	}
-	c := s.begin(etcdsnap.Epoch, a.At)
-	if a.Late {
+	c := s.begin(etcdsnap.Epoch, entry.At)
+	if entry.Late {
 		c.by = bucket.CatchUpID
 	}
 	for _, e := range events {
@@ -226,7 +226,7 @@ func (s *state) advance(a *arrival) ([]record.Record, error) {
 			continue
 		}
 		if id := e.Kv.Lease; s.lacksLease(id) {
-			c.put(record.LeaseKey(id), leaseValue(a.TTLs[id]), 0)
+			c.put(record.LeaseKey(id), leaseValue(entry.TTLs[id]), 0)
 		}
 		c.put(e.Kv.Key, e.Kv.Value, e.Kv.Lease)
 	}

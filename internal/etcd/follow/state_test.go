@@ -68,13 +68,13 @@ func TestLeasesFollowTheirKeys(t *testing.T) {
 		{events{put("c", 3, 4, 2, 8)}, "+8:2s +c -7:0s"},
 		{events{put("a", 5, 5, 1, 7)}, "+7:60s +a"},
 	} {
-		records, err := s.advance(&arrival{Events: step.events, TTLs: map[int64]int64{7: 60}})
+		records, err := s.advance(&spoolEntry{Events: step.events, TTLs: map[int64]int64{7: 60}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		expect(records, step.want)
 	}
-	expect(s.conclude(map[int64]int64{7: 60, 8: 30, 9: 90}, nil, time.Time{}), "+_netsy/epoch +8:30s +9:90s")
+	expect(s.handoverRecords(map[int64]int64{7: 60, 8: 30, 9: 90}, nil, time.Time{}), "+_netsy/epoch +8:30s +9:90s")
 }
 
 func TestRefusedRevisions(t *testing.T) {
@@ -93,7 +93,7 @@ func TestRefusedRevisions(t *testing.T) {
 		"version skipped": {events{put("a", 1, 3, 3, 0)}, false},
 	} {
 		s := twoKeys()
-		_, err := s.advance(&arrival{Events: c.events})
+		_, err := s.advance(&spoolEntry{Events: c.events})
 		if errors.As(err, new(*gapError)) != c.isGap || errors.Is(err, ErrDiverged) == c.isGap || s.revision != 2 || len(s.keys) != 2 {
 			t.Errorf("%s: %v, with %d keys at revision %d", name, err, len(s.keys), s.revision)
 		}
@@ -140,7 +140,7 @@ func TestNextRevisionCarriesTheUsers(t *testing.T) {
 		for _, r := range imported {
 			s.newUsers.values[string(r.Key)] = r.Value
 		}
-		records, err := s.advance(&arrival{Events: events{put("a", 1, n, n, 0)}})
+		records, err := s.advance(&spoolEntry{Events: events{put("a", 1, n, n, 0)}})
 		testutil.Must(t, err)
 		for _, r := range records {
 			testutil.Must(t, checker.Add(&r))

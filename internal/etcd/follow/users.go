@@ -29,7 +29,7 @@ type userSet struct {
 	values  map[string][]byte // by the keys of their records
 }
 
-// knownUsers is what copying and upkeep tell each other about users.
+// knownUsers is what copying and maintenance tell each other about users.
 type knownUsers struct {
 	inEtcd, inBucket authVersion // zero while unknown
 	read             *userSet    // by the last comparison, or nil

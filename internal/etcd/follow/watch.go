@@ -9,8 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// markGrace is how long a chunk waits for an overdue mark. It may hold a frozen etcd's last writes.
-const markGrace = time.Second
+// syncPointGrace is how long a chunk waits for an overdue sync point. It may hold a frozen etcd's last writes.
+const syncPointGrace = time.Second
 
 // watch moves a feed's revisions into a log.
 type watch struct {
@@ -46,50 +46,50 @@ func (w *watch) sync(ctx context.Context) error {
 	}
 }
 
-// store uploads the revisions up to a mark, and returns its time. If none comes, it uploads what it
+// store uploads the revisions up to a sync point, and returns its time. If none comes, it uploads what it
 // has, and returns the zero time. It can be repeated after a failed upload.
 func (w *watch) store(ctx context.Context) (synced time.Time, _ error) {
-	due, cancel := context.WithTimeout(ctx, w.feed.interval+markGrace)
+	due, cancel := context.WithTimeout(ctx, w.feed.interval+syncPointGrace)
 	defer cancel()
 	for ctx.Err() == nil {
-		a, feedErr := w.feed.peek(due)
-		if a == nil {
+		entry, feedErr := w.feed.peek(due)
+		if entry == nil {
 			if err := w.log.flush(ctx); err != nil {
 				return synced, err
 			}
 			w.ended = feedErr
 			return synced, feedErr
 		}
-		if err := w.take(ctx, a); err != nil {
+		if err := w.take(ctx, entry); err != nil {
 			return synced, err
 		}
 		w.feed.spool.pop()
-		if a.isMark() && w.chunkIsDue() {
-			return a.At, w.log.flush(ctx)
+		if entry.isSyncPoint() && w.chunkIsDue() {
+			return entry.At, w.log.flush(ctx)
 		}
 	}
 	return synced, ctx.Err()
 }
 
-// chunkIsDue lets a backlog skip marks, or a bucket that is slower than the interval would never catch up.
+// chunkIsDue lets a backlog skip sync points, or a bucket that is slower than the interval would never catch up.
 func (w *watch) chunkIsDue() bool {
-	return !w.feed.spool.hasMark() || w.log.size >= objectlog.ChunkThreshold
+	return !w.feed.spool.hasSyncPoint() || w.log.size >= objectlog.ChunkThreshold
 }
 
-func (w *watch) take(ctx context.Context, a *arrival) error {
-	if a.isMark() {
+func (w *watch) take(ctx context.Context, entry *spoolEntry) error {
+	if entry.isSyncPoint() {
 		return nil
 	}
 	switch {
-	case a.revision() == w.log.revision:
-		if err := w.log.checkRepeats(a.Events); err != nil {
+	case entry.revision() == w.log.revision:
+		if err := w.log.checkRepeats(entry.Events); err != nil {
 			return err
 		}
-	case a.revision() > w.log.revision:
-		if err := w.log.add(ctx, a); err != nil {
+	case entry.revision() > w.log.revision:
+		if err := w.log.add(ctx, entry); err != nil {
 			return err
 		}
 	}
-	w.taken = a.revision()
+	w.taken = entry.revision()
 	return nil
 }

@@ -209,7 +209,7 @@ func TestOutageKeepsRevisionsAndTimes(t *testing.T) {
 func TestAnotherWritersChunkIsNotOurs(t *testing.T) {
 	whileCopying(t, func(c *copying) {
 		rival := newLog(c.store, objectlog.Options{}, twoKeys(), c.log.mayWrite)
-		testutil.Must(c, rival.add(c.Context(), &arrival{Events: events{put("3", 3, 3, 1, 0)}, At: time.Now()}))
+		testutil.Must(c, rival.add(c.Context(), &spoolEntry{Events: events{put("3", 3, 3, 1, 0)}, At: time.Now()}))
 		testutil.Must(c, rival.flush(c.Context()))
 		w := c.watch(c.TempDir())
 		c.etcd.create(0)
@@ -233,9 +233,9 @@ func TestFrozenEtcdDelaysNoChunk(t *testing.T) {
 		c.etcd.frozen.Store(true)
 		synced, err := w.store(c.Context())
 		testutil.Must(c, err)
-		testutil.Equal(c, "the time of the mark", synced, time.Time{})
+		testutil.Equal(c, "the time of the sync point", synced, time.Time{})
 		testutil.Equal(c, "the last revision", c.log.stored(), 3)
-		testutil.Equal(c, "the delay", time.Since(began), DefaultInterval+markGrace)
+		testutil.Equal(c, "the delay", time.Since(began), DefaultInterval+syncPointGrace)
 	})
 }
 

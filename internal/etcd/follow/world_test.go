@@ -531,7 +531,7 @@ func (w *world) checkInvariant() {
 func (w *world) checkEtcdSpared() {
 	w.Helper()
 	earned := int(time.Since(w.began) / (refillPasses * passInterval))
-	if got, most := w.etcd.state().costs.snapshots, len(w.processes)*(rationSize+earned); got > most {
+	if got, most := w.etcd.state().costs.snapshots, len(w.processes)*(snapshotBurst+earned); got > most {
 		w.Errorf("etcd has sent %d snapshots, and the limit is %d", got, most)
 	}
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// sighting dates another process's latest write by this one's clock, so that the two needn't agree.
-type sighting struct {
+// observedTime dates another process's latest write by this one's clock, so that the two needn't agree.
+type observedTime struct {
 	stamp time.Time // in that write
 	at    time.Time
 }
 
-// see returns when a stamp was first seen. Only the very first one may be older than that.
-func (s *sighting) see(stamp, now time.Time) time.Time {
+// observe returns when a stamp was first seen. Only the very first one may be older than that.
+func (s *observedTime) observe(stamp, now time.Time) time.Time {
 	switch {
 	case s.at.IsZero() && stamp.Before(now):
 		s.at = stamp
@@ -30,9 +30,9 @@ func (s *sighting) see(stamp, now time.Time) time.Time {
 	return s.at
 }
 
-// holdsTurn reports whether other followers leave the turn to a writer. A new writer gets time to
+// writerIsActive reports whether other followers leave a writer in its place. A new writer gets time to
 // report and to succeed, so that followers that all fail don't keep loading the bucket.
-func holdsTurn(r followed.Report, writer string, held, interval time.Duration, now time.Time) bool {
+func writerIsActive(r followed.Report, writer string, held, interval time.Duration, now time.Time) bool {
 	switch {
 	case writer == "":
 		return false
@@ -47,14 +47,14 @@ func holdsTurn(r followed.Report, writer string, held, interval time.Duration, n
 	return !r.Gone(now) && !keepsFailing
 }
 
-// takeTurn makes this follower the writer, unless another one works.
-func (f *Follower) takeTurn(ctx context.Context) (registry.Cutover, error) {
+// becomeWriter makes this follower the writer, unless another one works.
+func (f *Follower) becomeWriter(ctx context.Context) (registry.Cutover, error) {
 	doc, err := f.readRecord(ctx)
 	if err != nil {
 		return doc, err
 	}
 	if checkWriter(doc, f.id) == nil {
-		f.noteTurn(doc)
+		f.noteWriter(doc)
 		return doc, nil
 	}
 	f.log = nil
@@ -65,27 +65,27 @@ func (f *Follower) takeTurn(ctx context.Context) (registry.Cutover, error) {
 	}
 	now := time.Now()
 	later := last.At.Add(max(last.Ahead, 0)) // of the writer's time and the store's
-	last = last.WrittenAt(f.lastReport.see(later, now))
-	held := now.Sub(f.lastTurn.see(doc.Followed.Taken, now))
-	f.noteStandby(last, doc)
+	last = last.WrittenAt(f.lastReport.observe(later, now))
+	held := now.Sub(f.writerSince.observe(doc.Followed.Taken, now))
+	f.noteSpare(last, doc)
 	if err := checkOpen(doc); err != nil {
 		return doc, err
 	}
-	isPredecessor := last.By == f.o.Name && !f.hadTurn
-	if !isPredecessor && holdsTurn(last, doc.Followed.Writer, held, f.o.Interval, now) {
+	isPredecessor := last.By == f.o.Name && !f.wasWriter
+	if !isPredecessor && writerIsActive(last, doc.Followed.Writer, held, f.o.Interval, now) {
 		return doc, errNotWriter
 	}
 	mine := doc
 	mine.Followed.Writer, mine.Followed.Taken = f.id, now.UTC()
-	if mine.Members, err = f.members(ctx); err != nil { // so a follower that is cut off takes no turn
+	if mine.Members, err = f.members(ctx); err != nil { // so a follower that can't reach etcd replaces no writer
 		return doc, err
 	}
 	if err := registry.SwapCutover(ctx, f.o.Store, doc, mine); err != nil {
 		return doc, err
 	}
 	f.o.Logger.Info("this follower now writes to the bucket", "event", logevent.EtcdFollowTurn)
-	f.lastReport.at, f.lastTurn.at = now, now
-	f.noteTurn(mine)
+	f.lastReport.at, f.writerSince.at = now, now
+	f.noteWriter(mine)
 	return mine, nil
 }
 
@@ -133,7 +133,7 @@ func (f *Follower) update(ctx context.Context, change func(*registry.Cutover)) e
 		return err
 	}
 	f.note(func(r *followed.Report) { r.Record = changed })
-	signal(f.news)
+	signal(f.reportDue)
 	return nil
 }
 

@@ -11,7 +11,7 @@ func TestSnapshotsPerHour(t *testing.T) {
 	f, now := New(Options{UpkeepInterval: DefaultUpkeepInterval}), time.Now()
 	within := func(period time.Duration, keep int) (taken int) {
 		for end := now.Add(period); now.Before(end); now = now.Add(time.Second) {
-			if f.ration.spend(now, keep) == nil {
+			if f.limiter.spend(now, keep) == nil {
 				taken++
 			}
 		}
