@@ -7,7 +7,6 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
@@ -78,6 +77,7 @@ func loadIntact(ctx context.Context, store objectstore.Store) (s *state, isBroke
 
 // load opens the log, and finds out whether it needs a snapshot of etcd.
 func (f *Follower) load(ctx context.Context, history registry.Followed) error {
+	f.watchEarly(ctx)
 	s, isBroken, err := loadIntact(ctx, f.o.Store)
 	if err != nil {
 		return err
@@ -85,17 +85,23 @@ func (f *Follower) load(ctx context.Context, history registry.Followed) error {
 	reached := f.Report().Revision
 	f.gap = openGap(history, s.revision)
 	if isBroken || s.revision < reached {
-		f.noteDamage()
+		f.apply(eventDamageFound)
 	}
-	if f.Report().Damaged {
+	if f.condition.damaged {
 		if err := f.planRepair(ctx, isBroken || s.revision == 0, reached); err != nil {
 			return err
 		}
 		if f.gap == nil && s.revision >= reached { // the objects have been put back
-			f.note(func(r *followed.Report) { r.Damaged = false })
+			f.apply(eventDamageGone)
 		}
 	}
 	f.log = newLog(f.o.Store, objectlog.Options{Logger: f.o.Logger}, s, f.mayWrite)
+	f.noteUsers(func(k *knownUsers) { *k = knownUsers{} })
+	if f.gap != nil {
+		f.apply(eventGapFound)
+	} else {
+		f.apply(eventLoaded)
+	}
 	return nil
 }
 
@@ -114,11 +120,6 @@ func (f *Follower) planRepair(ctx context.Context, isBroken bool, reached record
 	}
 	f.gap = &gapError{max(reached, last, 1) - 1, causeDamage}
 	return nil
-}
-
-func (f *Follower) noteDamage() {
-	f.note(func(r *followed.Report) { r.Damaged = true })
-	signal(f.reportDue)
 }
 
 // stillDamaged returns the objects that the gap's snapshot replaces. It reads them again, because a

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/followed"
@@ -59,7 +60,16 @@ type Options struct {
 }
 
 // Follower copies etcd's revisions into a bucket. Any number may run, and each may be killed or
-// paused at any point. One writes, and the others stand by.
+// paused at any point. cluster.json names the one that writes, and the others are spares.
+//
+// Run's goroutine takes one step after another. Each step checks that this follower is the writer,
+// and then does the work of its stage. Only apply changes the stage, as condition.next decides. A step
+// that fails without an event is repeated after a pause.
+//
+// Three other goroutines work beside it. The feed reads etcd's watch into a spool, so that etcd never
+// waits for the bucket. The maintenance checks the bucket, compares it with etcd, and runs the
+// compactor. It changes no stage, but passes damage and differences to Run's goroutine. The third
+// writes the report, from which status and the spares learn whether the writer works.
 type Follower struct {
 	o         Options
 	id        string
@@ -69,14 +79,15 @@ type Follower struct {
 	reporting sync.Mutex // keeps its reports in order
 
 	// These fields belong to Run's goroutine.
-	log           *log      // nil until it is loaded
-	watch         *watch    // may be nil; it outlasts failures of the bucket
-	gap           *gapError // why the log can't be continued
-	difference    error     // an ErrDiverged that the bucket doesn't record yet
+	condition     condition
+	log           *log      // nil unless the stage hasLog
+	gap           *gapError // why the stage is stageSnapshotting
+	difference    error     // why the stage is stageStopped
+	watch         *watch    // may be nil; it outlasts stages, and failures of the bucket
 	wasWriter     bool
 	writerSince   observedTime
 	lastReport    observedTime
-	phase         phase
+	announced     phase
 	snapshotEnded time.Time
 	snapshotErr   error
 
@@ -132,7 +143,7 @@ func (f *Follower) Run(ctx context.Context) error {
 func (f *Follower) drain(ctx context.Context) error {
 	w := f.watch
 	switch {
-	case f.log == nil, f.difference != nil:
+	case !f.condition.stage.hasLog():
 		return nil
 	case w == nil, w.log != f.log:
 		return f.log.flush(ctx)
@@ -161,44 +172,65 @@ func isReplaced(err error) bool {
 	return errors.Is(err, errNotWriter) || errors.Is(err, ErrDone) || errors.Is(err, errReload)
 }
 
-func (f *Follower) keepFollowing(ctx context.Context) error {
-	for {
-		err := f.follow(ctx)
-		gap, isGap := errors.AsType[*gapError](err)
-		pause := f.o.Interval
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case err == nil:
-			continue
-		case errors.Is(err, ErrDone):
-			return err
-		case isGap:
-			if gap.revision > f.log.revision { // otherwise a snapshot has covered it meanwhile
-				f.gap = gap
-			}
-			continue
-		case errors.Is(err, ErrDiverged):
-			f.difference = err
-			continue
-		case errors.Is(err, errDamaged):
-			f.noteDamage()
-			f.log = nil
-		case errors.Is(err, errReload):
-			f.log = nil
-		case errors.Is(err, datafile.ErrUnsupported), errors.Is(err, objectstore.ErrArchived):
-			pause = unreadablePause
-		case bucket.IsFault(err):
-			f.writerSince.at = time.Now() // the writer may have been cut off too, and has the revisions since
-		}
-		f.noteFailure(err)
-		_ = wait.For(ctx, pause)
+// apply moves the follower to its next condition.
+func (f *Follower) apply(e event) {
+	f.setCondition(f.condition.next(e))
+	if e == eventDamageFound {
+		signal(f.reportDue)
 	}
 }
 
-// follow takes the next step: it returns nil after a snapshot or a stop, and otherwise copies until
-// something fails.
-func (f *Follower) follow(ctx context.Context) error {
+func (f *Follower) setCondition(c condition) {
+	f.condition = c
+	if !c.stage.hasLog() {
+		f.log = nil
+	}
+	f.note(func(r *followed.Report) { r.Damaged, r.Doubted = c.damaged, c.doubted })
+}
+
+// keepFollowing takes steps until ctx is done, or a cutover has ended the following.
+func (f *Follower) keepFollowing(ctx context.Context) error {
+	for {
+		err := f.step(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, ErrDone):
+			return err
+		case err != nil:
+			_ = wait.For(ctx, f.handleFailure(err))
+		}
+	}
+}
+
+// handleFailure applies the event that a step's error stands for, and returns the pause before the next step.
+func (f *Follower) handleFailure(err error) time.Duration {
+	e, pause := eventOf(err), f.o.Interval
+	switch {
+	case e == eventGapFound:
+		gap, _ := errors.AsType[*gapError](err)
+		if isCovered := gap.revision <= f.log.revision; !isCovered { // by a snapshot that was stored meanwhile
+			f.gap = gap
+			f.apply(e)
+		}
+		return 0
+	case e == eventDiverged:
+		f.difference = err
+		f.apply(e)
+		return 0
+	case e != eventNone:
+		f.apply(e)
+	case errors.Is(err, datafile.ErrUnsupported), errors.Is(err, objectstore.ErrArchived):
+		pause = unreadablePause
+	case bucket.IsFault(err):
+		f.writerSince.at = time.Now() // the writer may have been cut off too, and has the revisions since
+	}
+	f.noteFailure(err)
+	return pause
+}
+
+// step does the work of the current stage. Copying goes on until something fails.
+func (f *Follower) step(ctx context.Context) error {
 	if err := f.maintenanceErr(); err != nil {
 		return err
 	}
@@ -206,28 +238,31 @@ func (f *Follower) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if f.difference != nil {
-		err := f.update(ctx, func(doc *registry.Cutover) { doc.Followed.Stopped = f.difference.Error() })
-		f.writeReport(ctx) // the last one, whose copy of cluster.json must have the stop
-		return err
-	}
-	if f.log == nil {
-		f.watchEarly(ctx)
+	if f.condition.stage == stageLoading {
 		if err := f.load(ctx, doc.Followed); err != nil {
 			return err
 		}
-		f.noteUsers(func(k *knownUsers) { *k = knownUsers{} })
 	}
-	if f.gap != nil {
+	switch f.condition.stage {
+	case stageStopped:
+		return f.recordStop(ctx)
+	case stageSnapshotting:
 		return f.startOver(ctx)
 	}
 	return f.o.Etcd.Do(ctx, func(member *remote.Endpoint) error {
-		err := f.copy(ctx, member)
+		err := f.verifyAndCopy(ctx, member)
 		if errors.As(err, new(*behindError)) {
-			f.note(func(r *followed.Report) { r.Doubted = true })
+			f.apply(eventEtcdBehind)
 		}
 		return err
 	})
+}
+
+// recordStop writes the difference into cluster.json, after which no follower becomes the writer.
+func (f *Follower) recordStop(ctx context.Context) error {
+	err := f.update(ctx, func(doc *registry.Cutover) { doc.Followed.Stopped = f.difference.Error() })
+	f.writeReport(ctx) // the last one, whose copy of cluster.json must have the stop
+	return err
 }
 
 // maintenanceErr returns an error of the maintenance that stops copying, if one is waiting.
@@ -254,12 +289,26 @@ func openGap(history registry.Followed, end record.Revision) *gapError {
 	return nil
 }
 
-// copy continues the watch, or else begins one at the given member.
-func (f *Follower) copy(ctx context.Context, member *remote.Endpoint) error {
-	if err := f.connect(ctx, member); err != nil {
+// verifyAndCopy continues the watch, or else begins one at the given member.
+func (f *Follower) verifyAndCopy(ctx context.Context, member *remote.Endpoint) error {
+	if w := f.watch; w != nil && w.ended != nil {
+		f.o.Logger.Warn("the watch of etcd has ended", "event", logevent.EtcdFollowFailed,
+			"revision", w.taken, "error", message(w.ended))
 		f.closeWatch()
-		return err
+		f.apply(eventWatchEnded)
 	}
+	if f.condition.stage == stageVerifying {
+		if err := f.verify(ctx, member); err != nil {
+			f.closeWatch()
+			return err
+		}
+		f.apply(eventVerified)
+	}
+	return f.copy(ctx)
+}
+
+// copy uploads a chunk each interval, until something fails.
+func (f *Follower) copy(ctx context.Context) error {
 	defer f.caughtUp.Store(false)
 	for {
 		before := f.log.stored()

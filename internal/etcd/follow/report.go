@@ -42,6 +42,7 @@ func (f *Follower) noteSpare(last followed.Report, doc registry.Cutover) {
 			Damaged: last.Damaged, Doubted: last.Doubted, OldUsers: last.OldUsers, Error: r.Error,
 		}
 	})
+	f.setCondition(condition{stage: f.condition.stage, damaged: last.Damaged, doubted: last.Doubted})
 }
 
 // noteUsers changes what is known about users, and returns the result.
@@ -77,18 +78,20 @@ func (f *Follower) etcdIsConfirmed() bool {
 
 func (f *Follower) noteWriter(doc registry.Cutover) {
 	f.wasWriter = true
+	f.apply(eventIsWriter)
 	before := f.note(func(r *followed.Report) { r.By, r.Writer, r.Interval, r.Record = f.o.Name, f.id, f.o.Interval, doc })
 	if before.Writer == "" {
-		f.phase = starting
+		f.announced = starting
 		signal(f.reportDue)
 	}
 }
 
 func (f *Follower) noteSynced(revision record.Revision, at time.Time) {
 	f.confirmEtcd()
-	f.note(func(r *followed.Report) { r.Revision, r.Synced, r.Error, r.Damaged = revision, at, "", false })
-	if f.phase != upToDate {
-		f.phase = upToDate
+	f.note(func(r *followed.Report) { r.Revision, r.Synced, r.Error = revision, at, "" })
+	f.apply(eventDamageGone)
+	if f.announced != upToDate {
+		f.announced = upToDate
 		f.o.Logger.Info("the bucket is up to date", "event", logevent.EtcdFollowSynced, "revision", revision)
 		signal(f.reportDue)
 	}
@@ -97,14 +100,14 @@ func (f *Follower) noteSynced(revision record.Revision, at time.Time) {
 func (f *Follower) noteFailure(err error) {
 	if errors.Is(err, errNotWriter) {
 		f.note(func(r *followed.Report) { r.Writer, r.Error = "", "" })
-		if f.phase != standingBy {
+		if f.announced != standingBy {
 			f.o.Logger.Info("standing by: "+errNotWriter.Error(), "event", logevent.EtcdFollowTurn)
 		}
-		f.phase = standingBy
+		f.announced = standingBy
 		return
 	}
 	before := f.note(func(r *followed.Report) { r.Error = message(err) })
-	f.o.Metrics.stopped.Set(metric.Bool(errors.Is(err, errStopped) || f.difference != nil))
+	f.o.Metrics.stopped.Set(metric.Bool(errors.Is(err, errStopped) || f.condition.stage == stageStopped))
 	switch {
 	case before.Error == message(err):
 	case errors.Is(err, errStopped):
@@ -112,8 +115,8 @@ func (f *Follower) noteFailure(err error) {
 	default:
 		f.o.Logger.Warn("the bucket falls behind etcd", "event", logevent.EtcdFollowFailed, "error", message(err))
 	}
-	if f.phase != failing {
-		f.phase = failing
+	if f.announced != failing {
+		f.announced = failing
 		signal(f.reportDue)
 	}
 }

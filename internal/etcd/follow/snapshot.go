@@ -44,7 +44,7 @@ func (f *Follower) startOver(ctx context.Context) error {
 		f.snapshotErr = errors.New(message(err)) // only to be reported again
 		return err
 	}
-	f.log = nil
+	f.apply(eventSnapshotStored)
 	return nil
 }
 
@@ -129,9 +129,7 @@ func (f *Follower) storeSnapshot(ctx context.Context) error {
 	if _, err := f.snapshots.Publish(ctx, draft, nil); err != nil {
 		return err
 	}
-	f.note(func(r *followed.Report) {
-		r.Revision, r.Synced, r.Damaged, r.Doubted = plan.Revision, began, false, false
-	})
+	f.note(func(r *followed.Report) { r.Revision, r.Synced = plan.Revision, began })
 	if g.Cause != "" && g.After < g.Before {
 		f.o.Metrics.gaps.Inc()
 		f.o.Logger.Warn("the bucket lacks some of etcd's revisions", "event", logevent.EtcdFollowGap,

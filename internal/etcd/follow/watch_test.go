@@ -190,7 +190,7 @@ func TestOutageKeepsRevisionsAndTimes(t *testing.T) {
 		testutil.Must(c, err)
 		testutil.Equal(c, "the number of named files", len(files), 0)
 
-		f := &Follower{o: Options{Metrics: NewMetrics(nil)}, log: c.log, watch: w}
+		f := &Follower{o: Options{Metrics: NewMetrics(nil)}, condition: condition{stage: stageCopying}, log: c.log, watch: w}
 		brief, cancel := context.WithTimeout(c.Context(), exitTimeout)
 		defer cancel()
 		if f.drain(brief) == nil {

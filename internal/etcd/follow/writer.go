@@ -57,7 +57,7 @@ func (f *Follower) becomeWriter(ctx context.Context) (registry.Cutover, error) {
 		f.noteWriter(doc)
 		return doc, nil
 	}
-	f.log = nil
+	f.apply(eventNotWriter)
 	f.closeWatch()
 	last, err := followed.ReadReport(ctx, f.o.Store)
 	if err != nil {

@@ -3,25 +3,18 @@ package follow
 import (
 	"context"
 
-	"github.com/netsy-io/netsy/internal/base/logevent"
-	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// connect gives the log a watch that continues it.
-func (f *Follower) connect(ctx context.Context, member *remote.Endpoint) error {
+// verify checks that a member has the log's history, and gives the log a watch that continues it. It
+// prefers a watch that began before the log was loaded, and then checks that watch's member.
+func (f *Follower) verify(ctx context.Context, member *remote.Endpoint) error {
 	switch w := f.watch; {
 	case w == nil:
-	case w.ended != nil:
-		f.o.Logger.Warn("the watch of etcd has ended", "event", logevent.EtcdFollowFailed,
-			"revision", w.taken, "error", message(w.ended))
+	case w.taken > f.log.revision: // the bucket has lost revisions that this watch won't bring again
 		f.closeWatch()
-	case w.taken > f.log.revision:
-		f.closeWatch()
-	case w.log == f.log:
-		return nil
 	default:
 		member = w.feed.member
 	}
@@ -58,7 +51,7 @@ func (f *Follower) beginWatch(ctx context.Context, member *remote.Endpoint, from
 	return nil
 }
 
-// watchEarly keeps the time that loading takes out of etcd's backlog. If it fails, connect tries again.
+// watchEarly keeps the time that loading takes out of etcd's backlog. If it fails, verify tries again.
 func (f *Follower) watchEarly(ctx context.Context) {
 	if end, err := objectlog.FindEnd(ctx, f.o.Store); err == nil && end.Last.Revision > 0 {
 		_ = f.beginWatch(ctx, f.o.Etcd.Endpoints()[0], end.Last.Revision)
@@ -74,7 +67,7 @@ func (f *Follower) closeWatch() {
 
 // settleDoubt compares all keys with an etcd that has been behind, and so may have been restored.
 func (f *Follower) settleDoubt(ctx context.Context) error {
-	if !f.Report().Doubted {
+	if !f.condition.doubted {
 		return nil
 	}
 	file, plan, err := f.snapshotEtcd(ctx, 0)
@@ -88,7 +81,9 @@ func (f *Follower) settleDoubt(ctx context.Context) error {
 	case plan.Purged > f.log.revision:
 		return overtaken(f.log.revision)
 	}
-	err = f.log.checkEquals(ctx, file)
-	f.note(func(r *followed.Report) { r.Doubted = err != nil })
-	return err
+	if err := f.log.checkEquals(ctx, file); err != nil {
+		return err
+	}
+	f.apply(eventEtcdEqual)
+	return nil
 }
