@@ -303,6 +303,9 @@ func (a *jsonAnswer) write(code int, field string, m proto.Message) error {
 func (a *jsonAnswer) send(code int, write func(io.Writer) error) error {
 	if !a.began {
 		a.w.Header().Set("Content-Type", "application/json")
+		if a.route.serverStreams {
+			a.w.Header().Set("X-Accel-Buffering", "no") // by default, nginx would hold back events until its buffer is full
+		}
 		a.w.WriteHeader(code)
 		a.began = true
 	}

@@ -191,6 +191,15 @@ func TestGatewayManyWatches(t *testing.T) {
 	}
 }
 
+func TestGatewayTellsProxiesNotToBufferAWatch(t *testing.T) {
+	cl := start(t, etcdapi.ProfileEtcd)
+	c := gatewayClient{t, cl.httpClient(t, "client"), "https://" + cl.clientAddr()}
+	watch := c.post("/v3/watch", object{"create_request": object{"key": b64("k")}})
+	if got := watch.Header.Get("X-Accel-Buffering"); got != "no" {
+		t.Errorf(`X-Accel-Buffering is %q, want "no"`, got)
+	}
+}
+
 // Some clients take each HTTP chunk for a message, and the gateway writes at most 128 KiB at once.
 func TestGatewaySendsSmallEventsInShortLines(t *testing.T) {
 	const revisions, keysEach = 50, 40

@@ -119,6 +119,14 @@ func (s *watchSender) moved() {
 // Address implements watch.Client.
 func (s *watchSender) Address() string { return clientAddress(s.g.Context()) }
 
+// Connection implements watch.Multiplexed. A stream whose connection is unknown counts as a connection of its own.
+func (s *watchSender) Connection() any {
+	if s.conn == nil {
+		return s
+	}
+	return s.conn
+}
+
 // ReadsJSON implements watch.Client.
 func (s *watchSender) ReadsJSON() bool { return s.gateway != nil }
 

@@ -17,10 +17,11 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// A fleetClient counts the events of one watch as they arrive. gRPC's client would keep each response whole, which for
+// A fleetClient counts the events of one stream as they arrive. gRPC's client would keep each response whole, which for
 // hundreds of clients takes more memory and time than the server does.
 type fleetClient struct {
 	watch       *pb.WatchCreateRequest
+	more        []*pb.WatchCreateRequest // further watches, for a gRPC client
 	events      int
 	rate        int // bytes a second; 0 means no limit
 	hangs, json bool
@@ -52,15 +53,29 @@ func (c fleetClient) dial(ctx context.Context, t *target) (_ *fleetConn, err err
 	return conn, nil
 }
 
-// open creates the watch, and returns its responses.
+// requests returns the body that creates the client's watches.
+func (c fleetClient) requests() (body []byte, _ error) {
+	if c.json {
+		return json.Marshal(map[string]any{"create_request": c.watch})
+	}
+	for _, w := range append([]*pb.WatchCreateRequest{c.watch}, c.more...) {
+		message, err := (&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: w}}).Marshal()
+		if err != nil {
+			return nil, err
+		}
+		body = binary.BigEndian.AppendUint32(append(body, 0), uint32(len(message)))
+		body = append(body, message...)
+	}
+	return body, nil
+}
+
+// open creates the watches, and returns their responses.
 func (c fleetClient) open(ctx context.Context, conn *fleetConn) (io.Reader, error) {
 	path, contentType := "/etcdserverpb.Watch/Watch", "application/grpc"
-	body, err := (&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: c.watch}}).Marshal()
-	body = append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(body))), body...)
 	if c.json {
 		path, contentType = "/v3/watch", "application/json"
-		body, err = json.Marshal(map[string]any{"create_request": c.watch})
 	}
+	body, err := c.requests()
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +91,17 @@ func (c fleetClient) open(ctx context.Context, conn *fleetConn) (io.Reader, erro
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s: %s", path, resp.Status)
 	}
-	return resp.Body, nil
+	if len(c.more) == 0 {
+		return resp.Body, nil
+	}
+	// The scene's writes must wait until all watches exist. Otherwise some would resume, which is another scene.
+	responses := bufio.NewReaderSize(resp.Body, 16<<10)
+	for range 1 + len(c.more) {
+		if _, err := countInMessage(responses); err != nil {
+			return nil, err
+		}
+	}
+	return responses, nil
 }
 
 // read returns once all events have arrived.

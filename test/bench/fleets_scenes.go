@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// A scene is a fleet of clients, each with its own connection and one watch.
+// A scene is a fleet of clients, each with its own connection and one watch stream.
 type scene struct {
 	name, what string
 	past       *past
@@ -24,7 +24,7 @@ type past struct{ write fleetWrites }
 
 type fleetWrites func(ctx context.Context, kv pb.KVClient, clients int) error
 
-const deletedKeys, smallWrites = 10_000, 3000
+const deletedKeys, smallWrites, keysPerClient = 10_000, 3000, 160
 
 var (
 	noPast      = &past{putsOf(1, 1, 1, 1)}
@@ -46,6 +46,20 @@ var scenes = []scene{
 		client: func(_ int, now int64) fleetClient {
 			c := prefixClient(now+1, 3000)
 			c.watch.PrevKv = true
+			return c
+		}},
+	{name: "singlekeys", what: "one in 9 has a watch for each of its 160 keys, and all keys are deleted", past: noPast, oneIn: 9,
+		before: func(ctx context.Context, kv pb.KVClient, clients int) error {
+			keys := max(1, clients/9) * keysPerClient
+			return putsOf(keys, keysPerClient/2, keys, 1)(ctx, kv, clients)
+		},
+		during: deleteFleetKeys,
+		client: func(i int, now int64) fleetClient {
+			c := fleetClient{events: keysPerClient}
+			c.watch = &pb.WatchCreateRequest{Key: fleetKey(i * keysPerClient), StartRevision: now + 1}
+			for k := 1; k < keysPerClient; k++ {
+				c.more = append(c.more, &pb.WatchCreateRequest{Key: fleetKey(i*keysPerClient + k), StartRevision: now + 1})
+			}
 			return c
 		}},
 	{name: "livesmall", what: "one in 18 sees 3,000 values of 4 KB", past: noPast, oneIn: 18, during: smallValues.write,

@@ -120,15 +120,20 @@ func (r *recordReader) record(e *entry) (*record.Record, error) {
 
 // recordAt returns the last put of key in revision rev, or nil if there is none.
 func (r *recordReader) recordAt(rev record.Revision, key []byte) (*record.Record, error) {
-	pos, err := r.find(rev, key)
-	if err != nil || pos == 0 {
-		return nil, err
-	}
-	e, err := r.first(pos, pos)
+	e, err := r.entryAt(rev, key)
 	if e == nil {
 		return nil, err
 	}
 	return r.record(e)
+}
+
+// entryAt is like r.recordAt, without the value.
+func (r *recordReader) entryAt(rev record.Revision, key []byte) (*entry, error) {
+	pos, err := r.find(rev, key)
+	if err != nil || pos == 0 {
+		return nil, err
+	}
+	return r.first(pos, pos)
 }
 
 const (

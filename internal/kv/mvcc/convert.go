@@ -233,7 +233,7 @@ func downgradeStep(tx *sql.Tx) (record.Revision, error) {
 	if err := tx.QueryRow("SELECT coalesce(max(pos), 0) FROM " + restoredTable).Scan(&moved); err != nil {
 		return 0, err
 	}
-	p, err := readPiece(context.Background(), tx, moved.revision()+1, maxRevision, everything)
+	p, err := readPiece(context.Background(), tx, moved.revision()+1, maxRevision)
 	if err != nil {
 		return 0, err
 	}

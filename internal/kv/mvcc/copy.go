@@ -126,7 +126,7 @@ func (c *Copy) read(ctx context.Context) func(*sql.Tx) error {
 		case purged < c.purged || purged > c.Base():
 			return ErrOvertaken
 		}
-		p, err := readPiece(ctx, tx, c.next, c.Revision, everything)
+		p, err := readPiece(ctx, tx, c.next, c.Revision)
 		c.piece, c.next = p.records, p.next
 		if err == nil && c.next > c.Revision { // the gap check can't detect a lost block at or below c.Base()
 			return checkTree(ctx, tx)

@@ -1,6 +1,7 @@
 package mvcc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -286,6 +287,62 @@ func TestKilledWhileDeleting(t *testing.T) {
 		}
 		if err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+// Watches of single keys share one read of a large deletion, and each gets its own tombstone.
+func TestLargeDeletionIsDecodedOnce(t *testing.T) {
+	n := rangedel.Large
+	b := begin(t)
+	b.fill(t, n)
+	b.deleteAll(t)
+	var first *indexedDeletion
+	for i := 0; i < n; i += 97 {
+		key := fmt.Appendf(nil, "k%06d", i)
+		var got []string
+		err := b.Events(t.Context(), 3, 3, key, nil, func(_ record.Revision, evs []*mvccpb.Event) error {
+			for _, ev := range evs {
+				got = append(got, fmt.Sprintf("%s %s %s", ev.Type, ev.Kv.Key, ev.PrevKv.Value))
+			}
+			return nil
+		})
+		if want := []string{fmt.Sprintf("DELETE %s v%d", key, i)}; err != nil || !slices.Equal(got, want) {
+			t.Fatalf("the events of %s are %q with the error %v, want %q", key, got, err, want)
+		}
+		testutil.Equal(t, "the number of cached deletions", len(b.deletions.deletions), 1)
+		first = cmp.Or(first, b.deletions.deletions[0])
+		if b.deletions.deletions[0] != first {
+			t.Fatalf("the deletion was decoded again for %s", key)
+		}
+	}
+}
+
+func TestEventBytes(t *testing.T) {
+	b := begin(t)
+	b.put(t, "a", "12345")
+	b.put(t, "a", "123")
+	b.fill(t, rangedel.Large)
+	b.deleteAll(t)
+	for rev := record.Revision(2); rev <= b.Snapshot().Revision(); rev++ {
+		for _, previous := range []bool{false, true} {
+			want := 0
+			err := b.events(t.Context(), rev, rev, everything, previous, func(_ record.Revision, evs []*mvccpb.Event) error {
+				for _, ev := range evs {
+					want += len(ev.Kv.Key) + len(ev.Kv.Value)
+					if ev.PrevKv != nil {
+						want += len(ev.PrevKv.Key) + len(ev.PrevKv.Value)
+					}
+				}
+				return nil
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := b.EventBytes(t.Context(), rev, previous)
+			if err != nil || got != want {
+				t.Errorf("revision %d, with previous values %t: got %d bytes and the error %v, want %d bytes", rev, previous, got, err, want)
+			}
 		}
 	}
 }

@@ -28,7 +28,7 @@ var eventPiece = pieceLimit{records: 128, bytes: 64 << 10}
 func (s *Store) Records(ctx context.Context, from, to record.Revision, fn func(*record.Record) error) error {
 	return inPieces(from, to, fn, func(from record.Revision) (p piece, err error) {
 		err = s.readConn(ctx, "read history", func(conn *sql.Conn) error {
-			p, err = readPiece(ctx, conn, from, to, everything)
+			p, err = readPiece(ctx, conn, from, to)
 			return err
 		})
 		return p, err
@@ -37,7 +37,7 @@ func (s *Store) Records(ctx context.Context, from, to record.Revision, fn func(*
 
 // eachRecord is like Store.Records, but reads within the transaction of q.
 func eachRecord(ctx context.Context, q querier, from, to record.Revision, fn func(*record.Record) error) error {
-	return inPieces(from, to, fn, func(from record.Revision) (piece, error) { return readPiece(ctx, q, from, to, everything) })
+	return inPieces(from, to, fn, func(from record.Revision) (piece, error) { return readPiece(ctx, q, from, to) })
 }
 
 func inPieces(from, to record.Revision, fn func(*record.Record) error, read func(from record.Revision) (piece, error)) error {
@@ -88,8 +88,37 @@ func (s *Store) ChangedKeys(ctx context.Context, from, to record.Revision, fn fu
 		}
 		reader := newRecordReader(ctx, tx, liveTables)
 		defer reader.close()
-		return reader.eachWithoutGap(from, to, func(e *entry) error { return fn(e.pos.revision(), e.key) })
+		return reader.eachWithoutGap(from, to, everything, &s.deletions, func(e *entry) error { return fn(e.pos.revision(), e.key) })
 	})
+}
+
+// EventBytes returns the size of the keys and values in all events of rev, with or without the previous values. It reads
+// no values, and fails as Events does.
+func (s *Store) EventBytes(ctx context.Context, rev record.Revision, previous bool) (bytes int, _ error) {
+	if rev > s.Snapshot().Revision() {
+		return 0, ErrFutureRev
+	}
+	err := s.readConn(ctx, "measure events", func(tx *sql.Conn) error {
+		if err := s.checkCompacted(ctx, tx, rev); err != nil {
+			return err
+		}
+		reader := newRecordReader(ctx, tx, liveTables)
+		defer reader.close()
+		earlier := newRecordReader(ctx, tx, liveTables) // a reader can't look up entries during its own loop
+		defer earlier.close()
+		return reader.eachWithoutGap(rev, rev, everything, &s.deletions, func(e *entry) error {
+			bytes += len(e.key) + e.size
+			if !previous || e.created {
+				return nil
+			}
+			replaced, err := earlier.entryAt(e.prevRevision, e.key)
+			if replaced != nil {
+				bytes += len(replaced.key) + replaced.size
+			}
+			return err
+		})
+	})
+	return bytes, err
 }
 
 func (s *Store) events(ctx context.Context, from, to record.Revision, keys keyRange, previous bool,
@@ -126,7 +155,8 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 		}
 		reader := newRecordReader(ctx, tx, liveTables)
 		defer reader.close()
-		p, err := reader.piece(reader.eachWithoutGap, from, to, keys, eventPiece)
+		each := func(fn func(*entry) error) error { return reader.eachWithoutGap(from, to, keys, &s.deletions, fn) }
+		p, err := reader.piece(each, to, eventPiece)
 		if err != nil {
 			return err
 		}
@@ -303,21 +333,18 @@ type piece struct {
 // everything selects all keys, including internal ones.
 var everything = keyRange{open: true}
 
-// readPiece reads the records of the revisions from..to that are in the given key range. It stops when the piece is
-// full.
-func readPiece(ctx context.Context, q querier, from, to record.Revision, keys keyRange) (piece, error) {
+// readPiece reads the records of the revisions from..to. It stops when the piece is full.
+func readPiece(ctx context.Context, q querier, from, to record.Revision) (piece, error) {
 	reader := newRecordReader(ctx, q, liveTables)
 	defer reader.close()
-	return reader.piece(reader.each, from, to, keys, pieceLimit{pieceRecords, pieceBytes})
+	each := func(fn func(*entry) error) error { return reader.each(from, to, fn) }
+	return reader.piece(each, to, pieceLimit{pieceRecords, pieceBytes})
 }
 
-// piece is like readPiece, but uses the given function to iterate over the entries.
-func (r *recordReader) piece(each func(from, to record.Revision, fn func(*entry) error) error, from, to record.Revision, keys keyRange, limit pieceLimit) (piece, error) {
+// piece is like readPiece, for the entries over which each iterates. They must end with the revision to.
+func (r *recordReader) piece(each func(fn func(*entry) error) error, to record.Revision, limit pieceLimit) (piece, error) {
 	p, size := piece{next: to + 1}, 0
-	err := each(from, to, func(e *entry) error {
-		if !keys.contains(e.key) {
-			return nil
-		}
+	err := each(func(e *entry) error {
 		full := len(p.records) >= limit.records || size >= limit.bytes
 		if full && e.pos.revision() != p.records[len(p.records)-1].Revision {
 			p.next = e.pos.revision()

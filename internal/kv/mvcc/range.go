@@ -280,16 +280,17 @@ func (s *Store) readOld(ctx context.Context, base *Snapshot, at record.Revision,
 		}
 		records := newRecordReader(ctx, tx, liveTables)
 		defer records.close()
-		return fn(&oldState{base: base, at: at, records: records})
+		return fn(&oldState{base: base, at: at, records: records, deletions: &s.deletions})
 	})
 }
 
 // oldState is the state at a past revision, derived from a later snapshot.
 type oldState struct {
-	base    *Snapshot
-	at      record.Revision
-	records *recordReader
-	budget  *budget // nil for a stream, which holds few values at a time
+	base      *Snapshot
+	at        record.Revision
+	records   *recordReader
+	deletions *deletionCache
+	budget    *budget // nil for a stream, which holds few values at a time
 }
 
 func (o *oldState) answer(ctx context.Context, req *etcdserverpb.RangeRequest) (found, int64, error) {
@@ -417,12 +418,10 @@ func (o *oldState) changedSince(ctx context.Context, keys keyRange, upTo record.
 		return nil, err
 	}
 	c := &changes{first: map[string]record.Revision{}}
-	return c, o.records.eachWithoutGap(o.at+1, upTo, func(e *entry) error {
-		switch {
-		case !keys.contains(e.key):
-		case e.created:
+	return c, o.records.eachWithoutGap(o.at+1, upTo, keys, o.deletions, func(e *entry) error {
+		if e.created {
 			c.add(e.key, 0)
-		default:
+		} else {
 			c.add(e.key, e.prevRevision)
 		}
 		return nil

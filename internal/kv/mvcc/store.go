@@ -111,6 +111,8 @@ type Store struct {
 	readDB  *sql.DB
 	cache   *valueCache
 
+	deletions deletionCache
+
 	values    *valueReaders
 	sequenced *valueReaders // readers reserved for Working, so that writes never wait behind lists
 	cold      atomic.Bool   // true if the last list read its values from disk rather than the page cache

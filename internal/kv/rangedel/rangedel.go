@@ -256,28 +256,47 @@ func (d *Deletion) Record() record.Record { return packed(&d.First, d.Len, d.enc
 
 // Each calls fn with each tombstone's key, which is valid until fn returns, and its revisions, in order.
 func (d *Deletion) Each(fn func(key []byte, create, prev record.Revision)) error {
-	var (
-		in     = decoder{rest: d.body}
-		key    []byte
-		create record.Revision
-		size   int
-	)
+	return d.walk(func(c *cursor) { fn(c.Key, c.Create, c.Prev) })
+}
+
+// walk validates the encoding, and calls fn with a cursor at each tombstone.
+func (d *Deletion) walk(fn func(*cursor)) error {
+	c := cursor{in: decoder{rest: d.body}, Tombstone: Tombstone{Number: -1}}
+	size := 0
 	for range d.Len {
-		shared := in.number(len(key))
-		rest := in.bytes()
-		key = append(key[:shared], rest...)
-		size += len(key)
-		create += record.Revision(in.signed())
-		prev := create + record.Revision(in.signed())
-		if in.failed || len(key) == 0 || size > d.keys || create < 0 || prev < 0 {
+		c.next()
+		size += len(c.Key)
+		if c.in.failed || len(c.Key) == 0 || size > d.keys || c.Create < 0 || c.Prev < 0 {
 			return errMalformed
 		}
-		fn(key, create, prev)
+		fn(&c)
 	}
-	if len(in.rest) > 0 || size != d.keys {
+	if len(c.in.rest) > 0 || size != d.keys {
 		return errMalformed
 	}
 	return nil
+}
+
+// A Tombstone holds the fields in which the tombstones of one deletion differ.
+type Tombstone struct {
+	Number       int // its position in the deletion, from 0
+	Key          []byte
+	Create, Prev record.Revision
+}
+
+// A cursor decodes tombstones in order. Each is encoded as a difference from the one before.
+type cursor struct {
+	Tombstone
+	in decoder // the encoding of the following tombstones
+}
+
+// next moves to the following tombstone, and overwrites the bytes of c.Key.
+func (c *cursor) next() {
+	shared := c.in.number(len(c.Key))
+	c.Key = append(c.Key[:shared], c.in.bytes()...)
+	c.Create += record.Revision(c.in.signed())
+	c.Prev = c.Create + record.Revision(c.in.signed())
+	c.Number++
 }
 
 func (d *Deletion) appendAll(recs []record.Record) ([]record.Record, error) {

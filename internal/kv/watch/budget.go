@@ -14,9 +14,11 @@ const (
 	ceilingBudgets = 3
 )
 
+func (h *Hub) overBudget() bool { return h.held.Load() > int64(h.opts.BudgetBytes) }
+
 // queueLimit returns how many bytes of unsent events a stream may now hold.
 func (h *Hub) queueLimit() int {
-	if h.held.Load() > int64(h.opts.BudgetBytes) {
+	if h.overBudget() {
 		return h.opts.QueueBytes / shortQueueDivisor
 	}
 	return h.opts.QueueBytes
@@ -53,7 +55,13 @@ type need struct {
 // isRecentLocked reports whether rev goes before replays for w. What the ring has skipped, such as the whole history
 // at a start, can have any size. So it is recent only for the watches that were there at the time.
 func (h *Hub) isRecentLocked(w *watcher, rev record.Revision) bool {
-	return h.ring.isRecent(rev) && rev >= w.ringFrom
+	return h.ring.isRecent(rev) && rev >= w.ringFrom && h.mayUseHeadroomLocked(w.stream)
+}
+
+// mayUseHeadroomLocked reports whether s may use the memory that is kept for live events. A connection that already pins a
+// whole budget may not. Otherwise one client that leaks unread streams would stop the live events of all other clients.
+func (h *Hub) mayUseHeadroomLocked(s *Stream) bool {
+	return h.pinnedByConnection[s.connection] < h.opts.BudgetBytes
 }
 
 // fits reports whether n stays below the ceiling.
@@ -121,7 +129,7 @@ func (s *Stream) holdLocked(p part, where account) {
 			r.block.account = where
 			s.hub.chargeLocked(where, r.block.memory())
 		}
-		s.pins[r.block.account] += r.size()
+		s.countPinnedLocked(r.block.account, r.size())
 	}
 }
 
@@ -133,7 +141,7 @@ func (s *Stream) releaseLocked(p part) {
 		return
 	}
 	for _, r := range p.runs {
-		s.pins[r.block.account] -= r.size()
+		s.countPinnedLocked(r.block.account, -r.size())
 		r.block.pins--
 		if r.block.pins == 0 {
 			s.hub.chargeLocked(r.block.account, -r.block.memory())
@@ -141,6 +149,19 @@ func (s *Stream) releaseLocked(p part) {
 	}
 	if s.hub.waiting.count() > 0 {
 		s.hub.work.more.Signal()
+	}
+}
+
+// countPinnedLocked adds bytes, which may be negative, to what s and its connection pin.
+func (s *Stream) countPinnedLocked(where account, bytes int) {
+	s.pins[where] += bytes
+	if where != common {
+		return
+	}
+	byConnection := s.hub.pinnedByConnection
+	byConnection[s.connection] += bytes
+	if byConnection[s.connection] == 0 {
+		delete(byConnection, s.connection)
 	}
 }
 

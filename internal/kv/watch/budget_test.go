@@ -98,7 +98,7 @@ func TestLargePublishOfSmallRevisions(t *testing.T) {
 
 func TestStreamHasOneLimit(t *testing.T) {
 	const watches = 100
-	inBubble(t, Options{QueueBytes: 10 * tinyEvent, BudgetBytes: 10 * tinyEvent}, func(r *rig) {
+	inBubble(t, Options{QueueBytes: 10 * tinyEvent}, func(r *rig) {
 		s := r.stream()
 		for range watches {
 			r.create(s, on("a", "", 0))
@@ -115,6 +115,35 @@ func TestStreamHasOneLimit(t *testing.T) {
 		}
 		if got := strings.Count(fmt.Sprint(r.drain(s)), "PUT"); got != 2*watches {
 			r.t.Errorf("got %d events, want %d", got, 2*watches)
+		}
+	})
+}
+
+// Each of these clients seems to keep up, because nothing was sent to it before it hung.
+func TestHungClientsWithManyWatchesShareABudget(t *testing.T) {
+	const streams, watches, size, budget = 50, 40, 1000, 100_000
+	inBubble(t, Options{QueueBytes: 64_000, BudgetBytes: budget}, func(r *rig) {
+		var hung []*Stream
+		for i := range streams {
+			s := r.stream()
+			var kvs []string
+			for j := range watches {
+				key := numbered(i*watches + j)
+				r.create(s, on(key, "", 0))
+				kvs = append(kvs, key, strings.Repeat("v", size))
+			}
+			r.write(kvs...)
+			hung = append(hung, s)
+		}
+		synctest.Wait()
+		const twoEvents = 2 * (size + tinyEvent)
+		if held, most := int(r.hub.held.Load()), budget+streams*twoEvents; held > most {
+			t.Errorf("hung clients hold %d bytes, want at most %d", held, most)
+		}
+		for _, s := range hung {
+			if got := strings.Count(fmt.Sprint(r.drain(s)), "PUT"); got != watches {
+				t.Fatalf("a client that woke up got %d events, want %d", got, watches)
+			}
 		}
 	})
 }

@@ -11,18 +11,23 @@ const ringRevisions = 1024
 
 // catchUp runs a worker, which serves the lagging watches round-robin, one bounded step at a time.
 func (h *Hub) catchUp() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	for {
-		h.mu.Lock()
-		w := h.takeLocked()
+		w, isReplay := h.takeLocked()
 		if w == nil {
-			h.mu.Unlock()
 			return
 		}
 		st, ok := h.planLocked(w)
-		h.mu.Unlock()
+		h.mu.Unlock() // also without a read, so that a long queue doesn't keep Publish waiting
 		if ok {
 			h.read(w, &st)
 			h.finish(w, &st)
+		}
+		h.mu.Lock()
+		if isReplay {
+			h.work.replaying--
+			h.work.more.Signal() // this worker may take a recent watch next, and another worker the next replay
 		}
 	}
 }

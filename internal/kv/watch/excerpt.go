@@ -28,6 +28,8 @@ type excerpts struct {
 	known   []*excerpt      // by their first revision
 	longest record.Revision // the greatest to-from in known
 	sweepAt int             // the length of known at which collected excerpts are removed
+
+	measured atomic.Pointer[revisionSize] // the last result of History.EventBytes, which looks up each previous value
 }
 
 func newExcerpts(history History, sizes sizes) *excerpts {
@@ -88,14 +90,14 @@ func (x *excerpt) load(s span) ([]revision, bool) {
 	return []revision{{rev: x.from, large: &forms{blocks, blocks}}}, true
 }
 
-// sharedEvents returns the number of events in x's remaining blocks.
-func (x *excerpt) sharedEvents() (n int) {
+// shared returns the amount of events in x's remaining blocks.
+func (x *excerpt) shared() (total load) {
 	for _, known := range x.blocks {
 		if b := known.Value(); b != nil {
-			n += len(b.events)
+			total = total.plus(load{len(b.events), b.whole().size()})
 		}
 	}
-	return n
+	return total
 }
 
 // get returns revisions with all events of want, up to the revision to, which is at least want.from. They may have
@@ -107,8 +109,7 @@ func (c *excerpts) get(ctx context.Context, want extent, limit int) (revs []revi
 	}
 	defer c.release(f.extent)
 	e := f.extent
-	// Overlapping ranges would each get a copy. Once those have as many events as the revision, read all of it.
-	if f.copied > 0 && c.hasAtMost(ctx, e.from, f.copied) {
+	if f.copied.events > 0 && c.isWorthReadingWhole(ctx, e, f.copied) {
 		e.span = allKeys
 	}
 	revs, e.to, err = c.read(ctx, e, limit)
@@ -124,7 +125,7 @@ type finding struct {
 	extent
 	found  bool
 	revs   []revision
-	copied int // events of the extent's only revision that are in memory for overlapping ranges
+	copied load // events of the extent's only revision that are in memory for overlapping ranges
 }
 
 // claim looks for the start of want, and waits for a worker that is reading it. If it finds nothing, the caller must
@@ -170,9 +171,9 @@ func (c *excerpts) findLocked(want extent) finding {
 			f.found, f.revs = true, revs[firstAt(revs, f.from):firstAt(revs, f.to+1)]
 			return f
 		}
-		f.copied += x.sharedEvents()
+		f.copied = f.copied.plus(x.shared())
 	}
-	if f.copied > 0 {
+	if f.copied.events > 0 {
 		f.to = f.from
 	}
 	return f
@@ -217,6 +218,34 @@ func (c *excerpts) add(x *excerpt) {
 
 // errEnough ends a read of the history early. It is not a failure.
 var errEnough = errors.New("watch: enough was read")
+
+// wholeReadFactor limits a read of a whole revision to this multiple of the copies that it replaces.
+const wholeReadFactor = 2
+
+type revisionSize struct {
+	rev    record.Revision
+	prevKV bool
+	bytes  int
+}
+
+// isWorthReadingWhole reports whether to read all keys of e's only revision, so that watches of overlapping ranges share
+// one copy. Their separate copies must already have as many events as the revision. The revision must also not be much
+// larger than those copies, because the values that nobody watches may not fit into memory.
+func (c *excerpts) isWorthReadingWhole(ctx context.Context, e extent, copied load) bool {
+	if !c.hasAtMost(ctx, e.from, copied.events) {
+		return false
+	}
+	size := c.measured.Load()
+	if size == nil || size.rev != e.from || size.prevKV != e.prevKV {
+		bytes, err := c.history.EventBytes(ctx, e.from, e.prevKV)
+		if err != nil {
+			return false // the watch's own read then reports the error, if it affects the watched keys
+		}
+		size = &revisionSize{e.from, e.prevKV, bytes}
+		c.measured.Store(size)
+	}
+	return size.bytes <= wholeReadFactor*copied.queued()
+}
 
 // hasAtMost reports whether rev is known to have changed at most the given number of keys.
 func (c *excerpts) hasAtMost(ctx context.Context, rev record.Revision, keys int) bool {

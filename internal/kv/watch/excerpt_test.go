@@ -147,3 +147,21 @@ func TestPartsKeepOnlyTheirBlocks(t *testing.T) {
 		testutil.Equal(r.t, "the number of events", r.next(r.resume(on("k", "l", 3))).Count(), keys)
 	})
 }
+
+func TestOverlappingRangesLeaveUnwatchedValuesUnread(t *testing.T) {
+	const keys, watches, each = 1000, 20, 400
+	inBubble(t, Options{RingEvents: 1}, func(r *rig) {
+		r.writeKeys(keys, 10)
+		r.write("unwatched", strings.Repeat("v", 10<<20))
+		deleted := []string{"unwatched", ""}
+		for i := range keys {
+			deleted = append(deleted, numbered(i), "")
+		}
+		r.write(deleted...)
+		for i := range watches {
+			testutil.Equal(r.t, "the number of events", r.next(r.resume(on(numbered(i), numbered(i+each), 4))).Count(), each)
+		}
+		testutil.Equal(r.t, "the number of events read", r.store.read.Load(), watches*each)
+		testutil.Equal(r.t, "how often the revision was measured", r.store.measured, 1)
+	})
+}

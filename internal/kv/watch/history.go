@@ -25,6 +25,10 @@ type History interface {
 	// function fn must be quick, and must not keep the key.
 	ChangedKeys(ctx context.Context, from, to record.Revision, fn func(rev record.Revision, key []byte) error) error
 
+	// EventBytes returns the size of the keys and values in all events of rev, with or without the previous values. It
+	// reads no values, and fails as Events does.
+	EventBytes(ctx context.Context, rev record.Revision, previous bool) (int, error)
+
 	// CompactRevision returns the lowest revision at which Events can start, or 0 before the first compaction. It must
 	// not block.
 	CompactRevision() record.Revision

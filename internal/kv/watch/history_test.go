@@ -27,6 +27,7 @@ type store struct {
 	gate        func()            // called at the start of Events, if set
 	calls       []record.Revision // the from argument of each call to Events
 	outlined    int               // calls to ChangedKeys
+	measured    int               // calls to EventBytes
 	read        atomic.Int64      // events that Events has returned
 }
 
@@ -186,6 +187,22 @@ func (s *store) ChangedKeys(_ context.Context, from, to record.Revision, fn func
 		}
 	}
 	return nil
+}
+
+func (s *store) EventBytes(_ context.Context, rev record.Revision, previous bool) (bytes int, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.measured++
+	for _, ev := range s.events {
+		if ev.Kv.ModRevision != int64(rev) {
+			continue
+		}
+		bytes += len(ev.Kv.Key) + len(ev.Kv.Value)
+		if previous && ev.PrevKv != nil {
+			bytes += len(ev.PrevKv.Key) + len(ev.PrevKv.Value)
+		}
+	}
+	return bytes, s.fail
 }
 
 func newerEvents(rev int64) []*mvccpb.Event {

@@ -49,6 +49,8 @@ type Hub struct {
 	keyShares *limit.Pool // counts the bytes of each holder's watched keys
 	touched   []*watcher  // the watches that the current Publish has events for
 	err       error       // set by Close
+
+	pinnedByConnection map[any]int // the sum of Stream.pins[common] for each Stream.connection that has any
 }
 
 // NewHub returns a hub for a store whose committed revision is start, and starts the hub's workers. history must hold
@@ -65,6 +67,7 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	h.compacted = history.CompactRevision()
 	h.floor = h.compacted
 	h.ctx, h.cancel = context.WithCancel(context.Background())
+	h.pinnedByConnection = map[any]int{}
 	h.pinned = pinned{budget: opts.BudgetBytes, headroom: opts.headroom}
 	h.waiting.began = make(chan struct{}, 1)
 	h.work.more.L = &h.mu
@@ -221,19 +224,23 @@ func (h *Hub) deliverLocked(w *watcher) {
 	if s.pending == 0 {
 		s.emptyAt = h.rev
 	}
-	keepsUp, first := s.emptyAt == h.rev, true
+	firstOfWatch := true
 	for p := range b.parts {
-		unlimited := keepsUp && (first || p.bytes > h.opts.sizes.private)
-		hasRoom := unlimited || s.pending+p.bytes <= h.queueLimit()
+		offer := liveOffer{
+			keepsUp: s.emptyAt == h.rev, firstOfStream: s.pending == 0, firstOfWatch: firstOfWatch,
+			large: p.bytes > h.opts.sizes.private, overBudget: h.overBudget(),
+		}
+		hasRoom := offer.mayExceedLimit() || s.pending+p.bytes <= h.queueLimit()
 		if !hasRoom {
 			h.opts.Metrics.fellBack.Inc()
 		}
-		if !hasRoom || b.lacking || !h.offerLocked(w, p, true) {
+		queued := hasRoom && !b.lacking && h.offerLocked(w, p, h.mayUseHeadroomLocked(s))
+		if !queued {
 			h.index.remove(w)
 			h.lagLocked(w, p.first)
 			return
 		}
-		first = false
+		firstOfWatch = false
 	}
 }
 
@@ -242,7 +249,6 @@ func (h *Hub) lagLocked(w *watcher, next record.Revision) {
 	w.state, w.next = lagging, next
 	h.lagging[w] = struct{}{}
 	h.opts.Metrics.lagging.Set(float64(len(h.lagging)))
-	w.goesFirst = w.stream.replays.idle()
 	w.stream.replays.window++
 	h.waitLocked(w, ownStream)
 	h.dispatchLocked(w.stream)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -303,6 +304,15 @@ func checkPins(h *Hub) error {
 			}
 		}
 	}
+	byConnection := map[any]int{}
+	for s := range h.streams {
+		if s.pins[common] != 0 {
+			byConnection[s.connection] += s.pins[common]
+		}
+	}
+	if !maps.Equal(byConnection, h.pinnedByConnection) {
+		return fmt.Errorf("the connections pin %v, want %v", h.pinnedByConnection, byConnection)
+	}
 	memory, revisionsApart := map[account]int{}, map[int64]bool{}
 	for b, n := range pins {
 		if b.pins != n {
@@ -335,7 +345,7 @@ func checkPlaces(h *Hub) error {
 		}
 	}
 	note(worker, h.work.recent)
-	note(worker, h.work.first)
+	note(worker, h.work.lone)
 	note(worker, h.work.old)
 	for s := range h.streams {
 		note(ownStream, s.recent.behind)

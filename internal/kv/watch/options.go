@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"runtime"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -38,6 +39,10 @@ type Options struct {
 	// CatchUpWorkers is how many watches catch up at once (default 4): more would
 	// only compete for SQLite.
 	CatchUpWorkers int
+
+	// replayWorkers is how many of those may replay old revisions at once. The default is one less than the number of
+	// cores, so that a client that resumes thousands of watches leaves a core for the writes.
+	replayWorkers int
 
 	// ChunkRevisions limits the revisions that one catch-up step covers (default 10000), so that a watch with few
 	// matches doesn't monopolize a worker.
@@ -95,6 +100,7 @@ func (o Options) withDefaults() Options {
 	orInt(&o.sizes.block, 1<<20)
 	orInt(&o.ControlQueue, 128)
 	orInt(&o.CatchUpWorkers, 4)
+	orInt(&o.replayWorkers, max(1, runtime.GOMAXPROCS(0)-1))
 	orInt(&o.ChunkRevisions, 10000)
 	orInt(&o.inlineRevisions, 64)
 	orInt(&o.FragmentBytes, 3<<19)

@@ -83,3 +83,19 @@ func drained(bytes, limit int) bool { return bytes <= stepBytes(limit) }
 
 // stepBytes returns the size beyond which a step takes no further revision, given the stream's limit.
 func stepBytes(limit int) int { return min(limit, maxResponse) / 2 }
+
+// A liveOffer describes one part of a watch's events that Publish is about to queue.
+type liveOffer struct {
+	keepsUp       bool // the stream had nothing unsent when this Publish began
+	firstOfStream bool // and it still has nothing
+	firstOfWatch  bool // this Publish has queued nothing for the watch yet
+	large         bool // the part can't be private, so the ceiling for pinned blocks bounds it
+	overBudget    bool // the hub's unsent events exceed Options.BudgetBytes
+}
+
+// mayExceedLimit reports whether the part is queued although the stream's limit has no room for it. That spares a prompt
+// reader a read of the history. But a client that has just hung also seems to keep up, and it may have thousands of
+// watches. So above the budget, its stream gets only one private part beyond the limit.
+func (o liveOffer) mayExceedLimit() bool {
+	return o.keepsUp && (o.firstOfStream || o.large || (o.firstOfWatch && !o.overBudget))
+}

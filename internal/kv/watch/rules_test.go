@@ -108,3 +108,24 @@ func TestDrained(t *testing.T) {
 		}
 	}
 }
+
+func TestMayExceedLimit(t *testing.T) {
+	for bits := range 1 << 5 {
+		set := func(bit int) bool { return bits>>bit&1 == 1 }
+		o := liveOffer{keepsUp: set(0), firstOfStream: set(1), firstOfWatch: set(2), large: set(3), overBudget: set(4)}
+		var want bool
+		switch {
+		case !o.keepsUp:
+			want = false
+		case o.large, o.firstOfStream:
+			want = true
+		case o.overBudget:
+			want = false
+		default:
+			want = o.firstOfWatch
+		}
+		if got := o.mayExceedLimit(); got != want {
+			t.Errorf("%+v may exceed the limit: %t, want %t", o, got, want)
+		}
+	}
+}

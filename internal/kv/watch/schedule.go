@@ -17,13 +17,18 @@ const (
 	memory                    // Hub.waiting
 )
 
-// workQueue holds the lagging watches that wait for the hub. It is guarded by Hub.mu.
+// workQueue holds the lagging watches that wait for a worker. It is guarded by Hub.mu.
+//
+// Watches that need recent revisions go first, so that replays don't delay live events. The two queues of replays take
+// turns. So a client with one replay doesn't wait for a round of another client's thousands, and can't stop that round.
 type workQueue struct {
-	more sync.Cond
-	// The workers serve these in order, so that replays delay neither live events nor a client that has missed little.
+	more   sync.Cond
 	recent rounds
-	first  rounds // the first step of a stream's only replay
-	old    rounds
+	lone   rounds // replays that are the only watch of their lane
+	old    rounds // all other replays
+
+	loneWentLast bool
+	replaying    int // the workers that run a step from lone or old
 }
 
 // A lane holds lagging watches of one stream, and limits how many of them the workQueue has at a time.
@@ -33,8 +38,8 @@ type lane struct {
 	window int // the limit of turns
 }
 
-func (l *lane) idle() bool    { return l.turns == 0 && l.behind.empty() }
-func (l *lane) hasTurn() bool { return l.turns < l.window && !l.behind.empty() }
+func (l *lane) hasTurn() bool     { return l.turns < l.window && !l.behind.empty() }
+func (l *lane) hasOneWatch() bool { return l.turns == 1 && l.behind.empty() }
 
 // waitLocked puts a lagging watch into a queue. The caller holds Hub.mu, and for ownStream Stream.mu. To wait for
 // memory, w must have a ticket.
@@ -57,13 +62,25 @@ func (q *workQueue) add(w *watcher, recent bool) {
 	switch {
 	case recent:
 		q.recent.add(w)
-	case w.goesFirst:
-		q.first.add(w)
+	case w.turnIn != nil && w.turnIn.hasOneWatch():
+		q.lone.add(w)
 	default:
 		q.old.add(w)
 	}
-	w.goesFirst = false
 	q.more.Signal()
+}
+
+// takeReplay returns the replay whose turn it is, or nil if none waits.
+func (q *workQueue) takeReplay() *watcher {
+	switch {
+	case !q.lone.empty() && (q.old.empty() || !q.loneWentLast):
+		q.loneWentLast = true
+		return q.lone.take()
+	case !q.old.empty():
+		q.loneWentLast = false
+		return q.old.take()
+	}
+	return nil
 }
 
 // dispatchLocked puts the stream's lagging watches into the hub's rounds, if its queue has room.
@@ -85,21 +102,25 @@ func (s *Stream) mayDispatchLocked() bool {
 	return s.err == nil && hasTurn && drained(s.pending, s.hub.queueLimit())
 }
 
-// takeLocked waits until a watch can take a step. It returns nil once the hub is closed.
-func (h *Hub) takeLocked() *watcher {
+// takeLocked waits until a watch can take a step. It returns nil once the hub is closed. If isReplay is true, the step
+// counts in workQueue.replaying, and the caller must decrement that afterwards.
+func (h *Hub) takeLocked() (w *watcher, isReplay bool) {
 	for q := &h.work; h.err == nil; q.more.Wait() {
-		switch w := h.nextInLineLocked(); {
-		case w != nil:
-			return w
-		case !q.recent.empty():
-			return q.recent.take()
-		case !q.first.empty():
-			return q.first.take()
-		case !q.old.empty():
-			return q.old.take()
+		if w := h.nextInLineLocked(); w != nil {
+			return w, false
+		}
+		if !q.recent.empty() {
+			return q.recent.take(), false
+		}
+		if q.replaying >= h.opts.replayWorkers {
+			continue
+		}
+		if w := q.takeReplay(); w != nil {
+			q.replaying++
+			return w, true
 		}
 	}
-	return nil
+	return nil, false
 }
 
 // endStepLocked takes w from its worker.

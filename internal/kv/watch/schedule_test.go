@@ -1,9 +1,13 @@
 package watch
 
 import (
+	"fmt"
+	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -34,8 +38,9 @@ func TestStreamsShareOneRound(t *testing.T) {
 			}
 		})
 		testutil.Equal(r.t, "the number of steps", len(steps), watches)
-		testutil.Equal(r.t, "the step after the first stream's first", steps[1], 3+25)
-		if !slices.IsSorted(steps[2:]) {
+		// The first watch of each stream was its only replay, and so takes turns with the round.
+		testutil.Equal(r.t, "the first steps", fmt.Sprint(steps[:4]), "[4 3 5 28]")
+		if !slices.IsSorted(steps[4:]) {
 			r.t.Errorf("the steps began at %v, want the order of the history", steps)
 		}
 	})
@@ -89,5 +94,93 @@ func TestFullStreamSendsFewWatchesIntoTheRound(t *testing.T) {
 		r.drain(s)
 		synctest.Wait()
 		testutil.Equal(r.t, "the number of watches in the round", s.replays.turns, 1)
+	})
+}
+
+func TestReplaysLeaveWorkersFree(t *testing.T) {
+	inBubble(t, Options{RingEvents: 1, CatchUpWorkers: 4, replayWorkers: 1}, func(r *rig) {
+		r.write(numbered(0), "v", numbered(1), "v", numbered(2), "v", numbered(3), "v")
+		busy := make(chan struct{})
+		defer close(busy)
+		r.store.gate = func() { <-busy }
+		many := r.stream()
+		for i := range 3 {
+			r.create(many, on(numbered(i), "", 2))
+		}
+		r.resume(on(numbered(3), "", 2))
+		testutil.Equal(r.t, "the number of concurrent replays", len(r.store.calls), 1)
+
+		r.resume(on("live", "", 0))
+		r.store.write("live", "v")
+		r.hub.SkipBetween(3, []byte("live"), []byte("live"))
+		synctest.Wait()
+		testutil.Equal(r.t, "the revisions that are being read", fmt.Sprint(r.store.calls), "[2 3]")
+	})
+}
+
+func TestDefaultLeavesACoreForWrites(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+	for cores, want := range map[int]int{1: 1, 2: 1, 4: 3} {
+		runtime.GOMAXPROCS(cores)
+		testutil.Equal(t, fmt.Sprintf("the workers for replays on %d cores", cores), Options{}.withDefaults().replayWorkers, want)
+	}
+}
+
+// A stream's only replay doesn't wait for a round of another stream's many, and doesn't stop that round either.
+func TestLoneReplayAndRoundTakeTurns(t *testing.T) {
+	const loneSteps, watches = 5, 20
+	inBubble(t, Options{RingEvents: 1, CatchUpWorkers: 1, ChunkRevisions: 1}, func(r *rig) {
+		r.write("busy", "v")
+		for range loneSteps {
+			r.write("lone", "v")
+		}
+		var kvs []string
+		for i := range watches {
+			kvs = append(kvs, numbered(i), "v")
+		}
+		r.write(kvs...)
+		last := r.store.rev
+		steps := stepsOf(r, func() {
+			many := r.stream()
+			for i := range watches {
+				r.create(many, on(numbered(i), "", int64(last)))
+			}
+			r.create(r.stream(), on("lone", "", 3))
+		})
+		first, final := slices.Index(steps, 3), slices.Index(steps, last-1)
+		if final >= watches {
+			r.t.Errorf("the steps began at %v, want the lone replay to end before the round", steps)
+		}
+		if between := final - first + 1 - loneSteps; between <= 0 {
+			r.t.Errorf("the steps began at %v, want steps of the round between those of the lone replay", steps)
+		}
+	})
+}
+
+// A live watch falls behind while its client pauses, and its events leave the ring before the client reads again.
+func TestWatchThatFellBehindIsALoneReplay(t *testing.T) {
+	const watches = 20
+	inBubble(t, Options{RingEvents: 1, CatchUpWorkers: 1, QueueBytes: tinyEvent}, func(r *rig) {
+		var kvs []string
+		for i := range watches {
+			kvs = append(kvs, numbered(i), "v")
+		}
+		r.write(append(kvs, "busy", "v")...)
+		paused := r.resume(on("live", "", 0))
+		for range 3 {
+			r.write("live", "v") // the second is the first that doesn't fit into the queue
+		}
+		steps := stepsOf(r, func() {
+			many := r.stream()
+			for i := range watches {
+				req := on(numbered(i), "", 2)
+				req.Filters = []pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NOPUT} // so that the stream's queue stays empty
+				r.create(many, req)
+			}
+			r.drain(paused)
+		})
+		if i := slices.Index(steps, 4); i < 0 || i >= watches {
+			r.t.Errorf("the steps began at %v, want the one at revision 4 before the end of the round", steps)
+		}
 	})
 }

@@ -35,11 +35,12 @@ var (
 // Stream is one client's connection to the hub. The caller passes requests to Create, Cancel and Progress in the order
 // received, and sends the responses from Recv in the order returned.
 type Stream struct {
-	hub     *Hub
-	client  Client        // nil within the process
-	wake    chan struct{} // signalled when an item is queued
-	control chan struct{} // holds a token for each unsent response to a request
-	done    chan struct{} // closed by fail and Close
+	hub        *Hub
+	client     Client        // nil within the process
+	connection any           // identifies the connection, which other streams may share
+	wake       chan struct{} // signalled when an item is queued
+	control    chan struct{} // holds a token for each unsent response to a request
+	done       chan struct{} // closed by fail and Close
 
 	// Owned by the goroutine that calls Recv.
 	rest  Response    // what remains of a response that is sent in fragments
@@ -70,6 +71,13 @@ type Client interface {
 	ReadsJSON() bool
 }
 
+// Multiplexed is implemented by a Client whose stream may share its connection with other streams.
+type Multiplexed interface {
+	// Connection returns a comparable value that identifies the connection. An address would not do, because all
+	// clients of a Unix socket have the same one.
+	Connection() any
+}
+
 // NewStream opens a stream. The caller must Close it. If the hub is closed, Recv returns the hub's error.
 func (h *Hub) NewStream() *Stream { return h.NewStreamTo(nil) }
 
@@ -83,6 +91,10 @@ func (h *Hub) NewStreamTo(c Client) *Stream {
 		control:  make(chan struct{}, h.opts.ControlQueue),
 		done:     make(chan struct{}),
 		watchers: map[int64]*watcher{},
+	}
+	s.connection = s
+	if m, ok := c.(Multiplexed); ok {
+		s.connection = m.Connection()
 	}
 	s.timer = time.NewTimer(s.interval())
 	h.mu.Lock()

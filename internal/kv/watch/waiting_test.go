@@ -198,3 +198,25 @@ func TestLongWaitIsReported(t *testing.T) {
 		testutil.Equal(r.t, "the number of named clients", strings.Count(log.String(), "largest_holder=stalled-0"), 2)
 	})
 }
+
+// onConnection is a slow client whose streams share the named connection.
+type onConnection struct {
+	stalledFor
+	name string
+}
+
+func (c onConnection) Connection() any { return c.name }
+
+func TestLeakedStreamsLeaveTheHeadroom(t *testing.T) {
+	const leaked = 20
+	inBubble(t, tight, func(r *rig) {
+		for i := range leaked {
+			r.resumeTo(onConnection{name: "leaking"}, on(numbered(i), "", 0))
+			r.write(numbered(i), value)
+		}
+		r.wantWaiting(leaked - atCeiling)
+		live := r.resumeTo(onConnection{name: "prompt"}, on("live", "", 0))
+		r.write("live", value)
+		r.next(live)
+	})
+}

@@ -29,14 +29,13 @@ type watcher struct {
 
 	// These fields are guarded by Hub.mu. The field state is only changed with Stream.mu held too, so either lock is
 	// enough to read it.
-	state     state
-	next      record.Revision // for a lagging watch, the first revision that is not queued yet
-	waits     waitsFor
-	turnIn    *lane   // the lane whose turn it has, or nil
-	goesFirst bool    // see workQueue.first
-	ticket    *ticket // its place among the watches that wait for memory, or nil
-	pos       int     // index in its group, while synced
-	batch     batch   // events matched by the current Publish
+	state  state
+	next   record.Revision // for a lagging watch, the first revision that is not queued yet
+	waits  waitsFor
+	turnIn *lane   // the lane whose turn it has, or nil
+	ticket *ticket // its place among the watches that wait for memory, or nil
+	pos    int     // index in its group, while synced
+	batch  batch   // events matched by the current Publish
 
 	// Guarded by Stream.mu.
 	quiet     bool // nothing was sent since the last progress tick
