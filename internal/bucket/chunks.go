@@ -53,7 +53,7 @@ func readChunks(ctx context.Context, st objectstore.Store, files []objectlog.Fil
 		}
 	}
 	p.wg.Go(func() { p.decode(ctx) })
-	err := p.consume(fn)
+	err := p.consume(ctx, st, fn)
 	if err == nil {
 		err = context.Cause(ctx) // cancellation may have ended the pipeline early
 	}
@@ -91,11 +91,11 @@ func (p *pipeline) decode(ctx context.Context) {
 	}
 }
 
-func (p *pipeline) consume(fn func(*objectlog.Slot) error) error {
+func (p *pipeline) consume(ctx context.Context, st objectstore.Store, fn func(*objectlog.Slot) error) error {
 	for d := range p.decoding {
 		<-d.decoded
 		if err := d.chunk.Err; err != nil && !Gone(err) && !objectlog.Damaged(err) {
-			return err
+			return objectlog.SingleOut(ctx, st, objectlog.ChunkKey(d.chunk.Revision), err)
 		}
 		if err := fn(&d.chunk); err != nil {
 			return err

@@ -2,7 +2,6 @@ package bucket
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -55,9 +54,9 @@ func UnbrokenSince(ctx context.Context, st objectstore.Store, snapshots []object
 	return 0, time.Time{}, err
 }
 
-// Unreadable reports whether err concerns only one object, which is gone, damaged or archived.
+// Unreadable reports whether err concerns only one object, which is gone, damaged or inaccessible.
 func Unreadable(err error) bool {
-	return Gone(err) || objectlog.Damaged(err) || errors.Is(err, objectstore.ErrArchived)
+	return Gone(err) || objectlog.Damaged(err) || objectlog.Inaccessible(err)
 }
 
 // chunkAt reports whether a slot holds a chunk whose records can be read.

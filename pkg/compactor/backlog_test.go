@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
@@ -78,21 +77,5 @@ func TestFreeingDelaysNoSnapshot(t *testing.T) {
 			t.Errorf("%v, with %d deletions before the snapshot; want it after two pages, and %d deletions", r, beforeSnapshot.Load(), chunks)
 		}
 		w.check(w.mem)
-	})
-}
-
-func TestPassYieldsToThrottling(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const chunks = 1500
-		w := withBacklog(t, chunks)
-		for range chunks { // to merge
-			w.write(1)
-		}
-		var refused atomic.Int64
-		w.store = fault.New(w.mem, buckettest.Throttle(240, &refused))
-		r := w.once(w.compactor(nil))
-		if r.Written != w.end() || r.Deleted < chunks || refused.Load() > 400 {
-			t.Errorf("%v, with %d refusals; want a snapshot, %d deletions, and at most 400", r, refused.Load(), chunks)
-		}
 	})
 }

@@ -22,7 +22,7 @@ const lockWaitTimeout = leaderlock.DefaultTimeout + 4*time.Second
 
 var (
 	errBusy = errors.New("compactor: another compactor has the lock")
-	errLost = errors.New("compactor: another compactor took the lock")
+	errLost = errors.New("compactor: the lock was lost")
 )
 
 func randomSuffix() string { return strings.ToLower(rand.Text()[:8]) }
@@ -78,6 +78,8 @@ func (p *pass) lockOutcome(cause error, holder string, err error) error {
 		return nil
 	case errors.Is(cause, errBusy):
 		return fmt.Errorf("compactor: no lock within %v: %s could not be read or written (the log has the reasons)", lockWaitTimeout, LockKey)
+	case errors.Is(cause, errLost):
+		return fmt.Errorf("compactor: the pass stopped, because %s could not be renewed in time (the log has the reasons)", LockKey)
 	default:
 		return err
 	}

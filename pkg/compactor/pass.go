@@ -196,6 +196,12 @@ func (p *pass) merge(ctx context.Context, list []classified, compaction record.R
 			list[i].state = p.learn(base, err)
 			continue
 		}
+		if errors.Is(err, snapshot.ErrBase) && objectlog.Inaccessible(err) {
+			// The snapshot may be intact, so only this merge does without it.
+			list = slices.DeleteFunc(list, func(s classified) bool { return s.Revision == base.Revision })
+			p.problems = append(p.problems, err)
+			continue
+		}
 		p.reportSnapshots(list)
 		if err != nil {
 			return p.explainMergeError(list, base, err)

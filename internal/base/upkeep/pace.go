@@ -18,6 +18,9 @@ const (
 	// After a slowdown, the gap between two requests lies within these bounds.
 	firstGap   = 2 * time.Millisecond
 	longestGap = 250 * time.Millisecond
+	// longestGapInDoubt allows 50 requests a second. That is below a proxy's usual rate limit, and still enough for a
+	// merge to keep up with the log while one gateway of several is broken.
+	longestGapInDoubt = 20 * time.Millisecond
 	// gapHalfLife is long enough for the bucket to have room most of the time.
 	gapHalfLife = 10 * time.Second
 	// timerSlack lets requests make up for late timers, which would otherwise cap the rate.
@@ -29,6 +32,8 @@ const (
 
 // pace is the request rate of one job.
 type pace struct {
+	urgent bool
+
 	turn chan struct{} // held by the request that goes next
 	due  time.Time     // when the latest request was due; guarded by turn
 
@@ -38,6 +43,8 @@ type pace struct {
 	slowedTo     time.Duration // the gap at slowedAt
 	refusedSince time.Time     // zero if the latest request was admitted
 }
+
+func newPace(urgent bool) *pace { return &pace{urgent: urgent, turn: make(chan struct{}, 1)} }
 
 func (p *pace) gapLocked() time.Duration {
 	halvings := float64(time.Since(p.slowedAt)) / float64(gapHalfLife)
@@ -70,15 +77,18 @@ func (p *pace) admitted() {
 	p.refusedSince = time.Time{}
 }
 
-// refused records that the request sent at the given time was throttled.
-func (p *pace) refused(sent time.Time) (outage bool) {
+// refused records that the request sent at the given time was refused. The job then slows down, but not beyond the
+// given gap.
+func (p *pace) refused(sent time.Time, slowest time.Duration) (outage bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if sent.After(p.slowedAt) { // an earlier request says nothing about the current rate
 		p.strain += refusalStrain
 	}
 	if p.strain >= maxStrain {
-		p.slowedTo = min(max(2*p.gapLocked(), firstGap), longestGap)
+		gap := p.gapLocked()
+		doubled := max(2*gap, firstGap)
+		p.slowedTo = max(gap, min(doubled, slowest)) // another kind of refusal may have slowed it down further
 		p.slowedAt = time.Now()
 		p.strain = 0
 	}

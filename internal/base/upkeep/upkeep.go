@@ -1,38 +1,80 @@
-// Package upkeep slows background work down while a bucket throttles, so that the work succeeds and
-// leaves room for commits and locks.
+// Package upkeep slows a job of many requests down while a bucket throttles, so that the job succeeds and leaves room
+// for commits and locks.
 //
-// A job halves its request rate whenever the bucket refuses more than about a tenth of its requests.
-// The rate then doubles every ten seconds, without bound. Each job adapts by itself, so it doesn't
-// matter which roles share a process.
+// A job halves its request rate whenever the bucket refuses more than about a tenth of its requests. The rate then
+// doubles every ten seconds, without bound. Each job adapts by itself, so it doesn't matter which roles share a process.
 //
-// The waiting happens above the Store. Within it, the time would count as the bucket's latency, and
-// could make a node look unfit.
+// How far a job slows down depends on the refusal, and on whether somebody waits for the job: see slowestGap. The
+// compactor's TestThrottling has a row for each situation that these rules must handle.
+//
+// The waiting happens above the Store. Within it, the time would count as the bucket's latency, and could make a node
+// look unfit.
 package upkeep
 
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/wait"
 )
 
-// ErrThrottled marks a response that asks for fewer requests: a 429, or a provider's code for that. A
-// plain 503 doesn't, because a broken gateway answers so at any rate.
-var ErrThrottled = errors.New("throttled")
+var (
+	// ErrThrottled marks a response that asks for fewer requests: a 429, or a provider's code for that.
+	ErrThrottled = errors.New("throttled")
+	// ErrMaybeThrottled marks a plain 503. A proxy's rate limit answers so, but so does a broken gateway, at any rate.
+	ErrMaybeThrottled = errors.New("unavailable or throttled")
+)
+
+// Mark returns err, the error of a response with the given HTTP status, with the mark that the response deserves.
+// namesLimit reports whether the provider's error code asks for fewer requests.
+func Mark(err error, status int, namesLimit bool) error {
+	switch {
+	case namesLimit, status == http.StatusTooManyRequests:
+		return fmt.Errorf("%w: %w", ErrThrottled, err)
+	case status == http.StatusServiceUnavailable:
+		return fmt.Errorf("%w: %w", ErrMaybeThrottled, err)
+	}
+	return err
+}
+
+func isRefusal(err error) bool {
+	return errors.Is(err, ErrThrottled) || errors.Is(err, ErrMaybeThrottled)
+}
+
+// slowestGap returns the longest gap between two requests to which a refusal can slow a job down.
+func slowestGap(refusal error, urgent bool) time.Duration {
+	switch {
+	case errors.Is(refusal, ErrThrottled):
+		return longestGap
+	case urgent: // behind a broken gateway, any gap would only prolong the wait for a new node or a restore
+		return 0
+	}
+	return longestGapInDoubt
+}
 
 type (
 	jobKey     struct{}
 	attemptKey struct{}
 )
 
-// Job returns a context whose calls of Do share one request rate. Its other requests never wait.
+// Job returns a context for background work, whose calls of Do share one request rate. Its other requests never wait.
 func Job(ctx context.Context) context.Context {
-	return context.WithValue(ctx, jobKey{}, &pace{turn: make(chan struct{}, 1)})
+	return context.WithValue(ctx, jobKey{}, newPace(false))
 }
 
-// Do makes one of a job's many concurrent requests. It repeats a throttled request, unless the bucket
-// has stopped admitting any, so send must be idempotent. Outside a Job it just calls send.
+// Urgent is like Job, for work that somebody waits for. If ctx already belongs to a job, the work is part of that.
+func Urgent(ctx context.Context) context.Context {
+	if ctx.Value(jobKey{}) != nil {
+		return ctx
+	}
+	return context.WithValue(ctx, jobKey{}, newPace(true))
+}
+
+// Do makes one of a job's many concurrent requests. It repeats a refused request, unless the bucket has stopped
+// admitting any, so send must be idempotent. Outside a job it just calls send.
 func Do(ctx context.Context, send func(context.Context) error) error {
 	p, ok := ctx.Value(jobKey{}).(*pace)
 	if !ok {
@@ -46,11 +88,11 @@ func Do(ctx context.Context, send func(context.Context) error) error {
 		}
 		sent := time.Now()
 		err := send(ctx)
-		if !errors.Is(err, ErrThrottled) {
+		if !isRefusal(err) {
 			p.admitted()
 			return err
 		}
-		if outage := p.refused(sent); outage {
+		if outage := p.refused(sent, slowestGap(err, p.urgent)); outage {
 			return err
 		}
 		if cause := backoff.Wait(ctx); cause != nil {
@@ -61,5 +103,5 @@ func Do(ctx context.Context, send func(context.Context) error) error {
 
 // Repeats reports whether Do handles err. The layers below must then return it, and not retry.
 func Repeats(ctx context.Context, err error) bool {
-	return errors.Is(err, ErrThrottled) && ctx.Value(attemptKey{}) != nil
+	return isRefusal(err) && ctx.Value(attemptKey{}) != nil
 }

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/netsy-io/netsy/internal/base/progress"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 )
 
 // If requests take 30 ms, and one in fifty takes 200 ms, these limits let Log.Read deliver about 3,000 small chunks a
@@ -55,13 +56,14 @@ type Download[T any] struct {
 	err    error
 }
 
-// Prefetch starts listing and downloading. The caller must close the Prefetcher.
+// Prefetch starts listing and downloading. The caller must close the Prefetcher. Its many requests could exceed a bucket's
+// rate limit, so they always form an upkeep job.
 func Prefetch[T any](ctx context.Context, source PrefetchSource[T]) *Prefetcher[T] {
 	q := &Prefetcher[T]{
 		source: source, downloads: make(chan *Download[T], window),
 		requests: semaphore.NewWeighted(Requests), memory: semaphore.NewWeighted(source.Memory),
 	}
-	ctx, q.cancel = context.WithCancel(ctx)
+	ctx, q.cancel = context.WithCancel(upkeep.Urgent(ctx))
 	q.wg.Go(func() {
 		defer close(q.downloads)
 		q.err = source.List(ctx, func(object T, size int64) error { return q.add(ctx, object, size) })

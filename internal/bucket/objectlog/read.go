@@ -162,7 +162,7 @@ func (r *reading) link(ctx context.Context, d *Download[record.Revision]) (Chunk
 	first := d.Object
 	body, err := d.Wait()
 	if err != nil {
-		return Chunk{}, missing(first, err)
+		return Chunk{}, missing(first, SingleOut(ctx, r.log.store, ChunkKey(first), err))
 	}
 	s := Decode(File{Revision: first}, body, encryption.Keys(ctx, r.log.store), nil)
 	return r.cursor.add(&s)
@@ -293,7 +293,7 @@ func (l *Log) Splits(ctx context.Context, rev record.Revision) (bool, error) {
 func (l *Log) getChunk(ctx context.Context, first record.Revision) (Chunk, error) {
 	body, err := l.get(ctx, first)
 	if err != nil {
-		return Chunk{}, err
+		return Chunk{}, SingleOut(ctx, l.store, ChunkKey(first), err)
 	}
 	s := Decode(File{Revision: first}, body, encryption.Keys(ctx, l.store), nil)
 	if err := s.Link().Err; err != nil {

@@ -41,7 +41,7 @@ func (s *Slot) Link() Link {
 	return Link{Slot: s.Revision, Epoch: s.Header.Epoch, Last: record.Pos{Revision: s.Header.Last}}
 }
 
-// GetSlot downloads the object in a slot. It retries only the throttled requests of an upkeep.Job.
+// GetSlot downloads the object in a slot. It retries only the refused requests of an upkeep job.
 func GetSlot(ctx context.Context, st objectstore.Store, slot record.Revision) ([]byte, error) {
 	key := ChunkKey(slot)
 	var body []byte

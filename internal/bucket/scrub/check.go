@@ -59,6 +59,7 @@ type Checker struct {
 	verified map[string]verifiedFile // the objects that a new node would load, by key
 	end      logEnd
 	strays   []objectstore.Info // those that a new node would list
+	skipped  error              // see present.skipped
 
 	due, wholeDue time.Time
 

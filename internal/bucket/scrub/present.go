@@ -17,6 +17,8 @@ type present struct {
 	holdings
 	base   Span // the snapshot to load; zero to start from the first chunk
 	broken bool
+
+	skipped error // why a newer snapshot than the base is inaccessible, or nil
 }
 
 // maxRechecks limits how often confirmedPresent reads the bucket to get the same result twice in a row.
@@ -53,7 +55,12 @@ func (c *Checker) readPresent(ctx context.Context, depth Depth) (p present, err 
 	found := map[string]verifiedFile{}
 	var base verifiedFile
 	for _, f := range slices.Backward(snapshots.Files) {
-		if base, err = c.readBase(ctx, &p.holdings, f, depth); err != nil {
+		base, err = c.readBase(ctx, &p.holdings, f, depth)
+		if objectlog.Inaccessible(err) && p.skipped == nil { // a new node could still load the one before
+			p.skipped = err
+			continue
+		}
+		if err != nil {
 			return p, err
 		}
 		if base.holds.To > 0 {
@@ -85,7 +92,10 @@ func (c *Checker) readPresent(ctx context.Context, depth Depth) (p present, err 
 		p.noteGaps(Span{p.base.To + 1, last})
 	}
 	p.broken = p.broken || !trusted || chain.Lacks(last)
-	c.verified, c.end = found, end
+	if p.broken && p.skipped != nil { // the skipped snapshot may be intact, so this proves no damage
+		return p, p.skipped
+	}
+	c.verified, c.end, c.skipped = found, end, p.skipped
 	c.strays = slices.Concat(snapshots.Strays, chunks.Strays)
 	return p, nil
 }

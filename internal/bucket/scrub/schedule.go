@@ -1,6 +1,7 @@
 package scrub
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -71,6 +72,7 @@ func (c *Checker) Tick(ctx context.Context, responsible bool, repair func(contex
 	if ctx.Err() != nil {
 		return
 	}
+	err = cmp.Or(err, c.skipped)
 	if c.record.Error = ""; err != nil {
 		c.record.Error = objectstore.Message(err)
 	}

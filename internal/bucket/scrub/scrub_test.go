@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -229,5 +230,42 @@ func TestHandoff(t *testing.T) {
 		if r.Broken || read.Load() != c.reads {
 			t.Errorf("%+v: broken is %t, and the snapshot was read: %t", c, r.Broken, read.Load())
 		}
+	}
+}
+
+func TestUnreadableSnapshotIsNamed(t *testing.T) {
+	for name, symptom := range buckettest.Symptoms {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := buckettest.Long(t)
+				st := buckettest.Unreadable(b.Store, symptom, snap(12))
+				c := checker(t, st)
+				c.Suspect()
+				c.Tick(t.Context(), true, func(context.Context) error {
+					t.Error("the check began a repair")
+					return nil
+				})
+				r, err := scrub.Read(t.Context(), b.Store, scrub.Key)
+				must(t, err)
+				if !strings.Contains(r.Error, snap(12)+" can't be read") {
+					t.Errorf("the record's error is %q, want it to name %s", r.Error, snap(12))
+				}
+				if r.Broken || len(r.Damaged) > 0 || len(r.Lost) > 0 {
+					t.Errorf("the record is %+v, want no damage", r)
+				}
+				must(t, c.Loadable(t.Context(), 17))
+
+				ok, report := loads(t, st)
+				named := slices.ContainsFunc(report.Findings, func(f verify.Finding) bool { return f.Kind == verify.KindUnreadable && f.Key == snap(12) })
+				if !ok || !named {
+					t.Errorf("verify found %v, want the unreadable snapshot, and a state that loads", report.Findings)
+				}
+
+				b.Remove(chunk(9)) // now only the unreadable snapshot has those revisions
+				if err := checker(t, st).Loadable(t.Context(), 17); !objectlog.Inaccessible(err) {
+					t.Errorf("without a chunk before it: got %v, want the unreadable snapshot", err)
+				}
+			})
+		})
 	}
 }

@@ -11,7 +11,7 @@ var (
 
 // Merge errors.
 var (
-	// ErrBase means that the base snapshot is missing or damaged. The caller can try the previous one.
+	// ErrBase means that the base snapshot is missing, damaged or inaccessible. The caller can try the previous one.
 	ErrBase = errors.New("the base snapshot can't be used")
 	// ErrEmpty means that there is no base and no chunk to merge.
 	ErrEmpty = errors.New("the object log is empty")

@@ -181,9 +181,9 @@ func (m *merge) takeChunk(c objectlog.Chunk) error {
 	return nil
 }
 
-// baseFailed wraps err in ErrBase if the base is damaged or missing, as opposed to temporarily unreadable.
+// baseFailed wraps err in ErrBase if the base is damaged, inaccessible or missing, and not the whole bucket unavailable.
 func baseFailed(base record.Revision, err error) error {
-	if objectlog.Damaged(err) || errors.Is(err, objectstore.ErrNotFound) {
+	if objectlog.Damaged(err) || objectlog.Inaccessible(err) || errors.Is(err, objectstore.ErrNotFound) {
 		return fmt.Errorf("snapshot: %w: revision %d: %w", ErrBase, base, err)
 	}
 	return err

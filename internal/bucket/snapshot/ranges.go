@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/netsy-io/netsy/internal/base/progress"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -48,8 +49,8 @@ func (s *Store) download(ctx context.Context, key string) (*source, error) {
 	r := &ranges{ctx: ctx, store: s, key: key, size: s.rangeSize, queue: make(chan *part, s.rangesAhead-1), free: make(chan []byte, s.rangesAhead)}
 	first := &part{}
 	if err := s.retry(ctx, "get", func() error { return r.download(first) }); err != nil {
-		cancel()
-		return nil, err
+		defer cancel()
+		return nil, objectlog.SingleOut(ctx, s.store, key, err)
 	}
 	r.current, r.rest = first, first.body
 	r.info.Key = key
@@ -148,7 +149,7 @@ func (r *ranges) next() error {
 	}
 	<-p.done
 	if p.err != nil {
-		return p.err
+		return objectlog.SingleOut(r.ctx, r.store.store, r.key, p.err)
 	}
 	r.current, r.rest = p, p.body
 	return nil

@@ -113,11 +113,11 @@ func (s *Store) Header(ctx context.Context, rev record.Revision) (h datafile.Hea
 		h, err = objectlog.ReadSnapshotHeader(ctx, s.store, key, rev)
 		return err
 	})
-	return h, err
+	return h, objectlog.SingleOut(ctx, s.store, key, err)
 }
 
-// NewestIntact returns the newest snapshot with a valid header; ok is false if there is none. It logs, counts and skips
-// damaged ones. That is safe because a caller that starts from an older snapshot must read the chunks after it, and
+// NewestIntact returns the newest snapshot with a valid header; ok is false if there is none. It logs and skips damaged
+// and inaccessible ones. That is safe because a caller that starts from an older snapshot must read the chunks after it, and
 // notices if they are gone.
 func (s *Store) NewestIntact(ctx context.Context) (found Listed, h datafile.Header, ok bool, err error) {
 	all, err := s.List(ctx)
@@ -132,6 +132,8 @@ func (s *Store) NewestIntact(ctx context.Context) (found Listed, h datafile.Head
 		case objectlog.Damaged(err):
 			s.metrics.damaged.Inc()
 			s.logger.Error("a snapshot is damaged, looking for an older one", "event", logevent.SnapshotDamaged, "revision", all[i].Revision, "error", err)
+		case objectlog.Inaccessible(err):
+			s.logger.Error("a snapshot can't be read, looking for an older one", "event", logevent.SnapshotDamaged, "revision", all[i].Revision, "error", err)
 		case !errors.Is(err, objectstore.ErrNotFound): // skip a snapshot that was deleted after the listing
 			return Listed{}, datafile.Header{}, false, err
 		}

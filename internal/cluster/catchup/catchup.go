@@ -69,11 +69,12 @@ func CatchUp(ctx context.Context, cfg Config) (_ objectlog.End, err error) {
 	defer cfg.Metrics.began()()
 	for attempt := 1; ; attempt++ {
 		end, err := l.once(ctx)
-		damaged := objectlog.Damaged(err) && !errors.Is(err, errSnapshotDamaged) && !l.metGap // a snapshot may bridge that chunk
-		if err == nil || attempt == maxAttempts || !damaged && !retryable(err) {
-			return end, err
+		badChunk := (objectlog.Damaged(err) || objectlog.Inaccessible(err)) && !errors.Is(err, errSnapshotDamaged)
+		mayBeBridged := badChunk && !l.metGap // by a snapshot beyond that chunk
+		if err == nil || attempt == maxAttempts || (!mayBeBridged && !retryable(err)) {
+			return end, l.blame(err)
 		}
-		l.metGap = l.metGap || damaged || errors.Is(err, objectlog.ErrGap)
+		l.metGap = l.metGap || mayBeBridged || errors.Is(err, objectlog.ErrGap)
 		l.Logger.Info("restarting the load", "event", logevent.LoadingAgain, "attempt", attempt, "reason", err)
 	}
 }
@@ -94,6 +95,8 @@ type loader struct {
 	Config
 	damaged  map[record.Revision]bool // snapshots that can't be read
 	reported time.Time                // when progress was last logged
+
+	inaccessible error // why the last snapshot was skipped that may be intact
 
 	// metGap is set once reading from the logged position has hit a gap. In a bucket that was rebuilt or repaired from
 	// a node, only the newest snapshot bridges that gap.

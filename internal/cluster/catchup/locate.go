@@ -133,6 +133,9 @@ func (l *loader) marks(ctx context.Context, f *facts) error {
 		case objectlog.Corrupt(err):
 			l.markDamaged(rev, err)
 			continue
+		case objectlog.Inaccessible(err):
+			l.skipInaccessible(rev, err)
+			continue
 		case err != nil:
 			return err
 		}
@@ -174,4 +177,21 @@ func (l *loader) markDamaged(rev record.Revision, err error) {
 	l.damaged[rev] = true
 	l.Metrics.damaged.Inc()
 	l.Logger.Error("a snapshot is damaged; continuing without it", "event", logevent.SnapshotDamaged, "revision", rev, "error", err)
+}
+
+// skipInaccessible is like l.markDamaged, for a snapshot that may be intact.
+func (l *loader) skipInaccessible(rev record.Revision, err error) {
+	l.damaged[rev] = true
+	l.inaccessible = err
+	l.Logger.Error("a snapshot can't be read; continuing without it", "event", logevent.SnapshotDamaged, "revision", rev, "error", err)
+}
+
+// blame returns the error to report for a failed load. If an inaccessible snapshot was skipped, a gap or an unplaced copy
+// may be only the result of that. Callers would take those for damage, which waiting doesn't cure.
+func (l *loader) blame(err error) error {
+	mayBeResult := retryable(err) || errors.Is(err, ErrUnplaced)
+	if l.inaccessible == nil || !mayBeResult {
+		return err
+	}
+	return fmt.Errorf("catchup: the bucket can't be loaded without a snapshot: %w", l.inaccessible)
 }

@@ -23,7 +23,7 @@ const (
 	loadBatchBytes = 14 << 20
 )
 
-// load replaces the local copy with the snapshot at rev. If the snapshot is damaged, CatchUp retries without it.
+// load replaces the local copy with the snapshot at rev. If the snapshot is damaged or inaccessible, CatchUp retries without it.
 func (l *loader) load(ctx context.Context, rev record.Revision) error {
 	l.Logger.Info("loading a snapshot", "event", logevent.SnapshotLoading, "revision", rev, "local_tail", l.Store.Tail().String())
 	began := time.Now()
@@ -31,6 +31,9 @@ func (l *loader) load(ctx context.Context, rev record.Revision) error {
 	switch {
 	case objectlog.Corrupt(err), errors.As(err, new(*mvcc.LoadError)), errors.As(err, new(*mvcc.OrderError)):
 		l.markDamaged(rev, err)
+		return fmt.Errorf("%w: revision %d: %w", errSnapshotDamaged, rev, err)
+	case objectlog.Inaccessible(err):
+		l.skipInaccessible(rev, err)
 		return fmt.Errorf("%w: revision %d: %w", errSnapshotDamaged, rev, err)
 	case errors.Is(err, objectstore.ErrNotFound):
 		return fmt.Errorf("%w: revision %d: %w", errSnapshotGone, rev, err)

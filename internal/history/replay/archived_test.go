@@ -3,6 +3,7 @@ package replay
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket"
@@ -47,5 +48,34 @@ func TestArchivedEndIsNotSkipped(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), key) {
 			t.Errorf("got %v, %v, want an error that names %s", read.At, err, key)
 		}
+	}
+}
+
+func TestUnreadableObjectIsLikeAnArchivedOne(t *testing.T) {
+	for name, symptom := range buckettest.Symptoms {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := buckettest.Long(t)
+				for _, key := range []string{objectlog.SnapshotKey(7), objectlog.SnapshotKey(12), objectlog.ChunkKey(9)} {
+					src := Source{Store: buckettest.Unreadable(b.Store, symptom, key)}
+					read, err := Read(t.Context(), src, Target{}, new(collector).visitor())
+					testutil.Must(t, err)
+					testutil.Equal(t, "the end without "+key, read.At.Revision, 17)
+					covered, err := Walk(t.Context(), src, new(collector).visitor())
+					testutil.Must(t, err)
+					testutil.Equal(t, "the walk's end without "+key, covered.Segments[len(covered.Segments)-1].Last.Revision, 17)
+				}
+
+				afterGap := buckettest.Long(t)
+				afterGap.Write("a", "b")
+				afterGap.Snapshot(18, 19) // no chunk has these revisions
+				for key, b := range map[string]*buckettest.Fixture{objectlog.ChunkKey(16): b, objectlog.SnapshotKey(19): afterGap} {
+					read, err := Read(t.Context(), Source{Store: buckettest.Unreadable(b.Store, symptom, key)}, Target{}, new(collector).visitor())
+					if err == nil || !strings.Contains(err.Error(), key) {
+						t.Errorf("got %v, %v, want an error that names %s", read.At, err, key)
+					}
+				}
+			})
+		})
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -88,15 +87,15 @@ func (w *replay) follow(ctx context.Context, fn func(*record.Record) error, done
 	switch {
 	case errors.Is(err, errEnough):
 		return nil
-	case errors.Is(err, objectstore.ErrArchived):
+	case objectlog.Inaccessible(err):
 		w.broken = err
 		return nil
 	case err != nil:
 		return err
 	case w.run.End() != nil || w.proven != w.last:
 		return nil // the caller gets the run's error, if any, from w.stopped
-	case w.last.Revision < w.s.archived:
-		w.broken = fmt.Errorf("%s is %w", objectlog.SnapshotKey(w.s.archived), objectstore.ErrArchived)
+	case w.last.Revision < w.s.inaccessible:
+		w.broken = fmt.Errorf("the history goes on in %s: %w", objectlog.SnapshotKey(w.s.inaccessible), w.s.whyInaccessible)
 		return nil
 	case w.s.src.Tail == nil:
 		return nil

@@ -34,7 +34,10 @@ type search struct {
 	points    []point         // the snapshots whose headers are intact, ascending
 	freed     record.Revision // slots at or below this revision may have been freed
 	resumed   record.Revision // the newest snapshot that a follower took of etcd, after a gap
-	archived  record.Revision // the newest snapshot that is archived; the history reaches at least that far
+
+	inaccessible    record.Revision // the newest snapshot whose header is inaccessible; the history reaches at least that far
+	whyInaccessible error
+
 	times     *storeTimes
 	misplaced []record.Pos // points whose headers have turned out to belong to other revisions
 	faults    []error
@@ -127,8 +130,8 @@ func newSearch(ctx context.Context, src Source) (*search, error) {
 		return nil, err
 	}
 	for i, f := range files {
-		if errors.Is(errs[i], objectstore.ErrArchived) {
-			s.archived = f.Revision
+		if objectlog.Inaccessible(errs[i]) {
+			s.inaccessible, s.whyInaccessible = f.Revision, errs[i]
 		}
 		if errs[i] != nil {
 			s.faults = append(s.faults, errs[i])

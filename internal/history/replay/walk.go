@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -106,7 +105,7 @@ func (k *walker) follow(ctx context.Context, w *replay) error {
 		k.damaged(err)
 	case err != nil:
 		return err
-	case objectlog.Damaged(w.broken), errors.Is(w.broken, objectstore.ErrArchived):
+	case objectlog.Damaged(w.broken), objectlog.Inaccessible(w.broken):
 		k.damaged(w.broken)
 	case w.stopped() != nil && w.proven.Revision >= k.s.newest():
 		k.damaged(fmt.Errorf("the history after revision %d can't be read: %w", w.proven.Revision, w.stopped()))

@@ -10,7 +10,9 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/kv/kube"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/retry"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -45,7 +47,12 @@ func furthest(ctx context.Context, st objectstore.Store) (end extent, now time.T
 	if last.Key == "" {
 		return end, now, nil
 	}
-	switch h, err := objectlog.ReadHeader(ctx, st, last.Key); {
+	var h datafile.Header
+	err = retry.Request(ctx, func() (err error) {
+		h, err = objectlog.ReadHeader(ctx, st, last.Key)
+		return err
+	})
+	switch err := objectlog.SingleOut(ctx, st, last.Key, err); {
 	case bucket.Unreadable(err):
 		end.Revision += registry.MostAheadByQuorum // no chunk holds this many revisions
 	case err != nil:

@@ -10,7 +10,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/datafile"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -96,10 +95,8 @@ func (p *pass) findPoints(ctx context.Context) error {
 		case err == nil:
 			p.points = append(p.points, point{record.Pos{Epoch: h.Epoch, Revision: s.Revision}, h})
 			p.epoch = max(p.epoch, h.Epoch)
-		case objectlog.Damaged(err) || bucket.Gone(err):
+		case bucket.Unreadable(err):
 			p.snapshotDamaged(s, err)
-		case errors.Is(err, objectstore.ErrArchived):
-			p.report.add(archived(s.Key))
 		default:
 			return fmt.Errorf("verify: %w", err)
 		}
@@ -121,6 +118,10 @@ func (p *pass) skipDeleted(ctx context.Context) error {
 }
 
 func (p *pass) snapshotDamaged(s objectlog.File, err error) {
+	if objectlog.Inaccessible(err) {
+		p.report.add(inaccessible(s.Key, err))
+		return
+	}
 	p.report.add(Finding{Error, kindOf(err), s.Key, err.Error(),
 		"the cluster uses the snapshot before it, if the chunks since are there; delete this one only once " +
 			p.v.o.Advice.Netsyctl("bucket", "snapshot", "create") + " has made another"})

@@ -22,30 +22,31 @@ const (
 type Kind string
 
 const (
-	KindDamaged   Kind = "damaged"   // an object is corrupt
-	KindArchived  Kind = "archived"  // an object must be restored before it can be read
-	KindMisplaced Kind = "misplaced" // an object's contents don't match its key
-	KindGap       Kind = "gap"       // a chunk is missing
-	KindOverlap   Kind = "overlap"   // chunks overlap
-	KindTombstone Kind = "tombstone" // a tombstone in a slot that can't have been freed
-	KindEpochs    Kind = "epochs"    // epochs decrease, or exceed the one in cluster.json
-	KindReign     Kind = "reign"     // a term doesn't begin with its epoch start
-	KindRecord    Kind = "record"    // a record contradicts its key's previous record
-	KindLacks     Kind = "lacks"     // a snapshot lacks a record of the history
-	KindExtra     Kind = "extra"     // a snapshot has a record that the history lacks
-	KindDiffers   Kind = "differs"   // a record differs between a snapshot and the history
-	KindHistory   Kind = "history"   // chunks and a snapshot belong to different histories
-	KindState     Kind = "state"     // the present state can't be loaded
-	KindSnapshot  Kind = "snapshot"  // a required snapshot is missing
-	KindDocument  Kind = "document"  // a document is invalid or missing
-	KindCluster   Kind = "cluster"   // a document of another cluster
-	KindMember    Kind = "member"    // a node without a member id
-	KindForeign   Kind = "foreign"   // an object that Netsy didn't create
-	KindLeftover  Kind = "leftover"  // a chunk that is not part of the log, in a freed slot
-	KindRetained  Kind = "retained"  // chunks covered by snapshots but not yet freed
-	KindUnchecked Kind = "unchecked" // a snapshot whose chunks are gone
-	KindKey       Kind = "key"       // a file names a data key that the keyring never had
-	KindBootstrap Kind = "bootstrap" // information about the cluster's initial state
+	KindDamaged    Kind = "damaged"    // an object is corrupt
+	KindArchived   Kind = "archived"   // an object must be restored before it can be read
+	KindUnreadable Kind = "unreadable" // the store keeps failing to deliver an object
+	KindMisplaced  Kind = "misplaced"  // an object's contents don't match its key
+	KindGap        Kind = "gap"        // a chunk is missing
+	KindOverlap    Kind = "overlap"    // chunks overlap
+	KindTombstone  Kind = "tombstone"  // a tombstone in a slot that can't have been freed
+	KindEpochs     Kind = "epochs"     // epochs decrease, or exceed the one in cluster.json
+	KindReign      Kind = "reign"      // a term doesn't begin with its epoch start
+	KindRecord     Kind = "record"     // a record contradicts its key's previous record
+	KindLacks      Kind = "lacks"      // a snapshot lacks a record of the history
+	KindExtra      Kind = "extra"      // a snapshot has a record that the history lacks
+	KindDiffers    Kind = "differs"    // a record differs between a snapshot and the history
+	KindHistory    Kind = "history"    // chunks and a snapshot belong to different histories
+	KindState      Kind = "state"      // the present state can't be loaded
+	KindSnapshot   Kind = "snapshot"   // a required snapshot is missing
+	KindDocument   Kind = "document"   // a document is invalid or missing
+	KindCluster    Kind = "cluster"    // a document of another cluster
+	KindMember     Kind = "member"     // a node without a member id
+	KindForeign    Kind = "foreign"    // an object that Netsy didn't create
+	KindLeftover   Kind = "leftover"   // a chunk that is not part of the log, in a freed slot
+	KindRetained   Kind = "retained"   // chunks covered by snapshots but not yet freed
+	KindUnchecked  Kind = "unchecked"  // a snapshot whose chunks are gone
+	KindKey        Kind = "key"        // a file names a data key that the keyring never had
+	KindBootstrap  Kind = "bootstrap"  // information about the cluster's initial state
 )
 
 // Finding is a problem or an observation about one object.

@@ -157,10 +157,10 @@ func (s *segment) witnesses() (w []record.Pos) {
 	return w
 }
 
-// unreadable wraps an error from reading a snapshot. If the snapshot is damaged, gone or changed, it returns a
+// unreadable wraps an error from reading a snapshot. If the snapshot is damaged, inaccessible, gone or changed, it returns a
 // *badSnapshot, which restarts the pass.
 func (s *segment) unreadable(p point, err error) error {
-	if objectlog.Damaged(err) || bucket.Gone(err) || errors.Is(err, snapshot.ErrChanged) {
+	if bucket.Unreadable(err) || errors.Is(err, snapshot.ErrChanged) {
 		return &badSnapshot{rev: p.rev(), err: err}
 	}
 	return fmt.Errorf("verify: %w", err)

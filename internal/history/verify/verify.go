@@ -167,8 +167,8 @@ func (v *verifier) checkPins(ctx context.Context, r *Report, c *bucket.Contents)
 		case objectlog.Damaged(err):
 			r.add(Finding{Error, kindOf(err), p.Key, err.Error(), "the cluster doesn't need it; restore it from a copy of the bucket, or remove it with " +
 				v.o.Advice.Netsyctl("pin", "remove", p.Name)})
-		case errors.Is(err, objectstore.ErrArchived):
-			r.add(archived(p.Key))
+		case objectlog.Inaccessible(err):
+			r.add(inaccessible(p.Key, err))
 		case err != nil && !bucket.Gone(err):
 			return fmt.Errorf("verify: %w", err)
 		}
@@ -176,7 +176,12 @@ func (v *verifier) checkPins(ctx context.Context, r *Report, c *bucket.Contents)
 	return nil
 }
 
-func archived(key string) Finding {
+// inaccessible returns the finding for an error that is objectlog.Inaccessible.
+func inaccessible(key string, err error) Finding {
+	if unreadable, ok := errors.AsType[*objectlog.UnreadableError](err); ok {
+		return Finding{Error, KindUnreadable, key, fmt.Sprintf("it can't be read, although other objects can (last attempt: %v)", unreadable.Err),
+			"verify again; if that finds the same, look for lost disks in the object store, and for a proxy that ends long downloads"}
+	}
 	return Finding{Error, KindArchived, key, "it is in an archive storage class, and can't be read",
 		"remove the lifecycle rule that archives objects, and restore it to the standard class"}
 }

@@ -151,7 +151,7 @@ func TestLoneReplayAndRoundTakeTurns(t *testing.T) {
 		if final >= watches {
 			r.t.Errorf("the steps began at %v, want the lone replay to end before the round", steps)
 		}
-		if between := final - first + 1 - loneSteps; between <= 0 {
+		if between := final - first + 1 - loneSteps; between < loneSteps-1 {
 			r.t.Errorf("the steps began at %v, want steps of the round between those of the lone replay", steps)
 		}
 	})

@@ -98,14 +98,12 @@ func kindOf(r request, status int, code bloberror.Code) error {
 // marked wraps err with the sentinels that this package, upkeep and objectstore.Probe test for.
 func marked(status int, code bloberror.Code, err error) error {
 	switch {
-	case status == http.StatusTooManyRequests, code == bloberror.ServerBusy:
-		return fmt.Errorf("%w: %w", upkeep.ErrThrottled, err)
 	case status == http.StatusRequestedRangeNotSatisfiable:
 		return fmt.Errorf("%w: %w", errBeyondEnd, err)
 	case status == http.StatusNotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	default:
-		return err
+		return upkeep.Mark(err, status, code == bloberror.ServerBusy)
 	}
 }
 

@@ -130,12 +130,22 @@ func TestOpen(t *testing.T) {
 }
 
 func TestThrottlingIsMarked(t *testing.T) {
-	if err := marked(503, "ServerBusy", errors.New("no")); !errors.Is(err, upkeep.ErrThrottled) {
-		t.Errorf("ServerBusy: got %v, want it throttled", err)
-	}
-	for status, want := range map[int]bool{403: false, 429: true, 500: false, 503: false} {
-		if got := errors.Is(marked(status, "", errors.New("no")), upkeep.ErrThrottled); got != want {
-			t.Errorf("status %d: throttled is %v, want %v", status, got, want)
+	for _, c := range []struct {
+		status int
+		code   bloberror.Code
+		want   error
+	}{
+		{403, "", nil},
+		{429, "", upkeep.ErrThrottled},
+		{500, "", nil},
+		{503, "", upkeep.ErrMaybeThrottled},
+		{503, bloberror.ServerBusy, upkeep.ErrThrottled},
+	} {
+		err := marked(c.status, c.code, errors.New("no"))
+		for _, mark := range []error{upkeep.ErrThrottled, upkeep.ErrMaybeThrottled} {
+			if errors.Is(err, mark) != (mark == c.want) {
+				t.Errorf("%d %s: got %q, want the mark %v", c.status, c.code, err, c.want)
+			}
 		}
 	}
 }

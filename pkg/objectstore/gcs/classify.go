@@ -14,9 +14,6 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/internal/provider"
 )
 
-// errThrottled marks a request that GCS rejected because of a rate limit. Unlike a 503, it had no effect.
-var errThrottled = fmt.Errorf("%w by a rate limit", upkeep.ErrThrottled)
-
 // errBeyondEnd means that a requested range begins at or beyond the end of the object.
 var errBeyondEnd = errors.New("the range begins beyond the end of the object")
 
@@ -124,13 +121,11 @@ func bucketMissing(ans answer) bool {
 // marked wraps err with the sentinels that this package, upkeep and objectstore.Probe test for.
 func marked(ans answer, err error) error {
 	switch {
-	case throttled(ans):
-		return fmt.Errorf("%w: %w", errThrottled, err)
 	case ans.status == http.StatusRequestedRangeNotSatisfiable:
 		return fmt.Errorf("%w: %w", errBeyondEnd, err)
 	case ans.status == http.StatusNotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	default:
-		return err
+		return upkeep.Mark(err, ans.status, throttled(ans))
 	}
 }

@@ -67,9 +67,18 @@ func FuzzParseVersion(f *testing.F) {
 }
 
 func TestThrottlingIsMarked(t *testing.T) {
-	for status, want := range map[int]bool{403: false, 429: true, 500: false, 503: false} {
-		if got := errors.Is(marked(answer{status: status}, errors.New("no")), upkeep.ErrThrottled); got != want {
-			t.Errorf("status %d: throttled is %v, want %v", status, got, want)
+	for ans, want := range map[answer]error{
+		{status: 403}:                            nil,
+		{status: 403, text: "rateLimitExceeded"}: upkeep.ErrThrottled,
+		{status: 429}:                            upkeep.ErrThrottled,
+		{status: 500}:                            nil,
+		{status: 503}:                            upkeep.ErrMaybeThrottled,
+	} {
+		err := marked(ans, errors.New("no"))
+		for _, mark := range []error{upkeep.ErrThrottled, upkeep.ErrMaybeThrottled} {
+			if errors.Is(err, mark) != (mark == want) {
+				t.Errorf("%+v: got %q, want the mark %v", ans, err, want)
+			}
 		}
 	}
 }

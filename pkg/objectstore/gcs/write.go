@@ -64,7 +64,7 @@ func (s *Store) put(ctx context.Context, key string, cond objectstore.Condition,
 func (s *Store) retryThrottled(ctx context.Context, write func() error) error {
 	for began := time.Now(); ; {
 		err := write()
-		if !errors.Is(err, errThrottled) || upkeep.Repeats(ctx, err) {
+		if !errors.Is(err, upkeep.ErrThrottled) || upkeep.Repeats(ctx, err) {
 			return err
 		}
 		if time.Since(began) > cmp.Or(s.cfg.Timeout, transport.DefaultTimeout) || retry.Pause(ctx, 3) != nil { // the pause is 100 to 200 ms

@@ -101,6 +101,7 @@ var codes = map[string]meaning{
 
 	"SlowDown": throttled, "SlowDownRead": throttled, "SlowDownWrite": throttled, "TooManyRequests": throttled, "Throttling": throttled,
 	"ThrottlingException": throttled, "RequestLimitExceeded": throttled, "BandwidthLimitExceeded": throttled,
+	"ErrTooManyRequest": throttled, "ErrRequestBytesExceed": throttled, // SeaweedFS
 
 	"ConditionalRequestConflict": {objectstore.ErrUnavailable, provider.Other},
 	"OperationAborted":           {objectstore.ErrUnavailable, provider.Other},
@@ -179,13 +180,11 @@ func notFound(r request, ans answer) error {
 // marked wraps err with the sentinels that this package, upkeep and objectstore.Probe test for.
 func marked(ans answer, err error) error {
 	switch {
-	case ans.status == http.StatusTooManyRequests, codes[ans.code] == throttled:
-		return fmt.Errorf("%w: %w", upkeep.ErrThrottled, err)
 	case ans.status == http.StatusRequestedRangeNotSatisfiable:
 		return fmt.Errorf("%w: %w", errBeyondEnd, err)
 	case ans.status == http.StatusNotImplemented:
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
 	default:
-		return err
+		return upkeep.Mark(err, ans.status, codes[ans.code] == throttled)
 	}
 }

@@ -99,28 +99,40 @@ func FuzzTotalSize(f *testing.F) {
 	})
 }
 
+// markOf returns the mark of upkeep that err has, or nil.
+func markOf(err error) error {
+	for _, mark := range []error{upkeep.ErrThrottled, upkeep.ErrMaybeThrottled} {
+		if errors.Is(err, mark) {
+			return mark
+		}
+	}
+	return nil
+}
+
 func TestThrottlingIsMarked(t *testing.T) {
-	for ans, want := range map[answer]bool{
-		{status: 403}: false,
-		{status: 429}: true,
-		{status: 500}: false,
-		{status: 503}: false,
-		{status: 503, code: "ServiceUnavailable"}: false, // the SDK's code for an empty body
-		{status: 503, code: "SlowDown"}:           true,
+	for ans, want := range map[answer]error{
+		{status: 403}: nil,
+		{status: 429}: upkeep.ErrThrottled,
+		{status: 500}: nil,
+		{status: 503}: upkeep.ErrMaybeThrottled,
+		{status: 503, code: "ServiceUnavailable"}:    upkeep.ErrMaybeThrottled, // the SDK's code for an empty body
+		{status: 503, code: "SlowDown"}:              upkeep.ErrThrottled,
+		{status: 503, code: "ErrTooManyRequest"}:     upkeep.ErrThrottled,
+		{status: 503, code: "ErrRequestBytesExceed"}: upkeep.ErrThrottled,
 	} {
-		if got := errors.Is(marked(ans, errors.New("no")), upkeep.ErrThrottled); got != want {
-			t.Errorf("%+v: throttled is %v, want %v", ans, got, want)
+		if got := markOf(marked(ans, errors.New("no"))); got != want {
+			t.Errorf("%+v: the mark is %v, want %v", ans, got, want)
 		}
 	}
 }
 
 func TestThrottledHead(t *testing.T) {
-	for line, want := range map[string]bool{"503 Slow Down": true, "503 Service Unavailable": false} {
+	for line, want := range map[string]error{"503 Slow Down": upkeep.ErrThrottled, "503 Service Unavailable": upkeep.ErrMaybeThrottled} {
 		resp := &http.Response{StatusCode: 503, Status: line, Request: &http.Request{Method: http.MethodHead}}
 		err := &smithyhttp.ResponseError{Response: &smithyhttp.Response{Response: resp}, Err: errors.New("no")}
 		ans, _ := answerOf(&awshttp.ResponseError{ResponseError: err})
-		if got := errors.Is(marked(ans, err), upkeep.ErrThrottled); got != want {
-			t.Errorf("%s: throttled is %v, want %v", line, got, want)
+		if got := markOf(marked(ans, err)); got != want {
+			t.Errorf("%s: the mark is %v, want %v", line, got, want)
 		}
 	}
 }

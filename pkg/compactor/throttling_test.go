@@ -1,0 +1,114 @@
+package compactor
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
+	"github.com/netsy-io/netsy/internal/bucket/buckettest"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// throttledChunks is the size of each job in TestThrottling.
+const throttledChunks = 1500
+
+// Every situation that has shaped the rules of package upkeep is a row here, whichever way it pulls. Time is simulated.
+func TestThrottling(t *testing.T) {
+	testutil.Heavy(t)
+	limit := func(rate int, mark error) func(*atomic.Int64) fault.Fault {
+		return func(refused *atomic.Int64) fault.Fault { return buckettest.RateLimit(rate, mark, refused) }
+	}
+	named, plain := upkeep.ErrThrottled, upkeep.ErrMaybeThrottled
+	const anyNumber = 100 * throttledChunks
+	for _, c := range []struct {
+		protects string
+		bucket   func(refused *atomic.Int64) fault.Fault
+		job      func(*testing.T) (w *world, run func())
+		within   time.Duration
+		refusals int64
+	}{
+		// The job must slow down, or it fails, and crowds out the commits.
+		{"a merge under SlowDown", limit(100, named), merging, time.Minute, 400},
+		{"a merge behind a proxy's rate limit", limit(100, plain), merging, time.Minute, 400},
+		{"a merge under a low limit that is named", limit(20, named), merging, 4 * time.Minute, 400},
+		{"the writes, while chunks are freed under SlowDown", limit(240, named), freeingChunks, time.Minute, 400},
+		{"the writes, while chunks are freed behind a proxy's rate limit", limit(240, plain), freeingChunks, time.Minute, 400},
+		{"a replacement's start under SlowDown", limit(100, named), loading, time.Minute, 400},
+		{"a restore or an undo under SlowDown", limit(100, named), restoring, time.Minute, 400},
+
+		// The job must not slow down much, because the bucket refuses the same share of requests at any rate.
+		{"a merge that keeps up behind a broken gateway", buckettest.BrokenGateway, merging, 40 * time.Second, anyNumber},
+		{"a replacement's start behind a broken gateway", buckettest.BrokenGateway, loading, 3 * time.Second, anyNumber},
+		{"a restore or an undo behind a broken gateway", buckettest.BrokenGateway, restoring, 3 * time.Second, anyNumber},
+
+		// Those last two can't tell a proxy's rate limit from a broken gateway. They must finish, but may crowd others out.
+		{"a replacement's start behind a proxy's rate limit", limit(100, plain), loading, time.Minute, anyNumber},
+		{"a restore or an undo behind a proxy's rate limit", limit(100, plain), restoring, time.Minute, anyNumber},
+	} {
+		t.Run(c.protects, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var refused atomic.Int64
+				w, run := c.job(t)
+				w.store = fault.New(w.mem, c.bucket(&refused))
+				began := time.Now()
+				run()
+				took := time.Since(began)
+				t.Logf("%v, and %d refusals", took, refused.Load())
+				if took > c.within {
+					t.Errorf("the job took %v, want at most %v", took, c.within)
+				}
+				if n := refused.Load(); n == 0 || n > c.refusals {
+					t.Errorf("the bucket refused %d requests, want 1 to %d", n, c.refusals)
+				}
+			})
+		})
+	}
+}
+
+func withLongLog(t *testing.T) *world {
+	w := newWorld(t)
+	w.term()
+	for range throttledChunks {
+		w.write(1)
+	}
+	return w
+}
+
+func merging(t *testing.T) (*world, func()) {
+	w := withLongLog(t)
+	return w, func() { testutil.Equal(t, "the new snapshot", w.once(w.compactor(nil)).Written, w.end()) }
+}
+
+func freeingChunks(t *testing.T) (*world, func()) {
+	w := withBacklog(t, throttledChunks)
+	return w, func() {
+		if deleted := w.once(w.compactor(nil)).Deleted; deleted < throttledChunks {
+			t.Errorf("%d chunks were deleted, want at least %d", deleted, throttledChunks)
+		}
+	}
+}
+
+func loading(t *testing.T) (*world, func()) {
+	w := withLongLog(t)
+	return w, func() {
+		end, err := objectlog.New(w.store, objectlog.Options{}).Read(t.Context(), 0, func(objectlog.Chunk) error { return nil })
+		testutil.Must(t, err)
+		testutil.Equal(t, "the end of the log", end.Last.Revision, w.end())
+	}
+}
+
+func restoring(t *testing.T) (*world, func()) {
+	w := withLongLog(t)
+	ignore := replay.Visitor{Reset: func(replay.Base) error { return nil }, Record: func(*record.Record) error { return nil }}
+	return w, func() {
+		read, err := replay.Read(t.Context(), replay.Source{Store: w.store}, replay.Target{}, ignore)
+		testutil.Must(t, err)
+		testutil.Equal(t, "the last revision", read.At.Revision, w.end())
+	}
+}
