@@ -66,6 +66,7 @@ func clientOptions(t http.RoundTripper) *container.ClientOptions {
 	return &container.ClientOptions{ClientOptions: azcore.ClientOptions{
 		Retry:            policy.RetryOptions{MaxRetries: -1},
 		Transport:        &http.Client{Transport: t},
+		PerCallPolicies:  []policy.Policy{pinnedAPI{}},
 		PerRetryPolicies: []policy.Policy{hideQuery{}},
 	}}
 }

@@ -125,7 +125,7 @@ func (s *Store) statOnce(ctx context.Context, key string) (objectstore.Info, err
 }
 
 // List returns one page, skipping blobs whose names aren't valid keys. It also skips blobs up to startAfter, because an
-// emulator may ignore StartFrom.
+// emulator may ignore the start of a listing.
 func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) (objectstore.Page, error) {
 	limit, err := objectstore.CheckList(ctx, prefix, startAfter, limit)
 	if err != nil {
@@ -134,7 +134,7 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 	// Request two extra entries: startAfter itself, and one to determine Page.More.
 	in := &container.ListBlobsFlatOptions{Prefix: ptr(s.prefix + prefix), MaxResults: ptr(int32(limit) + 2)}
 	if startAfter != "" {
-		in.StartFrom = ptr(s.prefix + startAfter)
+		ctx = withStartFrom(ctx, s.prefix+startAfter)
 	}
 	var page objectstore.Page
 	for item, err := range s.blobs(ctx, prefix, in) {

@@ -68,6 +68,27 @@ func TestListFollowsEmptyPages(t *testing.T) {
 	}
 }
 
+func TestListingsNameTheirStartAndVersion(t *testing.T) {
+	var requests []string
+	s := storeAt(t, func(w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		requests = append(requests, fmt.Sprint(r.Header["x-ms-version"], r.Header["X-Ms-Version"], query["startFrom"], query["marker"]))
+		if query.Has("marker") {
+			writeListing(w, "")
+			return
+		}
+		writeListing(w, "next")
+	})
+	for _, startAfter := range []string{"", "chunks/7"} {
+		_, err := s.List(t.Context(), "chunks/", startAfter, 0)
+		testutil.Must(t, err)
+	}
+	testutil.Equal(t, "the requests", strings.Join(requests, "\n"), `[2026-02-06] [] [] []
+[2026-02-06] [] [] [next]
+[2026-02-06] [] [p/chunks/7] []
+[2026-02-06] [] [p/chunks/7] [next]`)
+}
+
 func TestRetained(t *testing.T) {
 	const version = "<VersionId>2026-01-01T00:00:00.0000000Z</VersionId>"
 	for hierarchical, want := range map[bool]string{false: "soft-deleted gone 3;old versions k 3;", true: "soft-deleted gone 3;"} {
