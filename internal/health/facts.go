@@ -59,6 +59,7 @@ type Facts struct {
 	Degraded        Degradation
 	DiskAdvice      string        // how to fix a full disk, if known
 	Unavailable     string        // why this node's requests to the bucket fail, if they do
+	WriteFailure    string        // why a recent write to the bucket failed, even if others have succeeded
 	DiskWait        time.Duration // how long the current probe of the disk has been running
 	TransactionWait time.Duration // how long the database's current write has been watched
 

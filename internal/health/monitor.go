@@ -115,10 +115,11 @@ func (m *Monitor) Facts() *Facts {
 	if f.UploadWait >= slowUploadAfter && f.SlowUplink == 0 {
 		f.SlowUplink = uploads.Rate
 	}
+	f.WriteFailure = m.cfg.Reach.RecentWriteFailure()
 	if outage := m.cfg.Reach.Away(); outage.Lasts() {
 		f.Unavailable = outage.Describe()
-	} else if err := stallOf(uploads, stallReportedAfter); err != nil && outage.Err == nil {
-		f.Unavailable = err.Error()
+	} else if err := stallOf(uploads, stallReportedAfter); err != nil {
+		f.Unavailable = err.Error() + lastFailure(f)
 	}
 	leftOut := m.observePeers(f) && !f.HasLeader
 	m.mu.Lock()

@@ -13,10 +13,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/fitness"
 	pb "github.com/netsy-io/netsy/pkg/netsypb/peerpb"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	inject "github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/instrumented"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
@@ -270,6 +272,29 @@ func TestChangesOfWritesAreLoggedOnce(t *testing.T) {
 			if (got == "") != (step.want == "") || !strings.Contains(got, step.want) {
 				t.Errorf("step %d: got %q, want the event %q", i, got, step.want)
 			}
+		}
+	})
+}
+
+// A proxy refuses large uploads, and takes the small probes between them. The node must report that without a break.
+func TestRefusedUploadsAreReportedSteadily(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tooLarge := func(r *inject.Request) bool { return len(r.Body) > 1<<20 }
+		refuse := func(_ context.Context, r *inject.Request, _ inject.Next) (inject.Response, error) {
+			return inject.Response{}, &objectstore.Error{Kind: objectstore.ErrPermanent, Op: r.Op, Key: r.Key, Err: errors.New("no"), Hint: "413"}
+		}
+		metrics := instrumented.NewMetrics(nil)
+		store := instrumented.Wrap(inject.New(memstore.New(time.Now), inject.If(tooLarge, refuse)), metrics)
+		n := &fakeNode{t: t}
+		n.Monitor = New(Config{Node: n, Store: store, Reach: &metrics.Reach, Logger: hclog.NewNullLogger()})
+		for second := range 60 {
+			testutil.Must(t, objectstore.Accepts(t.Context(), store, 0))
+			_ = objectstore.Accepts(t.Context(), store, 2<<20)
+			reason := n.Facts().Unavailable
+			if late := time.Duration(second)*time.Second >= stallReportedAfter; late && !strings.Contains(reason, "last failure: 413") {
+				t.Fatalf("after %d s, the reason is %q, want it to quote the refusal", second, reason)
+			}
+			time.Sleep(time.Second)
 		}
 	})
 }

@@ -43,6 +43,8 @@ func readiness(f *Facts) findings.Readiness {
 			colon(unavailable))
 	case f.HasLeader && f.Commits == ByLog && unavailable != "":
 		return not(findings.CodeStorage, "writes wait%s", colon(unavailable))
+	case f.HasLeader && f.Stalled && f.SlowUplink == 0: // the bucket refuses chunks, although it takes the probes
+		return not(findings.CodeStorage, "writes wait: the object log has accepted no upload for %s%s", text.Age(f.UploadWait), lastFailure(f))
 	case f.HasLeader && f.Told != "":
 		return not(findings.CodeStorage, "on the Primary, %s, %s", f.Primary, f.Told)
 	case f.HasLeader && f.DiskFull:
@@ -117,6 +119,14 @@ func loadProgress(f *Facts) string {
 		detail += "; no progress for " + text.Age(f.LoadIdle)
 	}
 	return detail
+}
+
+// lastFailure returns a closing clause that quotes the bucket's last refusal of a write, if there was one.
+func lastFailure(f *Facts) string {
+	if f.WriteFailure == "" {
+		return ""
+	}
+	return " (last failure: " + f.WriteFailure + ")"
 }
 
 func colon(why string) string {

@@ -166,3 +166,14 @@ func TestReadinessOfShortage(t *testing.T) {
 		}
 	})
 }
+
+func TestPrimaryWithAStalledLogIsNotReady(t *testing.T) {
+	f := Facts{HasLeader: true, Commits: ByLog, Stalled: true, UploadWait: 12 * time.Second, WriteFailure: "chunks/ is forbidden"}
+	if r := readiness(&f); r.Code != findings.CodeStorage || !strings.Contains(r.Reason, f.WriteFailure) {
+		t.Errorf("got %+v, want %s with the bucket's refusal", r, findings.CodeStorage)
+	}
+	f.SlowUplink = 32_000
+	if r := readiness(&f); r.Code != findings.CodeOK {
+		t.Errorf("while the upload advances: got %+v, want only a warning", r)
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/netsy-io/netsy/internal/admission"
+	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -29,6 +30,13 @@ const (
 	dialTimeout   = 5 * time.Second
 )
 
+const (
+	// largeUploadSize exceeds a full chunk of the log together with the largest value.
+	largeUploadSize = 16 << 20
+	// largeUploadTimeout is enough for that upload at 10 Mbit/s. A proxy refuses it at once, by its announced size.
+	largeUploadTimeout = 15 * time.Second
+)
+
 // checks runs the steps of --check and prints the result of each.
 type checks struct {
 	*process
@@ -42,7 +50,7 @@ var programRoles = map[config.Program]keyring.Role{
 }
 
 // Check implements --check, after the settings have been validated. The argument once is the compactor's --once flag.
-// Check makes the same admission decision as a normal start. It writes only the objects that test conditional writes,
+// Check makes the same admission decision as a normal start. It writes only the objects that test the bucket,
 // and deletes them again.
 func Check(ctx context.Context, o Options, program config.Program, once bool, out io.Writer) (err error) {
 	p, role := o.Settings, programRoles[program]
@@ -61,6 +69,10 @@ func Check(ctx context.Context, o Options, program config.Program, once bool, ou
 		}
 	}
 	if c.store = c.bucket(ctx); c.store != nil {
+		mayHaveProxy := c.Cluster.Storage.Provider != config.ProviderFile
+		if mayHaveProxy && role != keyring.RoleElector { // an elector writes only small documents
+			c.largeUpload(ctx)
+		}
 		if c.admitted(ctx, role) {
 			c.keyring(ctx)
 		}
@@ -127,6 +139,20 @@ func (c *checks) bucket(ctx context.Context) objectstore.Store {
 		return nil
 	}
 	return store
+}
+
+// largeUpload finds a proxy's size limit, which would otherwise show only when a large write stops all others. A slow
+// uplink is no failure.
+func (c *checks) largeUpload(ctx context.Context) {
+	bounded, cancel := context.WithTimeout(ctx, largeUploadTimeout)
+	defer cancel()
+	what := "an upload of " + text.Size(largeUploadSize)
+	err := objectstore.Accepts(bounded, c.store, largeUploadSize)
+	if err != nil && !errors.Is(err, objectstore.ErrPermanent) {
+		fmt.Fprintf(c.out, "unknown %s didn't finish, so a proxy's size limit may go unnoticed: %v\n", what, err)
+		return
+	}
+	c.note(what, err)
 }
 
 // missingDir is an empty bucket that stands in for a bucket directory that doesn't exist yet, but that startup would

@@ -149,6 +149,8 @@ func report(p provider.Report, r request, answer *azcore.ResponseError) provider
 		p.Cause, p.Permission = provider.MissingPermission, permission(r)
 	case answer.StatusCode == http.StatusTooManyRequests, code == bloberror.ServerBusy:
 		p.Cause = provider.Throttled
+	case answer.StatusCode == http.StatusRequestEntityTooLarge:
+		p.Cause = provider.TooLarge
 	default:
 		p.Said = fmt.Sprint(answer.StatusCode, " ", answer.ErrorCode)
 	}

@@ -49,6 +49,8 @@ func causeOf(r request, ans answer, endpoint string) provider.Cause {
 		return provider.Retention
 	case says("accountDisabled", "UserProjectMissing", "userProjectMissing", "UserProjectAccountProblem", "userProjectAccountProblem"):
 		return provider.Other // a billing problem, which the server's message explains
+	case ans.status == http.StatusRequestEntityTooLarge:
+		return provider.TooLarge
 	case ans.status == http.StatusUnauthorized:
 		return provider.WrongCredentials
 	case ans.status == http.StatusForbidden:

@@ -18,6 +18,7 @@ type Availability struct {
 	mu            sync.Mutex
 	reads, writes Outage // tracked separately, because a full bucket still serves reads
 	createFailed  bool   // a create failed in the write outage, so an overwrite doesn't prove recovery
+	failedWrite   Outage // only Last and Err are set, and no success clears them
 
 	late atomic.Int32 // the number of reads that have been waiting for at least lateAfter
 
@@ -108,6 +109,7 @@ func (a *Availability) note(now time.Time, op string, err error) {
 	o := &a.reads
 	if put {
 		o, a.createFailed = &a.writes, a.createFailed || op == opCreate
+		a.failedWrite = Outage{Last: now, Err: err}
 	}
 	if o.Err == nil {
 		o.Since, o.Writes = now, put
@@ -126,6 +128,17 @@ func (a *Availability) Away() Outage {
 		return o
 	}
 	return a.reads
+}
+
+// RecentWriteFailure returns the cause of the last failed write, or "" if none has failed lately. Other writes may have
+// succeeded since: a proxy's size limit refuses only large objects, and a policy may refuse only one prefix.
+func (a *Availability) RecentWriteFailure() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.failedWrite.Err == nil || time.Since(a.failedWrite.Last) >= forgetWrites {
+		return ""
+	}
+	return redact.Text(cause(a.failedWrite.Err))
 }
 
 // lateAfter is how long a read may wait before it counts as late. A healthy bucket starts responding much sooner.

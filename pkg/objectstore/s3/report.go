@@ -72,6 +72,8 @@ func causeOf(r request, ans answer, endpoint string) provider.Cause {
 		return provider.WrongCredentials
 	case ans.status == http.StatusForbidden:
 		return provider.MissingPermission
+	case ans.status == http.StatusRequestEntityTooLarge:
+		return provider.TooLarge
 	case ans.status == http.StatusInsufficientStorage:
 		return provider.DiskFull
 	case ans.status == http.StatusBadRequest && ans.code == "" && r.op != "stat" && strings.HasPrefix(endpoint, "http:"):

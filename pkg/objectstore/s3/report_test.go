@@ -63,6 +63,8 @@ func TestHints(t *testing.T) {
 		{403, "RequestTimeTooSkewed", ago(30 * time.Minute), objectstore.ErrUnavailable, "this machine's clock is 30 min behind the S3 server's: set it, and keep it synchronized with NTP"},
 		{403, "RequestTimeTooSkewed", ago(-time.Hour), objectstore.ErrUnavailable, "this machine's clock is 60 min ahead of the S3 server's: set it, and keep it synchronized with NTP"},
 		{403, "QuotaExceeded", nil, objectstore.ErrPermanent, `the quota of bucket "b" is used up: raise it or free some space`},
+		{413, "", nil, objectstore.ErrPermanent, "URL answered 413 Request Entity Too Large to put of b/prod/k: " +
+			"raise the size limit of the proxy before the bucket to 256 MiB (in nginx, client_max_body_size)"},
 		{507, "XMinioStorageFull", nil, objectstore.ErrUnknownOutcome, "the object storage server at URL has no space left: free some"},
 		{301, "PermanentRedirect", []string{"X-Amz-Bucket-Region", "eu-west-1"}, objectstore.ErrPermanent, `bucket "b" is in region eu-west-1: set storage.region to it`},
 		{400, "AuthorizationHeaderMalformed", nil, objectstore.ErrPermanent, `bucket "b" is in another region or at another endpoint: correct storage.region or storage.endpoint`},

@@ -38,6 +38,7 @@ const (
 	NoNameServer
 	CertificateTime
 	Archived
+	TooLarge // the request exceeds the size limit of a proxy
 )
 
 // Report holds the information needed to describe a failed request.
@@ -87,6 +88,9 @@ func (r Report) String() string {
 		return fmt.Sprintf("bucket %q has a retention policy or a hold, under which %s can't be replaced or deleted: remove it, or use a bucket without", r.Bucket, r.Object)
 	case Archived:
 		return fmt.Sprintf("%s is in an archive storage class and can't be read: restore it, and remove the lifecycle rule that archives objects", r.Object)
+	case TooLarge:
+		return fmt.Sprintf("%s answered 413 Request Entity Too Large to %s of %s: "+
+			"raise the size limit of the proxy before the bucket to 256 MiB (in nginx, client_max_body_size)", r.where(), r.Op, r.Object)
 	case WrongRegion:
 		if r.Region != "" {
 			return fmt.Sprintf("bucket %q is in region %s: set storage.region to it", r.Bucket, r.Region)
