@@ -19,20 +19,22 @@ import (
 // TestFollowedEtcd opens the encrypted bucket of a released follower, which has a lease and a gap.
 // The archive also has the data directory of its etcd.
 func TestFollowedEtcd(t *testing.T) {
-	followed := func(t *testing.T) *stored {
-		t.Parallel()
-		c := unpack(t, eighth+"-followed")
-		c.UseKey(c.Path("master.key"))
-		return c
+	for _, release := range []string{eighth, ninth} {
+		followed := func(t *testing.T) *stored {
+			t.Parallel()
+			c := unpack(t, release+"-followed")
+			c.UseKey(c.Path("master.key"))
+			return c
+		}
+		for _, file := range []string{"now.json", "before-gap.json"} {
+			t.Run(release+"/"+file, func(t *testing.T) { followed(t).checkRestore(t, file) })
+		}
+		t.Run(release+"/continued", func(t *testing.T) {
+			c := followed(t)
+			c.followOneWrite(t)
+			c.checkRestore(t, "now.json")
+		})
 	}
-	for _, file := range []string{"now.json", "before-gap.json"} {
-		t.Run(file, func(t *testing.T) { followed(t).checkRestore(t, file) })
-	}
-	t.Run("continued", func(t *testing.T) {
-		c := followed(t)
-		c.followOneWrite(t)
-		c.checkRestore(t, "now.json")
-	})
 }
 
 // checkRestore serves the revision at which a file was recorded.

@@ -42,6 +42,7 @@ const (
 	sixth   = "25c01328" // adds compressed values
 	seventh = "73ba625b"
 	eighth  = "7193a107" // only a followed etcd, because it stores clusters as the seventh does
+	ninth   = "a7efa5c0" // likewise, with more in its follower's report
 )
 
 // open starts the current version on the stored cluster, with the release's settings.

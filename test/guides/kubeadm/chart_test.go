@@ -12,8 +12,8 @@ import (
 	"github.com/netsy-io/netsy/test/internal/tools"
 )
 
-// release is the commit of 0.8.0, from whose chart and programs TestChart upgrades.
-const release = "7193a107bc53259bcfc364b1c2f42b11ae92bcb6"
+// release is the commit of 0.9.0, from whose chart and programs TestChart upgrades.
+const release = "a7efa5c0f609d0d109973270c6ad1d12be5db253"
 
 // TestChart follows docs/kubernetes-deployment.md on three machines, with separate electors and with built-in ones.
 func TestChart(t *testing.T) {
