@@ -130,9 +130,9 @@ func TestAssess(t *testing.T) {
 		{"cut off", append(cutOff, lasting), "connecting replace:cut_off redirect"},
 		{"the elector has died", append(cutOff, lasting, lockStands), "connecting"},
 		{"the cluster is down", append(cutOff, lasting, nobodyServes), "connecting"},
-		{"stalled Primary", []change{primary, stalled}, "ok"},
-		{"isolated Primary", []change{primary, stalled, unheard}, "ok cut-off"},
-		{"stalled lone node", []change{alone, stalled, unheard}, "ok"},
+		{"stalled Primary", []change{primary, stalled}, "storage_away"},
+		{"isolated Primary", []change{primary, stalled, unheard}, "storage_away cut-off"},
+		{"stalled lone node", []change{alone, stalled, unheard}, "storage_away"},
 
 		{"new", []change{isNew, leaderless}, "connecting"},
 		{"never joined", []change{isNew, leaderless, lasting}, "connecting replace:never_joined"},
