@@ -19,16 +19,18 @@ type Process struct {
 	HasKey    bool // the process has a master key
 
 	// Nodes and electors only.
-	Trust  registry.Trust
-	Prober Prober
+	Trust   registry.Trust
+	Prober  Prober
+	Initial *Initial // nil unless the process has one of etcd's --initial-cluster flags
+	StoodBy bool     // the process stands by for a cutover into this bucket, or has done so
 
 	// Nodes only.
 	DataDir    string
 	Node       registry.Node // the id, addresses and membership that the node will register
 	OpensPorts bool          // the node opens its ports only after admission, so it can probe its own address
-	Initial    *Initial      // nil unless the node has one of etcd's --initial-cluster flags
 
 	GuessedAddress bool // the node's addresses follow its machine
+	DirIsOpen      bool // the node has its data directory open while it stands by, so that counts as empty
 }
 
 // Decision describes how an admitted process must proceed.
@@ -39,6 +41,9 @@ type Decision struct {
 
 	// Previous is the registration that an earlier process left under the node's id, or nil.
 	Previous *registry.Node
+
+	// Cutover is the cutover from etcd with which the bucket's cluster begins or has begun, or zero.
+	Cutover registry.Cutover
 }
 
 // RefusedError is a refusal that restarting the process can't fix. Its message names the cause and the next step.
@@ -58,10 +63,16 @@ var ErrCutoverPending = errors.New("waiting for netsyctl import etcd --cutover")
 // Decide returns an error unless p may start in the surveyed bucket. It writes nothing and never waits for a change.
 // After ErrMovePending, ErrCutoverPending, ErrPeersElsewhere or an outage of the bucket, call it again later with a
 // new survey.
-func Decide(ctx context.Context, s *bucket.State, p Process) (d Decision, err error) {
+func Decide(ctx context.Context, s *bucket.State, p Process) (Decision, error) {
 	if err := checkBucket(s, p); err != nil {
-		return d, err
+		return Decision{}, err
 	}
+	return checkProcess(ctx, s, p)
+}
+
+// checkProcess is the part of Decide that a process can rehearse before a cutover has handed over.
+func checkProcess(ctx context.Context, s *bucket.State, p Process) (d Decision, err error) {
+	d.Cutover = s.Document().Cutover
 	if err := checkInitial(ctx, s, p); err != nil {
 		return d, err
 	}

@@ -3,7 +3,6 @@ package admission
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 
@@ -18,12 +17,15 @@ import (
 // checkDiskAndKey gathers the facts about the data directory, the master key and the bucket, and passes them to the
 // function decide.
 func checkDiskAndKey(ctx context.Context, s *bucket.State, p Process) (withoutKey bool, err error) {
-	peeked, err := peek(ctx, p.DataDir)
+	peeked, err := peek(ctx, p)
 	if err != nil {
 		return false, err
 	}
-	if loaded := StoodBy(peeked); !loaded.IsZero() && loaded != s.Document().Cutover.FollowedLog() {
-		return false, refuseStandbyDisk(p.DataDir)
+	if cache := cacheOf(peeked); !cache.Followed.IsZero() {
+		if err := checkCache(cache, s.Document().Cutover, p.DataDir); err != nil {
+			return false, err
+		}
+		peeked = mvcc.Peeked{}
 	}
 	f, err := gather(ctx, s, p, peeked)
 	if err != nil {
@@ -74,32 +76,31 @@ func gather(ctx context.Context, s *bucket.State, p Process, peeked mvcc.Peeked)
 		node: p.Role == keyring.RoleNode, hasKey: p.HasKey,
 		diskEncrypted: keyring.EncryptsIn(p.DataDir), otherOwner: checkOwner(peeked, p) != nil, etcdFiles: hasEtcdFiles(p.DataDir),
 	}
-	if peeked.Used {
-		c, _ := s.Cluster() // c is zero if cluster.json is missing; checkBucket has handled all other errors
-		f.disk, f.rolledBack = compareDisk(peeked, c)
-	}
-	if loaded := followedLog(peeked); !loaded.IsZero() && loaded == s.Document().Cutover.FollowedLog() {
-		f.disk = diskOwn
+	if HasJoined(peeked) {
+		f.disk, f.rolledBack = compareDisk(registry.ParseLineage(peeked.Lineage), s.Document())
 	}
 	keyed := f.hasKey || f.diskEncrypted
-	if f.node && f.disk != diskOwn && (peeked.Used || keyed || f.etcdFiles) {
-		f.registered, f.records, f.seeded = s.Has(registry.NodeKey(p.Node.NodeID)), s.HasRecords(), s.Kind() == bucket.Seeded
-	}
 	if keyed {
 		f.cluster = s.InUse()
 		f.encryption, err = encryptionOf(ctx, s, f.node)
 	}
+	if f.node && f.disk != diskOwn && (f.disk != diskEmpty || f.etcdFiles || (keyed && f.encryption != on)) {
+		f.registered, f.seeded = s.Has(registry.NodeKey(p.Node.NodeID)), s.Kind() == bucket.Seeded
+		f.records = s.Kind() == bucket.CutoverTarget || s.HasRecords() // a cutover copies etcd before it hands over
+	}
 	return f, cmp.Or(s.Err(), err)
 }
 
-func compareDisk(peeked mvcc.Peeked, c registry.Cluster) (_ disk, rolledBack bool) {
-	var seen registry.ClusterVersion
-	_ = json.Unmarshal(peeked.Lineage, &seen) // version 0.1.0 stored no lineage
+// compareDisk compares a disk that has joined a cluster with cluster.json, whose Cluster is zero if there is none.
+func compareDisk(seen registry.Lineage, doc registry.Document) (_ disk, rolledBack bool) {
+	c := doc.Cluster
 	switch {
+	case seen.ID == "" && !seen.Followed.IsZero() && seen.Followed == doc.Cutover.FollowedLog():
+		return diskOwn, false // the node was killed between its first promise and saving the history's id
 	case seen.ID == "" || c.HistoryID == "":
 		return diskUnnamed, false
 	case seen.ID == c.HistoryID:
-		return diskOwn, registry.CompareVersions(seen, c.ClusterVersion()) != nil
+		return diskOwn, registry.CompareVersions(seen.ClusterVersion, c.ClusterVersion()) != nil
 	}
 	return diskOther, false
 }

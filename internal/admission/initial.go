@@ -14,12 +14,11 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
-// Initial holds etcd's --initial-cluster flags. As in etcd, they apply only to a node without data.
+// Initial holds etcd's --initial-cluster flags. As in etcd, they apply only to a process without data.
 type Initial struct {
-	Existing  bool   // the node must not create a cluster
+	Existing  bool   // the process must not create a cluster
 	TokenHash string // hash of --initial-cluster-token; empty if none was given
 	Peers     []Peer // the other members
 }
@@ -31,17 +30,26 @@ type Peer struct{ Name, Address string }
 // bucket. This may be temporary: they may be about to register, or be etcd members that are about to be stopped.
 var ErrPeersElsewhere = errors.New("the other members don't use this bucket")
 
-// checkInitial keeps a new node out of any cluster but the one that etcd's flags describe. A node that has run before is
-// exempt, because its disk may be all that is left of a lost bucket.
+// checkInitial keeps a new process out of any cluster but the one that etcd's flags describe. A node
+// that has belonged to a cluster is exempt, because its disk may be all that is left of a lost bucket.
 func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 	in, st := p.Initial, s.Store()
-	if in == nil || mvcc.Exists(p.DataDir) {
+	hasDocument := s.Document().Kind != registry.KindAbsent
+	switch {
+	case in == nil:
 		return nil
-	}
-	if in.Existing && s.Head() == nil && !s.Has(objectlog.SnapshotPrefix, bucket.BootstrapKey) {
+	case p.StoodBy && hasDocument:
+		// The peers that answer are etcd's members, or nodes that are about to register. Waiting
+		// for them would prolong the cutover's pause.
+		return nil
+	case p.DataDir != "" && MayHoldData(ctx, p.DataDir):
+		return nil
+	case in.Existing && !hasDocument && !s.Has(objectlog.SnapshotPrefix, bucket.BootstrapKey):
 		return cmp.Or(s.Err(), fmt.Errorf("--initial-cluster-state is existing, but %s holds no cluster: set NETSY_BUCKET to the other members' bucket, "+
 			"start the follower or the cutover from etcd first, "+
 			"or begin a cluster with --initial-cluster-state=new", st))
+	case len(in.Peers) == 0 && in.TokenHash == "":
+		return nil
 	}
 	live := livePeers(ctx, in.Peers) // probe before listing the registrations, so that a live peer has had time to register
 	list := registry.New(st, p.ClusterID).NewNodeList()

@@ -23,7 +23,7 @@ func CheckID(ctx context.Context, st objectstore.Store, p Process) (*registry.No
 	} else if err != nil {
 		return nil, err
 	}
-	peeked, err := peek(ctx, p.DataDir)
+	peeked, err := peek(ctx, p)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +46,7 @@ func CheckID(ctx context.Context, st objectstore.Store, p Process) (*registry.No
 // checkNamesake refuses a node whose id a running node has, unless its disk outranks that node's.
 func checkNamesake(ctx context.Context, st objectstore.Store, p Process, disk mvcc.Peeked, running registry.Node) error {
 	taken := fmt.Sprintf("node %s is already running, and answers at %s", running.NodeID, running.PeerAddress())
-	if !disk.Used {
+	if !HasJoined(disk) {
 		return fmt.Errorf("%s: stop it first; or, if two machines have the same host name, "+
 			"give this one another --node-id (NETSY_NODE_ID) and a data directory of its own", taken)
 	}

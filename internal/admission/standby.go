@@ -2,50 +2,33 @@ package admission
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
-	"github.com/netsy-io/netsy/internal/kv/mvcc"
 )
 
-// StoodBy returns what a disk was loaded from while its node stood by. It is zero for any other
-// disk, and once the node has taken part in a cluster. Until then the disk holds nothing unique.
-func StoodBy(peeked mvcc.Peeked) registry.FollowedLog {
-	if peeked.Promised {
-		return registry.FollowedLog{}
+// Rehearse is Decide for a process that stands by, as if the cutover had handed over.
+func Rehearse(ctx context.Context, s *bucket.State, p Process) (Decision, error) {
+	if err := checkBucket(s, p); err != nil && !errors.Is(err, ErrCutoverPending) {
+		return Decision{}, err
 	}
-	return followedLog(peeked)
-}
-
-// followedLog returns the name of a disk's history, if that has no cluster's id yet.
-func followedLog(peeked mvcc.Peeked) registry.FollowedLog {
-	var seen struct {
-		registry.ClusterVersion
-		registry.StandbyLineage
-	}
-	if json.Unmarshal(peeked.Lineage, &seen) != nil || seen.ID != "" {
-		return registry.FollowedLog{}
-	}
-	return seen.Followed
-}
-
-// CheckStandby admits a data directory to the target of a cutover, if it is unused or has stood by
-// there. It returns what the directory was loaded from.
-func CheckStandby(ctx context.Context, p Process, c registry.Cutover) (registry.FollowedLog, error) {
-	peeked, err := peek(ctx, p.DataDir)
-	loaded := StoodBy(peeked)
-	switch {
+	switch peeked, err := peek(ctx, p); {
 	case err != nil:
-		return loaded, err
-	case loaded.IsZero() && peeked.Used:
-		return loaded, refuse("%s holds the data of a cluster: move it away, or name another data directory", p.DataDir)
-	case !loaded.IsZero() && loaded.History != c.FollowedLog().History:
-		return loaded, refuseStandbyDisk(p.DataDir)
+		return Decision{}, err
+	case HasJoined(peeked):
+		return Decision{}, refuse("%s holds the data of a cluster: move it away, or name another data directory", p.DataDir)
 	}
-	return loaded, checkOwner(peeked, p)
+	p.StoodBy = true
+	return checkProcess(ctx, s, p)
 }
 
-func refuseStandbyDisk(dir string) error {
+// checkCache refuses the cache of another history, because the operator has probably mistyped the
+// prefix. A cache of this history is as good as an empty directory: the start deletes it if it is stale.
+func checkCache(cache registry.StandbyLineage, c registry.Cutover, dir string) error {
+	if cache.Followed.History == c.FollowedLog().History {
+		return nil
+	}
 	return refuse("%s holds a copy of a followed etcd, which this bucket doesn't continue: check the bucket and its "+
 		"prefix; if they are right, move the data directory away", dir)
 }

@@ -67,8 +67,8 @@ func (d *process) admit(ctx context.Context, role keyring.Role) error {
 
 // decide surveys the bucket and makes one admission decision. Normal startup, --check and the compactor's --once all
 // use it.
-func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
-	state := bucket.Inspect(ctx, d.store)
+func (d *process) decide(ctx context.Context, role keyring.Role) error {
+	state := d.survey(ctx)
 	if state.Kind() == bucket.Cluster {
 		d.adoptClusterID(state.Head())
 	}
@@ -79,28 +79,48 @@ func (d *process) decide(ctx context.Context, role keyring.Role) (err error) {
 	if nothingToCompact {
 		return noClusterIn(d.store)
 	}
-	if role != keyring.RoleCompactor {
-		if err := d.prepareNetwork(ctx); err != nil {
-			return err
-		}
-	}
 	if d.mayStandBy(role) && standing.OthersStandBy(state) {
 		return admission.ErrCutoverPending
 	}
-	if d.decision, err = admission.Decide(ctx, state, d.describe(role)); err != nil {
-		return err
-	}
-	doc, err := policy.Read(ctx, d.store)
+	settings, err := d.examine(ctx, role, func(p admission.Process) (admission.Decision, error) {
+		return admission.Decide(ctx, state, p)
+	})
 	if err != nil {
 		return err
 	}
-	if role == keyring.RoleElector && d.TrustsBucket() {
-		if err := d.checkElectorName(ctx, doc); err != nil {
-			return err
+	d.adoptSettings(policy.Role(role), settings, state.Head() == nil)
+	return nil
+}
+
+// survey inspects the bucket. The first decision after standing by continues the survey that has just
+// seen the hand-over, which spares the pause three requests.
+func (d *process) survey(ctx context.Context) *bucket.State {
+	if state := d.stoodBy.Survey; state != nil {
+		d.stoodBy.Survey = nil
+		return state
+	}
+	return bucket.Inspect(ctx, d.store)
+}
+
+// examine runs the checks that a start and its rehearsal share, around a call of package admission.
+// It sets d.decision, and returns the cluster's recorded settings.
+func (d *process) examine(ctx context.Context, role keyring.Role, admit func(admission.Process) (admission.Decision, error)) (none policy.Record, err error) {
+	if role != keyring.RoleCompactor {
+		if err := d.prepareNetwork(ctx); err != nil {
+			return none, err
 		}
 	}
-	d.adoptSettings(policy.Role(role), doc.Record, state.Head() == nil)
-	return nil
+	if d.decision, err = admit(d.describe(role)); err != nil {
+		return none, err
+	}
+	doc, err := policy.Read(ctx, d.store)
+	if err != nil {
+		return none, err
+	}
+	if role == keyring.RoleElector && d.TrustsBucket() {
+		err = d.checkElectorName(ctx, doc)
+	}
+	return doc.Record, err
 }
 
 // checkElectorName refuses an elector whose name a running one has. Its certificate would replace
@@ -143,13 +163,13 @@ func (d *process) prepareNetwork(ctx context.Context) error {
 func (d *process) describe(role keyring.Role) admission.Process {
 	p := admission.Process{Role: role, ClusterID: d.Cluster.ClusterID, HasKey: d.Cluster.Encryption.Key != ""}
 	if role != keyring.RoleCompactor {
-		p.Prober = d.network()
+		p.Prober, p.Initial, p.StoodBy = d.network(), d.options.Initial, d.reporter != nil
 	}
 	if d.TrustsBucket() {
 		p.Trust = registry.TrustBucket
 	}
 	if role == keyring.RoleNode {
-		p.DataDir, p.Initial, p.OpensPorts = d.DataDir, d.options.Initial, d.opensPorts()
+		p.DataDir, p.OpensPorts = d.DataDir, d.opensPorts()
 		p.GuessedAddress = d.GuessesAddress()
 		p.Node = registry.Node{NodeID: d.NodeID, ClientURLs: []string{"https://" + d.AdvertiseClient}, PeerURLs: []string{"https://" + d.AdvertisePeer}}
 		if m := d.membership(); m != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/text"
+	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
@@ -61,7 +62,7 @@ func Check(ctx context.Context, o Options, program config.Program, once bool, ou
 		c.note("data directory "+p.DataDir, checkDataDir(p.DataDir, unix.Access))
 		recallNodeID(ctx, p)
 	}
-	c.ports(role)
+	c.ports(ctx, role)
 	dials := role != keyring.RoleCompactor && c.usesTCP()
 	if dials && !c.TrustsBucket() {
 		if c.source, err = identity.Open(identity.Options{Files: c.TLS}); err != nil {
@@ -93,7 +94,7 @@ func (c *checks) result() error {
 	return nil
 }
 
-func (c *checks) ports(role keyring.Role) {
+func (c *checks) ports(ctx context.Context, role keyring.Role) {
 	p := c.Process
 	for _, l := range []port{
 		{"NETSY_BIND_CLIENT", p.BindClient}, {"NETSY_BIND_PEER", p.BindPeer}, {"NETSY_BIND_ELECTION", p.BindElection}, {"NETSY_BIND_HEALTH", p.BindHealth},
@@ -101,12 +102,10 @@ func (c *checks) ports(role keyring.Role) {
 		if l.addr == "" || l.setting == "NETSY_BIND_ELECTION" && role == keyring.RoleNode && !p.WithElector {
 			continue
 		}
-		ls, err := listen(l)
-		c.note("port "+l.addr, errors.Join(err, closeAll(ls)))
+		c.note("port "+l.addr, l.toTry().Check(ctx))
 	}
 	for _, e := range p.Listeners.Endpoints() {
-		ls, err := listenAt([]config.Endpoint{e})
-		c.note("listener "+e.Address, errors.Join(err, closeAll(ls)))
+		c.note("listener "+e.Address, listenerToTry(e).Check(ctx))
 	}
 }
 
@@ -173,10 +172,7 @@ func (c *checks) admitted(ctx context.Context, role keyring.Role) bool {
 	case errors.Is(err, admission.ErrMovePending):
 		c.note(what+", after netsyctl cluster move", nil)
 	case errors.Is(err, admission.ErrCutoverPending):
-		doc, err := registry.Read(ctx, c.store)
-		if err == nil {
-			_, err = admission.CheckStandby(ctx, c.describe(role), doc.Cutover)
-		}
+		err := c.rehearseAdmission(ctx, role, bucket.Inspect(ctx, c.store), false)
 		c.note(what+", after netsyctl import etcd --cutover", err)
 		return err == nil && !c.scheduled
 	default:

@@ -165,7 +165,7 @@ func CheckFollower(ctx context.Context, o Options, f Following, out io.Writer) e
 	defer etcd.Close()
 	c := &checks{process: newBareProcess(o), out: out}
 	defer c.closeStores()
-	c.ports(keyring.RoleCompactor)
+	c.ports(ctx, keyring.RoleCompactor)
 	c.note("temporary files (--dir)", tryScratch(f.Dir))
 	if c.store = c.bucket(ctx); c.store != nil {
 		_, err := follow.Admit(ctx, etcd, c.store, c.Cluster.Encryption.Key != "")

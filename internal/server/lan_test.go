@@ -24,6 +24,7 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -72,6 +73,7 @@ type command struct {
 	second         objectstore.Store // the second bucket, or nil
 	file           map[string]string // the settings in its cluster file; nil without one
 	compacts       bool              // a node with a compactor
+	existing       bool              // --initial-cluster-state=existing
 	metricsURL     string
 }
 
@@ -112,6 +114,9 @@ func (h *host) options() Options {
 		h.lan.must(p.Cluster.Set(path, value))
 	}
 	o := silent(p)
+	if h.existing {
+		o.Initial = &admission.Initial{Existing: true}
+	}
 	if h.second != nil {
 		p.Cluster.Backup.Bucket, o.SecondStore = "s3://second", h.second
 	}

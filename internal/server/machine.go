@@ -11,6 +11,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/netsy-io/netsy/internal/etcd/standing"
 )
 
 // port is an address to listen on, and the name of its setting.
@@ -44,7 +46,7 @@ func (p port) openUnless(given net.Listener) (net.Listener, error) {
 func (p port) explain(err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%s: %s is already in use: stop the process that listens there, or choose another port", p.setting, p.addr)
+		return fmt.Errorf("%s: %s is %w: stop the process that listens there, or choose another port", p.setting, p.addr, standing.ErrInUse)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%s: %s is not an address of this machine: leave the host out to listen on all of them", p.setting, p.addr)
 	case errors.Is(err, fs.ErrPermission):

@@ -19,7 +19,6 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
 	"github.com/netsy-io/netsy/internal/cluster/primary"
-	"github.com/netsy-io/netsy/internal/etcd/standing"
 	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
@@ -100,7 +99,7 @@ func (s *nodeStart) serve(ctx context.Context, d *process) (err error) {
 // openProbes opens the metrics listeners, unless a cutover is ahead: their ports are then still etcd's.
 func (s *nodeStart) openProbes(ctx context.Context, d *process) (*metricsListeners, error) {
 	decide := func() error { return d.decide(ctx, keyring.RoleNode) }
-	if d.mayStandBy(keyring.RoleNode) && !s.hadData && hasOnlyStoodBy(ctx, d.DataDir) { // after a reboot, etcd may have yet to listen
+	if d.mayStandBy(keyring.RoleNode) && !s.hadData && admission.IsCache(ctx, d.DataDir) { // after a reboot, etcd may have yet to listen
 		if err := s.obstacle(d.awaitStorage(ctx, decide)); err != nil {
 			return nil, err
 		}
@@ -130,6 +129,10 @@ func (d *process) openNode(ctx context.Context, members node.MembersFunc) (*node
 		return nil, err
 	}
 	d.setStatus("opening the data directory and registering the node")
+	err := d.awaitStorage(ctx, func() error { return d.disk().DropStaleCache(ctx, d.store, d.decision.Cutover) })
+	if err != nil {
+		return nil, err
+	}
 	return d.newNode(ctx, members)
 }
 
@@ -198,9 +201,7 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 func (d *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Node) {
 	g.Go(func() error { return d.followSettings(ctx, n) })
 	g.Go(func() error {
-		if d.reporter != nil {
-			standing.ReportServing(ctx, d.reporter, func() bool { return n.Readiness().OK() })
-		}
+		d.reportServing(ctx, func() bool { return n.Readiness().OK() })
 		return nil
 	})
 	if d.Bucket != "" {

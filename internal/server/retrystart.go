@@ -9,7 +9,6 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
-	"github.com/netsy-io/netsy/internal/kv/mvcc"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -28,7 +27,7 @@ type nodeStart struct {
 // refuses it.
 func RunNode(ctx context.Context, o Options) error {
 	defer o.Sockets.Close()
-	s := &nodeStart{hadData: MayHoldData(ctx, o.Settings.DataDir)}
+	s := &nodeStart{hadData: admission.MayHoldData(ctx, o.Settings.DataDir)}
 	err := s.run(ctx, o)
 	for backoff := (wait.Backoff{First: time.Second, Longest: 10 * time.Second}); s.hadData && !s.started && bucket.IsFault(err); {
 		o.Logger.Error("waiting for object storage, because the data directory may hold writes that it lacks", "event", logevent.StorageAwaited,
@@ -43,20 +42,6 @@ func RunNode(ctx context.Context, o Options) error {
 		err = errors.Join(err, s.health.close())
 	}
 	return err
-}
-
-// MayHoldData reports false for an empty directory, for the unused database that a failed first start leaves,
-// and for the copy of a node that has only stood by.
-func MayHoldData(ctx context.Context, dir string) bool {
-	peeked, err := mvcc.Peek(ctx, dir)
-	space, _ := mvcc.SpaceOf(dir) // the directory need not exist
-	hasJoined := peeked.Used && admission.StoodBy(peeked).IsZero()
-	return err != nil || hasJoined || len(space.Aside) > 0
-}
-
-func hasOnlyStoodBy(ctx context.Context, dir string) bool {
-	peeked, err := mvcc.Peek(ctx, dir)
-	return err == nil && !admission.StoodBy(peeked).IsZero()
 }
 
 // serveHealth lets d answer on the health port, which stays open between attempts.

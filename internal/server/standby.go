@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"net"
 
 	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/version"
@@ -15,6 +16,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/standby"
 	"github.com/netsy-io/netsy/internal/bucket/trust"
 	"github.com/netsy-io/netsy/internal/etcd/standing"
+	"github.com/netsy-io/netsy/pkg/config"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -38,7 +40,7 @@ func (d *process) startOrStandBy(ctx context.Context, role keyring.Role, start f
 
 	d.stoodBy, err = standing.By(ctx, standing.Config{
 		Server: s, Store: d.store, Reporter: d.reporter, Logger: d.log,
-		Ports: s.portsToOpen(), Writes: s.keysToWrite(), DataDir: d.DataDir,
+		Ports: s.portsToOpen(), Writes: s.keysToWrite(), Disk: d.disk(),
 	})
 	if err != nil {
 		return err
@@ -51,6 +53,33 @@ func (d *process) startOrStandBy(ctx context.Context, role keyring.Role, start f
 func (d *process) mayStandBy(role keyring.Role) bool {
 	hasStoodBy := d.reporter != nil
 	return role != keyring.RoleCompactor && !hasStoodBy
+}
+
+func (d *process) disk() standing.Disk {
+	return standing.Disk{Dir: d.DataDir, ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, Logger: d.log}
+}
+
+// reportServing tells a cutover that may be waiting when the node is ready.
+func (d *process) reportServing(ctx context.Context, ready func() bool) {
+	reporter := d.reporter
+	if reporter == nil {
+		beganByCutover := d.decision.Cutover.State == registry.CutoverDone
+		if !beganByCutover || !standing.IsAwaited(ctx, d.store, d.NodeID) {
+			return
+		}
+		reporter = standby.StartReporter(ctx, d.store, standbyServer{d, keyring.RoleNode}.report(standby.Starting), d.log)
+		defer reporter.Close(nil)
+	}
+	standing.ReportServing(ctx, reporter, ready)
+}
+
+// rehearseAdmission checks that the process would be admitted once the cutover has handed over.
+func (d *process) rehearseAdmission(ctx context.Context, role keyring.Role, state *bucket.State, dirIsOpen bool) error {
+	_, err := d.examine(ctx, role, func(p admission.Process) (admission.Decision, error) {
+		p.DirIsOpen = dirIsOpen
+		return admission.Rehearse(ctx, state, p)
+	})
+	return err
 }
 
 // standbyServer implements standing.Server.
@@ -73,11 +102,10 @@ func (s standbyServer) ShowStatus(line string) {
 	s.setStatus(line)
 }
 
-func (s standbyServer) AdmitDir(ctx context.Context, c registry.Cutover) (registry.FollowedLog, error) {
-	return admission.CheckStandby(ctx, s.describe(s.role), c)
-}
-
-func (s standbyServer) Rehearse(ctx context.Context, _ registry.Cutover) (objectstore.Store, error) {
+func (s standbyServer) Rehearse(ctx context.Context, state *bucket.State, dirIsOpen bool) (objectstore.Store, error) {
+	if err := s.rehearseAdmission(ctx, s.role, state, dirIsOpen); err != nil {
+		return nil, err
+	}
 	if s.source != nil && !s.TrustsBucket() {
 		if err := s.source.CheckExpiry(); err != nil {
 			return nil, err
@@ -101,7 +129,7 @@ func (s standbyServer) rehearseKey(ctx context.Context) (objectstore.Store, erro
 	} else if err != nil {
 		return nil, err
 	}
-	return encryption.With(s.store, ring), nil
+	return encryption.With(s.store, ring), keyring.Check(ctx, keyring.Options{Store: s.store, Master: master, Dir: s.DataDir})
 }
 
 // keysToWrite returns one key of each kind that the process writes before the cluster serves.
@@ -129,7 +157,7 @@ func (s standbyServer) elects() bool { return s.role == keyring.RoleElector || s
 func (s standbyServer) portsToOpen() (ports []standing.Port) {
 	add := func(opens bool, p port) {
 		if opens && p.addr != "" {
-			ports = append(ports, standing.Port{Setting: p.setting, Network: "tcp", Address: p.addr, Explain: p.explain})
+			ports = append(ports, p.toTry())
 		}
 	}
 	isNode, given := s.role == keyring.RoleNode, s.options.Sockets
@@ -140,10 +168,19 @@ func (s standbyServer) portsToOpen() (ports []standing.Port) {
 		return ports
 	}
 	for _, e := range s.Listeners.Endpoints() {
-		ports = append(ports, standing.Port{
-			Setting: e.Variable(), Network: e.Network, Address: e.Address, IsListener: true,
-			Explain: port{e.Variable(), e.Address}.explain,
-		})
+		ports = append(ports, listenerToTry(e))
 	}
 	return ports
+}
+
+func (p port) toTry() standing.Port {
+	open := func(address string) (net.Listener, error) { return port{p.setting, address}.openUnless(nil) }
+	return standing.Port{Setting: p.setting, Network: "tcp", Address: p.addr, Open: open}
+}
+
+func listenerToTry(e config.Endpoint) standing.Port {
+	open := func(address string) (net.Listener, error) {
+		return listenAtOne(config.Endpoint{Flag: e.Flag, Network: e.Network, Address: address})
+	}
+	return standing.Port{Setting: e.Variable(), Network: e.Network, Address: e.Address, IsListener: true, Open: open}
 }

@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
@@ -181,7 +182,7 @@ func TestStandbysDiskBelongsToItsHistory(t *testing.T) {
 		h = l.start(c)
 		h.serves("owner@2")
 		h.stop()
-		testutil.Equal(l, "after the cluster's start, MayHoldData", MayHoldData(l.Context(), c.dir), true)
+		testutil.Equal(l, "after the cluster's start, MayHoldData", admission.MayHoldData(l.Context(), c.dir), true)
 		other = l.followed()
 		astray.store = other.Store
 		l.start(astray)

@@ -24,8 +24,7 @@ import (
 
 // memory is the last known state of the bucket, which the node stores on its disk.
 type memory struct {
-	registry.ClusterVersion
-	registry.StandbyLineage
+	registry.Lineage
 	Members []string `json:"members"`
 
 	// Checked is where the object log ended at the last check. Checking only the newest chunk would prove little,
@@ -78,13 +77,23 @@ func signal(c chan struct{}) {
 }
 
 // hasHistory reports whether a node has any state to protect. A node without such state accepts every bucket.
-func hasHistory(es mvcc.ElectionState) bool { return es.Promised > 0 || es.Tail.Revision > 0 }
+func hasHistory(m *memory, es mvcc.ElectionState) bool {
+	return m.HasJoined(es.Promised > 0, es.Tail.Revision > 0)
+}
+
+// holdsOnlyCache reports whether the node has nothing but what it loaded while it stood by for a cutover.
+func (b *bucketMonitor) holdsOnlyCache() bool {
+	m, _ := b.view()
+	return !m.Cache(b.mvcc.ElectionState().Promised > 0).Followed.IsZero()
+}
 
 // load reads the remembered state of the bucket from the disk.
 func (b *bucketMonitor) load(ctx context.Context) error {
 	defer b.renumber()
 	data, err := b.mvcc.Lineage(ctx)
-	if err != nil || data == nil || !hasHistory(b.mvcc.ElectionState()) {
+	es := b.mvcc.ElectionState()
+	isEmpty := es.Promised == 0 && es.Tail.Revision == 0
+	if err != nil || data == nil || isEmpty {
 		return err
 	}
 	if err := json.Unmarshal(data, &b.memory); err != nil {
@@ -180,14 +189,14 @@ func (b *bucketMonitor) remember(change func(*memory)) {
 func (b *bucketMonitor) Seen() (registry.ClusterVersion, bool) {
 	m, _ := b.view()
 	es := b.mvcc.ElectionState()
-	return m.Advance(registry.ClusterVersion{Epoch: max(es.Served, es.Tail.Epoch)}), hasHistory(es)
+	return m.Advance(registry.ClusterVersion{Epoch: max(es.Served, es.Tail.Epoch)}), hasHistory(&m, es)
 }
 
 // Saw implements registry.Witness.
 func (b *bucketMonitor) Saw(now registry.ClusterVersion) {
-	blank := !hasHistory(b.mvcc.ElectionState())
+	es := b.mvcc.ElectionState()
 	b.remember(func(m *memory) {
-		if blank && m.ID != now.ID {
+		if !hasHistory(m, es) && m.ID != now.ID {
 			*m = memory{}
 		}
 		m.ClusterVersion = m.Advance(now)
@@ -247,7 +256,7 @@ func (b *bucketMonitor) observeElector(cs *pb.ClusterState) bool {
 // report describes the node's history for electors and netsyctl.
 func (b *bucketMonitor) report() *pb.History {
 	m, mismatch := b.view()
-	if !hasHistory(b.mvcc.ElectionState()) {
+	if !hasHistory(&m, b.mvcc.ElectionState()) {
 		return &pb.History{}
 	}
 	r := &pb.History{Id: m.ID, Epoch: int64(m.Epoch), Office: m.ElectorTerm, Seq: m.Seq, Members: m.Members}

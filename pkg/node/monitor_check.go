@@ -33,6 +33,9 @@ const (
 	checkCutOffEvery = 2 * time.Second
 )
 
+// errHandOverGone stops a node whose cache a follower may contradict, so that its next start checks the cache again.
+var errHandOverGone = fmt.Errorf("node: %s no longer shows the cutover's hand-over; %w", registry.ClusterKey, ErrReload)
+
 // watch checks the bucket whenever that is due, until ctx ends.
 func (b *bucketMonitor) watch(ctx context.Context) {
 	checked, logChecked := time.Now(), time.Now()
@@ -75,7 +78,7 @@ func (b *bucketMonitor) watch(ctx context.Context) {
 // recheck calls b.check on a running node. It only logs errors, because an unreachable bucket is no evidence for or
 // against a mismatch.
 func (b *bucketMonitor) recheck(ctx context.Context, withLog bool) {
-	if _, known := b.Seen(); !known {
+	if _, known := b.Seen(); !known && !b.holdsOnlyCache() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, storageTimeout)
@@ -95,11 +98,13 @@ func (b *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Clus
 	b.noteMove(&c, err)
 	var mismatch *registry.MismatchError
 	doc, unread := registry.DocumentOf(c, err)
-	hasOnlyStoodBy := m.ID == "" && !m.Followed.IsZero()
 	switch {
-	case hasOnlyStoodBy && unread == nil && m.Followed != doc.Cutover.FollowedLog():
+	case unread == nil && b.holdsOnlyCache() && !m.Followed.IsHandedOver(doc.Cutover):
+		b.fail(errHandOverGone)
+		return nil, errHandOverGone
+	case err == nil && m.ID == "" && !m.Followed.IsZero() && m.Followed != doc.Cutover.FollowedLog():
 		mismatch = registry.Mismatchf(registry.MismatchOther, "cluster.json doesn't continue the followed etcd")
-	case errors.Is(err, registry.ErrNotFound) && known && !hasOnlyStoodBy:
+	case errors.Is(err, registry.ErrNotFound) && known:
 		mismatch = registry.ClusterGone(seen)
 	case errors.Is(err, registry.ErrNotFound):
 		return nil, nil // the first elector will create cluster.json

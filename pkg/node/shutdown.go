@@ -168,7 +168,7 @@ func (d *shutdown) drain(term *primary.Term) {
 // ErrDiskNeeded. The node must have ended its term.
 func (d *shutdown) release() error {
 	n := d.n
-	if err := n.monitor.err(); err != nil {
+	if err := n.monitor.err(); err != nil && !n.monitor.holdsOnlyCache() {
 		return d.diskNeeded(err)
 	}
 	d.checker = n.monitor.newChecker()

@@ -53,7 +53,7 @@ func (l *loader) startAppender(ctx context.Context) *appender {
 			if err := l.Store.AppendLogged(ctx, t.records); err != nil {
 				return err
 			}
-			l.Store.SetLogged(t.last.First, t.last.Last)
+			l.stored(t.last)
 			l.Metrics.records.Add(float64(len(t.records)))
 			a.room.Release(t.weight())
 		}

@@ -60,8 +60,16 @@ func (l *loader) apply(ctx context.Context, c objectlog.Chunk) error {
 	}
 	l.Metrics.records.Add(float64(len(m.add)))
 	// Chunks end at whole revisions, so the local copy agrees up to here.
-	st.SetLogged(c.Info.First, c.Info.Last)
+	l.stored(c.Info)
 	return nil
+}
+
+// stored records that the local copy agrees with the log up to the end of a chunk.
+func (l *loader) stored(c objectlog.ChunkInfo) {
+	l.Store.SetLogged(c.First, c.Last)
+	if l.Stored != nil {
+		l.Stored(c)
+	}
 }
 
 // markUnconfirmed marks the local copy as unconfirmed. It must be called before records from the bucket are stored. It

@@ -33,6 +33,9 @@ type Config struct {
 	// epoch causes a *HigherEpochError.
 	Limit record.Epoch
 
+	// Stored, if set, is called with the last chunk of each transaction, possibly on another goroutine.
+	Stored func(objectlog.ChunkInfo)
+
 	Logger  hclog.Logger
 	Metrics *Metrics
 }

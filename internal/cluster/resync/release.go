@@ -107,6 +107,9 @@ type Release struct {
 // CheckRelease returns nil if the node's disk may be deleted, and otherwise the reason to keep it. It gathers evidence,
 // cheapest first, and stops once it has enough. So it can succeed without the bucket, or without peers.
 func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
+	if h.cfg.HoldsOnlyCache() {
+		return nil
+	}
 	if err := h.cfg.Mismatch(); err != nil {
 		return err
 	}

@@ -49,6 +49,8 @@ type Config struct {
 
 	// Mismatch returns how the bucket contradicts the node's history, or nil.
 	Mismatch func() error
+	// HoldsOnlyCache reports whether the node has nothing but what it loaded before a cutover.
+	HoldsOnlyCache func() bool
 	// Cluster reads cluster.json. It fails while there is a mismatch.
 	Cluster func(context.Context) (registry.Cluster, error)
 	// Ask returns the states of the other nodes that answer the request in time.

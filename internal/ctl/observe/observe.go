@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/scrub"
 	"github.com/netsy-io/netsy/internal/ctl/command"
@@ -60,7 +61,7 @@ func Disk(ctx context.Context, dir string) (d *findings.Disk, err error) {
 		return nil, fmt.Errorf("%w: its node is running and reachable, so leave out --data-dir", err)
 	case err != nil:
 		return nil, err
-	case !peeked.Used || json.Unmarshal(peeked.Lineage, &d.Seen) != nil:
+	case !admission.HasJoined(peeked) || json.Unmarshal(peeked.Lineage, &d.Seen) != nil:
 		return nil, fmt.Errorf("%s has no record of a cluster: name the directory that the node has as --data-dir", dir)
 	}
 	return d, nil

@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
-	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -54,7 +54,7 @@ func runUnused(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	_, err := os.Stat(filepath.Join(dir, mvcc.SetAsideDir))
-	if !errors.Is(err, os.ErrNotExist) || server.MayHoldData(c.Context, dir) {
+	if !errors.Is(err, os.ErrNotExist) || admission.MayHoldData(c.Context, dir) {
 		return nil, fmt.Errorf("%s may hold data: keep it unless its node has exited with status 0", dir)
 	}
 	fmt.Fprintln(c.Stdout, dir, "is unused")

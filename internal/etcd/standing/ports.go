@@ -1,8 +1,12 @@
 package standing
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,57 +20,107 @@ import (
 type Port struct {
 	Setting          string // the variable that names it
 	Network, Address string // arguments for net.Listen
-	IsListener       bool   // a client or metrics listener, which takes the place of one of etcd's
+	IsListener       bool   // a client or metrics listener, which may take the place of one of etcd's
 
-	// Explain adds the setting and the next step to an error of net.Listen.
-	Explain func(error) error
+	// Open opens the socket as the start does, or the same kind of socket at another address.
+	Open func(address string) (net.Listener, error)
+
+	isEtcds bool // by the last rehearsal
 }
 
-// mayBeEtcds reports whether a port is a listener, or has etcd's usual client port, or a member's peer port.
-func (p Port) mayBeEtcds(members []registry.Member) bool {
-	_, number, _ := net.SplitHostPort(p.Address)
-	hasNumber := func(url string) bool { return strings.HasSuffix(url, ":"+number) }
-	return p.IsListener || number == "2379" ||
-		slices.ContainsFunc(members, func(m registry.Member) bool { return slices.ContainsFunc(m.PeerURLs, hasNumber) })
-}
+// ErrInUse is in the chain of the error of Port.Open if another socket has a TCP address.
+var ErrInUse = errors.New("already in use")
 
-func (p Port) try(address string) error {
-	l, err := net.Listen("tcp", address)
+const etcdClientPort = "2379"
+
+func (p *Port) try(address string) error {
+	l, err := p.Open(address)
 	if err != nil {
-		return p.Explain(err)
+		return err
 	}
 	return l.Close()
 }
 
-// rehearsePorts tries only the hosts of etcd's ports, which a restarting member must find free.
-func rehearsePorts(ports []Port, c registry.Cutover) error {
-	for _, p := range ports {
-		if p.Network == "unix" {
-			if dir := filepath.Dir(p.Address); unix.Access(dir, unix.W_OK) != nil {
-				return fmt.Errorf("%s: this user can't create a socket in %s", p.Setting, dir)
-			}
-			continue
-		}
-		address := p.Address
-		if p.mayBeEtcds(c.Members) {
-			host, _, _ := net.SplitHostPort(address)
-			address = net.JoinHostPort(host, "0")
-		}
-		if err := p.try(address); err != nil {
+// flag returns the command-line form of the setting.
+func (p *Port) flag() string {
+	return "--" + strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(p.Setting, "NETSY_"), "_", "-"))
+}
+
+func (p *Port) heldByEtcd() error {
+	return fmt.Errorf("%s: %s is already in use by etcd: this process needs it once etcd has stopped, unless %s names another port",
+		p.Setting, p.Address, p.flag())
+}
+
+// Check opens and closes a port. If etcd has the port, the error says so.
+func (p Port) Check(ctx context.Context) error {
+	err := p.try(p.Address)
+	if errors.Is(err, ErrInUse) && findHolder(ctx, p.Address, nil) == holderEtcd {
+		return p.heldByEtcd()
+	}
+	return err
+}
+
+// rehearse returns an error if the port could not be opened once etcd has stopped.
+func (p *Port) rehearse(ctx context.Context, members []registry.Member) error {
+	if p.Network == "unix" {
+		return p.rehearseUnix()
+	}
+	host, number, _ := net.SplitHostPort(p.Address)
+	isPeerPort := hasPeerPort(members, number)
+	if isPeerPort || number == etcdClientPort {
+		// A member that is restarting must find its ports free, so only their host is tried.
+		p.isEtcds = true
+		if err := p.try(net.JoinHostPort(host, "0")); err != nil {
 			return err
 		}
+		if isPeerPort || findHolder(ctx, p.Address, members) != holderOther {
+			return nil
+		}
+		p.isEtcds = false
+		return p.try(p.Address)
+	}
+	err := p.try(p.Address)
+	p.isEtcds = errors.Is(err, ErrInUse) && countsAsEtcd(findHolder(ctx, p.Address, members), p.IsListener)
+	if p.isEtcds {
+		return nil
+	}
+	return err
+}
+
+// countsAsEtcd decides on a port that is in use. A listener is meant to replace one of etcd's, so
+// its holder gets the benefit of the doubt. On any other port, that may be another node of Netsy.
+func countsAsEtcd(h holder, isListener bool) bool {
+	return h == holderEtcd || (h == holderUnknown && isListener)
+}
+
+// rehearseUnix leaves an existing socket alone, because that is etcd's or stale.
+func (p *Port) rehearseUnix() error {
+	if dir := filepath.Dir(p.Address); unix.Access(dir, unix.W_OK) != nil {
+		return fmt.Errorf("%s: this user can't create a socket in %s", p.Setting, dir)
+	}
+	if info, err := os.Lstat(p.Address); err == nil && info.Mode().Type() != fs.ModeSocket {
+		return p.try(p.Address)
 	}
 	return nil
 }
 
-func checkEtcdHasLeft(ports []Port, c registry.Cutover) error {
+func hasPeerPort(members []registry.Member, number string) bool {
+	hasNumber := func(url string) bool { return strings.HasSuffix(url, ":"+number) }
+	return slices.ContainsFunc(members, func(m registry.Member) bool { return slices.ContainsFunc(m.PeerURLs, hasNumber) })
+}
+
+// checkFree returns an error while a TCP port is in use. It asks nobody, because writes are paused.
+func checkFree(ports []Port) error {
 	for _, p := range ports {
-		if p.Network == "unix" || !p.mayBeEtcds(c.Members) {
+		if p.Network != "tcp" {
 			continue
 		}
-		if err := p.try(p.Address); err != nil {
+		switch err := p.try(p.Address); {
+		case p.isEtcds && errors.Is(err, ErrInUse):
+			return p.heldByEtcd()
+		case errors.Is(err, ErrInUse):
 			return err
 		}
 	}
-	return nil
+	return nil // the start reports any other error
 }

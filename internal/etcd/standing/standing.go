@@ -34,10 +34,9 @@ const waiting = "waiting for netsyctl import etcd --cutover"
 
 // Server is the node or elector that stands by.
 type Server interface {
-	// Rehearse runs the checks of the server's start, and returns the bucket with its keys.
-	Rehearse(ctx context.Context, c registry.Cutover) (objectstore.Store, error)
-	// AdmitDir checks a node's data directory, and returns what that was loaded from.
-	AdmitDir(ctx context.Context, c registry.Cutover) (registry.FollowedLog, error)
+	// Rehearse runs the checks of the server's start, and returns the bucket with its keys. dirIsOpen
+	// means that an earlier rehearsal has admitted the data directory, which is now locked.
+	Rehearse(ctx context.Context, state *bucket.State, dirIsOpen bool) (objectstore.Store, error)
 	// ShowStatus tells the health port and the service manager what the server is waiting for.
 	ShowStatus(line string)
 }
@@ -46,10 +45,10 @@ type Server interface {
 type Config struct {
 	Server   Server
 	Store    objectstore.Store
-	Reporter *standby.Reporter // its report has the process's role, name and cluster id
+	Reporter *standby.Reporter // its report has the process's role
 	Ports    []Port            // those that the start opens
 	Writes   []string          // one key of each kind that the process writes before the cluster serves
-	DataDir  string            // empty for an elector
+	Disk     Disk              // unused by an elector
 	Logger   hclog.Logger
 }
 
@@ -60,20 +59,21 @@ type Result struct {
 	// OpenedDir means that the data directory was opened before the node registered, so the node
 	// must start as a new incarnation. That is safe, because a voter's directory is never opened.
 	OpenedDir bool
+	// Survey is the look at the bucket that has ended the wait.
+	Survey *bucket.State
 }
 
 // By stands by until the process should start. It outlasts a failed rehearsal, so that the cutover
 // can show the cause.
 func By(ctx context.Context, cfg Config) (Result, error) {
-	report := cfg.Reporter.Report()
-	p := &process{Config: cfg, role: report.Role}
-	p.cache = cache{dir: cfg.DataDir, clusterID: report.ClusterID, nodeID: report.Name, log: cfg.Logger, admit: cfg.Server.AdmitDir}
-	if err := errors.Join(p.awaitHandOver(ctx), p.cache.close()); err != nil {
+	p := &process{Config: cfg, role: cfg.Reporter.Report().Role, cache: cache{Disk: cfg.Disk}}
+	survey, err := p.awaitHandOver(ctx)
+	if err := errors.Join(err, p.cache.close()); err != nil {
 		return Result{}, err
 	}
 	cfg.Reporter.Update(func(r *standby.Report) { r.Set(standby.Starting, nil) })
 	cfg.Logger.Info("the cutover has ended; starting", "event", logevent.CutoverAwaited)
-	return Result{StoreProven: p.storeProven, OpenedDir: p.cache.wasOpened}, nil
+	return Result{StoreProven: p.storeProven, OpenedDir: p.cache.wasOpened, Survey: survey}, nil
 }
 
 // OthersStandBy reports whether a cluster is about to begin with processes that have stood by. A
@@ -102,7 +102,7 @@ type process struct {
 	announced   string // the last status line
 }
 
-func (p *process) awaitHandOver(ctx context.Context) error {
+func (p *process) awaitHandOver(ctx context.Context) (*bucket.State, error) {
 	for {
 		state := bucket.Inspect(ctx, p.Store)
 		isOver := state.Kind() != bucket.CutoverTarget
@@ -115,17 +115,17 @@ func (p *process) awaitHandOver(ctx context.Context) error {
 		isDue := doc.BelongsToEtcd() && time.Since(p.worked) >= every.work
 		switch {
 		case ctx.Err() != nil:
-			return ctx.Err()
+			return nil, ctx.Err()
 		case state.Err() != nil:
 			p.announce(c, state.Err())
 		case doc.Kind == registry.KindAbsent:
 			p.announce(c, fmt.Errorf("%s is gone: to begin without a cutover, restart this process", registry.ClusterKey))
 		case c.State == registry.CutoverRevoked:
-			return nil // admission refuses the bucket
+			return state, nil // admission refuses the bucket
 		case isNew, isDue:
-			p.work(ctx, c)
+			p.work(ctx, state)
 		case isOver && p.mayStart(ctx, state):
-			return nil
+			return state, nil
 		}
 		_ = wait.For(ctx, every.poll)
 	}
@@ -134,14 +134,11 @@ func (p *process) awaitHandOver(ctx context.Context) error {
 // mayStart keeps an abort possible for as long as no node can run.
 func (p *process) mayStart(ctx context.Context, state *bucket.State) bool {
 	c := state.Document().Cutover
-	if p.role == standby.Elector {
-		return state.InUse() || !p.awaitsNodes(ctx, c)
-	}
-	err := checkEtcdHasLeft(p.Ports, c)
-	if err != nil {
+	if err := checkFree(p.Ports); err != nil {
 		p.announce(c, err)
+		return false
 	}
-	return err == nil
+	return p.role == standby.Node || state.InUse() || !p.awaitsNodes(ctx, c)
 }
 
 // awaitsNodes reports whether a node has stood by, even if it was then stopped for an abort.
@@ -160,10 +157,15 @@ func (p *process) awaitsNodes(ctx context.Context, c registry.Cutover) bool {
 }
 
 // work rehearses the start for each attempt and after each failure, and loads what is new.
-func (p *process) work(ctx context.Context, c registry.Cutover) {
+func (p *process) work(ctx context.Context, state *bucket.State) {
+	c := state.Document().Cutover
+	if p.cache.isOpen() && p.cache.source != c.FollowedLog() {
+		_ = p.cache.close() // the cache is stale, or of another history, which the rehearsal refuses
+	}
+	needsAdmission := p.role == standby.Node && !p.cache.isOpen()
 	var err error
-	if p.readable == nil || p.fence != c.Fence {
-		p.readable, err = p.rehearse(ctx, c)
+	if p.readable == nil || p.fence != c.Fence || needsAdmission {
+		p.readable, err = p.rehearse(ctx, state)
 	}
 	if err == nil && p.role == standby.Node {
 		err = p.load(ctx, c)
@@ -181,13 +183,13 @@ func (p *process) work(ctx context.Context, c registry.Cutover) {
 const rehearsalTimeout = 30 * time.Second
 
 // rehearse finds what would fail the start, and returns the bucket with its keys. It writes only below probe/.
-func (p *process) rehearse(ctx context.Context, c registry.Cutover) (objectstore.Store, error) {
+func (p *process) rehearse(ctx context.Context, state *bucket.State) (objectstore.Store, error) {
 	ctx, cancel := context.WithTimeout(ctx, rehearsalTimeout)
 	defer cancel()
-	if err := rehearsePorts(p.Ports, c); err != nil {
+	if err := p.rehearsePorts(ctx, state.Document().Cutover.Members); err != nil {
 		return nil, err
 	}
-	readable, err := p.Server.Rehearse(ctx, c)
+	readable, err := p.Server.Rehearse(ctx, state, p.cache.isOpen())
 	if err != nil {
 		return nil, err
 	}
@@ -198,6 +200,21 @@ func (p *process) rehearse(ctx context.Context, c registry.Cutover) (objectstore
 		p.storeProven = true
 	}
 	return readable, bucket.CheckMayWrite(ctx, p.Store, p.Writes...)
+}
+
+func (p *process) rehearsePorts(ctx context.Context, members []registry.Member) error {
+	for i := range p.Ports {
+		port := &p.Ports[i]
+		wasEtcds := port.isEtcds
+		if err := port.rehearse(ctx, members); err != nil {
+			return err
+		}
+		if port.isEtcds && !wasEtcds {
+			p.Logger.Info(fmt.Sprintf("%s is left to etcd until the hand-over; %s chooses another port", port.Address, port.flag()),
+				"event", logevent.CutoverAwaited)
+		}
+	}
+	return nil
 }
 
 func (p *process) load(ctx context.Context, c registry.Cutover) error {

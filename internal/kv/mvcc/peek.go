@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // Peeked is the cluster information stored in a data directory.
@@ -16,6 +18,8 @@ type Peeked struct {
 	Used     bool   // its node has promised an epoch, or has loaded the object log
 	Promised bool   // its node has promised an epoch
 	Lineage  []byte // as Store.Lineage returns it
+
+	Tail record.Revision // the last stored revision, or 0 if only Open could tell, as in an earlier layout
 }
 
 // Peek reads a data directory that no process has open. Unlike Open it converts nothing and doesn't count a start, so a
@@ -37,6 +41,9 @@ func Peek(ctx context.Context, dir string) (p Peeked, err error) {
 		row := tx.QueryRowContext(ctx, "SELECT cluster_id, node_id, incarnation, promised > 0, promised > 0 OR logged_revision > 0 FROM meta")
 		if err = row.Scan(&p.ClusterID, &p.NodeID, &p.Incarnation, &p.Promised, &p.Used); err == nil {
 			p.Lineage, err = readLineage(ctx, tx)
+		}
+		if d, unknown := readDurable(ctx, tx); unknown == nil {
+			p.Tail = d.tail.Revision
 		}
 		return err
 	})
