@@ -3,6 +3,7 @@
 package main
 
 import (
+	"io"
 	"os"
 
 	"github.com/urfave/cli/v2"
@@ -29,8 +30,12 @@ func main() {
 		Settings:    config.ElectorProgram,
 		Usage:       "watch the data nodes and pick the Primary",
 		Description: description,
+		Flags:       []cli.Flag{daemon.InitialStateFlag()},
 		Run: func(c *cli.Context, o server.Options) error {
-			return server.RunElector(c.Context, o)
+			return server.RunElector(c.Context, daemon.WithInitialState(c, o))
+		},
+		Check: func(c *cli.Context, o server.Options, out io.Writer) error {
+			return server.Check(c.Context, daemon.WithInitialState(c, o), config.ElectorProgram, false, out)
 		},
 	}))
 }

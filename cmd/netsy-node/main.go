@@ -3,13 +3,11 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"os"
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/daemon"
 	"github.com/netsy-io/netsy/internal/server"
 	"github.com/netsy-io/netsy/pkg/config"
@@ -49,30 +47,12 @@ func main() {
 		}, &cli.BoolFlag{
 			Name: "with-compactor", EnvVars: []string{"NETSY_WITH_COMPACTOR"},
 			Usage: "run a compactor in this process; set it to false if you run netsy-compactor", DefaultText: "true with --bucket",
-		}, &cli.StringFlag{
-			Name: initialState, EnvVars: []string{"NETSY_INITIAL_CLUSTER_STATE"}, DefaultText: "new",
-			Usage: "new, or existing: a node without data then refuses an empty bucket, such as a mistyped one",
-			Action: func(_ *cli.Context, state string) error {
-				if state != "" && state != "new" && state != "existing" {
-					return fmt.Errorf("--%s must be new or existing, not %q", initialState, state)
-				}
-				return nil
-			},
-		}},
+		}, daemon.InitialStateFlag()},
 		Run: func(c *cli.Context, o server.Options) error {
-			return daemon.RunNode(c.Context, withInitialState(c, o))
+			return daemon.RunNode(c.Context, daemon.WithInitialState(c, o))
 		},
 		Check: func(c *cli.Context, o server.Options, out io.Writer) error {
-			return server.Check(c.Context, withInitialState(c, o), config.NodeProgram, false, out)
+			return server.Check(c.Context, daemon.WithInitialState(c, o), config.NodeProgram, false, out)
 		},
 	}))
-}
-
-const initialState = "initial-cluster-state"
-
-func withInitialState(c *cli.Context, o server.Options) server.Options {
-	if c.String(initialState) == "existing" {
-		o.Initial = &admission.Initial{Existing: true}
-	}
-	return o
 }

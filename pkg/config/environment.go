@@ -12,7 +12,7 @@ import (
 // means netsyctl. All programs need to recognize these variables, because they may share one environment file.
 var otherVariables = map[string]Program{
 	"NETSY_WITH_ELECTOR":          NodeProgram,
-	"NETSY_INITIAL_CLUSTER_STATE": NodeProgram,
+	"NETSY_INITIAL_CLUSTER_STATE": NodeProgram | ElectorProgram,
 	"NETSY_WITH_COMPACTOR":        NodeProgram,
 	"NETSY_COMPACTOR_INTERVAL":    CompactorProgram,
 	"NETSY_COMPACTOR_DIR":         CompactorProgram,

@@ -6,6 +6,10 @@
 # through the bucket (docs/security.md).
 bucket: ""
 
+# new, or existing: electors, and nodes without data, then refuse an empty bucket, such as a mistyped one.
+# Set it if the bucket holds an import, a restore or a followed etcd, or once the cluster has begun.
+initialClusterState: new
+
 # The fields of the cluster file (docs/configuration.md). Without bucket, cluster_id and storage are required.
 # Omitted fields have Netsy's defaults.
 cluster: {}

@@ -56,7 +56,7 @@ func (cmd *cutoverCommand) describeHandOver(result string) *cutoverResult {
 	r := &cutoverResult{Result: result, Store: cmd.cutover.Store.String()}
 	if cmd.cutover.Nodes == 0 && !cmd.plan.Begun {
 		r.Next = []string{
-			"start Netsy where the clients expect etcd, if you haven't yet, with --initial-cluster-state=existing",
+			"start Netsy where the clients expect etcd, if you haven't yet, with --initial-cluster-state=existing for nodes and electors",
 			"if no node can start, or etcd has only restarted, --abort still frees etcd",
 		}
 	}

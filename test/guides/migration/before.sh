@@ -48,7 +48,7 @@ systemctl() {
       flags+=(--node-id "$machine" --data-dir /var/lib/netsy
         --bind-client "$ip:2378" --bind-peer "$ip:2381" --bind-election "$ip:8443" --bind-health "$ip:8080") ;;
   esac
-  env $(grep -s ^NETSY_ /etc/netsy/node.env) "$unit" "${flags[@]}" >> "logs/$machine-$unit.log" 2>&1 &
+  env $(grep -sh ^NETSY_ /etc/netsy/{netsy,node}.env) "$unit" "${flags[@]}" >> "logs/$machine-$unit.log" 2>&1 &
   echo $! > "$machine/$unit.pid"
 }
 export -f systemctl

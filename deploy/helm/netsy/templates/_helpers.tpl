@@ -188,6 +188,10 @@ securityContext:
   value: {{ .root.Values.log.level }}
 - name: NETSY_LOG_FORMAT
   value: {{ .root.Values.log.format }}
+{{- if and (eq (.root.Values.initialClusterState | default "new") "existing") (has .component (list "node" "elector")) }}
+- name: NETSY_INITIAL_CLUSTER_STATE
+  value: existing
+{{- end }}
 {{- if .root.Values.credentials.s3Secret }}
 - name: NETSY_CREDENTIALS_DIR
   value: /etc/netsy/credentials
