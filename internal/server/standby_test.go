@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +22,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/standby"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
+	"github.com/netsy-io/netsy/pkg/node"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
@@ -322,6 +325,96 @@ func TestStandbyLeavesEtcdItsMetricsPort(t *testing.T) {
 		l.must(etcd.Close())
 		away.Heal()
 		l.says(b.roster(), "is ready")
+	})
+}
+
+// The node was once started with its key in another prefix, which has left a keyring in its directory.
+func TestStandbyFindsAnOldKeyring(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := &followedBucket{buckettest.New(l), l}
+		b.change(func(c *registry.Cutover) { c.State, c.Fence = registry.CutoverPending, 1 })
+		c := b.command("node", "n")
+		c.key = l.newKey()
+		master, err := keyring.ParseMaster(c.key)
+		l.must(err)
+		_, err = keyring.Create(l.Context(), b.Store, master)
+		l.must(err)
+		old, err := keyring.Create(l.Context(), memstore.New(time.Now), master)
+		l.must(err)
+		saved := filepath.Join(c.dir, keyring.Key)
+		l.must(os.WriteFile(saved, old.Document().Bytes(), 0o600))
+
+		l.start(c)
+		l.says(b.roster(), "is failing: "+keyring.ErrForeign.Error())
+		l.must(os.Remove(saved))
+		l.says(b.roster(), "is ready")
+	})
+}
+
+func TestStandbyRehearsesAdmission(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		elsewhere := b.command("node", "n")
+		elsewhere.store = memstore.New(time.Now)
+		l.start(elsewhere).serves("")
+		registration, _, err := objectstore.ReadAll(l.Context(), elsewhere.store, registry.NodeKey("n"), 1<<20)
+		l.must(err)
+		b.Put(registry.NodeKey("n"), registration)
+
+		l.start(b.command("node", "n"))
+		l.says(b.roster(), "is failing: node n is already running")
+	})
+}
+
+func TestExistingRefusesAMistypedPrefix(t *testing.T) {
+	for _, role := range []string{"node", "bare-node", "elector"} {
+		inLAN(t, func(l *lan) {
+			b := &followedBucket{buckettest.New(l), l}
+			b.change(func(c *registry.Cutover) { c.State, c.Fence = registry.CutoverPending, 1 })
+			c := b.command(role, "n")
+			c.existing = true
+			h := l.start(c) // a node creates its database
+			l.says(b.roster(), "is ready")
+			h.stop()
+
+			c.store = memstore.New(time.Now)
+			l.says(l.start(c).failure(), "holds no cluster")
+			testutil.Equal(l, "a cluster or a registration", bucket.Inspect(l.Context(), c.store).InUse(), false)
+		})
+	}
+}
+
+// The bucket returns to a time before the hand-over, while the node waits for the first elector.
+func TestStartedNodeChecksItsCacheAgain(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		following := b.Get(registry.ClusterKey)
+		h := l.start(b.command("bare-node", "n"))
+		b.handOver()
+		l.says(b.roster(), "is starting")
+		b.Put(registry.ClusterKey, following)
+		b.roster()
+		if err := h.failure(); !errors.Is(err, node.ErrReload) || errors.Is(err, node.ErrDiskNeeded) {
+			l.Errorf("the node ends with %v, want a restart", err)
+		}
+	})
+}
+
+func TestRestartedNodeReportsToTheCutover(t *testing.T) {
+	inLAN(t, func(l *lan) {
+		b := l.followed()
+		l.start(b.command("node", "first"))
+		c := b.command("node", "second")
+		l.start(c).stop()
+		b.handOver()
+		testutil.Equal(l, "the number of serving nodes", b.roster().In(standby.Serving).Nodes(), 1)
+		h := l.start(c)
+		testutil.Equal(l, "after the restart, the number of serving nodes", b.roster().In(standby.Serving).Nodes(), 2)
+
+		time.Sleep(20 * time.Minute)
+		h.stop()
+		l.start(c)
+		testutil.Equal(l, "after a much later restart, the number of reports", len(b.roster()), 0)
 	})
 }
 

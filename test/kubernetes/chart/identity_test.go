@@ -151,6 +151,21 @@ func TestStatusPage(t *testing.T) {
 	}
 }
 
+// TestInitialClusterState checks that each pod that can begin a cluster gets the guard, if it is asked for.
+func TestInitialClusterState(t *testing.T) {
+	for over, guarded := range map[string]bool{`{}`: false, `{initialClusterState: existing}`: true} {
+		for component, pod := range mustRender(t, values(t, chartDir+"/ci/s3-irsa.yaml", over)).pods() {
+			got := false
+			for _, e := range pod.Spec.Containers[0].Env {
+				got = got || (e.Name == "NETSY_INITIAL_CLUSTER_STATE" && e.Value == "existing")
+			}
+			if want := guarded && component != "compactor"; got != want {
+				t.Errorf("%s: %s has the guard: %v, want %v", over, component, got, want)
+			}
+		}
+	}
+}
+
 // TestNoImageYet checks that the warning about the missing image appears only with the default repository.
 func TestNoImageYet(t *testing.T) {
 	for over, told := range map[string]bool{
