@@ -29,6 +29,13 @@ var otherFormats = []struct {
 	{257, "ustar", "it is a tar archive: unpack the snapshot from it first"},
 }
 
+// otherFormatError describes a file in one of otherFormats. It is an ErrCorrupt, but doesn't say so,
+// because the snapshot inside may be intact.
+type otherFormatError string
+
+func (e otherFormatError) Error() string { return string(e) }
+func (e otherFormatError) Unwrap() error { return corrupt("", "%s", string(e)) }
+
 // headBytes is the number of leading bytes needed to detect a file's format.
 const headBytes = 512
 
@@ -68,7 +75,7 @@ func isDatabase(head []byte) bool {
 func checkFormat(head []byte) error {
 	for _, f := range otherFormats {
 		if !isDatabase(head) && bytes.HasPrefix(head[min(f.at, len(head)):], []byte(f.magic)) {
-			return corrupt("", "%s", f.text)
+			return otherFormatError(f.text)
 		}
 	}
 	return nil

@@ -51,6 +51,10 @@ func TestOtherFormatsAreNamed(t *testing.T) {
 			t.Errorf("%v doesn't say %q, or advises to skip the hash", err, says)
 		}
 	}
+	_, err = Open(t.Context(), written(t, []byte("PK\x03\x04")), OpenOptions{})
+	if want := "it is a zip archive: unpack it with unzip first"; err == nil || err.Error() != want {
+		t.Errorf("a zipped snapshot: got %v, want only %q", err, want)
+	}
 	if _, err := Open(t.Context(), t.TempDir(), OpenOptions{}); err == nil || !strings.Contains(err.Error(), "is a directory") {
 		t.Errorf("a directory: %v", err)
 	}
