@@ -13,11 +13,28 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-const description = `With --bucket this is a complete installation: a node, an elector and a compactor, with
-etcd's API at http://127.0.0.1:2379. The same command on more machines makes a cluster,
-whose processes find each other, and each other's certificates, in the bucket.
-
+// synopsis follows two lines of heading, and must fit a terminal of 80 by 24 with them.
+const synopsis = `ONE COMMAND, on one machine or on three: a node, an elector and a compactor
    netsy-node --bucket s3://my-bucket/prod
+
+SPLIT ROLES, with electors and a compactor on other machines:
+   netsy-node --bucket URL --with-elector=false --with-compactor=false
+   netsy-elector --bucket URL
+   netsy-compactor --bucket URL
+
+THE USUAL FLAGS (all flags and their variables follow):
+   --bucket URL               s3://, gs:// or azblob://BUCKET/PREFIX, or a path;
+                              for a compatible server, add ?endpoint=URL
+   --data-dir DIR             the local copy (default: /var/lib/netsy)
+   --listen-client-urls URLS  etcd's API (default: http://127.0.0.1:2379)
+   --cert-file, --key-file    the certificate and key for https:// URLs
+   --trusted-ca-file FILE     the CA of the clients' certificates
+   --node-id NAME             the node's permanent name (default: the host name)
+   --encryption-key FILE      encrypt the data in the bucket
+   --check                    test the settings, bucket and network, and exit`
+
+const description = `The processes of a cluster find each other, and each other's certificates, in the bucket.
+
    netsy-node --bucket 's3://my-bucket/prod?endpoint=https://s3.example.com'
    netsy-node --bucket ./bucket
 
@@ -40,6 +57,7 @@ func main() {
 	os.Exit(daemon.Main(daemon.Program{
 		Settings:    config.NodeProgram,
 		Usage:       "serve etcd's API from object storage",
+		Synopsis:    synopsis,
 		Description: description,
 		Flags: []cli.Flag{&cli.BoolFlag{
 			Name: "with-elector", EnvVars: []string{"NETSY_WITH_ELECTOR"},

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -12,12 +13,12 @@ import (
 // helpGroups are the sections of --help. A flag belongs to the first pattern that matches its name.
 var helpGroups = []struct{ title, patterns string }{
 	{"COMMON FLAGS", "bucket data-dir listen-client-urls node-id check"},
+	{"SPLIT ROLES", "with-*"},
 	{"CLUSTER AND STORAGE", "config credentials-dir encryption-key backup-bucket accept-*"},
 	{"MONITORING", "bind-health status-page listen-metrics-urls log-* warning-* enable-pprof"},
 	{"CLIENT LISTENERS", "*-urls enable-grpc-gateway cors host-whitelist"},
 	{"TLS ON CLIENT LISTENERS", "*-file auto-tls client-cert-* cipher-suites tls-*-version"},
 	{"THE CLUSTER'S OWN PORTS", "*-peer *-election *-client"},
-	{"SPLIT ROLES", "with-*"},
 	{"YOUR OWN CA", "tls-*"},
 	{"FOLLOWING AN ETCD", "follow-* cacert cert key user"},
 	{"RESOURCES", "*-mb sleep-after"},
@@ -30,7 +31,8 @@ const helpWidth = 100
 // help returns the text of --help. The description follows the common flags, so that those fit on the first screen.
 func (p Program) help(flags []cli.Flag) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s - %s\n\nUSAGE:\n   %[1]s --bucket URL [flags]\n", p.Settings, p.Usage)
+	fmt.Fprintf(&b, "%s - %s\n\n", p.Settings, p.Usage)
+	fmt.Fprintln(&b, cmp.Or(p.Synopsis, fmt.Sprintf("USAGE:\n   %s --bucket URL [flags]", p.Settings)))
 	rest := slices.Concat(flags, []cli.Flag{cli.HelpFlag, cli.VersionFlag})
 	for i, group := range helpGroups {
 		var section strings.Builder

@@ -31,10 +31,12 @@ import (
 type Program struct {
 	Settings           config.Program // selects the program's settings
 	Usage, Description string
-	Flags              []cli.Flag // flags in addition to the settings
-	Run                func(*cli.Context, server.Options) error
-	Validate           func(*cli.Context, *config.Process) error           // checks Flags for --validate; may be nil
-	Check              func(*cli.Context, server.Options, io.Writer) error // replaces the usual --check; may be nil
+	// Synopsis replaces the usage line of --help. It should fit one screen, and may be empty.
+	Synopsis string
+	Flags    []cli.Flag // flags in addition to the settings
+	Run      func(*cli.Context, server.Options) error
+	Validate func(*cli.Context, *config.Process) error           // checks Flags for --validate; may be nil
+	Check    func(*cli.Context, server.Options, io.Writer) error // replaces the usual --check; may be nil
 }
 
 // Exit statuses. After StatusFailure a service manager may restart the process, because the failure may be transient.
@@ -131,6 +133,12 @@ func (p Program) app(begins func()) *cli.App {
 					*with = c.Bool(flag)
 				}
 			}
+			// A start only warns, because a node may already keep its data under such a name.
+			commented := commentedVariables(c)
+			if onlyChecks && err == nil && len(commented) > 0 {
+				return &server.Misconfigured{Err: commented}
+			}
+			proc.Warnings = append(proc.Warnings, commented...)
 			if onlyChecks {
 				return p.validate(c, proc, err)
 			}
