@@ -178,7 +178,7 @@ func TestNodesAndMembers(t *testing.T) {
 	out, err := l.top(append([]string{"nodes"}, l.tls()...)...)
 	l.must(err)
 	golden(t, "nodes.txt", regexp.MustCompile(`(?m)[0-9a-f]{8,16}$`).ReplaceAllString(out, "ID"), l.hidden()...)
-	out, err = l.top("members")
+	out, err = l.top(append([]string{"members"}, l.tls()...)...)
 	l.must(err)
 	for _, id := range m.IDs {
 		if len(member(id)) > 16 || !strings.Contains(out, member(id)) {
@@ -283,5 +283,23 @@ func TestStatusRealCluster(t *testing.T) {
 	out, err := split(t, append(args, "-o", "table")...)
 	if ExitStatus(err) != exitTrouble || !strings.Contains(out, "0 of ") || strings.Contains(out, "  healthy  ") {
 		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// Clients of nodes that wait for an elector are blocked. A bucket without any node may be a typing error.
+func TestStatusOfNodesThatWaitForAnElector(t *testing.T) {
+	l := newLab(t)
+	for _, name := range []string{registry.ClusterKey, registry.MembersKey, "chunks", "snapshots"} {
+		l.must(os.RemoveAll(l.path("objects/" + name)))
+	}
+	status := append([]string{"status"}, l.tls()...)
+	if _, err := l.top(status...); ExitStatus(err) != exitFailed {
+		t.Errorf("while no node answers: exit status %d, %v", ExitStatus(err), err)
+	}
+	for id := range l.nodes {
+		l.start(id, 0, nil)
+	}
+	if _, err := l.top(status...); ExitStatus(err) != exitTrouble || !strings.Contains(err.Error(), "waiting for one") {
+		t.Errorf("while the nodes wait: exit status %d, %v", ExitStatus(err), err)
 	}
 }

@@ -19,10 +19,11 @@ func Members() *command.Spec {
 	return &command.Spec{
 		Name:  "members",
 		Usage: "list current and former members, in the style of etcdctl",
-		Description: `A node that rejoins keeps its member id, unless many other nodes have also left.
+		Description: `A node that rejoins keeps its member id, unless many other nodes have also left. A machine that has died
+stays registered for a while, so the command asks each node, if it has the access that status needs.
 
   netsyctl cluster members --bucket s3://prod/netsy`,
-		Shared: command.Cluster | command.Output,
+		Shared: command.Cluster | command.Nodes | command.Output,
 		Run:    command.InBucket(runMembers),
 	}
 }
@@ -32,7 +33,26 @@ func runMembers(c *command.Call, b *command.Bucket) (command.Result, error) {
 	if list == nil {
 		return nil, err
 	}
+	list.addHealth(c, b)
 	return list, err
+}
+
+// addHealth asks the nodes, if it can. The list is of use without their answers, so it ignores errors.
+func (list memberList) addHealth(c *command.Call, b *command.Bucket) {
+	var nodes []clusterview.Node
+	if ask, err := c.Asker(b.ClusterID); err == nil {
+		if v, err := b.View(c.Context, ask); err == nil {
+			nodes = v.Nodes
+		}
+	}
+	for i := range list {
+		m := &list[i]
+		m.node = clusterview.Node{Registered: m.Registered}
+		if j := slices.IndexFunc(nodes, func(n clusterview.Node) bool { return n.Registered && n.NodeID == m.NodeID }); j >= 0 {
+			m.node = nodes[j]
+		}
+		m.Health = m.node.Condition()
+	}
 }
 
 type memberList []memberRow
@@ -45,6 +65,9 @@ type memberRow struct {
 	ClientURLs []string `json:"client_urls"`
 
 	ListenerURLs []string `json:"listener_urls,omitempty"`
+	Health       string   `json:"health"` // see clusterview.Node.Condition
+
+	node clusterview.Node // has the node's answer, if any
 }
 
 // members lists the members, sorted by node id. If some registrations are damaged, it returns both the list and an
@@ -81,8 +104,10 @@ func members(ctx context.Context, b *command.Bucket) (memberList, error) {
 func (list memberList) Table(w io.Writer) {
 	var nodes []clusterview.Node
 	for _, m := range list {
-		nodes = append(nodes, clusterview.Node{MemberID: m.MemberID, NodeID: m.NodeID, Registered: m.Registered,
-			PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, ListenerURLs: m.ListenerURLs})
+		n := m.node
+		n.MemberID, n.NodeID, n.Registered = m.MemberID, m.NodeID, m.Registered
+		n.PeerURLs, n.ClientURLs, n.ListenerURLs = m.PeerURLs, m.ClientURLs, m.ListenerURLs
+		nodes = append(nodes, n)
 	}
-	table.Nodes(w, nodes, "MEMBER ID", "NODE", "CLIENT", "PEER")
+	table.Nodes(w, nodes, "MEMBER ID", "NODE", "CLIENT", "PEER", "HEALTH")
 }

@@ -11,7 +11,7 @@ func TestTablesShowListeners(t *testing.T) {
 		{NodeID: "a", Registered: true, ClientURLs: []string{"https://a:2378"}, ListenerURLs: []string{"http://a:2379"}},
 		{NodeID: "b", Registered: true, ClientURLs: []string{"https://b:2378"}},
 	}.Table(&b)
-	if !strings.HasSuffix(b.String(), "-\ta\thttp://a:2379\t-\n-\tb\thttps://b:2378\t-\n") {
+	if !strings.HasSuffix(b.String(), "-\ta\thttp://a:2379\t-\tnot asked\n-\tb\thttps://b:2378\t-\tnot asked\n") {
 		t.Error(b.String())
 	}
 }

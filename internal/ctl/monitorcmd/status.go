@@ -38,8 +38,8 @@ and the gaps, and down means that copying has stopped, or that needed objects ar
 Querying the nodes requires an admin certificate or, in a cluster without a CA, write access to the
 bucket. Otherwise the command only reads the bucket, and never reports healthy.
 
-Exit status: 0 no serious problem, 1 the command failed or a document is unreadable, 2 usage error, 3
-client requests are failing or blocked, or the current state can't be restored.
+Exit status: 0 no serious problem, 1 the command failed, a document is unreadable or the bucket has no
+cluster, 2 usage error, 3 client requests are failing or blocked, or the current state can't be restored.
 
   netsyctl status --bucket s3://name/prefix
   netsyctl status --bucket s3://name/prefix --data-dir /var/lib/netsy
@@ -105,14 +105,18 @@ func readStatus(c *command.Call) (command.Result, error) {
 	if err := inspectBackup(c, b, o.View); err != nil {
 		return nil, err
 	}
-	s := statusOutput{View: o.View, Report: o.Report(), unasked: o.Unasked}
+	s := statusOutput{View: o.View, Report: o.Report(), unasked: o.Unasked, noElector: o.LacksElector()}
 	if kind := o.Document().Kind; kind == registry.KindCuttingOver || kind == registry.KindHandedOver {
 		if s.Standby, err = standby.Read(c.Context, b.Store); err != nil {
 			return nil, unobserved(c, err)
 		}
 	}
 	if o.Trouble != nil { // there is no cluster, so the table has only the verdict and the finding
-		return command.WithTable(s, s.writeVerdict), &observe.DiagnosedError{Finding: s.Findings[0]}
+		err = &observe.DiagnosedError{Finding: s.Findings[0]}
+		if len(o.Waiting) > 0 {
+			err = blockedError{err}
+		}
+		return command.WithTable(s, s.writeVerdict), err
 	}
 	return &s, cmp.Or(command.Problems(s.Store, len(s.Problems)), s.trouble())
 }
@@ -131,7 +135,8 @@ type statusOutput struct {
 	findings.Report
 	Standby standby.Roster `json:"standby,omitempty"` // only during a cutover
 
-	unasked error
+	unasked   error
+	noElector bool
 }
 
 func (s *statusOutput) writeVerdict(w io.Writer) {
@@ -201,12 +206,16 @@ func (s *statusOutput) Table(w io.Writer) {
 	table.Row(w)
 	table.Nodes(w, v.Nodes, "NODE", "ROLE", "HEALTH", "STATE", "REVISION", "EPOCH", "LAG", "VERSION", "CLIENT", "NOTE")
 	table.Row(w)
-	detailsTable(w, v)
+	detailsTable(w, v, s.noElector)
 }
 
-func detailsTable(w io.Writer, v *clusterview.View) {
+func detailsTable(w io.Writer, v *clusterview.View, noElector bool) {
 	table.Row(w, "cluster", v.ClusterID+" in "+v.Store)
-	table.Row(w, "elector", fmt.Sprintf("%s (elector term %d)", v.Elector, v.ElectorTerm))
+	elector := fmt.Sprintf("%s (elector term %d)", v.Elector, v.ElectorTerm)
+	if noElector && v.Elector != nil {
+		elector = "none active; the last was " + elector
+	}
+	table.Row(w, "elector", elector)
 	if v.Roles != nil {
 		table.Row(w, "waiting", v.Roles.Waiting())
 	}
@@ -298,6 +307,12 @@ func answers(v *clusterview.View, unasked error) string {
 	}
 	return fmt.Sprintf("%d of %d answer", answer, registered)
 }
+
+// blockedError is the diagnosis of nodes that run, but wait for an elector to begin their cluster.
+// Their clients are blocked, so it counts as ErrTrouble.
+type blockedError struct{ error }
+
+func (e blockedError) Unwrap() []error { return []error{e.error, ErrTrouble} }
 
 // ErrTrouble is returned by status after it has printed a serious finding.
 var ErrTrouble = errors.New("something is wrong with the cluster: see above for the cause and the next step")

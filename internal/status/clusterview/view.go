@@ -270,11 +270,25 @@ func (s *State) Condition() string {
 
 // Note describes the node's most important problem, or returns "" if it has none.
 func (s *State) Note() string {
-	if s.Fault != nil {
-		return cmp.Or(s.Reason, s.ReadyReason, s.Warning, s.Fault.Reason)
+	notReady, warning := s.ReadyReason, s.Warning
+	// A finding reports a missing elector, which would otherwise fill the row of every node.
+	if s.ReadyCode == noElector {
+		notReady = ""
 	}
-	return cmp.Or(s.Reason, s.ReadyReason, s.Warning)
+	if s.WarningCode == noElector {
+		warning = ""
+	}
+	if s.Fault != nil {
+		return cmp.Or(s.Reason, notReady, warning, s.Fault.Reason)
+	}
+	return cmp.Or(s.Reason, notReady, warning)
 }
+
+// noElector is findings.CodeNoElector.
+const noElector = "no_elector"
+
+// MissesElector reports whether the node says that it has not heard from an elector for too long.
+func (s *State) MissesElector() bool { return s.ReadyCode == noElector || s.WarningCode == noElector }
 
 // Rule describes the durability rule and its requirements for an election.
 type Rule struct {

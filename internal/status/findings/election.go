@@ -16,21 +16,49 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
+const startElector = "Start one (`netsy-elector`, or `netsy-node --with-elector`). " +
+	"If one is running, check its log, and that it can reach the nodes."
+
 // electorFinding returns a finding if no elector is active.
 func electorFinding(s *Observation) (f Finding, ok bool) {
-	const (
-		effect = ": no Primary can be elected when one is needed."
-		next   = "Start one (`netsy-elector`, or `netsy-node --with-elector`), or check its log for why it isn't leading."
-	)
-	e := s.View.Elector
-	switch silent := s.Leadership.Sub(s.Renewed); {
-	case s.Leadership.IsZero(), blockedOnStorage(s.View) != nil: // no elector can renew its lock without object storage
-	case e == nil:
-		return attention("No elector leads"+effect, next), true
-	case silent >= Lapsed && s.Trouble == nil:
-		return attention(fmt.Sprintf("The elector %s has not renewed its leadership for %s%s", ElectorName(e), text.Age(silent), effect), next), true
+	const effect = ": no Primary can be elected when one is needed."
+	cause, unreached := s.electorAbsence()
+	if cause == "" {
+		return f, false
 	}
-	return f, false
+	f = attention(cause+effect, startElector)
+	if len(unreached) > 0 {
+		f = f.blames(OnNetwork, unreached...)
+	}
+	return f, true
+}
+
+// LacksElector reports whether there is evidence that no elector is active.
+func (s *Observation) LacksElector() bool {
+	cause, _ := s.electorAbsence()
+	return cause != ""
+}
+
+// electorAbsence returns a clause which says that no elector is active, or "" if one may be. If
+// only the nodes show that, it also returns their ids: an elector may then run, but be cut off.
+func (s *Observation) electorAbsence() (cause string, unreached []string) {
+	e := s.View.Elector
+	silent := s.Leadership.Sub(s.Renewed)
+	switch {
+	case s.Leadership.IsZero(), blockedOnStorage(s.View) != nil: // no elector can renew its lock without object storage
+		return "", nil
+	case e == nil:
+		return "No elector leads", nil
+	case silent >= Lapsed && s.Trouble == nil:
+		return fmt.Sprintf("No elector leads (the last one, %s, has not renewed its leadership for %s)", ElectorName(e), text.Age(silent)), nil
+	}
+	// The status page needs two reads of the lock to see that it has lapsed. The nodes notice sooner.
+	unreached = s.nodesWhere(func(n *clusterview.Node) bool { return answered(n) && n.State.MissesElector() })
+	registered := s.nodesWhere(func(*clusterview.Node) bool { return true })
+	if len(unreached) == len(s.nodesWhere(answered)) && 2*len(unreached) > len(registered) {
+		return "No elector reaches the nodes", unreached
+	}
+	return "", nil
 }
 
 // primaryFinding returns a finding if there is no active Primary, including the reason why the election is blocked.
@@ -97,7 +125,7 @@ func LostDisk(v *clusterview.View, n *clusterview.Node) bool {
 func electionFinding(s *Observation, what string) Finding {
 	d := s.View.Durability
 	fit, missing := voters(s)
-	_, noElector := electorFinding(s)
+	noElector, _ := s.electorAbsence()
 	switch {
 	case s.anyExpired(func(clusterview.Certificate) bool { return true }):
 		return trouble(what, "Renew the expired certificates first: an election needs new connections.")
@@ -111,8 +139,8 @@ func electionFinding(s *Observation, what string) Finding {
 			"Bring these nodes back with their disks, and nothing is lost."))
 	case s.Trouble != nil, blockedOnStorage(s.View) != nil:
 		return trouble(what, "An election needs object storage: fix that first.")
-	case noElector:
-		return trouble(what, "No elector is at work, so no election begins: start `netsy-elector`, or a node that has one built in.")
+	case noElector != "":
+		return trouble(what+" "+noElector+", so no election begins.", startElector)
 	case s.View.Asked && !slices.ContainsFunc(s.View.Nodes, func(n clusterview.Node) bool { return n.Registered && mayBeElected(&n) }):
 		return trouble(what, "An election needs a healthy node, and none answers: check that `netsy-node` is running, and read its log.")
 	case s.View.Cluster != nil && s.View.Cluster.LeaseTimeout > SlowFailover && !s.View.Cluster.LeaseFree():
@@ -206,11 +234,13 @@ func termFindings(s *Observation) []Finding {
 		return []Finding{note("The cluster sleeps because no client was connected: the next client starts it.", "")}
 	}
 	var out []Finding
-	if f, ok := electorFinding(s); ok {
+	primary, noPrimary := primaryFinding(s)
+	saidAlready := noPrimary && primary.Next == startElector
+	if f, ok := electorFinding(s); ok && !saidAlready {
 		out = append(out, f)
 	}
-	if f, ok := primaryFinding(s); ok {
-		out = append(out, f)
+	if noPrimary {
+		out = append(out, primary)
 	}
 	return out
 }

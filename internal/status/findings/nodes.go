@@ -51,7 +51,7 @@ var resourceOfCode = map[Code]Resource{
 // would mislead the reader.
 func explained(s *Observation, n *clusterview.Node) bool {
 	_, noPrimary := primaryFinding(s)
-	_, noElector := electorFinding(s)
+	noElector := s.LacksElector() || NotBegun(s.Trouble)
 	switch st := n.State; {
 	case !n.Registered:
 		return noPrimary || s.Registered.IsZero()

@@ -95,12 +95,23 @@ func Observe(ctx context.Context, o clusterview.Options) (*Observation, error) {
 	if r.Seen.Trouble != nil {
 		s.Seen = r.Seen
 	}
-	// One look sees no renewal, so it goes by the lock's age. If no node answers, that also explains
-	// the silence of an elector inside one.
-	if e := s.View.Elector; e != nil && (!e.BuiltIn() || s.anyNode(answered)) {
-		s.Renewed = s.Leadership.Add(-r.Leadership.LockAge)
+	if r.Leadership != nil {
+		s.DateLock(r.Leadership.LockAge)
 	}
 	return s, nil
+}
+
+// DateLock dates the last renewal of the elector's lock by the lock's age, because a single read
+// can't show that renewals have stopped.
+func (s *Observation) DateLock(age time.Duration) {
+	e := s.View.Elector
+	// If no node answers, that also explains the silence of an elector inside one.
+	if e == nil || (e.BuiltIn() && !s.anyNode(answered)) {
+		return
+	}
+	if renewed := s.Leadership.Add(-age); renewed.Before(s.Renewed) {
+		s.Renewed = renewed
+	}
 }
 
 // TermKnown reports whether the observer knows which node is Primary, or that there is none.

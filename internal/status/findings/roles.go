@@ -71,7 +71,7 @@ func standbyFindings(s *Observation) []Finding {
 	if r == nil || !r.Complete || len(r.Electors) != 1 || !r.Electors[0].Leads {
 		return nil
 	}
-	if _, noElector := electorFinding(s); noElector {
+	if s.LacksElector() {
 		return nil
 	}
 	if r.Electors[0].BuiltIn && len(s.nodesWhere(func(n *clusterview.Node) bool { return n.Error == "" })) < 2 {

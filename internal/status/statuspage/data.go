@@ -47,6 +47,11 @@ func (p *Page) collect(ctx context.Context) pageData {
 	if s.Oldest == nil {
 		v.Unflushed = nil // the Primary didn't report its backlog, and an estimate from the cached end of the log would be stale
 	}
+	// The lock's age may rest on a wrong clock, so the page normally waits for its second read of the
+	// lock. Without a Primary, it would meanwhile promise an election that no elector holds.
+	if primary := findings.NamedPrimary(v); b.Leadership != nil && (primary == nil || primary.Error != "") {
+		s.DateLock(b.Leadership.LockAge)
+	}
 	public(v)
 	return s
 }

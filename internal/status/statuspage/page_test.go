@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -316,8 +317,22 @@ func TestElectorThatStopsRenewing(t *testing.T) {
 			body = get(p, "GET", "/status?fragment").Body.String()
 			time.Sleep(2 * time.Second)
 		}
-		if !strings.Contains(body, "The elector e has not renewed its leadership for ") {
+		if !strings.Contains(body, "the last one, e, has not renewed its leadership for ") {
 			t.Error(body)
+		}
+	})
+}
+
+// Somebody who opens the page during an outage must not be told to wait for an election.
+func TestFirstLookWithoutPrimaryAndElector(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, p := newWorld(t)
+		w.answer = func(context.Context, registry.Node) (*peerpb.NodeState, error) { return nil, syscall.ECONNREFUSED }
+		w.bed.Put("leader/elector.json", w.bed.Get("leader/elector.json"))
+		time.Sleep(time.Minute)
+		body := get(p, "GET", "/status?fragment").Body.String()
+		if n := strings.Count(body, "No elector leads"); n != 1 {
+			t.Errorf("the page says %d times that no elector leads:\n%s", n, body)
 		}
 	})
 }

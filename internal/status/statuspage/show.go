@@ -185,6 +185,9 @@ func electorFact(s *pageData) fact {
 	case e == nil:
 		f.Value, f.Level = "no leader", findings.Attention
 		return f
+	case s.LacksElector():
+		f.Value, f.Detail, f.Level = "none active", "the last was "+findings.ElectorName(e), findings.Attention
+		return f
 	}
 	f.Value, f.Detail = findings.ElectorName(e), fmt.Sprintf("elector term %d", s.View.ElectorTerm)
 	if e.BuiltIn() {
