@@ -35,6 +35,8 @@ type Call struct {
 
 	nameBucket bool     // the next table begins with the bucket's name
 	warnings   []string // see WarnLast
+
+	configuredEtcd bool // EtcdConfig was called; see blameVariables
 }
 
 // Values gives the value of each flag by its name. A flag that the command lacks has the zero value.

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -46,10 +45,42 @@ func (c *Call) etcdSetting(flag string) string {
 }
 
 func (c *Call) etcdEndpoints() string {
-	if c.IsSet("endpoints") {
-		return c.String("endpoints")
+	if variable := c.endpointsVariable(); variable != "" {
+		return os.Getenv(variable)
 	}
-	return cmp.Or(os.Getenv("NETSY_FOLLOW_ETCD"), os.Getenv(etcdVariable("endpoints")))
+	return c.String("endpoints")
+}
+
+// endpointsVariable returns the name of the variable that supplies the endpoints, or "".
+func (c *Call) endpointsVariable() string {
+	for _, variable := range []string{"NETSY_FOLLOW_ETCD", etcdVariable("endpoints")} {
+		if !c.IsSet("endpoints") && os.Getenv(variable) != "" {
+			return variable
+		}
+	}
+	return ""
+}
+
+const userVariable = "ETCDCTL_USER"
+
+// etcdUser returns the value for Config.SetUser.
+func (c *Call) etcdUser() string {
+	typed, variable := c.String("user"), os.Getenv(userVariable)
+	name, _, _ := strings.Cut(variable, ":")
+	switch {
+	case typed != "" && typed == name: // a suggested command omits the password, which the variable may have
+		return variable
+	case c.IsSet("user"):
+		return typed
+	case c.String("cert") != "": // etcd would take the variable's user instead of the certificate's
+		return ""
+	}
+	return variable
+}
+
+// passwordInUserVariable reports whether ETCDCTL_USER has both the user and the password of config.
+func (c *Call) passwordInUserVariable(config remote.Config) bool {
+	return config.User != "" && os.Getenv(userVariable) == config.User+":"+config.Password
 }
 
 // NamesEtcd reports whether a flag or a variable has etcd's endpoints.
@@ -58,6 +89,7 @@ func (c *Call) NamesEtcd() bool { return c.etcdEndpoints() != "" }
 // EtcdConfig reads EtcdFlags and their variables. A shell may have those for another server, so a
 // variable that can't apply is ignored, whereas such a flag is refused.
 func (c *Call) EtcdConfig() (remote.Config, error) {
+	c.configuredEtcd = true
 	config := remote.Config{CACert: c.etcdSetting("cacert"), Cert: c.etcdSetting("cert"), Key: c.etcdSetting("key")}
 	if !c.NamesEtcd() {
 		return config, c.SeeHelp("which etcd? name its members in --endpoints")
@@ -69,7 +101,7 @@ func (c *Call) EtcdConfig() (remote.Config, error) {
 	if err := config.Check(); err != nil {
 		return config, WrongUse("%w", err)
 	}
-	if err := config.SetUser(c.etcdSetting("user")); err != nil && c.IsSet("user") {
+	if err := config.SetUser(c.etcdUser()); err != nil && c.IsSet("user") {
 		return config, WrongUse("%w", err)
 	}
 	return config, nil
@@ -99,32 +131,58 @@ func (c *Call) EtcdUser() string {
 	return config.User
 }
 
-// EtcdCredentials repeats the credentials of EtcdConfig, without the password, so that a suggested
-// command of netsyctl works in any shell.
+// A tlsFile is the value of one of the flags that name a file.
+type tlsFile struct{ flag, path string }
+
+func tlsFiles(config remote.Config) []tlsFile {
+	return []tlsFile{{"cacert", config.CACert}, {"cert", config.Cert}, {"key", config.Key}}
+}
+
+// EtcdCredentials repeats the credentials of EtcdConfig for a suggested command of netsyctl. It
+// omits the password, which that command reads from ETCDCTL_USER or ETCDCTL_PASSWORD.
 func (c *Call) EtcdCredentials() (words []string) {
 	config, _ := c.EtcdConfig() // a command that suggests another has connected already
 	add := func(flag, value string) {
-		if value != "" {
+		cancelsVariable := c.IsSet(flag) && os.Getenv(etcdVariable(flag)) != ""
+		if value != "" || cancelsVariable {
 			words = append(words, "--"+flag, value)
 		}
 	}
-	add("cacert", absolute(config.CACert))
-	add("cert", absolute(config.Cert))
-	add("key", absolute(config.Key))
+	for _, file := range tlsFiles(config) {
+		add(file.flag, absolute(file.path))
+	}
 	add("user", config.User)
 	return words
 }
 
-// Etcdctl returns a suggested command of etcdctl, with EtcdCredentials. It unsets this shell's
-// variables for those flags, because etcdctl refuses to have both.
+// Etcdctl returns a suggested command of etcdctl, with the credentials of EtcdConfig. etcdctl refuses
+// a flag whose variable is set too, so the command unsets this shell's variables for its flags.
 func (c *Call) Etcdctl(endpoints string, args ...string) []string {
+	config, _ := c.EtcdConfig()
+	words := slices.Concat([]string{"etcdctl"}, args, []string{"--endpoints", endpoints})
+	unwanted := []string{etcdVariable("endpoints")}
+	for _, file := range tlsFiles(config) {
+		unwanted = append(unwanted, etcdVariable(file.flag))
+		if file.path != "" {
+			words = append(words, "--"+file.flag, absolute(file.path))
+		}
+	}
+	if c.passwordInUserVariable(config) {
+		// The password must not be printed, so ETCDCTL_USER stays. Beside ETCDCTL_PASSWORD, etcdctl
+		// would take all of it for the name.
+		unwanted = append(unwanted, remote.PasswordVariable)
+	} else {
+		unwanted = append(unwanted, userVariable)
+		if config.User != "" {
+			words = append(words, "--user", config.User)
+		}
+	}
 	var unset []string
-	for _, flag := range []string{"endpoints", "cacert", "cert", "key", "user"} {
-		if variable := etcdVariable(flag); os.Getenv(variable) != "" {
+	for _, variable := range unwanted {
+		if os.Getenv(variable) != "" {
 			unset = append(unset, "-u", variable)
 		}
 	}
-	words := slices.Concat([]string{"etcdctl"}, args, []string{"--endpoints", endpoints}, c.EtcdCredentials())
 	if len(unset) == 0 {
 		return words
 	}

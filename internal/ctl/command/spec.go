@@ -103,7 +103,7 @@ func (s *Spec) action(line *cli.Context) error {
 	if s.IsCheck && !printed {
 		err = Inconclusive(err)
 	}
-	return c.Advice.Complete(err)
+	return c.blameVariables(c.Advice.Complete(err))
 }
 
 func (s *Spec) checkArgs(c *Call) error {
