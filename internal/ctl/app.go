@@ -78,8 +78,9 @@ func usageError(c *cli.Context, err error, _ bool) error {
 
 // etcdctlCommands maps common etcdctl commands to their netsyctl equivalents.
 var etcdctlCommands = map[string]string{
-	"snapshot save": "bucket snapshot create", "snapshot status": "bucket snapshot list", "snapshot restore": "restore",
-	"member": "cluster members", "endpoint": "status", "move-leader": "cluster step-down",
+	"snapshot save": "bucket snapshot create", "snapshot status": "bucket snapshot list",
+	"snapshot restore": "import etcd --snapshot FILE",
+	"member":           "cluster members", "endpoint": "status", "move-leader": "cluster step-down",
 }
 
 // noCommand is the action of a command group. It shows the help, or reports an unknown subcommand.

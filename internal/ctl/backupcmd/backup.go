@@ -39,7 +39,7 @@ second S3 account, add ?profile=NAME to the URL.
   netsyctl backup --bucket s3://prod/netsy --into gs://prod-copy/netsy`,
 		Shared: command.Cluster | command.Dir | command.TempDir | command.Output,
 		Flags:  DestinationFlags("the second bucket (default: backup.bucket of the cluster file, or NETSY_BACKUP_BUCKET)"),
-		Run:    runBackup,
+		Run:    WithEndpointNote(runBackup),
 	}
 }
 

@@ -58,7 +58,7 @@ A node's disk is not encrypted. If the old bucket was, pass the master key to en
 			&cli.BoolFlag{Name: "dry-run", Usage: "show what the disk holds and the master keys to be used, and write nothing"},
 			command.TempDirFlag("three copies of the data"),
 		}),
-		Run: runRescue,
+		Run: WithEndpointNote(runRescue),
 	}
 }
 

@@ -68,7 +68,7 @@ master keys.
 			&cli.BoolFlag{Name: "dry-run", Usage: "show where the result would end, and write nothing"},
 		}),
 		OwnArgs: true,
-		Run:     runRestore,
+		Run:     WithEndpointNote(runRestore),
 	}
 }
 
@@ -133,6 +133,10 @@ type RestoreResult struct {
 }
 
 func runRestore(c *command.Call) (command.Result, error) {
+	if len(c.Args) > 0 && !c.Bool("bump-revision") {
+		return nil, c.SeeHelp("want no arguments, got %q: restore reads a bucket. For a file of etcdctl snapshot save, "+
+			"use netsyctl import etcd --snapshot FILE, or netsyctl import keys FILE for single objects", c.Arg())
+	}
 	if err := NoArgsAfterBump(c); err != nil {
 		return nil, err
 	}

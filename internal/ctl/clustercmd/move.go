@@ -36,7 +36,7 @@ their service manager restarts them on it, or start new processes on it, which w
 		Flags: append(backupcmd.DestinationFlags("the new bucket"),
 			&cli.BoolFlag{Name: "prepare", Usage: "only test the new bucket and copy the history; the cluster isn't disturbed"},
 			&cli.BoolFlag{Name: "abort", Usage: "cancel a move that has not retired the old bucket yet"}),
-		Run: runMove,
+		Run: backupcmd.WithEndpointNote(runMove),
 	}
 }
 

@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/netsy-io/netsy/internal/ctl/command"
 	"github.com/netsy-io/netsy/internal/etcd/etcdimport"
 	"github.com/netsy-io/netsy/internal/etcd/remote"
@@ -42,13 +45,27 @@ func etcdSource(c *command.Call) (etcdimport.Opener, error) {
 // pageTimeout is generous, because kine can take minutes to count the keys of a large database.
 const pageTimeout = 30 * time.Minute
 
+// outagePatience outlasts a restart of the server, because a failed import begins again with the first key.
+const outagePatience = 15 * time.Second
+
+// withRemedy adds the next step to an error of reading a running server.
+func withRemedy(err error) error {
+	switch code := status.Code(err); {
+	case errors.Is(err, etcdsnap.ErrWentOn):
+		return fmt.Errorf("%w: stop all clients that write to it and import again, or ignore later writes with --revision", err)
+	case code == codes.Unavailable, code == codes.DeadlineExceeded, code == codes.ResourceExhausted:
+		return fmt.Errorf("%w; if the server is busy or restarting, run the command again", err)
+	}
+	return err
+}
+
 // liveEtcd returns an opener that reads from a running server.
 func liveEtcd(c *command.Call, from string) (etcdimport.Opener, error) {
 	config, err := c.EtcdConfig()
 	if err != nil {
 		return nil, err
 	}
-	config.Timeout = pageTimeout
+	config.Timeout, config.Patience = pageTimeout, outagePatience
 	o := etcdsnap.FetchOptions{Dir: c.TempDir(), Revision: record.Revision(c.Int64("revision"))}
 	return func(ctx context.Context) (*etcdsnap.File, error) {
 		etcd, err := remote.New(config)
@@ -59,11 +76,8 @@ func liveEtcd(c *command.Call, from string) (etcdimport.Opener, error) {
 		c.Progress.Step("reading %s", from)
 		o.Progress = func(n, of int64) { c.Progress.At("keys", n, of) }
 		f, err := etcdsnap.Fetch(ctx, etcd.Conn, o)
-		if errors.Is(err, etcdsnap.ErrWentOn) {
-			err = fmt.Errorf("%w: stop all clients that write to it and import again, or ignore later writes with --revision", err)
-		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", from, err)
+			return nil, fmt.Errorf("%s: %w", from, withRemedy(err))
 		}
 		return f, nil
 	}, nil

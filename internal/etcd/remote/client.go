@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -108,7 +109,7 @@ func (c *Client) Do(ctx context.Context, fn func(*Endpoint) error) error {
 		}
 		c.demote(endpoints[0])
 		if attempt == 1 {
-			giveUp = time.Now().Add(patience)
+			giveUp = time.Now().Add(cmp.Or(c.config.Patience, patience))
 		}
 		exhausted := attempt > len(endpoints) && time.Now().After(giveUp)
 		if exhausted || wait.For(ctx, retryPause) != nil {

@@ -30,7 +30,8 @@ type Config struct {
 	CACert, Cert, Key string // files
 	User, Password    string
 
-	Timeout time.Duration // of one request; 0 means 15 s
+	Timeout  time.Duration // of one request; 0 means 15 s
+	Patience time.Duration // how long a request is repeated during an outage; 0 means 5 s
 
 	// Dialer, if set, replaces the network.
 	Dialer func(ctx context.Context, address string) (net.Conn, error)
