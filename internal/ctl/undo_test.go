@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -152,4 +153,43 @@ func TestUndoCompressed(t *testing.T) {
 	l.has(want)
 	l.says(l.run("get", "--manifest", "--show-secrets", secretKey), "password: b2xk")
 	l.says(l.run("undo"), "secrets shop/db (undone)")
+}
+
+func TestImportOneObject(t *testing.T) {
+	l, early, _ := deletedShop(t)
+	file := filepath.Join(t.TempDir(), "nightly.netsy")
+	l.run("export keys", "--at", early, "--out", file)
+	l.write(shopKey, kubetest.Object{Kind: "Namespace", UID: "ns"}.Protobuf())
+	want := l.all()
+	want[secretKey] = secretWith("old")
+
+	l.fails(`such an object in namespace "default"`, "import keys", file, "secret/db")
+	l.fails("at most one key or object", "import keys", file, "secret/db", "secret/other")
+	out := l.run("import keys", file, "secret/db", "-n", "shop", "--yes", "--watch-for", "0")
+	l.says(out, `import "secret/db" in namespace "shop" from`, "Wrote 1 of 1")
+	l.has(want)
+}
+
+func TestUndoOfTheOnlySecretWarnsOnce(t *testing.T) {
+	l := newPastLab(t, 1, etcdapi.ProfileKubernetes)
+	l.write(secretKey, "k8s:enc:aescbc:v1:january:x")
+	l.write(secretKey, "")
+	out := l.run("undo", secretKey, "--yes", "--watch-for", "0")
+	if strings.Count(out, `"january"`) != 1 || strings.Contains(out, "may be unable") {
+		t.Errorf("want one warning that names the key, and claims no fault:\n%s", out)
+	}
+}
+
+func TestDiffOnlyCountsEvents(t *testing.T) {
+	const eventKey = "/registry/events/shop/e"
+	l := newPastLab(t, 1, etcdapi.ProfileKubernetes)
+	since := l.write(shopKey, "shop")
+	l.writeAll(map[string]string{eventKey: "scheduled", secretKey: secretWith("new")})
+	out := l.run("diff", "--since", since, "-n", "shop")
+	l.says(out, secretKey, "1 created", "1 Event")
+	if strings.Contains(out, eventKey) {
+		t.Errorf("the table lists the Event:\n%s", out)
+	}
+	l.says(l.run("diff", "--since", since, "-o", "json"), eventKey)
+	l.says(l.run("diff", "--since", since, "--prefix", "/registry/events/"), eventKey)
 }

@@ -42,10 +42,12 @@ const databaseManifests = `---
 ---
 {apiVersion: v1, kind: Pod, metadata: {name: db}, spec: {nodeName: worker, containers: [{name: db, image: db}],
   volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}}
----
+` + volumeManifest + claimManifest
+
+const volumeManifest = `---
 {apiVersion: v1, kind: PersistentVolume, metadata: {name: disk},
   spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}, persistentVolumeReclaimPolicy: Delete, hostPath: {path: DISK}}}
-` + claimManifest
+`
 
 // TestUndoCommand undoes helm uninstall and kubectl delete, and saves the disk of a terminating claim.
 func TestUndoCommand(t *testing.T) {
@@ -81,17 +83,22 @@ func TestUndoCommandEncrypted(t *testing.T) {
 // TestUndoStuckNamespace revives a namespace that a finalizer keeps terminating.
 func TestUndoStuckNamespace(t *testing.T) {
 	testutil.Long(t)
-	s := emptyShop(t, "")
+	emptyShop(t, "").undoStuckNamespace()
+}
+
+func (s *shop) undoStuckNamespace() {
+	t := s.t
 	s.pipe("---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: held, finalizers: [test.netsy.dev/hold]}}", "create -f -")
 	s.kubectl("create deployment web --image web")
 	s.awaitPods(t, "shop", 1)
 	const state = "get namespace/shop configmap/held deployment/web -o jsonpath={..uid}{..deletionTimestamp}{..status.phase}"
 	before := s.kubectl(state)
+	s.save()
 	s.kubectl("delete namespace shop --wait=false")
 	s.await("get namespace shop -o yaml", "SomeFinalizersRemain")
 
-	s.says(s.refusal("undo -n shop --yes"), "--cancel-deletion")
-	s.says(s.ctl("undo -n shop --yes --cancel-deletion --watch-for 0"), "2 pending deletions to cancel")
+	s.says(s.refusal(s.undo("-n shop --yes")), "--cancel-deletion")
+	s.says(s.ctl(s.undo("-n shop --yes --cancel-deletion --watch-for 0")), "2 pending deletions to cancel")
 	s.awaitPods(t, "shop", 1)
 	s.kubectl("create configmap new")
 	if now := s.kubectl(state); now != before {
@@ -159,14 +166,17 @@ func (s *shop) undoTerminatingClaim() {
 	defer os.RemoveAll(disk)
 	s.pipe(strings.Replace(databaseManifests, "DISK", disk, 1), "create -f -")
 	s.await("get pvc data", "Bound")
-	const undo = "undo pvc/data -n shop --yes --watch-for 1s"
+	s.save()
+	undo := s.undo("pvc/data -n shop --yes --watch-for 1s")
 
 	// Cancelling alone saves the disk: the claim outlives its Pod.
 	s.kubectl("delete pvc data --wait=false")
 	s.says(s.ctl(undo+" --cancel-deletion"), "Retain", "Kubernetes itself never does")
 	s.kubectl("delete pod db --force")
 	s.pipe(strings.Replace(databaseManifests, "DISK", disk, 1), "apply -f -")
-	s.says(s.ctl(undo), "shop/data (undone)", "1 unchanged")
+	if s.from == fromHistory {
+		s.says(s.ctl(undo), "shop/data (undone)", "1 unchanged")
+	}
 	s.says(s.kubectl("get pvc data"), "Bound")
 
 	// Following only the first suggested command also saves it.
@@ -186,7 +196,7 @@ func (s *shop) undoTerminatingClaim() {
 	if _, err := os.Stat(disk); err == nil {
 		s.t.Error("this control plane deletes no disks, so the test proves nothing")
 	}
-	s.ctl("undo pv/disk --yes --watch-for 0")
+	s.ctl(s.undo("pv/disk --yes --watch-for 0"))
 	s.says(s.kubectl("get pv disk"), "Retain")
 }
 

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os/exec"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -69,6 +68,7 @@ func TestUndoDeletionLasts(t *testing.T) {
 	s := openShop(t)
 	s.undoNamespace(undoneFor)
 	s.undoObjects()
+	s.undoDefinition()
 	s.undoAfterGitOps()
 }
 
@@ -77,6 +77,8 @@ type shop struct {
 	*controlPlane
 	t          *testing.T
 	kubeconfig string
+	from       source
+	file       string // see save
 	early      string // a moment before the Job finished and the password changed
 }
 
@@ -112,12 +114,15 @@ func openShop(t *testing.T) *shop {
 func (s *shop) undoNamespace(mustStay time.Duration) {
 	s.kubectl("delete configmap obsolete")
 	before := s.objects()
+	s.save()
 	s.kubectl("delete namespace shop")
-	s.says(s.ctl("undo"), "namespaces shop", "configmaps shop/obsolete", "2 deletions")
-	_, later, _ := strings.Cut(s.ctl("undo -n shop --dry-run --at "+s.early), "LATER CHANGE")
-	s.says(later, "/jobs/shop/migrate", "/secrets/shop/db")
+	if s.from == fromHistory {
+		s.says(s.ctl("undo"), "namespaces shop", "configmaps shop/obsolete", "2 deletions")
+		_, later, _ := strings.Cut(s.ctl("undo -n shop --dry-run --at "+s.early), "LATER CHANGE")
+		s.says(later, "/jobs/shop/migrate", "/secrets/shop/db")
+	}
 
-	s.says(s.ctl("undo --namespace shop --yes --limit 5 --watch-for 3s"), "No object was removed again")
+	s.says(s.ctl(s.undo("--namespace shop --yes --limit 5 --watch-for 3s")), "No object was removed again")
 	refusal, _ := s.try("", "create service nodeport rival --tcp 80 --node-port 30080")
 	s.says(refusal, "already allocated")
 	time.Sleep(mustStay)
@@ -153,34 +158,39 @@ func (s *shop) undoObjects() {
 	s.has(before)
 	s.says(s.ctl(takeBack+" --yes"), "Wrote 2 of 2")
 	s.awaitPods(s.t, "shop", 1)
+}
 
+func (s *shop) undoDefinition() {
 	s.pipe(`{"apiVersion": "test.netsy.dev/v1", "kind": "Lamp", "metadata": {"name": "hall"}}`, "create -f - -n default")
 	const lamps = "get lamps -A -o jsonpath={..uid}"
 	uids := s.kubectl(lamps)
+	s.save()
 	s.kubectl("delete crd lamps.test.netsy.dev")
-	s.says(s.ctl("undo crd/lamps.test.netsy.dev --yes"), "Wrote 3 of 3")
+	s.says(s.ctl(s.undo("crd/lamps.test.netsy.dev --yes")), "Wrote 3 of 3")
 	s.await(lamps, uids)
 }
 
 // undoAfterGitOps kills the first undo, and then follows the advice of the second.
 func (s *shop) undoAfterGitOps() {
+	s.save()
 	s.kubectl("delete namespace shop")
 	s.kubectl("create namespace shop")
 	s.pipe(claimManifest, "create -f -")
-	killed := s.store.Netsy.StartCtl("undo", "-n", "shop", "--yes")
+	killed := s.store.Netsy.StartCtl(strings.Fields(s.undo("-n shop --yes"))...)
 	await(s.t, "the undo has begun", func(ctx context.Context) (bool, error) {
 		_, err := s.client.CoreV1().ServiceAccounts("shop").Get(ctx, "robot-0", metav1.GetOptions{})
 		return err == nil, nil
 	})
 	killed.Kill()
-	out := s.ctl("undo -n shop --yes --limit 5")
-	s.says(out, "back already", `the old data is on the volume "disk"`)
-	advice := regexp.MustCompile(`after: kubectl (.*)\nTo run this again later: netsyctl (.*)`).FindStringSubmatch(out)
-	if advice == nil {
-		s.t.Fatal("the plan gives no advice")
+	again := s.undo("-n shop")
+	out := s.ctl(again + " --yes --limit 5")
+	s.says(out, `the old data is on the volume "disk"`)
+	if s.from == fromHistory {
+		s.says(out, "back already")
+		again = s.find(out, "To run this again later: netsyctl (.*)")
 	}
-	s.kubectl(advice[1])
-	s.says(s.ctl(advice[2]+" --yes"), "Wrote 1 of 1")
+	s.kubectl(s.find(out, "creates the claim.* after: kubectl (.*)"))
+	s.says(s.ctl(again+" --yes"), "Wrote 1 of 1")
 	s.await("get pv disk", "Bound")
 	s.awaitPods(s.t, "shop", 1)
 }

@@ -75,6 +75,10 @@ var lostObjects = []shopObject{
 // them back while another namespace is written and watched. The nodes have uploaded little or nothing of it by then.
 func TestUndoNamespace(t *testing.T) {
 	testutil.Long(t)
+	undoNamespaceAt(t, fromHistory)
+}
+
+func undoNamespaceAt(t *testing.T, from source) {
 	onlyOnNetsy(t)
 	c, controllers, _ := startWithControllers(t, encryptSecrets, cluster.WithCA(), cluster.Nodes(3), cluster.Electors(1))
 	ctx, netsy := t.Context(), c.store.Netsy
@@ -86,6 +90,7 @@ func TestUndoNamespace(t *testing.T) {
 	c.awaitPods(t, "shop", 2)
 	before := c.shopUIDs(t)
 	good := time.Now().Format(time.RFC3339Nano)
+	undo := append(from.revertToNow(t, netsy), "--namespace", "shop", "--yes")
 
 	check(t, c.client.CoreV1().Namespaces().Delete(ctx, "shop", metav1.DeleteOptions{}))
 	settings := c.client.CoreV1().ConfigMaps("shop")
@@ -93,7 +98,6 @@ func TestUndoNamespace(t *testing.T) {
 		m, err := settings.Get(ctx, "settings", metav1.GetOptions{})
 		return err == nil && m.DeletionTimestamp != nil, err
 	})
-	undo := []string{"undo", "--namespace", "shop", "--to-time", good, "--yes"}
 	if r := netsy.TryCtl(undo...); r.Status != 1 || !strings.Contains(r.Stderr, "still terminating") {
 		t.Fatalf("while the namespace is terminating: %+v", r)
 	}
@@ -139,6 +143,10 @@ func TestUndoNamespace(t *testing.T) {
 // was deleted, and has lost its watch of Lamps with their definition.
 func TestUndoChainOfOwners(t *testing.T) {
 	testutil.Long(t)
+	undoChainOfOwners(t, fromHistory)
+}
+
+func undoChainOfOwners(t *testing.T, from source) {
 	onlyOnNetsy(t)
 	c, _, _ := startWithControllers(t, "", cluster.Nodes(1))
 	ctx, desk := t.Context(), shopObjects[0]
@@ -149,7 +157,7 @@ func TestUndoChainOfOwners(t *testing.T) {
 			"ownerReferences": [{"apiVersion": "test.netsy.dev/v1", "kind": "Lamp", "name": "desk", "uid": "OWNER"}]}}`},
 		shopObject{coreResource("configmaps"), `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "settings",
 			"ownerReferences": [{"apiVersion": "test.netsy.dev/v1", "kind": "Lamp", "name": "spare", "uid": "OWNER"}]}}`})
-	good := time.Now().Format(time.RFC3339Nano)
+	undo := append(from.revertToNow(t, c.store.Netsy), "--namespace", "shop", "--yes")
 
 	lamps, _ := desk.in(t, c, "shop", "")
 	check(t, lamps.Delete(ctx, "desk", metav1.DeleteOptions{}))
@@ -160,7 +168,7 @@ func TestUndoChainOfOwners(t *testing.T) {
 	deleteDefinition()
 	time.Sleep(20 * time.Second) // the collector's attempts to watch Lamps become rare
 
-	outputHas(t, c.store.Netsy.Ctl("undo", "--namespace", "shop", "--to-time", good, "--yes"), "Wrote 4 of 4", "No object was removed again")
+	outputHas(t, c.store.Netsy.Ctl(undo...), "Wrote 4 of 4", "No object was removed again")
 }
 
 // defineLamps creates the definition of Lamps. The function that it returns deletes the definition, and waits until it is gone.

@@ -25,16 +25,21 @@ import (
 func importKeysCommand() *command.Spec {
 	return &command.Spec{
 		Name:      "keys",
-		Usage:     "write the keys of a file into a running cluster, or into an etcd",
-		ArgsUsage: "FILE",
-		Description: `FILE comes from netsyctl export keys or etcdctl snapshot save, or is a snapshot of a bucket. Like
-netsyctl undo, the command shows a plan and asks for confirmation. By default it only creates missing
-keys. Keys can't be renamed, because Kubernetes binds encrypted values to their key. Keys with a lease
-are skipped. If the command is interrupted, run it again.
+		Usage:     "write objects or keys from a file into a running cluster, or into an etcd",
+		ArgsUsage: "FILE [KEY | TYPE/NAME]",
+		OwnArgs:   true,
+		Description: `FILE comes from netsyctl export keys or etcdctl snapshot save, or is a snapshot of a bucket. The
+command is netsyctl undo --at for the moment of that file: it takes the same selections, shows a plan
+and asks for confirmation. By default it only creates missing keys. It writes into the cluster of
+--bucket, or into the etcd at --endpoints. If it is interrupted, run it again.
 
-  netsyctl import keys --bucket s3://staging/netsy tenant-a.netsy
-  netsyctl import keys --bucket s3://staging/netsy --overwrite --dry-run tenant-a.netsy
-  netsyctl import keys --endpoints http://etcd-1:2379 --namespace shop snapshot.db`,
+It skips keys with an etcd lease, all Events, all Lease objects, and any Pod that has a controller. Only
+a whole Kubernetes cluster that moves into an empty prefix keeps those objects. Keys can't be renamed,
+because Kubernetes binds encrypted values to their key. See docs/guides/undo.md.
+
+  netsyctl import keys nightly.db configmap/settings -n shop
+  netsyctl import keys nightly.db --namespace shop --endpoints http://etcd-1:2379 --dry-run
+  netsyctl import keys --bucket s3://staging/netsy tenant-a.netsy`,
 		Shared: command.Cluster | command.Nodes | command.Yes | command.Output,
 		Flags: slices.Concat(past.SelectionFlags(), historycmd.PlanFlags(), []cli.Flag{
 			bucketcmd.KeyringFlag(),
@@ -46,8 +51,11 @@ are skipped. If the command is interrupted, run it again.
 }
 
 func runImportKeys(c *command.Call) (command.Result, error) {
+	if len(c.Args) < 1 || len(c.Args) > 2 {
+		return nil, c.SeeHelp("want FILE and at most one key or object, got %s", text.Plural(len(c.Args), "argument"))
+	}
 	path := c.Arg()
-	sel, err := past.Selection(c)
+	sel, err := historycmd.SelectionWithObject(c, c.Args[1:])
 	if err != nil {
 		return nil, err
 	}
@@ -60,8 +68,11 @@ func runImportKeys(c *command.Call) (command.Result, error) {
 		if err != nil || state.Len() > 0 {
 			return state, err
 		}
-		err = fmt.Errorf("%s has no keys of %v: without --prefix and --namespace, --dry-run lists what it would write",
-			path, sel)
+		orObject := ""
+		if sel.Namespace == "" {
+			orObject = sel.OrObject()
+		}
+		err = fmt.Errorf("%s has no keys of %v%s: without a selection, --dry-run lists what it would write", path, sel, orObject)
 		return nil, errors.Join(err, state.Close())
 	})
 }
@@ -79,7 +90,7 @@ func loadKeys(c *command.Call, path string, sel query.Selection) (*undo.State, e
 		o := etcdsnap.OpenOptions{SkipHash: c.Bool("skip-hash-check"), Dir: c.TempDir()}
 		snapshot, etcdErr := etcdsnap.Open(c.Context, path, o)
 		if etcdErr != nil {
-			return nil, fmt.Errorf("%s: %w; nor one of etcdctl snapshot save: %w", path, err, etcdErr)
+			return nil, fmt.Errorf("%s is not a file of netsyctl export keys, and can't be read as one of etcdctl snapshot save: %w", path, etcdErr)
 		}
 		defer snapshot.Close()
 		state, err = loadEtcdKeys(c, snapshot, sel)

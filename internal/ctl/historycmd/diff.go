@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -23,7 +24,8 @@ func Diff() *command.Spec {
 		Usage:     "list the keys created, changed or deleted since a point in time",
 		ArgsUsage: "[KEY | TYPE/NAME]",
 		Description: `Compares two points in time, and shows the changed fields of Kubernetes objects. Keys that are back at
-their old value are not listed. Reads the bucket, so it works even when all nodes are down.
+their old value are not listed. Reads the bucket, so it works even when all nodes are down. The table
+only counts Kubernetes Events, unless they are selected, as with --prefix /registry/events/.
 
   netsyctl diff --bucket s3://prod/netsy --since "10m ago"
   netsyctl diff --bucket s3://prod/netsy --since before-upgrade --namespace shop`,
@@ -47,10 +49,12 @@ type changesOutput struct {
 	Warnings []string           `json:"warnings,omitempty"`
 	Changes  []query.Difference `json:"changes"`
 	Fleeting []query.Difference `json:"came_and_went,omitempty"`
+
+	events int // Events that are omitted from the table
 }
 
 func runDiff(c *command.Call) (command.Result, error) {
-	sel, err := selectionWithObject(c)
+	sel, err := SelectionWithObject(c, c.Args)
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +74,11 @@ func runDiff(c *command.Call) (command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	all := len(changes)
+	if c.IsTable() && !selectsEvents(sel) {
+		changes = slices.DeleteFunc(changes, func(d query.Difference) bool { return d.Kind == "events" })
+	}
+	events := all - len(changes)
 	counts := map[query.Change]int{}
 	var fleeting []query.Difference
 	for _, d := range changes {
@@ -83,10 +92,15 @@ func runDiff(c *command.Call) (command.Result, error) {
 	}
 	out := changesOutput{
 		Since: read.Since, Until: read.At, Warnings: past.Warnings(read), Changes: changes, Fleeting: fleeting,
-		Created: counts[query.Created], Changed: counts[query.Changed], Deleted: counts[query.Deleted],
+		Created: counts[query.Created], Changed: counts[query.Changed], Deleted: counts[query.Deleted], events: events,
 	}
 	c.WarnLast(out.Warnings)
 	return command.WithTable(out, func(w io.Writer) { out.write(w, c.Int("limit")) }), nil
+}
+
+// selectsEvents reports whether the user has asked for Events, which would otherwise bury the real changes.
+func selectsEvents(sel query.Selection) bool {
+	return sel.Object != "" || strings.Contains(sel.Prefix, "/events")
 }
 
 func addFields(c *command.Call, p *past.Reader, read replay.Result, all []query.Difference) error {
@@ -130,4 +144,7 @@ func (o *changesOutput) write(w io.Writer, limit int) {
 	}
 	fmt.Fprintf(w, "%d created, %d changed, %d deleted between %s and %s.\n",
 		o.Created, o.Changed, o.Deleted, table.Point(o.Since), table.Point(o.Until))
+	if o.events > 0 {
+		fmt.Fprintf(w, "Not counted or listed: %s (see -o yaml).\n", text.Plural(o.events, "Event"))
+	}
 }

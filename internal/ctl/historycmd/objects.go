@@ -22,25 +22,27 @@ func objectNamespaceFlag() cli.Flag {
 }
 
 // objectArg parses the command's only argument, which names a key or a Kubernetes object, into a selection.
-func objectArg(c *command.Call) (query.Selection, error) {
+func objectArg(c *command.Call) (query.Selection, error) { return selectObject(c, c.Arg()) }
+
+func selectObject(c *command.Call, object string) (query.Selection, error) {
 	sel, err := past.Selection(c)
 	if err != nil {
 		return sel, err
 	}
-	sel.Object = c.Arg()
+	sel.Object = object
 	if sel.Object == "" {
 		err = command.WrongUse("KEY is empty")
 	}
 	return sel, errors.Join(err, past.RefuseReserved(sel.Object))
 }
 
-// selectionWithObject is like selectionOf, but accepts an optional object argument. The argument "namespace/shop"
+// SelectionWithObject is like past.Selection, but args may name one key or object. The argument "namespace/shop"
 // selects everything in that namespace.
-func selectionWithObject(c *command.Call) (query.Selection, error) {
-	if len(c.Args) == 0 {
+func SelectionWithObject(c *command.Call, args []string) (query.Selection, error) {
+	if len(args) == 0 {
 		return past.Selection(c)
 	}
-	sel, err := objectArg(c)
+	sel, err := selectObject(c, args[0])
 	if ref, ok := kube.ParseRef(sel.Object); ok && ref.Is("namespaces") {
 		sel.Object, sel.Namespace = "", ref.Name
 	}

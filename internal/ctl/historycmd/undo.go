@@ -18,6 +18,7 @@ import (
 	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/undo"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // Undo declares netsyctl undo.
@@ -44,7 +45,6 @@ it is interrupted, run it again to resume. See docs/guides/undo.md.
 		Flags: slices.Concat(past.SelectionFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "at", Usage: "restore the state at this point in time: " + replay.MomentForms},
 			&cli.StringFlag{Name: "deletion", Usage: "undo the deletion that began in these `REVISIONS`, such as 4711 or 4711-4790 (default: the latest)"},
-			&cli.BoolFlag{Name: "cancel-deletion", Usage: "also stop the deletion of objects that are still terminating"},
 			&cli.StringFlag{Name: "since", Usage: "list the deletions since this point in time (default: an hour ago, or all if that hour has none)"},
 			&cli.StringFlag{Name: "take-back", Usage: "reverse the writes of an undo or an import, given the `REVISIONS` or the @FILE that it printed"},
 			&cli.StringFlag{Name: "to-time", Category: command.OlderSpellings, Usage: "like --at"},
@@ -74,7 +74,7 @@ func undoMode(c *command.Call, selected bool) (string, error) {
 }
 
 func runUndo(c *command.Call) (_ command.Result, err error) {
-	sel, err := selectionWithObject(c)
+	sel, err := SelectionWithObject(c, c.Args)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +92,10 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var w *keyWriter
+	var (
+		w             *keyWriter
+		recordedUntil record.Revision
+	)
 	lists := !selected && mode != "take-back"
 	if doc.Follows() {
 		warnOfGaps(c, doc)
@@ -100,6 +103,7 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 			err = prepareListing(c, b, doc)
 		} else if w, err = connectFollowed(c, b, doc, p.Source); err == nil {
 			defer w.close()
+			recordedUntil = w.recordedUntil
 		}
 	}
 	if err != nil {
@@ -115,7 +119,7 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 	case lists:
 		return listDeletions(c, p)
 	case mode == "" || mode == "deletion":
-		state, out, err = beforeDeletion(c, p, sel)
+		state, out, err = beforeDeletion(c, p, sel, recordedUntil)
 	default:
 		state, out, err = atMoment(c, p, sel, mode)
 	}
@@ -132,7 +136,10 @@ func runUndo(c *command.Call) (_ command.Result, err error) {
 	return planAndApply(c, w, state, out, "run "+out.Again)
 }
 
-func beforeDeletion(c *command.Call, p *past.Reader, sel query.Selection) (_ *undo.State, out planOutput, err error) {
+// beforeDeletion reads the state before a deletion. See keyWriter for recordedUntil.
+func beforeDeletion(
+	c *command.Call, p *past.Reader, sel query.Selection, recordedUntil record.Revision,
+) (_ *undo.State, out planOutput, err error) {
 	var span undo.Span
 	if c.IsSet("deletion") {
 		if span, err = undo.ParseSpan(c.String("deletion")); err != nil {
@@ -141,6 +148,15 @@ func beforeDeletion(c *command.Call, p *past.Reader, sel query.Selection) (_ *un
 	}
 	c.Progress.Step("looking for the deletion of %v", sel)
 	state, err := undo.ReadDeletion(c.Context, p.Source, sel, span, c.TempDir())
+	if err == nil && recordedUntil > 0 && !c.IsSet("deletion") {
+		causes := []string{"the follower has not copied them"}
+		err = errors.Join(&undo.UnreadError{Deletion: state.Deletion.Span, After: recordedUntil, Causes: causes}, state.Close())
+	}
+	var unread *undo.UnreadError
+	if errors.As(err, &unread) {
+		err = fmt.Errorf("%w.\nNothing was written. To undo that deletion anyway: %s",
+			err, undoLine(c, sel, "--deletion", unread.Deletion.String()))
+	}
 	if err != nil {
 		return nil, out, err
 	}

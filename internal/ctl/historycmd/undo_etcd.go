@@ -9,6 +9,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
 	"github.com/netsy-io/netsy/internal/base/flags"
@@ -79,7 +80,7 @@ func connectFollowed(c *command.Call, b *command.Bucket, doc registry.Cutover, s
 		err = follow.CheckHistory(c.Context, w.etcd, src)
 	}
 	if err == nil {
-		err = awaitLatest(c, b, w.etcd)
+		w.recordedUntil, err = awaitLatest(c, b, w.etcd)
 	}
 	if err != nil {
 		w.close()
@@ -116,7 +117,9 @@ func connectImport(c *command.Call) (*keyWriter, error) {
 	if w, err = connectEtcd(c); err != nil {
 		return nil, err
 	}
-	if _, err := remote.Revision(c.Context, w.etcd.Conn); err != nil {
+	// A user who may write only a prefix can't read the revision, but the refusal shows that etcd answers.
+	_, err = remote.Revision(c.Context, w.etcd.Conn)
+	if err != nil && !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
 		w.close()
 		return nil, err
 	}
@@ -155,7 +158,7 @@ func prepareListing(c *command.Call, b *command.Bucket, doc registry.Cutover) er
 		return err
 	}
 	if err == nil {
-		err = awaitLatest(c, b, etcd)
+		_, err = awaitLatest(c, b, etcd)
 	}
 	if err != nil {
 		fmt.Fprintln(c.Stderr, "warning: the latest deletions may be missing:", text.Printable(err.Error()))
@@ -163,18 +166,20 @@ func prepareListing(c *command.Call, b *command.Bucket, doc registry.Cutover) er
 	return nil
 }
 
-// awaitLatest waits until the bucket has etcd's present revision, or warns.
-func awaitLatest(c *command.Call, b *command.Bucket, etcd *remote.Client) error {
+// awaitLatest waits until the bucket has etcd's present revision. If the bucket stays behind, it
+// warns, and returns the bucket's last revision. Otherwise it returns 0.
+func awaitLatest(c *command.Call, b *command.Bucket, etcd *remote.Client) (record.Revision, error) {
 	current, err := remote.Revision(c.Context, etcd.Conn)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	stored, err := awaitFollower(c.Context, b, current)
-	if err == nil && stored < current {
-		fmt.Fprintf(c.Stderr, "warning: etcd is at revision %d, but the bucket shows no change after %d: see %s\n",
-			current, stored, c.Advice.Netsyctl("status"))
+	if err != nil || stored >= current {
+		return 0, err
 	}
-	return err
+	fmt.Fprintf(c.Stderr, "warning: etcd is at revision %d, but the bucket shows no change after %d: see %s\n",
+		current, stored, c.Advice.Netsyctl("status"))
+	return stored, nil
 }
 
 // awaitFollower gives a running follower time to store a revision, and returns the bucket's last one.

@@ -23,6 +23,7 @@ import (
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/internal/history/undo"
 	"github.com/netsy-io/netsy/pkg/identity"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // The steps shared by undo and import keys: build a plan, show it, confirm it and apply it.
@@ -32,6 +33,7 @@ func PlanFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "overwrite", Usage: "also replace the values of keys that exist and differ"},
 		&cli.BoolFlag{Name: "delete-new", Usage: "also delete the selected keys that are absent from the state being restored"},
+		&cli.BoolFlag{Name: "cancel-deletion", Usage: "also stop the deletion of objects that are still terminating"},
 		&cli.BoolFlag{Name: "dry-run", Usage: "show the plan, and write nothing"},
 		&cli.DurationFlag{Name: "watch-for", Value: 10 * time.Second, Usage: "how long to check that restored Kubernetes objects are not deleted again; 0 skips the check"},
 		command.LimitFlag(100, "maximum rows in the plan's table; 0 lists all, as JSON and YAML always do"),
@@ -47,6 +49,8 @@ type keyWriter struct {
 	history *command.Bucket // records the writes; nil for an etcd that is not followed
 
 	noHistory string // why history is nil
+	// recordedUntil is the last revision in a followed bucket that lacks etcd's latest changes, or else 0.
+	recordedUntil record.Revision
 }
 
 // connectWriter connects to the nodes' client ports and checks that at least one is serving. The caller must close the

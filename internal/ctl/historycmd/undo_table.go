@@ -22,6 +22,8 @@ func (o *planOutput) title() string {
 		return fmt.Sprintf("undo the deletion of %s, which began in %s", deletionText(*o.Deletion), table.Point(o.Deletion.Began))
 	case o.To != nil:
 		return fmt.Sprintf("bring %v back to %s", o.Selection(), table.Point(*o.To))
+	case o.File != "" && o.Selection() != query.Selection{}:
+		return fmt.Sprintf("import %v from %s", o.Selection(), text.Printable(o.File))
 	case o.File != "":
 		return "import " + text.Printable(o.File)
 	}
@@ -163,7 +165,12 @@ func (o *planOutput) outcomeTable(w io.Writer, limit int) {
 		fmt.Fprintf(w, "The answers to %s were lost, so taking this back skips those keys.\n", text.Plural(o.Untraced, "deletion"))
 	}
 	for _, u := range o.Unreadable {
-		fmt.Fprintln(w, "warning:", text.Printable(u.Warning))
+		if !u.Unchecked {
+			fmt.Fprintln(w, "warning:", text.Printable(u.Warning))
+		}
+	}
+	if len(o.RemoveUnreadable) > 0 {
+		fmt.Fprintln(w, "If listing a kind fails now, kube-apiserver can't read an imported value.")
 	}
 	for _, line := range o.RemoveUnreadable {
 		fmt.Fprintf(w, "To remove such a value: %s\n", line)

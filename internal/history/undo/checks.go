@@ -54,6 +54,9 @@ func (p *Plan) containers() map[string]string {
 		all[namespaceKey(p.state.kubePrefix(), namespace)] = fmt.Sprintf("namespace %q", namespace)
 	}
 	for _, s := range p.puts() {
+		if p.moves(s.kube) { // a terminating Namespace moves too, and no controller runs yet
+			continue
+		}
 		if s.Namespace != "" {
 			all[namespaceKey(s.kube.Cluster(), s.Namespace)] = fmt.Sprintf("namespace %q", s.Namespace)
 		}
@@ -151,10 +154,12 @@ func (p *Plan) checkOwners(ctx context.Context) error {
 	for _, s := range orphans {
 		switch {
 		case slices.ContainsFunc(s.owners, func(o kube.Owner) bool { return living.find(s, o) != nil }):
-			if s.Kind == "endpointslices" && p.state.origin == fromDeletion {
-				replaced[s] = true // the replacement EndpointSlice has a different name, so every run would write the stale one again
+			// The replacement of an EndpointSlice has another name, so the old one would add the addresses of dead Pods.
+			hasReplacement := p.state.origin == fromDeletion || (s.Action == Create && controlled(s.owners))
+			if s.Kind == "endpointslices" && hasReplacement && !p.verbatim(s.kube) {
+				replaced[s] = true
 			}
-		case derived(s.kube) && !p.verbatim():
+		case derived(s.kube) && !p.verbatim(s.kube):
 			needless[s] = true
 		default:
 			p.warn("Kubernetes will delete %q again, because its owner, %s %q, no longer exists: bring the owner back first",

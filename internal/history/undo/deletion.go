@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/history/query"
@@ -23,7 +24,7 @@ const (
 
 // ReadDeletion returns the keys that a deletion removed, as they were just before the deletion began. It picks the
 // deletion that began within the given span, or the latest deletion in the selection if the span is zero. The temporary
-// file is created in dir, as with ReadState.
+// file is created in dir, as with ReadState. It fails with *UnreadError if it can't tell which deletion is the latest.
 func ReadDeletion(ctx context.Context, src replay.Source, sel query.Selection, span Span, dir string) (*State, error) {
 	s, err := newState(fromDeletion, sel, dir)
 	if err != nil {
@@ -177,6 +178,9 @@ func (f *finder) check() error {
 		if f.span != (Span{}) {
 			where = fmt.Sprintf("that began in revision %v", f.span)
 		}
+		if len(f.warnings) > 0 {
+			where += " in the history that can be read (" + strings.Join(f.warnings, "; ") + ")"
+		}
 		return fmt.Errorf("the bucket has no deletion of %v%s %s: check the name and --namespace. "+
 			"Without a selection, this command lists the deletions. "+
 			"For keys that were overwritten, or deleted earlier, give a moment with --at", f.sel, orObject, where)
@@ -195,6 +199,9 @@ func (f *finder) check() error {
 		case !slices.ContainsFunc(f.covered, func(s replay.Segment) bool { return Span{s.First.Revision, s.Last.Revision}.contains(r.began.Revision) }):
 			return fmt.Errorf("the bucket no longer has the moment at which the deletion of %q began: give an earlier one with --at", r.key)
 		}
+	}
+	if err := f.unread(); err != nil && f.span == (Span{}) {
+		return err
 	}
 	return nil
 }
@@ -215,6 +222,10 @@ func (f *finder) fill(s *State) {
 	}
 	d := describe(f.chosen, members, f.sel)
 	s.Deletion, s.Warnings = &d, f.warnings
+	if err := f.unread(); err != nil {
+		err.Causes = nil // f.warnings has them
+		s.Warnings = append(s.Warnings, err.Error())
+	}
 	if f.touchesUntimed() {
 		s.Warnings = append(s.Warnings, "the times of the writes around this deletion are unknown, because they come from "+
 			"a catch-up with etcd or an import. So the same command may have deleted more: check the other deletions, "+

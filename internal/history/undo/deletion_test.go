@@ -63,6 +63,7 @@ var values = map[string]string{
 	"gcm":          "k8s:enc:aesgcm:v1:january:x",
 	"listsV1":      `{"apiVersion": "v1", "kind": "Any", "spec": {"versions": [{"name": "v2"}, {"name": "v1"}]}}`,
 	"lacksV1":      `{"apiVersion": "v1", "kind": "Any", "spec": {"versions": [{"name": "v2"}]}}`,
+	"reclaimed":    kubetest.Object{Kind: "PersistentVolume", Spec: kubetest.Field(5, "Delete")}.Protobuf(),
 	"expired":      finishedJob(0),
 	"finished":     finishedJob(3600),
 }

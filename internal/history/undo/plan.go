@@ -58,6 +58,7 @@ type Plan struct {
 	volumes     map[string]volumeIndex // by prefix; see volumesLostWith
 	endangered  []string               // volumes whose reclaim policy should be set to Retain
 	earlier     []record.Revision      // see Earlier
+	moving      map[string]bool        // by prefix; see findMoves
 	restored    map[string]bool        // the keys that an earlier run may have written, bypassing kube-apiserver
 	mu          sync.Mutex             // guards the exported fields while keys are handled concurrently
 }
@@ -103,6 +104,10 @@ func MakePlan(ctx context.Context, state *State, cluster *Cluster, o Options) (*
 	p := &Plan{
 		Steps: []*Step{}, LeftOut: []LeftOut{}, Warnings: slices.Clone(state.Warnings), NodePorts: map[string][]int{},
 		state: state, cluster: cluster, o: o, volumes: map[string]volumeIndex{}, restored: map[string]bool{},
+		moving: map[string]bool{},
+	}
+	if err := p.findMoves(ctx); err != nil {
+		return nil, err
 	}
 	candidates, err := p.candidates(ctx)
 	if err != nil {
@@ -150,9 +155,9 @@ func (p *Plan) Selection() query.Selection {
 	return sel
 }
 
-// verbatim reports whether the plan is an import or reverses earlier writes. Such a plan also writes the objects that
-// Kubernetes maintains itself (see the function transient).
-func (p *Plan) verbatim() bool { return p.state.origin == fromFile || p.state.origin == fromWrites }
+// verbatim reports whether the plan writes an object exactly as the state has it, even if Kubernetes maintains the
+// object itself (see the function transient). Only a take-back and a move do that.
+func (p *Plan) verbatim(k kube.Key) bool { return p.state.origin == fromWrites || p.moves(k) }
 
 // candidate is a key that may differ between the state and the cluster.
 type candidate struct {
@@ -164,7 +169,9 @@ type candidate struct {
 // exact set of keys.
 func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 	var all []candidate
-	if s := p.state; s.origin == fromWrites || s.origin == fromDeletion && s.Len() < keysPerPage {
+	s := p.state
+	hasAllKeys := s.origin == fromDeletion || (s.origin == fromFile && !p.o.DeleteNew)
+	if s.origin == fromWrites || (hasAllKeys && s.Len() < keysPerPage) {
 		keys := maps.Keys(s.keys)
 		if s.origin == fromWrites {
 			keys = maps.Keys(s.writes)
@@ -179,6 +186,7 @@ func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 	if sel.Namespace != "" {
 		prefix = kubePrefix + "/"
 	}
+	sameRevisions := s.origin != fromFile // a file may come from another cluster
 	selected := func(key []byte) bool {
 		if p.state.origin != fromMoment && !p.o.DeleteNew || !sel.MayContain(key) {
 			return false
@@ -193,7 +201,7 @@ func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 		}
 		switch {
 		case old != nil && old.dependency:
-		case old != nil && !p.verbatim() && !old.deleting() && kv.ModRevision == int64(old.last.place.Revision):
+		case old != nil && sameRevisions && !old.deleting() && kv.ModRevision == int64(old.last.place.Revision):
 			p.Unchanged++
 		case old != nil || selected(kv.Key):
 			all = append(all, candidate{string(kv.Key), true})
@@ -217,7 +225,7 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	)
 	k, value := p.state.keys[c.key], spooled{}
 	if k != nil {
-		if value = k.last; !p.verbatim() {
+		if value = k.last; !p.verbatim(k.kube) {
 			value = cmp.Or(k.intact, k.last)
 		}
 		if before, err = p.state.record(value); err != nil {
@@ -250,7 +258,7 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	} else {
 		o := p.o
 		o.Overwrite = o.Overwrite || p.state.origin == fromDeletion && now.object.Helm.Status == kube.Uninstalled
-		s.Action, reason = decide(old, now, o, p.verbatim())
+		s.Action, reason = decide(old, now, o, p.verbatim(s.kube))
 	}
 	if s.Action == Delete && s.kube.OfOpenShift() && p.state.mayOmitOpenShift {
 		reason = reasonNotExported
@@ -327,17 +335,26 @@ func factsOf(key string, value []byte, lease int64) facts {
 
 // useIntactVersions ensures that no step writes a terminating object, which Kubernetes would delete again.
 func (p *Plan) useIntactVersions(ctx context.Context) error {
-	if p.state.origin != fromMoment {
+	var remedy, reason string
+	switch p.state.origin {
+	case fromMoment:
+		remedy, reason = "use --namespace for it", reasonNoIntact
+	case fromFile:
+		remedy, reason = "use an earlier file", reasonNoIntactFile
+	default:
 		return nil
 	}
 	var unknown []string
 	var again []candidate
 	p.Steps = slices.DeleteFunc(p.Steps, func(s *Step) bool {
 		k := p.state.keys[s.Key]
-		if k != nil && k.deleting() && s.Kind == "namespaces" {
-			p.warn("namespace %q was already being deleted, so some of its objects may be missing: use --namespace for it", s.kube.Name)
+		if k == nil || p.moves(k.kube) {
+			return false
 		}
-		if k == nil || k.intact != (spooled{}) {
+		if k.deleting() && s.Kind == "namespaces" {
+			p.warn("namespace %q was already being deleted, so some of its objects may be missing: %s", s.kube.Name, remedy)
+		}
+		if k.knowsIntact() {
 			return false
 		}
 		unknown, again = append(unknown, s.Key), append(again, candidate{s.Key, s.Guard != 0})
@@ -347,8 +364,8 @@ func (p *Plan) useIntactVersions(ctx context.Context) error {
 		return err
 	}
 	for _, c := range again {
-		if k := p.state.keys[c.key]; k.intact == (spooled{}) {
-			p.LeftOut = append(p.LeftOut, LeftOut{query.NameOf(c.key, k.kube), reasonNoIntact})
+		if k := p.state.keys[c.key]; !k.knowsIntact() {
+			p.LeftOut = append(p.LeftOut, LeftOut{query.NameOf(c.key, k.kube), reason})
 		} else if err := p.compare(ctx, c); err != nil {
 			return err
 		}

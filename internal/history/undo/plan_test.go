@@ -28,9 +28,10 @@ type endOfScript struct {
 func (e endOfScript) Range(_ context.Context, req *pb.RangeRequest, _ ...grpc.CallOption) (*pb.RangeResponse, error) {
 	resp := &pb.RangeResponse{}
 	for _, key := range slices.Sorted(maps.Keys(e.keys)) {
-		inRange := key == string(req.Key) || (key > string(req.Key) && key < string(req.RangeEnd))
+		beforeEnd := key < string(req.RangeEnd) || string(req.RangeEnd) == "\x00"
+		inRange := key == string(req.Key) || (key > string(req.Key) && beforeEnd)
 		if r := e.keys[key]; inRange && !r.Deleted {
-			resp.Kvs = append(resp.Kvs, &mvccpb.KeyValue{Key: r.Key, Value: r.Value, ModRevision: int64(r.Revision)})
+			resp.Kvs = append(resp.Kvs, &mvccpb.KeyValue{Key: r.Key, Value: r.Value, ModRevision: int64(r.Revision), Lease: r.Lease})
 		}
 	}
 	if req.Limit > 0 && len(resp.Kvs) > int(req.Limit) {
@@ -73,6 +74,7 @@ func TestPlanNamesUnreadableValues(t *testing.T) {
 		"encrypted since":         {plain + "secrets/m/a=january", "provider identity"},
 		"partly encrypted":        {plain + "secrets/m/a=january secrets/m/b", ""},
 		"the last of its kind":    {plain, ""},
+		"the only encrypted one":  {secret, "no other secrets to compare with"},
 		"a listed version":        {custom, ""},
 		"a dropped version":       {custom + "crd/as.x.io=lacksV1", `version "v1"`},
 		"a restored definition":   {custom + "crd/as.x.io=lacksV1 -crd/as.x.io", ""},

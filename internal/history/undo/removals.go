@@ -36,6 +36,11 @@ type scan struct {
 	tailErr  error
 	removals []*removal            // sorted by start revision
 	byKey    map[string][]*removal // oldest first
+
+	// A read of the whole history skips what it can't read, and can't tell where the history ends.
+	// These fields keep what the earlier reads have shown.
+	newest            record.Revision // the highest revision that any read has reached
+	presentUnreadable bool            // no snapshot leads to the end of the history
 }
 
 func keepNothing(*record.Record, *removal) (spooled, error) { return spooled{}, nil }
@@ -44,6 +49,9 @@ func (s *scan) run(ctx context.Context, w window) error {
 	s.window, s.removals = w, nil
 	err := s.findEnds(ctx)
 	if !w.whole && (errors.Is(err, replay.ErrGap) || errors.Is(err, replay.ErrUnreachable)) {
+		if w == (window{}) {
+			s.presentUnreadable = true
+		}
 		return s.run(ctx, window{whole: true})
 	}
 	if err != nil || len(s.byKey) == 0 {
@@ -68,6 +76,9 @@ func (s *scan) run(ctx context.Context, w window) error {
 
 // first returns the point since which the scan has seen every change.
 func (s *scan) first() replay.Point { return s.covered[len(s.covered)-1].First }
+
+// last returns the last point that the scan has read.
+func (s *scan) last() replay.Point { return s.covered[len(s.covered)-1].Last }
 
 // sawAll reports whether the scan has covered all of the retained history.
 func (s *scan) sawAll() bool { return s.window.whole || s.first().Revision == 1 }
@@ -135,11 +146,12 @@ func (s *scan) findEnds(ctx context.Context) error {
 		add(key, began, notYet)
 	}
 	s.covered, s.warnings, s.tailErr = covered.Segments, covered.Damage, covered.TailErr
+	s.newest = max(s.newest, s.last().Revision)
 	return nil
 }
 
 func (s *scan) findVersions(ctx context.Context) error {
-	end := s.covered[len(s.covered)-1].Last.Revision
+	end := s.last().Revision
 	covered, err := s.read(ctx, replay.Visitor{
 		Reset: func(replay.Base) error {
 			for _, lives := range s.byKey {
@@ -159,7 +171,20 @@ func (s *scan) findVersions(ctx context.Context) error {
 	if covered.TailErr != nil {
 		s.tailErr = covered.TailErr
 	}
-	return err
+	if err != nil || !s.window.whole {
+		return err
+	}
+	// This read may have skipped an object that findEnds could read, and so lack a key's last value.
+	for _, damage := range covered.Damage {
+		if !slices.Contains(s.warnings, damage) {
+			s.warnings = append(s.warnings, damage)
+		}
+	}
+	s.covered = overlap(s.covered, covered.Segments)
+	if len(s.covered) == 0 {
+		return replay.ErrMoving
+	}
+	return nil
 }
 
 // takeVersion adds a record to the next removal of the record's key. The second argument holds all removals of that

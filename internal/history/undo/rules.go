@@ -40,7 +40,8 @@ const (
 	reasonAddressTaken = "its address was reassigned"
 	reasonOccupied     = "other objects still need it"
 	reasonNoOwner      = "made by a controller for an owner that does not come back"
-	reasonNoIntact     = "was already being deleted, and the bucket has no version from before"
+	reasonNoIntact     = "was already being deleted, and the bucket lacks its last version from before"
+	reasonNoIntactFile = "was already being deleted, and the file has no version from before"
 )
 
 // facts holds the properties of one version of a key that the rules use.
@@ -53,7 +54,7 @@ type facts struct {
 }
 
 // transient returns the reason why a key must not be written, or "". If verbatim is set, objects that Kubernetes
-// maintains itself are written too, because an import may be seeding an empty cluster.
+// maintains itself are written too; see Plan.verbatim.
 func transient(f facts, verbatim bool) string {
 	switch kind := f.key.Kind(); {
 	case f.leased:
@@ -219,8 +220,13 @@ func derived(k kube.Key) bool {
 // regenerated reports whether a controller recreates an object if it is missing. Claims and Secrets don't count,
 // because a new one lacks the old one's data.
 func regenerated(k kube.Key, owners []kube.Owner) bool {
-	controlled := slices.ContainsFunc(owners, func(o kube.Owner) bool { return o.Controller })
-	return derived(k) || controlled && k.Kind() != "persistentvolumeclaims" && k.Kind() != "secrets"
+	holdsState := k.Kind() == "persistentvolumeclaims" || k.Kind() == "secrets"
+	return derived(k) || (controlled(owners) && !holdsState)
+}
+
+// controlled reports whether one of an object's owners is its controller.
+func controlled(owners []kube.Owner) bool {
+	return slices.ContainsFunc(owners, func(o kube.Owner) bool { return o.Controller })
 }
 
 // adoptable reports whether an owner's controller adopts a dependent that has no ownerReferences.

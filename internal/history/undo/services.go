@@ -78,7 +78,8 @@ func (p *Plan) addressesInUse(ctx context.Context, prefix string) (map[string][]
 func (p *Plan) planPorts(ctx context.Context, s *Step) error {
 	r, err := p.state.record(s.value)
 	ports, key := kube.NodePorts(r.Value), kube.NodePortsKey(s.kube.Cluster())
-	if err != nil || len(ports) == 0 || p.verbatim() && p.state.keys[key] != nil { // an import may bring its own bitmap
+	writesBitmap := p.verbatim(s.kube) && p.state.keys[key] != nil
+	if err != nil || len(ports) == 0 || writesBitmap {
 		return err
 	}
 	kv, err := p.cluster.get(ctx, key)

@@ -78,6 +78,10 @@ type spooled struct {
 
 func (k *oldKey) deleting() bool { return k.intact != k.last }
 
+// knowsIntact reports whether intact is the very last version before the object's deletion began,
+// and not merely the last one that could be read.
+func (k *oldKey) knowsIntact() bool { return !k.deleting() || k.began != 0 }
+
 const definitions = "/apiextensions.k8s.io/customresourcedefinitions/"
 
 // definitionKey returns the key of the CustomResourceDefinition that an object needs, or "".
@@ -261,7 +265,7 @@ func (s *State) backBeforeNamespaceDeletion(ctx context.Context) error {
 }
 
 // findIntact searches the whole history for the last intact versions of objects that were already terminating in the
-// base snapshot.
+// base snapshot. A file has no further history to search.
 func (s *State) findIntact(ctx context.Context, keys []string) error {
 	wanted := map[string]*oldKey{}
 	for _, key := range keys {
@@ -269,7 +273,7 @@ func (s *State) findIntact(ctx context.Context, keys []string) error {
 			wanted[key] = k
 		}
 	}
-	if len(wanted) == 0 {
+	if len(wanted) == 0 || s.origin == fromFile {
 		return nil
 	}
 	_, err := replay.Walk(ctx, *s.source, replay.Visitor{

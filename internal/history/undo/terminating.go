@@ -31,7 +31,8 @@ func (p *Plan) cancels() []*Step {
 func (p *Plan) checkTerminating(ctx context.Context) error {
 	order(p.terminating)
 	for _, s := range p.terminating {
-		if p.state.origin == fromDeletion && (p.state.sel.Names(s.Key, s.kube) || isContainer(s.kube)) {
+		requested := p.state.sel.Names(s.Key, s.kube)
+		if (p.state.origin == fromFile && requested) || (p.state.origin == fromDeletion && (requested || isContainer(s.kube))) {
 			return p.errTerminating(ctx, s)
 		}
 	}
@@ -86,10 +87,12 @@ func (p *Plan) errTerminating(ctx context.Context, s *Step) error {
 func (p *Plan) choices(s *Step) string {
 	const finish = "Once it is gone, undo can bring back the object, but not what its finalizers remove outside the cluster"
 	switch k := p.state.keys[s.Key]; {
-	case !cancellable(s.kube), p.o.NoHistory:
+	case !cancellable(s.kube):
 		return finish
-	case k != nil && !k.dependency && !p.verbatim() && !p.o.CancelDeletion:
+	case k != nil && !k.dependency && !p.verbatim(s.kube) && !p.o.CancelDeletion:
 		return finish + ". To stop the deletion now, run this again with --cancel-deletion"
+	case p.o.NoHistory:
+		return finish
 	}
 	return finish + ". To stop the deletion now: " + p.o.Advice.Netsyctl("undo", s.Key, "--cancel-deletion")
 }

@@ -19,6 +19,8 @@ import (
 type Unreadable struct {
 	Keys    []string `json:"keys"`
 	Warning string   `json:"warning"`
+	// Unchecked means that nothing suggests a problem, but no live value rules one out.
+	Unchecked bool `json:"unchecked,omitempty"`
 
 	steps []*Step
 }
@@ -78,6 +80,8 @@ func (p *Plan) checkCiphers(ctx context.Context, prefix string, steps []*Step) e
 	for cipher, steps := range groups(steps, func(s *Step) kube.Cipher { return s.cipher }) {
 		switch {
 		case !unproven[cipher]:
+		case cipher != kube.Cipher{} && !anyLive:
+			p.unchecked(steps, cipher)
 		case cipher != kube.Cipher{}:
 			cause := fmt.Sprintf("it needs the key %q of the provider %q, which no live value of its kind uses",
 				cipher.Key, cipher.Provider)
@@ -121,13 +125,28 @@ func (p *Plan) valueAfterwards(ctx context.Context, key string) ([]byte, error) 
 }
 
 func (p *Plan) unreadable(steps []*Step, cause, remedy string) {
+	u := unreadableOf(steps)
+	u.Warning = fmt.Sprintf("kube-apiserver may be unable to read %q%s: %s. Listing the cluster's %s then fails, "+
+		"and kubectl can't delete the object. Make sure that %s", u.Keys[0], likeOthers(steps), cause, steps[0].Kind, remedy)
+	p.Unreadable = append(p.Unreadable, u)
+}
+
+// unchecked warns about encrypted values that are the only ones of their kind.
+func (p *Plan) unchecked(steps []*Step, cipher kube.Cipher) {
+	u := unreadableOf(steps)
+	u.Unchecked = true
+	u.Warning = fmt.Sprintf("%q%s needs the key %q of the provider %q, and the cluster has no other %s to compare with. "+
+		"If you have removed that key from the encryption configuration, put it back first",
+		u.Keys[0], likeOthers(steps), cipher.Key, cipher.Provider, steps[0].Kind)
+	p.Unreadable = append(p.Unreadable, u)
+}
+
+func unreadableOf(steps []*Step) Unreadable {
 	u := Unreadable{steps: steps}
 	for _, s := range steps {
 		u.Keys = append(u.Keys, s.Key)
 	}
-	u.Warning = fmt.Sprintf("kube-apiserver may be unable to read %q%s: %s. Listing the cluster's %s then fails, "+
-		"and kubectl can't delete the object. Make sure that %s", u.Keys[0], likeOthers(steps), cause, steps[0].Kind, remedy)
-	p.Unreadable = append(p.Unreadable, u)
+	return u
 }
 
 // likeOthers continues a message that has named the first of some steps.

@@ -82,6 +82,7 @@ func TestUndoOnFollowedEtcd(t *testing.T) {
 	w.ends(w.inBucket("undo --endpoints "+testutil.FreeAddr(t)), 0, "secrets shop/db")
 
 	w.ok(w.etcd.Delete(ctx, "/away/revoked"))
+	w.ends(w.inBucket("undo -n shop --yes", etcd...), 1, "the follower has not copied them")
 	w.ok(w.etcd.Delete(ctx, "/away/needed"))
 	w.follower()
 	w.caughtUp()
@@ -123,4 +124,33 @@ func TestImportKeysIntoEtcd(t *testing.T) {
 	w.hasValues("/registry/secrets/", sealed)
 	w.paste(imported, "To remove such a value:", "")
 	w.hasValues("/registry/secrets/", "")
+}
+
+// TestImportKeysAsALimitedUser has a user who may write only one prefix, in a shell with ETCDCTL_USER.
+func TestImportKeysAsALimitedUser(t *testing.T) {
+	w, ctx := newWorld(t, "etcd", true), t.Context()
+	w.ok(w.etcd.Put(ctx, "/app/config", "old"))
+	w.ok(w.etcd.RoleAdd(ctx, "app"))
+	w.ok(w.etcd.RoleGrantPermission(ctx, "app", "/app/", "/app0", clientv3.PermissionType(clientv3.PermReadWrite)))
+	w.ok(w.etcd.UserAdd(ctx, "app", "its-own"))
+	w.ok(w.etcd.UserGrantRole(ctx, "app", "app"))
+	member := w.connect(w.members[0].url)
+	w.ok(member.Get(ctx, "/app/config")) // so that it has applied the writes
+	stream, err := member.Snapshot(ctx)
+	w.must(err)
+	defer stream.Close()
+	snapshot, err := io.ReadAll(stream)
+	w.must(err)
+	w.must(os.WriteFile(filepath.Join(w.dir, "etcd.db"), snapshot, 0o600))
+	w.ok(w.etcd.Delete(ctx, "/app/config"))
+
+	flags := w.etcdFlags("--endpoints")
+	flags[slices.Index(flags, "--user")+1] = "app"
+	run := func(variable string) *proc.Proc {
+		line := []string{"ETCDCTL_USER=" + variable, "netsyctl", "import", "keys", "etcd.db", "--prefix", "/app/", "--yes"}
+		return w.start("/usr/bin/env", append(line, flags...)...)
+	}
+	w.ends(run("app:wrong"), 1, "the password comes from ETCDCTL_USER")
+	w.ends(run("app:its-own"), 0, "Wrote 1 of 1")
+	w.hasValues("/app/", "old")
 }

@@ -1,0 +1,147 @@
+package undo
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/history/query"
+	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// endOf returns a cluster that has the keys which some records leave.
+func endOf(recs []record.Record) *Cluster {
+	kv := endOfScript{keys: map[string]record.Record{}}
+	for _, r := range recs {
+		kv.keys[string(r.Key)] = r
+	}
+	return NewCluster(kv)
+}
+
+// fileOf returns the state of a file that has some records, as a snapshot of etcd has.
+func fileOf(t *testing.T, recs []record.Record, sel query.Selection) *State {
+	s, err := StateOf(func(take func(*record.Record) error) error {
+		for _, r := range recs {
+			testutil.Must(t, take(&r))
+		}
+		return nil
+	}, sel, "")
+	testutil.Must(t, err)
+	t.Cleanup(func() { s.Close() })
+	return s
+}
+
+// summary describes the steps of a plan, and the keys that it leaves out although they are in the state.
+func summary(p *Plan) string {
+	var words []string
+	for _, s := range p.Steps {
+		word := fmt.Sprintf("%s %s", s.Action, s.kube.Name)
+		if s.retain {
+			word += " retained"
+		}
+		words = append(words, word)
+	}
+	for _, l := range p.LeftOut {
+		if p.state.keys[l.Key] != nil {
+			words = append(words, "skip "+l.Name.Name)
+		}
+	}
+	return strings.Join(words, ", ")
+}
+
+// Each script's word "@" is the moment of the undo, of the export and of the snapshot.
+func TestImportPlansLikeUndo(t *testing.T) {
+	type sel = query.Selection
+	const web = "namespaces/n deployments/n/web replicasets/n/rs<web pods/n/old<rs "
+	inN := sel{Namespace: "n"}
+	for name, c := range map[string]struct {
+		script string
+		sel    sel
+		o      Options
+		want   string
+	}{
+		"replaced Pods": {
+			web + "configmaps/n/c events/n/e leases/n/l @ -pods/n/old pods/n/new<rs -configmaps/n/c -events/n/e -leases/n/l",
+			inN, Options{}, "create c, skip e, skip l, skip old"},
+		"serving Pods": {web + "@ -pods/n/old pods/n/new<rs", inN, Options{DeleteNew: true}, "skip old"},
+		"one object": {
+			"namespaces/n configmaps/n/c configmaps/n/cc secrets/n/c @ -configmaps/n/c -configmaps/n/cc -secrets/n/c",
+			sel{Namespace: "n", Object: "configmap/c"}, Options{}, "create c"},
+		"a replaced EndpointSlice": {
+			"namespaces/n services/specs/n/s endpointslices/n/old<s @ -endpointslices/n/old endpointslices/n/new<s",
+			inN, Options{}, "skip old"},
+		"a ReplicaSet without its owner": {
+			web + "@ -deployments/n/web -replicasets/n/rs", sel{Namespace: "n", Object: "rs/rs"}, Options{}, "skip rs"},
+		"a volume without its claim": {
+			"persistentvolumes/v=reclaimed @ -persistentvolumes/v", sel{Prefix: "/registry/persistentvolumes/"}, Options{},
+			"create v retained"},
+		"terminating now": {"namespaces/n jobs/n/a @ ~jobs/n/a", inN, Options{}, "skip a"},
+		"cancelled":       {"namespaces/n jobs/n/a @ ~jobs/n/a", inN, Options{CancelDeletion: true}, "cancel a"},
+		"a whole cluster that is in use": {
+			"namespaces/default namespaces/kube-system " + web + "@ -pods/n/old pods/n/new<rs", sel{}, Options{}, "skip old"},
+	} {
+		b := play(t, c.script)
+		at := slices.Index(strings.Fields(c.script), "@") + 1 // the seal comes first
+		moment, err := ReadState(t.Context(), replay.Source{Store: b.Store}, c.sel, replay.Target{Revision: record.Revision(at)}, "")
+		testutil.Must(t, err)
+		defer moment.Close()
+		var warnings []string
+		for i, state := range []*State{moment, exportAndLoad(t, moment), fileOf(t, b.Recs[:at], c.sel)} {
+			plan, err := MakePlan(t.Context(), state, endOf(b.Recs), c.o)
+			testutil.Must(t, err)
+			source := name + ", from " + []string{"the history", "an export", "a snapshot"}[i]
+			testutil.Equal(t, source, summary(plan), c.want)
+			if i == 0 {
+				warnings = plan.Warnings
+			}
+			for _, w := range warnings {
+				aboutHistory := strings.Contains(w, "later changes")
+				if !aboutHistory && !slices.Contains(plan.Warnings, w) {
+					t.Errorf("%s: the warning %q is missing in %q", source, w, plan.Warnings)
+				}
+			}
+		}
+	}
+}
+
+func TestImportWritesNoTerminatingObject(t *testing.T) {
+	recs, sel := play(t, "namespaces/n jobs/n/a ~jobs/n/a").Recs, query.Selection{Namespace: "n"}
+	snapshot := fileOf(t, recs, sel)
+	for want, state := range map[string]*State{"create a": snapshot, "skip a": exportAndLoad(t, snapshot)} {
+		plan, err := MakePlan(t.Context(), state, endOf(recs[:2]), Options{})
+		testutil.Must(t, err)
+		testutil.Equal(t, "the plan", summary(plan), want)
+		for _, s := range plan.Steps {
+			testutil.Equal(t, "the revision that is written", s.From, recs[2].Revision)
+		}
+	}
+}
+
+func TestMoveArrivesComplete(t *testing.T) {
+	const (
+		tenant = "/t/namespaces/default /t/namespaces/kube-system ~/t/namespaces/n /t/persistentvolumes/v=reclaimed " +
+			"/t/leases/n/l /t/pods/n/p<rs"
+		rest = "create l, create v, create p"
+	)
+	file := play(t, tenant).Recs
+	leased := slices.Clone(file[:2])
+	leased[1].Lease = 7
+	for name, c := range map[string]struct {
+		file, live []record.Record
+		want       string
+	}{
+		"into an empty store":      {file, nil, "create default, create kube-system, create n, " + rest},
+		"beside another tenant":    {file, play(t, "/u/namespaces/default /tt/pods/n/p").Recs, "create default, create kube-system, create n, " + rest},
+		"after an interruption":    {file, file[:4], rest},
+		"a kube-apiserver has run": {file, play(t, "/t/namespaces/default<other").Recs, "create kube-system, create v retained, skip l, skip default, skip n, skip p"},
+		"a kube-apiserver runs":    {file, leased, "create kube-system, create v retained, skip l, skip n, skip p"},
+		"only a part of a cluster": {file[4:], nil, "create v retained, skip l, skip p"},
+	} {
+		plan, err := MakePlan(t.Context(), fileOf(t, c.file, query.Selection{}), endOf(c.live), Options{})
+		testutil.Must(t, err)
+		testutil.Equal(t, name, summary(plan), c.want)
+	}
+}
