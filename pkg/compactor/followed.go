@@ -11,8 +11,8 @@ import (
 )
 
 // OnceFollowed makes a pass over a bucket that follows an etcd, given etcd's compaction revision. It
-// takes no lock, because followers take turns, and it compresses on one core, because etcd may run
-// on the same machine.
+// takes no lock, because followers take turns. It compresses on one core and leaves the disk a
+// reserve, because etcd may run on the same machine.
 func (c *Compactor) OnceFollowed(ctx context.Context, compaction record.Revision) error {
 	c.pass.Lock()
 	defer c.pass.Unlock()

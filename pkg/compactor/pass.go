@@ -189,7 +189,8 @@ func (p *pass) merge(ctx context.Context, list []classified, compaction record.R
 	for {
 		base, _ := newestUsable(list)
 		draft, info, err := p.snapshots.Merge(ctx, p.log, snapshot.MergeOptions{
-			Base: base.Revision, Compaction: compaction, OneCore: p.o.Node != nil || p.inFollower, Progress: p.progress(logevent.SnapshotMerging),
+			Base: base.Revision, Compaction: compaction, OneCore: p.o.Node != nil || p.inFollower, KeepReserve: p.inFollower,
+			Progress: p.progress(logevent.SnapshotMerging),
 		})
 		if errors.Is(err, snapshot.ErrBase) && objectlog.Damaged(err) {
 			i := slices.IndexFunc(list, func(s classified) bool { return s.Revision == base.Revision })

@@ -25,6 +25,8 @@ type BuildOptions struct {
 	Strict bool
 	// OneCore leaves the other cores to a node in the same process.
 	OneCore bool
+	// KeepReserve fails with fsutil.ErrNoRoom instead of filling the disk, which may be an etcd's.
+	KeepReserve bool
 
 	Progress func(Progress) // called from the Builder's methods; may be nil
 }
@@ -84,11 +86,11 @@ func (b *Builder) Begin(base Base) error { return b.begin(base, b.o.Compaction) 
 
 func (b *Builder) begin(base Base, compaction record.Revision) (err error) {
 	b.Close()
-	if b.draft, err = newDraft(b.o.Dir, b.workers); err != nil {
+	if b.draft, err = newDraft(b.o, b.workers); err != nil {
 		return err
 	}
 	b.base, b.compaction = base, compaction
-	b.spool = &diskSpool{dir: b.o.Dir, workers: b.workers, report: b.o.Progress}
+	b.spool = &diskSpool{dir: b.o.Dir, keepReserve: b.o.KeepReserve, workers: b.workers, report: b.o.Progress}
 	if compaction == 0 && !b.o.Strict {
 		return nil
 	}

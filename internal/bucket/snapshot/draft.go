@@ -34,13 +34,21 @@ type Draft struct {
 // draftBuffer is the size of a draft's I/O buffer. A large buffer saves system calls.
 const draftBuffer = 1 << 20
 
-func newDraft(dir string, workers int) (*Draft, error) {
-	f, err := fsutil.Scratch(dir)
+// scratchWriter returns the writer for one of a Builder's temporary files.
+func scratchWriter(f *os.File, keepReserve bool) io.Writer {
+	if keepReserve {
+		return fsutil.Steady(fsutil.KeepReserve(f))
+	}
+	return fsutil.Steady(f)
+}
+
+func newDraft(o BuildOptions, workers int) (*Draft, error) {
+	f, err := fsutil.Scratch(o.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: making a temporary file: %w", err)
 	}
 	written := crc32.NewIEEE()
-	buf := bufio.NewWriterSize(io.MultiWriter(fsutil.Steady(f), written), draftBuffer)
+	buf := bufio.NewWriterSize(io.MultiWriter(scratchWriter(f, o.KeepReserve), written), draftBuffer)
 	return &Draft{file: f, buf: buf, written: written, body: datafile.NewParallelBodyWriter(buf, workers)}, nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -20,9 +19,10 @@ type MergeOptions struct {
 	LeaderID string          // the writer's id, for the header
 
 	// See BuildOptions.
-	Compaction record.Revision
-	OneCore    bool
-	Progress   func(Progress)
+	Compaction  record.Revision
+	OneCore     bool
+	KeepReserve bool
+	Progress    func(Progress)
 }
 
 // Merge builds a snapshot from the one at o.Base and all chunks after it. The caller must close the returned Draft.
@@ -65,7 +65,9 @@ type merge struct {
 
 func (m *merge) run(ctx context.Context, log *objectlog.Log) (*Draft, error) {
 	o := m.o
-	m.to = NewBuilder(BuildOptions{Dir: m.store.dir, Compaction: o.Compaction, Strict: true, OneCore: o.OneCore, Progress: o.Progress})
+	m.to = NewBuilder(BuildOptions{
+		Dir: m.store.dir, Compaction: o.Compaction, Strict: true, OneCore: o.OneCore, KeepReserve: o.KeepReserve, Progress: o.Progress,
+	})
 	defer m.close()
 	if err := m.readBase(ctx); err != nil {
 		return nil, err
@@ -131,7 +133,7 @@ func (m *merge) openBase(ctx context.Context) (*Reader, error) {
 		return s.borrow(ctx, src, m.o.Base)
 	}
 	defer src.close()
-	if _, err := io.Copy(fsutil.Steady(m.kept.file), src); err != nil {
+	if _, err := io.Copy(scratchWriter(m.kept.file, m.o.KeepReserve), src); err != nil {
 		return nil, fmt.Errorf("snapshot: downloading %q: %w", src.object.Key, err)
 	}
 	return m.reopenBase(ctx)

@@ -20,9 +20,10 @@ import (
 // only once, so it uses fast compression. S2's checksums detect damage. Each value follows its record,
 // because the record's own checksum would cost more than the compression.
 type diskSpool struct {
-	dir     string
-	workers int
-	report  func(Progress) // may be nil
+	dir         string
+	keepReserve bool
+	workers     int
+	report      func(Progress) // may be nil
 
 	file *os.File
 	out  *s2.Writer
@@ -38,7 +39,7 @@ func (s *diskSpool) add(r *record.Record) (err error) {
 		if s.file, err = fsutil.Scratch(s.dir); err != nil {
 			return fmt.Errorf("snapshot: making a temporary file: %w", err)
 		}
-		s.out = s2.NewWriter(fsutil.Steady(s.file), s2.WriterConcurrency(s.workers), s2.WriterBlockSize(spoolBlock))
+		s.out = s2.NewWriter(scratchWriter(s.file, s.keepReserve), s2.WriterConcurrency(s.workers), s2.WriterBlockSize(spoolBlock))
 	}
 	bare := *r
 	bare.Value = nil
