@@ -53,7 +53,11 @@ func (s *followedStatus) Table(w io.Writer) {
 	if !r.At.IsZero() {
 		table.Row(w, "follower", fmt.Sprintf("%s, at revision %d when it reported at %s", text.Printable(r.By), r.Revision, table.Time(r.At)))
 	}
-	table.Row(w, "restorable", s.Reach.String())
+	restorable := s.Window().String()
+	if s.SinceWithGaps != nil {
+		restorable += "; except in the gaps"
+	}
+	table.Row(w, "restorable", restorable)
 	for _, g := range s.Gaps {
 		table.Row(w, "gap", text.Printable(clusterview.GapText(g)))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // Followed is the state of a bucket that follows an etcd.
@@ -22,6 +23,8 @@ type Followed struct {
 	Gaps      []registry.Gap  `json:"gaps"` // within the retained history, or just before it
 	Reach     *RestoreWindow  `json:"restorable"`
 	Encrypted bool            `json:"encrypted"`
+	// SinceWithGaps is the moment from which all but the Gaps can be restored, if that precedes Reach.Since.
+	SinceWithGaps *Moment `json:"any_moment_but_gaps_since,omitempty"`
 
 	Document     registry.Document `json:"-"`
 	DocumentLost bool              `json:"-"` // Document is the report's copy
@@ -61,7 +64,40 @@ func ReadFollowed(ctx context.Context, st objectstore.Store) (*Followed, error) 
 		}
 	}
 	f.Reach, err = ReadRestoreWindow(ctx, st, history.Origin(objectlog.Newest(snapshots).Revision))
+	if err != nil || len(f.Gaps) == 0 || f.Reach.Since == nil {
+		return f, err
+	}
+	f.SinceWithGaps, err = readSinceWithGaps(ctx, st, snapshots, f.Gaps, f.Reach.Since.Revision)
 	return f, err
+}
+
+// readSinceWithGaps returns the oldest snapshot before a revision whose chunks the bucket still has, or nil.
+func readSinceWithGaps(ctx context.Context, st objectstore.Store, snapshots []objectlog.File, gaps []registry.Gap, before record.Revision) (*Moment, error) {
+	// No chunk follows the snapshot at which a gap begins, which the search would take for expiry.
+	precedesGap := func(s objectlog.File) bool {
+		return slices.ContainsFunc(gaps, func(g registry.Gap) bool { return g.After == s.Revision })
+	}
+	starts := slices.DeleteFunc(slices.Clone(snapshots), func(s objectlog.File) bool {
+		isBase := s.Revision >= objectlog.OldestBase(snapshots).Revision // the search relies on those
+		return s.Archived || (precedesGap(s) && !isBase)
+	})
+	const origin = 1 // a followed history begins with a snapshot
+	since, stored, err := bucket.UnbrokenSince(ctx, st, starts, origin)
+	if err != nil || since == 0 || since >= before {
+		return nil, err
+	}
+	return new(storedAt(since, stored)), nil
+}
+
+// Window returns Reach, extended across the gaps.
+func (f *Followed) Window() *RestoreWindow {
+	if f.SinceWithGaps == nil {
+		return f.Reach
+	}
+	window := *f.Reach
+	window.Since = f.SinceWithGaps
+	window.Snapshots = slices.DeleteFunc(slices.Clone(window.Snapshots), func(m Moment) bool { return m.Revision >= window.Since.Revision })
+	return &window
 }
 
 // Redact removes what the status page must not show.

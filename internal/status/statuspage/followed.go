@@ -83,8 +83,11 @@ func (p *FollowerPage) show(d findings.FollowedReport, read time.Time) *page {
 		return shown
 	}
 	shown.Ages = "The bucket was read " + text.Ago(now, read) + "."
-	window := &pageData{Observation: findings.Observation{View: &clusterview.View{Reach: d.Reach}, Now: now}}
+	window := &pageData{Observation: findings.Observation{View: &clusterview.View{Reach: d.Window()}, Now: now}}
 	anyMoment := anyMomentFact(window)
+	if d.SinceWithGaps != nil {
+		anyMoment.Detail += ", except in the gaps"
+	}
 	if d.Follower.Damaged {
 		anyMoment.Detail, anyMoment.Level = "except the latest moments", findings.Attention
 	}
