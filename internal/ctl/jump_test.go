@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
@@ -85,4 +87,27 @@ func TestImportJumps(t *testing.T) {
 			t.Errorf("%+v, then another file: %v", c, err)
 		}
 	}
+}
+
+// The bucket shows nothing of an etcd that was restored from it, so only the clock can order two restores.
+func TestEachExportJumpsAboveEarlierRestores(t *testing.T) {
+	config, _ := emptyPlace(t)
+	mustRun(t, "import", "etcd", "--snapshot", etcdFile(t, "a", "b", "c"), "--config", config)
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
+		var seen record.Revision
+		for _, at := range []string{"4", "3", "3"} {
+			var r etcdcmd.ExportResult
+			out := filepath.Join(t.TempDir(), "etcd.db")
+			if err := splitJSON(t, &r, "export", "etcd", "--config", config, "--at", at, "--out", out, "-o", "json"); err != nil {
+				t.Fatal(err)
+			}
+			start := r.ExportSummary.Revision + r.Restore.Bump
+			if start <= seen {
+				t.Errorf("the export of revision %s starts etcd at %d, and clients have seen %d", at, start, seen)
+			}
+			time.Sleep(time.Hour)
+			seen = start + 3600*1000
+		}
+	})
 }

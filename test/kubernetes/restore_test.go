@@ -18,18 +18,41 @@ import (
 	"github.com/netsy-io/netsy/test/kubernetes/harness"
 )
 
-// TestRestoreUnderAPIServer restores an earlier moment twice from one bucket, while kube-apiserver and an informer keep
-// running. Each time both must show exactly the restored objects within 30 s.
+// TestRestoreUnderAPIServer restores an earlier moment twice from one bucket.
 func TestRestoreUnderAPIServer(t *testing.T) {
 	onlyOnNetsy(t)
+	last := harness.CleanUpLast(t)
+	c := startForRestores(t, harness.NewStore(last, target, "kubernetes", oneNode))
+	netsy := c.store.Netsy
+	source := netsy.ConfigFileWith(netsy.Bucket.Storage())
+	backUp := func() { netsy.Ctl("pin", "add", "good") }
+	restore := func() {
+		c.store.Stop()
+		restored := cluster.Directory(last)
+		netsy.Ctl("restore", "--config", source, "--to-pin", "good", "--into-config", netsy.ConfigFileWith(restored.Storage()))
+		netsy.UseBucket(restored)
+		for _, m := range netsy.Nodes() {
+			check(t, os.RemoveAll(m.DataDir))
+		}
+		c.store.Start()
+	}
+	c.testRestores(t, backUp, restore)
+}
+
+func startForRestores(t *testing.T, store *harness.Store) *controlPlane {
 	explained := append([]harness.Explained{
 		{Pattern: regexp.MustCompile(`compact failed: .*required revision has been compacted`), Reason: "the jump has compacted further"},
 	}, explainedLoss...)
-	last := harness.CleanUpLast(t)
-	c := prepare(t, harness.NewStore(last, target, "kubernetes", oneNode), harness.Options{EventTTL: eventTTL, CompactionInterval: harness.DefaultInterval}, explained...)
+	c := prepare(t, store, harness.Options{EventTTL: eventTTL, CompactionInterval: harness.DefaultInterval}, explained...)
 	c.store.Start()
 	c.startAPI(t)
-	netsy, ns := c.store.Netsy, c.namespace(t, "restored")
+	return c
+}
+
+// testRestores backs up the store, and restores that backup twice, while kube-apiserver and an informer keep running.
+// Each time both must show exactly the restored objects within 30 s.
+func (c *controlPlane) testRestores(t *testing.T, backUp, restore func()) {
+	ns := c.namespace(t, "restored")
 	configMaps := c.client.CoreV1().ConfigMaps(ns)
 	var seen uint64
 	wrote := func(o *corev1.ConfigMap, err error) {
@@ -86,22 +109,14 @@ func TestRestoreUnderAPIServer(t *testing.T) {
 	create("changed")
 	create("deleted")
 	good := versions(t.Context(), "")
-	netsy.Ctl("pin", "add", "good")
-	source := netsy.ConfigFileWith(netsy.Bucket.Storage())
+	backUp()
 	for _, stray := range []string{"stray-1", "stray-2"} {
 		check(t, configMaps.Delete(t.Context(), "deleted", metav1.DeleteOptions{}))
 		wrote(configMaps.Update(t.Context(), configMap("changed", stray), metav1.UpdateOptions{}))
 		create(stray)
 		everybodyShows(versions(t.Context(), ""))
 
-		c.store.Stop()
-		restored := cluster.Directory(last)
-		netsy.Ctl("restore", "--config", source, "--to-pin", "good", "--into-config", netsy.ConfigFileWith(restored.Storage()))
-		netsy.UseBucket(restored)
-		for _, m := range netsy.Nodes() {
-			check(t, os.RemoveAll(m.DataDir))
-		}
-		c.store.Start()
+		restore()
 		c.store.Nodes[0].AwaitReady()
 		everybodyShows(good)
 	}

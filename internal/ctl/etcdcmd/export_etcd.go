@@ -64,7 +64,7 @@ func runExportEtcd(c *command.Call) (command.Result, error) {
 		return nil, err
 	}
 	if members == nil {
-		members = doc.Cutover.Members
+		members = recordedMembers(doc.Cutover)
 	}
 	ex := etcdExport{Bucket: b, Progress: c.Progress, Reader: past.In(c, b), advice: c.Advice, dir: c.TempDir()}
 	to, doubts, err := ex.revisionAt(c.Context, at)

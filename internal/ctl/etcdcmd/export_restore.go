@@ -7,12 +7,14 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/netsy-io/netsy/internal/base/text"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -50,6 +52,15 @@ func parseInitialCluster(flag string) (members []registry.Member, err error) {
 		members[i].PeerURLs = append(members[i].PeerURLs, peer)
 	}
 	return members, nil
+}
+
+// recordedMembers returns the members that a bucket has recorded, or nil if they are not etcd's. An
+// earlier follower may have recorded etcd's gRPC proxy, which has no peer URL.
+func recordedMembers(doc registry.Cutover) []registry.Member {
+	if slices.ContainsFunc(doc.Members, func(m registry.Member) bool { return len(m.PeerURLs) == 0 }) {
+		return nil
+	}
+	return doc.Members
 }
 
 func initialCluster(members []registry.Member) string {
@@ -94,21 +105,24 @@ func restoreAssumptions(c *command.Call, members []registry.Member) (all []strin
 	return all
 }
 
-// bumpMargin covers the writes that a running cluster accepts after an export: those of eleven days
-// at 1,000 a second.
-const bumpMargin = 1_000_000_000
-
-// bump returns the distance from an exported revision to one that no client has seen.
+// bump returns the distance from an exported revision to one that no client has seen, not even from
+// an etcd that was restored from an earlier export. The bucket doesn't show such an etcd, so the
+// target follows the clock, as that of netsyctl restore does.
 func (ex *etcdExport) bump(ctx context.Context, cluster registry.Cluster, exported record.Revision) (record.Revision, error) {
 	seen, err := objectlog.LastSlot(ctx, ex.Store)
 	if err != nil {
 		return 0, err
 	}
 	snapshots, err := bucket.Snapshots(ctx, ex.Store)
-	for _, s := range snapshots {
-		seen = max(seen, s.Revision)
+	if err != nil {
+		return 0, err
 	}
-	return max(seen, cluster.Reserved, cluster.Loss.Until, exported) - exported + bumpMargin, err
+	past := restore.Past{Revision: max(seen, objectlog.Newest(snapshots).Revision, cluster.Reserved, cluster.Loss.Until, exported)}
+	to, err := past.Above(time.Now())
+	if err != nil {
+		return 0, err
+	}
+	return to.Revision - exported, nil
 }
 
 // mayContinue reports whether a node may still run, or the bucket is only a copy of the cluster's.
@@ -132,6 +146,7 @@ func (r *EtcdRestore) write(w io.Writer) {
 	}
 	if r.Bump > 0 {
 		fmt.Fprintln(w, "Clients may have seen later revisions than the file has, so these commands make them list again.")
+		fmt.Fprintln(w, "They do so only once: before another restore, export again.")
 	}
 	fmt.Fprintln(w, "The new directory must belong to the user that runs etcd.")
 	for _, assumption := range r.Assumptions {

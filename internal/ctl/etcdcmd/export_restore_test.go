@@ -2,7 +2,10 @@ package etcdcmd
 
 import (
 	"reflect"
+	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
 func FuzzInitialCluster(f *testing.F) {
@@ -17,4 +20,14 @@ func FuzzInitialCluster(f *testing.F) {
 			t.Errorf("%q gives %v, and then %v, %v", flag, members, again, err)
 		}
 	})
+}
+
+func TestRecordedProxyIsNoMember(t *testing.T) {
+	member, proxy := registry.Member{Name: "a", PeerURLs: []string{"http://a:2380"}}, registry.Member{Name: "proxy"}
+	for want, recorded := range map[string]registry.Member{"a=http://a:2380": member, "ALL_MEMBERS": proxy} {
+		members := recordedMembers(registry.Cutover{Members: []registry.Member{recorded}})
+		if got := restoreCommands(&ExportResult{File: "etcd.db"}, "data", members)[0].Command; !strings.Contains(got, want) {
+			t.Errorf("the command for %q lacks %s: %s", recorded.Name, want, got)
+		}
+	}
 }

@@ -28,15 +28,15 @@ func newEtcd(t testing.TB, target string, nodes int) *Store {
 	for _, member := range initial {
 		name, peer, _ := strings.Cut(member, "=")
 		addr := testutil.FreeAddr(t)
-		client := "http://" + addr
+		client, dataDir := "http://"+addr, filepath.Join(dir, name)
 		p := NewProcess(t, name, etcdPrograms[target], dir,
-			"--name", name, "--data-dir", filepath.Join(dir, name), "--log-level", "warn",
+			"--name", name, "--data-dir", dataDir, "--log-level", "warn",
 			"--listen-client-urls", client, "--advertise-client-urls", client,
 			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", strings.Join(initial, ","),
 			progress, "5s", // as kubeadm sets it
 		)
 		p.DiesOfSignal = true
-		s.Nodes = append(s.Nodes, &Member{process: p, Name: name, t: t, health: addr, leads: "\netcd_server_is_leader 1\n"})
+		s.Nodes = append(s.Nodes, &Member{process: p, Name: name, DataDir: dataDir, t: t, health: addr, leads: "\netcd_server_is_leader 1\n"})
 		s.Endpoints = append(s.Endpoints, client)
 	}
 	return s

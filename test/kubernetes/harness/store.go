@@ -139,7 +139,8 @@ func (s *Store) Leader(members []*Member) (leader *Member) {
 // Member is a process of the store.
 type Member struct {
 	process
-	Name string
+	Name    string
+	DataDir string // set only for etcd
 
 	t      testing.TB
 	health string // address of /readyz and /metrics
