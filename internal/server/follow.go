@@ -46,6 +46,7 @@ func RunFollower(ctx context.Context, o Options, f Following) error {
 }
 
 func runFollower(ctx context.Context, o Options, settings Following) error {
+	started := time.Now()
 	etcd, err := remote.New(settings.Etcd)
 	if err != nil {
 		return err
@@ -73,6 +74,7 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 		Store:          d.store,
 		Name:           d.compactorID(),
 		Dir:            settings.Dir,
+		Started:        started,
 		Interval:       settings.Interval,
 		UpkeepInterval: cmp.Or(o.Interval, follow.DefaultUpkeepInterval),
 		Compact:        d.newCompactor(settings.Dir).OnceFollowed,

@@ -33,6 +33,9 @@ since the import or the export, pass the revision of etcd that it printed. etcd 
 leases, so those granted or ended since then are not reported. A bucket that follows the etcd is compared
 at its last revision.
 
+It also compares the hashes of etcd's members, one at a time. Each member pauses its clients' requests while
+it hashes, which can take seconds.
+
 Exits with 0 if the two are equal, 1 if they or etcd's members differ, and 2 if they couldn't be compared.
 
   netsyctl compare --endpoints http://old:2379 --bucket s3://prod/netsy
@@ -96,7 +99,7 @@ func runCompare(c *command.Call) (command.Result, error) {
 		Warnings:    past.Warnings(read),
 		limit:       c.Int("limit"),
 	}
-	hashErr := etcd.CheckHashes(c.Context)
+	hashErr := etcd.CheckHashes(c.Context, c.Progress.Step)
 	if hashErr != nil {
 		r.Warnings = append(r.Warnings, "only one member was read: "+hashErr.Error())
 	}

@@ -36,6 +36,8 @@ shows a plan and asks. It then fences etcd, copies it with its revisions, leases
 copy, waits until you have stopped every member, and hands over. An error or Ctrl-C frees etcd again.
 For the shortest pause, follow etcd into the bucket, start the nodes there, and add --wait-for-nodes.
 They load the data and rehearse their start while etcd still serves.
+Even with --dry-run, a cutover first compares the hashes of etcd's members, one at a time. Each member
+pauses its clients' requests while it hashes, which can take seconds.
 
 Without --cutover, first stop all clients that write. The command then imports a snapshot with its
 history, or the current state of a running server such as etcd or kine.

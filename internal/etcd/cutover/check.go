@@ -64,10 +64,7 @@ func (c *Cutover) checkMembers(ctx context.Context, members []remote.Member) err
 	if _, err := pb.NewAuthClient(c.Etcd.Conn).UserList(ctx, &pb.AuthUserListRequest{}); err != nil {
 		return fmt.Errorf("listing etcd's users: %w; with Auth, name a user with the role root in --user", err)
 	}
-	if len(members) > 1 {
-		c.Progress.Step("comparing the hashes of etcd's members")
-	}
-	return remote.CheckHashes(ctx, members)
+	return remote.CheckHashes(ctx, members, c.Progress.Step)
 }
 
 // checkDone returns ErrDone, unless the server has data that the finished cutover didn't copy. That

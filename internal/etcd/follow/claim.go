@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -29,7 +32,12 @@ var (
 	errNoRecord  = errors.New("the bucket's cluster.json is not the follower's: put it back, or name an empty prefix")
 	errStopped   = errors.New("following has stopped")
 	errNotWriter = errors.New("another follower or a cutover writes to the bucket")
+	errProxy     = errors.New("an endpoint is etcd's gRPC proxy, which hides the members and changes etcd's answers: " +
+		"name the members in --follow-etcd, or a TCP load balancer")
 )
+
+// proxyCheckTimeout is how long a member that hangs may delay a follower's start.
+const proxyCheckTimeout = 2 * time.Second
 
 func refuse(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrRefused, fmt.Sprintf(format, args...))
@@ -139,8 +147,35 @@ func checkServer(ctx context.Context, etcd *remote.Client) error {
 		return refuse("the server has version %q: %s", resp.Version, next)
 	case isNetsy(ctx, server, resp):
 		return refuse("the server is Netsy, whose own revisions no watch shows: copy its bucket with --backup-bucket")
+	case hasProxy(ctx, etcd):
+		return refuse("%v", errProxy)
 	}
 	return usersErr
+}
+
+// hasProxy reports whether one of the endpoints that answer promptly is etcd's gRPC proxy.
+func hasProxy(ctx context.Context, etcd *remote.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, proxyCheckTimeout)
+	defer cancel()
+	var (
+		requests sync.WaitGroup
+		found    atomic.Bool
+	)
+	for _, e := range etcd.Endpoints() {
+		requests.Go(func() {
+			list, err := pb.NewClusterClient(e.Conn).MemberList(ctx, &pb.MemberListRequest{})
+			if err == nil && isProxy(list) {
+				found.Store(true)
+			}
+		})
+	}
+	requests.Wait()
+	return found.Load()
+}
+
+// isProxy recognizes etcd's gRPC proxy, which lists itself instead of the members, without a peer URL.
+func isProxy(list *pb.MemberListResponse) bool {
+	return slices.ContainsFunc(list.Members, func(m *pb.Member) bool { return len(m.PeerURLs) == 0 })
 }
 
 // isNetsy recognizes Netsy by its revision in place of a Raft index. etcd's two numbers can meet, so it

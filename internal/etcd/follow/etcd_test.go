@@ -63,16 +63,15 @@ type modelState struct {
 
 	size, quota  int64         // of the database, as Status reports them
 	snapshotTime time.Duration // how long a download takes
+	growth       int64         // of the database, in each second of a download
 
 	costs costs
 }
 
 // costs is the work that followers have caused.
 type costs struct {
-	snapshots     int
-	openSnapshots int
-	hashes        int
-	decoded       int64 // revisions: for each batch that etcd sends, it decodes the whole backlog
+	snapshots int
+	decoded   int64 // revisions: for each batch that etcd sends, it decodes the whole backlog
 }
 
 type keySet map[string]*mvccpb.KeyValue
@@ -311,17 +310,8 @@ func (e *modelEtcd) Status(context.Context, *pb.StatusRequest) (*pb.StatusRespon
 	}, nil
 }
 
-func (e *modelEtcd) HashKV(context.Context, *pb.HashKVRequest) (*pb.HashKVResponse, error) {
-	e.change(func(s *modelState) { s.costs.hashes++ })
-	return &pb.HashKVResponse{}, nil
-}
-
 func (e *modelEtcd) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
-	e.change(func(s *modelState) {
-		s.costs.snapshots++
-		s.costs.openSnapshots++
-	})
-	defer e.change(func(s *modelState) { s.costs.openSnapshots-- })
+	e.change(func(s *modelState) { s.costs.snapshots++ })
 	s := e.state()
 	file, err := s.database(e.dir)
 	if err != nil {
@@ -336,6 +326,7 @@ func (e *modelEtcd) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_Snapsh
 		if err := wait.For(stream.Context(), min(s.snapshotTime, time.Second)); err != nil {
 			return err
 		}
+		e.change(func(s *modelState) { s.size += s.growth })
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -30,15 +31,21 @@ const (
 	lateAfter = 5 * time.Second
 )
 
+type feedOptions struct {
+	interval     time.Duration
+	dir          string // for the spool
+	checkBacklog backlogCheck
+}
+
 // feed reads one member's watch into a spool, whatever the bucket does, and adds a sync point each interval.
 type feed struct {
-	member   *remote.Endpoint
-	interval time.Duration
-	spool    spool
-	wake     chan struct{} // the spool has grown; capacity 1
-	cancel   context.CancelFunc
-	done     chan struct{}
-	err      error // why done is closed
+	feedOptions
+	member *remote.Endpoint
+	spool  spool
+	wake   chan struct{} // the spool has grown; capacity 1
+	cancel context.CancelFunc
+	done   chan struct{}
+	err    error // why done is closed
 
 	// These fields belong to the feed's goroutine.
 	responses chan *pb.WatchResponse
@@ -50,18 +57,18 @@ type feed struct {
 
 // startFeed watches from a revision that the caller has already, so that this very stream shows
 // which history it has. The caller must close the feed.
-func startFeed(member *remote.Endpoint, from record.Revision, interval time.Duration, dir string) *feed {
+func startFeed(member *remote.Endpoint, from record.Revision, o feedOptions) *feed {
 	ctx, cancel := context.WithCancel(context.Background())
 	f := &feed{
-		member:    member,
-		interval:  interval,
-		spool:     spool{dir: dir},
-		wake:      make(chan struct{}, 1),
-		cancel:    cancel,
-		done:      make(chan struct{}),
-		responses: make(chan *pb.WatchResponse),
-		received:  from,
-		leases:    newLeaseCache(),
+		member:      member,
+		feedOptions: o,
+		spool:       spool{dir: o.dir},
+		wake:        make(chan struct{}, 1),
+		cancel:      cancel,
+		done:        make(chan struct{}),
+		responses:   make(chan *pb.WatchResponse),
+		received:    from,
+		leases:      newLeaseCache(),
 	}
 	var receiving sync.WaitGroup
 	receiving.Go(func() {
@@ -155,6 +162,10 @@ func (f *feed) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// An open watch falls behind too, if this process is frozen or its link is slow.
+	if err := f.checkBacklog(ctx, f.member.Conn, f.received, target); err != nil {
+		return err
+	}
 	for f.received < target {
 		silent, err := f.step(ctx, time.After(silenceTimeout))
 		if err != nil {
@@ -184,11 +195,16 @@ func (f *feed) step(ctx context.Context, timer <-chan time.Time) (fired bool, er
 		switch {
 		case open:
 			return false, f.take(ctx, resp)
-		case status.Code(f.streamErr) == codes.ResourceExhausted:
+		case isTooLarge(f.streamErr):
 			return false, &gapError{f.received + 1, "came in a response that is too large"}
 		}
 		return false, f.streamErr
 	}
+}
+
+// isTooLarge tells gRPC's limit on a message from a server's limit on requests, which has the same code.
+func isTooLarge(err error) bool {
+	return status.Code(err) == codes.ResourceExhausted && strings.Contains(err.Error(), "larger than max")
 }
 
 func (f *feed) take(ctx context.Context, resp *pb.WatchResponse) error {

@@ -37,17 +37,17 @@ const (
 	exitTimeout = 10 * time.Second
 	// unreadablePause spaces the attempts to load files that are archived, or of a later release.
 	unreadablePause = 10 * time.Minute
-	// maxBacklog is the number of revisions beyond which a snapshot costs etcd less than a watch. For
-	// each 1,000 that it sends, etcd decodes all the rest, and takes no write meanwhile.
-	maxBacklog = 20_000
 )
 
-// Options configures a Follower. All fields but Dir are required.
+// Options configures a Follower. All fields but Dir and Started are required.
 type Options struct {
 	Etcd  *remote.Client
 	Store objectstore.Store // after Claim, with its keys
 	Name  string            // the same after a restart
 	Dir   string            // for temporary files
+
+	// Started is when the process began to wait for the bucket and etcd.
+	Started time.Time
 
 	Interval       time.Duration
 	UpkeepInterval time.Duration
@@ -84,6 +84,7 @@ type Follower struct {
 	gap           *gapError // why the stage is stageSnapshotting
 	difference    error     // why the stage is stageStopped
 	watch         *watch    // may be nil; it outlasts stages, and failures of the bucket
+	patientUntil  time.Time // before that, it replaces no writer that has not exited
 	wasWriter     bool
 	writerSince   observedTime
 	lastReport    observedTime
@@ -118,6 +119,8 @@ func New(o Options) *Follower {
 // has received revisions, and could not store them before it had to exit.
 func (f *Follower) Run(ctx context.Context) error {
 	defer f.closeWatch()
+	wasDelayed := !f.o.Started.IsZero() && time.Since(f.o.Started) > ordinaryStart
+	f.patientUntil = time.Now().Add(firstPatience(wasDelayed, f.o.Interval))
 	background, cancel := context.WithCancel(ctx)
 	var jobs sync.WaitGroup
 	jobs.Go(func() { f.keepReporting(background) })

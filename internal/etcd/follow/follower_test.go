@@ -262,3 +262,68 @@ func TestUnstorableRevisionsCostFewSnapshots(t *testing.T) {
 		}
 	})
 }
+
+// The bucket answers the spare first. Only the writer has the revisions that etcd has compacted meanwhile.
+func TestSpareThatStartsAroundAnOutageLeavesTheWriter(t *testing.T) {
+	for name, c := range map[string]struct{ spareWaits, writerWaits time.Duration }{
+		"during the outage": {time.Minute, time.Minute},
+		"just after it":     {0, DefaultInterval},
+	} {
+		t.Run(name, func(t *testing.T) {
+			whileFollowing(t, func(w *world, writer *process) {
+				w.bucketDown.Store(true)
+				w.writeChunks(40)
+				w.etcd.compact()
+				writer.freeze(c.spareWaits + c.writerWaits)
+				time.AfterFunc(c.spareWaits, func() { w.bucketDown.Store(false) })
+				w.start("spare")
+				time.Sleep(c.spareWaits + c.writerWaits)
+				w.awaitHealthy()
+				testutil.Equal(w, "the writer", w.report().By, "first")
+				testutil.Equal(w, "the causes of gaps", w.gapCauses(), "")
+			})
+		})
+	}
+}
+
+func TestNewFollowerSoonReplacesAWriterThatIsGone(t *testing.T) {
+	for name, c := range map[string]struct {
+		end   func(*process)
+		delay time.Duration
+	}{
+		"it has died":   {(*process).kill, 4 * DefaultInterval},
+		"it has exited": {func(p *process) { p.cancel() }, time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			whileFollowing(t, func(w *world, p *process) {
+				c.end(p)
+				time.Sleep(2 * followed.Patience(DefaultInterval))
+				w.start("successor")
+				time.Sleep(c.delay)
+				testutil.Equal(w, "the writer", w.report().By, "successor")
+			})
+		})
+	}
+}
+
+func TestRestoreWindowReachesAcrossGaps(t *testing.T) {
+	inWorld(t, func(w *world) {
+		first := record.Revision(w.etcd.state().revision())
+		for range 3 {
+			followBriefly(w)
+			w.etcd.write(4)
+			w.etcd.compact()
+			s := w.status()
+			testutil.Equal(w, fmt.Sprintf("with %d gaps, the window's start", len(s.Gaps)), s.Window().Since.Revision, first)
+			testutil.Equal(w, "the number of snapshots before the window", len(s.Window().Snapshots), 0)
+		}
+
+		gaps := w.status().Gaps
+		for _, key := range w.objects(objectlog.ChunkPrefix) {
+			if key <= objectlog.ChunkKey(gaps[0].After) {
+				w.lose(key)
+			}
+		}
+		testutil.Equal(w, "without the first chunks, the window's start", w.status().Window().Since.Revision, gaps[0].Before)
+	})
+}

@@ -107,18 +107,13 @@ func (m *maintenance) compareIfDue(ctx context.Context) error {
 
 func (m *maintenance) compare(ctx context.Context, version authVersion) error {
 	stored := m.Report().Revision
-	file, plan, err := m.snapshotEtcd(ctx, keptForRepairs)
+	file, plan, err := m.snapshotEtcd(ctx, forComparison)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
 	if plan.Revision < stored {
 		return &behindError{plan.Revision, stored}
-	}
-	// One faulty member is reported, and doesn't end the backup.
-	hashErr := m.o.Etcd.CheckHashes(ctx)
-	if errors.Is(hashErr, remote.ErrMembersDiffer) {
-		return hashErr
 	}
 	if err := m.compareKeys(ctx, file, plan.Revision); err != nil {
 		return err
@@ -128,8 +123,7 @@ func (m *maintenance) compare(ctx context.Context, version authVersion) error {
 		return err
 	}
 	m.noteUsers(func(k *knownUsers) { k.inEtcd, k.read = users.version, users })
-	err = m.update(ctx, func(*registry.Cutover) {}) // so that no lifecycle rule finds cluster.json old
-	return errors.Join(hashErr, err)
+	return m.update(ctx, func(*registry.Cutover) {}) // so that no lifecycle rule finds cluster.json old
 }
 
 // compareKeys reads the bucket as an export would.

@@ -34,7 +34,7 @@ func (f *Follower) startOver(ctx context.Context) error {
 	if pause := snapshotIntervals * f.o.Interval; time.Since(f.snapshotEnded) < pause {
 		return errors.Join(f.snapshotErr, fmt.Errorf("a snapshot of etcd is needed, and the last is less than %v old", pause))
 	}
-	f.watch = newWatch(f.o.Etcd.Endpoints()[0], current, f.o.Interval, f.o.Dir)
+	f.startWatch(f.o.Etcd.Endpoints()[0], current)
 	err = f.storeSnapshot(ctx)
 	if errors.As(err, new(*snapshotLimitError)) {
 		return errors.Join(f.snapshotErr, err)
@@ -67,26 +67,50 @@ func (f *Follower) checkSnapshotPossible(ctx context.Context) (current record.Re
 	case current <= compacted:
 		return 0, errCompactedToEnd(current)
 	}
-	return current, nil
+	return current, f.checkRoom(ctx)
+}
+
+// checkRoom returns fsutil.ErrNoRoom unless a snapshot of etcd fits into the directory for temporary files.
+func (f *Follower) checkRoom(ctx context.Context) error {
+	db, err := remote.ReadDatabase(ctx, f.o.Etcd.Conn)
+	if err != nil {
+		return err
+	}
+	return db.CheckRoom(f.o.Dir)
 }
 
 func errCompactedToEnd(revision record.Revision) error {
 	return fmt.Errorf("etcd is compacted up to its last revision, %d, and can be copied after its next write: write any key", revision)
 }
 
-// snapshotEtcd downloads etcd's database, unless the limiter would have fewer than keep snapshots left.
-func (f *Follower) snapshotEtcd(ctx context.Context, keep int) (*etcdsnap.File, etcdsnap.Plan, error) {
-	logged := time.Now()
+// purpose is why a follower takes a snapshot of etcd.
+type purpose int
+
+const (
+	forCopying    purpose = iota // the backup can't go on without it
+	forComparison                // it can
+)
+
+// snapshotEtcd downloads etcd's database, if the disk has room and the limiter allows it.
+func (f *Follower) snapshotEtcd(ctx context.Context, why purpose) (*etcdsnap.File, etcdsnap.Plan, error) {
+	if err := f.checkRoom(ctx); err != nil { // first, so that waiting for room spends no snapshot
+		return nil, etcdsnap.Plan{}, err
+	}
+	logged, keep := time.Now(), 0
+	if why == forComparison {
+		keep = keptForRepairs
+	}
 	if err := f.limiter.spend(logged, keep); err != nil {
 		return nil, etcdsnap.Plan{}, err
 	}
 	f.o.Logger.Info("taking a snapshot of etcd", "event", logevent.EtcdFollowSnapshot)
-	file, err := f.o.Etcd.Snapshot(ctx, f.o.Dir, func(bytes, of int64) {
+	progress := func(bytes, of int64) {
 		if time.Since(logged) > 10*time.Second {
 			logged = time.Now()
 			f.o.Logger.Info("working", "event", logevent.EtcdFollowSnapshot, "bytes", bytes, "of_bytes", of)
 		}
-	})
+	}
+	file, err := f.o.Etcd.SnapshotWith(ctx, remote.SnapshotOptions{Dir: f.o.Dir, Progress: progress, Optional: why == forComparison})
 	if err != nil {
 		return nil, etcdsnap.Plan{}, err
 	}
@@ -102,7 +126,7 @@ func (f *Follower) storeSnapshot(ctx context.Context) error {
 		return err
 	}
 	began := time.Now()
-	file, plan, err := f.snapshotEtcd(ctx, 0)
+	file, plan, err := f.snapshotEtcd(ctx, forCopying)
 	if err != nil {
 		return err
 	}
@@ -147,7 +171,7 @@ func (f *Follower) closeLog(ctx context.Context) error {
 	if _, err := f.o.Store.Stat(ctx, objectlog.SnapshotKey(end)); !bucket.Gone(err) {
 		return err
 	}
-	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: f.o.Dir, Compaction: snapshot.Everything, OneCore: true})
+	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: f.o.Dir, Compaction: snapshot.Everything, OneCore: true, KeepReserve: true})
 	defer b.Close()
 	src := replay.Source{Store: f.o.Store}
 	_, err := replay.Read(ctx, src, replay.Target{Revision: end}, replay.Visitor{Reset: b.Begin, Record: b.Add})
@@ -174,7 +198,7 @@ func (s *state) convert(ctx context.Context, file *etcdsnap.File, plan etcdsnap.
 	}
 	plan.Purged, plan.Start = plan.Revision-1, plan.Revision
 
-	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: dir, OneCore: true})
+	b := snapshot.NewBuilder(snapshot.BuildOptions{Dir: dir, OneCore: true, KeepReserve: true})
 	defer b.Close()
 	if err := b.Begin(snapshot.Base{Revision: plan.Revision, Purged: plan.Purged}); err != nil {
 		return nil, err

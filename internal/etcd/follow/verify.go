@@ -41,14 +41,19 @@ func (f *Follower) beginWatch(ctx context.Context, member *remote.Endpoint, from
 	if f.watch != nil {
 		return nil
 	}
-	switch current, err := checkNotBehind(ctx, member.Conn, max(from, f.Report().Revision)); {
-	case err != nil:
+	current, err := checkNotBehind(ctx, member.Conn, max(from, f.Report().Revision))
+	if err != nil {
 		return err
-	case current-from > maxBacklog:
-		return &gapError{from + 1, "was in a backlog that would have stalled etcd"}
 	}
-	f.watch = newWatch(member, from, f.o.Interval, f.o.Dir)
+	if err := f.checkBacklog(ctx, member.Conn, from, current); err != nil {
+		return err
+	}
+	f.startWatch(member, from)
 	return nil
+}
+
+func (f *Follower) startWatch(member *remote.Endpoint, from record.Revision) {
+	f.watch = newWatch(member, from, feedOptions{interval: f.o.Interval, dir: f.o.Dir, checkBacklog: f.checkBacklog})
 }
 
 // watchEarly keeps the time that loading takes out of etcd's backlog. If it fails, verify tries again.
@@ -70,7 +75,7 @@ func (f *Follower) settleDoubt(ctx context.Context) error {
 	if !f.condition.doubted {
 		return nil
 	}
-	file, plan, err := f.snapshotEtcd(ctx, 0)
+	file, plan, err := f.snapshotEtcd(ctx, forCopying)
 	if err != nil {
 		return err
 	}

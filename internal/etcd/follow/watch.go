@@ -20,8 +20,8 @@ type watch struct {
 	ended error           // why the feed has nothing more, once all that it had is stored
 }
 
-func newWatch(member *remote.Endpoint, from record.Revision, interval time.Duration, dir string) *watch {
-	return &watch{feed: startFeed(member, from, interval, dir), taken: from}
+func newWatch(member *remote.Endpoint, from record.Revision, o feedOptions) *watch {
+	return &watch{feed: startFeed(member, from, o), taken: from}
 }
 
 // withWatch passes a new watch to use, and repeats that with another member after an outage.
@@ -30,7 +30,7 @@ func (l *log) withWatch(ctx context.Context, etcd *remote.Client, dir string, us
 		if err := l.checkSame(ctx, member.Conn); err != nil {
 			return err
 		}
-		w := newWatch(member, l.revision, DefaultInterval, dir)
+		w := newWatch(member, l.revision, feedOptions{interval: DefaultInterval, dir: dir, checkBacklog: anyBacklog})
 		defer w.feed.close()
 		w.log = l
 		return use(w)

@@ -68,6 +68,10 @@ func (e *scriptedEtcd) Watch(stream pb.Watch_WatchServer) error {
 	}
 }
 
+func (e *scriptedEtcd) Status(context.Context, *pb.StatusRequest) (*pb.StatusResponse, error) {
+	return &pb.StatusResponse{}, nil
+}
+
 func (e *scriptedEtcd) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
 	return stream.Send(&pb.SnapshotResponse{Blob: []byte("a secret")})
 }
@@ -129,7 +133,7 @@ func whileCopying(t *testing.T, test func(*copying)) {
 }
 
 func (c *copying) watch(dir string) *watch {
-	w := newWatch(c.member, c.log.revision, DefaultInterval, dir)
+	w := newWatch(c.member, c.log.revision, feedOptions{interval: DefaultInterval, dir: dir, checkBacklog: anyBacklog})
 	w.log = c.log
 	c.Cleanup(w.feed.close)
 	testutil.Must(c, w.sync(c.Context()))

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -158,6 +159,7 @@ func (p *process) start() *process {
 
 // run does what netsy-compactor --follow-etcd does.
 func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstore.Store) error {
+	started := time.Now()
 	for {
 		err := Claim(ctx, etcd, store, false)
 		if err == nil {
@@ -175,7 +177,7 @@ func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstor
 		Thresholds: compactor.Thresholds{Records: 8}, Retention: time.Hour, Keep: 2,
 	})
 	return New(Options{
-		Etcd: etcd, Store: store, Name: p.name, Dir: p.w.dir,
+		Etcd: etcd, Store: store, Name: p.name, Dir: p.w.dir, Started: started,
 		Interval:       DefaultInterval,
 		UpkeepInterval: passInterval,
 		Compact: func(ctx context.Context, compacted record.Revision) error {
@@ -234,23 +236,23 @@ func (p *process) toBucket(ctx context.Context, r *fault.Request, next fault.Nex
 	return next(ctx, r)
 }
 
-// readOnlyMethods are the requests that change nothing in etcd.
-var readOnlyMethods = []string{
-	"Range", "Watch", "Snapshot", "Status", "MemberList", "AuthStatus", "UserList", "LeaseTimeToLive", "HashKV",
+// harmlessMethods neither change nor pause etcd. HashKV is not among them: a member applies no write while it hashes.
+var harmlessMethods = []string{
+	"Range", "Watch", "Snapshot", "Status", "MemberList", "AuthStatus", "UserList", "LeaseTimeToLive",
 }
 
 var errUnavailable = status.Error(codes.Unavailable, "no answer")
 
 // toEtcd returns the error with which a request fails, or nil.
 func (p *process) toEtcd(method string) error {
-	if !slices.Contains(readOnlyMethods, path.Base(method)) {
+	if !slices.Contains(harmlessMethods, path.Base(method)) {
 		p.w.Errorf("the follower has sent etcd the request %s", method)
 	}
 	switch p.nextFate(&p.w.etcdDown) {
 	case answered:
 		return nil
 	case refused:
-		return status.Error(codes.Internal, "refused")
+		return rpctypes.ErrGRPCRequestTooManyRequests
 	}
 	return errUnavailable
 }
@@ -527,7 +529,7 @@ func (w *world) checkInvariant() {
 	}
 }
 
-// checkEtcdSpared checks the number of snapshots. toEtcd checks that no request changes etcd.
+// checkEtcdSpared checks the number of snapshots. toEtcd checks that no request changes or pauses etcd.
 func (w *world) checkEtcdSpared() {
 	w.Helper()
 	earned := int(time.Since(w.began) / (refillPasses * passInterval))

@@ -47,6 +47,20 @@ func writerIsActive(r followed.Report, writer string, held, interval time.Durati
 	return !r.Gone(now) && !keepsFailing
 }
 
+// ordinaryStart is the longest start that doesn't suggest an outage.
+const ordinaryStart = 3 * time.Second
+
+// firstPatience returns how long a new follower waits before it replaces a silent or failing writer.
+// After an outage of the bucket, a live writer looks just like that, and replacing it would discard
+// the revisions in its spool. If the follower's own start was delayed, the writer gets the time that
+// it has after any outage. Otherwise an outage may have just ended, and it gets time for two attempts.
+func firstPatience(wasDelayed bool, interval time.Duration) time.Duration {
+	if wasDelayed {
+		return followed.Patience(interval)
+	}
+	return max(3*interval, ordinaryStart)
+}
+
 // becomeWriter makes this follower the writer, unless another one works.
 func (f *Follower) becomeWriter(ctx context.Context) (registry.Cutover, error) {
 	doc, err := f.readRecord(ctx)
@@ -67,6 +81,9 @@ func (f *Follower) becomeWriter(ctx context.Context) (registry.Cutover, error) {
 	later := last.At.Add(max(last.Ahead, 0)) // of the writer's time and the store's
 	last = last.WrittenAt(f.lastReport.observe(later, now))
 	held := now.Sub(f.writerSince.observe(doc.Followed.Taken, now))
+	if now.Before(f.patientUntil) {
+		held = 0
+	}
 	f.noteSpare(last, doc)
 	if err := checkOpen(doc); err != nil {
 		return doc, err
@@ -142,6 +159,9 @@ func (f *Follower) members(ctx context.Context) (members []registry.Member, err 
 	list, err := pb.NewClusterClient(f.o.Etcd.Conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: true})
 	if err != nil {
 		return nil, fmt.Errorf("listing etcd's members: %w", err)
+	}
+	if isProxy(list) {
+		return nil, errProxy
 	}
 	for _, m := range list.Members {
 		if hasStarted := m.Name != ""; hasStarted && !m.IsLearner {

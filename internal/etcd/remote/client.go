@@ -96,7 +96,8 @@ func (c *Client) Endpoints() []*Endpoint {
 	return slices.Clone(c.endpoints)
 }
 
-// Do calls fn with one endpoint after another, for as long as it fails because of an outage. It
+// Do calls fn with one endpoint after another, for as long as it fails because of an outage. The
+// next attempt at a failed endpoint has a new connection, in case that is a load balancer's. Do
 // gives up when it has tried all of them, and its patience has ended.
 func (c *Client) Do(ctx context.Context, fn func(*Endpoint) error) error {
 	var giveUp time.Time
@@ -108,11 +109,17 @@ func (c *Client) Do(ctx context.Context, fn func(*Endpoint) error) error {
 			return err
 		}
 		c.demote(endpoints[0])
+		if ctx.Err() == nil && !endpoints[0].ofOneMember {
+			endpoints[0].direct.reconnect()
+		}
 		if attempt == 1 {
 			giveUp = time.Now().Add(cmp.Or(c.config.Patience, patience))
 		}
 		exhausted := attempt > len(endpoints) && time.Now().After(giveUp)
-		if exhausted || wait.For(ctx, retryPause) != nil {
+		if exhausted {
+			return err
+		}
+		if wait.For(ctx, retryPause) != nil {
 			return err
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -35,27 +34,27 @@ type Endpoint struct {
 	Conn *grpc.ClientConn // for etcd's generated clients
 
 	client *Client
-	direct *grpc.ClientConn
+	direct *link
+	// ofOneMember is set if Members has found a member here, which a new connection might not reach.
+	ofOneMember bool
 }
 
 func (c *Client) dial(url string) (*Endpoint, error) {
-	conn, err := c.config.Dial(url, grpc.WithConnectParams(grpc.ConnectParams{
-		Backoff:           backoff.Config{BaseDelay: retryPause, Multiplier: 2, MaxDelay: time.Second},
-		MinConnectTimeout: patience,
-	}))
+	direct, err := newLink(c.config, url)
 	if err != nil {
 		return nil, err
 	}
-	e := &Endpoint{URL: url, client: c, direct: conn}
+	e := &Endpoint{URL: url, client: c, direct: direct}
 	if e.Conn, err = facade(e); err != nil {
-		return nil, errors.Join(err, conn.Close())
+		direct.close()
+		return nil, err
 	}
 	return e, nil
 }
 
 func (e *Endpoint) close() {
 	_ = e.Conn.Close()
-	_ = e.direct.Close()
+	e.direct.close()
 }
 
 // Invoke implements grpc.ClientConnInterface. It logs in if there is no valid token.
@@ -86,7 +85,10 @@ func (e *Endpoint) send(ctx context.Context, method string, req, resp any, optio
 	}
 	giveUp := time.Now().Add(requestTimeout) // between attempts, so that the error is the member's own
 	err := attempt()
-	for isBusy(err) && time.Now().Before(giveUp) && wait.For(ctx, retryPause) == nil {
+	for isBusy(err) && time.Now().Before(giveUp) {
+		if wait.For(ctx, retryPause) != nil {
+			break
+		}
 		err = attempt()
 	}
 	if r, ok := resp.(interface{ GetHeader() *pb.ResponseHeader }); ok && err == nil {

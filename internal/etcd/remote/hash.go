@@ -10,7 +10,6 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/record"
@@ -29,7 +28,10 @@ const (
 // CheckHashes returns ErrMembersDiffer unless all voting members that this machine reaches have the
 // same history. Any other error means that they could not be compared. It works during writes, and
 // under a fence.
-func (c *Client) CheckHashes(ctx context.Context) error {
+//
+// A member applies no write while it hashes. So CheckHashes asks one member at a time, and first calls
+// announce with a warning for the operator. Nothing may call it unattended.
+func (c *Client) CheckHashes(ctx context.Context, announce func(format string, args ...any)) error {
 	own, err := New(c.config) // so that c keeps to its endpoints, however often this is called
 	if err != nil {
 		return err
@@ -41,20 +43,25 @@ func (c *Client) CheckHashes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return CheckHashes(ctx, members)
+	return CheckHashes(ctx, members, announce)
 }
 
 // CheckHashes is like Client.CheckHashes, for the result of Client.Members.
-func CheckHashes(ctx context.Context, members []Member) (err error) {
+func CheckHashes(ctx context.Context, members []Member, announce func(format string, args ...any)) (err error) {
 	members = slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Endpoint == nil || m.Learner })
 	if len(members) < 2 {
 		return nil
 	}
+	announce("comparing the hashes of etcd's members, one at a time: each pauses its clients' requests " +
+		"while it reads its whole database, which can take seconds")
 	for attempt := range hashAttempts {
 		// An idle etcd may be compacted up to its last revision, which it then hashes only as "the latest".
 		err = compareMembers(ctx, members, attempt%2 == 1)
 		metCompaction := errors.Is(err, errIncomparable) || errors.Is(err, rpctypes.ErrGRPCCompacted)
-		if !metCompaction || wait.For(ctx, retryPause) != nil {
+		if !metCompaction {
+			break
+		}
+		if wait.For(ctx, retryPause) != nil {
 			break
 		}
 	}
@@ -71,7 +78,7 @@ type memberHash struct {
 	hash                uint32
 }
 
-func compareMembers(ctx context.Context, members []Member, latest bool) error {
+func compareMembers(ctx context.Context, members []Member, latest bool) (err error) {
 	var committed record.Revision
 	for _, m := range members {
 		revision, err := Revision(ctx, m.Endpoint.Conn)
@@ -81,15 +88,10 @@ func compareMembers(ctx context.Context, members []Member, latest bool) error {
 		committed = max(committed, revision)
 	}
 	hashes := make([]memberHash, len(members))
-	requests, ctx := errgroup.WithContext(ctx)
 	for i, m := range members {
-		requests.Go(func() (err error) {
-			hashes[i], err = m.hash(ctx, committed, latest)
+		if hashes[i], err = m.hash(ctx, committed, latest); err != nil {
 			return err
-		})
-	}
-	if err := requests.Wait(); err != nil {
-		return err
+		}
 	}
 	return judgeHashes(hashes, committed)
 }
@@ -108,8 +110,8 @@ func (m Member) hash(ctx context.Context, committed record.Revision, latest bool
 	}
 	ctx, cancel := context.WithTimeout(e.client.withToken(ctx), hashTimeout)
 	defer cancel()
-	resp, err := pb.NewMaintenanceClient(e.direct).HashKV(ctx, req)
-	if err != nil {
+	var resp pb.HashKVResponse
+	if err := e.direct.Invoke(ctx, "/etcdserverpb.Maintenance/HashKV", req, &resp); err != nil {
 		return memberHash{}, fmt.Errorf("%s: %w", e.URL, err)
 	}
 	h := memberHash{m.Name, record.Revision(resp.CompactRevision), committed, resp.Hash}

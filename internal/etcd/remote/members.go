@@ -132,6 +132,7 @@ func (c *Client) reach(ctx context.Context, url string, id uint64) (e *Endpoint,
 		e.close()
 		return nil, "", err
 	}
+	e.ofOneMember = true
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.endpoints = append(c.endpoints, e)

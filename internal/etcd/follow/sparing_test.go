@@ -1,0 +1,171 @@
+package follow
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/etcd/remote"
+	"github.com/netsy-io/netsy/internal/status/findings"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+// largerThanAnyDisk is the size of a database for whose snapshot no machine has room.
+const largerThanAnyDisk = 1 << 60
+
+func (w *world) setDatabaseSize(size int64) {
+	w.etcd.change(func(s *modelState) { s.size = size })
+}
+
+func TestBacklogLimit(t *testing.T) {
+	const mib, gib = 1 << 20, 1 << 30
+	for _, c := range []struct {
+		size, room int64
+		want       record.Revision
+	}{
+		{0, gib, cheapBacklog},
+		{40 * mib, gib, cheapBacklog},
+		{256 * mib, gib, 25_000},
+		{gib, 2 * gib, 50_000},
+		{gib, 2*gib - 1, backlogWithoutRoom},
+		{40 * mib, 0, backlogWithoutRoom},
+		{9 * gib, 100 * gib, 150_000},
+		{9 * gib, 0, 150_000},
+	} {
+		got := backlogLimit(remote.Database{Size: c.size, InUse: c.size}, c.room)
+		testutil.Equal(t, fmt.Sprintf("the limit for %d MiB, with room for %d", c.size/mib, c.room/mib), got, c.want)
+	}
+}
+
+// writeSteadily writes 500 revisions a second.
+func (w *world) writeSteadily(d time.Duration) {
+	for range d / time.Second {
+		w.etcd.write(500)
+		time.Sleep(time.Second)
+	}
+}
+
+func TestLargeEtcdHasNoGapAfterATakeOver(t *testing.T) {
+	for name, replace := range map[string]func(*world, *process){
+		"a restart": func(w *world, p *process) {
+			testutil.Must(w, p.stop())
+			w.writeSteadily(time.Minute)
+			w.start("first")
+		},
+		// The writer dies just after a report and before an upload, which makes the longest backlog.
+		"a spare": func(w *world, p *process) {
+			w.start("spare")
+			for reported := w.report().At; w.report().At.Equal(reported); {
+				time.Sleep(time.Second)
+			}
+			w.etcd.write(500 * int(DefaultInterval/time.Second))
+			p.kill()
+			for w.report().By != "spare" {
+				w.writeSteadily(time.Second)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			whileFollowing(t, func(w *world, p *process) {
+				w.awaitComparison()
+				w.setDatabaseSize(1_500_000_000)
+				replace(w, p)
+				w.awaitHealthy()
+				testutil.Equal(w, "the causes of gaps", w.gapCauses(), "")
+				w.wantSnapshots(2)
+			})
+		})
+	}
+}
+
+func TestLongBacklogIsNotWatched(t *testing.T) {
+	for name, beAway := range map[string]func(*world, *process, func()){
+		"a restart": func(w *world, p *process, meanwhile func()) {
+			testutil.Must(w, p.stop())
+			meanwhile()
+			w.start("first")
+		},
+		"a freeze": func(w *world, p *process, meanwhile func()) {
+			p.freeze(2 * DefaultInterval) // too short for a timeout to end the watch
+			w.writeChunks(1)
+			meanwhile()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			whileFollowing(t, func(w *world, p *process) {
+				const backlog = cheapBacklog + 3*watchBatch
+				w.awaitComparison()
+				beAway(w, p, func() { w.etcd.write(backlog) })
+				w.awaitHealthy()
+				testutil.Equal(w, "the causes of gaps", w.gapCauses(), causeBacklog)
+				if decoded := w.etcd.state().costs.decoded; decoded > 3*backlog {
+					w.Errorf("etcd has decoded %d revisions for a backlog of %d", decoded, backlog)
+				}
+			})
+		})
+	}
+}
+
+func TestWithoutRoomTheWatchGoesOnAndTheComparisonWaits(t *testing.T) {
+	whileFollowing(t, func(w *world, p *process) {
+		w.setDatabaseSize(largerThanAnyDisk)
+		w.awaitComplaint("has no room")
+		testutil.Equal(w, "the verdict", w.status().Verdict, findings.Degraded)
+		w.writeChunks(2)
+		w.checkInvariant()
+		w.wantSnapshots(1)
+
+		w.setDatabaseSize(1 << 20)
+		w.awaitComparison()
+		w.awaitHealthy()
+	})
+}
+
+func TestWithoutRoomTheFirstCopyWaits(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.setDatabaseSize(largerThanAnyDisk)
+		w.start("first")
+		w.awaitComplaint("has no room")
+		time.Sleep(5 * time.Minute)
+		w.wantSnapshots(0)
+
+		w.setDatabaseSize(1 << 20)
+		time.Sleep(2 * DefaultInterval)
+		w.checkInvariant()
+	})
+}
+
+func TestSlowSnapshotStopsBeforeEtcdsQuota(t *testing.T) {
+	whileFollowing(t, func(w *world, _ *process) {
+		const quota = 100 << 20
+		w.etcd.change(func(s *modelState) {
+			s.size, s.quota = 70<<20, quota
+			s.snapshotTime, s.growth = time.Minute, 1<<20
+		})
+		w.awaitComplaint("is near its quota")
+		if size := w.etcd.state().size; size > quota*95/100 {
+			w.Errorf("etcd's database has grown to %d MiB", size>>20)
+		}
+		w.writeChunks(2)
+		w.checkInvariant()
+	})
+}
+
+func TestProxyIsRefused(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.etcd.change(func(s *modelState) {
+			s.members = []*pb.Member{{Name: "proxy", ClientURLs: []string{"127.0.0.1:23790"}}}
+		})
+		p := w.start("first")
+		time.Sleep(time.Second)
+		if err := p.stop(); !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "gRPC proxy") {
+			w.Errorf("the exit's error is %v", err)
+		}
+		testutil.Equal(w, "the bucket's objects", len(w.objects("")), 0)
+	})
+}
