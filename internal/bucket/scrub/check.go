@@ -104,8 +104,19 @@ func (c *Checker) Check(ctx context.Context, depth Depth) (*Record, error) {
 	if err := c.check(ctx, depth); err != nil {
 		return nil, fmt.Errorf("checking %s: %w", c.checked, err)
 	}
+	if c.skipped != nil {
+		c.setError(c.skipped)
+	}
 	r := c.record
 	return &r, nil
+}
+
+// setError makes err, which may be nil, the record's error.
+func (c *Checker) setError(err error) {
+	c.record.Error = ""
+	if err != nil {
+		c.record.Error = objectstore.Message(err)
+	}
 }
 
 func (c *Checker) check(ctx context.Context, depth Depth) error {

@@ -7,7 +7,6 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/bucket/snapshot"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -36,10 +35,7 @@ func (c *Checker) Repair(ctx context.Context, from Disk) (*Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.record.Error = ""
-	if c.skipped != nil {
-		c.record.Error = objectstore.Message(c.skipped)
-	}
+	c.setError(c.skipped)
 	*r = c.record
 	return r, c.save(ctx)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
-	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // Schedule says how often a bucket is checked at each depth.
@@ -73,9 +72,7 @@ func (c *Checker) Tick(ctx context.Context, responsible bool, repair func(contex
 		return
 	}
 	err = cmp.Or(err, c.skipped)
-	if c.record.Error = ""; err != nil {
-		c.record.Error = objectstore.Message(err)
-	}
+	c.setError(err)
 	if err = errors.Join(err, c.save(ctx)); err != nil {
 		c.o.Logger.Warn("a check or repair failed, and will be tried again", "event", logevent.BucketCheckFailed,
 			"store", c.checked.String(), "error", err)

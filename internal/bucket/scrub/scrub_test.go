@@ -254,6 +254,11 @@ func TestUnreadableSnapshotIsNamed(t *testing.T) {
 					t.Errorf("the record is %+v, want no damage", r)
 				}
 				must(t, c.Loadable(t.Context(), 17))
+				fresh, err := scrub.New(scrub.Options{Store: st, ClusterID: "demo", ReadOnly: true}).Check(t.Context(), scrub.Present)
+				must(t, err)
+				if fresh.Error != r.Error {
+					t.Errorf("a check on request has the error %q, want %q", fresh.Error, r.Error)
+				}
 
 				ok, report := loads(t, st)
 				named := slices.ContainsFunc(report.Findings, func(f verify.Finding) bool { return f.Kind == verify.KindUnreadable && f.Key == snap(12) })
