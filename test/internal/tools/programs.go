@@ -65,6 +65,7 @@ var programs = map[string]source{
 	"patroni": debian("patroni python3-idna"), // its etcd client needs idna for TLS, which Debian only suggests
 
 	"haproxy": debian("haproxy"),
+	"nginx":   debian("nginx-light"),
 	"dnsmasq": debian("dnsmasq-base"),
 
 	"tofu":                   conda("opentofu=1.11.5"),
