@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
+	"path/filepath"
 
 	"github.com/netsy-io/netsy/internal/admission"
 	"github.com/netsy-io/netsy/internal/base/version"
@@ -129,7 +131,13 @@ func (s standbyServer) rehearseKey(ctx context.Context) (objectstore.Store, erro
 	} else if err != nil {
 		return nil, err
 	}
-	return encryption.With(s.store, ring), keyring.Check(ctx, keyring.Options{Store: s.store, Master: master, Dir: s.DataDir})
+	err = keyring.Check(ctx, keyring.Options{Store: s.store, Master: master, Dir: s.DataDir})
+	if errors.Is(err, keyring.ErrForeign) {
+		// The usual advice, to copy the disk's keyring to the bucket, would make etcd's copy unreadable.
+		err = fmt.Errorf("%s is not this bucket's keyring, but one from an earlier start: move it away",
+			filepath.Join(s.DataDir, keyring.Key))
+	}
+	return encryption.With(s.store, ring), err
 }
 
 // keysToWrite returns one key of each kind that the process writes before the cluster serves.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -94,11 +95,15 @@ func TestStandbysTakeOver(t *testing.T) {
 	for _, roles := range [][]string{{"node"}, {"node", "node", "node"}, {"bare-node", "bare-node", "elector"}} {
 		inLAN(t, func(l *lan) {
 			b := l.followed()
-			distant := fault.New(b.Store, fault.Hook(func(*fault.Request) { time.Sleep(roundTrip) }))
+			var requests atomic.Int64
+			distant := fault.New(b.Store, fault.Hook(func(*fault.Request) {
+				requests.Add(1)
+				time.Sleep(roundTrip)
+			}))
 			var hosts []*host
 			for i, role := range roles {
 				c := b.command(role, fmt.Sprint("n", i))
-				c.store = distant
+				c.store, c.existing = distant, true
 				hosts = append(hosts, l.start(c))
 			}
 			b.Write("owner")
@@ -110,11 +115,13 @@ func TestStandbysTakeOver(t *testing.T) {
 
 			b.handOver()
 			began := time.Now()
+			requests.Store(0)
 			for l.at("n0") == nil && time.Since(began) < time.Minute {
 				time.Sleep(roundTrip)
 			}
 			hosts[0].serves("owner@4")
-			l.Logf("%v: %d round trips from the hand-over to the first write", roles, time.Since(began)/roundTrip)
+			l.Logf("%v: %d round trips, and %d requests in all, from the hand-over to the first write",
+				roles, time.Since(began)/roundTrip, requests.Load())
 			testutil.Equal(l, "the number of serving nodes", b.roster().In(standby.Serving).Nodes(), ready.Nodes())
 			for _, h := range hosts {
 				h.stop()
@@ -345,7 +352,7 @@ func TestStandbyFindsAnOldKeyring(t *testing.T) {
 		l.must(os.WriteFile(saved, old.Document().Bytes(), 0o600))
 
 		l.start(c)
-		l.says(b.roster(), "is failing: "+keyring.ErrForeign.Error())
+		l.says(b.roster(), "is failing: "+saved+" is not this bucket's keyring")
 		l.must(os.Remove(saved))
 		l.says(b.roster(), "is ready")
 	})
