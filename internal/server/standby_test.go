@@ -72,9 +72,12 @@ func (b *followedBucket) command(role, name string) command {
 	return command{role: role, name: name, dir: fastDir(b.lan.T), store: b.Store}
 }
 
-// roster returns the reports, once the processes have had time to work.
+// settle gives the processes time to work and to report.
+func (b *followedBucket) settle() { time.Sleep(12 * time.Second) }
+
+// roster settles, and returns the reports.
 func (b *followedBucket) roster() standby.Roster {
-	time.Sleep(12 * time.Second)
+	b.settle()
 	roster, err := standby.Read(b.lan.Context(), b.Store)
 	b.lan.must(err)
 	return roster
@@ -251,7 +254,7 @@ func TestStandbyCompacts(t *testing.T) {
 		b.Flush()
 		h := l.start(b.command("node", "n"))
 		b.Snapshot(4, b.end())
-		b.roster()
+		b.settle()
 		b.Write("owner")
 		b.Flush()
 		b.handOver()
@@ -268,7 +271,7 @@ func TestElectorAwaitsOnlyNodesThatStandBy(t *testing.T) {
 		b := l.followed()
 		l.start(b.command("elector", "e"))
 		b.handOver()
-		b.roster()
+		b.settle()
 		testutil.Equal(l, "a cluster", b.inUse(), true)
 		l.start(b.command("bare-node", "n")).serves("owner@2")
 	})
@@ -282,9 +285,9 @@ func TestElectorKeepsWaitingForStoppedNodes(t *testing.T) {
 		report := standby.Report{Role: standby.Node, Name: "n", State: standby.Failing}
 		node := standby.StartReporter(l.Context(), b.Store, report, hclog.NewNullLogger())
 		b.handOver()
-		b.roster()
+		b.settle()
 		node.Close(nil)
-		b.roster()
+		b.settle()
 		testutil.Equal(l, "a cluster", b.inUse(), false)
 	})
 }
@@ -304,7 +307,7 @@ func TestNoClusterBeginsWithoutALoadedNode(t *testing.T) {
 
 		b.change(func(c *registry.Cutover) { *c = c.Aborted() })
 		close(release)
-		b.roster()
+		b.settle()
 		for _, h := range []*host{elector, node} {
 			testutil.Equal(l, "the refusal of "+h.name, errors.Is(h.failure(), registry.ErrRevoked), true)
 		}
@@ -400,7 +403,7 @@ func TestStartedNodeChecksItsCacheAgain(t *testing.T) {
 		b.handOver()
 		l.says(b.roster(), "is starting")
 		b.Put(registry.ClusterKey, following)
-		b.roster()
+		b.settle()
 		if err := h.failure(); !errors.Is(err, node.ErrReload) || errors.Is(err, node.ErrDiskNeeded) {
 			l.Errorf("the node ends with %v, want a restart", err)
 		}

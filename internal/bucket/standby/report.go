@@ -69,7 +69,8 @@ type Report struct {
 	Fence    uint64          `json:"fence,omitempty,string"` // the attempt for which it has rehearsed its start
 }
 
-// key has a suffix, because a name that ends in .json would be no leftover.
+// key appends the role, so that it never ends in ".json". bucket.IsLeftover takes a .json object under
+// probe/ as proof of a history, so a node named "a.json" would make an empty bucket look used.
 func (r Report) key() string { return Prefix + r.Name + "." + string(r.Role) }
 
 // String describes the process in one printable line.

@@ -70,8 +70,10 @@ func (c *Cutover) end(ctx context.Context, attempt registry.Cutover, mayRevoke b
 		}
 		latest := doc.Cutover
 		revokes := mayRevoke && doc.Kind == registry.KindHandedOver && latest.Fence == attempt.Fence
-		if err = outcome(attempt, latest); revokes {
+		if revokes {
 			err = checkNeverBegun(ctx, c.Store)
+		} else {
+			err = outcome(attempt, latest)
 		}
 		if errors.Is(err, errAbortedElsewhere) {
 			return latest, nil

@@ -67,7 +67,9 @@ func (c *Cutover) Run(ctx context.Context, p Plan) error {
 	attended, release := c.whileAttended(ctx)
 	defer release()
 	followerWorks := p.Previous.Follows() && p.Previous.State != registry.CutoverPending
-	if followerWorks { // an attempt takes its place, so the long wait comes first
+	if followerWorks {
+		// Recording an attempt stops the follower. Wait for the nodes first, so that the backup
+		// keeps running meanwhile.
 		if c.awaitNodes(attended, p.Previous) != nil {
 			return context.Cause(attended)
 		}

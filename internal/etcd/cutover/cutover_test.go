@@ -106,6 +106,18 @@ func TestNoHandOverAfterADisarm(t *testing.T) {
 	})
 }
 
+// The fence doesn't stop a change of users, which the copy would lack.
+func TestNoHandOverAfterAChangeOfUsers(t *testing.T) {
+	inWorld(t, 1, false, func(w *world) {
+		c := w.command()
+		c.onCopied = func() { w.authRevision.Add(1) }
+		result := c.start()
+		w.setDown(true)
+		w.wantText(<-result, "users or roles have changed")
+		testutil.Equal(w, "the state", w.document().Cutover.State, registry.CutoverAborted)
+	})
+}
+
 // An old cluster.json that was put back must not free etcd beside a running cluster.
 func TestNoAbortBesideTracesOfACluster(t *testing.T) {
 	inWorld(t, 1, false, func(w *world) {

@@ -78,7 +78,9 @@ func copyLastChunk(ctx context.Context, store objectstore.Store, done registry.C
 	slot := objectlog.ChunkKey(done.Origin)
 	body, _, err := objectstore.ReadAll(ctx, store, done.Followed.Handover.Key, datafile.MaxChunkSize)
 	switch {
-	case bucket.Gone(err): // another run has finished; a term begins in the slot, so it is never freed
+	case bucket.Gone(err):
+		// Another run has already moved the chunk. Confirm that with Stat, which is reliable because
+		// the compactor never deletes the slot of a term's first chunk.
 		_, err = store.Stat(ctx, slot)
 	case err == nil:
 		_, err = store.Put(ctx, slot, body, objectstore.IfAbsent())

@@ -63,7 +63,9 @@ func (h *handOver) prepare(ctx context.Context, attempt registry.Cutover) (err e
 func (h *handOver) raiseFence(ctx context.Context, attempt registry.Cutover) (err error) {
 	id := fence.ID(attempt.Fence)
 	h.fencedAt = time.Now()
-	if err := id.Raise(context.WithoutCancel(ctx), h.Etcd.Conn); err != nil { // or it could overtake the abort
+	// Not cancellable: a cancelled request could still reach etcd after the abort has lifted the
+	// fence, and leave etcd fenced.
+	if err := id.Raise(context.WithoutCancel(ctx), h.Etcd.Conn); err != nil {
 		return err
 	}
 	if h.pending, err = read(ctx, h.Store); err != nil {
@@ -116,7 +118,7 @@ func (h *handOver) await(ctx context.Context) error {
 		}
 		return nil
 	})
-	state := &news{to: h.Progress}
+	state := &dedupPrinter{to: h.Progress}
 	repeat(func() error { return h.try(ctx, state) })
 	tasks.Go(func() error {
 		for wait.For(ctx, remindEvery) == nil {
@@ -131,10 +133,11 @@ func (h *handOver) await(ctx context.Context) error {
 }
 
 // try hands over if etcd has stopped, and then returns ErrDone. It returns nil to be called again.
-func (h *handOver) try(ctx context.Context, state *news) error {
-	// A lost session ends the input and a tunnel at once, which is no word that etcd has stopped.
-	needsWord := h.Operator.CanAnswer() || (h.couldAsk && h.isUnattended())
-	names := probeAll(ctx, h.members, needsWord)
+func (h *handOver) try(ctx context.Context, state *dedupPrinter) error {
+	// If the operator's SSH session drops, stdin and any port forward close together. The forwarded
+	// port then refuses connections although etcd still runs, so keep requiring a confirmation.
+	needsConfirmation := h.Operator.CanAnswer() || (h.couldAsk && h.isUnattended())
+	names := probeAll(ctx, h.members, needsConfirmation)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -174,17 +177,17 @@ func (h *handOver) checkAttended(running []string) error {
 	if !h.isUnattended() {
 		return nil
 	}
-	lead := 0
+	runningMinusStopped := 0
 	for _, m := range h.members {
 		switch {
 		case m.Learner:
 		case m.Endpoint == nil, slices.Contains(running, m.Name): // one that was never reached may well run
-			lead++
+			runningMinusStopped++
 		default:
-			lead--
+			runningMinusStopped--
 		}
 	}
-	if lead > 0 && len(running) > 0 {
+	if runningMinusStopped > 0 && len(running) > 0 {
 		return errUnattended
 	}
 	return nil

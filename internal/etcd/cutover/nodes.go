@@ -43,7 +43,7 @@ func (c *Cutover) watchNodes(ctx context.Context) *rosterWatch {
 	if c.Nodes == 0 {
 		return w
 	}
-	trouble := news{to: c.Progress}
+	trouble := dedupPrinter{to: c.Progress}
 	refresh := func() {
 		if roster, err := standby.Read(ctx, c.Store); err == nil {
 			w.update(roster, c.Progress)
@@ -84,7 +84,7 @@ func (w *rosterWatch) roster() standby.Roster {
 
 // awaitNodes waits until enough processes have rehearsed their start under the given record.
 func (c *Cutover) awaitNodes(ctx context.Context, under registry.Cutover) error {
-	waiting := news{to: c.Progress}
+	waiting := dedupPrinter{to: c.Progress}
 	for c.Nodes > 0 {
 		ready := c.nodes.roster().In(standby.Ready)
 		if under.State == registry.CutoverPending {
@@ -118,7 +118,7 @@ func (c *Cutover) awaitServing(ctx context.Context) error {
 	c.Progress.Step("handed over; waiting until the nodes serve")
 	nodes := c.watchNodes(ctx)
 	defer nodes.stop()
-	began, promising := time.Now(), time.Now()
+	began, lastEnoughNodes := time.Now(), time.Now()
 	for {
 		roster := nodes.roster()
 		serving := roster.In(standby.Serving).Nodes()
@@ -129,22 +129,22 @@ func (c *Cutover) awaitServing(ctx context.Context) error {
 			return registry.ErrRevoked
 		}
 		if roster.Nodes()-roster.In(standby.Failing, standby.Silent).Nodes() >= c.Nodes {
-			promising = time.Now()
+			lastEnoughNodes = time.Now()
 		}
-		isOverdue := time.Since(promising) > restartTimeout || time.Since(began) > serveTimeout
+		isOverdue := time.Since(lastEnoughNodes) > restartTimeout || time.Since(began) > serveTimeout
 		if isOverdue || wait.For(ctx, stopPoll) != nil {
 			return fmt.Errorf("only %d of %d nodes serve: see the logs of the others", serving, c.Nodes)
 		}
 	}
 }
 
-// news shows a line unless it repeats the last one.
-type news struct {
+// dedupPrinter shows a line unless it repeats the last one.
+type dedupPrinter struct {
 	to   Progress
 	last string
 }
 
-func (n *news) say(line string) {
+func (n *dedupPrinter) say(line string) {
 	if line != n.last {
 		n.last = line
 		n.to.Step("%s", line)

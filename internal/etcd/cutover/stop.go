@@ -30,7 +30,7 @@ const (
 
 // probeAll returns the members' names by their liveness. A tunnel's refusal counts as a stop unless
 // that needs the operator's word.
-func probeAll(ctx context.Context, members []remote.Member, needsWord bool) map[liveness][]string {
+func probeAll(ctx context.Context, members []remote.Member, needsConfirmation bool) map[liveness][]string {
 	found := make([]liveness, len(members))
 	var probes sync.WaitGroup
 	for i, m := range members {
@@ -39,7 +39,7 @@ func probeAll(ctx context.Context, members []remote.Member, needsWord bool) map[
 	probes.Wait()
 	names := map[liveness][]string{}
 	for i, m := range members {
-		if found[i] == stopped && m.Forwarded() && needsWord {
+		if found[i] == stopped && m.Forwarded() && needsConfirmation {
 			found[i] = silent
 		}
 		names[found[i]] = append(names[found[i]], m.Name)

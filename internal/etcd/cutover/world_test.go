@@ -46,6 +46,8 @@ type world struct {
 	revision record.Revision
 	alarms   map[uint64]bool
 	electing bool // the elector begins a cluster as soon as it may
+
+	authRevision atomic.Uint64
 }
 
 type member struct {
@@ -176,7 +178,7 @@ func (w *world) answer(m *member, req any) (any, error) {
 	case *pb.HashKVRequest:
 		return &pb.HashKVResponse{Header: h, Hash: m.hash}, nil
 	case *pb.AuthStatusRequest:
-		return &pb.AuthStatusResponse{Header: h}, nil
+		return &pb.AuthStatusResponse{Header: h, AuthRevision: w.authRevision.Load()}, nil
 	case *pb.AuthUserListRequest:
 		return &pb.AuthUserListResponse{Header: h}, nil
 	case *pb.MemberListRequest:
