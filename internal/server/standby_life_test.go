@@ -106,7 +106,7 @@ func (f *life) step() {
 		{"an outage", 1, func() { f.network.Inject(fault.Fail(objectstore.ErrUnavailable)) }},
 		{"the end of outages", 3, f.network.Heal},
 		{"a stop", 1, f.stopNode},
-		{"a start", 3, f.startNode},
+		{"a start", 5, f.startNode},
 		{"a long wait", 1, func() { time.Sleep(5 * time.Minute) }},
 	}
 	var lots []int
@@ -209,12 +209,12 @@ func (f *life) repair() {
 	f.takeSnapshotOfEtcd(f.end())
 }
 
-// rewrite loses the last chunk. The follower sends the same revisions again, with other records.
+// rewrite stores a chunk, and loses it once a running node has had time to load it. The follower then
+// sends the same revisions again, with other records.
 func (f *life) rewrite() {
+	f.write()
+	time.Sleep(6 * time.Second)
 	last, end := objectlog.Newest(f.list(objectlog.ChunkPrefix)), f.end()
-	if last.Revision <= f.newestSnapshot() || last.Revision <= 3 {
-		return
-	}
 	f.Remove(last.Key)
 	f.continueFrom(f.Recs[:last.Revision-1])
 	for f.end() < end {
@@ -384,7 +384,7 @@ func (f *life) conclude(e ending) (standby, empty string) {
 	}
 	f.beginAttempt()
 	if f.random.IntN(3) == 0 { // the cutover takes the follower's place, and so repairs the log's end
-		f.story = append(f.story, "a rewritten chunk under the fence")
+		f.story = append(f.story, "a rewritten chunk during the attempt")
 		f.rewrite()
 	}
 	origin, compaction := f.end()+1, f.newestSnapshot()
