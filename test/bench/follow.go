@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -109,6 +110,9 @@ func (f *followRun) followUntil(ctx context.Context, metric string, args ...stri
 	}
 	f.health = "http://" + addrs[0]
 	args = slices.Concat(args, f.etcdFlags("--follow-etcd"), []string{"--bind-health", addrs[0]})
+	if f.b.profiled {
+		args = append(args, "--enable-pprof=true")
+	}
 	if f.follower, err = f.start(ctx, "netsy-compactor", args...); err != nil {
 		return "", err
 	}
@@ -163,10 +167,11 @@ func (f *followRun) configure(ctx context.Context, setting string) error {
 
 // followCost is what the follower has used in the periods with traffic.
 type followCost struct {
-	took   time.Duration
-	usd    float64
-	lag    float64 // the largest, in seconds
-	memory residence
+	took    time.Duration
+	usd     float64
+	lag     float64   // the largest, in seconds
+	memory  residence // the most, which may be left over from loading and catching up
+	settled residence // at the end of the last period
 }
 
 // alternate sends the traffic without and with a follower, which catches up between the two.
@@ -192,9 +197,9 @@ func (f *followRun) alternate(ctx context.Context) (string, error) {
 		with = append(with, followed)
 	}
 	const month = 730 * time.Hour
-	return fmt.Sprintf("etcd's CPU in %v: %s alone, %s followed, **× %s**; the follower has %s; **%.2f USD** a month; largest lag **%.1f s**",
+	return fmt.Sprintf("etcd's CPU in %v: %s alone, %s followed, **× %s**; the follower has %s, and %s at the end; **%.2f USD** a month; largest lag **%.1f s**",
 		f.o.period, spreadOf(without, seconds), spreadOf(with, seconds), ratios(with, without),
-		peakText(c.memory), c.usd*month.Seconds()/c.took.Seconds(), c.lag), nil
+		peakText(c.memory), mib(c.settled.RSS), c.usd*month.Seconds()/c.took.Seconds(), c.lag), nil
 }
 
 // etcdCPU sends the traffic during do, and returns the members' processor time for a period's writes.
@@ -229,7 +234,17 @@ func (f *followRun) observe(ctx context.Context, c *followCost) error {
 	}
 	c.took += time.Since(begun)
 	c.usd += priceOf(last) - priceOf(first)
-	return err
+	c.settled = residenceOf(f.follower.cmd.Process.Pid)
+	return errors.Join(err, f.profileHeap(ctx))
+}
+
+// profileHeap keeps a profile of the follower's heap, which also has all allocations since its start.
+func (f *followRun) profileHeap(ctx context.Context) error {
+	if !f.b.profiled {
+		return nil
+	}
+	name := fmt.Sprintf("%s.follower-%d.heap.pprof", filepath.Base(f.t.dir), len(f.started))
+	return fetch(ctx, f.health+"/debug/pprof/heap?gc=1", filepath.Join(f.o.profiles, name))
 }
 
 // priceOf returns S3's price in USD for the requests in a process's metrics.

@@ -109,7 +109,7 @@ func parse(args []string) (o options, err error) {
 	f.StringVar(&o.dir, "dir", "", "`directory` on the disk to measure (default: the temporary directory)")
 	f.StringVar(&o.json, "json", "", "`file` for the samples of every round")
 	f.StringVar(&o.logs, "logs", "", "`directory` that keeps the members' logs, Netsy's at level info")
-	f.StringVar(&o.profiles, "profiles", "", "`directory` for profiles of Netsy's nodes; don't quote the figures of such a run")
+	f.StringVar(&o.profiles, "profiles", "", "`directory` for profiles of Netsy's nodes and followers; don't quote the figures of such a run")
 	f.StringVar(&o.programs, "programs", "", "`directory` of programs that need no building: netsy-node, netsy-compactor, netsyctl, etcd@3.7, etcdutl@3.7, t4, kine, versitygw, exemplar")
 
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
@@ -129,7 +129,7 @@ func parse(args []string) (o options, err error) {
 	number("pods", "kubernetes, recovery, follow, strain, cutover: pods, with any other objects in proportion (default 150000)", &o.pods)
 	number("rate", "kubernetes, follow, strain: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
 	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a measurement in follow, and of a profile in large (default 45s)")
-	f.DurationVar(&o.outage, "outage", 0, "strain: how long the bucket or the follower is away (default 5m)")
+	f.DurationVar(&o.outage, "outage", 0, "strain: how long the bucket or the follower is away or frozen (default 5m)")
 	f.DurationVar(&o.patience, "patience", 3*time.Minute, "kubernetes: by how much a phase may exceed the period; the fill may take twice this")
 
 	names("recoveries", "recovery: what to measure (default all)", recoveryNames, &o.recoveries)

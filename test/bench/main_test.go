@@ -33,6 +33,7 @@ func TestRun(t *testing.T) {
 		"| p99 of watch lag, ms |", "| result | ok | ok |",
 		"| netsy × etcd | small-cache × etcd |", "compaction: µs for a record", "until it votes | **",
 		"300 Events", "30 watches", "from a lost region", "USD** a month", "from the fence to the hand-over", "the follower is away for 1s | in",
+		"the follower is frozen for 1s | in", "takes over from a dead one | in", "the daily comparison | in", "the longest write takes",
 		"etcd v3.7", "| × etcd |", "× the values", "3 nodes: creates a second",
 		"start after kill -9 | ready after", "start after a clean stop | ready after",
 		"in sequence", "the node's memory goes from", "cores** for 100 a second", "**exit status 0**", "The run took",

@@ -117,9 +117,11 @@ func (p *process) exitError() error {
 	return fmt.Errorf("%s has exited (%v)\n%s", p.cmd.Path, p.cmd.ProcessState, p.lastLines())
 }
 
-func (p *process) hasLogged(text string) bool {
+func (p *process) hasLogged(text string) bool { return p.timesLogged(text) > 0 }
+
+func (p *process) timesLogged(text string) int {
 	b, _ := os.ReadFile(p.log)
-	return int64(len(b)) > p.from && strings.Contains(string(b[p.from:]), text)
+	return strings.Count(string(b[min(p.from, int64(len(b))):]), text)
 }
 
 // lastLines returns the end of the log, which is removed with the data.
