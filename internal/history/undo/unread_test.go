@@ -1,9 +1,11 @@
 package undo
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
@@ -12,6 +14,7 @@ import (
 	"github.com/netsy-io/netsy/internal/history/query"
 	"github.com/netsy-io/netsy/internal/history/replay"
 	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -36,7 +39,7 @@ func TestUnreadableChunkNeverYieldsAnOlderValue(t *testing.T) {
 	testutil.Heavy(t)
 	const script = "/k/a -/k/a /k/a -/k/a /k/b /k/b"
 	sel, refusals := query.Selection{Object: "/k/a"}, 0
-	for fault, spoil := range chunkFaults {
+	for how, spoil := range chunkFaults {
 		for chunk := record.Revision(1); chunk <= 6; chunk++ {
 			for purged := range record.Revision(7) {
 				b := play(t, script)
@@ -44,7 +47,7 @@ func TestUnreadableChunkNeverYieldsAnOlderValue(t *testing.T) {
 					b.Snapshot(purged, purged+1)
 				}
 				src := replay.Source{Store: spoil(b, objectlog.ChunkKey(chunk))}
-				name := fmt.Sprintf("chunk %d is %s, with a snapshot at %d", chunk, fault, purged)
+				name := fmt.Sprintf("chunk %d is %s, with a snapshot at %d", chunk, how, purged)
 				s, err := ReadDeletion(t.Context(), src, sel, Span{}, "")
 				if unread, ok := errors.AsType[*UnreadError](err); ok {
 					refusals++
@@ -63,14 +66,42 @@ func TestUnreadableChunkNeverYieldsAnOlderValue(t *testing.T) {
 	testutil.Equal(t, "some deletions were in doubt", refusals > 0, true)
 }
 
+// The search reads the history several times. The chunk with the last value may fail in any of them.
+func TestChunkThatFailsMidwayNeverYieldsAnOlderValue(t *testing.T) {
+	b := play(t, "/k/a /k/a -/k/a /k/b /k/b")
+	b.Snapshot(5, 6)
+	found := false
+	for goodReads := int64(0); goodReads < 10; goodReads++ {
+		var reads atomic.Int64
+		archive := func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+			if r.Key == objectlog.ChunkKey(3) && reads.Add(1) > goodReads {
+				return fault.Response{}, objectstore.Errorf(objectstore.ErrPermanent, r.Op, r.Key, "%w", objectstore.ErrArchived)
+			}
+			return next(ctx, r)
+		}
+		f := &finder{sel: query.Selection{Object: "/k/a"}}
+		f.scan = scan{src: replay.Source{Store: fault.New(b.Store, archive)}, wanted: f.sel.MayContain, keep: keepNothing}
+		if f.run(t.Context(), window{whole: true}) != nil {
+			continue
+		}
+		f.choose()
+		if f.check() == nil {
+			found = true
+			versions := f.chosen[0].versions
+			testutil.Equal(t, fmt.Sprintf("after %d reads, the revision", goodReads), versions[len(versions)-1].at.Revision, 3)
+		}
+	}
+	testutil.Equal(t, "the deletion is found while the chunk can be read", found, true)
+}
+
 func TestUnreadableChunkBeforeTheDeletionIsHarmless(t *testing.T) {
-	for fault, spoil := range chunkFaults {
+	for how, spoil := range chunkFaults {
 		b := play(t, "/k/a -/k/a /k/a /k/b -/k/a /k/b")
 		b.Snapshot(4, 5)
 		src := replay.Source{Store: spoil(b, objectlog.ChunkKey(3))}
 		s, err := ReadDeletion(t.Context(), src, query.Selection{Object: "/k/a"}, Span{}, "")
 		testutil.Must(t, err)
-		testutil.Equal(t, fault+": the revision", s.keys["/k/a"].intact.place.Revision, 4)
+		testutil.Equal(t, how+": the revision", s.keys["/k/a"].intact.place.Revision, 4)
 		testutil.Must(t, s.Close())
 	}
 }
