@@ -45,3 +45,19 @@ func TestMemberThatStaysBusyGivesItsReason(t *testing.T) {
 		})
 	}
 }
+
+func TestPatienceWithAnUnreachableServer(t *testing.T) {
+	for configured, want := range map[time.Duration]time.Duration{0: patience, 15 * time.Second: 15 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			dial := func(context.Context, string) (net.Conn, error) { return nil, errors.New("connection refused") }
+			c, err := New(Config{Endpoints: []string{"http://127.0.0.1:2379"}, Dialer: dial, Patience: configured})
+			testutil.Must(t, err)
+			defer c.Close()
+
+			began := time.Now()
+			_, err = Revision(t.Context(), c.Conn)
+			testutil.Equal(t, "the request fails", err != nil, true)
+			testutil.Equal(t, "the time until it gives up", time.Since(began).Round(time.Second), want)
+		})
+	}
+}
