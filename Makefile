@@ -27,7 +27,7 @@ TESTFLAGS ?=
 GOTEST = "$$(go -C '$(CURDIR)' tool -modfile=tools/go.mod -n gotestsum)" --format standard-$(if $(filter -v,$(TESTFLAGS)),verbose,quiet) --
 MODULES := . test test/kubernetes test/tools/coredns deploy/packages
 
-.PHONY: help build dev test test-short test-long test-suite integration conformance programs lint generate fuzz simulate model soak bench microbench packages release clean
+.PHONY: help build dev test test-short test-long test-suite test-bucket integration conformance programs lint generate fuzz simulate model soak bench microbench packages release clean
 
 help: ## List the targets.
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F':.*## ' '{printf "  make %-12s %s\n", $$1, $$2}'
@@ -61,6 +61,11 @@ test-suite: ## Run the suites in folders of test/ (SUITE="compat/etcddiff bucket
 	status=0; for suite in $(SUITE); do \
 	  packages=$$(go -C test/$$suite list ./... | grep -v -e '^$$' $(EXCEPT:%=-e /test/%)) && \
 	  (cd test/$$suite && $(GOTEST) -count=1 -timeout 60m $$packages $(TESTFLAGS)) || status=1; done; exit $$status
+
+# BUCKET counts only on the command line, because a variable of that name may be in the environment for another purpose.
+test-bucket: ## Test Netsy on your own bucket, below a new prefix that it deletes afterwards (BUCKET=s3://my-bucket/scratch).
+	@go -C test build -ldflags '$(LDFLAGS)' -o '$(CURDIR)/bin/test-bucket' ./buckets/trial
+	@exec bin/test-bucket $(if $(filter command line,$(origin BUCKET)),"$$BUCKET")
 
 integration: ## Run Kubernetes' own integration tests with Netsy as their etcd (INTEGRATIONFLAGS="-run Cascading garbagecollector").
 	go -C test/kubernetes run ./integration $(INTEGRATIONFLAGS)

@@ -25,6 +25,9 @@ var (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
+	if *scratchURL != "" { // a user's credentials may come from the machine's role, which proc.Main would hide
+		os.Exit(m.Run())
+	}
 	os.Exit(proc.Main(m))
 }
 

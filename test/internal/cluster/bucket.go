@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -21,15 +22,17 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/s3"
 	"github.com/netsy-io/netsy/test/internal/proc"
 	"github.com/netsy-io/netsy/test/internal/s3server"
+	"github.com/netsy-io/netsy/test/internal/scratch"
 )
 
-// Bucket is a directory, or a bucket of a real S3 server. It lasts until the test ends.
+// Bucket is a directory, a bucket of a real S3 server, or [Given]. It lasts until the test ends.
 type Bucket struct {
 	Dir    string           // where the objects are files; empty for servers that store them otherwise
-	Server *s3server.Server // nil for a directory
+	Server *s3server.Server // nil unless the test has started one
 
 	t       testing.TB
 	store   objectstore.Store // direct access to the server, without faults
+	given   *scratch.Prefix   // nil unless the bucket is a user's
 	proxy   *bucketProxy      // for clients other than the members, which have their own proxies
 	proxies []*bucketProxy    // all that SetFault affects
 
@@ -67,6 +70,33 @@ func BucketOn(t testing.TB, server *s3server.Server) *Bucket {
 	return b
 }
 
+// Given returns a prefix of a user's bucket. Processes reach it directly, with the credentials of the test's environment.
+// It can't be made to fail, and a cluster on it can't be [WithCA].
+func Given(t testing.TB, prefix scratch.Prefix) *Bucket {
+	t.Helper()
+	store, err := prefix.Open(context.Background()) // cleanups use it, too
+	must(t, err)
+	return &Bucket{t: t, given: &prefix, store: scratch.Patient(scratch.Counted(t, store))}
+}
+
+// env returns the variables with which processes reach the bucket. Without a user's bucket, every process gets the
+// credentials of the S3 servers, because a second bucket may be on one.
+func (b *Bucket) env() map[string]string {
+	if b.given == nil {
+		return s3server.Env()
+	}
+	env := map[string]string{}
+	for _, e := range os.Environ() {
+		name, value, _ := strings.Cut(e, "=")
+		// These could point a process at the user's real cluster, or at its keys.
+		ofAnotherCluster := strings.HasPrefix(name, "NETSY_") || strings.HasPrefix(name, "ETCD")
+		if !ofAnotherCluster {
+			env[name] = value
+		}
+	}
+	return env
+}
+
 // newProxy returns a new fault-injecting proxy for the server, or nil for a directory.
 func (b *Bucket) newProxy(inCloud bool) *bucketProxy {
 	if b.Server == nil {
@@ -91,6 +121,9 @@ func (b *Bucket) Storage() map[string]any {
 func (b *Bucket) URL() string { return b.urlVia(b.proxy) }
 
 func (b *Bucket) urlVia(p *bucketProxy) string {
+	if b.given != nil {
+		return b.given.URL
+	}
 	if b.Server == nil {
 		return b.Dir
 	}
@@ -101,7 +134,7 @@ func (b *Bucket) urlVia(p *bucketProxy) string {
 // Open returns the bucket for the test's own requests, which no fault affects.
 func (b *Bucket) Open() objectstore.Store {
 	b.t.Helper()
-	if b.Server != nil {
+	if b.store != nil {
 		return b.store
 	}
 	store, err := file.Open(context.Background(), file.Config{Dir: b.Dir}) // cleanups call it, too
@@ -112,7 +145,7 @@ func (b *Bucket) Open() objectstore.Store {
 // ReadJSON decodes an object. If there is none, the error is [objectstore.ErrNotFound]. Any goroutine may call it.
 func (b *Bucket) ReadJSON(key string, into any) (err error) {
 	var text []byte
-	if b.Server != nil {
+	if b.store != nil {
 		text, _, err = objectstore.ReadAll(b.t.Context(), b.store, key, 1<<20)
 	} else if text, err = os.ReadFile(filepath.Join(b.Dir, key)); errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%s: %w", key, objectstore.ErrNotFound)

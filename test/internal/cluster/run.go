@@ -11,7 +11,6 @@ import (
 
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/test/internal/proc"
-	"github.com/netsy-io/netsy/test/internal/s3server"
 )
 
 // runTimeout bounds a one-shot command. Most take less than a second.
@@ -63,17 +62,18 @@ func (c *Cluster) startCtl(stdout io.Writer, args []string) *proc.Proc {
 	if !c.opts.withCA {
 		env = map[string]string{"NETSY_BUCKET": c.Bucket.URL()}
 	}
-	env["HOME"] = c.Dir
+	if c.Bucket.given == nil { // a user's credentials may be in the home directory
+		env["HOME"] = c.Dir
+	}
 	return c.start("netsyctl", merge(env, c.CtlEnv), proc.Config{
 		Binary: c.CtlBinary, Args: args, Stdout: stdout,
 	})
 }
 
-// start starts a process in the cluster's directory, with a log file of its own. Empty variables are left out. Every
-// process gets the credentials of the S3 servers, because a second bucket may be on one.
+// start starts a process in the cluster's directory, with a log file of its own. Empty variables are left out.
 func (c *Cluster) start(name string, env map[string]string, p proc.Config) *proc.Proc {
 	c.t.Helper()
-	for name, value := range merge(s3server.Env(), map[string]string{"TMPDIR": c.Dir}, env) {
+	for name, value := range merge(c.Bucket.env(), map[string]string{"TMPDIR": c.Dir}, env) {
 		if value != "" {
 			p.Env = append(p.Env, name+"="+value)
 		}
