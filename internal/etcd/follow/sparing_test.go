@@ -3,6 +3,7 @@ package follow
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -123,6 +124,23 @@ func TestWithoutRoomTheWatchGoesOnAndTheComparisonWaits(t *testing.T) {
 		w.setDatabaseSize(1 << 20)
 		w.awaitComparison()
 		w.awaitHealthy()
+	})
+}
+
+func TestWithoutRoomALongerBacklogIsWatched(t *testing.T) {
+	whileFollowing(t, func(w *world, p *process) {
+		testutil.Must(w, p.stop())
+		w.etcd.write(2 * cheapBacklog)
+		p = w.newProcess("first")
+		p.dir = filepath.Join(w.dir, "missing")
+		p.start()
+		w.until("the bucket has caught up", func(s findings.FollowedReport) string {
+			if int64(s.Follower.Revision) < w.etcd.state().revision() {
+				return "it is behind. " + complaints(s)
+			}
+			return ""
+		})
+		testutil.Equal(w, "the causes of gaps", w.gapCauses(), "")
 	})
 }
 

@@ -119,6 +119,7 @@ const (
 type process struct {
 	w      *world
 	name   string
+	dir    string // for temporary files
 	cancel context.CancelFunc
 	exited chan struct{}
 	err    error // of Run, once exited is closed
@@ -132,7 +133,7 @@ type process struct {
 
 // newProcess returns a follower that has not started.
 func (w *world) newProcess(name string) *process {
-	p := &process{w: w, name: name, exited: make(chan struct{}), fate: func(int64) fate { return answered }}
+	p := &process{w: w, name: name, dir: w.dir, exited: make(chan struct{}), fate: func(int64) fate { return answered }}
 	p.thaw.Store(&time.Time{})
 	return p
 }
@@ -173,11 +174,11 @@ func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstor
 		}
 	}
 	c := compactor.New(compactor.Options{
-		Store: store, ClusterID: "c", ID: p.name, Dir: p.w.dir,
+		Store: store, ClusterID: "c", ID: p.name, Dir: p.dir,
 		Thresholds: compactor.Thresholds{Records: 8}, Retention: time.Hour, Keep: 2,
 	})
 	return New(Options{
-		Etcd: etcd, Store: store, Name: p.name, Dir: p.w.dir, Started: started,
+		Etcd: etcd, Store: store, Name: p.name, Dir: p.dir, Started: started,
 		Interval:       DefaultInterval,
 		UpkeepInterval: passInterval,
 		Compact: func(ctx context.Context, compacted record.Revision) error {
