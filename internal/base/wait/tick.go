@@ -2,6 +2,7 @@ package wait
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -24,4 +25,27 @@ func Tick(interval time.Duration) <-chan time.Time { return time.After(UntilTick
 // ForTick sleeps until the next multiple of interval. If ctx is done first, it returns the cause.
 func ForTick(ctx context.Context, interval time.Duration) error {
 	return For(ctx, UntilTick(interval))
+}
+
+// Every calls fn once in each interval, in another goroutine, until stop is called. The first call comes after one
+// interval. stop waits for a call that is running.
+func Every(interval time.Duration, fn func()) (stop func()) {
+	done := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		tick := time.NewTicker(interval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+				fn()
+			case <-done:
+				return
+			}
+		}
+	})
+	return func() {
+		close(done)
+		wg.Wait()
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -51,7 +52,7 @@ func (s *Store) append(ctx context.Context, recs []record.Record, allowed func(*
 			return err
 		}
 		next.tail = recs[len(recs)-1].Pos()
-		bytes, err := w.insert(&next.blockCounts, s.Pack(recs))
+		bytes, err := w.insert(&next.Counts, s.Pack(recs))
 		s.grow(bytes)
 		return err
 	})
@@ -60,13 +61,13 @@ func (s *Store) append(ctx context.Context, recs []record.Record, allowed func(*
 }
 
 // insert stores recs after the tail, and returns about how many bytes they take.
-func (w *writer) insert(counts *blockCounts, recs []record.Record) (bytes int, err error) {
+func (w *writer) insert(counts *block.Counts, recs []record.Record) (bytes int, err error) {
 	if w.blocks == nil {
-		if w.blocks, err = newBlockWriter(w.conn, liveTables); err != nil {
+		if w.blocks, err = block.NewWriter(w.conn, block.Live); err != nil {
 			return 0, err
 		}
 	}
-	return w.blocks.append(w.conn, counts, recs)
+	return w.blocks.Append(w.conn, counts, recs)
 }
 
 // checkOrder returns an error unless recs continue the history after tail. The first record must begin a new revision.
@@ -129,7 +130,7 @@ func (s *Store) Follow(ctx context.Context, e record.Epoch, agreed record.Pos) e
 		if err := promise(next, e); err != nil {
 			return err
 		}
-		held, err := posAt(context.Background(), w.conn, agreed.Revision)
+		held, err := block.PositionAt(context.Background(), w.conn, agreed.Revision)
 		if err != nil {
 			return err
 		}
@@ -170,7 +171,7 @@ func (s *Store) truncate(w *writer, next *durable, rev record.Revision) error {
 	if err := s.setAside(context.Background(), w.conn, rev); err != nil {
 		return err
 	}
-	if err := removeAfter(w.conn, &next.blockCounts, lastOf(rev)); err != nil {
+	if err := block.RemoveAfter(w.conn, &next.Counts, block.LastOf(rev)); err != nil {
 		return err
 	}
 	after, err := w.stored()
@@ -201,4 +202,9 @@ func (s *Store) forgetLogged(next *durable) {
 		next.logged = loggedPos{}
 		s.logged.Store(&loggedPos{})
 	}
+}
+
+// Pack returns recs with each large deletion packed into one record, as Append stores them.
+func (s *Store) Pack(recs []record.Record) []record.Record {
+	return rangedel.Pack(recs, s.largeDeletion)
 }

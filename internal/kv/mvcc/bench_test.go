@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -215,7 +216,7 @@ func BenchmarkAppendWhileReclaiming(b *testing.B) {
 		target := s.Tail().Revision - 1
 		start := time.Now()
 		busy := s.appends(b, func() bool {
-			return s.state.Load().purged >= target && !s.purger.sweeper.due() && !worthVacuum(*s.size.Load(), s.state.Load().slack)
+			return s.state.Load().purged >= target && !s.purger.sweeper.due() && !worthVacuum(*s.size.Load(), s.state.Load().Slack)
 		})
 		after, inUse := s.Size()
 		b.ReportMetric(time.Since(start).Seconds(), "reclaim-s")
@@ -429,7 +430,7 @@ func benchKey(i int) []byte {
 }
 
 func benchItem(key []byte) *item {
-	it, _ := newItem(firstOf(1), &mvccpb.KeyValue{Key: key, Value: benchValue, ModRevision: 1, CreateRevision: 1, Version: 1})
+	it, _ := newItem(block.FirstOf(1), &mvccpb.KeyValue{Key: key, Value: benchValue, ModRevision: 1, CreateRevision: 1, Version: 1})
 	return it
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -28,7 +29,7 @@ func randomBytes(random *rand.Rand, n int) []byte {
 
 func allRecords(t testing.TB, s *Store) (all []record.Record) {
 	t.Helper()
-	if err := s.Records(t.Context(), 1, maxRevision, func(r *record.Record) error { all = append(all, *r); return nil }); err != nil {
+	if err := s.Records(t.Context(), 1, block.MaxRevision, func(r *record.Record) error { all = append(all, *r); return nil }); err != nil {
 		t.Fatal(err)
 	}
 	return all
@@ -57,12 +58,12 @@ func TestBlocksKeepTheirRecords(t *testing.T) {
 	for seed := range uint64(testutil.Effort(20)) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		size := func() int {
-			around := []int{0, 300, 2000, blockSize, blockSize + overflowSize, 9000, 32 << 10}[random.IntN(7)]
+			around := []int{0, 300, 2000, block.Size, block.Size + block.OverflowSize, 9000, 32 << 10}[random.IntN(7)]
 			return max(0, around-20+random.IntN(90))
 		}
 		s := withoutPurger(openDir(t, t.TempDir()))
 		var want []record.Record
-		posOf := func(r record.Record) rowPos { return firstOf(r.Revision) | rowPos(r.Sub) }
+		posOf := func(r record.Record) block.Pos { return block.FirstOf(r.Revision) | block.Pos(r.Sub) }
 		for step := range 40 {
 			var err error
 			switch n := random.IntN(6); {
@@ -78,7 +79,7 @@ func TestBlocksKeepTheirRecords(t *testing.T) {
 				}
 				want, err = append(want, recs...), s.Append(t.Context(), recs)
 			case n == 3:
-				var gone []rowPos
+				var gone []block.Pos
 				last := posOf(want[len(want)-1])
 				want = slices.DeleteFunc(want, func(r record.Record) bool {
 					if posOf(r) == last || random.IntN(3) > 0 {
@@ -93,9 +94,9 @@ func TestBlocksKeepTheirRecords(t *testing.T) {
 				want = slices.DeleteFunc(want, func(r record.Record) bool { return r.Revision > rev })
 				err = s.TruncateAfter(t.Context(), rev)
 			default:
-				sw := &sweep{table: liveTables.both()[random.IntN(2)], thorough: random.IntN(2) == 0, next: blockID(posOf(want[random.IntN(len(want))]))}
+				sw := &sweep{table: block.Live.Both()[random.IntN(2)], thorough: random.IntN(2) == 0, next: block.IDAt(posOf(want[random.IntN(len(want))]))}
 				for range 3 {
-					_, failed := s.purger.sweeper.advance(t.Context(), sw, lastOf(maxRevision), 1+random.IntN(20))
+					_, failed := s.purger.sweeper.advance(t.Context(), sw, block.LastOf(block.MaxRevision), 1+random.IntN(20))
 					err = errors.Join(err, failed)
 				}
 			}
@@ -108,13 +109,13 @@ func TestBlocksKeepTheirRecords(t *testing.T) {
 		}
 		for _, r := range want { // seek to each record separately
 			var got []byte
-			err := s.values.read(t.Context(), []rowPos{posOf(r)}, func(_ rowPos, value []byte) { got = value })
+			err := s.values.read(t.Context(), []block.Pos{posOf(r)}, func(_ block.Pos, value []byte) { got = value })
 			if err != nil || !bytes.Equal(got, r.Value) {
 				t.Fatalf("seed %d: the value of %v: %v", seed, r.Place(), err)
 			}
 		}
 		s.lose(t, 1, want[len(want)-1].Revision-1)
-		if left, err := liveTables.values.readAfter(t.Context(), s.readDB, 0, 1000); err != nil || len(left) > 6 {
+		if left, err := block.Live.Values.ReadAfter(t.Context(), s.readDB, 0, 1000); err != nil || len(left) > 6 {
 			t.Fatalf("seed %d: %d blocks of values are left for one revision: %v", seed, len(left), err)
 		}
 	}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 )
 
 // Every read verifies the blocks that it uses. The checks in this file find damage before a read does.
@@ -35,24 +37,24 @@ func (s *Store) checkKeys(ctx context.Context) error {
 	err := s.readDB.QueryRowContext(ctx, `SELECT coalesce((SELECT key_block_count FROM meta), 0),
 		coalesce((SELECT min(id) FROM key_blocks), 0), coalesce((SELECT max(id) FROM key_blocks), 0)`).Scan(&want, &all.low, &all.high)
 	if err != nil {
-		return sqlError("check the keys", err)
+		return sqlfile.Wrap("check the keys", err)
 	}
-	defer reporting(func() {
+	defer wait.Every(progressEvery, func() {
 		s.log.Info("checking the local copy", "event", logevent.DataChecking,
-			"read_mb", read.Load()*blockSize>>20, "of", want*blockSize>>20)
+			"read_mb", read.Load()*block.Size>>20, "of", want*block.Size>>20)
 	})()
 	spans, err := all.split(ctx, s.readDB, min(want/blocksPerCheck, 16*checkers))
 	if err != nil {
-		return sqlError("check the keys", err)
+		return sqlfile.Wrap("check the keys", err)
 	}
 	g, checking := errgroup.WithContext(ctx)
 	g.SetLimit(checkers)
 	for _, span := range spans {
 		g.Go(func() error {
-			c := blockCursor{ctx: checking, q: s.readDB, table: liveTables.keys}
-			defer c.close()
-			err := c.query(c.table.selectAll+" WHERE id BETWEEN ? AND ? ORDER BY id", span.low, span.high)
-			for ; err == nil && c.valid; err = c.next() {
+			c := block.NewCursor(checking, s.readDB, block.Live.Keys)
+			defer c.Close()
+			err := c.Between(span.low, span.high)
+			for ; err == nil && c.Valid; err = c.Next() {
 				read.Add(1)
 			}
 			return err
@@ -69,28 +71,32 @@ func (s *Store) checkKeys(ctx context.Context) error {
 
 // checkTree verifies that every key block is reachable in SQLite's B-tree, which has no checksums. The value table
 // needs no such check, because a key without its value is detected when it is read.
-func checkTree(ctx context.Context, q querier) error {
+func checkTree(ctx context.Context, q sqlfile.Querier) error {
 	var result string
 	var hidden int64
 	err := q.QueryRowContext(ctx, `SELECT (SELECT * FROM pragma_quick_check('key_blocks')),
 		coalesce((SELECT key_block_count FROM meta), 0) - (SELECT count(*) FROM key_blocks)`).Scan(&result, &hidden)
 	switch {
 	case err != nil:
-		return sqlError("check the table of keys", err)
+		return sqlfile.Wrap("check the table of keys", err)
 	case result != "ok":
-		return &damageError{what: result}
+		return &block.DamageError{What: result}
 	case hidden != 0:
-		return &damageError{what: fmt.Sprintf("%d blocks of keys are missing", hidden)}
+		return &block.DamageError{What: fmt.Sprintf("%d blocks of keys are missing", hidden)}
 	}
 	return nil
 }
 
 // checkIndexes verifies the indexes of the key table. q must provide a consistent view of the file.
-func checkIndexes(ctx context.Context, q querier) error {
-	r := newRecordReader(ctx, q, liveTables)
-	defer r.close()
-	for _, kind := range indexedKinds {
-		for _, err := range r.entriesOf(kind) {
+func checkIndexes(ctx context.Context, q sqlfile.Querier) error {
+	stored, err := readDurable(ctx, q)
+	if err != nil {
+		return err
+	}
+	r := block.NewReader(ctx, q, block.Live)
+	defer r.Close()
+	for _, kind := range block.IndexedKinds {
+		for _, err := range r.EntriesOf(kind, stored.Counts) {
 			if err != nil {
 				return err
 			}
@@ -104,7 +110,7 @@ type idSpan struct{ low, high int64 }
 
 // split repeatedly halves s until it has about the requested number of parts. It narrows each half to the block ids
 // that exist, because revisions may have large gaps.
-func (s idSpan) split(ctx context.Context, q querier, parts int64) ([]idSpan, error) {
+func (s idSpan) split(ctx context.Context, q sqlfile.Querier, parts int64) ([]idSpan, error) {
 	if parts < 2 || s.low >= s.high {
 		return []idSpan{s}, nil
 	}
@@ -134,7 +140,7 @@ const (
 // Options.ReadFailed. This finds damage in rarely read values while other copies of them are still intact.
 func (s *Store) Scrub(ctx context.Context) {
 	for {
-		for _, t := range []*blockTable{liveTables.values, liveTables.keys} {
+		for _, t := range []*block.Table{block.Live.Values, block.Live.Keys} {
 			err := s.scrub(ctx, t)
 			if ctx.Err() == nil && (errors.Is(err, ErrCorrupt) || errors.Is(err, ErrDisk)) {
 				s.readFailed(fmt.Errorf("checking the local copy in the background: %w", err))
@@ -153,20 +159,20 @@ func (s *Store) Scrub(ctx context.Context) {
 }
 
 // scrub verifies the blocks that t has now. Blocks that are appended meanwhile are left for the next pass.
-func (s *Store) scrub(ctx context.Context, t *blockTable) error {
+func (s *Store) scrub(ctx context.Context, t *block.Table) error {
 	var end sql.NullInt64
-	if err := s.readDB.QueryRowContext(ctx, "SELECT max(id) FROM "+t.name).Scan(&end); err != nil {
-		return sqlError("read "+t.name, err)
+	if err := s.readDB.QueryRowContext(ctx, "SELECT max(id) FROM "+t.Name).Scan(&end); err != nil {
+		return sqlfile.Wrap("read "+t.Name, err)
 	}
 	for after := int64(0); ; {
-		blocks, err := t.readAfter(ctx, s.readDB, after, scrubPages)
+		blocks, err := t.ReadAfter(ctx, s.readDB, after, scrubPages)
 		if err != nil || len(blocks) == 0 {
 			return err
 		}
-		if after = blocks[len(blocks)-1].id; after >= end.Int64 {
+		if after = blocks[len(blocks)-1].ID; after >= end.Int64 {
 			return nil
 		}
-		if err := wait.For(ctx, scrubPause*time.Duration(pagesOf(blocks))/scrubPages); err != nil {
+		if err := wait.For(ctx, scrubPause*time.Duration(block.PagesOf(blocks))/scrubPages); err != nil {
 			return err
 		}
 	}
@@ -174,8 +180,11 @@ func (s *Store) scrub(ctx context.Context, t *blockTable) error {
 
 // reportDamage calls Options.ReadFailed if err indicates damage. It returns err.
 func (s *Store) reportDamage(err error) error {
-	if err != nil && (errors.As(err, new(*damageError)) || malformed(err)) {
+	if err != nil && (errors.As(err, new(*block.DamageError)) || sqlfile.IsMalformed(err)) {
 		s.readFailed(err)
 	}
 	return err
 }
+
+// progressEvery is the interval between the progress reports of a start. A start that is quicker reports nothing.
+const progressEvery = 5 * time.Second

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -20,9 +21,9 @@ import (
 func flipped(t *testing.T, in string) (dir string) {
 	t.Helper()
 	b := begin(t)
-	b.put(t, "before", testutil.Incompressible(3*blockSize))
+	b.put(t, "before", testutil.Incompressible(3*block.Size))
 	b.put(t, "the key", "the value")
-	b.put(t, "after", testutil.Incompressible(3*blockSize))
+	b.put(t, "after", testutil.Incompressible(3*block.Size))
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +94,7 @@ func TestScrub(t *testing.T) {
 		told := make(chan error, 1)
 		o := options(t.TempDir())
 		o.ReadFailed = func(err error) { told <- err }
-		p := newPods(t, open(t, o), 4*scrubPages, blockSize)
+		p := newPods(t, open(t, o), 4*scrubPages, block.Size)
 		ctx, stop := context.WithCancel(t.Context())
 		defer synctest.Wait()
 		defer stop()

@@ -16,6 +16,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/schema"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -23,7 +26,7 @@ import (
 // onFile runs fn on the SQLite file of a directory that no store has open.
 func onFile(t *testing.T, dir string, fn func(*sql.Conn) error) {
 	t.Helper()
-	db, err := sql.Open("sqlite3", dsn(filepath.Join(dir, dbName), true))
+	db, err := sql.Open("sqlite3", sqlfile.DSN(filepath.Join(dir, dbName), true))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +44,7 @@ func quietly(_, _ record.Revision) {}
 func schemaOf(t *testing.T, dir string) (version int) {
 	t.Helper()
 	onFile(t, dir, func(c *sql.Conn) (err error) {
-		version, err = readSchemaVersion(t.Context(), c)
+		version, err = schema.ReadVersion(t.Context(), c)
 		return err
 	})
 	return version
@@ -70,12 +73,12 @@ func newEarlier(t *testing.T, records, size int) earlier {
 	}
 	e := earlier{t.TempDir(), recs}
 	onFile(t, e.dir, func(c *sql.Conn) error {
-		return errors.Join(setJournal(c, "wal"), transaction(c, "make", func(tx *sql.Tx) error {
-			_, err := tx.Exec(schemaV1 + fmt.Sprintf(`PRAGMA application_id = %d; PRAGMA user_version = 2;
+		return errors.Join(setJournal(c, "wal"), sqlfile.Transaction(c, "make", func(tx *sql.Tx) error {
+			_, err := tx.Exec(schema.V1 + fmt.Sprintf(`PRAGMA application_id = %d; PRAGMA user_version = 2;
 				INSERT INTO meta VALUES (1, 'test', 'n1', 'before', 4, 9, 8, 0, 0, 2, 1, 3);
-				CREATE INDEX records_by_key ON records (key, pos, deleted); CREATE TABLE records_loading %s`, applicationID, recordsV1))
+				CREATE INDEX records_by_key ON records (key, pos, deleted); CREATE TABLE records_loading %s`, schema.ApplicationID, schema.RecordsV1))
 			for _, r := range rangedel.Pack(recs, fewKeys) {
-				err = errors.Join(err, insertRow(tx, "records", &r))
+				err = errors.Join(err, schema.InsertRow(tx, "records", &r))
 			}
 			return err
 		}))
@@ -104,14 +107,14 @@ func (e earlier) check(t *testing.T) {
 }
 
 func TestUpgradeAndDowngrade(t *testing.T) {
-	e := newEarlier(t, convertBytes*5/4/2100, 2100)
+	e := newEarlier(t, schema.StepBytes*5/4/2100, 2100)
 	path := filepath.Join(e.dir, dbName)
 	before := len(readFile(t, path))
 	if converted, err := Downgrade(ctx, e.dir, quietly); converted || err != nil {
 		t.Fatal(converted, err)
 	}
 	e.check(t)
-	if after := len(readFile(t, path)); after > before || schemaOf(t, e.dir) != schemaVersion {
+	if after := len(readFile(t, path)); after > before || schemaOf(t, e.dir) != schema.Version {
 		t.Errorf("the file had %d bytes, and has %d", before, after)
 	}
 	if converted, err := Downgrade(ctx, e.dir, quietly); !converted || err != nil {
@@ -128,7 +131,7 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 	}
 	estimate := int64(0)
 	for _, r := range e.records {
-		estimate += spaceOfRow(r.Size() + len(r.LeaderID))
+		estimate += schema.SpaceOfRow(r.Size() + len(r.LeaderID))
 	}
 	if size := int64(len(readFile(t, path))); estimate < size*95/100 || estimate > size*11/10 {
 		t.Errorf("the file has %d bytes, and %d were expected", size, estimate)
@@ -153,17 +156,6 @@ func TestConversionRefuses(t *testing.T) {
 	if _, err := Downgrade(ctx, t.TempDir(), quietly); !errors.Is(err, errNoDatabase) {
 		t.Errorf("an empty directory: %v", err)
 	}
-	for _, c := range []struct {
-		free, from, to int64
-		ok             bool
-	}{
-		{convertRoom, 40 << 30, 0, true}, {convertRoom - 1, 40 << 30, 0, false}, {2 << 20, 1 << 20, 0, true},
-		{1<<30 + convertRoom, 1 << 30, 2 << 30, true}, {1 << 30, 1 << 30, 2 << 30, false},
-	} {
-		if err := (disk{size: 1 << 40, free: c.free}).roomToConvert(c.from, c.to); errors.Is(err, ErrDisk) == c.ok {
-			t.Errorf("%+v: %v", c, err)
-		}
-	}
 }
 
 // endsAfter is a context that is cancelled after a fixed number of calls to Err.
@@ -182,11 +174,11 @@ func (c endsAfter) Err() error {
 // Both Open and Downgrade finish a conversion that was interrupted after any of its transactions.
 func TestInterruptedConversion(t *testing.T) {
 	testutil.Heavy(t)
-	e := newEarlier(t, pieceRecords+100, 20) // a downgrade takes two steps
+	e := newEarlier(t, block.PieceRecords+100, 20) // a downgrade takes two steps
 	e.check(t)
-	stepped := func(convert func(converter, context.Context) error, steps int) (finished bool) {
+	stepped := func(convert func(schema.Converter, context.Context) error, steps int) (finished bool) {
 		onFile(t, e.dir, func(c *sql.Conn) error {
-			err := convert(converter{conn: c, dir: e.dir, progress: quietly}, endsAfter{context.Background(), &steps})
+			err := convert(newConverter(c, e.dir, quietly), endsAfter{context.Background(), &steps})
 			if finished = err == nil; errors.Is(err, context.Canceled) {
 				return nil
 			}
@@ -199,9 +191,9 @@ func TestInterruptedConversion(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	up := func(c converter, ctx context.Context) error { return c.upgrade(ctx, 1) }
-	down := func(c converter, ctx context.Context) error {
-		return errors.Join(c.beginDowngrade(context.Background()), c.finishDowngrade(ctx))
+	up := func(c schema.Converter, ctx context.Context) error { return c.Upgrade(ctx, 1) }
+	down := func(c schema.Converter, ctx context.Context) error {
+		return errors.Join(c.BeginDowngrade(context.Background()), c.FinishDowngrade(ctx))
 	}
 	for steps, finished := 0, false; !finished; steps++ {
 		for _, thenDown := range []bool{false, true} {
@@ -212,7 +204,7 @@ func TestInterruptedConversion(t *testing.T) {
 			}
 			e.check(t)
 			finished = stepped(down, steps) && finished
-			if !finished && steps < 3 && schemaOf(t, e.dir) != schemaVersion {
+			if !finished && steps < 3 && schemaOf(t, e.dir) != schema.Version {
 				t.Fatal("an earlier version would open half a file")
 			}
 			if thenDown {
@@ -247,7 +239,7 @@ func TestConvertingChild(t *testing.T) {
 
 func TestKilledWhileConverting(t *testing.T) {
 	testutil.RealTime(t)
-	e, random := newEarlier(t, convertBytes*5/4/9000, 9000), rand.New(rand.NewPCG(1, 2))
+	e, random := newEarlier(t, schema.StepBytes*5/4/9000, 9000), rand.New(rand.NewPCG(1, 2))
 	for round := range testutil.Effort(10) {
 		if _, err := Downgrade(ctx, e.dir, quietly); err != nil {
 			t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -22,7 +23,7 @@ type Copy struct {
 
 	s      *Store
 	purged record.Revision // the purged revision when the copy began
-	gone   []rowPos        // sorted positions of superseded records that are not purged yet
+	gone   []block.Pos     // sorted positions of superseded records that are not purged yet
 	next   record.Revision
 	piece  []*record.Record
 }
@@ -126,8 +127,8 @@ func (c *Copy) read(ctx context.Context) func(*sql.Tx) error {
 		case purged < c.purged || purged > c.Base():
 			return ErrOvertaken
 		}
-		p, err := readPiece(ctx, tx, c.next, c.Revision)
-		c.piece, c.next = p.records, p.next
+		p, err := block.ReadPiece(ctx, tx, c.next, c.Revision)
+		c.piece, c.next = p.Records, p.Next
 		if err == nil && c.next > c.Revision { // the gap check can't detect a lost block at or below c.Base()
 			return checkTree(ctx, tx)
 		}
@@ -140,7 +141,7 @@ func (c *Copy) leftOut(r *record.Record) bool {
 	if r.Deleted && r.Revision <= c.Base() {
 		return true
 	}
-	pos := firstOf(r.Revision) | rowPos(r.Sub)
+	pos := block.FirstOf(r.Revision) | block.Pos(r.Sub)
 	for len(c.gone) > 0 && c.gone[0] < pos {
 		c.gone = c.gone[1:]
 	}

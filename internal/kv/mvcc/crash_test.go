@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -415,7 +416,7 @@ func checkGeneration(t *testing.T, s *Store) record.Revision {
 	generation := tail / 10000
 	want := crashLoad(generation)
 	i := 0
-	err := s.Records(t.Context(), 1, maxRevision, func(r *record.Record) error {
+	err := s.Records(t.Context(), 1, block.MaxRevision, func(r *record.Record) error {
 		if i >= len(want) || r.Revision != want[i].Revision || string(r.Key) != string(want[i].Key) || string(r.Value) != string(want[i].Value) {
 			return fmt.Errorf("record %d is %v", i, r.Pos())
 		}

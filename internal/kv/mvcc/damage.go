@@ -15,6 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -173,7 +175,7 @@ func checkFile(path string, check func() error) error {
 func quickCheck(ctx context.Context, c *sql.Conn) error {
 	var result string
 	if err := c.QueryRowContext(ctx, "PRAGMA quick_check(1)").Scan(&result); err != nil {
-		return sqlError("check the file", err)
+		return sqlfile.Wrap("check the file", err)
 	}
 	if result != "ok" {
 		return fmt.Errorf("%w: %s", ErrCorrupt, result)
@@ -249,7 +251,7 @@ func (s *Store) checkReadable(ctx context.Context) error {
 
 // reportUnreadable records the positions of a read that failed with ErrDisk or ErrCorrupt. It calls Options.ReadFailed
 // for the first failure since the store was last healthy.
-func (s *Store) reportUnreadable(err error, positions []rowPos) {
+func (s *Store) reportUnreadable(err error, positions []block.Pos) {
 	if !errors.Is(err, ErrDisk) && !errors.Is(err, ErrCorrupt) {
 		return
 	}
@@ -264,7 +266,7 @@ func (w *Working) reportMissing(err error) error {
 		return nil
 	}
 	if missing := new(missingError); errors.As(err, &missing) {
-		w.store.reportUnreadable(err, []rowPos{missing.pos})
+		w.store.reportUnreadable(err, []block.Pos{missing.pos})
 	}
 	return err
 }
@@ -283,6 +285,6 @@ func (s *Store) classifyMissing(ctx context.Context, at record.Revision, err err
 	if cause := s.read(ctx, "read the compaction revision", check); cause != nil {
 		return cause
 	}
-	s.reportUnreadable(err, []rowPos{missing.pos})
+	s.reportUnreadable(err, []block.Pos{missing.pos})
 	return err
 }

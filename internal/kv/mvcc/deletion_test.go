@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -49,7 +50,10 @@ func (b *begun) deleteAll(t testing.TB) *Change {
 	return ch
 }
 
-func (b *begun) stored(t testing.TB) int { t.Helper(); return len(b.positions(t, 1, maxRevision)) }
+func (b *begun) stored(t testing.TB) int {
+	t.Helper()
+	return len(b.positions(t, 1, block.MaxRevision))
+}
 
 // A large deletion is stored as one record, but reads return its individual tombstones.
 func TestLargeDeletion(t *testing.T) {
@@ -343,6 +347,29 @@ func TestEventBytes(t *testing.T) {
 			if err != nil || got != want {
 				t.Errorf("revision %d, with previous values %t: got %d bytes and the error %v, want %d bytes", rev, previous, got, err, want)
 			}
+		}
+	}
+}
+
+// In small and large deletions alike, a tombstone takes little more space than the part of its key that differs from
+// the previous key. A large deletion is also compressed.
+func TestDeletedKeysAreStoredOnce(t *testing.T) {
+	const length = 200
+	b := begin(t)
+	for _, c := range []struct{ keys, least, most int64 }{{int64(rangedel.Large) - 1, 1, 20}, {10_000, 0, 20}} {
+		recs := make([]record.Record, c.keys)
+		for i := range recs {
+			recs[i] = record.Record{
+				Revision: b.Tail().Revision + 1, Sub: int32(i), Epoch: 1, Key: fmt.Appendf(nil, "%0*d", length, i), Deleted: true,
+				CreateRevision: 1, PrevRevision: 1, CreatedAt: testNow, LeaderID: "n1",
+			}
+		}
+		before := sizeNow(t, b.Store)
+		if err := b.Append(t.Context(), recs); err != nil {
+			t.Fatal(err)
+		}
+		if each := (sizeNow(t, b.Store) - before) / c.keys; each < c.least || each > c.most {
+			t.Errorf("each of %d tombstones of keys of %d bytes takes %d", c.keys, length, each)
 		}
 	}
 }

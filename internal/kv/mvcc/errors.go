@@ -1,13 +1,10 @@
 package mvcc
 
 import (
-	"database/sql"
 	"errors"
 	"fmt"
-	"strings"
 
-	"github.com/mattn/go-sqlite3"
-
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -33,15 +30,15 @@ var (
 	ErrLocked = errors.New("mvcc: data directory is in use by another process")
 	// ErrCorrupt means that the SQLite file is damaged or is not a Netsy database. After SetAside has moved it, the
 	// node starts as a new incarnation.
-	ErrCorrupt = errors.New("mvcc: database file is corrupt")
+	ErrCorrupt = sqlfile.ErrCorrupt
 	// ErrNewerSchema means that a later version of Netsy wrote the file.
-	ErrNewerSchema = errors.New("mvcc: database file was written by a newer version")
+	ErrNewerSchema = sqlfile.ErrNewerSchema
 )
 
 // Errors of writes.
 var (
 	// ErrDisk means that the disk is full or read-only, or returned an I/O error. Nothing was stored.
-	ErrDisk = errors.New("mvcc: disk failure")
+	ErrDisk = sqlfile.ErrDisk
 	// ErrPoisoned means that a commit failed with an unknown outcome. The store refuses all later writes until it is
 	// reopened, which reads the actual state from disk.
 	ErrPoisoned = errors.New("mvcc: outcome of a commit is unknown, the store takes no more writes until it is opened again")
@@ -121,39 +118,4 @@ type TruncateError struct {
 
 func (e *TruncateError) Error() string {
 	return fmt.Sprintf("mvcc: can't truncate after revision %d: the %s revision is %d", e.Revision, e.What, e.Floor)
-}
-
-// sqlError adds the operation to a driver error, and classifies it as ErrDisk or ErrCorrupt. The statements are
-// constants, so invalid SQL, a column of the wrong type or a missing row all mean that the file is corrupt.
-func sqlError(op string, err error) error {
-	var se sqlite3.Error
-	if !errors.As(err, &se) {
-		if misread(err) {
-			return fmt.Errorf("%w: %s: %w", ErrCorrupt, op, err)
-		}
-		return fmt.Errorf("mvcc: %s: %w", op, err)
-	}
-	switch se.Code {
-	case sqlite3.ErrFull, sqlite3.ErrIoErr, sqlite3.ErrReadonly, sqlite3.ErrCantOpen, sqlite3.ErrPerm, sqlite3.ErrNomem:
-		return fmt.Errorf("%w: %s: %w", ErrDisk, op, err)
-	case sqlite3.ErrCorrupt, sqlite3.ErrNotADB, sqlite3.ErrError, sqlite3.ErrSchema, sqlite3.ErrMismatch:
-		return fmt.Errorf("%w: %s: %w", ErrCorrupt, op, err)
-	}
-	return fmt.Errorf("mvcc: %s: %w", op, err)
-}
-
-// malformed reports whether SQLite itself has found the file damaged.
-func malformed(err error) bool {
-	var se sqlite3.Error
-	return errors.As(err, &se) && (se.Code == sqlite3.ErrCorrupt || se.Code == sqlite3.ErrNotADB)
-}
-
-// misread reports whether a row was missing or failed to scan. database/sql has no error type for the latter.
-func misread(err error) bool {
-	return errors.Is(err, sql.ErrNoRows) || strings.HasPrefix(err.Error(), "sql: Scan error")
-}
-
-// isSQL reports whether err comes from the database. This package's own errors need no wrapping by sqlError.
-func isSQL(err error) bool {
-	return errors.As(err, new(sqlite3.Error)) || misread(err)
 }

@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 )
 
 // This file schedules the reads of uncached values: their order and their concurrency.
@@ -119,11 +121,11 @@ func (f fetch) readBatch(ctx context.Context, values []*cached) error {
 		readValues = f.from.read
 	}
 	var read [valuesPerBatch]bool
-	positions := make([]rowPos, len(values))
+	positions := make([]block.Pos, len(values))
 	for i, c := range values {
 		positions[i] = c.item.pos
 	}
-	err := readValues(ctx, positions, func(pos rowPos, value []byte) {
+	err := readValues(ctx, positions, func(pos block.Pos, value []byte) {
 		if i, wanted := slices.BinarySearch(positions, pos); wanted {
 			values[i].kv.Value, read[i] = value, true
 		}
@@ -180,9 +182,9 @@ func (r *readAhead) missed(bytes int64) {
 
 // pass reads the file once. It ignores errors: a read that needs the data will report them.
 func (r *readAhead) pass() {
-	began, block := time.Now(), make([]byte, prefetchBlock)
+	began, buffer := time.Now(), make([]byte, prefetchBlock)
 	for at, size := int64(0), r.size(); at < size && r.ctx.Err() == nil; at += prefetchBlock {
-		if _, err := r.file.ReadAt(block, at); err != nil {
+		if _, err := r.file.ReadAt(buffer, at); err != nil {
 			break
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"golang.org/x/sys/unix"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -84,11 +85,11 @@ func TestGetsDoNotWaitForTheReadersOfLists(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := beginBounded(t, noValues)
 		b.putMany(t, 2, 10)
-		positions := []rowPos{find(b.Snapshot().tree, []byte("k0000")).pos, find(b.Snapshot().tree, []byte("k0001")).pos}
+		positions := []block.Pos{find(b.Snapshot().tree, []byte("k0000")).pos, find(b.Snapshot().tree, []byte("k0001")).pos}
 		disk := make(chan struct{})
 		defer close(disk)
 		for range 2 * valueConnections {
-			go b.values.readForList(t.Context(), positions, func(rowPos, []byte) { <-disk })
+			go b.values.readForList(t.Context(), positions, func(block.Pos, []byte) { <-disk })
 		}
 		synctest.Wait()
 		b.rangeReq(t, &etcdserverpb.RangeRequest{Key: []byte("k0000")}) // would deadlock if the get waited for a reader
@@ -216,8 +217,8 @@ func BenchmarkColdList(b *testing.B) {
 			b.Fatal(err)
 		}
 		defer f.Close()
-		for block := make([]byte, prefetchBlock); err != io.EOF; {
-			if _, err = f.Read(block); err != nil && err != io.EOF {
+		for buffer := make([]byte, prefetchBlock); err != io.EOF; {
+			if _, err = f.Read(buffer); err != nil && err != io.EOF {
 				b.Fatal(err)
 			}
 		}

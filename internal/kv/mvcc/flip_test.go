@@ -22,6 +22,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -244,7 +245,7 @@ func TestEachColumnOfMetaIsChecked(t *testing.T) {
 }
 
 func runSQL(t *testing.T, dir, statements string) {
-	db, err := sql.Open("sqlite3", dsn(filepath.Join(dir, dbName), true))
+	db, err := sql.Open("sqlite3", sqlfile.DSN(filepath.Join(dir, dbName), true))
 	noErrors(t, err)
 	_, err = db.Exec(statements)
 	noErrors(t, err, db.Close())

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -22,15 +23,15 @@ func (g *gathering) add(recs []record.Record) error {
 				return &LoadError{Revision: r.Revision, Why: err.Error()}
 			}
 		}
-		e, err := entryOf(r)
+		e, err := block.EntryOf(r)
 		if err != nil {
 			return err
 		}
-		g.ages.observe(e.key, e.createRevision, e.pos.revision(), e.version)
-		if e.deleted {
-			g.gone = append(g.gone, e.item(nil))
+		g.ages.observe(e.Key, e.CreateRevision, e.Pos.Revision(), e.Version)
+		if e.Deleted {
+			g.gone = append(g.gone, itemOfEntry(&e, nil))
 		} else {
-			g.keys = append(g.keys, e.item(nil))
+			g.keys = append(g.keys, itemOfEntry(&e, nil))
 		}
 	}
 	return nil
@@ -43,7 +44,7 @@ func (g *gathering) finish(purged record.Revision) (*tree, error) {
 	sortItems(items)
 	for i, it := range items {
 		if i+1 < len(items) && it.name == items[i+1].name { // superseded by the next item
-			if next := items[i+1].pos.revision(); next <= purged {
+			if next := items[i+1].pos.Revision(); next <= purged {
 				return nil, notAState(next)
 			}
 		} else if !record.IsReserved(it.key()) {
@@ -51,7 +52,7 @@ func (g *gathering) finish(purged record.Revision) (*tree, error) {
 		}
 	}
 	for _, tombstone := range g.gone {
-		if rev := tombstone.pos.revision(); rev <= purged {
+		if rev := tombstone.pos.Revision(); rev <= purged {
 			return nil, notAState(rev)
 		}
 		if it := find(t, tombstone.key()); it != nil && it.pos < tombstone.pos {

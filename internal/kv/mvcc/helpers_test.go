@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -194,7 +195,7 @@ func term(e record.Epoch, from, to record.Revision) []record.Record {
 
 func revisions(t testing.TB, s *Store) (all []record.Pos) {
 	t.Helper()
-	if err := s.Records(t.Context(), 1, maxRevision, func(r *record.Record) error {
+	if err := s.Records(t.Context(), 1, block.MaxRevision, func(r *record.Record) error {
 		all = append(all, r.Pos())
 		return nil
 	}); err != nil {
@@ -279,12 +280,12 @@ func (s *Store) onWriter(t testing.TB, use func(*sql.Conn) error) {
 func (s *Store) lose(t testing.TB, from, to record.Revision) {
 	t.Helper()
 	err := s.write("lose", func(w *writer, _ *durable) error {
-		old, err := liveTables.values.readAfter(t.Context(), w.conn, 0, 1<<30)
+		old, err := block.Live.Values.ReadAfter(t.Context(), w.conn, 0, 1<<30)
 		if err != nil {
 			return err
 		}
-		packed, err := packValues(old, func(pos rowPos) bool { return firstOf(from) <= pos && pos <= lastOf(to) })
-		return errors.Join(err, liveTables.values.replace(w.conn, old, packed))
+		packed, err := block.PackValues(old, func(pos block.Pos) bool { return block.FirstOf(from) <= pos && pos <= block.LastOf(to) })
+		return errors.Join(err, block.Live.Values.Replace(w.conn, old, packed))
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -293,11 +294,11 @@ func (s *Store) lose(t testing.TB, from, to record.Revision) {
 }
 
 // loseKeys removes keys as the purge does, and leaves their values dead.
-func (s *Store) loseKeys(t testing.TB, gone []rowPos) {
+func (s *Store) loseKeys(t testing.TB, gone []block.Pos) {
 	t.Helper()
 	for len(gone) > 0 {
 		err := s.write("lose", func(w *writer, next *durable) error {
-			n, err := removeKeys(w.conn, &next.blockCounts, gone, 0)
+			n, err := block.RemoveKeys(w.conn, &next.Counts, gone, 0, purgeBlocks)
 			gone = gone[n:]
 			return err
 		})
@@ -308,15 +309,15 @@ func (s *Store) loseKeys(t testing.TB, gone []rowPos) {
 }
 
 // positions lists the stored records of from..to. A large deletion counts as one record.
-func (s *Store) positions(t testing.TB, from, to record.Revision) (all []rowPos) {
+func (s *Store) positions(t testing.TB, from, to record.Revision) (all []block.Pos) {
 	t.Helper()
-	r := newRecordReader(t.Context(), s.readDB, liveTables)
-	defer r.close()
-	for e, err := range r.revisions(from, to) {
+	r := block.NewReader(t.Context(), s.readDB, block.Live)
+	defer r.Close()
+	for e, err := range r.Revisions(from, to) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, e.pos)
+		all = append(all, e.Pos)
 	}
 	return all
 }

@@ -8,27 +8,20 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// History is read in pieces, and no callback runs while a connection is held. So a slow callback neither blocks other
-// readers nor prevents reuse of the WAL. A piece ends at the first revision boundary after either limit is reached.
-const (
-	pieceRecords = 1000
-	pieceBytes   = 4 << 20 // room for a few values of the maximum size
-)
-
-type pieceLimit struct{ records, bytes int }
-
 // eventPiece is small, because a watch stops reading when its queue is full, and the rest of its piece is wasted.
-var eventPiece = pieceLimit{records: 128, bytes: 64 << 10}
+var eventPiece = block.PieceLimit{Records: 128, Bytes: 64 << 10}
 
 // Records calls fn with each stored record of the revisions from..to (inclusive), published or not, in order of
 // revision and sub. Purged records are omitted. If fn returns an error, Records stops and returns it unchanged.
 func (s *Store) Records(ctx context.Context, from, to record.Revision, fn func(*record.Record) error) error {
-	return inPieces(from, to, fn, func(from record.Revision) (p piece, err error) {
+	return inPieces(from, to, fn, func(from record.Revision) (p block.Piece, err error) {
 		err = s.readConn(ctx, "read history", func(conn *sql.Conn) error {
-			p, err = readPiece(ctx, conn, from, to)
+			p, err = block.ReadPiece(ctx, conn, from, to)
 			return err
 		})
 		return p, err
@@ -36,22 +29,22 @@ func (s *Store) Records(ctx context.Context, from, to record.Revision, fn func(*
 }
 
 // eachRecord is like Store.Records, but reads within the transaction of q.
-func eachRecord(ctx context.Context, q querier, from, to record.Revision, fn func(*record.Record) error) error {
-	return inPieces(from, to, fn, func(from record.Revision) (piece, error) { return readPiece(ctx, q, from, to) })
+func eachRecord(ctx context.Context, q sqlfile.Querier, from, to record.Revision, fn func(*record.Record) error) error {
+	return inPieces(from, to, fn, func(from record.Revision) (block.Piece, error) { return block.ReadPiece(ctx, q, from, to) })
 }
 
-func inPieces(from, to record.Revision, fn func(*record.Record) error, read func(from record.Revision) (piece, error)) error {
+func inPieces(from, to record.Revision, fn func(*record.Record) error, read func(from record.Revision) (block.Piece, error)) error {
 	for from <= to {
 		p, err := read(from)
 		if err != nil {
 			return err
 		}
-		for _, r := range p.records {
+		for _, r := range p.Records {
 			if err := fn(r); err != nil {
 				return err
 			}
 		}
-		from = p.next
+		from = p.Next
 	}
 	return nil
 }
@@ -86,9 +79,9 @@ func (s *Store) ChangedKeys(ctx context.Context, from, to record.Revision, fn fu
 		if err := s.checkCompacted(ctx, tx, from); err != nil {
 			return err
 		}
-		reader := newRecordReader(ctx, tx, liveTables)
-		defer reader.close()
-		return reader.eachWithoutGap(from, to, everything, &s.deletions, func(e *entry) error { return fn(e.pos.revision(), e.key) })
+		reader := block.NewReader(ctx, tx, block.Live)
+		defer reader.Close()
+		return eachWithoutGap(reader, from, to, everything, &s.deletions, func(e *block.Entry) error { return fn(e.Pos.Revision(), e.Key) })
 	})
 }
 
@@ -102,18 +95,18 @@ func (s *Store) EventBytes(ctx context.Context, rev record.Revision, previous bo
 		if err := s.checkCompacted(ctx, tx, rev); err != nil {
 			return err
 		}
-		reader := newRecordReader(ctx, tx, liveTables)
-		defer reader.close()
-		earlier := newRecordReader(ctx, tx, liveTables) // a reader can't look up entries during its own loop
-		defer earlier.close()
-		return reader.eachWithoutGap(rev, rev, everything, &s.deletions, func(e *entry) error {
-			bytes += len(e.key) + e.size
-			if !previous || e.created {
+		reader := block.NewReader(ctx, tx, block.Live)
+		defer reader.Close()
+		earlier := block.NewReader(ctx, tx, block.Live) // a reader can't look up entries during its own loop
+		defer earlier.Close()
+		return eachWithoutGap(reader, rev, rev, everything, &s.deletions, func(e *block.Entry) error {
+			bytes += len(e.Key) + e.Size
+			if !previous || e.Created {
 				return nil
 			}
-			replaced, err := earlier.entryAt(e.prevRevision, e.key)
+			replaced, err := earlier.EntryAt(e.PrevRevision, e.Key)
 			if replaced != nil {
-				bytes += len(replaced.key) + replaced.size
+				bytes += len(replaced.Key) + replaced.Size
 			}
 			return err
 		})
@@ -153,10 +146,12 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 		if err := s.checkCompacted(ctx, tx, from); err != nil {
 			return err
 		}
-		reader := newRecordReader(ctx, tx, liveTables)
-		defer reader.close()
-		each := func(fn func(*entry) error) error { return reader.eachWithoutGap(from, to, keys, &s.deletions, fn) }
-		p, err := reader.piece(each, to, eventPiece)
+		reader := block.NewReader(ctx, tx, block.Live)
+		defer reader.Close()
+		each := func(fn func(*block.Entry) error) error {
+			return eachWithoutGap(reader, from, to, keys, &s.deletions, fn)
+		}
+		p, err := reader.Piece(each, to, eventPiece)
 		if err != nil {
 			return err
 		}
@@ -166,8 +161,8 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 				return err
 			}
 		}
-		next = p.next
-		for _, r := range p.records {
+		next = p.Next
+		for _, r := range p.Records {
 			if r.Internal() {
 				continue
 			}
@@ -188,20 +183,20 @@ func (s *Store) readEvents(ctx context.Context, from, to record.Revision, keys k
 
 // recordsBefore maps each of p's records to the record that it superseded, if any. Once the superseded records add up
 // to a piece, it truncates p at the next revision boundary.
-func recordsBefore(ctx context.Context, tx querier, p *piece, compacted record.Revision) (map[*record.Record]*record.Record, error) {
-	reader := newRecordReader(ctx, tx, liveTables)
-	defer reader.close()
+func recordsBefore(ctx context.Context, tx sqlfile.Querier, p *block.Piece, compacted record.Revision) (map[*record.Record]*record.Record, error) {
+	reader := block.NewReader(ctx, tx, block.Live)
+	defer reader.Close()
 	before := map[*record.Record]*record.Record{}
 	size, missing := 0, false
-	for i, r := range p.records {
-		if size >= eventPiece.bytes && r.Revision != p.records[i-1].Revision {
-			p.records, p.next = p.records[:i], r.Revision
+	for i, r := range p.Records {
+		if size >= eventPiece.Bytes && r.Revision != p.Records[i-1].Revision {
+			p.Records, p.Next = p.Records[:i], r.Revision
 			break
 		}
 		if r.Created || r.Internal() {
 			continue
 		}
-		prev, err := reader.recordAt(r.PrevRevision, r.Key)
+		prev, err := reader.RecordAt(r.PrevRevision, r.Key)
 		if err != nil {
 			return nil, err
 		}
@@ -225,7 +220,7 @@ func (s *Store) EpochAt(ctx context.Context, rev record.Revision) (record.Epoch,
 // PosAt returns the position of the record at rev, or zero if it isn't stored.
 func (s *Store) PosAt(ctx context.Context, rev record.Revision) (pos record.Pos, err error) {
 	err = s.read(ctx, "read epoch", func(tx *sql.Tx) error {
-		pos, err = posAt(ctx, tx, rev)
+		pos, err = block.PositionAt(ctx, tx, rev)
 		return err
 	})
 	return pos, err
@@ -234,7 +229,7 @@ func (s *Store) PosAt(ctx context.Context, rev record.Revision) (pos record.Pos,
 // EpochStarts lists the positions of the stored epoch-start records in order: where
 // each term's records begin. Those below the compaction revision may be missing.
 func (s *Store) EpochStarts(ctx context.Context) (starts []record.Pos, _ error) {
-	err := s.eachOfKind(ctx, "read epoch starts", epochStarts, func(r *record.Record) error {
+	err := s.eachOfKind(ctx, "read epoch starts", block.EpochStarts, func(r *record.Record) error {
 		starts = append(starts, r.Pos())
 		return nil
 	})
@@ -244,7 +239,7 @@ func (s *Store) EpochStarts(ctx context.Context) (starts []record.Pos, _ error) 
 // LastEpochStart returns the key state of the last stored epoch-start record, published or not, or zero if there is
 // none. The next epoch-start record is built from it.
 func (s *Store) LastEpochStart(ctx context.Context) (last record.KeyState, _ error) {
-	err := s.eachOfKind(ctx, "read the last epoch start", epochStarts, func(r *record.Record) error {
+	err := s.eachOfKind(ctx, "read the last epoch start", block.EpochStarts, func(r *record.Record) error {
 		last = record.KeyState{CreateRevision: r.CreateRevision, ModRevision: r.Revision, Version: r.Version}
 		return nil
 	})
@@ -252,15 +247,19 @@ func (s *Store) LastEpochStart(ctx context.Context) (last record.KeyState, _ err
 }
 
 // eachOfKind calls fn with all stored records of one kind, in order. It holds a connection meanwhile.
-func (s *Store) eachOfKind(ctx context.Context, op string, kind recordKinds, fn func(*record.Record) error) error {
+func (s *Store) eachOfKind(ctx context.Context, op string, kind block.Kinds, fn func(*record.Record) error) error {
 	return s.read(ctx, op, func(tx *sql.Tx) error {
-		reader := newRecordReader(ctx, tx, liveTables)
-		defer reader.close()
-		for e, err := range reader.entriesOf(kind) {
+		stored, err := readDurable(ctx, tx)
+		if err != nil {
+			return err
+		}
+		reader := block.NewReader(ctx, tx, block.Live)
+		defer reader.Close()
+		for e, err := range reader.EntriesOf(kind, stored.Counts) {
 			if err != nil {
 				return err
 			}
-			r, err := reader.record(e)
+			r, err := reader.Record(e)
 			if err != nil {
 				return err
 			}
@@ -276,7 +275,7 @@ func (s *Store) eachOfKind(ctx context.Context, op string, kind recordKinds, fn 
 func (s *Store) read(ctx context.Context, op string, fn func(*sql.Tx) error) error {
 	tx, err := s.readDB.BeginTx(ctx, nil)
 	if err != nil {
-		return sqlError(op, err)
+		return sqlfile.Wrap(op, err)
 	}
 	defer tx.Rollback()                                                  // nothing to commit
 	if err = fn(tx); errors.Is(err, sql.ErrTxDone) && ctx.Err() != nil { // cancellation rolled the transaction back
@@ -289,11 +288,11 @@ func (s *Store) read(ctx context.Context, op string, fn func(*sql.Tx) error) err
 func (s *Store) readConn(ctx context.Context, op string, fn func(*sql.Conn) error) error {
 	conn, err := s.readDB.Conn(ctx)
 	if err != nil {
-		return sqlError(op, err)
+		return sqlfile.Wrap(op, err)
 	}
 	defer conn.Close()
 	if _, err := conn.ExecContext(context.WithoutCancel(ctx), "BEGIN"); err != nil { // it never waits
-		return sqlError(op, err)
+		return sqlfile.Wrap(op, err)
 	}
 	defer endRead(conn)
 	return s.reportDamage(fn(conn))
@@ -312,7 +311,7 @@ func endRead(conn *sql.Conn) {
 
 // checkCompacted returns ErrCompacted if rev is below the compaction revision that tx sees. Otherwise tx also sees
 // every record that rev needs.
-func (s *Store) checkCompacted(ctx context.Context, tx querier, rev record.Revision) error {
+func (s *Store) checkCompacted(ctx context.Context, tx sqlfile.Querier, rev record.Revision) error {
 	stored, err := readDurable(context.WithoutCancel(ctx), tx) // reading one row takes less than watching a context
 	if err != nil {
 		return err
@@ -324,48 +323,5 @@ func (s *Store) checkCompacted(ctx context.Context, tx querier, rev record.Revis
 	return nil
 }
 
-// piece is a run of whole revisions. The field next is the first revision of the following piece.
-type piece struct {
-	records []*record.Record
-	next    record.Revision
-}
-
 // everything selects all keys, including internal ones.
 var everything = keyRange{open: true}
-
-// readPiece reads the records of the revisions from..to. It stops when the piece is full.
-func readPiece(ctx context.Context, q querier, from, to record.Revision) (piece, error) {
-	reader := newRecordReader(ctx, q, liveTables)
-	defer reader.close()
-	each := func(fn func(*entry) error) error { return reader.each(from, to, fn) }
-	return reader.piece(each, to, pieceLimit{pieceRecords, pieceBytes})
-}
-
-// piece is like readPiece, for the entries over which each iterates. They must end with the revision to.
-func (r *recordReader) piece(each func(fn func(*entry) error) error, to record.Revision, limit pieceLimit) (piece, error) {
-	p, size := piece{next: to + 1}, 0
-	err := each(func(e *entry) error {
-		full := len(p.records) >= limit.records || size >= limit.bytes
-		if full && e.pos.revision() != p.records[len(p.records)-1].Revision {
-			p.next = e.pos.revision()
-			return errPieceFull
-		}
-		rec, err := r.record(e)
-		if err == nil {
-			p.records, size = append(p.records, rec), size+rec.Size()
-		}
-		return err
-	})
-	if err != nil && !errors.Is(err, errPieceFull) {
-		return piece{}, err
-	}
-	return p, nil
-}
-
-// errPieceFull ends a scan early.
-var errPieceFull = errors.New("mvcc: the piece is full")
-
-type querier interface {
-	QueryContext(context.Context, string, ...any) (*sql.Rows, error)
-	QueryRowContext(context.Context, string, ...any) *sql.Row
-}

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -25,7 +26,7 @@ func TestEventsRefuseWhatIsNotPublished(t *testing.T) {
 func TestEventsInPieces(t *testing.T) {
 	b := begin(t)
 	var recs []record.Record
-	const n = 2*pieceRecords + 10
+	const n = 2*block.PieceRecords + 10
 	for range n {
 		_, ch, err := b.w.Put(&etcdserverpb.PutRequest{Key: []byte("k"), Value: []byte("v")}, b.stamp)
 		if err != nil {
@@ -35,16 +36,16 @@ func TestEventsInPieces(t *testing.T) {
 	}
 	// Add one revision with more records than a piece holds, as a lease expiry can produce.
 	rev := b.w.Revision() + 1
-	for sub := range int32(pieceRecords + 5) {
+	for sub := range int32(block.PieceRecords + 5) {
 		recs = append(recs, record.Record{Revision: rev, Sub: sub, Epoch: 1, Key: []byte("k"), Version: 1, PrevRevision: rev - 1})
 	}
-	for i := len(recs) - pieceRecords - 5; i < len(recs); i++ {
+	for i := len(recs) - block.PieceRecords - 5; i < len(recs); i++ {
 		b.apply(t, &recs[i])
 	}
 	b.commit(t, recs...)
 	next, calls := record.Revision(2), 0
 	err := b.Events(t.Context(), 1, rev, []byte("k"), nil, func(r record.Revision, evs []*mvccpb.Event) error {
-		if r != next || (r < rev && len(evs) != 1) || (r == rev && len(evs) != pieceRecords+5) {
+		if r != next || (r < rev && len(evs) != 1) || (r == rev && len(evs) != block.PieceRecords+5) {
 			t.Fatalf("revision %d with %d events, expected %d", r, len(evs), next)
 		}
 		if (r == 2) != (evs[0].PrevKv == nil) || r > 2 && evs[0].PrevKv.ModRevision != int64(r-1) {

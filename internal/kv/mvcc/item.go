@@ -6,12 +6,13 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/datafile"
 )
 
 // item is a live key in the tree. Trees of many revisions share it, so every field except value is immutable.
 type item struct {
-	pos              rowPos // where its record is stored
+	pos              block.Pos // where its record is stored
 	createRevAndSize createRevAndSize
 	version, lease   int64
 	value            atomic.Pointer[cached] // nil if the value is only in SQLite
@@ -31,7 +32,7 @@ func asString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b
 type createRevAndSize uint64
 
 const (
-	sizeBits = 2 + subBits // the bits that maxRevision leaves unused
+	sizeBits = 2 + block.SubBits // the bits that block.MaxRevision leaves unused
 	maxSize  = 1<<sizeBits - 1
 )
 
@@ -75,7 +76,7 @@ type cached struct {
 }
 
 // newItem returns an item with its value in memory, and the item's shared KeyValue. The key is copied.
-func newItem(pos rowPos, kv *mvccpb.KeyValue) (*item, *mvccpb.KeyValue) {
+func newItem(pos block.Pos, kv *mvccpb.KeyValue) (*item, *mvccpb.KeyValue) {
 	it := itemOf(kv.Key)
 	it.pos, it.createRevAndSize, it.version, it.lease = pos, newCreateRevAndSize(kv.CreateRevision, len(kv.Value)), kv.Version, kv.Lease
 	c := &cached{kv: *kv, item: it}
@@ -136,4 +137,4 @@ func (it *item) bare() mvccpb.KeyValue {
 	}
 }
 
-func (it *item) modRevision() int64 { return int64(it.pos.revision()) }
+func (it *item) modRevision() int64 { return int64(it.pos.Revision()) }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -15,7 +16,7 @@ import (
 // Leases returns the leases at the end of the stored history. recorded reports whether every lease has a record.
 func (s *Store) Leases(ctx context.Context) (leases []record.Lease, recorded bool, err error) {
 	found := map[int64]record.Lease{}
-	err = s.eachOfKind(ctx, "read leases", leaseRecords, func(r *record.Record) error {
+	err = s.eachOfKind(ctx, "read leases", block.LeaseRecords, func(r *record.Record) error {
 		id, ttl, ok := record.ParseLease(r)
 		switch {
 		case string(r.Key) == record.LeasesKey:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -41,9 +42,9 @@ func (w *Working) LeaseCheckpoint(ctx context.Context) (value []byte, at record.
 		return nil, 0, nil
 	}
 	err = w.store.read(ctx, "read the ages of leases", func(tx *sql.Tx) error {
-		reader := newRecordReader(ctx, tx, liveTables)
-		defer reader.close()
-		r, err := reader.recordAt(at, []byte(record.LeaseAgesKey))
+		reader := block.NewReader(ctx, tx, block.Live)
+		defer reader.Close()
+		r, err := reader.RecordAt(at, []byte(record.LeaseAgesKey))
 		if r != nil {
 			value = r.Value
 		}
@@ -55,7 +56,7 @@ func (w *Working) LeaseCheckpoint(ctx context.Context) (value []byte, at record.
 // PreviousEpochStart returns the revision of the epoch-start record before the last one, even if
 // it has been compacted, or 0 if there is none.
 func (s *Store) PreviousEpochStart(ctx context.Context) (previous record.Revision, _ error) {
-	err := s.eachOfKind(ctx, "read the last epoch start", epochStarts, func(r *record.Record) error {
+	err := s.eachOfKind(ctx, "read the last epoch start", block.EpochStarts, func(r *record.Record) error {
 		previous = r.PrevRevision
 		return nil
 	})

@@ -3,6 +3,8 @@ package mvcc
 import (
 	"context"
 	"database/sql"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 )
 
 // The table lineage holds the bucket state that the node last saw. It is in the SQLite file so that it has the same
@@ -27,7 +29,7 @@ func (s *Store) Lineage(ctx context.Context) (seen []byte, err error) {
 	const op = "read the lineage"
 	err = s.read(ctx, op, func(tx *sql.Tx) error {
 		if seen, err = readLineage(ctx, tx); err != nil {
-			return sqlError(op, err)
+			return sqlfile.Wrap(op, err)
 		}
 		_, err := verifyMeta(ctx, tx)
 		return err
@@ -35,7 +37,7 @@ func (s *Store) Lineage(ctx context.Context) (seen []byte, err error) {
 	return seen, err
 }
 
-func readLineage(ctx context.Context, q querier) (seen []byte, err error) {
+func readLineage(ctx context.Context, q sqlfile.Querier) (seen []byte, err error) {
 	var tables int
 	err = q.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema WHERE name = 'lineage'").Scan(&tables)
 	if err == nil && tables > 0 {

@@ -178,7 +178,7 @@ func (l *Load) replace(last record.Pos, purged record.Revision) error {
 			return err
 		}
 		*next = loaded(*next, last, purged)
-		next.blockCounts = l.stage.counts
+		next.Counts = l.stage.counts
 		s.logged.Store(&next.logged) // the position is in the object log even if this transaction fails
 		stored, err := w.stored()
 		if err == nil && stored.tail != last {

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -482,7 +483,7 @@ func TestBeginLoadDropsWhatIsLeft(t *testing.T) {
 // tables until it ends.
 func TestStatementsSurviveALoad(t *testing.T) {
 	b := begin(t)
-	b.put(t, "a", testutil.Incompressible(blockSize)) // the value spans two blocks
+	b.put(t, "a", testutil.Incompressible(block.Size)) // the value spans two blocks
 	stmt, err := b.readDB.PrepareContext(t.Context(), "SELECT max(last) FROM key_blocks")
 	if err != nil {
 		t.Fatal(err)
@@ -515,7 +516,7 @@ func TestStatementsSurviveALoad(t *testing.T) {
 		if err := loadAll(t, b.Store, recs, last, 9+20*round); err != nil {
 			t.Fatal(err)
 		}
-		if n, pos := counts(); n != 6 || rowPos(pos).revision() != last.Revision {
+		if n, pos := counts(); n != 6 || block.Pos(pos).Revision() != last.Revision {
 			t.Fatal(n, pos)
 		}
 		more := []record.Record{rec(3, last.Revision+1, "m", "1")} // exercises the writer's statements
@@ -548,7 +549,7 @@ func TestRecordsOfALoadComeBackWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	i := 0
-	err := s.Records(t.Context(), 1, maxRevision, func(r *record.Record) error {
+	err := s.Records(t.Context(), 1, block.MaxRevision, func(r *record.Record) error {
 		want := &recs[i]
 		if string(r.Key) != string(want.Key) || string(r.Value) != string(want.Value) || r.Pos() != want.Pos() || r.Sub != want.Sub || r.Lease != want.Lease ||
 			r.DEK != want.DEK || !r.CreatedAt.Equal(want.CreatedAt) || !r.CompactedAt.Equal(want.CompactedAt) || r.LeaderID != want.LeaderID || r.Created != want.Created {

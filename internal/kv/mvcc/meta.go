@@ -9,6 +9,9 @@ import (
 	"hash/crc32"
 	"slices"
 	"strings"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 )
 
 // The table meta has one checksummed row, which stores the durable struct.
@@ -42,14 +45,14 @@ func (d *durable) checked() []*int64 {
 	return []*int64{
 		(*int64)(&d.promised), (*int64)(&d.served), (*int64)(&d.compact), (*int64)(&d.purged),
 		(*int64)(&d.logged.first), (*int64)(&d.logged.pos.Epoch), (*int64)(&d.logged.pos.Revision),
-		&d.ownerSum, &d.lineageSum, &d.changes, &d.epochBlocks, &d.leaseBlocks, &d.slack,
+		&d.ownerSum, &d.lineageSum, &d.changes, &d.EpochBlocks, &d.LeaseBlocks, &d.Slack,
 	}
 }
 
 // counts returns the fields that the checksum can't cover, because an earlier version's downgrade changes or drops
 // their columns without incrementing start_count. They are verified in other ways: d.keyBlocks is compared with the key
 // table, and d.slack has a checksummed copy.
-func (d *durable) counts() []*int64 { return []*int64{&d.keyBlocks, &d.slack} }
+func (d *durable) counts() []*int64 { return []*int64{&d.KeyBlocks, &d.Slack} }
 
 func (d *durable) checksum() int64 {
 	b := make([]byte, 0, 8*len(checkedColumns))
@@ -59,16 +62,16 @@ func (d *durable) checksum() int64 {
 	return sumOf(b)
 }
 
-func sumOf(b []byte) int64 { return int64(crc32.Checksum(b, castagnoli)) }
+func sumOf(b []byte) int64 { return int64(crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))) }
 
 // parseDurable parses a row of selectDurable or selectChecked without verifying it.
 func parseDurable(row []int64) (d durable, checksum int64) {
-	var last rowPos
+	var last block.Pos
 	fields := slices.Concat(d.checked(), []*int64{&checksum}, d.counts(), []*int64{(*int64)(&last), (*int64)(&d.tail.Epoch)})
 	for i, v := range row {
 		*fields[i] = v
 	}
-	d.tail.Revision = last.revision()
+	d.tail.Revision = last.Revision()
 	return d, checksum
 }
 
@@ -76,13 +79,13 @@ func parseDurable(row []int64) (d durable, checksum int64) {
 func durableOf(row []int64) (durable, error) {
 	d, checksum := parseDurable(row)
 	if checksum != d.checksum() {
-		return durable{}, &damageError{what: "the table meta doesn't match its checksum"}
+		return durable{}, &block.DamageError{What: "the table meta doesn't match its checksum"}
 	}
 	return d, nil
 }
 
 // readDurable reads the durable state through q, and verifies its checksum.
-func readDurable(ctx context.Context, q querier) (durable, error) {
+func readDurable(ctx context.Context, q sqlfile.Querier) (durable, error) {
 	row, err := readInts(ctx, q, selectDurable, durableColumns)
 	if err != nil {
 		return durable{}, err
@@ -90,13 +93,13 @@ func readDurable(ctx context.Context, q querier) (durable, error) {
 	return durableOf(row)
 }
 
-func readInts(ctx context.Context, q querier, query string, columns int) ([]int64, error) {
+func readInts(ctx context.Context, q sqlfile.Querier, query string, columns int) ([]int64, error) {
 	row, dest := make([]int64, columns), make([]any, columns)
 	for i := range row {
 		dest[i] = &row[i]
 	}
 	if err := q.QueryRowContext(ctx, query).Scan(dest...); err != nil {
-		return nil, sqlError("read the stored state", err)
+		return nil, sqlfile.Wrap("read the stored state", err)
 	}
 	return row, nil
 }
@@ -111,7 +114,7 @@ func (d *durable) updateArgs() []driver.NamedValue {
 }
 
 // readSums computes the expected values of durable.ownerSum and durable.lineageSum.
-func readSums(ctx context.Context, q querier) (ownerSum, lineageSum int64, err error) {
+func readSums(ctx context.Context, q sqlfile.Querier) (ownerSum, lineageSum int64, err error) {
 	var cluster, node, incarnation, starts string
 	var seen []byte
 	err = q.QueryRowContext(ctx, "SELECT cluster_id, node_id, incarnation, start_count FROM meta").Scan(&cluster, &node, &incarnation, &starts)
@@ -119,18 +122,18 @@ func readSums(ctx context.Context, q querier) (ownerSum, lineageSum int64, err e
 		seen, err = readLineage(ctx, q)
 	}
 	if err != nil {
-		return 0, 0, sqlError("read the identity and the lineage", err)
+		return 0, 0, sqlfile.Wrap("read the identity and the lineage", err)
 	}
 	return sumOf([]byte(strings.Join([]string{cluster, node, incarnation, starts}, "\x00"))), sumOf(seen), nil
 }
 
-func hasChecksumColumn(ctx context.Context, q querier) (bool, error) {
+func hasChecksumColumn(ctx context.Context, q sqlfile.Querier) (bool, error) {
 	row, err := readInts(ctx, q, "SELECT count(*) FROM pragma_table_info('meta') WHERE name = 'checksum'", 1)
 	return err == nil && row[0] > 0, err
 }
 
 // verifyMeta verifies the tables meta and lineage in a file of any schema. It returns false if they have no checksum.
-func verifyMeta(ctx context.Context, q querier) (verified bool, err error) {
+func verifyMeta(ctx context.Context, q sqlfile.Querier) (verified bool, err error) {
 	if there, err := hasChecksumColumn(ctx, q); !there {
 		return false, err
 	}
@@ -144,14 +147,14 @@ func verifyMeta(ctx context.Context, q querier) (verified bool, err error) {
 	}
 	ownerSum, lineageSum, err := readSums(ctx, q)
 	if err == nil && (ownerSum != d.ownerSum || lineageSum != d.lineageSum) {
-		err = &damageError{what: "the node's identity or the table lineage doesn't match its checksum"}
+		err = &block.DamageError{What: "the node's identity or the table lineage doesn't match its checksum"}
 	}
 	return err == nil, err
 }
 
 // addChecksum computes meta's checksum from the current contents of the database, and stores it.
 func addChecksum(ctx context.Context, c *sql.Conn) error {
-	return transaction(c, "store the checksum of meta", func(tx *sql.Tx) error {
+	return sqlfile.Transaction(c, "store the checksum of meta", func(tx *sql.Tx) error {
 		if err := addColumns(ctx, tx); err != nil {
 			return err
 		}
@@ -163,8 +166,8 @@ func addChecksum(ctx context.Context, c *sql.Conn) error {
 		if d.ownerSum, d.lineageSum, err = readSums(ctx, tx); err != nil {
 			return err
 		}
-		err = tx.QueryRowContext(ctx, "SELECT count(*) FILTER ("+epochStarts.where()+"), count(*) FILTER ("+leaseRecords.where()+
-			") FROM key_blocks NOT INDEXED").Scan(&d.epochBlocks, &d.leaseBlocks)
+		err = tx.QueryRowContext(ctx, "SELECT count(*) FILTER ("+block.EpochStarts.Where()+"), count(*) FILTER ("+block.LeaseRecords.Where()+
+			") FROM key_blocks NOT INDEXED").Scan(&d.EpochBlocks, &d.LeaseBlocks)
 		if err != nil {
 			return err
 		}
@@ -195,7 +198,7 @@ func addColumns(ctx context.Context, tx *sql.Tx) error {
 
 // removeChecksum verifies meta one last time, and undoes addColumns.
 func removeChecksum(ctx context.Context, c *sql.Conn) error {
-	return transaction(c, "remove the checksum of meta", func(tx *sql.Tx) error {
+	return sqlfile.Transaction(c, "remove the checksum of meta", func(tx *sql.Tx) error {
 		if there, err := hasChecksumColumn(ctx, tx); !there {
 			return err
 		}

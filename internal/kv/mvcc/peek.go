@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -64,18 +65,18 @@ func peek(ctx context.Context, path string, fn func(*sql.Tx) error) error {
 		q.Set("immutable", "1") // otherwise SQLite would create a WAL
 	}
 	defer os.Remove(path + "-shm") // a read-only connection keeps the WAL index in this file, which Open never uses
-	db, err := sql.Open("sqlite3", dsnWith(path, q))
+	db, err := sql.Open("sqlite3", sqlfile.DSNWith(path, q))
 	if err != nil {
-		return sqlError(op, err)
+		return sqlfile.Wrap(op, err)
 	}
-	defer closeDB(db)
+	defer sqlfile.CloseDB(db)
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
-		return sqlError(op, err)
+		return sqlfile.Wrap(op, err)
 	}
 	defer tx.Rollback()
 	if err := fn(tx); err != nil {
-		return sqlError(op, err)
+		return sqlfile.Wrap(op, err)
 	}
 	return nil
 }

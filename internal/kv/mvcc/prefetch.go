@@ -19,10 +19,10 @@ func prefetch(f io.ReaderAt, size int64, read *atomic.Int64) (stop func()) {
 	var stopped atomic.Bool
 	var reading sync.WaitGroup
 	reading.Go(func() {
-		block := make([]byte, min(size, prefetchBlock))
+		buffer := make([]byte, min(size, prefetchBlock))
 		for end := size; end > 0 && !stopped.Load(); end -= prefetchBlock {
 			begin := max(0, end-prefetchBlock)
-			if _, err := f.ReadAt(block[:end-begin], begin); err != nil {
+			if _, err := f.ReadAt(buffer[:end-begin], begin); err != nil {
 				return
 			}
 			read.Add(end - begin)

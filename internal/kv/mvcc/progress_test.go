@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 )
 
 // A slow start logs its progress. A quick or finished one logs nothing.
@@ -26,9 +28,9 @@ func TestProgressOfReadingKeys(t *testing.T) {
 			var log bytes.Buffer
 			b.log = hclog.New(&hclog.LoggerOptions{Output: &log})
 			err := b.readConn(t.Context(), "test", func(conn *sql.Conn) error {
-				reader := newRecordReader(t.Context(), conn, liveTables)
-				defer reader.close()
-				return b.scanState(reader, 0, 4, func(*entry) error {
+				reader := block.NewReader(t.Context(), conn, block.Live)
+				defer reader.Close()
+				return b.scanState(reader, 0, 4, func(*block.Entry) error {
 					time.Sleep(perRecord)
 					return nil
 				})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/etcdmsg"
 	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -704,7 +705,7 @@ func (m *machine) checkPurged(t *rapid.T) {
 		}
 	}
 	got := 0
-	if err := m.s.Records(ctx, 1, maxRevision, func(*record.Record) error { got++; return nil }); err != nil {
+	if err := m.s.Records(ctx, 1, block.MaxRevision, func(*record.Record) error { got++; return nil }); err != nil {
 		t.Fatal(err)
 	}
 	if got != want {

@@ -14,6 +14,8 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -79,10 +81,10 @@ func purgeTarget(compact, logged record.Revision) record.Revision {
 
 // succession links a record to the record that it superseded.
 type succession struct {
-	pos     rowPos
+	pos     block.Pos
 	key     []byte
-	before  rowPos // the superseded record, or 0 if there is none
-	deleted bool   // the record is a tombstone, which is purged too
+	before  block.Pos // the superseded record, or 0 if there is none
+	deleted bool      // the record is a tombstone, which is purged too
 
 	created      bool
 	prevRevision record.Revision
@@ -94,8 +96,8 @@ func (r succession) dangling() bool { return !r.created && r.before == 0 }
 // superseded returns the records that a span of the history makes obsolete: their predecessors, and the span's own
 // tombstones. If the history before the span is already purged, removing them leaves only the newest record of each
 // live key.
-func superseded(span []succession) []rowPos {
-	var gone []rowPos
+func superseded(span []succession) []block.Pos {
+	var gone []block.Pos
 	for _, r := range span {
 		if r.before != 0 {
 			gone = append(gone, r.before)
@@ -228,14 +230,14 @@ func (p *purger) step(ctx context.Context) (more bool, err error) {
 // successor. That only affects states before the plan's last revision, which clients can't read.
 type purge struct {
 	from, to record.Revision // the current purged revision, and its value once the plan is done
-	gone     []rowPos        // positions of the records to delete, in ascending order
+	gone     []block.Pos     // positions of the records to delete, in ascending order
 	tables   int64           // tablesVersion when the plan was made
 }
 
 // tablesVersion returns a number that changes when a load replaces the tables.
-func tablesVersion(q querier) (version int64, err error) {
+func tablesVersion(q sqlfile.Querier) (version int64, err error) {
 	if err := q.QueryRowContext(context.Background(), "PRAGMA schema_version").Scan(&version); err != nil {
-		return 0, sqlError("read the schema's version", err)
+		return 0, sqlfile.Wrap("read the schema's version", err)
 	}
 	return version, nil
 }
@@ -247,7 +249,7 @@ func (p purge) after(n int) *purge {
 	if p.gone = p.gone[n:]; len(p.gone) == 0 {
 		p.from = p.to
 	} else {
-		p.from = max(p.from, p.gone[0].revision()-1)
+		p.from = max(p.from, p.gone[0].Revision()-1)
 	}
 	return &p
 }
@@ -262,7 +264,7 @@ func (p *purge) step(s *Store) (rest *purge, err error) {
 		if tables, err := tablesVersion(w.conn); err != nil || tables != p.tables || next.purged != p.from {
 			return cmp.Or(err, errStalePlan)
 		}
-		n, err := removeKeys(w.conn, &next.blockCounts, p.gone, p.from)
+		n, err := block.RemoveKeys(w.conn, &next.Counts, p.gone, p.from, purgeBlocks)
 		rest = p.after(n)
 		next.purged = rest.from
 		return err
@@ -319,24 +321,24 @@ func (s *Store) planPurge(ctx context.Context, purged, target record.Revision) (
 // planEnd returns the last revision of the plan that begins after the purged revision. A plan covers at least one
 // revision, and a large deletion gets a separate plan.
 func planEnd(ctx context.Context, tx *sql.Tx, purged, target record.Revision) (record.Revision, error) {
-	reader := newRecordReader(ctx, tx, liveTables)
-	defer reader.close()
+	reader := block.NewReader(ctx, tx, block.Live)
+	defer reader.Close()
 	records, size := 0, 0
-	for e, err := range reader.revisions(purged+1, target) {
+	for e, err := range reader.Revisions(purged+1, target) {
 		if err != nil {
 			return 0, err
 		}
-		if records, size = records+1, size+len(e.key); records > planRecords || size > planBytes || len(e.key) == 0 {
-			return max(e.pos.revision()-1, purged+1), nil
+		if records, size = records+1, size+len(e.Key); records > planRecords || size > planBytes || len(e.Key) == 0 {
+			return max(e.Pos.Revision()-1, purged+1), nil
 		}
 	}
 	return target, nil
 }
 
 // supersededAt returns the records that the revisions in (purged, to] make obsolete.
-func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (gone []rowPos, err error) {
-	reader := newRecordReader(ctx, tx, liveTables)
-	defer reader.close()
+func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (gone []block.Pos, err error) {
+	reader := block.NewReader(ctx, tx, block.Live)
+	defer reader.Close()
 	var dangling []succession
 	for purged < to { // a Copy may cover millions of records, so work in spans to bound memory
 		end, err := planEnd(ctx, tx, purged, to)
@@ -356,18 +358,18 @@ func supersededAt(ctx context.Context, tx *sql.Tx, purged, to record.Revision) (
 
 // readSpan reads the changes in (after, to], and finds the predecessor of each. Only the last tombstone of a large
 // deletion is marked as deleted, because the packed record is stored at its position.
-func readSpan(reader *recordReader, after, to record.Revision) (span []succession, _ error) {
-	for stored, err := range reader.revisions(after+1, to) {
+func readSpan(reader *block.Reader, after, to record.Revision) (span []succession, _ error) {
+	for stored, err := range reader.Revisions(after+1, to) {
 		if err != nil {
 			return nil, err
 		}
-		err := reader.unpacked(stored, func(e *entry) error {
-			if e.created && !e.deleted { // it makes nothing obsolete
+		err := reader.Unpacked(stored, func(e *block.Entry) error {
+			if e.Created && !e.Deleted { // it makes nothing obsolete
 				return nil
 			}
 			span = append(span, succession{
-				pos: e.pos, key: bytes.Clone(e.key), deleted: e.deleted && e.pos == stored.pos,
-				created: e.created, prevRevision: e.prevRevision,
+				pos: e.Pos, key: bytes.Clone(e.Key), deleted: e.Deleted && e.Pos == stored.Pos,
+				created: e.Created, prevRevision: e.PrevRevision,
 			})
 			return nil
 		})
@@ -401,24 +403,24 @@ func (r *succession) compare(rev record.Revision, key []byte) int {
 
 // findBefore scans one block to find the predecessors of the records at the start of the given slice, which must be
 // sorted by succession.compare. It returns the remaining records, whose predecessors are in later blocks.
-func findBefore(reader *recordReader, successors []*succession) ([]*succession, error) {
-	for e, err := range reader.revisions(successors[0].prevRevision, maxRevision) {
+func findBefore(reader *block.Reader, successors []*succession) ([]*succession, error) {
+	for e, err := range reader.Revisions(successors[0].prevRevision, block.MaxRevision) {
 		if err != nil {
 			return nil, err
 		}
-		rev := e.pos.revision()
+		rev := e.Pos.Revision()
 		for successors[0].prevRevision < rev {
 			successors = successors[1:]
-			if len(successors) == 0 || firstOf(successors[0].prevRevision) > reader.keys.block.last {
+			if len(successors) == 0 || block.FirstOf(successors[0].prevRevision) > reader.BlockEnd() {
 				return successors, nil
 			}
 		}
-		if e.deleted || successors[0].prevRevision > rev {
+		if e.Deleted || successors[0].prevRevision > rev {
 			continue
 		}
-		i, _ := slices.BinarySearchFunc(successors, e.key, func(r *succession, key []byte) int { return r.compare(rev, key) })
-		for ; i < len(successors) && successors[i].compare(rev, e.key) == 0; i++ {
-			successors[i].before = e.pos
+		i, _ := slices.BinarySearchFunc(successors, e.Key, func(r *succession, key []byte) int { return r.compare(rev, key) })
+		for ; i < len(successors) && successors[i].compare(rev, e.Key) == 0; i++ {
+			successors[i].before = e.Pos
 		}
 	}
 	return nil, nil
@@ -427,7 +429,7 @@ func findBefore(reader *recordReader, successors []*succession) ([]*succession, 
 // searchBefore scans all keys for the actual predecessors of dangling records, which occur in a snapshot that another
 // program has reduced to its final state. An earlier record of the same key must be purged, or it would be mistaken for
 // the key's current state.
-func searchBefore(reader *recordReader, dangling []succession) (before []rowPos, _ error) {
+func searchBefore(reader *block.Reader, dangling []succession) (before []block.Pos, _ error) {
 	if len(dangling) == 0 {
 		return nil, nil
 	}
@@ -436,13 +438,13 @@ func searchBefore(reader *recordReader, dangling []succession) (before []rowPos,
 		key := string(dangling[i].key)
 		byKey[key] = append(byKey[key], &dangling[i])
 	}
-	for e, err := range reader.entries(0, dangling[len(dangling)-1].pos) {
+	for e, err := range reader.Entries(0, dangling[len(dangling)-1].pos) {
 		if err != nil {
 			return nil, err
 		}
-		for _, r := range byKey[string(e.key)] {
-			if e.pos < r.pos {
-				r.before = e.pos
+		for _, r := range byKey[string(e.Key)] {
+			if e.Pos < r.pos {
+				r.before = e.Pos
 			}
 		}
 	}

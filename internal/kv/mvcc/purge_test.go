@@ -13,6 +13,8 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/schema"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -27,7 +29,7 @@ func TestSupersededKeepsEveryStateFromTheTargetOn(t *testing.T) {
 				if present&(1<<i) == 0 {
 					continue
 				}
-				r := succession{pos: firstOf(record.Revision(i + 1))}
+				r := succession{pos: block.FirstOf(record.Revision(i + 1))}
 				if k := len(all); k > 0 && !all[k-1].deleted {
 					r.before, r.deleted = all[k-1].pos, kinds&(1<<i) != 0
 				}
@@ -46,14 +48,14 @@ func TestSupersededKeepsEveryStateFromTheTargetOn(t *testing.T) {
 // span returns the records of all in (after, to].
 func span(all []succession, after, to record.Revision) (out []succession) {
 	for _, r := range all {
-		if rev := r.pos.revision(); rev > after && rev <= to {
+		if rev := r.pos.Revision(); rev > after && rev <= to {
 			out = append(out, r)
 		}
 	}
 	return out
 }
 
-func checkPurge(t *testing.T, all []succession, target record.Revision, gone []rowPos) {
+func checkPurge(t *testing.T, all []succession, target record.Revision, gone []block.Pos) {
 	t.Helper()
 	var left []succession
 	for _, v := range all {
@@ -61,9 +63,9 @@ func checkPurge(t *testing.T, all []succession, target record.Revision, gone []r
 			left = append(left, v)
 		}
 	}
-	stateAt := func(vs []succession, rev record.Revision) (at rowPos) {
+	stateAt := func(vs []succession, rev record.Revision) (at block.Pos) {
 		for _, v := range vs {
-			if v.pos.revision() <= rev {
+			if v.pos.Revision() <= rev {
 				at = v.pos
 				if v.deleted {
 					at = 0
@@ -78,12 +80,12 @@ func checkPurge(t *testing.T, all []succession, target record.Revision, gone []r
 		}
 	}
 	for _, v := range left {
-		if v.pos.revision() <= target && (v.deleted || v.pos != stateAt(all, target)) {
+		if v.pos.Revision() <= target && (v.deleted || v.pos != stateAt(all, target)) {
 			t.Fatalf("%v without %v: %v could go", all, gone, v)
 		}
 	}
 	for i, p := range gone {
-		if p.revision() > target || slices.Contains(gone[:i], p) {
+		if p.Revision() > target || slices.Contains(gone[:i], p) {
 			t.Fatalf("%v: %v of %d up to %d", all, p, gone, target)
 		}
 	}
@@ -130,14 +132,14 @@ func TestPurgeFollowsTheLog(t *testing.T) {
 func TestPurgeTriesAgain(t *testing.T) {
 	b := begin(t)
 	b.put(t, "k", "1")
-	b.tamper(t, "CREATE TABLE "+discardPrefix+"1 (other PRIMARY KEY) WITHOUT ROWID") // the purger can't empty this table
+	b.tamper(t, "CREATE TABLE "+schema.DiscardPrefix+"1 (other PRIMARY KEY) WITHOUT ROWID") // the purger can't empty this table
 	b.purger.wake()
 	awaitPurger(t, b.purger.failed.Load)
-	b.tamper(t, "DROP TABLE "+discardPrefix+"1; CREATE TABLE "+discardPrefix+"1 (pos)")
+	b.tamper(t, "DROP TABLE "+schema.DiscardPrefix+"1; CREATE TABLE "+schema.DiscardPrefix+"1 (pos)")
 	b.SetLogged(1, b.Tail())
 	awaitPurger(t, func() bool {
 		var n int
-		if err := b.readDB.QueryRowContext(t.Context(), "SELECT count(*) FROM sqlite_schema WHERE name GLOB '"+discardPrefix+"*'").Scan(&n); err != nil {
+		if err := b.readDB.QueryRowContext(t.Context(), "SELECT count(*) FROM sqlite_schema WHERE name GLOB '"+schema.DiscardPrefix+"*'").Scan(&n); err != nil {
 			t.Fatal(err)
 		}
 		return n == 0
@@ -238,7 +240,7 @@ func TestDiscardedRecordsGo(t *testing.T) {
 	for range 3 {
 		var recs []record.Record
 		for range discardRows - 1 {
-			ch, err := putChange(b, "k", testutil.Incompressible(blockSize))
+			ch, err := putChange(b, "k", testutil.Incompressible(block.Size))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -399,7 +401,7 @@ func TestPurgeOfManyAtOnce(t *testing.T) {
 		b.put(t, "other", "2")
 		var puts []record.Record
 		for i := range keys {
-			ch, err := putChange(b, fmt.Sprintf("k%04d%s", i, strings.Repeat("k", blockSize/2)), "v")
+			ch, err := putChange(b, fmt.Sprintf("k%04d%s", i, strings.Repeat("k", block.Size/2)), "v")
 			if err != nil {
 				t.Fatal(err)
 			}

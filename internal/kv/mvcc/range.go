@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -278,8 +279,8 @@ func (s *Store) readOld(ctx context.Context, base *Snapshot, at record.Revision,
 		if err := s.checkCompacted(ctx, tx, at); err != nil {
 			return err
 		}
-		records := newRecordReader(ctx, tx, liveTables)
-		defer records.close()
+		records := block.NewReader(ctx, tx, block.Live)
+		defer records.Close()
 		return fn(&oldState{base: base, at: at, records: records, deletions: &s.deletions})
 	})
 }
@@ -288,7 +289,7 @@ func (s *Store) readOld(ctx context.Context, base *Snapshot, at record.Revision,
 type oldState struct {
 	base      *Snapshot
 	at        record.Revision
-	records   *recordReader
+	records   *block.Reader
 	deletions *deletionCache
 	budget    *budget // nil for a stream, which holds few values at a time
 }
@@ -321,7 +322,7 @@ const maxHops = 256
 func (o *oldState) get(ctx context.Context, key []byte, f *found) error {
 	it, upTo := find(o.base.tree, key), o.base.rev
 	if it != nil {
-		rev := it.pos.revision()
+		rev := it.pos.Revision()
 		if rev <= o.at {
 			f.add(it)
 			return nil
@@ -372,7 +373,7 @@ func (o *oldState) record(ctx context.Context, key []byte, rev record.Revision) 
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	r, err := o.records.recordAt(rev, key)
+	r, err := o.records.RecordAt(rev, key)
 	if err == nil && r == nil {
 		err = fmt.Errorf("%w: there is no record of key %q at revision %d", ErrCorrupt, key, rev)
 	}
@@ -418,11 +419,11 @@ func (o *oldState) changedSince(ctx context.Context, keys keyRange, upTo record.
 		return nil, err
 	}
 	c := &changes{first: map[string]record.Revision{}}
-	return c, o.records.eachWithoutGap(o.at+1, upTo, keys, o.deletions, func(e *entry) error {
-		if e.created {
-			c.add(e.key, 0)
+	return c, eachWithoutGap(o.records, o.at+1, upTo, keys, o.deletions, func(e *block.Entry) error {
+		if e.Created {
+			c.add(e.Key, 0)
 		} else {
-			c.add(e.key, e.prevRevision)
+			c.add(e.Key, e.PrevRevision)
 		}
 		return nil
 	})

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -39,13 +40,13 @@ func (s *Store) RecordsAfter(ctx context.Context, after record.Pos, fn func(*rec
 // revisions from..to. It reads no values.
 func (s *Store) RecordBytes(ctx context.Context, from, to record.Revision) (total int, err error) {
 	err = s.read(ctx, "measure the history", func(tx *sql.Tx) error {
-		reader := newRecordReader(ctx, tx, liveTables)
-		defer reader.close()
-		for e, err := range reader.revisions(from, to) {
+		reader := block.NewReader(ctx, tx, block.Live)
+		defer reader.Close()
+		for e, err := range reader.Revisions(from, to) {
 			if err != nil {
 				return err
 			}
-			total += len(e.key) + e.size
+			total += len(e.Key) + e.Size
 		}
 		return nil
 	})

@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 )
 
 // Salvaged is a private copy of a node's data directory, opened as a Store.
@@ -129,13 +131,13 @@ func readIdentity(ctx context.Context, dir string) (clusterID, nodeID string, er
 	if err != nil {
 		return "", "", err
 	}
-	db, err := sql.Open("sqlite3", dsn(path, true))
+	db, err := sql.Open("sqlite3", sqlfile.DSN(path, true))
 	if err == nil {
 		err = db.QueryRowContext(ctx, "SELECT cluster_id, node_id FROM meta").Scan(&clusterID, &nodeID)
-		err = errors.Join(err, closeDB(db))
+		err = errors.Join(err, sqlfile.CloseDB(db))
 	}
 	if err != nil {
-		return "", "", sqlError("read identity", err)
+		return "", "", sqlfile.Wrap("read identity", err)
 	}
 	return clusterID, nodeID, nil
 }

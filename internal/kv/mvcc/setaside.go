@@ -13,6 +13,8 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -26,10 +28,10 @@ const SetAsideDir = "set-aside"
 // such records were ever acknowledged: after an accepted loss, its disk may hold the only copy of them.
 //
 // q must provide a consistent view of the database, because the records are read twice.
-func (s *Store) setAside(ctx context.Context, q querier, after record.Revision) error {
+func (s *Store) setAside(ctx context.Context, q sqlfile.Querier, after record.Revision) error {
 	// Write the file as a snapshot, because snapshots may contain the gaps that compaction leaves.
 	header := datafile.Header{Kind: datafile.Snapshot, CreatedAt: time.Now()}
-	err := eachRecord(ctx, q, after+1, maxRevision, func(r *record.Record) error {
+	err := eachRecord(ctx, q, after+1, block.MaxRevision, func(r *record.Record) error {
 		header.RecordsCount++
 		header.Epoch = r.Epoch
 		return nil
@@ -51,7 +53,7 @@ func (s *Store) setAside(ctx context.Context, q querier, after record.Revision) 
 
 // writeSetAside writes the data file for setAside. The file name includes the records' checksum. So a retry with the
 // same records overwrites the file, but different records with the same revisions get a separate file.
-func (s *Store) writeSetAside(ctx context.Context, q querier, after record.Revision, h datafile.Header) (string, datafile.Footer, error) {
+func (s *Store) writeSetAside(ctx context.Context, q sqlfile.Querier, after record.Revision, h datafile.Header) (string, datafile.Footer, error) {
 	dir := filepath.Join(s.dir, SetAsideDir)
 	if err := fsutil.MkdirAll(dir, 0o700); err != nil {
 		return "", datafile.Footer{}, err
@@ -65,7 +67,7 @@ func (s *Store) writeSetAside(ctx context.Context, q querier, after record.Revis
 	buffered := bufio.NewWriter(f)
 	w := datafile.NewWriter(buffered, h)
 	var footer datafile.Footer
-	if err = eachRecord(ctx, q, after+1, maxRevision, w.Write); err == nil {
+	if err = eachRecord(ctx, q, after+1, block.MaxRevision, w.Write); err == nil {
 		footer, err = w.Close()
 	}
 	if err = errors.Join(err, buffered.Flush()); err != nil {
@@ -80,7 +82,7 @@ func (s *Store) writeSetAside(ctx context.Context, q querier, after record.Revis
 func (s *Store) setAsideUnshared(ctx context.Context, epochEnds []record.Pos) error {
 	return s.read(ctx, "set aside", func(tx *sql.Tx) error {
 		shared, err := lastShared(epochEnds, func(rev record.Revision) (record.Pos, error) {
-			return newestUpTo(ctx, tx, rev)
+			return block.NewestUpTo(ctx, tx, rev)
 		})
 		if err != nil {
 			return err

@@ -276,7 +276,7 @@ func TestDeleteReadsFewValues(t *testing.T) {
 func TestEventsAreReadInPiecesOfPreviousValues(t *testing.T) {
 	const keys = 6
 	b := begin(t)
-	b.putKeys(t, 0, keys, eventPiece.bytes/2)
+	b.putKeys(t, 0, keys, eventPiece.Bytes/2)
 	from := b.w.Revision() + 1
 	for i := range keys {
 		b.del(t, string(numberedKey(i)))

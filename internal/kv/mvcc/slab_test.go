@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -33,8 +34,8 @@ func TestItemsOfSlabsKeepTheirKeys(t *testing.T) {
 // Records above the purged revision don't use slabs, because their number is unbounded and most are superseded.
 func TestOnlyThePurgedStateIsInSlabs(t *testing.T) {
 	for rev, want := range map[record.Revision]float64{5: 0, 6: 1} {
-		b, e := &stateBuilder{purged: 5}, &entry{pos: firstOf(rev)}
-		e.key = []byte("/key")
+		b, e := &stateBuilder{purged: 5}, &block.Entry{Pos: block.FirstOf(rev)}
+		e.Key = []byte("/key")
 		got := testing.AllocsPerRun(2*slabItems, func() {
 			if err := b.add(e); err != nil {
 				t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -110,7 +111,7 @@ func TestAwaitCompacted(t *testing.T) {
 
 // createRevAndSize holds every revision, and every size that a request can have.
 func TestOrigin(t *testing.T) {
-	for _, rev := range []int64{1, 77, int64(maxRevision)} {
+	for _, rev := range []int64{1, 77, int64(block.MaxRevision)} {
 		for size, want := range map[int]int64{0: 0, 1: 1, 1<<22 - 1: 1<<22 - 1, 1 << 22: 1<<22 - 1, 1 << 30: 1<<22 - 1} {
 			if o := newCreateRevAndSize(rev, size); o.revision() != rev || o.size() != want {
 				t.Errorf("revision %d, size %d: %d, %d", rev, size, o.revision(), o.size())

@@ -7,7 +7,9 @@ import (
 	"net/url"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/internal/kv/mvcc/inplace"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -30,9 +32,9 @@ const (
 type staging struct {
 	s          *Store
 	conn       *inplace.Conn
-	since      int          // bytes staged since the last checkpoint
-	packer     recordPacker // its open blocks are not in the tables yet
-	counts     blockCounts
+	since      int                // bytes staged since the last checkpoint
+	packer     block.RecordPacker // its open blocks are not in the tables yet
+	counts     block.Counts
 	compressed [2]compressedPart // reused in turn
 
 	insertKeys, insertValues *inplace.Stmt
@@ -57,7 +59,7 @@ func (s *Store) beginStaging() (_ *staging, err error) {
 		if err := discardStaged(w.conn); err != nil {
 			return err
 		}
-		return stagedTables.create(w.conn)
+		return block.Staged.Create(w.conn)
 	})
 	if err != nil {
 		return nil, err
@@ -82,15 +84,15 @@ func (st *staging) connect() (err error) {
 	if st.s.withoutWAL.Load() {
 		settings = directly
 	}
-	st.conn, err = inplace.Open(dsnWith(st.s.file.Name(), url.Values{}), "PRAGMA busy_timeout = "+busyMillis, settings)
+	st.conn, err = inplace.Open(sqlfile.DSNWith(st.s.file.Name(), url.Values{}), "PRAGMA busy_timeout = "+sqlfile.BusyMillis, settings)
 	if err == nil {
-		st.insertKeys, err = st.conn.Prepare(stagedTables.keys.insert)
+		st.insertKeys, err = st.conn.Prepare(block.Staged.Keys.Insert)
 	}
 	if err == nil {
-		st.insertValues, err = st.conn.Prepare(stagedTables.values.insert)
+		st.insertValues, err = st.conn.Prepare(block.Staged.Values.Insert)
 	}
 	if err != nil {
-		return sqlError("open for loading", err)
+		return sqlfile.Wrap("open for loading", err)
 	}
 	return nil
 }
@@ -116,7 +118,7 @@ func (st *staging) addThroughWAL(ctx context.Context, recs []record.Record) erro
 		return err
 	}
 	for i := range recs {
-		st.since += rowSize(&recs[i])
+		st.since += block.SpaceOf(&recs[i])
 	}
 	if st.since < stageCheckpoint {
 		return nil
@@ -145,10 +147,10 @@ func (st *staging) addDirectly(ctx context.Context, recs []record.Record) error 
 // insert packs a part, and stores each block as soon as it is full.
 func (st *staging) insert(part *compressedPart) error {
 	for i := range part.records {
-		if _, err := st.packer.addCompressed(&part.records[i], part.value(i)); err != nil {
+		if _, err := st.packer.AddCompressed(&part.records[i], part.value(i)); err != nil {
 			return err
 		}
-		if err := st.store(st.packer.keys.drain(), st.packer.values.drain()); err != nil {
+		if err := st.store(st.packer.Keys.Drain(), st.packer.Values.Drain()); err != nil {
 			return err
 		}
 	}
@@ -158,26 +160,26 @@ func (st *staging) insert(part *compressedPart) error {
 // flush stores the blocks that are not full.
 func (st *staging) flush() error {
 	counts := st.counts
-	if err := st.write(func() error { return st.store(st.packer.keys.opened(), st.packer.values.opened()) }); err != nil {
+	if err := st.write(func() error { return st.store(st.packer.Keys.Opened(), st.packer.Values.Opened()) }); err != nil {
 		st.counts = counts // restore the counts, because the caller may retry Commit
 		return err
 	}
-	st.packer = recordPacker{}
+	st.packer = block.RecordPacker{}
 	return nil
 }
 
-func (st *staging) store(keys, values []block) error {
-	st.counts.replacedKeys(nil, keys)
+func (st *staging) store(keys, values []block.Block) error {
+	st.counts.ReplacedKeys(nil, keys)
 	if err := putBlocks(st.insertKeys, keys); err != nil {
 		return err
 	}
 	return putBlocks(st.insertValues, values)
 }
 
-func putBlocks(insert *inplace.Stmt, blocks []block) error {
+func putBlocks(insert *inplace.Stmt, blocks []block.Block) error {
 	for _, b := range blocks {
-		columns := [...]int64{b.id, int64(b.last), int64(b.epoch), int64(b.kinds), b.checksum()}
-		if err := insert.Put(inplace.Row{Ints: columns, Blob: b.data}); err != nil {
+		columns := [...]int64{b.ID, int64(b.Last), int64(b.Epoch), int64(b.Kinds), b.Checksum()}
+		if err := insert.Put(inplace.Row{Ints: columns, Blob: b.Data}); err != nil {
 			return err
 		}
 	}
@@ -188,9 +190,9 @@ func putBlocks(insert *inplace.Stmt, blocks []block) error {
 func parts(recs []record.Record, limit int) iter.Seq[[]record.Record] {
 	return func(yield func([]record.Record) bool) {
 		for rest := recs; len(rest) > 0; {
-			n, size := 1, rowSize(&rest[0])
+			n, size := 1, block.SpaceOf(&rest[0])
 			for ; n < len(rest); n++ {
-				if size += rowSize(&rest[n]); size > limit {
+				if size += block.SpaceOf(&rest[n]); size > limit {
 					break
 				}
 			}
@@ -202,16 +204,13 @@ func parts(recs []record.Record, limit int) iter.Seq[[]record.Record] {
 	}
 }
 
-// rowSize estimates the space that r takes in the file.
-func rowSize(r *record.Record) int { return r.Size() + 100 }
-
 // checkState returns a *LoadError if it finds a duplicate key or a tombstone at or below the purged revision. It takes
 // about a second for a million records, and doesn't block writes.
 func (st *staging) checkState(ctx context.Context, purged record.Revision) error {
-	reader := newRecordReader(ctx, st.s.readDB, stagedTables) // the staged tables don't change now, so no transaction is needed
-	defer reader.close()
+	reader := block.NewReader(ctx, st.s.readDB, block.Staged) // the staged tables don't change now, so no transaction is needed
+	defer reader.Close()
 	state := stateBuilder{purged: purged, refuse: notAState}
-	err := reader.each(1, purged, state.add)
+	err := reader.Each(1, purged, state.add)
 	if err == nil {
 		err = state.fold()
 	}
@@ -222,12 +221,12 @@ func (st *staging) checkState(ctx context.Context, purged record.Revision) error
 }
 
 // swapIn makes the staged tables the live ones. It runs in the writer's transaction.
-func (st *staging) swapIn(c execer) error {
-	for i, live := range liveTables.both() {
-		if err := discard(c, live.name); err != nil {
+func (st *staging) swapIn(c sqlfile.Execer) error {
+	for i, live := range block.Live.Both() {
+		if err := discard(c, live.Name); err != nil {
 			return err
 		}
-		if _, err := c.ExecContext(context.Background(), "ALTER TABLE "+stagedTables.both()[i].name+" RENAME TO "+live.name); err != nil {
+		if _, err := c.ExecContext(context.Background(), "ALTER TABLE "+block.Staged.Both()[i].Name+" RENAME TO "+live.Name); err != nil {
 			return err
 		}
 	}
@@ -235,8 +234,8 @@ func (st *staging) swapIn(c execer) error {
 }
 
 // discardStaged discards the tables of an unfinished load, including one from schema 1.
-func discardStaged(c execer) error {
-	for _, table := range []string{stagedTables.keys.name, stagedTables.values.name, "records_loading"} {
+func discardStaged(c sqlfile.Execer) error {
+	for _, table := range []string{block.Staged.Keys.Name, block.Staged.Values.Name, "records_loading"} {
 		if err := discard(c, table); err != nil {
 			return err
 		}
@@ -252,18 +251,18 @@ func (st *staging) write(fn func() error) error {
 	}
 	defer st.s.unlockWriter()
 	if err := st.conn.Exec("BEGIN IMMEDIATE"); err != nil {
-		return sqlError(op+": begin", err)
+		return sqlfile.Wrap(op+": begin", err)
 	}
 	err := fn()
 	if err == nil {
 		if err = st.conn.Exec("COMMIT"); err != nil && !commitRefused(err) {
-			return st.s.poison(sqlError(op+": commit", err))
+			return st.s.poison(sqlfile.Wrap(op+": commit", err))
 		}
 	}
 	if err != nil {
 		st.conn.Exec("ROLLBACK") // SQLite may have rolled back already; the tables are discarded anyway
-		if isSQL(err) {
-			return sqlError(op, err)
+		if sqlfile.IsFromSQLite(err) {
+			return sqlfile.Wrap(op, err)
 		}
 	}
 	return err

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -12,7 +13,7 @@ func TestParts(t *testing.T) {
 	var recs []record.Record
 	for _, size := range []int{500, 500, 400, 601, 2000, 200} {
 		r := rec(1, 1, "", "")
-		r.Value = []byte(strings.Repeat("v", size-rowSize(&r)))
+		r.Value = []byte(strings.Repeat("v", size-block.SpaceOf(&r)))
 		recs = append(recs, r)
 	}
 	var got []int

@@ -8,7 +8,9 @@ import (
 	"sync/atomic"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/kv/auth"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -28,8 +30,8 @@ func (w *Working) load(ctx context.Context, to record.Revision) error {
 		if target := purgeTarget(stored.compact, stored.logged.pos.Revision); fromScratch && stored.purged > 0 && to < target {
 			return fmt.Errorf("%w: revision %d, superseded records are being removed up to %d", ErrCompacted, to, target)
 		}
-		reader := newRecordReader(ctx, conn, liveTables)
-		defer reader.close()
+		reader := block.NewReader(ctx, conn, block.Live)
+		defer reader.Close()
 		if fromScratch {
 			err = w.rebuild(reader, stored.purged, to)
 		} else {
@@ -42,7 +44,7 @@ func (w *Working) load(ctx context.Context, to record.Revision) error {
 
 // rebuild builds the state at the given revision from scratch. The current state can't be reused, because it is older
 // than the purged revision, and the tombstones in between have been purged.
-func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) error {
+func (w *Working) rebuild(reader *block.Reader, purged, to record.Revision) error {
 	w.store.cache.clear()
 	w.auth, w.ownAuth, w.ages, w.rev = nil, false, leaseAges{}, purged
 	state := stateBuilder{purged: purged, refuse: func(rev record.Revision) error {
@@ -62,13 +64,13 @@ func (w *Working) rebuild(reader *recordReader, purged, to record.Revision) erro
 }
 
 // replay applies the records of w.rev+1..to to the current state.
-func (w *Working) replay(reader *recordReader, to record.Revision) error {
-	return w.scan(reader, w.rev+1, to, func(e *entry) error {
+func (w *Working) replay(reader *block.Reader, to record.Revision) error {
+	return w.scan(reader, w.rev+1, to, func(e *block.Entry) error {
 		var t replacement
-		if e.deleted {
-			t.old, _ = w.tree.Delete(pivot(e.key))
+		if e.Deleted {
+			t.old, _ = w.tree.Delete(pivot(e.Key))
 		} else {
-			t.old, _ = w.tree.Set(e.item(nil))
+			t.old, _ = w.tree.Set(itemOfEntry(e, nil))
 		}
 		if t.old != nil {
 			w.store.cache.apply([]replacement{t})
@@ -79,24 +81,24 @@ func (w *Working) replay(reader *recordReader, to record.Revision) error {
 
 // scan calls fn with each client record in from..to, and applies the auth records, which are the only values that it
 // reads. It advances w.rev, and fails if a revision above w.rev is missing.
-func (w *Working) scan(reader *recordReader, from, to record.Revision, fn func(*entry) error) error {
-	err := w.store.scanState(reader, from, to, func(e *entry) error {
-		rev := e.pos.revision()
+func (w *Working) scan(reader *block.Reader, from, to record.Revision, fn func(*block.Entry) error) error {
+	err := w.store.scanState(reader, from, to, func(e *block.Entry) error {
+		rev := e.Pos.Revision()
 		if rev > w.rev+1 {
 			return fmt.Errorf("%w: revision %d follows %d", ErrCorrupt, rev, w.rev)
 		}
 		w.rev = max(w.rev, rev)
 		switch {
-		case !record.IsReserved(e.key):
+		case !record.IsReserved(e.Key):
 			if !w.store.cache.lossy.Load() {
 				w.store.cache.lossy.Store(true) // this value is only on disk, so the cache is incomplete
 			}
 			return fn(e)
-		case !auth.Concerns(e.key):
-			w.ages.observe(e.key, e.createRevision, rev, e.version)
+		case !auth.Concerns(e.Key):
+			w.ages.observe(e.Key, e.CreateRevision, rev, e.Version)
 			return nil
 		}
-		r, err := reader.record(e)
+		r, err := reader.Record(e)
 		if err != nil {
 			return err
 		}
@@ -109,22 +111,22 @@ func (w *Working) scan(reader *recordReader, from, to record.Revision, fn func(*
 }
 
 // scanState is like reader.each, but logs its progress.
-func (s *Store) scanState(reader *recordReader, from, to record.Revision, fn func(*entry) error) error {
+func (s *Store) scanState(reader *block.Reader, from, to record.Revision, fn func(*block.Entry) error) error {
 	var at atomic.Int64
-	defer reporting(func() {
+	defer wait.Every(progressEvery, func() {
 		s.log.Info("reading the keys of the local copy", "event", logevent.KeysReading, "revision", at.Load(), "up_to", to)
 	})()
-	return reader.each(from, to, func(e *entry) error {
-		at.Store(int64(e.pos.revision()))
+	return reader.Each(from, to, func(e *block.Entry) error {
+		at.Store(int64(e.Pos.Revision()))
 		return fn(e)
 	})
 }
 
-// item returns the item of a put, without its value in memory. s may be nil.
-func (e *entry) item(s *slabs) *item {
-	it := itemIn(s, e.key)
-	it.pos, it.version, it.lease = e.pos, e.version, e.lease
-	it.createRevAndSize = newCreateRevAndSize(int64(e.createRevision), e.size)
+// itemOfEntry returns the item of the put e, without its value in memory. s may be nil.
+func itemOfEntry(e *block.Entry, s *slabs) *item {
+	it := itemIn(s, e.Key)
+	it.pos, it.version, it.lease = e.Pos, e.Version, e.Lease
+	it.createRevAndSize = newCreateRevAndSize(int64(e.CreateRevision), e.Size)
 	return it
 }
 
@@ -146,21 +148,21 @@ const (
 	foldRecords = 1 << 18
 )
 
-func (b *stateBuilder) add(e *entry) error {
+func (b *stateBuilder) add(e *block.Entry) error {
 	var from *slabs
-	inState := e.pos.revision() <= b.purged
+	inState := e.Pos.Revision() <= b.purged
 	if inState {
 		from = &b.slabs
 	}
-	it := e.item(from)
-	if e.deleted {
+	it := itemOfEntry(e, from)
+	if e.Deleted {
 		if inState {
-			return b.refuse(e.pos.revision())
+			return b.refuse(e.Pos.Revision())
 		}
 		it.version = deletedVersion
 	}
 	b.items = append(b.items, it)
-	if !e.created && !inState {
+	if !e.Created && !inState {
 		b.supersedes++
 	}
 	if b.supersedes > max(foldRecords, len(b.items)/3) {
@@ -176,7 +178,7 @@ func (b *stateBuilder) fold() error {
 	b.items, b.supersedes = all[:0], 0
 	for i, it := range all {
 		if i+1 < len(all) && all[i+1].name == it.name {
-			if rev := all[i+1].pos.revision(); rev <= b.purged {
+			if rev := all[i+1].pos.Revision(); rev <= b.purged {
 				return b.refuse(rev)
 			}
 		} else if it.version != deletedVersion {

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 )
 
 // A file that has lost a record is reported as corrupt, not treated as a shorter history.
@@ -31,7 +33,7 @@ func TestSortItems(t *testing.T) {
 			for range min(len(key), random.IntN(3)) {
 				key[random.IntN(len(key))] = []byte{1, keyPartBytes, 0xff}[random.IntN(3)]
 			}
-			items[i] = &item{name: string(key), pos: rowPos(pos)}
+			items[i] = &item{name: string(key), pos: block.Pos(pos)}
 		}
 		want := slices.SortedFunc(slices.Values(items), byKey)
 		if sortItems(items); !slices.Equal(items, want) {
@@ -44,14 +46,14 @@ func TestSortItems(t *testing.T) {
 func TestStateBuilderFolds(t *testing.T) {
 	var (
 		b      stateBuilder
-		want   = map[string]rowPos{}
+		want   = map[string]block.Pos{}
 		random = rand.New(rand.NewPCG(1, 2))
-		e      entry
+		e      block.Entry
 	)
 	for i := range foldRecords + 1000 {
-		e.pos, e.key, e.deleted = rowPos(i+1)<<subBits, fmt.Appendf(e.key[:0], "%d", random.IntN(5000)), random.IntN(3) == 0
-		if want[string(e.key)] = e.pos; e.deleted {
-			delete(want, string(e.key))
+		e.Pos, e.Key, e.Deleted = block.Pos(i+1)<<block.SubBits, fmt.Appendf(e.Key[:0], "%d", random.IntN(5000)), random.IntN(3) == 0
+		if want[string(e.Key)] = e.Pos; e.Deleted {
+			delete(want, string(e.Key))
 		}
 		if err := b.add(&e); err != nil {
 			t.Fatal(err)

@@ -23,6 +23,10 @@ import (
 	"github.com/netsy-io/netsy/internal/base/fsutil"
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
+	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/schema"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -31,6 +35,9 @@ import (
 // uploads). They are CPU-bound in SQLite; more would only add memory (2 MiB of page
 // cache each). Further readers wait.
 const readers = 4
+
+// dbName is the name of the SQLite file in the data directory.
+const dbName = "netsy.db"
 
 // Options configures a Store. Dir, ClusterID and NodeID are required.
 type Options struct {
@@ -122,7 +129,7 @@ type Store struct {
 	beforeWrite func()
 	writeError  func() error
 	readFailed  func(error)
-	unreadable  atomic.Pointer[[]rowPos] // positions of the last failed read, for CheckDisk
+	unreadable  atomic.Pointer[[]block.Pos] // positions of the last failed read, for CheckDisk
 
 	incarnation atomic.Pointer[string]
 	startCount  int64
@@ -221,12 +228,12 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.writeDB, err = sql.Open("sqlite3", dsn(path, true)); err != nil {
-		return sqlError("open", err)
+	if s.writeDB, err = sql.Open("sqlite3", sqlfile.DSN(path, true)); err != nil {
+		return sqlfile.Wrap("open", err)
 	}
 	conn, err := s.writeDB.Conn(ctx)
 	if err != nil {
-		return sqlError("open", err)
+		return sqlfile.Wrap("open", err)
 	}
 	s.writer = &writer{conn: conn}
 	if err := setJournal(conn, "wal"); err != nil {
@@ -235,8 +242,8 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if s.file, err = os.Open(path); err != nil {
 		return fmt.Errorf("mvcc: %w", err)
 	}
-	if s.readDB, err = sql.Open("sqlite3", dsn(path, false)); err != nil {
-		return sqlError("open for reading", err)
+	if s.readDB, err = sql.Open("sqlite3", sqlfile.DSN(path, false)); err != nil {
+		return sqlfile.Wrap("open for reading", err)
 	}
 	s.readDB.SetMaxIdleConns(readers)
 	version, err := s.check(ctx, conn, path)
@@ -245,7 +252,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	}
 	s.readDB.SetMaxOpenConns(readers) // the limit is set late because the integrity check uses more connections
 	verified, err := verifyMeta(ctx, conn)
-	if verified && version >= blockSchema {
+	if verified && version >= schema.FirstWithBlocks {
 		err = s.watermark.check(ctx, conn, hadWAL)
 	}
 	if err != nil {
@@ -257,10 +264,10 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	if err := checkTrusted(path, s.Incarnation()); err != nil {
 		return err
 	}
-	convert := converter{conn: conn, dir: o.Dir, progress: func(reached, end record.Revision) {
+	convert := newConverter(conn, o.Dir, func(reached, end record.Revision) {
 		s.log.Info("converting the local copy to this version's layout", "event", logevent.DataConverting, "revision", reached, "up_to", end)
-	}}
-	if err := convert.upgrade(ctx, version); err != nil {
+	})
+	if err := convert.Upgrade(ctx, version); err != nil {
 		return err
 	}
 	if err := fsutil.SyncDir(o.Dir); err != nil {
@@ -269,7 +276,7 @@ func (s *Store) openFile(ctx context.Context, o Options) (err error) {
 	// A checkpoint restarts the WAL, so checkWAL never sees the torn frames of an earlier crash.
 	if hadWAL {
 		if err := s.writer.exec("PRAGMA wal_checkpoint(PASSIVE)"); err != nil && !commitRefused(err) {
-			return sqlError("checkpoint", err)
+			return sqlfile.Wrap("checkpoint", err)
 		}
 	}
 	return s.beginUse(ctx, conn, path)
@@ -294,10 +301,10 @@ func (s *Store) beginUse(ctx context.Context, conn *sql.Conn, path string) error
 		return err
 	}
 	if err := s.measure(s.writer); err != nil {
-		return sqlError("read the file's size", err)
+		return sqlfile.Wrap("read the file's size", err)
 	}
 	if err := discardStaged(conn); err != nil { // a crash during a load leaves staged tables behind
-		return sqlError("discard an unfinished load", err)
+		return sqlfile.Wrap("discard an unfinished load", err)
 	}
 	s.watermark.mark.incarnation, s.watermark.mark.start = sumOf([]byte(s.Incarnation())), s.startCount
 	s.install(&d)
@@ -309,12 +316,12 @@ func (s *Store) beginUse(ctx context.Context, conn *sql.Conn, path string) error
 
 // check creates the tables of a new file, or looks for damage in an existing one. It returns the file's schema.
 func (s *Store) check(ctx context.Context, conn *sql.Conn, path string) (version int, err error) {
-	switch version, err = readSchemaVersion(ctx, conn); {
+	switch version, err = schema.ReadVersion(ctx, conn); {
 	case err != nil:
 		return 0, err
 	case version == 0:
-		return schemaVersion, createSchema(conn)
-	case version >= blockSchema:
+		return schema.Version, schema.Create(conn)
+	case version >= schema.FirstWithBlocks:
 		return version, checkFile(path, func() error { return s.checkKeys(ctx) })
 	}
 	// Earlier schemas have no checksums, so SQLite checks the whole file before it is converted.
@@ -324,7 +331,7 @@ func (s *Store) check(ctx context.Context, conn *sql.Conn, path string) (version
 	}
 	var read atomic.Int64
 	defer prefetch(s.file, info.Size(), &read)()
-	defer reporting(func() {
+	defer wait.Every(progressEvery, func() {
 		s.log.Info("checking the local copy", "event", logevent.DataChecking, "read_mb", read.Load()>>20, "of", info.Size()>>20)
 	})()
 	return version, checkFile(path, func() error { return quickCheck(ctx, conn) })
@@ -393,7 +400,7 @@ func lockDir(dir string) (*os.File, error) {
 func (s *Store) identify(ctx context.Context, c *sql.Conn, o Options) error {
 	tx, err := c.BeginTx(ctx, nil)
 	if err != nil {
-		return sqlError("begin", err)
+		return sqlfile.Wrap("begin", err)
 	}
 	defer tx.Rollback() // no effect after Commit
 	var cluster, node, incarnation string
@@ -413,14 +420,14 @@ func (s *Store) identify(ctx context.Context, c *sql.Conn, o Options) error {
 		incarnation, s.startCount = newIncarnation(), 0
 	}
 	if err != nil {
-		return sqlError("read identity", err)
+		return sqlfile.Wrap("read identity", err)
 	}
 	s.startCount++
 	if _, err := tx.ExecContext(ctx, "UPDATE meta SET incarnation = ?, start_count = ?", incarnation, s.startCount); err != nil {
-		return sqlError("count the start", err)
+		return sqlfile.Wrap("count the start", err)
 	}
 	if err := tx.Commit(); err != nil {
-		return sqlError("count the start", err)
+		return sqlfile.Wrap("count the start", err)
 	}
 	s.incarnation.Store(&incarnation)
 	return nil
@@ -469,13 +476,13 @@ func (s *Store) release() error {
 		}
 	}
 	if s.readDB != nil {
-		errs = append(errs, closeDB(s.readDB))
+		errs = append(errs, sqlfile.CloseDB(s.readDB))
 	}
 	if s.writer != nil {
 		errs = append(errs, s.writer.close())
 	}
 	if s.writeDB != nil {
-		errs = append(errs, closeDB(s.writeDB))
+		errs = append(errs, sqlfile.CloseDB(s.writeDB))
 	}
 	for _, f := range []*os.File{s.file, s.lock} {
 		if f != nil {
@@ -524,10 +531,10 @@ type fileSize struct {
 }
 
 // live returns the bytes in use without the dead values. It is never 0, although f and d may be one commit apart.
-func (f fileSize) live(d *durable) int64 { return max(f.inUse-d.slack, blockSize) }
+func (f fileSize) live(d *durable) int64 { return max(f.inUse-d.Slack, block.Size) }
 
 const selectSize = `SELECT page_size * page_count, page_size * (page_count - freelist_count),
-	EXISTS (SELECT 1 FROM sqlite_schema WHERE name GLOB '*_loading' OR name GLOB '` + discardPrefix + `*')
+	EXISTS (SELECT 1 FROM sqlite_schema WHERE name GLOB '*_loading' OR name GLOB '` + schema.DiscardPrefix + `*')
 	FROM pragma_page_size, pragma_page_count, pragma_freelist_count`
 
 // sizeEvery is the interval between size measurements during continuous appends. A measurement costs as much as storing
@@ -562,7 +569,7 @@ func (s *Store) grow(bytes int) {
 // measure updates the size, including the changes of the current transaction.
 func (s *Store) measure(w *writer) error {
 	var row [3]int64
-	if err := queryInts(w.size, row[:]); err != nil {
+	if err := sqlfile.QueryInts(w.size, row[:]); err != nil {
 		return err
 	}
 	s.size.Store(&fileSize{total: row[0], inUse: row[1], loading: row[2] != 0, disk: diskOf(s.dir)})

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -44,10 +46,10 @@ type sweeper struct {
 // sweep is the progress of one pass over both tables.
 type sweep struct {
 	thorough bool
-	table    *blockTable
-	next     int64  // the id of the block that begins the next stretch
-	judged   rowPos // earlier stretches have already examined the values up to this position
-	left     int64  // dead bytes in the stretches that were not worth rewriting
+	table    *block.Table
+	next     int64     // the id of the block that begins the next stretch
+	judged   block.Pos // earlier stretches have already examined the values up to this position
+	left     int64     // dead bytes in the stretches that were not worth rewriting
 
 	// The sweep expects to find these values in the meta table. The stored values differ if a purge or a load has run
 	// during the sweep.
@@ -65,7 +67,7 @@ func (w *sweeper) thorough() bool {
 func (w *sweeper) due() bool { return w.worth(w.thorough()) }
 
 func (w *sweeper) worth(thorough bool) bool {
-	return worthSweeping(w.s.state.Load().slack, w.left.Load(), w.s.size.Load().inUse, thorough)
+	return worthSweeping(w.s.state.Load().Slack, w.left.Load(), w.s.size.Load().inUse, thorough)
 }
 
 // step takes one step of a sweep, if one is under way or due. The sweep of a Shrink replaces a normal one, and follows a
@@ -74,16 +76,16 @@ func (w *sweeper) step(ctx context.Context) (more bool, err error) {
 	st := w.s.state.Load()
 	asked := (w.sweep == nil || !w.sweep.thorough) && w.s.shrink.CompareAndSwap(shrinkAsked, shrinkBegun)
 	if thorough := asked || w.thorough(); (asked || w.sweep == nil) && w.worth(thorough) {
-		w.sweep = &sweep{thorough: thorough, table: liveTables.values, purged: st.purged, slack: st.slack}
+		w.sweep = &sweep{thorough: thorough, table: block.Live.Values, purged: st.purged, slack: st.Slack}
 	}
 	sw := w.sweep
 	if sw == nil {
 		return false, nil
 	}
-	switch more, err = w.advance(ctx, sw, lastOf(st.compact), stretchPages); {
+	switch more, err = w.advance(ctx, sw, block.LastOf(st.compact), stretchPages); {
 	case more || err != nil:
-	case sw.table == liveTables.values:
-		sw.table, sw.next = liveTables.keys, 0
+	case sw.table == block.Live.Values:
+		sw.table, sw.next = block.Live.Keys, 0
 	default:
 		err = w.finish(sw)
 	}
@@ -92,7 +94,7 @@ func (w *sweeper) step(ctx context.Context) (more bool, err error) {
 
 // advance sweeps the next stretch, which has about the given number of pages. It returns false once the sweep has
 // reached the given end position.
-func (w *sweeper) advance(ctx context.Context, sw *sweep, end rowPos, pages int) (more bool, err error) {
+func (w *sweeper) advance(ctx context.Context, sw *sweep, end block.Pos, pages int) (more bool, err error) {
 	var st *stretch
 	err = w.s.read(ctx, "plan a sweep", func(tx *sql.Tx) (err error) {
 		st, err = sw.plan(ctx, tx, end, pages)
@@ -115,7 +117,7 @@ func (w *sweeper) advance(ctx context.Context, sw *sweep, end rowPos, pages int)
 	} else {
 		sw.left += st.dead
 	}
-	sw.next, sw.judged = last.id, st.judged
+	sw.next, sw.judged = last.ID, st.judged
 	return len(st.old) > 1, nil
 }
 
@@ -126,11 +128,11 @@ func (w *sweeper) finish(sw *sweep) error {
 	w.s.metrics.sweeps.Inc()
 	return w.s.write("end a sweep", func(_ *writer, next *durable) error {
 		w.left.Store(0)
-		if next.purged == sw.purged && next.slack == sw.slack {
-			next.slack = sw.left
+		if next.purged == sw.purged && next.Slack == sw.slack {
+			next.Slack = sw.left
 		}
 		if sw.thorough {
-			w.left.Store(min(sw.left, next.slack))
+			w.left.Store(min(sw.left, next.Slack))
 		}
 		return nil
 	})
@@ -139,28 +141,28 @@ func (w *sweeper) finish(sw *sweep) error {
 // stretch is a run of consecutive blocks, and the result of sweeping them. Its last block also begins the next stretch,
 // so both parts of a split value are in one stretch and are removed together.
 type stretch struct {
-	table  *blockTable
-	old    []block
-	dead   int64  // bytes of dead values, as valueSpace counts them
-	judged rowPos // the last value that ends in the stretch
+	table  *block.Table
+	old    []block.Block
+	dead   int64     // bytes of dead values, as valueSpace counts them
+	judged block.Pos // the last value that ends in the stretch
 
 	rewrite bool
-	packed  []block
+	packed  []block.Block
 	planned string // the result of fingerprint() at the time the blocks were read
 }
 
 // plan reads the next stretch, and repacks it if it has enough waste. It holds no lock, so writes continue.
-func (sw *sweep) plan(ctx context.Context, tx *sql.Tx, end rowPos, pages int) (st *stretch, err error) {
+func (sw *sweep) plan(ctx context.Context, tx *sql.Tx, end block.Pos, pages int) (st *stretch, err error) {
 	st = &stretch{table: sw.table, judged: sw.judged}
-	if err := st.read(ctx, tx, sw.next, blockID(end)+1, pages); err != nil || len(st.old) == 0 {
+	if err := st.read(ctx, tx, sw.next, block.IDAt(end)+1, pages); err != nil || len(st.old) == 0 {
 		return st, err
 	}
 	var (
-		dead        []rowPos
+		dead        []block.Pos
 		waste, size int64
 	)
-	if st.table == liveTables.keys {
-		waste, size = slackOf(st.old)-blockSize, int64(pagesOf(st.old))*blockSize // the last block is partly empty even after repacking
+	if st.table == block.Live.Keys {
+		waste, size = block.SlackOf(st.old)-block.Size, int64(block.PagesOf(st.old))*block.Size // the last block is partly empty even after repacking
 	} else {
 		if dead, size, err = st.findDead(ctx, tx); err != nil {
 			return nil, err
@@ -174,7 +176,7 @@ func (sw *sweep) plan(ctx context.Context, tx *sql.Tx, end rowPos, pages int) (s
 	if st.rewrite = waste*100 > size*percent; !st.rewrite {
 		return st, nil
 	}
-	if st.packed, err = st.table.pack(st.old, among(dead)); err != nil {
+	if st.packed, err = st.table.Pack(st.old, block.Among(dead)); err != nil {
 		return nil, err
 	}
 	st.planned, err = st.fingerprint(tx)
@@ -182,13 +184,13 @@ func (sw *sweep) plan(ctx context.Context, tx *sql.Tx, end rowPos, pages int) (s
 }
 
 // read reads the first block with an id in from..to, and then further blocks up to the given number of pages.
-func (st *stretch) read(ctx context.Context, q querier, from, to int64, pages int) error {
-	c := blockCursor{ctx: ctx, q: q, table: st.table}
-	defer c.close()
-	err := c.query(c.table.selectAll+" WHERE id BETWEEN ? AND ? ORDER BY id", from, to)
-	for ; err == nil && c.valid && pages > 0; err = c.next() {
-		if st.old = append(st.old, c.block); len(st.old) > 1 {
-			pages -= c.block.pages()
+func (st *stretch) read(ctx context.Context, q sqlfile.Querier, from, to int64, pages int) error {
+	c := block.NewCursor(ctx, q, st.table)
+	defer c.Close()
+	err := c.Between(from, to)
+	for ; err == nil && c.Valid && pages > 0; err = c.Next() {
+		if st.old = append(st.old, c.Block); len(st.old) > 1 {
+			pages -= c.Block.Pages()
 		}
 	}
 	return err
@@ -196,37 +198,37 @@ func (st *stretch) read(ctx context.Context, q querier, from, to int64, pages in
 
 // findDead looks up the keys of the values that are entirely within the stretch, beyond st.judged. It returns the
 // positions of the values that have no key, and the size of all values.
-func (st *stretch) findDead(ctx context.Context, q querier) (dead []rowPos, size int64, err error) {
-	reader := newRecordReader(ctx, q, liveTables)
-	defer reader.close()
-	var live []rowPos
-	for e, err := range reader.entries(max(st.judged, st.old[0].floor()), st.old[len(st.old)-1].last) {
+func (st *stretch) findDead(ctx context.Context, q sqlfile.Querier) (dead []block.Pos, size int64, err error) {
+	reader := block.NewReader(ctx, q, block.Live)
+	defer reader.Close()
+	var live []block.Pos
+	for e, err := range reader.Entries(max(st.judged, st.old[0].Floor()), st.old[len(st.old)-1].Last) {
 		if err != nil {
 			return nil, 0, err
 		}
-		live = append(live, e.pos)
+		live = append(live, e.Pos)
 	}
-	isLive := among(live)
-	err = eachValue(st.old, func(pos rowPos, length int) {
+	isLive := block.Among(live)
+	err = block.EachValue(st.old, func(pos block.Pos, length int) {
 		if pos <= st.judged {
 			return
 		}
-		st.judged, size = pos, size+valueSpace(length)
+		st.judged, size = pos, size+block.ValueSpace(length)
 		if !isLive(pos) {
-			dead, st.dead = append(dead, pos), st.dead+valueSpace(length)
+			dead, st.dead = append(dead, pos), st.dead+block.ValueSpace(length)
 		}
 	})
 	return dead, size, err
 }
 
 // fingerprint changes when an append or a truncation changes the stretch's blocks, and when a load replaces the tables.
-func (st *stretch) fingerprint(q querier) (fingerprint string, err error) {
+func (st *stretch) fingerprint(q sqlfile.Querier) (fingerprint string, err error) {
 	tables, err := tablesVersion(q)
 	if err != nil {
 		return "", err
 	}
-	query := "SELECT concat(?, ':', group_concat(checksum)) FROM " + st.table.name + " WHERE id BETWEEN ? AND ?"
-	err = q.QueryRowContext(context.Background(), query, tables, st.old[0].id, st.old[len(st.old)-1].id).Scan(&fingerprint)
+	query := "SELECT concat(?, ':', group_concat(checksum)) FROM " + st.table.Name + " WHERE id BETWEEN ? AND ?"
+	err = q.QueryRowContext(context.Background(), query, tables, st.old[0].ID, st.old[len(st.old)-1].ID).Scan(&fingerprint)
 	return fingerprint, err
 }
 
@@ -238,6 +240,6 @@ func (st *stretch) store(w *writer, next *durable) error {
 	case now != st.planned:
 		return errStalePlan
 	}
-	next.slack = max(0, next.slack-st.dead)
-	return next.replace(w.conn, st.table, st.old, st.packed)
+	next.Slack = max(0, next.Slack-st.dead)
+	return next.Replace(w.conn, st.table, st.old, st.packed)
 }

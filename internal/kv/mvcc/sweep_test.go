@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -31,15 +32,15 @@ func TestWorthSweeping(t *testing.T) {
 // deadBytes counts the values that have no key, and fails unless the store has the same count.
 func (s *Store) deadBytes(t *testing.T) (dead int64) {
 	t.Helper()
-	blocks, err := liveTables.values.readAfter(t.Context(), s.readDB, 0, 1<<30)
-	live := among(s.positions(t, 1, maxRevision))
-	_, halved := packValues(blocks, among(nil))
-	err = errors.Join(err, halved, eachValue(blocks, func(pos rowPos, length int) {
+	blocks, err := block.Live.Values.ReadAfter(t.Context(), s.readDB, 0, 1<<30)
+	live := block.Among(s.positions(t, 1, block.MaxRevision))
+	_, halved := block.PackValues(blocks, block.Among(nil))
+	err = errors.Join(err, halved, block.EachValue(blocks, func(pos block.Pos, length int) {
 		if !live(pos) {
-			dead += valueSpace(length)
+			dead += block.ValueSpace(length)
 		}
 	}))
-	if counted := s.state.Load().slack; err != nil || counted != dead {
+	if counted := s.state.Load().Slack; err != nil || counted != dead {
 		t.Fatalf("%d bytes are dead, the store counts %d; %v", dead, counted, err)
 	}
 	return dead
@@ -94,7 +95,7 @@ func TestThoroughSweep(t *testing.T) {
 			s.size.Store(&size)
 		},
 	} {
-		for _, size := range []int{2048, 4500, 6200, 10_000, 2 * stretchPages * blockSize} {
+		for _, size := range []int{2048, 4500, 6200, 10_000, 2 * stretchPages * block.Size} {
 			p := newPods(t, withoutPurger(openDir(t, t.TempDir())), max(4, 2<<20/size), size)
 			p.update(t, len(p.last)/2)
 			p.compact(t)
@@ -118,7 +119,7 @@ func TestThoroughSweep(t *testing.T) {
 func TestSweepCorrectsTheCount(t *testing.T) {
 	p := newPods(t, withoutPurger(openDir(t, t.TempDir())), 200, 2048)
 	p.update(t, 10)
-	if err := p.write("miscount", func(_ *writer, next *durable) error { next.slack = 1 << 20; return nil }); err != nil {
+	if err := p.write("miscount", func(_ *writer, next *durable) error { next.Slack = 1 << 20; return nil }); err != nil {
 		t.Fatal(err)
 	}
 	p.compact(t)
@@ -139,7 +140,7 @@ func TestStaleSweepIsRefused(t *testing.T) {
 		p.loseKeys(t, p.positions(t, 1, 15))
 		var st *stretch
 		err := p.read(t.Context(), "plan", func(tx *sql.Tx) (err error) {
-			st, err = (&sweep{table: liveTables.values}).plan(t.Context(), tx, lastOf(20), stretchPages)
+			st, err = (&sweep{table: block.Live.Values}).plan(t.Context(), tx, block.LastOf(20), stretchPages)
 			return err
 		})
 		if err := errors.Join(err, change(p, all)); err != nil || !st.rewrite {
@@ -156,17 +157,17 @@ func TestStaleSweepIsRefused(t *testing.T) {
 func TestPlanAfter(t *testing.T) {
 	const to = 6
 	for set := range 1 << to {
-		var gone []rowPos
+		var gone []block.Pos
 		for rev := range record.Revision(to) {
 			if set&(1<<rev) != 0 {
-				gone = append(gone, firstOf(rev+1))
+				gone = append(gone, block.FirstOf(rev+1))
 			}
 		}
 		for from := range record.Revision(to) {
 			for n := range len(gone) + 1 {
 				got := purge{from: from, to: to, gone: gone}.after(n).from
-				behind := got < from || n > 0 && got < gone[n-1].revision()
-				passed := got > from && n < len(gone) && got >= gone[n].revision()
+				behind := got < from || n > 0 && got < gone[n-1].Revision()
+				passed := got > from && n < len(gone) && got >= gone[n].Revision()
 				if behind || passed || (got == to) != (n == len(gone)) {
 					t.Fatalf("from %d, %d of %v: purged up to %d", from, n, gone, got)
 				}
@@ -251,7 +252,7 @@ func TestShrinkEndsDespiteCompactions(t *testing.T) {
 	for range steps {
 		_, err := p.purger.step(t.Context())
 		testutil.Must(t, err)
-		if sw := p.purger.sweeper.sweep; sw != nil && sw.table == liveTables.keys && !slices.Contains(sweeps, sw) {
+		if sw := p.purger.sweeper.sweep; sw != nil && sw.table == block.Live.Keys && !slices.Contains(sweeps, sw) {
 			sweeps = append(sweeps, sw)
 			p.update(t, keys/4)
 			p.beginCompaction(t)

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"slices"
 
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -21,9 +22,9 @@ const worthTrimming = 256 << 10
 // trimmable returns the sorted positions of the records that revision rev superseded, provided that they are worth
 // trimming or that some have already been removed. The boolean result reports whether that condition holds, so it is
 // the same before, during and after the trim.
-func trimmable(ctx context.Context, tx *sql.Tx, rev record.Revision) (gone []rowPos, trimmed bool, err error) {
-	reader := newRecordReader(ctx, tx, liveTables)
-	defer reader.close()
+func trimmable(ctx context.Context, tx *sql.Tx, rev record.Revision) (gone []block.Pos, trimmed bool, err error) {
+	reader := block.NewReader(ctx, tx, block.Live)
+	defer reader.Close()
 	span, err := readSpan(reader, rev-1, rev)
 	if err != nil {
 		return nil, false, err
@@ -40,11 +41,11 @@ func trimmable(ctx context.Context, tx *sql.Tx, rev record.Revision) (gone []row
 	const rowOverhead = 64
 	total := 0
 	for _, pos := range gone {
-		e, err := reader.first(pos, pos)
+		e, err := reader.First(pos, pos)
 		if e == nil {
-			return nil, false, cmp.Or[error](err, &damageError{pos, "a record is missing"})
+			return nil, false, cmp.Or[error](err, &block.DamageError{Near: pos, What: "a record is missing"})
 		}
-		if total += len(e.key) + e.size + rowOverhead; total >= worthTrimming {
+		if total += len(e.Key) + e.Size + rowOverhead; total >= worthTrimming {
 			return gone, true, nil
 		}
 	}

@@ -27,7 +27,7 @@ func worthVacuum(s fileSize, slack int64) bool {
 func (s *Store) vacuumDue() bool {
 	size := *s.size.Load()
 	asked := s.shrinking() && size.total-size.inUse > keepFree
-	return s.load.Load() == nil && (asked || worthVacuum(size, s.state.Load().slack))
+	return s.load.Load() == nil && (asked || worthVacuum(size, s.state.Load().Slack))
 }
 
 // The stages of a Shrink. It gets only one sweep, because a large file has new dead values before a sweep ends.
@@ -65,7 +65,7 @@ func (s *Store) vacuumStep() (more bool, err error) {
 	if s.load.Load() != nil { // during a load, a vacuum would have to move the staged rows at the end of the file
 		return false, nil
 	}
-	before, slack, all := *s.size.Load(), s.state.Load().slack, s.shrink.Load() == shrinkBegun
+	before, slack, all := *s.size.Load(), s.state.Load().Slack, s.shrink.Load() == shrinkBegun
 	if !all && !worthVacuum(before, slack) {
 		return false, nil
 	}

@@ -6,7 +6,9 @@ import (
 	"sync"
 
 	"github.com/netsy-io/netsy/internal/base/fsutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/internal/kv/mvcc/inplace"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -24,11 +26,11 @@ func newValueReader(path string) (r *valueReader, err error) {
 	r = new(valueReader)
 	// Every commit empties the connection's page cache, so the cache only has to hold about one root-to-leaf path of
 	// the B-tree.
-	r.conn, err = inplace.Open(dsn(path, false), "PRAGMA busy_timeout = "+busyMillis, "PRAGMA query_only = true", "PRAGMA cache_size = 16")
+	r.conn, err = inplace.Open(sqlfile.DSN(path, false), "PRAGMA busy_timeout = "+sqlfile.BusyMillis, "PRAGMA query_only = true", "PRAGMA cache_size = 16")
 	if err != nil {
 		return nil, err
 	}
-	for stmt, text := range map[**inplace.Stmt]string{&r.begin: "BEGIN", &r.from: liveTables.values.selectFrom, &r.end: "ROLLBACK"} {
+	for stmt, text := range map[**inplace.Stmt]string{&r.begin: "BEGIN", &r.from: block.Live.Values.SelectFrom, &r.end: "ROLLBACK"} {
 		if *stmt, err = r.conn.Prepare(text); err != nil {
 			return nil, errors.Join(err, r.close())
 		}
@@ -41,22 +43,22 @@ func (r *valueReader) close() error { return r.conn.Close() }
 
 // scattered reports whether many other records lie between the sorted positions. The kernel takes
 // the two or three pages of a value for the start of a sequential read, and would read those records too.
-func scattered(positions []rowPos) bool {
+func scattered(positions []block.Pos) bool {
 	const spread = 4
 	n := len(positions)
-	return n > 1 && int(positions[n-1].revision()-positions[0].revision()) > spread*n
+	return n > 1 && int(positions[n-1].Revision()-positions[0].Revision()) > spread*n
 }
 
 // read calls fn with the value at each of the given positions, and skips values that are not stored. If the positions
 // are sorted, values in the same block need only one read of that block.
-func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) (err error) {
+func (r *valueReader) read(positions []block.Pos, fn func(block.Pos, []byte)) (err error) {
 	if len(positions) > 1 { // use one transaction, because after any write, each new transaction empties SQLite's page cache
 		if err := r.begin.Run(); err != nil {
-			return sqlError("read values", err)
+			return sqlfile.Wrap("read values", err)
 		}
 		defer func() {
 			if failed := r.end.Run(); err == nil && failed != nil {
-				err = sqlError("read values", failed)
+				err = sqlfile.Wrap("read values", failed)
 			}
 		}()
 	}
@@ -64,10 +66,10 @@ func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) (err err
 		fsutil.SetReadAhead(r.fd, false)
 		defer fsutil.SetReadAhead(r.fd, true)
 	}
-	c := blockCursor{ctx: context.Background(), table: liveTables.values, from: r.blocksFrom}
-	defer c.close()
+	c := block.NewCursorOver(block.Live.Values, r.blocksFrom)
+	defer c.Close()
 	for _, pos := range positions {
-		value, found, err := c.value(pos)
+		value, found, err := c.Value(pos)
 		if err != nil {
 			return err
 		}
@@ -78,17 +80,17 @@ func (r *valueReader) read(positions []rowPos, fn func(rowPos, []byte)) (err err
 	return nil
 }
 
-// blocksFrom runs the block query for a cursor. It is used as blockCursor.from.
-func (r *valueReader) blocksFrom(id int64) (blockRows, error) {
+// blocksFrom runs the block query for a cursor. It is the argument of block.NewCursorOver.
+func (r *valueReader) blocksFrom(id int64) (block.Rows, error) {
 	return borrowedBlocks{r.from}, r.from.Bind(1, id)
 }
 
-// borrowedBlocks are blockRows whose data is SQLite's memory, and is valid only until the cursor moves.
+// borrowedBlocks are block.Rows whose data is SQLite's memory, and is valid only until the cursor moves.
 type borrowedBlocks struct{ stmt *inplace.Stmt }
 
-func (r borrowedBlocks) next(b *block, checksum *int64) (bool, error) {
+func (r borrowedBlocks) Next(b *block.Block, checksum *int64) (bool, error) {
 	row, found, err := r.stmt.Step()
-	*b = block{id: row.Ints[0], last: rowPos(row.Ints[1]), epoch: record.Epoch(row.Ints[2]), kinds: recordKinds(row.Ints[3]), data: row.Blob}
+	*b = block.Block{ID: row.Ints[0], Last: block.Pos(row.Ints[1]), Epoch: record.Epoch(row.Ints[2]), Kinds: block.Kinds(row.Ints[3]), Data: row.Blob}
 	*checksum = row.Ints[4]
 	return found, err
 }
@@ -118,12 +120,12 @@ func newValueReaders(path string, n int) *valueReaders {
 }
 
 // read waits for a free reader, and reads the values with it.
-func (v *valueReaders) read(ctx context.Context, positions []rowPos, fn func(rowPos, []byte)) error {
+func (v *valueReaders) read(ctx context.Context, positions []block.Pos, fn func(block.Pos, []byte)) error {
 	return v.use(ctx, func(r *valueReader) error { return r.read(positions, fn) })
 }
 
 // readForList is like read, but leaves a quarter of the readers to requests for a single value.
-func (v *valueReaders) readForList(ctx context.Context, positions []rowPos, fn func(rowPos, []byte)) error {
+func (v *valueReaders) readForList(ctx context.Context, positions []block.Pos, fn func(block.Pos, []byte)) error {
 	select {
 	case v.lists <- struct{}{}:
 		defer func() { <-v.lists }()
@@ -149,7 +151,7 @@ func (v *valueReaders) use(ctx context.Context, fn func(*valueReader) error) err
 	defer func() { v.turns <- struct{}{} }()
 	r, err := v.take()
 	if err != nil {
-		return sqlError("prepare to read values", err)
+		return sqlfile.Wrap("prepare to read values", err)
 	}
 	if err := fn(r); err != nil {
 		return errors.Join(err, r.close())

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -13,14 +14,14 @@ func TestScatteredValuesAreReadAlone(t *testing.T) {
 	for _, size := range []int{4000, 10_000, 40_000} {
 		p := newPods(t, withoutPurger(openDir(t, t.TempDir())), keys, size)
 		testutil.Must(t, p.checkpoint(ctx))
-		var positions []rowPos
+		var positions []block.Pos
 		for rev := record.Revision(1); rev <= keys; rev += every {
-			positions = append(positions, firstOf(rev))
+			positions = append(positions, block.FirstOf(rev))
 		}
 		cold := func() int {
 			evict(t, p.file.Name())
 			before := bytesFromDisk()
-			testutil.Must(t, p.values.read(ctx, positions, func(rowPos, []byte) {}))
+			testutil.Must(t, p.values.read(ctx, positions, func(block.Pos, []byte) {}))
 			return int(bytesFromDisk()-before) / len(positions)
 		}
 		each := min(cold(), cold(), cold()) // the count includes the pages of the program itself

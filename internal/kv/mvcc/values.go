@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 )
 
 // found holds the keys collected for a response. The field absent lists the keys whose value is only in SQLite. Their
@@ -166,10 +167,10 @@ func (s *Store) Warm(ctx context.Context, keys iter.Seq[[]byte]) {
 
 // missingError reports that a value to which the state refers is not stored. It counts as ErrCorrupt unless
 // classifyMissing finds that the value was compacted.
-type missingError struct{ pos rowPos }
+type missingError struct{ pos block.Pos }
 
 func (e *missingError) Error() string {
-	return fmt.Sprintf("%v: there is no record at revision %d", ErrCorrupt, e.pos.revision())
+	return fmt.Sprintf("%v: there is no record at revision %d", ErrCorrupt, e.pos.Revision())
 }
 
 func (e *missingError) Unwrap() error { return ErrCorrupt }

@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -231,7 +232,7 @@ func TestValueReaders(t *testing.T) {
 	b.put(t, "a", string(big))
 	v := newValueReaders(filepath.Join(b.dir, dbName), 2)
 	read := func(r *valueReader) error {
-		return r.read([]rowPos{firstOf(2)}, func(_ rowPos, value []byte) {
+		return r.read([]block.Pos{block.FirstOf(2)}, func(_ block.Pos, value []byte) {
 			if !bytes.Equal(value, big) {
 				t.Errorf("%d bytes", len(value))
 			}
@@ -394,7 +395,7 @@ func TestValueCacheIsSieve(t *testing.T) {
 			it := live[k]
 			switch rng.IntN(5) {
 			case 0, 1: // written
-				now, _ := newItem(firstOf(1), &mvccpb.KeyValue{Key: fmt.Append(nil, k), Value: []byte("v")})
+				now, _ := newItem(block.FirstOf(1), &mvccpb.KeyValue{Key: fmt.Append(nil, k), Value: []byte("v")})
 				cache.apply([]replacement{{new: now, old: it}})
 				want.remove(it)
 				want.add(now)
@@ -453,13 +454,13 @@ func (v *valueCache) check(t *testing.T, want *sieve, live []*item) {
 // A value that a reader has just loaded is not cached if its key was overwritten meanwhile, and is never cached twice.
 func TestValueBroughtTooLate(t *testing.T) {
 	cache := &valueCache{metrics: NewMetrics(nil)}
-	it, _ := newItem(firstOf(1), &mvccpb.KeyValue{Key: []byte("k")})
+	it, _ := newItem(block.FirstOf(1), &mvccpb.KeyValue{Key: []byte("k")})
 	cache.apply([]replacement{{old: it}})
 	cache.add(it.value.Load())
 	if cache.bytes != 0 || cache.oldest != nil {
 		t.Error("the cache holds what nobody will ask for")
 	}
-	again, _ := newItem(firstOf(2), &mvccpb.KeyValue{Key: []byte("k")})
+	again, _ := newItem(block.FirstOf(2), &mvccpb.KeyValue{Key: []byte("k")})
 	cache.apply([]replacement{{new: again}, {new: again}})
 	if cache.bytes != cachedOverhead {
 		t.Errorf("%d bytes for one value", cache.bytes)

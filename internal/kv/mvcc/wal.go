@@ -11,13 +11,15 @@ import (
 	"syscall"
 
 	"github.com/mattn/go-sqlite3"
+
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 )
 
 // setJournal sets the file's journal mode. SQLite signals a refusal by returning the old mode.
 func setJournal(c *sql.Conn, mode string) error {
 	var got string
 	if err := c.QueryRowContext(context.Background(), "PRAGMA journal_mode = "+mode).Scan(&got); err != nil {
-		return sqlError("set the journal mode to "+mode, err)
+		return sqlfile.Wrap("set the journal mode to "+mode, err)
 	}
 	if got != mode {
 		return fmt.Errorf("%w: the journal mode stays %s, and must be %s", ErrDisk, got, mode)
@@ -66,7 +68,7 @@ func (s *Store) resumeWAL() error {
 	}
 	s.withoutWAL.Store(false)
 	if _, err := s.writer.stored(); err != nil { // the first read creates the WAL file
-		return sqlError("read the stored state", err)
+		return sqlfile.Wrap("read the stored state", err)
 	}
 	return makeWALRoom(s.file.Name() + "-wal")
 }
@@ -80,7 +82,7 @@ func (s *Store) holdReaders() (held heldReaders, err error) {
 		c, err := s.readDB.Conn(context.Background())
 		if err != nil {
 			held.release()
-			return nil, sqlError("wait for readers", err)
+			return nil, sqlfile.Wrap("wait for readers", err)
 		}
 		held = append(held, c)
 	}
@@ -97,7 +99,7 @@ func (h heldReaders) release() {
 func (h heldReaders) disconnect() error {
 	for _, c := range h {
 		if err := c.Raw(func(c any) error { return c.(*sqlite3.SQLiteConn).Close() }); err != nil {
-			return sqlError("close a reader", err)
+			return sqlfile.Wrap("close a reader", err)
 		}
 	}
 	return nil
@@ -128,9 +130,9 @@ func (s *Store) checkpoint(ctx context.Context) error {
 	case err == nil:
 		return nil
 	case commitRefused(err):
-		return sqlError("checkpoint", err)
+		return sqlfile.Wrap("checkpoint", err)
 	}
-	return s.poison(sqlError("checkpoint", err)) // after a failed fsync, even a successful retry doesn't prove durability
+	return s.poison(sqlfile.Wrap("checkpoint", err)) // after a failed fsync, even a successful retry doesn't prove durability
 }
 
 // walRoom is the preallocated size of the WAL: the 1,000 pages after which SQLite checkpoints and reuses it, plus room

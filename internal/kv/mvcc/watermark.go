@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/wait"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/schema"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -66,8 +68,8 @@ type watermarkFile struct {
 
 // check compares the watermark in the lock file with the database. It must run before the database's start count is
 // incremented.
-func (w *watermarkFile) check(ctx context.Context, q querier, hadWAL bool) error {
-	if converting, err := hasTable(ctx, q, restoredTable); converting || err != nil {
+func (w *watermarkFile) check(ctx context.Context, q sqlfile.Querier, hadWAL bool) error {
+	if converting, err := sqlfile.HasTable(ctx, q, schema.RestoredTable); converting || err != nil {
 		return err
 	}
 	d, err := readDurable(ctx, q)
@@ -77,7 +79,7 @@ func (w *watermarkFile) check(ctx context.Context, q querier, hadWAL bool) error
 	var incarnation []byte
 	db := watermark{changes: d.changes, tail: d.tail.Revision}
 	if err := q.QueryRowContext(ctx, "SELECT incarnation, start_count FROM meta").Scan(&incarnation, &db.start); err != nil {
-		return sqlError("read identity", err)
+		return sqlfile.Wrap("read identity", err)
 	}
 	db.incarnation = sumOf(incarnation)
 	m := readWatermark(w.file)

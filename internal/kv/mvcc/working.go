@@ -15,6 +15,7 @@ import (
 
 	"github.com/netsy-io/netsy/internal/kv/auth"
 	"github.com/netsy-io/netsy/internal/kv/limit"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 	"github.com/netsy-io/netsy/internal/kv/rangedel"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -322,7 +323,7 @@ func (w *Working) deleteMany(gone []*item, stamp Stamp, ch *Change) {
 	ch.Large = true
 	p := rangedel.NewPacker(&first, len(gone))
 	for _, it := range gone {
-		p.Add(it.key(), record.Revision(it.createRevAndSize.revision()), it.pos.revision())
+		p.Add(it.key(), record.Revision(it.createRevAndSize.revision()), it.pos.Revision())
 		if it.lease != 0 {
 			ch.Events = append(ch.Events, w.deleted(&record.Record{Revision: first.Revision, Sub: 1, Key: it.key()}, nil))
 		}
@@ -427,7 +428,7 @@ func (ch *Change) place(r *record.Record, rev record.Revision, stamp Stamp) {
 // change applies a record as a part of ch.
 func (w *Working) change(ch *Change, r record.Record, stamp Stamp, prev *item, was *mvccpb.KeyValue) {
 	ch.place(&r, w.rev, stamp)
-	ch.Events = append(ch.Events, w.write(&r, firstOf(r.Revision)|rowPos(r.Sub), prev, was))
+	ch.Events = append(ch.Events, w.write(&r, block.FirstOf(r.Revision)|block.Pos(r.Sub), prev, was))
 	ch.Records = append(ch.Records, r)
 }
 
@@ -435,7 +436,7 @@ func putRecord(key, value []byte, lease int64, prev *item) record.Record {
 	r := record.Record{Key: key, Value: value, Lease: lease, Version: 1, Created: prev == nil}
 	if prev != nil {
 		r.Version = prev.version + 1
-		r.CreateRevision, r.PrevRevision = record.Revision(prev.createRevAndSize.revision()), prev.pos.revision()
+		r.CreateRevision, r.PrevRevision = record.Revision(prev.createRevAndSize.revision()), prev.pos.Revision()
 	}
 	return r
 }
@@ -443,7 +444,7 @@ func putRecord(key, value []byte, lease int64, prev *item) record.Record {
 func tombstone(prev *item) record.Record {
 	return record.Record{
 		Key: prev.key(), Deleted: true,
-		CreateRevision: record.Revision(prev.createRevAndSize.revision()), PrevRevision: prev.pos.revision(),
+		CreateRevision: record.Revision(prev.createRevAndSize.revision()), PrevRevision: prev.pos.Revision(),
 	}
 }
 
@@ -462,7 +463,7 @@ func (w *Working) Apply(r *record.Record) (*mvccpb.Event, error) {
 }
 
 func (w *Working) apply(r *record.Record, needsPrevious bool) (*mvccpb.Event, error) {
-	pos, err := packPos(r.Revision, r.Sub)
+	pos, err := block.PackPos(r.Revision, r.Sub)
 	if err != nil {
 		return nil, err
 	}
@@ -490,7 +491,7 @@ func (w *Working) apply(r *record.Record, needsPrevious bool) (*mvccpb.Event, er
 
 // write applies r to the tree and returns its event. The last two arguments are the key's previous item and its
 // previous value.
-func (w *Working) write(r *record.Record, pos rowPos, prev *item, was *mvccpb.KeyValue) *mvccpb.Event {
+func (w *Working) write(r *record.Record, pos block.Pos, prev *item, was *mvccpb.KeyValue) *mvccpb.Event {
 	w.advance(r.Revision)
 	t, ev, key := replacement{rev: r.Revision, old: prev}, (*mvccpb.Event)(nil), r.Key
 	if r.Deleted {

@@ -13,6 +13,8 @@ import (
 	"github.com/mattn/go-sqlite3"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/sqlfile"
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
@@ -24,7 +26,7 @@ type durable struct {
 	compact          record.Revision // reads below this revision are refused
 	purged           record.Revision // superseded records at or below this revision have been deleted from the file
 	logged           loggedPos
-	blockCounts
+	block.Counts
 
 	ownerSum   int64 // checksum of cluster id, node id, incarnation and start count
 	lineageSum int64 // checksum of the table lineage
@@ -45,7 +47,7 @@ type writer struct {
 	mu            sync.Mutex  // one transaction at a time
 	held          heldReaders // see lockWriter
 	conn          *sql.Conn
-	blocks        *blockWriter // nil unless the last transaction was an append that succeeded
+	blocks        *block.Writer // nil unless the last transaction was an append that succeeded
 	begin, commit driver.Stmt
 	meta          driver.Stmt // selectDurable
 	update        driver.Stmt // updateDurable
@@ -73,7 +75,7 @@ func (s *Store) write(op string, fn func(w *writer, next *durable) error) (err e
 		}
 	}()
 	if err := execute(w.begin); err != nil {
-		return sqlError(op+": begin", err)
+		return sqlfile.Wrap(op+": begin", err)
 	}
 	next, err := s.transact(w, op, fn)
 	if err != nil {
@@ -148,7 +150,7 @@ func (s *Store) transact(w *writer, op string, fn func(*writer, *durable) error)
 	before.tail = next.tail // the tail is not stored in meta
 	if before != next || next.tail.Revision < stored.tail.Revision {
 		next.changes++
-		if err := run(w.update, next.updateArgs()); err != nil {
+		if err := sqlfile.Run(w.update, next.updateArgs()); err != nil {
 			return nil, err
 		}
 	}
@@ -167,11 +169,11 @@ func (s *Store) install(d *durable) {
 	}
 }
 
-// rollback undoes the open transaction, unless SQLite has already done so. It returns the cause, wrapped by sqlError if
+// rollback undoes the open transaction, unless SQLite has already done so. It returns the cause, wrapped by sqlfile.Wrap if
 // it is a database error.
 func (s *Store) rollback(op string, cause error) error {
-	if isSQL(cause) {
-		cause = sqlError(op, cause)
+	if sqlfile.IsFromSQLite(cause) {
+		cause = sqlfile.Wrap(op, cause)
 	}
 	if !autoCommit(s.writer.conn) {
 		if err := s.writer.exec("ROLLBACK"); err != nil {
@@ -242,7 +244,7 @@ func (w *writer) prepare() error {
 			"BEGIN IMMEDIATE": &w.begin, "COMMIT": &w.commit, selectDurable: &w.meta, updateDurable: &w.update, selectSize: &w.size,
 		} {
 			if *to, err = conn.Prepare(query); err != nil {
-				return sqlError("prepare", err)
+				return sqlfile.Wrap("prepare", err)
 			}
 		}
 		return nil
@@ -266,7 +268,7 @@ func (w *writer) close() error {
 // stored reads the durable state as the current transaction sees it.
 func (w *writer) stored() (d durable, err error) {
 	row := make([]int64, durableColumns)
-	if err := queryInts(w.meta, row); err != nil {
+	if err := sqlfile.QueryInts(w.meta, row); err != nil {
 		return durable{}, err
 	}
 	return durableOf(row)

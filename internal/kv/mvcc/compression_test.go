@@ -2,7 +2,6 @@ package mvcc
 
 import (
 	"database/sql"
-	"errors"
 	"math/rand/v2"
 	"reflect"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/kv/mvcc/block"
 )
 
 // putCompressible writes keys whose values are two thirds zeros, and returns their size.
@@ -37,7 +37,7 @@ func TestSizesCountCompressedValues(t *testing.T) {
 	check("estimated")
 	sizeNow(t, b.Store)
 	check("measured")
-	if got, err := b.RecordBytes(ctx, 1, maxRevision); err != nil || int64(got) < live || int64(got) > live+20_000 {
+	if got, err := b.RecordBytes(ctx, 1, block.MaxRevision); err != nil || int64(got) < live || int64(got) > live+20_000 {
 		t.Errorf("RecordBytes: %d, %v; want the keys and %d bytes of values", got, err, live)
 	}
 
@@ -87,12 +87,5 @@ func TestCompressionAcrossVersions(t *testing.T) {
 	testutil.Equal(t, "bytes of plain values", plain, values)
 	if !reflect.DeepEqual(allRecords(t, openDir(t, b.dir)), want) {
 		t.Error("the records differ after a downgrade and an upgrade")
-	}
-}
-
-func TestUndecodableValueIsDamage(t *testing.T) {
-	_, err := fragment{pos: firstOf(1), compressed: true, bytes: []byte{100, 1}}.value()
-	if !errors.Is(err, ErrCorrupt) {
-		t.Errorf("got %v, want ErrCorrupt", err)
 	}
 }

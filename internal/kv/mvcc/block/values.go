@@ -1,4 +1,4 @@
-package mvcc
+package block
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 // fragment is a value, or one of the two parts of a value that was split at the end of a block. A value block is a
 // sequence of fragments. Each is encoded as the delta of its position, its length and part, and its bytes.
 type fragment struct {
-	pos        rowPos
+	pos        Pos
 	part       valuePart
 	compressed bool // the value was compressed before it was split
 	bytes      []byte
@@ -29,7 +29,7 @@ const (
 	compressedMark = 3
 )
 
-func appendFragmentHeader(b []byte, prev rowPos, f fragment) []byte {
+func appendFragmentHeader(b []byte, prev Pos, f fragment) []byte {
 	b = binary.AppendUvarint(b, uint64(f.pos-prev))
 	if f.compressed {
 		b = append(b, compressedMark)
@@ -43,7 +43,7 @@ func (d *decoder) nextFragment(f *fragment) bool {
 	if len(d.rest) == 0 {
 		return false
 	}
-	f.pos += rowPos(d.uvarint())
+	f.pos += Pos(d.uvarint())
 	n := d.uvarint()
 	if f.compressed = n == compressedMark; f.compressed {
 		n = d.uvarint()
@@ -66,20 +66,20 @@ func (f fragment) value() ([]byte, error) {
 	}
 	value, err := compress.Decode(f.bytes)
 	if err != nil {
-		return nil, &damageError{f.pos, "a value can't be decompressed: " + err.Error()}
+		return nil, &DamageError{Near: f.pos, What: "a value can't be decompressed: " + err.Error()}
 	}
 	return value, nil
 }
 
-// valuePacker packs values into blocks. A value that doesn't fit into the open block is cut where it fills the block's
+// ValuePacker packs values into blocks. A value that doesn't fit into the open block is cut where it fills the block's
 // last page, and its rest begins the next block.
-type valuePacker struct{ packer }
+type ValuePacker struct{ packer }
 
 // add packs the whole value f.
-func (p *valuePacker) add(f fragment) {
+func (p *ValuePacker) add(f fragment) {
 	room := p.isolate(f)
 	beyond := p.sizeWith(f) - room
-	switch n := beyond % overflowSize; {
+	switch n := beyond % OverflowSize; {
 	case beyond < 0:
 		p.put(f)
 	case n == 0:
@@ -92,7 +92,7 @@ func (p *valuePacker) add(f fragment) {
 		head, rest := f.split(n)
 		p.put(head)
 		p.flush()
-		p.begin(blockID(f.pos) + 1)
+		p.begin(IDAt(f.pos) + 1)
 		p.put(rest)
 	}
 }
@@ -100,44 +100,44 @@ func (p *valuePacker) add(f fragment) {
 // isolate gives f a block of its own if it needs overflow pages. A block is read whole, so the
 // readers of f's neighbours would otherwise read those pages too. The new block shares its first
 // page with the previous block if it can. isolate returns the room for f's block in that page.
-func (p *valuePacker) isolate(f fragment) (room int) {
-	p.begin(blockID(f.pos))
-	if len(p.open.data) == 0 || p.sizeWith(f) < blockSize+overflowSize {
-		return blockSize
+func (p *ValuePacker) isolate(f fragment) (room int) {
+	p.begin(IDAt(f.pos))
+	if len(p.open.Data) == 0 || p.sizeWith(f) < Size+OverflowSize {
+		return Size
 	}
-	room = blockSize - len(p.open.data) - secondRowSize
+	room = Size - len(p.open.Data) - secondRowSize
 	p.flush()
-	p.begin(blockID(f.pos))
-	if room < minLocalSize {
-		return blockSize
+	p.begin(IDAt(f.pos))
+	if room < MinLocalSize {
+		return Size
 	}
 	return room
 }
 
 // sizeWith returns the size that the open block would have with f.
-func (p *valuePacker) sizeWith(f fragment) int {
+func (p *ValuePacker) sizeWith(f fragment) int {
 	var header [2*binary.MaxVarintLen64 + 1]byte
-	return len(p.open.data) + len(appendFragmentHeader(header[:0], p.open.last, f)) + len(f.bytes)
+	return len(p.open.Data) + len(appendFragmentHeader(header[:0], p.open.Last, f)) + len(f.bytes)
 }
 
 // put appends f to the open block, whether it fits or not.
-func (p *valuePacker) put(f fragment) {
-	p.begin(blockID(f.pos))
-	p.open.data = append(appendFragmentHeader(p.open.data, p.open.last, f), f.bytes...)
-	p.open.last = f.pos
+func (p *ValuePacker) put(f fragment) {
+	p.begin(IDAt(f.pos))
+	p.open.Data = append(appendFragmentHeader(p.open.Data, p.open.Last, f), f.bytes...)
+	p.open.Last = f.pos
 }
 
-// packValues implements blockTable.pack for the value table. If only one part of a split value is in the given blocks,
+// PackValues implements Table.Pack for the value table. If only one part of a split value is in the given blocks,
 // that part is left unchanged. The first block keeps its id, so that SQLite updates the row in place.
-func packValues(blocks []block, drop func(rowPos) bool) ([]block, error) {
+func PackValues(blocks []Block, drop func(Pos) bool) ([]Block, error) {
 	var (
-		p    valuePacker
+		p    ValuePacker
 		head fragment // the first part of a split value, held until its second part is read
 	)
-	p.begin(blocks[0].id)
+	p.begin(blocks[0].ID)
 	for _, b := range blocks {
-		d := decoder{rest: b.data}
-		for f := (fragment{pos: b.floor()}); d.nextFragment(&f); {
+		d := decoder{rest: b.Data}
+		for f := (fragment{pos: b.Floor()}); d.nextFragment(&f); {
 			switch {
 			case drop(f.pos):
 			case head.part == headOfValue:
@@ -166,15 +166,15 @@ func packValues(blocks []block, drop func(rowPos) bool) ([]block, error) {
 	return p.take(), nil
 }
 
-// valueSpace returns the fewest bytes that a value of the given stored length takes in blocks.
-func valueSpace(length int) int64 { return int64(length) + 2 }
+// ValueSpace returns the fewest bytes that a value of the given stored length takes in blocks.
+func ValueSpace(length int) int64 { return int64(length) + 2 }
 
-// eachValue calls fn with the position and the length of each value that is entirely within the consecutive blocks.
-func eachValue(blocks []block, fn func(pos rowPos, length int)) error {
+// EachValue calls fn with the position and the length of each value that is entirely within the consecutive blocks.
+func EachValue(blocks []Block, fn func(pos Pos, length int)) error {
 	var head fragment
 	for _, b := range blocks {
-		d := decoder{rest: b.data}
-		for f := (fragment{pos: b.floor()}); d.nextFragment(&f); {
+		d := decoder{rest: b.Data}
+		for f := (fragment{pos: b.Floor()}); d.nextFragment(&f); {
 			switch {
 			case f.part == wholeValue:
 				fn(f.pos, len(f.bytes))
@@ -194,15 +194,15 @@ func eachValue(blocks []block, fn func(pos rowPos, length int)) error {
 // join reassembles a split value from its two consecutive fragments. It appends to head.bytes.
 func join(head, next fragment) (fragment, error) {
 	if next.pos != head.pos || next.part != restOfValue {
-		return fragment{}, &damageError{head.pos, "the rest of a value is missing"}
+		return fragment{}, &DamageError{Near: head.pos, What: "the rest of a value is missing"}
 	}
 	return fragment{head.pos, wholeValue, head.compressed, append(head.bytes, next.bytes...)}, nil
 }
 
-// value returns a copy of the value of the record at pos, or nil if the value is empty. c must be a cursor on a value
+// Value returns a copy of the value of the record at pos, or nil if the value is empty. c must be a cursor on a value
 // table. Reading consecutive values needs no seek, because reading a block's last value leaves c on the next block.
-func (c *blockCursor) value(pos rowPos) (value []byte, found bool, err error) {
-	if err := c.seek(pos); err != nil || !c.valid {
+func (c *Cursor) Value(pos Pos) (value []byte, found bool, err error) {
+	if err := c.seek(pos); err != nil || !c.Valid {
 		return nil, false, err
 	}
 	f, err := c.fragment(pos)
@@ -210,7 +210,7 @@ func (c *blockCursor) value(pos rowPos) (value []byte, found bool, err error) {
 	case err != nil || f.pos != pos:
 		return nil, false, err
 	case f.part == restOfValue:
-		return nil, false, &damageError{pos, "the beginning of a value is missing"}
+		return nil, false, &DamageError{Near: pos, What: "the beginning of a value is missing"}
 	case len(f.bytes) == 0:
 		return nil, true, nil
 	case f.part == wholeValue:
@@ -218,10 +218,10 @@ func (c *blockCursor) value(pos rowPos) (value []byte, found bool, err error) {
 		return value, err == nil, err
 	}
 	// Copy the head, because moving the cursor may invalidate the block's data.
-	c.joined = append(slices.Grow(c.joined[:0], len(f.bytes)+overflowSize), f.bytes...)
+	c.joined = append(slices.Grow(c.joined[:0], len(f.bytes)+OverflowSize), f.bytes...)
 	f.bytes = c.joined
 	var rest fragment
-	if err = c.next(); err == nil && c.valid {
+	if err = c.Next(); err == nil && c.Valid {
 		rest, err = c.fragment(pos)
 	}
 	if err == nil {
@@ -234,12 +234,12 @@ func (c *blockCursor) value(pos rowPos) (value []byte, found bool, err error) {
 }
 
 // fragment returns the fragment at pos in the cursor's block, or the zero fragment if there is none.
-func (c *blockCursor) fragment(pos rowPos) (fragment, error) {
-	d := decoder{rest: c.block.data}
-	for f := (fragment{pos: c.block.floor()}); d.nextFragment(&f) && f.pos <= pos; {
+func (c *Cursor) fragment(pos Pos) (fragment, error) {
+	d := decoder{rest: c.Block.Data}
+	for f := (fragment{pos: c.Block.Floor()}); d.nextFragment(&f) && f.pos <= pos; {
 		if f.pos == pos {
 			return f, nil
 		}
 	}
-	return fragment{}, d.err(&c.block)
+	return fragment{}, d.err(&c.Block)
 }

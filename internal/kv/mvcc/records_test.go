@@ -136,37 +136,3 @@ func TestUsualRecordsComeBackWhole(t *testing.T) {
 		}
 	}
 }
-
-// FuzzBlock checks that no input makes a decoder panic, and that repacking a valid block preserves its contents.
-func FuzzBlock(f *testing.F) {
-	var (
-		keys   keyPacker
-		values valuePacker
-	)
-	for _, r := range term(1, 1, 5) {
-		e, _ := entryOf(&r)
-		keys.add(&e)
-		values.add(fragment{pos: e.pos, compressed: r.Revision == 2, bytes: r.Value})
-	}
-	f.Add(keys.take()[0].data)
-	f.Add(values.take()[0].data)
-	entriesOf := func(blocks []block) (recs []*record.Record) {
-		for _, b := range blocks {
-			d := decoder{rest: b.data}
-			for e := new(entry); d.nextEntry(e); {
-				recs = append(recs, e.record(nil))
-			}
-		}
-		return recs
-	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		blocks, keep := []block{{data: data}}, func(rowPos) bool { return false }
-		if _, err := packValues(blocks, keep); err != nil && !errors.Is(err, ErrCorrupt) {
-			t.Fatal(err)
-		}
-		packed, err := packKeys(blocks, keep)
-		if err != nil && !errors.Is(err, ErrCorrupt) || err == nil && len(entriesOf(packed)) != len(entriesOf(blocks)) {
-			t.Fatal(err)
-		}
-	})
-}
