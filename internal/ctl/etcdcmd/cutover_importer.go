@@ -30,7 +30,8 @@ func (cmd *cutoverCommand) newImporter(b *command.Bucket) (importer, error) {
 	if err != nil {
 		return nil, err
 	}
-	im.KeepLeases = true // running clients go on using their ids
+	im.KeepLeases = true  // running clients go on using their ids
+	im.KeepReserve = true // etcd runs, and may share the disk
 	return &snapshotImporter{follow.SnapshotImporter{Import: im, Etcd: etcd}}, nil
 }
 

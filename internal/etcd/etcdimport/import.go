@@ -34,6 +34,7 @@ type Import struct {
 	Past restore.Past // what a jump must exceed, besides etcd's revision
 
 	KeepLeases     bool   // see etcdsnap.Options
+	KeepReserve    bool   // see snapshot.BuildOptions
 	MemberFile     string // source path, if it may be a member's database file
 	SettingsAdvice string // for Result.Settings
 
@@ -216,7 +217,7 @@ func (im *Import) publish(ctx context.Context, f *etcdsnap.File, plan etcdsnap.P
 
 // Draft converts f to a snapshot, which the caller must close.
 func (im *Import) Draft(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (Result, *snapshot.Draft, error) {
-	seed := restore.NewSeed(im.Jump, snapshot.BuildOptions{Dir: im.Dir, Progress: im.Progress.Building})
+	seed := restore.NewSeed(im.Jump, snapshot.BuildOptions{Dir: im.Dir, KeepReserve: im.KeepReserve, Progress: im.Progress.Building})
 	defer seed.Close()
 	result, err := im.convertInto(ctx, f, plan, seed)
 	if err != nil {

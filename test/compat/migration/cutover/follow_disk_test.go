@@ -117,3 +117,13 @@ func TestFollowerLeavesTheDiskAReserve(t *testing.T) {
 		t.Errorf("the follower has left only %d MiB free:\n%s", least>>20, f.Out)
 	}
 }
+
+func TestCutoverLeavesTheDiskAReserve(t *testing.T) {
+	w := newWorld(t, "etcd", false)
+	disk := w.mountSharedDisk()
+	w.putRandom(24)
+	for _, room := range []int64{8 << 20, 44 << 20} { // too little for etcd's snapshot, and then for its conversion
+		disk.leaveRoom(room)
+		w.ends(w.ctl("import etcd --cutover --dry-run --temp-dir "+disk.path), 1, "no room")
+	}
+}
