@@ -64,8 +64,10 @@ type phase struct {
 	task       func(*kubernetesRun, context.Context) error
 }
 
+var busyPhase = phase{"busy", "pods are starting", busyTraffic, true, nil}
+
 var phases = []phase{
-	{"busy", "pods are starting", busyTraffic, true, nil},
+	busyPhase,
 	{"check", "busy, and one API server lists everything at a past revision", busyTraffic, true, (*kubernetesRun).check},
 	{"idle", "only the kubelets write", idleTraffic, true, nil},
 	{"lists", "busy, and all API servers list everything at once", busyTraffic, false, (*kubernetesRun).listAtOnce},
@@ -93,8 +95,10 @@ type kubernetesRun struct {
 
 // measureKubernetes runs one store at a time, because the disk's counters can't tell stores apart.
 func measureKubernetes(ctx context.Context, b *builds, o options, r *results) error {
-	for _, k := range o.installations(etcdName, t4Name) {
-		r.attempt(ctx, o, "kubernetes: "+k.name, func() error { return runPhases(ctx, b, o, r, k) })
+	for _, store := range o.installations(etcdName, t4Name) {
+		r.attempt(ctx, o, "kubernetes: "+store.name, func() error {
+			return withFilledStore(ctx, b, o, store, func(ctx context.Context, k *kubernetesRun) error { return k.runPhases(ctx, o, r) })
+		})
 	}
 	printPhases(o, r.Kubernetes)
 	return nil
@@ -115,7 +119,8 @@ func (o options) installations(byDefault ...string) []kind {
 	return slices.DeleteFunc(kinds, func(k kind) bool { return !contains(o.stores, k.name) })
 }
 
-func runPhases(ctx context.Context, b *builds, o options, r *results, store kind) error {
+// withFilledStore starts a store, gives it a cluster's objects, calls do, and stops the store.
+func withFilledStore(ctx context.Context, b *builds, o options, store kind, do func(context.Context, *kubernetesRun) error) error {
 	resources, err := clusterResources(ctx, b, o.pods)
 	if err != nil {
 		return err
@@ -134,14 +139,17 @@ func runPhases(ctx context.Context, b *builds, o options, r *results, store kind
 	if err := k.t.within(ctx, 2*o.patience, func(ctx context.Context) error { return k.prepare(ctx, o) }); err != nil {
 		return err
 	}
+	return do(ctx, k)
+}
+
+func (k *kubernetesRun) runPhases(ctx context.Context, o options, r *results) error {
 	for _, p := range phases {
 		if !contains(o.phases, p.name) {
 			continue
 		}
-		result := phaseResult{Store: store.name, Phase: p.name}
-		err := k.t.within(ctx, o.period+o.patience, func(ctx context.Context) error { return k.run(ctx, o, p, &result) })
+		result, err := k.measure(ctx, o, p)
 		if err != nil {
-			result.Error = r.fail("kubernetes: "+store.name+": "+p.name, err)
+			result.Error = r.fail("kubernetes: "+k.t.name+": "+p.name, err)
 		}
 		logf("%s", result)
 		if r.Kubernetes = append(r.Kubernetes, result); ctx.Err() != nil || k.t.ended() != nil {
@@ -206,6 +214,13 @@ func (k *kubernetesRun) settle(ctx context.Context, o options) error {
 		logf("%s is still busy after the fill", k.t.name)
 	}
 	return nil
+}
+
+// measure runs a phase with a time limit. It returns the figures even with an error.
+func (k *kubernetesRun) measure(ctx context.Context, o options, p phase) (phaseResult, error) {
+	result := phaseResult{Store: k.t.name, Phase: p.name}
+	err := k.t.within(ctx, o.period+o.patience, func(ctx context.Context) error { return k.run(ctx, o, p, &result) })
+	return result, err
 }
 
 func (k *kubernetesRun) run(ctx context.Context, o options, p phase, result *phaseResult) (err error) {

@@ -17,6 +17,7 @@ func (r phaseResult) figures() []figure {
 	return []figure{
 		{"length", seconds(r.Took)},
 		{"the lists or the replacement", task},
+		{"load", fmt.Sprintf("%s: %s idle", loadName(r.Idle), percent(r.Idle))},
 		{"writes", grouped(r.Writes)},
 		{"failed writes and gets", fmt.Sprint(r.Failed, " and ", r.FailedReads)},
 		{"median of writes, ms", millis(r.P50)},

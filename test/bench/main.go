@@ -52,6 +52,8 @@ type options struct {
 	updates    int
 
 	pods, rate               int
+	rates                    []int
+	svg                      string
 	period, patience, outage time.Duration
 
 	recoveries      []string
@@ -114,7 +116,7 @@ func parse(args []string) (o options, err error) {
 
 	names("shapes", "speed: kinds of load (default all)", shapeNames(), &o.shapes)
 	names("peers", "stores to compare with (default etcd, and in most studies T4)", []string{etcdName, t4Name, kineName}, &o.peers)
-	f.StringVar(&o.beside, "beside", "", "kubernetes, failover, recovery, fleets, steady, speed, distant: `path` of another netsy-node to compare with")
+	f.StringVar(&o.beside, "beside", "", "rates, kubernetes, failover, recovery, fleets, steady, speed, distant: `path` of another netsy-node to compare with")
 	numbers("nodes", "steady, speed, encryption, distant, follow, strain, cutover: sizes of the clusters (default 3,1)", &o.nodes)
 	numbers("clients", "speed: concurrent clients, or watchers (default: each shape's own)", &o.clients)
 	number("keys", "steady, speed, encryption, distant: keys that each store is filled with (default 100000)", &o.keys)
@@ -124,13 +126,15 @@ func parse(args []string) (o options, err error) {
 	number("rounds", "how often each store is measured under each load (default 5)", &o.rounds)
 	f.DurationVar(&o.duration, "duration", 0, "length of one such measurement (default 1.5s)")
 
-	names("stores", "kubernetes, failover, recovery, fleets: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
+	names("stores", "rates, kubernetes, failover, recovery, fleets: the only stores to measure", []string{"netsy", besideName, etcdName, t4Name}, &o.stores)
 	names("phases", "kubernetes: phases (default all)", phaseNames(), &o.phases)
-	number("pods", "kubernetes, recovery, follow, strain, cutover: pods, with any other objects in proportion (default 150000)", &o.pods)
+	number("pods", "rates, kubernetes, recovery, follow, strain, cutover: pods, with any other objects in proportion (default 150000)", &o.pods)
 	number("rate", "kubernetes, follow, strain: writes a second when busy (default 720; the full rollout has 2020)", &o.rate)
-	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a measurement in follow, and of a profile in large (default 45s)")
+	numbers("rates", "rates: the writes a second to measure (default 90,180,360,720)", &o.rates)
+	f.StringVar(&o.svg, "svg", "", "rates: `file` for a picture of the p99 against the rate")
+	f.DurationVar(&o.period, "period", 0, "kubernetes: length of the phases busy, check and idle; also of a measurement in rates and follow, and of a profile in large (default 45s)")
 	f.DurationVar(&o.outage, "outage", 0, "strain: how long the bucket or the follower is away or frozen (default 5m)")
-	f.DurationVar(&o.patience, "patience", 3*time.Minute, "kubernetes: by how much a phase may exceed the period; the fill may take twice this")
+	f.DurationVar(&o.patience, "patience", 3*time.Minute, "rates, kubernetes: by how much a phase may exceed the period; the fill may take twice this")
 
 	names("recoveries", "recovery: what to measure (default all)", recoveryNames, &o.recoveries)
 	number("events", "recovery: Events with leases (default 1000000)", &o.events)
@@ -197,6 +201,9 @@ func (o *options) setDefaults() {
 	o.pods, o.largeMB = cmp.Or(o.pods, d.pods), cmp.Or(o.largeMB, d.largeMB)
 	o.clusterKeys, o.clusterNodes = cmp.Or(o.clusterKeys, d.clusterKeys), cmp.Or(o.clusterNodes, clusterNodes)
 	o.leases, o.renewFor, o.wearFor = cmp.Or(o.leases, d.leases), cmp.Or(o.renewFor, d.renewFor), cmp.Or(o.wearFor, d.wearFor)
+	if len(o.rates) == 0 {
+		o.rates = []int{90, 180, 360, 720}
+	}
 	if len(o.nodes) == 0 {
 		o.nodes = []int{3, 1}
 	}

@@ -16,9 +16,9 @@ func TestRun(t *testing.T) {
 	}
 	dir, samples := t.TempDir(), filepath.Join(t.TempDir(), "json")
 	o, err := parse([]string{
-		"-run", "kubernetes,recovery,follow,strain,cutover,steady,speed,encryption,cluster,large", "-peers", "etcd", "-nodes", "3",
+		"-run", "rates,kubernetes,recovery,follow,strain,cutover,steady,speed,encryption,cluster,large", "-peers", "etcd", "-nodes", "3",
 		"-keys", "600", "-clients", "2", "-duration", "20ms", "-rounds", "2", "-period", "300ms", "-outage", "1s",
-		"-pods", "300", "-events", "300", "-watches", "30", "-rate", "100", "-large-mb", "10", "-large-memory", "0",
+		"-pods", "300", "-events", "300", "-watches", "30", "-rate", "100", "-rates", "50,100", "-large-mb", "10", "-large-memory", "0",
 		"-cluster-keys", "100", "-leases", "1000", "-renew-for", "1s", "-dir", dir, "-json", samples,
 	})
 	if err != nil {
@@ -30,7 +30,7 @@ func TestRun(t *testing.T) {
 		t.Error(err)
 	}
 	wants := []string{
-		"| p99 of watch lag, ms |", "| result | ok | ok |",
+		"| 50 | netsy | ", "| 100 | etcd | ", " % idle |", "| p99 of watch lag, ms |", "| result | ok | ok |",
 		"| netsy × etcd | small-cache × etcd |", "compaction: µs for a record", "until it votes | **",
 		"300 Events", "30 watches", "from a lost region", "USD** a month", "from the fence to the hand-over", "the follower is away for 1s | in",
 		"the follower is frozen for 1s | in", "takes over from a dead one | in", "the daily comparison | in", "the longest write takes",

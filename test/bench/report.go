@@ -71,6 +71,8 @@ func seconds(d time.Duration) string {
 	return brief(d.Seconds()) + " s"
 }
 
+func percent(fraction float64) string { return fmt.Sprintf("%.0f %%", 100*fraction) }
+
 func mib(n int64) string { return grouped(float64(n)/(1<<20)) + " MiB" }
 
 func gb(n int64) string {

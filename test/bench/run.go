@@ -13,6 +13,7 @@ import (
 // results are the data that -json saves.
 type results struct {
 	Machine    machine        `json:"machine"`
+	Rates      []rateResult   `json:"rates,omitempty"`
 	Kubernetes []phaseResult  `json:"kubernetes,omitempty"`
 	Steady     []*steadyStore `json:"steady,omitempty"`
 	Loads      []*result      `json:"loads,omitempty"`
@@ -94,7 +95,7 @@ func (o options) room() int64 {
 	if o.runs("steady") { // twelve members, and three buckets that keep every update
 		need = max(need, int64(o.size)*int64(36*o.keys+12*o.updates*o.rounds))
 	}
-	if o.runs("kubernetes") || o.runs("follow") || o.runs("strain") || o.runs("cutover") { // four members with their logs, and a bucket
+	if o.runs("rates") || o.runs("kubernetes") || o.runs("follow") || o.runs("strain") || o.runs("cutover") { // four members with their logs, and a bucket
 		need = max(need, int64(o.pods)*150_000)
 	}
 	if o.runs("recovery") {

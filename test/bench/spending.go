@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"time"
 )
 
@@ -16,12 +17,18 @@ type spending struct {
 	S3CPU     time.Duration `json:"s3_cpu_ns"`
 	ClientCPU time.Duration `json:"client_cpu_ns"`
 	OtherCPU  time.Duration `json:"other_cpu_ns"`
+	Idle      float64       `json:"idle"`          // the share of the cores that neither a process nor the hypervisor took
 	Written   int64         `json:"written_bytes"` // at the device, less Bucket
 	Bucket    int64         `json:"bucket_bytes"`  // of new objects
 	Disk      int64         `json:"disk_bytes"`    // of the largest data directory, at the end
 	Memory    residence     `json:"memory"`        // the peak of any member that ran at the beginning
 	Snapshots float64       `json:"snapshots"`     // that Netsy completed
 	Sweeps    float64       `json:"sweeps"`
+}
+
+// shareOfCores returns which part of the machine's processor time in the span cpu is.
+func (s spending) shareOfCores(cpu time.Duration) float64 {
+	return share(cpu, s.Took*time.Duration(runtime.NumCPU()))
 }
 
 // spend measures what the target uses during do, even if that fails.
@@ -41,6 +48,8 @@ func (t *target) spend(ctx context.Context, do func() error) (s spending, err er
 	}
 	s.CPU, s.S3CPU, s.ClientCPU = after.servers()-before.servers(), after.s3-before.s3, after.client-before.client
 	s.OtherCPU = max(0, after.machine.busy-before.machine.busy-s.CPU-s.S3CPU-s.ClientCPU)
+	stolen := after.machine.stolen - before.machine.stolen
+	s.Idle = max(0, 1-s.shareOfCores(s.CPU+s.S3CPU+s.ClientCPU+s.OtherCPU+stolen))
 	for member, now := range t.metrics(ctx) {
 		s.Snapshots += now[snapshotsMetric] - counters[member][snapshotsMetric]
 		s.Sweeps += now[sweepsMetric] - counters[member][sweepsMetric]

@@ -10,6 +10,7 @@ type study struct {
 
 // studies run in this order. The longest is last, so that whoever interrupts it has all the other tables.
 var studies = []study{
+	{"rates", measureRates},
 	{"kubernetes", measureKubernetes},
 	{"failover", measureFailover},
 	{"recovery", measureRecovery},
