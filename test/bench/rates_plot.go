@@ -73,7 +73,7 @@ func (a axes) draw(svg *bytes.Buffer, rates []int) {
 	const centre = (plotLeft + plotRight) / 2
 	label(16, 24, "start", "p99 of writes, ms (logarithmic)")
 	label(centre, plotBottom+40, "middle", "writes a second")
-	label(centre, plotBottom+62, "middle", "● at least a third of the cores is idle ○ less is idle")
+	label(centre, plotBottom+62, "middle", "● at least a third of the cores is idle; ○ less is idle")
 }
 
 func (a axes) drawLine(svg *bytes.Buffer, color string, results []rateResult) {
