@@ -158,10 +158,14 @@ func (s *Stream) countPinnedLocked(where account, bytes int) {
 	if where != common {
 		return
 	}
-	byConnection := s.hub.pinnedByConnection
-	byConnection[s.connection] += bytes
-	if byConnection[s.connection] == 0 {
-		delete(byConnection, s.connection)
+	h := s.hub
+	hadHeadroom := h.mayUseHeadroomLocked(s)
+	h.pinnedByConnection[s.connection] += bytes
+	if h.pinnedByConnection[s.connection] == 0 {
+		delete(h.pinnedByConnection, s.connection)
+	}
+	if !hadHeadroom && h.mayUseHeadroomLocked(s) {
+		h.returnToRecentsLocked(s.connection)
 	}
 }
 

@@ -19,7 +19,7 @@ func (h *Hub) catchUp() {
 			return
 		}
 		st, ok := h.planLocked(w)
-		h.mu.Unlock() // also without a read, so that a long queue doesn't keep Publish waiting
+		h.mu.Unlock() // even if there is nothing to read, because a long queue of such watches would keep Publish waiting
 		if ok {
 			h.read(w, &st)
 			h.finish(w, &st)

@@ -87,9 +87,9 @@ func stepBytes(limit int) int { return min(limit, maxResponse) / 2 }
 // A liveOffer describes one part of a watch's events that Publish is about to queue.
 type liveOffer struct {
 	keepsUp       bool // the stream had nothing unsent when this Publish began
-	firstOfStream bool // and it still has nothing
+	firstOfStream bool // this Publish has queued nothing for the stream yet
 	firstOfWatch  bool // this Publish has queued nothing for the watch yet
-	large         bool // the part can't be private, so the ceiling for pinned blocks bounds it
+	large         bool // the part is too large to copy, so it pins shared blocks, which have their own limit
 	overBudget    bool // the hub's unsent events exceed Options.BudgetBytes
 }
 

@@ -20,7 +20,7 @@ const (
 // workQueue holds the lagging watches that wait for a worker. It is guarded by Hub.mu.
 //
 // Watches that need recent revisions go first, so that replays don't delay live events. The two queues of replays take
-// turns. So a client with one replay doesn't wait for a round of another client's thousands, and can't stop that round.
+// turns. So a client with one replay doesn't wait for a whole round of another client's thousands, and neither client starves.
 type workQueue struct {
 	more   sync.Cond
 	recent rounds

@@ -134,6 +134,18 @@ func (h *Hub) nextInLineLocked() *watcher {
 	return nil
 }
 
+// returnToRecentsLocked moves the connection's watches that wait for recent revisions out of the line of replays. They entered
+// it while their connection pinned a whole budget. Its client has read since, and must not stay behind other clients' replays.
+func (h *Hub) returnToRecentsLocked(connection any) {
+	for e := h.waiting.lines[replays].Front(); e != nil; {
+		w := e.Value.(*watcher)
+		e = e.Next() // before w leaves the list
+		if w.stream.connection == connection {
+			h.enterLineLocked(w, w.ticket.bytes)
+		}
+	}
+}
+
 // wakeSharersLocked lets the watches try again that wait for the blocks of rev which w has just pinned.
 func (h *Hub) wakeSharersLocked(w *watcher, rev record.Revision) {
 	for other := range h.waiting.all {

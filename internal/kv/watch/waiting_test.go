@@ -3,6 +3,7 @@ package watch
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -218,5 +219,38 @@ func TestLeakedStreamsLeaveTheHeadroom(t *testing.T) {
 		live := r.resumeTo(onConnection{name: "prompt"}, on("live", "", 0))
 		r.write("live", value)
 		r.next(live)
+	})
+}
+
+// Many streams of one client watch one key, so their connection briefly pins a whole budget with each value.
+func TestClientThatHasReadRegainsTheHeadroom(t *testing.T) {
+	options := tight
+	options.RingEvents = 10
+	inBubble(t, options, func(r *rig) {
+		var streams []*Stream
+		for range 6 {
+			streams = append(streams, r.resumeTo(onConnection{name: "prompt"}, on("live", "", 0)))
+		}
+		for i := range atCeiling + 1 {
+			r.write(fmt.Sprint(i), value)
+		}
+		for range options.RingEvents {
+			r.write("small", "v")
+		}
+		for i := range atCeiling + 1 {
+			r.resumeTo(stalledFor(0), on(fmt.Sprint(i), "", 2))
+			synctest.Wait()
+		}
+		r.wantWaiting(1)
+
+		r.write("live", value)
+		r.write("live", value)
+		responses := len(r.drain(streams[0]))
+		r.wantWaiting(2) // the other streams still pin the first value
+		for _, s := range slices.Concat(streams[1:], streams) {
+			responses += len(r.drain(s))
+		}
+		testutil.Equal(t, "the number of responses", responses, 2*len(streams))
+		r.wantWaiting(1)
 	})
 }
