@@ -131,15 +131,35 @@ func TestAddressOfARunningProcess(t *testing.T) {
 
 // isOutdated is Process.NewAddress for a machine with the given addresses.
 func (g guess) isOutdated(all []machineAddress) bool {
-	var assigned []netip.Addr
-	for _, a := range all {
-		assigned = append(assigned, a.Addr())
-	}
-	if g.holds(assigned) {
+	if g.holds(prefixesOf(all)) {
 		return false
 	}
 	best, isReal := g.next(clues{}, all)
 	return isReal && best.Addr() != g.address
+}
+
+func prefixesOf(all []machineAddress) (prefixes []netip.Prefix) {
+	for _, a := range all {
+		prefixes = append(prefixes, a.Prefix)
+	}
+	return prefixes
+}
+
+// Listing the addresses of each device takes a third of a core on a machine with hundreds of containers, so an idle
+// process must not do that at each poll.
+func TestUnchangedAddressNeedsNoListOfDevices(t *testing.T) {
+	all := machineWith("*eth0=10.0.0.1/24 docker0=172.17.0.1/16")
+	for where, peers := range map[string][]netip.Addr{
+		"nowhere":         nil,
+		"in its subnet":   {netip.MustParseAddr("10.0.0.2")},
+		"behind a router": {netip.MustParseAddr("10.5.0.2")},
+	} {
+		var g guess
+		g.settle(clues{peers: peers}, all)
+		if !g.holds(prefixesOf(all)) {
+			t.Errorf("a process with peers %s lists the devices although nothing has changed", where)
+		}
+	}
 }
 
 func TestRoutes(t *testing.T) {

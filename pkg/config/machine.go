@@ -23,11 +23,11 @@ type machineAddress struct {
 }
 
 // assignedAddresses is much cheaper than machineAddresses on a machine with many containers.
-func assignedAddresses() (assigned []netip.Addr, err error) {
+func assignedAddresses() (assigned []netip.Prefix, err error) {
 	addresses, err := net.InterfaceAddrs()
 	for _, address := range addresses {
 		if prefix, err := netip.ParsePrefix(address.String()); err == nil {
-			assigned = append(assigned, prefix.Addr())
+			assigned = append(assigned, prefix)
 		}
 	}
 	return assigned, err
