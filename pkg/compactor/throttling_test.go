@@ -1,6 +1,8 @@
 package compactor
 
 import (
+	"context"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,6 +13,8 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/history/replay"
+	"github.com/netsy-io/netsy/internal/history/verify"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 	"github.com/netsy-io/netsy/pkg/record"
 )
@@ -41,13 +45,18 @@ func TestThrottling(t *testing.T) {
 		{"the writes, while chunks are freed behind a proxy's rate limit", limit(240, plain), freeingChunks, time.Minute, 400},
 		{"a replacement's start under SlowDown", limit(100, named), loading, time.Minute, 400},
 		{"a restore or an undo under SlowDown", limit(100, named), restoring, time.Minute, 400},
+		{"the writes, while a person verifies the bucket under SlowDown", limit(20, named), verifying, 10 * time.Minute, 400},
 
 		// The job must not slow down much, because the bucket refuses the same share of requests at any rate.
 		{"a merge that keeps up behind a broken gateway", buckettest.BrokenGateway, merging, 40 * time.Second, anyNumber},
 		{"a replacement's start behind a broken gateway", buckettest.BrokenGateway, loading, 3 * time.Second, anyNumber},
 		{"a restore or an undo behind a broken gateway", buckettest.BrokenGateway, restoring, 3 * time.Second, anyNumber},
+		{"a person's verification behind a broken gateway", buckettest.BrokenGateway, verifying, 6 * time.Second, anyNumber},
 
-		// Those last two can't tell a proxy's rate limit from a broken gateway. They must finish, but may crowd others out.
+		// The job must recover quickly from refusals that its own rate didn't cause.
+		{"a replacement's start after five seconds of SlowDown", slowDownFor(5 * time.Second), loading, 15 * time.Second, anyNumber},
+
+		// A start and a restore can't tell a proxy's rate limit from a broken gateway. They must finish, but may crowd others out.
 		{"a replacement's start behind a proxy's rate limit", limit(100, plain), loading, time.Minute, anyNumber},
 		{"a restore or an undo behind a proxy's rate limit", limit(100, plain), restoring, time.Minute, anyNumber},
 	} {
@@ -67,6 +76,22 @@ func TestThrottling(t *testing.T) {
 					t.Errorf("the bucket refused %d requests, want 1 to %d", n, c.refusals)
 				}
 			})
+		})
+	}
+}
+
+// slowDownFor returns a bucket that refuses all reads of chunks for a while, from its hundredth on.
+func slowDownFor(d time.Duration) func(*atomic.Int64) fault.Fault {
+	return func(refused *atomic.Int64) fault.Fault {
+		var reads atomic.Int64
+		end := sync.OnceValue(func() time.Time { return time.Now().Add(d) })
+		return fault.If(fault.Ops("chunks/", "get"), func(ctx context.Context, r *fault.Request, next fault.Next) (fault.Response, error) {
+			time.Sleep(40 * time.Millisecond)
+			if reads.Add(1) < 100 || time.Now().After(end()) {
+				return next(ctx, r)
+			}
+			refused.Add(1)
+			return fault.Response{}, objectstore.Errorf(objectstore.ErrUnavailable, r.Op, r.Key, "%w", upkeep.ErrThrottled)
 		})
 	}
 }
@@ -110,5 +135,13 @@ func restoring(t *testing.T) (*world, func()) {
 		read, err := replay.Read(t.Context(), replay.Source{Store: w.store}, replay.Target{}, ignore)
 		testutil.Must(t, err)
 		testutil.Equal(t, "the last revision", read.At.Revision, w.end())
+	}
+}
+
+func verifying(t *testing.T) (*world, func()) {
+	w := withLongLog(t)
+	return w, func() {
+		_, err := verify.Run(t.Context(), verify.Options{Store: w.store})
+		testutil.Must(t, err)
 	}
 }

@@ -21,8 +21,6 @@ const (
 	// longestGapInDoubt allows 50 requests a second. That is below a proxy's usual rate limit, and still enough for a
 	// merge to keep up with the log while one gateway of several is broken.
 	longestGapInDoubt = 20 * time.Millisecond
-	// gapHalfLife is long enough for the bucket to have room most of the time.
-	gapHalfLife = 10 * time.Second
 	// timerSlack lets requests make up for late timers, which would otherwise cap the rate.
 	timerSlack = 5 * time.Millisecond
 
@@ -32,7 +30,7 @@ const (
 
 // pace is the request rate of one job.
 type pace struct {
-	urgent bool
+	priority
 
 	turn chan struct{} // held by the request that goes next
 	due  time.Time     // when the latest request was due; guarded by turn
@@ -44,10 +42,10 @@ type pace struct {
 	refusedSince time.Time     // zero if the latest request was admitted
 }
 
-func newPace(urgent bool) *pace { return &pace{urgent: urgent, turn: make(chan struct{}, 1)} }
+func newPace(p priority) *pace { return &pace{priority: p, turn: make(chan struct{}, 1)} }
 
 func (p *pace) gapLocked() time.Duration {
-	halvings := float64(time.Since(p.slowedAt)) / float64(gapHalfLife)
+	halvings := float64(time.Since(p.slowedAt)) / float64(p.gapHalfLife)
 	return time.Duration(float64(p.slowedTo) * math.Exp2(-halvings))
 }
 

@@ -2,9 +2,9 @@
 // for commits and locks.
 //
 // A job halves its request rate whenever the bucket refuses more than about a tenth of its requests. The rate then
-// doubles every ten seconds, without bound. Each job adapts by itself, so it doesn't matter which roles share a process.
+// doubles at a fixed interval, without bound. Each job adapts by itself, so it doesn't matter which roles share a process.
 //
-// How far a job slows down depends on the refusal, and on whether somebody waits for the job: see slowestGap. The
+// How far a job slows down, and for how long, depends on the refusal and on who waits for the job: see priority. The
 // compactor's TestThrottling has a row for each situation that these rules must handle.
 //
 // The waiting happens above the Store. Within it, the time would count as the bucket's latency, and could make a node
@@ -44,15 +44,29 @@ func isRefusal(err error) bool {
 	return errors.Is(err, ErrThrottled) || errors.Is(err, ErrMaybeThrottled)
 }
 
-// slowestGap returns the longest gap between two requests to which a refusal can slow a job down.
-func slowestGap(refusal error, urgent bool) time.Duration {
-	switch {
-	case errors.Is(refusal, ErrThrottled):
+// A priority says how a job reacts to refusals.
+type priority struct {
+	// gapInDoubt is the longest gap between two requests to which plain 503s can slow the job down. It is 0 if somebody waits for the
+	// job, because a broken gateway refuses the same share of requests at any rate.
+	gapInDoubt time.Duration
+	// gapHalfLife is the time in which a job that has slowed down doubles its rate.
+	gapHalfLife time.Duration
+}
+
+var (
+	// A half-life of ten seconds leaves the bucket room for commits most of the time.
+	background = priority{gapInDoubt: longestGapInDoubt, gapHalfLife: 10 * time.Second}
+	attended   = priority{gapHalfLife: 10 * time.Second}
+	// With the longer half-life, five seconds of refusals would keep a new node from serving for a minute.
+	urgent = priority{gapHalfLife: time.Second}
+)
+
+// slowestGap returns the longest gap between two requests to which a refusal can slow the job down.
+func (p priority) slowestGap(refusal error) time.Duration {
+	if errors.Is(refusal, ErrThrottled) {
 		return longestGap
-	case urgent: // behind a broken gateway, any gap would only prolong the wait for a new node or a restore
-		return 0
 	}
-	return longestGapInDoubt
+	return p.gapInDoubt
 }
 
 type (
@@ -62,15 +76,20 @@ type (
 
 // Job returns a context for background work, whose calls of Do share one request rate. Its other requests never wait.
 func Job(ctx context.Context) context.Context {
-	return context.WithValue(ctx, jobKey{}, newPace(false))
+	return context.WithValue(ctx, jobKey{}, newPace(background))
 }
 
-// Urgent is like Job, for work that somebody waits for. If ctx already belongs to a job, the work is part of that.
-func Urgent(ctx context.Context) context.Context {
+// Attended is like Job, for a check or a copy that a person waits for. If ctx already belongs to a job, the work is part of that.
+func Attended(ctx context.Context) context.Context { return joinOrBegin(ctx, attended) }
+
+// Urgent is like Attended, for reading the log while a store may be down: a node's start, a restore or an undo.
+func Urgent(ctx context.Context) context.Context { return joinOrBegin(ctx, urgent) }
+
+func joinOrBegin(ctx context.Context, p priority) context.Context {
 	if ctx.Value(jobKey{}) != nil {
 		return ctx
 	}
-	return context.WithValue(ctx, jobKey{}, newPace(true))
+	return context.WithValue(ctx, jobKey{}, newPace(p))
 }
 
 // Do makes one of a job's many concurrent requests. It repeats a refused request, unless the bucket has stopped
@@ -92,7 +111,7 @@ func Do(ctx context.Context, send func(context.Context) error) error {
 			p.admitted()
 			return err
 		}
-		if outage := p.refused(sent, slowestGap(err, p.urgent)); outage {
+		if outage := p.refused(sent, p.slowestGap(err)); outage {
 			return err
 		}
 		if cause := backoff.Wait(ctx); cause != nil {

@@ -154,7 +154,7 @@ func lacking(source, have []objectlog.File, upTo record.Revision) (files []objec
 // that starts a term, or from that slot's tombstone. So later slots are copied first, and within a batch, the starts of
 // terms.
 func (s *session) backfill(ctx context.Context, end tip) error {
-	ctx = upkeep.Job(ctx)
+	ctx = upkeep.Attended(ctx)
 	source, err := bucket.Slots(ctx, s.o.Source, 0)
 	if err != nil {
 		return err

@@ -206,7 +206,7 @@ func (s *session) copyChain(ctx context.Context) (fenced bool, err error) {
 }
 
 func (s *session) copyFiles(ctx context.Context, files []objectlog.File) (fenced bool, err error) {
-	ctx = upkeep.Job(ctx)
+	ctx = upkeep.Attended(ctx)
 	for all := len(files); err == nil && len(files) > 0 && !fenced; {
 		n := batchLen(files)
 		fenced, err = s.copyBatch(ctx, files[:n])

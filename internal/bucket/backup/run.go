@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/logevent"
+	"github.com/netsy-io/netsy/internal/base/upkeep"
 	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
@@ -26,6 +27,7 @@ const (
 // Run keeps the copy up to date until ctx is cancelled. It reports failures in the log and the metrics, and keeps
 // trying, because a problem with the second bucket must never stop the process.
 func (c *Copier) Run(ctx context.Context) {
+	ctx = upkeep.Job(ctx)
 	c.o.Logger.Info("keeping a copy in a second bucket", "event", logevent.BackupStarted, "copy", c.o.Copy.String())
 	followed := make(chan struct{}, 1)
 	var wg sync.WaitGroup

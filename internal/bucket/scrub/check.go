@@ -99,7 +99,7 @@ func New(o Options) *Checker {
 // Check reads the bucket, and returns the stored record updated with its findings. It writes nothing. An error does not
 // imply damage: the store is unavailable, a key is missing, or a later release wrote the objects.
 func (c *Checker) Check(ctx context.Context, depth Depth) (*Record, error) {
-	ctx = upkeep.Job(ctx)
+	ctx = upkeep.Attended(ctx)
 	c.load(ctx)
 	if err := c.check(ctx, depth); err != nil {
 		return nil, fmt.Errorf("checking %s: %w", c.checked, err)

@@ -59,7 +59,7 @@ const attempts = 4
 //
 // Run keeps two or three small entries in memory for each live key.
 func Run(ctx context.Context, o Options) (Report, error) {
-	ctx = upkeep.Job(ctx)
+	ctx = upkeep.Attended(ctx)
 	if o.Logger == nil {
 		o.Logger = hclog.NewNullLogger()
 	}
