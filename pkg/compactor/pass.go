@@ -186,6 +186,7 @@ func (p *pass) write(ctx context.Context, compaction record.Revision) error {
 
 // merge writes a snapshot at the end of the log, based on the newest intact snapshot.
 func (p *pass) merge(ctx context.Context, list []classified, compaction record.Revision, reason string) error {
+	skippedOne := false
 	for {
 		base, _ := newestUsable(list)
 		draft, info, err := p.snapshots.Merge(ctx, p.log, snapshot.MergeOptions{
@@ -198,10 +199,14 @@ func (p *pass) merge(ctx context.Context, list []classified, compaction record.R
 			continue
 		}
 		if errors.Is(err, snapshot.ErrBase) && objectlog.Inaccessible(err) {
-			// The snapshot may be intact, so only this merge does without it.
-			list = slices.DeleteFunc(list, func(s classified) bool { return s.Revision == base.Revision })
-			p.problems = append(p.problems, err)
-			continue
+			// The snapshot may be intact, so only this merge does without it. But freeing must not rely on it.
+			delete(p.known, base.Revision)
+			if !skippedOne { // the log is kept only from the second newest snapshot on
+				skippedOne = true
+				list = slices.DeleteFunc(list, func(s classified) bool { return s.Revision == base.Revision })
+				p.problems = append(p.problems, err)
+				continue
+			}
 		}
 		p.reportSnapshots(list)
 		if err != nil {

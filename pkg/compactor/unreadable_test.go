@@ -3,6 +3,7 @@ package compactor
 import (
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
@@ -33,6 +35,35 @@ func TestMergeDoesWithoutAnUnreadableSnapshot(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMergeTriesOnlyTwoUnreadableSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.term()
+		keepAll := func(o *Options) { o.Retention = 24 * time.Hour }
+		c := w.compactor(keepAll)
+		for range 5 {
+			w.write(1)
+			w.once(c)
+		}
+		w.write(1)
+		var mu sync.Mutex
+		tried := map[string]bool{}
+		note := fault.Hook(func(r *fault.Request) {
+			mu.Lock()
+			defer mu.Unlock()
+			if r.Length != datafile.MaxHeaderSize {
+				tried[r.Key] = true
+			}
+		})
+		broken := buckettest.Unreadable(w.mem, buckettest.Symptoms["a download that breaks off"], "snapshots/")
+		w.store = fault.New(broken, fault.If(fault.Ops("snapshots/", "get"), note))
+		if _, err := w.compactor(keepAll).Once(t.Context()); !objectlog.Inaccessible(err) {
+			t.Errorf("the pass returned %v, want an unreadable snapshot", err)
+		}
+		testutil.Equal(t, "the number of snapshots that were tried", len(tried), 2)
+	})
 }
 
 func TestUnrenewedLockBlamesNoOtherCompactor(t *testing.T) {

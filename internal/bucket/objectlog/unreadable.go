@@ -27,12 +27,12 @@ func Inaccessible(err error) bool {
 	return errors.Is(err, objectstore.ErrArchived) || errors.As(err, new(*UnreadableError))
 }
 
-// controlKey names the object with which SingleOut tests the bucket. It is small, and every reader may read it. A second
-// bucket lacks it, but "not found" is an answer too.
+// controlKey names the object with which SingleOut tests the bucket. It is small, and every reader may read it. A backup
+// copy lacks it, but "not found" is an answer too.
 const controlKey = "cluster.json"
 
-// SingleOut takes the result of a download whose retries are exhausted. If that is a temporary failure although the bucket
-// now answers a read of another object, it returns an *UnreadableError. Otherwise it returns err.
+// SingleOut takes the result of a download whose retries are exhausted. If that is a temporary failure, SingleOut requests
+// another object. It returns an *UnreadableError if the bucket answers that request, and otherwise err.
 func SingleOut(ctx context.Context, st objectstore.Store, key string, err error) error {
 	if !objectstore.Retryable(err) || ctx.Err() != nil {
 		return err

@@ -99,7 +99,7 @@ type loader struct {
 	damaged  map[record.Revision]bool // snapshots that can't be read
 	reported time.Time                // when progress was last logged
 
-	inaccessible error // why the last snapshot was skipped that may be intact
+	inaccessible error // the error of the last snapshot that was skipped although it may be intact
 
 	// metGap is set once reading from the logged position has hit a gap. In a bucket that was rebuilt or repaired from
 	// a node, only the newest snapshot bridges that gap.

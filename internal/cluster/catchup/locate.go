@@ -193,5 +193,5 @@ func (l *loader) blame(err error) error {
 	if l.inaccessible == nil || !mayBeResult {
 		return err
 	}
-	return fmt.Errorf("catchup: the bucket can't be loaded without a snapshot: %w", l.inaccessible)
+	return fmt.Errorf("%s; the cause may be that a snapshot was skipped: %w", err.Error(), l.inaccessible)
 }

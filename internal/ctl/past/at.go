@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -59,7 +58,7 @@ func WarnIfFuture(c *command.Call, m replay.Moment, st objectstore.Store) {
 // TargetOf resolves a moment. "now" is the end of the history, even if a Primary's clock is ahead of this machine's.
 func TargetOf(ctx context.Context, m replay.Moment, st objectstore.Store) (t restore.Target, err error) {
 	if m == (replay.Moment{}) {
-		return restore.Target{Time: time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)}, nil
+		return restore.Target{Time: replay.EndOfTime}, nil
 	}
 	t.Revision, t.Time, err = m.Resolve(ctx, st)
 	return t, err

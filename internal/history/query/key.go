@@ -31,6 +31,9 @@ func History(ctx context.Context, src replay.Source, sel Selection, limit int) (
 	if err != nil {
 		return KeyHistory{}, covered, err
 	}
+	if covered.UnreadableEnd != nil { // a script would take an older version for the newest
+		return KeyHistory{}, covered, covered.UnreadableEnd
+	}
 	h, err := m.only()
 	if err != nil {
 		return KeyHistory{}, covered, err

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/buckettest"
@@ -168,4 +169,14 @@ func TestPrefixOf(t *testing.T) {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}
+}
+
+func TestHistoryFailsIfItsNewestChunkIsUnreadable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		st := buckettest.Unreadable(buckettest.Long(t).Store, buckettest.Symptoms["a 500"], objectlog.ChunkKey(16))
+		_, _, err := History(t.Context(), replay.Source{Store: st}, Selection{}, 0)
+		if !objectlog.Inaccessible(err) {
+			t.Errorf("got %v, want an unreadable chunk", err)
+		}
+	})
 }

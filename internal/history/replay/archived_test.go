@@ -64,15 +64,22 @@ func TestUnreadableObjectIsLikeAnArchivedOne(t *testing.T) {
 					covered, err := Walk(t.Context(), src, new(collector).visitor())
 					testutil.Must(t, err)
 					testutil.Equal(t, "the walk's end without "+key, covered.Segments[len(covered.Segments)-1].Last.Revision, 17)
+					testutil.Must(t, covered.UnreadableEnd)
 				}
 
 				afterGap := buckettest.Long(t)
 				afterGap.Write("a", "b")
 				afterGap.Snapshot(18, 19) // no chunk has these revisions
 				for key, b := range map[string]*buckettest.Fixture{objectlog.ChunkKey(16): b, objectlog.SnapshotKey(19): afterGap} {
-					read, err := Read(t.Context(), Source{Store: buckettest.Unreadable(b.Store, symptom, key)}, Target{}, new(collector).visitor())
-					if err == nil || !strings.Contains(err.Error(), key) {
-						t.Errorf("got %v, %v, want an error that names %s", read.At, err, key)
+					src := Source{Store: buckettest.Unreadable(b.Store, symptom, key)}
+					read, err := Read(t.Context(), src, Target{}, new(collector).visitor())
+					if err == nil || !strings.Contains(err.Error(), key) || !strings.Contains(err.Error(), "try again") {
+						t.Errorf("got %v, %v, want an error that names %s, and advises to try again", read.At, err, key)
+					}
+					covered, err := Walk(t.Context(), src, new(collector).visitor())
+					testutil.Must(t, err)
+					if covered.UnreadableEnd == nil {
+						t.Errorf("a walk without %s doesn't report that its end is missing", key)
 					}
 				}
 			})

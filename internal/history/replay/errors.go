@@ -3,9 +3,11 @@ package replay
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/netsy-io/netsy/internal/base/advice"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 )
 
 var (
@@ -53,8 +55,13 @@ func (e *UnreachableError) Advise(t advice.Target) string {
 	if more := len(e.Faults) - maxFaults; more > 0 {
 		s += fmt.Sprintf("\n  and %d more, which %s lists", more, t.Netsyctl("bucket", "verify"))
 	}
+	if slices.ContainsFunc(e.Faults, isUnreadable) {
+		s += "\n  a failed download may be temporary: try again before you choose another moment"
+	}
 	return s
 }
+
+func isUnreadable(err error) bool { return errors.As(err, new(*objectlog.UnreadableError)) }
 
 // roundedUp returns p with the first whole second that includes it as a target.
 func (p Point) roundedUp() *Point {

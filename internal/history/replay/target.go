@@ -18,6 +18,9 @@ type Target struct {
 	Time time.Time
 }
 
+// EndOfTime is later than any record, even if a Primary's clock is wrong.
+var EndOfTime = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)
+
 // IsZero reports whether t is the end of the history.
 func (t Target) IsZero() bool { return t.Revision == 0 && t.Time.IsZero() }
 
@@ -27,6 +30,8 @@ func (t Target) String() string {
 		return "the end of the history"
 	case t.Revision > 0:
 		return fmt.Sprintf("revision %d", t.Revision)
+	case t.Time.Equal(EndOfTime):
+		return "the present"
 	}
 	return showTime(t.Time)
 }

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,8 @@ type Coverage struct {
 	Damage   []string  // damaged objects that were skipped
 	FromNode bool      // see Result
 	TailErr  error
+	// UnreadableEnd is set if the newest changes are missing only because an object's downloads failed.
+	UnreadableEnd error
 }
 
 // Walk passes all retained history to v, oldest first. Where changes are missing, it calls v.Gap and continues with the
@@ -98,6 +101,11 @@ func (k *walker) follow(ctx context.Context, w *replay) error {
 		begun = true
 		return k.v.Record(r)
 	}, func(proven record.Revision) bool { return limited && proven >= limit || k.enough(w) })
+
+	k.covered.UnreadableEnd = nil
+	if cause := cmp.Or(err, w.broken); isUnreadable(cause) {
+		k.covered.UnreadableEnd = cause
+	}
 
 	var failed *replayError
 	switch {
