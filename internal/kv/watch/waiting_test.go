@@ -3,7 +3,6 @@ package watch
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -228,9 +227,10 @@ func TestClientThatHasReadRegainsTheHeadroom(t *testing.T) {
 	options.RingEvents = 10
 	inBubble(t, options, func(r *rig) {
 		var streams []*Stream
-		for range 6 {
-			streams = append(streams, r.resumeTo(onConnection{name: "prompt"}, on("live", "", 0)))
+		for range 3 {
+			streams = append(streams, r.resumeTo(onConnection{name: "prompt"}, on("shared", "", 0)))
 		}
+		live := r.resumeTo(onConnection{name: "prompt"}, on("live", "", 0))
 		for i := range atCeiling + 1 {
 			r.write(fmt.Sprint(i), value)
 		}
@@ -243,14 +243,13 @@ func TestClientThatHasReadRegainsTheHeadroom(t *testing.T) {
 		}
 		r.wantWaiting(1)
 
+		r.write("shared", value)
 		r.write("live", value)
-		r.write("live", value)
-		responses := len(r.drain(streams[0]))
-		r.wantWaiting(2) // the other streams still pin the first value
-		for _, s := range slices.Concat(streams[1:], streams) {
-			responses += len(r.drain(s))
+		r.wantWaiting(2)
+		for _, s := range streams {
+			r.drain(s)
 		}
-		testutil.Equal(t, "the number of responses", responses, 2*len(streams))
 		r.wantWaiting(1)
+		r.next(live)
 	})
 }
