@@ -50,10 +50,10 @@ func (p *part) extend(next part) {
 
 // A batch collects the events of one watch. Each large revision becomes a shared part of its own.
 type batch struct {
-	closed  []part
-	open    part // the last part, which usually is the only one
-	bytes   int
-	lacking bool // wanted previous values are missing, so the watch must read the history
+	closed        []part
+	open          part // the last part, which usually is the only one
+	bytes         int
+	lacksPrevious bool // wanted previous values are missing, so the watch must read the history
 }
 
 func (b *batch) parts(yield func(part) bool) {
@@ -68,11 +68,11 @@ func (b *batch) parts(yield func(part) bool) {
 }
 
 // grow counts events of r, and returns the part to which the caller must add them.
-func (b *batch) grow(r *revision, l load, sizes *sizes) *part {
+func (b *batch) grow(r *revision, l eventsSize, sizes *sizes) *part {
 	p := &b.open
 	if p.bytes > 0 && p.last != r.rev {
 		bothSmall := r.large == nil && !p.shared()
-		if !bothSmall || p.bytes+r.load.queued() > sizes.private {
+		if !bothSmall || p.bytes+r.size.queued() > sizes.private {
 			b.closed = append(b.closed, *p)
 			*p = part{}
 		}
@@ -89,13 +89,13 @@ func (b *batch) grow(r *revision, l load, sizes *sizes) *part {
 // addEvent adds an event of a small revision.
 func (b *batch) addEvent(r *revision, e event, prevKV bool, sizes *sizes) {
 	ev, size := e.form(prevKV)
-	p := b.grow(r, load{1, size}, sizes)
+	p := b.grow(r, eventsSize{1, size}, sizes)
 	p.events = append(p.events, ev)
 }
 
 // addRun adds events of a large revision.
 func (b *batch) addRun(r *revision, run Run, sizes *sizes) {
-	p := b.grow(r, load{run.to - run.from, run.size()}, sizes)
+	p := b.grow(r, eventsSize{run.to - run.from, run.size()}, sizes)
 	if p.shared() {
 		if last := &p.runs[len(p.runs)-1]; last.block == run.block && last.to == run.from {
 			last.to = run.to

@@ -27,8 +27,8 @@ type block struct {
 	packed     bool // the events' keys and values point into encoded
 
 	// Guarded by Hub.mu.
-	pins    int     // its runs in unsent responses
-	account account // where it counts, while it is pinned
+	pins int  // its runs in unsent responses
+	pool pool // where it counts, while it is pinned
 }
 
 // newBlock returns a block that takes over the given slice.

@@ -2,7 +2,9 @@ package watch
 
 import "github.com/netsy-io/netsy/pkg/record"
 
-// This file counts the memory of unsent events. See DESIGN.md.
+// This file limits the memory of unsent events. Each stream has its own copy of small events, which counts against the
+// stream's limit. Large events are in blocks that all streams share. An unsent response pins its blocks, and each pinned
+// block counts once, in one of two pools. See DESIGN.md.
 
 const (
 	// shortQueueDivisor is the factor by which the streams' limit shrinks while the hub is over
@@ -10,7 +12,7 @@ const (
 	shortQueueDivisor = 64
 	// maxResponse limits a response of several revisions. Many clients accept only 4 MiB.
 	maxResponse = 1 << 20
-	// ceilingBudgets is the multiple of the budget up to which any watch may pin blocks.
+	// ceilingBudgets is the size of poolShared, which is called the ceiling, as a multiple of the budget.
 	ceilingBudgets = 3
 )
 
@@ -30,20 +32,21 @@ func (s *Stream) Share() int {
 	return s.hub.opts.BudgetBytes / int(max(s.hub.streamCount.Load(), 1))
 }
 
-// account says where the memory of a pinned block counts.
-type account int
+// A pool is an amount of memory against which pinned blocks count.
+type pool int
 
 const (
-	nowhere account = iota // there is no room for it
-	common                 // against the ceiling
-	apart                  // as the one revision that may have any size
-	accounts
+	poolNone     pool = iota // no pool has room
+	poolShared               // limited by the ceiling, and for recent revisions by the ceiling plus the headroom
+	poolOversize             // holds one revision of any size, so that a revision above the ceiling can still be sent
+	numPools
 )
 
-// pinned is the memory of the blocks that unsent responses refer to, and its limits.
-type pinned struct {
-	budget, headroom int
-	common, apart    int
+// pinnedMemory is the memory of the blocks that unsent responses refer to, and its limits.
+type pinnedMemory struct {
+	budget           int // Options.BudgetBytes
+	headroom         int // the memory above the ceiling that only recent revisions may use
+	shared, oversize int
 }
 
 // A need is the memory that one revision of a watch would add to the pinned blocks.
@@ -52,8 +55,10 @@ type need struct {
 	recent bool
 }
 
-// isRecentLocked reports whether rev goes before replays for w. What the ring has skipped, such as the whole history
-// at a start, can have any size. So it is recent only for the watches that were there at the time.
+// isRecentLocked reports whether w's read of rev has the privileges of a live event: it goes before replays, and may use the
+// headroom. That holds for the revisions that the ring has not evicted. They include those that the hub has skipped, which
+// may be the whole history of a node that has just started. A watch that was created after the skip is replaying
+// those, so it gets no privilege for them.
 func (h *Hub) isRecentLocked(w *watcher, rev record.Revision) bool {
 	return h.ring.isRecent(rev) && rev >= w.ringFrom && h.mayUseHeadroomLocked(w.stream)
 }
@@ -65,27 +70,28 @@ func (h *Hub) mayUseHeadroomLocked(s *Stream) bool {
 }
 
 // fits reports whether n stays below the ceiling.
-func (p pinned) fits(n need) bool {
+func (p pinnedMemory) fits(n need) bool {
 	ceiling := ceilingBudgets * p.budget
 	if n.recent {
 		ceiling += p.headroom
 	}
-	return p.common+n.bytes <= ceiling
+	return p.shared+n.bytes <= ceiling
 }
 
-func (p pinned) isGiant(n need) bool { return n.bytes > p.budget }
+func (p pinnedMemory) isOversize(n need) bool { return n.bytes > p.budget }
 
-// place returns where n may count. first reports whether no other watch is ahead in a line.
-func (p pinned) place(n need, first func(line) bool) account {
+// place returns the pool that has room for n. first reports whether no other watch is ahead in a queue, so that a stream of
+// small needs can't starve a large one.
+func (p pinnedMemory) place(n need, first func(waitQueue) bool) pool {
 	switch {
 	case n.bytes == 0:
-		return common
-	case p.isGiant(n) && p.apart == 0 && first(giants):
-		return apart
-	case p.fits(n) && first(n.commonLine()):
-		return common
+		return poolShared
+	case p.isOversize(n) && p.oversize == 0 && first(queueOversize):
+		return poolOversize
+	case p.fits(n) && first(n.sharedQueue()):
+		return poolShared
 	}
-	return nowhere
+	return poolNone
 }
 
 // unpinnedBytes returns the memory of those blocks of p that nobody pins. The caller holds Hub.mu.
@@ -99,17 +105,18 @@ func (p *part) unpinnedBytes() (bytes int) {
 	return bytes
 }
 
-// offerLocked queues p for w. It returns false if p is large and its blocks have no room. The caller holds Hub.mu and
+// offerLocked queues p for w. If the blocks of p have no room, it queues a copy of a small part, and returns false for a large
+// part. The caller holds Hub.mu and
 // Stream.mu.
 func (h *Hub) offerLocked(w *watcher, p part, recent bool) bool {
-	where := nowhere
+	where := poolNone
 	if p.shared() && p.bytes >= h.opts.sizes.shared {
 		where = h.placeLocked(w, need{p.unpinnedBytes(), recent})
-		if where == nowhere && p.bytes > h.opts.sizes.private {
+		if where == poolNone && p.bytes > h.opts.sizes.private {
 			return false
 		}
 	}
-	if where == nowhere {
+	if where == poolNone {
 		p = p.private()
 	}
 	w.stream.pushEventsLocked(w, p, where)
@@ -117,7 +124,7 @@ func (h *Hub) offerLocked(w *watcher, p part, recent bool) bool {
 }
 
 // holdLocked counts a part that enters the queue. For a shared part, the caller holds Hub.mu too.
-func (s *Stream) holdLocked(p part, where account) {
+func (s *Stream) holdLocked(p part, where pool) {
 	s.pending += p.bytes
 	if !p.shared() {
 		s.hub.held.Add(int64(p.bytes))
@@ -126,10 +133,10 @@ func (s *Stream) holdLocked(p part, where account) {
 	for _, r := range p.runs {
 		r.block.pins++
 		if r.block.pins == 1 {
-			r.block.account = where
+			r.block.pool = where
 			s.hub.chargeLocked(where, r.block.memory())
 		}
-		s.countPinnedLocked(r.block.account, r.size())
+		s.countPinnedLocked(r.block.pool, r.size())
 	}
 }
 
@@ -141,10 +148,10 @@ func (s *Stream) releaseLocked(p part) {
 		return
 	}
 	for _, r := range p.runs {
-		s.countPinnedLocked(r.block.account, -r.size())
+		s.countPinnedLocked(r.block.pool, -r.size())
 		r.block.pins--
 		if r.block.pins == 0 {
-			s.hub.chargeLocked(r.block.account, -r.block.memory())
+			s.hub.chargeLocked(r.block.pool, -r.block.memory())
 		}
 	}
 	if s.hub.waiting.count() > 0 {
@@ -153,9 +160,9 @@ func (s *Stream) releaseLocked(p part) {
 }
 
 // countPinnedLocked adds bytes, which may be negative, to what s and its connection pin.
-func (s *Stream) countPinnedLocked(where account, bytes int) {
+func (s *Stream) countPinnedLocked(where pool, bytes int) {
 	s.pins[where] += bytes
-	if where != common {
+	if where != poolShared {
 		return
 	}
 	h := s.hub
@@ -165,16 +172,17 @@ func (s *Stream) countPinnedLocked(where account, bytes int) {
 		delete(h.pinnedByConnection, s.connection)
 	}
 	if !hadHeadroom && h.mayUseHeadroomLocked(s) {
-		h.returnToRecentsLocked(s.connection)
+		h.requeueRecentLocked(s.connection)
 	}
 }
 
-func (h *Hub) chargeLocked(where account, bytes int) {
+// chargeLocked adds bytes, which may be negative, to a pool.
+func (h *Hub) chargeLocked(where pool, bytes int) {
 	h.opts.Metrics.pinned.Add(float64(bytes))
-	if where == apart {
-		h.pinned.apart += bytes
+	if where == poolOversize {
+		h.pinned.oversize += bytes
 		return
 	}
-	h.pinned.common += bytes
+	h.pinned.shared += bytes
 	h.held.Add(int64(bytes))
 }

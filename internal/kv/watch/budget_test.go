@@ -51,22 +51,22 @@ func TestStalledStreamsShareABudget(t *testing.T) {
 
 func TestPlace(t *testing.T) {
 	const budget, headroom = 2, 3
-	for i := range 11 * 11 * 2 * 2 << lines {
+	for i := range 11 * 11 * 2 * 2 << numWaitQueues {
 		next := func(choices int) (choice int) {
 			choice, i = i%choices, i/choices
 			return choice
 		}
-		p := pinned{budget: budget, headroom: headroom, common: next(11), apart: next(2)}
+		p := pinnedMemory{budget: budget, headroom: headroom, shared: next(11), oversize: next(2)}
 		n := need{next(11), next(2) == 1}
-		first := [lines]bool{next(2) == 1, next(2) == 1, next(2) == 1}
-		ceiling, own := 6, replays
+		first := [numWaitQueues]bool{next(2) == 1, next(2) == 1, next(2) == 1}
+		ceiling, own := 6, queueReplay
 		if n.recent {
-			ceiling, own = 9, recents
+			ceiling, own = 9, queueRecent
 		}
-		mayShare := p.common+n.bytes <= ceiling && first[own]
-		allowed := map[account]bool{common: n.bytes == 0 || mayShare, apart: n.bytes > budget && p.apart == 0 && first[giants]}
-		allowed[nowhere] = !allowed[common] && !allowed[apart]
-		if got := p.place(n, func(l line) bool { return first[l] }); !allowed[got] {
+		mayShare := p.shared+n.bytes <= ceiling && first[own]
+		allowed := map[pool]bool{poolShared: n.bytes == 0 || mayShare, poolOversize: n.bytes > budget && p.oversize == 0 && first[queueOversize]}
+		allowed[poolNone] = !allowed[poolShared] && !allowed[poolOversize]
+		if got := p.place(n, func(l waitQueue) bool { return first[l] }); !allowed[got] {
 			t.Fatalf("%+v places %+v, first in %v, at %d; want one of %v", p, n, first, got, allowed)
 		}
 	}

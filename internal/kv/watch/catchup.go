@@ -57,16 +57,17 @@ func (h *Hub) planLocked(w *watcher) (st step, ok bool) {
 	defer s.mu.Unlock()
 	switch {
 	case w.state != lagging || s.err != nil:
-		h.endStepLocked(w, nothing)
+		h.endStepLocked(w, waitNone)
 		return st, false
 	case !drained(s.pending, h.queueLimit()):
-		h.endStepLocked(w, ownStream)
+		h.endStepLocked(w, waitStream)
 		return st, false
 	}
 	st = h.stepLocked(w.next)
 	if !st.inRing || h.rev-w.next >= record.Revision(h.opts.inlineRevisions) {
 		return st, true
 	}
+	// The watch has nearly caught up. Finish under the lock, because a fast writer could otherwise stay ahead for ever.
 	h.read(w, &st)
 	h.endStepLocked(w, h.finishLocked(w, &st))
 	return st, false
@@ -92,13 +93,14 @@ func (h *Hub) stepLocked(from record.Revision) step {
 // boundary and lowers st.to.
 func (h *Hub) read(w *watcher, st *step) {
 	if st.inRing {
-		h.take(w, st, st.recent)
+		h.addRevisions(w, st, st.recent)
 	} else {
 		h.readHistory(w, st)
 	}
 }
 
-func (h *Hub) take(w *watcher, st *step, revs []revision) {
+// addRevisions adds w's events in revs to the step's batch, until that is full.
+func (h *Hub) addRevisions(w *watcher, st *step, revs []revision) {
 	for i := range revs {
 		r := &revs[i]
 		st.batch.addRevision(w, r, st.withPrevious(w, r.rev), &h.opts.sizes)
@@ -109,6 +111,7 @@ func (h *Hub) take(w *watcher, st *step, revs []revision) {
 	}
 }
 
+// readHistory is like h.read, for revisions that the ring lacks. It skips those whose outlines show no key of w.
 func (h *Hub) readHistory(w *watcher, st *step) {
 	var previous *outline
 	for from, outlined := st.from, 0; from <= st.to && st.err == nil; {
@@ -116,7 +119,7 @@ func (h *Hub) readHistory(w *watcher, st *step) {
 			st.to = from - 1
 			return
 		}
-		o := h.past.at(h.ctx, from, st.published)
+		o := h.outlines.at(h.ctx, from, st.published)
 		if o != previous {
 			outlined += o.bytes
 		}
@@ -134,12 +137,12 @@ func (h *Hub) readRevisions(w *watcher, st *step, first, last record.Revision) {
 		if want.prevKV != w.prevKV {
 			want.to = first
 		}
-		revs, to, err := h.excerpts.get(h.ctx, want, stepBytes(st.limit)-st.batch.bytes)
+		revs, to, err := h.reads.get(h.ctx, want, stepBytes(st.limit)-st.batch.bytes)
 		if err != nil {
 			st.err = err
 			return
 		}
-		h.take(w, st, revs)
+		h.addRevisions(w, st, revs)
 		first = to + 1
 	}
 }
@@ -157,20 +160,20 @@ func (h *Hub) finish(w *watcher, st *step) {
 }
 
 // finishLocked returns what w waits for after its step.
-func (h *Hub) finishLocked(w *watcher, st *step) waitsFor {
+func (h *Hub) finishLocked(w *watcher, st *step) waitState {
 	s := w.stream
 	if w.state != lagging || s.err != nil {
-		return nothing
+		return waitNone
 	}
 	if st.err != nil { // the client resumes on a new stream, and so retries at its own pace
 		s.failLocked(fmt.Errorf("watch: reading history of %q from revision %d to %d for watch %d (check the node's disk): %w",
 			w.span.lo, st.from, st.to, w.id, st.err))
-		return nothing
+		return waitNone
 	}
 	for p := range st.batch.parts {
 		adds := p.unpinnedBytes()
 		if !h.offerLocked(w, p, h.isRecentLocked(w, p.first)) {
-			return h.deferLocked(w, p.first, adds)
+			return h.postponeLocked(w, p.first, adds)
 		}
 		if adds > 0 && w.ticket != nil {
 			h.wakeSharersLocked(w, p.first)
@@ -178,22 +181,22 @@ func (h *Hub) finishLocked(w *watcher, st *step) waitsFor {
 	}
 	w.next = st.to + 1
 	if !caughtUp(w.next, h.rev) {
-		return ownStream
+		return waitStream
 	}
 	h.joinLocked(w)
-	return nothing
+	return waitNone
 }
 
-// deferLocked returns what w waits for if the given bytes of rev have no room. It will read rev again, and holds
-// nothing meanwhile.
-func (h *Hub) deferLocked(w *watcher, rev record.Revision, bytes int) waitsFor {
+// postponeLocked is called if the given bytes of rev have no room, and returns what w waits for. The step's events are dropped,
+// so a waiting watch holds no memory. A later step reads rev again.
+func (h *Hub) postponeLocked(w *watcher, rev record.Revision, bytes int) waitState {
 	if rev > w.next { // its ticket was for an earlier revision
-		h.leaveLineLocked(w)
+		h.dropTicketLocked(w)
 	}
 	w.next = rev
 	if !drained(w.stream.pending, h.queueLimit()) {
-		return ownStream
+		return waitStream
 	}
-	h.enterLineLocked(w, bytes)
-	return memory
+	h.awaitMemoryLocked(w, bytes)
+	return waitMemory
 }

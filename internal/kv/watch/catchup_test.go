@@ -43,7 +43,7 @@ func TestResponseIsLimitedByItsEncoding(t *testing.T) {
 			synctest.Wait()
 			got := -1 // without the answer to the creation
 			for _, ok, _ := s.pop(); ok; _, ok, _ = s.pop() {
-				s.sent()
+				s.releaseSent()
 				got++
 			}
 			if got != responses {

@@ -82,7 +82,7 @@ func (h *Hub) cancelCompactedLocked(w *watcher) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h.removeLocked(w)
-	s.pushLocked(item{kind: compacted, id: w.id, rev: h.rev, compact: h.floor})
+	s.pushLocked(item{kind: itemCompacted, id: w.id, rev: h.rev, compact: h.floor})
 	h.opts.Metrics.compacted.Inc()
 }
 

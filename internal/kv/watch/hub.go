@@ -8,15 +8,27 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
 	"github.com/netsy-io/netsy/internal/kv/limit"
 	"github.com/netsy-io/netsy/pkg/record"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 )
 
 // ErrClosed is the error of a stream that was closed, or whose hub was closed without another error.
 var ErrClosed = errors.New("watch: closed")
 
-// Hub distributes the events of one store to its watches. All methods are safe for concurrent use, except that only one
+// Hub distributes the events of one store to its watches.
+//
+// A watch is either synced or lagging. Publish looks up the synced watches of each event in the index, and appends the
+// event to their streams' send queues. It never waits. If a stream's queue is full, or a large event has no memory, Publish
+// takes the watch out of the index and notes the first revision that the watch has missed. The watch is then lagging,
+// as is a new watch that starts in the past.
+//
+// A few workers serve the lagging watches, one bounded step at a time. A step reads from the ring of recent revisions,
+// or else from the History. Once a watch has everything up to the hub's revision, its worker puts it back into the index.
+// Publish and that return take the same lock, so the watch misses no event and gets none twice.
+//
+// All methods are safe for concurrent use, except that only one
 // goroutine at a time may call Publish, SkipTo and SkipBetween.
 type Hub struct {
 	history History
@@ -28,9 +40,9 @@ type Hub struct {
 
 	ctx      context.Context // for reads of the history; Close cancels it
 	cancel   context.CancelFunc
-	wg       sync.WaitGroup // the catch-up workers, and attend
-	past     *outlines
-	excerpts *excerpts
+	wg       sync.WaitGroup // the catch-up workers, and monitorWaits
+	outlines *outlineCache
+	reads    *readCache
 
 	// mu is locked before Stream.mu. It is never held during I/O or while waiting.
 	mu        sync.Mutex
@@ -41,16 +53,16 @@ type Hub struct {
 	index     index // the synced watches
 	lagging   map[*watcher]struct{}
 	work      workQueue
-	pinned    pinned
-	waiting   waiting
+	pinned    pinnedMemory
+	waiting   memoryWaiters
 	streams   map[*Stream]struct{}
 	watchers  int
 	shares    *limit.Pool // counts each holder's watches
 	keyShares *limit.Pool // counts the bytes of each holder's watched keys
-	touched   []*watcher  // the watches that the current Publish has events for
+	matched   []*watcher  // the watches that the current Publish has events for
 	err       error       // set by Close
 
-	pinnedByConnection map[any]int // the sum of Stream.pins[common] for each Stream.connection that has any
+	pinnedByConnection map[any]int // the sum of Stream.pins[poolShared] for each Stream.connection that has any
 }
 
 // NewHub returns a hub for a store whose committed revision is start, and starts the hub's workers. history must hold
@@ -60,7 +72,7 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	h := &Hub{
 		history: history, opts: opts,
 		rev:     start,
-		ring:    ring{from: start + 1, evicted: start, limit: load{opts.RingEvents, opts.RingBytes}},
+		ring:    ring{from: start + 1, evicted: start, limit: eventsSize{opts.RingEvents, opts.RingBytes}},
 		lagging: map[*watcher]struct{}{}, streams: map[*Stream]struct{}{},
 		shares: limit.NewPool(opts.MaxWatches), keyShares: limit.NewPool(opts.MaxKeyBytes),
 	}
@@ -68,12 +80,12 @@ func NewHub(history History, start record.Revision, opts Options) *Hub {
 	h.floor = h.compacted
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.pinnedByConnection = map[any]int{}
-	h.pinned = pinned{budget: opts.BudgetBytes, headroom: opts.headroom}
+	h.pinned = pinnedMemory{budget: opts.BudgetBytes, headroom: opts.headroom}
 	h.waiting.began = make(chan struct{}, 1)
 	h.work.more.L = &h.mu
-	h.past = newOutlines(history, opts.ChunkRevisions)
-	h.excerpts = newExcerpts(history, opts.sizes)
-	h.wg.Go(h.attend)
+	h.outlines = newOutlineCache(history, opts.ChunkRevisions)
+	h.reads = newReadCache(history, opts.sizes)
+	h.wg.Go(h.monitorWaits)
 	for range opts.CatchUpWorkers {
 		h.wg.Go(h.catchUp)
 	}
@@ -97,17 +109,17 @@ func (h *Hub) Publish(rev record.Revision, events []*mvccpb.Event) {
 	}
 	for i := range revs {
 		h.ring.add(revs[i])
-		if revs[i].lacking {
+		if revs[i].lacksPrevious {
 			h.ring.from = revs[i].rev + 1
 		}
 		h.matchLocked(&revs[i])
 	}
 	h.rev = rev
-	for i, w := range h.touched {
+	for i, w := range h.matched {
 		h.deliverLocked(w)
-		h.touched[i] = nil
+		h.matched[i] = nil
 	}
-	h.touched = h.touched[:0]
+	h.matched = h.matched[:0]
 }
 
 // SkipTo advances the hub to rev without the events up to rev. The watches read those events from the history. A new
@@ -138,7 +150,8 @@ func (h *Hub) skip(rev record.Revision, changed func(span) bool) {
 	h.rev = rev
 	h.ring.from = rev + 1
 	for w := range h.allLocked {
-		if next := max(w.start, from); w.state == synced && !caughtUp(next, rev) && changed(w.span) {
+		next := max(w.start, from)
+		if w.state == synced && !caughtUp(next, rev) && changed(w.span) {
 			h.skipLocked(w, next)
 		}
 	}
@@ -180,7 +193,7 @@ func (h *Hub) matchLocked(r *revision) {
 	sizes := &h.opts.sizes
 	for _, e := range r.events {
 		h.index.match(string(e.full.Kv.Key), func(w *watcher) {
-			if h.touchLocked(w, r, e.full) {
+			if h.matchesLocked(w, r, e.full) {
 				w.batch.addEvent(r, e, w.prevKV, sizes)
 			}
 		})
@@ -191,7 +204,7 @@ func (h *Hub) matchLocked(r *revision) {
 	for n, full := range r.large.full {
 		for i, ev := range full.events {
 			h.index.match(string(ev.Kv.Key), func(w *watcher) {
-				if h.touchLocked(w, r, ev) {
+				if h.matchesLocked(w, r, ev) {
 					w.batch.addRun(r, Run{r.large.blocks(w.prevKV)[n], i, i + 1}, sizes)
 				}
 			})
@@ -199,16 +212,17 @@ func (h *Hub) matchLocked(r *revision) {
 	}
 }
 
-// touchLocked reports whether w wants an event of its keys. If so, the caller must add it to w's batch.
-func (h *Hub) touchLocked(w *watcher, r *revision, ev *mvccpb.Event) bool {
+// matchesLocked reports whether w wants ev, which changes one of its keys. If so, it notes w in h.matched, and the caller must
+// add ev to w's batch.
+func (h *Hub) matchesLocked(w *watcher, r *revision, ev *mvccpb.Event) bool {
 	if r.rev < w.start || w.filtered(ev.Type) {
 		return false
 	}
 	if w.batch.bytes == 0 {
-		h.touched = append(h.touched, w)
+		h.matched = append(h.matched, w)
 	}
-	if r.lacking && w.prevKV && lacksPrevious(ev) {
-		w.batch.lacking = true
+	if r.lacksPrevious && w.prevKV && lacksPrevious(ev) {
+		w.batch.lacksPrevious = true
 	}
 	return true
 }
@@ -234,7 +248,7 @@ func (h *Hub) deliverLocked(w *watcher) {
 		if !hasRoom {
 			h.opts.Metrics.fellBack.Inc()
 		}
-		queued := hasRoom && !b.lacking && h.offerLocked(w, p, h.mayUseHeadroomLocked(s))
+		queued := hasRoom && !b.lacksPrevious && h.offerLocked(w, p, h.mayUseHeadroomLocked(s))
 		if !queued {
 			h.index.remove(w)
 			h.lagLocked(w, p.first)
@@ -244,13 +258,13 @@ func (h *Hub) deliverLocked(w *watcher) {
 	}
 }
 
-// lagLocked makes w catch up from the given revision. The caller holds Hub.mu and Stream.mu.
+// lagLocked makes w a lagging watch, which catches up from the given revision. The caller holds Hub.mu and Stream.mu.
 func (h *Hub) lagLocked(w *watcher, next record.Revision) {
 	w.state, w.next = lagging, next
 	h.lagging[w] = struct{}{}
 	h.opts.Metrics.lagging.Set(float64(len(h.lagging)))
 	w.stream.replays.window++
-	h.waitLocked(w, ownStream)
+	h.waitLocked(w, waitStream)
 	h.dispatchLocked(w.stream)
 }
 
@@ -274,7 +288,7 @@ func (h *Hub) removeLocked(w *watcher) {
 		h.index.remove(w)
 	case lagging:
 		h.unlagLocked(w)
-		h.leaveLineLocked(w)
+		h.dropTicketLocked(w)
 	case gone:
 		return
 	}

@@ -10,10 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/record"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // tinyEvent is the most memory of an event whose key and values have a few bytes.
@@ -537,7 +538,7 @@ func TestCatchUpWaitsForTheClient(t *testing.T) {
 		stuck, other := r.stream(), r.stream()
 		r.create(stuck, on("a", "", 2))
 		synctest.Wait()
-		if w := stuck.watchers[0]; stuck.pending > 10*tinyEvent || w.waits != ownStream {
+		if w := stuck.watchers[0]; stuck.pending > 10*tinyEvent || w.waits != waitStream {
 			t.Errorf("%d bytes are queued, and the watch waits for %v", stuck.pending, w.waits)
 		}
 		if rev, ok := r.hub.MinNeeded(); !ok || rev > 13 {

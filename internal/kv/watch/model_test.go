@@ -11,10 +11,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/record"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"pgregory.net/rapid"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // These tests drive the hub with random operations, and check each stream's responses, in order, against a reference
@@ -289,7 +290,7 @@ func (w *world) drainAll() error {
 func pinnedBy(h *Hub) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.pinned.common + h.pinned.apart
+	return h.pinned.shared + h.pinned.oversize
 }
 
 // checkPins verifies that each block of an unsent response counts once, and that they stay within the bound.
@@ -306,27 +307,27 @@ func checkPins(h *Hub) error {
 	}
 	byConnection := map[any]int{}
 	for s := range h.streams {
-		if s.pins[common] != 0 {
-			byConnection[s.connection] += s.pins[common]
+		if s.pins[poolShared] != 0 {
+			byConnection[s.connection] += s.pins[poolShared]
 		}
 	}
 	if !maps.Equal(byConnection, h.pinnedByConnection) {
 		return fmt.Errorf("the connections pin %v, want %v", h.pinnedByConnection, byConnection)
 	}
-	memory, revisionsApart := map[account]int{}, map[int64]bool{}
+	memory, revisionsApart := map[pool]int{}, map[int64]bool{}
 	for b, n := range pins {
 		if b.pins != n {
 			return fmt.Errorf("a block has %d pins, want %d", b.pins, n)
 		}
-		memory[b.account] += b.memory()
-		if b.account == apart {
+		memory[b.pool] += b.memory()
+		if b.pool == poolOversize {
 			revisionsApart[b.events[0].Kv.ModRevision] = true
 		}
 	}
 	switch {
-	case memory[common] != h.pinned.common, memory[apart] != h.pinned.apart:
+	case memory[poolShared] != h.pinned.shared, memory[poolOversize] != h.pinned.oversize:
 		return fmt.Errorf("the hub counts %+v, want %v", h.pinned, memory)
-	case memory[common] > ceilingBudgets*h.opts.BudgetBytes+h.opts.headroom:
+	case memory[poolShared] > ceilingBudgets*h.opts.BudgetBytes+h.opts.headroom:
 		return fmt.Errorf("%+v exceeds the ceiling", h.pinned)
 	case len(revisionsApart) > 1:
 		return fmt.Errorf("the revisions %v don't count, want at most one", revisionsApart)
@@ -338,29 +339,29 @@ func checkPins(h *Hub) error {
 func checkPlaces(h *Hub) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	places := map[*watcher][]waitsFor{}
-	note := func(place waitsFor, r rounds) {
+	places := map[*watcher][]waitState{}
+	note := func(place waitState, r roundRobin) {
 		for _, w := range slices.Concat(r.this, r.next) {
 			places[w] = append(places[w], place)
 		}
 	}
-	note(worker, h.work.recent)
-	note(worker, h.work.lone)
-	note(worker, h.work.old)
+	note(waitWorker, h.work.recent)
+	note(waitWorker, h.work.lone)
+	note(waitWorker, h.work.old)
 	for s := range h.streams {
-		note(ownStream, s.recent.behind)
-		note(ownStream, s.replays.behind)
+		note(waitStream, s.recent.behind)
+		note(waitStream, s.replays.behind)
 	}
 	for w := range h.waiting.all {
-		if w.waits == memory {
-			places[w] = append(places[w], memory)
+		if w.waits == waitMemory {
+			places[w] = append(places[w], waitMemory)
 		}
 	}
 	for w := range h.lagging {
-		if w.waits == nothing && (w.turnIn != nil || w.ticket != nil) {
-			places[w] = append(places[w], nothing)
+		if w.waits == waitNone && (w.turnIn != nil || w.ticket != nil) {
+			places[w] = append(places[w], waitNone)
 		}
-		if !slices.Equal(places[w], []waitsFor{w.waits}) {
+		if !slices.Equal(places[w], []waitState{w.waits}) {
 			return fmt.Errorf("watch %d waits for %v, but is in %v", w.id, w.waits, places[w])
 		}
 	}

@@ -24,9 +24,9 @@ const (
 	fewChanges = 4
 )
 
-// outlines lets lagging watches share one read of the history's keys, so that each watch reads only
+// outlineCache lets lagging watches share one read of the history's keys, so that each watch reads only
 // the revisions that concern it.
-type outlines struct {
+type outlineCache struct {
 	history History
 	length  record.Revision // the most revisions in an outline
 
@@ -36,9 +36,9 @@ type outlines struct {
 	bytes      int
 }
 
-func newOutlines(history History, chunkRevisions int) *outlines {
+func newOutlineCache(history History, chunkRevisions int) *outlineCache {
 	length := min(max(chunkRevisions/outlinesPerChunk, 2), math.MaxUint16)
-	return &outlines{history: history, length: record.Revision(length)}
+	return &outlineCache{history: history, length: record.Revision(length)}
 }
 
 // An outline lists the keys that the revisions [from, to] have changed. It is immutable.
@@ -81,9 +81,9 @@ func (o *outline) narrow(s span, from, to record.Revision) (first, last record.R
 	return first, min(first, to)
 }
 
-// at returns the outline that has the given revision. If that can't be read, every watch must try
-// for itself, and so learns whether its own revisions are compacted or damaged.
-func (c *outlines) at(ctx context.Context, rev, published record.Revision) *outline {
+// at returns the outline that has the given revision. If the keys can't be read, it returns an outline that rules nothing out.
+// Each watch then reads the history itself, and gets an error only if its own revisions are compacted or damaged.
+func (c *outlineCache) at(ctx context.Context, rev, published record.Revision) *outline {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	to := min(rev+c.length-1, published)
@@ -109,11 +109,11 @@ func (c *outlines) at(ctx context.Context, rev, published record.Revision) *outl
 }
 
 // index returns the position in byRevision of the first outline that ends at rev or later.
-func (c *outlines) index(rev record.Revision) int {
+func (c *outlineCache) index(rev record.Revision) int {
 	return sort.Search(len(c.byRevision), func(i int) bool { return c.byRevision[i].to >= rev })
 }
 
-func (c *outlines) evict() {
+func (c *outlineCache) evict() {
 	oldest := c.byAge[0]
 	i := c.index(oldest.from)
 	c.byRevision = slices.Delete(c.byRevision, i, i+1)

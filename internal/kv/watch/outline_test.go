@@ -48,7 +48,7 @@ func TestOutlinesAreBounded(t *testing.T) {
 		r.create(s, on("a", "", 2))
 		r.expect(s, "0@66 created", "0@2 PUT a=1@2")
 		synctest.Wait()
-		if got := r.hub.past.bytes; got > allOutlineBytes || got < allOutlineBytes/2 {
+		if got := r.hub.outlines.bytes; got > allOutlineBytes || got < allOutlineBytes/2 {
 			t.Errorf("the outlines take %d bytes, want a little under %d", got, allOutlineBytes)
 		}
 	})
@@ -65,7 +65,7 @@ func TestOutlinesNarrow(t *testing.T) {
 			r.write(key, "1", fmt.Sprint(other, "k", i), "1")
 			changed[key] = append(changed[key], r.store.rev)
 		}
-		past := newOutlines(r.store, 200)
+		past := newOutlineCache(r.store, 200)
 		for range 5000 {
 			key := fmt.Sprint(rng.IntN(30))
 			from := 1 + record.Revision(rng.IntN(200))
@@ -92,7 +92,7 @@ func TestOutlinesNarrow(t *testing.T) {
 // Neighbours take their steps together, before their outlines are evicted. Nobody takes two steps
 // in a round.
 func TestRoundsFollowTheHistory(t *testing.T) {
-	var q rounds
+	var q roundRobin
 	for _, next := range []record.Revision{900, 10, 910, 20} {
 		q.add(&watcher{next: next})
 	}

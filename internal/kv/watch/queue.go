@@ -4,22 +4,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-type kind int
+type itemKind int
 
 const (
-	created   kind = iota // response to a create request
-	refused               // response to a refused create request
-	canceled              // response to a cancel request
-	compacted             // cancellation by the server, because of compaction
-	events                // events of one watch
-	progress              // progress of one watch
-	broadcast             // progress of all watches of the stream
+	itemCreated   itemKind = iota // response to a create request
+	itemRefused                   // response to a refused create request
+	itemCanceled                  // response to a cancel request
+	itemCompacted                 // cancellation by the server, because of compaction
+	itemEvents                    // events of one watch
+	itemProgress                  // progress of one watch
+	itemBroadcast                 // progress of all watches of the stream
 )
 
 // item is a queued response. It describes the state at rev when it was queued. Items are sent in order, so a progress
 // notification never overtakes events.
 type item struct {
-	kind    kind
+	kind    itemKind
 	id      int64
 	w       *watcher // set for events and progress
 	rev     record.Revision
@@ -28,17 +28,17 @@ type item struct {
 	part    part            // set for events
 }
 
-func (it *item) isPrivate() bool { return it.kind == events && !it.part.shared() }
+func (it *item) isPrivate() bool { return it.kind == itemEvents && !it.part.shared() }
 
-// queue is a FIFO queue of items.
-type queue struct {
+// sendQueue is a FIFO queue of items.
+type sendQueue struct {
 	items []item // live part: items[head:]
 	head  int
 }
 
-func (q *queue) push(it item) { q.items = append(q.items, it) }
+func (q *sendQueue) push(it item) { q.items = append(q.items, it) }
 
-func (q *queue) pop() (item, bool) {
+func (q *sendQueue) pop() (item, bool) {
 	if q.head == len(q.items) {
 		return item{}, false
 	}
@@ -57,7 +57,7 @@ func (q *queue) pop() (item, bool) {
 
 // popResponse is like pop, but joins consecutive private parts of a watch while their encoding fits into limit. Parts
 // are cut by their memory, which for small events is many times their encoding.
-func (q *queue) popResponse(limit int) (item, bool) {
+func (q *sendQueue) popResponse(limit int) (item, bool) {
 	it, ok := q.pop()
 	for it.isPrivate() && q.head < len(q.items) {
 		next := q.items[q.head]
@@ -72,7 +72,7 @@ func (q *queue) popResponse(limit int) (item, bool) {
 }
 
 // tail returns the last item in the queue, or nil if it is empty.
-func (q *queue) tail() *item {
+func (q *sendQueue) tail() *item {
 	if q.head == len(q.items) {
 		return nil
 	}

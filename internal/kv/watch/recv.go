@@ -20,7 +20,7 @@ func (s *Stream) Next(ctx context.Context) (Response, error) {
 	if s.rest.Own != nil {
 		return s.fragment(s.rest), nil
 	}
-	s.sent()
+	s.releaseSent()
 	for {
 		s.tick()
 		it, ok, err := s.pop()
@@ -75,29 +75,29 @@ func (s *Stream) notify() {
 		}
 		if w.quiet && !w.notifying && mayNotify(w.progressState(), h.rev) {
 			w.notifying = true
-			s.pushLocked(item{kind: progress, id: w.id, w: w, rev: h.rev})
+			s.pushLocked(item{kind: itemProgress, id: w.id, w: w, rev: h.rev})
 		}
 		w.quiet = true
 	}
 }
 
-// sent frees the memory of the last response. It needs the hub's lock only for blocks and lagging watches.
-func (s *Stream) sent() {
+// releaseSent frees the memory of the last response. It needs the hub's lock only for blocks and lagging watches.
+func (s *Stream) releaseSent() {
 	s.mu.Lock()
 	if !s.sending.shared() {
-		s.sentLocked()
+		s.releaseSentLocked()
 	}
 	needsHub := s.sending.shared() || s.mayDispatchLocked()
 	s.mu.Unlock()
 	if needsHub {
 		s.lockWithHub()
 		defer s.unlockWithHub()
-		s.sentLocked()
+		s.releaseSentLocked()
 		s.hub.dispatchLocked(s)
 	}
 }
 
-func (s *Stream) sentLocked() {
+func (s *Stream) releaseSentLocked() {
 	s.releaseLocked(s.sending)
 	s.sending = part{}
 }
@@ -128,16 +128,16 @@ func (s *Stream) joinLimit() int {
 
 func (s *Stream) poppedLocked(it item) {
 	switch it.kind {
-	case created, refused, canceled:
+	case itemCreated, itemRefused, itemCanceled:
 		<-s.control
-	case broadcast:
+	case itemBroadcast:
 		s.broadcasts--
 		for _, w := range s.watchers {
 			w.quiet = false // the broadcast covers every watch
 		}
-	case progress:
+	case itemProgress:
 		it.w.notifying = false
-	case events:
+	case itemEvents:
 		it.w.quiet = false
 	}
 }
@@ -147,17 +147,17 @@ func (s *Stream) respond(it item) Response {
 	o := &s.hub.opts
 	r := &pb.WatchResponse{Header: o.Header(it.rev), WatchId: it.id}
 	switch it.kind {
-	case created:
+	case itemCreated:
 		r.Created = true
-	case refused:
+	case itemRefused:
 		r.Created, r.Canceled, r.CancelReason = true, true, it.reason
-	case canceled:
+	case itemCanceled:
 		r.Canceled = true
-	case compacted:
+	case itemCompacted:
 		r.Canceled, r.CompactRevision = true, int64(it.compact)
-	case progress, broadcast:
+	case itemProgress, itemBroadcast:
 		o.Metrics.progress.Inc()
-	case events:
+	case itemEvents:
 		r.Events = it.part.events
 		whole := Response{r, it.part.runs}
 		o.Metrics.events.Add(float64(whole.Count()))

@@ -13,32 +13,33 @@ import (
 // revision is one revision that changed something a client may see. It is immutable.
 type revision struct {
 	rev    record.Revision
-	events []event // of a small revision
-	large  *forms  // of a large one
-	load   load
+	events []event        // of a small revision
+	large  *blockVariants // of a large one
+	size   eventsSize
 
-	lacking bool // at least one event lacks its previous value
+	lacksPrevious bool // at least one event lacks its previous value
 }
 
-// forms holds a large revision's blocks with and without previous values. Both are cut at the same events.
-type forms struct{ full, bare []*block }
+// blockVariants holds a large revision's blocks with and without previous values. Both are cut at the same events.
+type blockVariants struct{ full, bare []*block }
 
-func (f *forms) blocks(prevKV bool) []*block {
+func (f *blockVariants) blocks(prevKV bool) []*block {
 	if prevKV {
 		return f.full
 	}
 	return f.bare
 }
 
-// newRevision returns a revision of the given events. A large one has them as they are, in both of its forms.
+// newRevision returns a revision of the given events. A large revision gets the same blocks for both variants, so evs must
+// already have or lack previous values as the reader wants.
 func newRevision(rev record.Revision, evs []*mvccpb.Event, sizes sizes) revision {
-	r := revision{rev: rev, lacking: slices.ContainsFunc(evs, lacksPrevious)}
+	r := revision{rev: rev, lacksPrevious: slices.ContainsFunc(evs, lacksPrevious)}
 	for _, ev := range evs {
-		r.load = r.load.plus(load{1, etcdmsg.Size(ev)})
+		r.size = r.size.plus(eventsSize{1, etcdmsg.Size(ev)})
 	}
-	if r.load.queued() >= sizes.shared {
+	if r.size.queued() >= sizes.shared {
 		blocks := cutBlocks(evs, sizes.block)
-		r.large = &forms{blocks, blocks}
+		r.large = &blockVariants{blocks, blocks}
 		return r
 	}
 	r.events = make([]event, len(evs))
@@ -126,14 +127,18 @@ func lacksPrevious(ev *mvccpb.Event) bool {
 	return ev.PrevKv == nil && (ev.Type == mvccpb.DELETE || ev.Kv.Version > 1)
 }
 
-// load is an amount of events, by count and by size.
-type load struct{ events, bytes int }
+// eventsSize is an amount of events, by count and by size.
+type eventsSize struct{ events, bytes int }
 
-func (l load) plus(m load) load  { return load{l.events + m.events, l.bytes + m.bytes} }
-func (l load) minus(m load) load { return load{l.events - m.events, l.bytes - m.bytes} }
+func (l eventsSize) plus(m eventsSize) eventsSize {
+	return eventsSize{l.events + m.events, l.bytes + m.bytes}
+}
+func (l eventsSize) minus(m eventsSize) eventsSize {
+	return eventsSize{l.events - m.events, l.bytes - m.bytes}
+}
 
 // eventOverhead is the memory of a queued event, beyond its encoded size.
 const eventOverhead = 200
 
 // queued returns what the events count for in a stream's queue.
-func (l load) queued() int { return l.bytes + l.events*eventOverhead }
+func (l eventsSize) queued() int { return l.bytes + l.events*eventOverhead }

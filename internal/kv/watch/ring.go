@@ -10,19 +10,19 @@ import (
 // ring holds the most recent revisions. It covers every revision between ring.from and the hub's revision. Revisions
 // without visible events take no space.
 type ring struct {
-	limit load
+	limit eventsSize
 	from  record.Revision
 	revs  []revision // live part: revs[head:]
 	head  int
-	load  load
+	size  eventsSize
 
 	evicted record.Revision // the last revision that made room for newer ones
 }
 
 func (r *ring) add(e revision) {
 	r.revs = append(r.revs, e)
-	r.load = r.load.plus(e.load)
-	for r.head < len(r.revs) && (r.load.events > r.limit.events || r.load.bytes > r.limit.bytes) {
+	r.size = r.size.plus(e.size)
+	for r.head < len(r.revs) && (r.size.events > r.limit.events || r.size.bytes > r.limit.bytes) {
 		r.evict()
 	}
 	// Moving the live part only when it is at most half of the slice keeps add amortized O(1).
@@ -35,7 +35,7 @@ func (r *ring) evict() {
 	e := &r.revs[r.head]
 	r.from = max(r.from, e.rev+1)
 	r.evicted = e.rev
-	r.load = r.load.minus(e.load)
+	r.size = r.size.minus(e.size)
 	*e = revision{} // allow the events to be garbage collected
 	r.head++
 }

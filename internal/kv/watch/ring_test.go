@@ -3,22 +3,23 @@ package watch
 import (
 	"testing"
 
-	"github.com/netsy-io/netsy/pkg/record"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"pgregory.net/rapid"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // The ring must hold the longest suffix of the added revisions that fits within its limits.
 func TestRing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r := ring{from: 1, limit: load{
+		r := ring{from: 1, limit: eventsSize{
 			rapid.IntRange(1, 300).Draw(t, "events"), rapid.IntRange(1, 3000).Draw(t, "bytes"),
 		}}
 		var all []revision
 		rev := record.Revision(0)
 		for _, n := range rapid.SliceOfN(rapid.IntRange(1, 5), 0, 500).Draw(t, "sizes") {
 			rev += record.Revision(n) // skip some revisions without events
-			e := revision{rev: rev, events: make([]event, n), load: load{n, 10 * n}}
+			e := revision{rev: rev, events: make([]event, n), size: eventsSize{n, 10 * n}}
 			r.add(e)
 			all = append(all, e)
 		}
@@ -27,18 +28,18 @@ func TestRing(t *testing.T) {
 }
 
 func checkRing(t *rapid.T, r *ring, all []revision, rev record.Revision) {
-	var held load
+	var held eventsSize
 	kept := 0
 	for i := len(all) - 1; i >= 0; i-- {
-		sum := held.plus(all[i].load)
+		sum := held.plus(all[i].size)
 		if sum.events > r.limit.events || sum.bytes > r.limit.bytes {
 			break
 		}
 		held, kept = sum, kept+1
 	}
 	want := all[len(all)-kept:]
-	if r.load != held {
-		t.Fatalf("load is %v, want %v", r.load, held)
+	if r.size != held {
+		t.Fatalf("load is %v, want %v", r.size, held)
 	}
 	if kept < len(all) && r.from != all[len(all)-kept-1].rev+1 {
 		t.Fatalf("covers from %d, but %d was dropped last", r.from, all[len(all)-kept-1].rev)
@@ -71,7 +72,7 @@ func TestEventForms(t *testing.T) {
 
 func TestQueueIsFirstInFirstOut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var q queue
+		var q sendQueue
 		pushed, popped := int64(0), int64(0)
 		for _, push := range rapid.SliceOfN(rapid.Bool(), 0, 1000).Draw(t, "ops") {
 			if push {

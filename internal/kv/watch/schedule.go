@@ -7,14 +7,14 @@ import (
 	"sync"
 )
 
-// waitsFor is the state of a lagging watch, and names the one queue that holds it.
-type waitsFor int
+// waitState is the state of a lagging watch, and names the one queue that holds it.
+type waitState int
 
 const (
-	nothing   waitsFor = iota // a worker has the watch, or it isn't lagging
-	ownStream                 // a lane: for its turn, and for its client to read
-	worker                    // workQueue
-	memory                    // Hub.waiting
+	waitNone   waitState = iota // in no queue: a worker has the watch, or it isn't lagging
+	waitStream                  // in a lane of its stream, until it has a turn and the client has read enough
+	waitWorker                  // in Hub.work, until a worker is free
+	waitMemory                  // in Hub.waiting, until its blocks have room
 )
 
 // workQueue holds the lagging watches that wait for a worker. It is guarded by Hub.mu.
@@ -23,37 +23,41 @@ const (
 // turns. So a client with one replay doesn't wait for a whole round of another client's thousands, and neither client starves.
 type workQueue struct {
 	more   sync.Cond
-	recent rounds
-	lone   rounds // replays that are the only watch of their lane
-	old    rounds // all other replays
+	recent roundRobin
+	lone   roundRobin // replays that are the only watch of their lane
+	old    roundRobin // all other replays
 
 	loneWentLast bool
 	replaying    int // the workers that run a step from lone or old
 }
 
-// A lane holds lagging watches of one stream, and limits how many of them the workQueue has at a time.
+// A lane holds lagging watches of one stream, and admits only a few of them to the workQueue at a time. An admitted watch
+// has a turn. Without that limit, a stream with thousands of watches would fill the workQueue with reads for which its
+// client has no room.
 type lane struct {
-	behind rounds
-	turns  int // the watches that have left behind, until their steps end
-	window int // the limit of turns
+	behind roundRobin // the watches that wait for a turn
+	turns  int        // how many watches have a turn, which ends with their step
+	window int        // the limit of turns
 }
 
 func (l *lane) hasTurn() bool     { return l.turns < l.window && !l.behind.empty() }
 func (l *lane) hasOneWatch() bool { return l.turns == 1 && l.behind.empty() }
 
-// waitLocked puts a lagging watch into a queue. The caller holds Hub.mu, and for ownStream Stream.mu. To wait for
+// waitLocked puts a lagging watch into a queue. The caller holds Hub.mu, and for waitStream also Stream.mu. To wait for
 // memory, w must have a ticket.
-func (h *Hub) waitLocked(w *watcher, why waitsFor) {
-	if w.waits != nothing {
+func (h *Hub) waitLocked(w *watcher, why waitState) {
+	if w.waits != waitNone {
 		panic(fmt.Sprintf("watch: watch %d enters queue %d while it is in queue %d", w.id, why, w.waits))
 	}
 	w.waits = why
-	switch s, recent := w.stream, h.isRecentLocked(w, w.next); {
-	case why == ownStream && recent:
+	s := w.stream
+	recent := h.isRecentLocked(w, w.next)
+	switch {
+	case why == waitStream && recent:
 		s.recent.behind.add(w)
-	case why == ownStream:
+	case why == waitStream:
 		s.replays.behind.add(w)
-	case why == worker:
+	case why == waitWorker:
 		h.work.add(w, recent)
 	}
 }
@@ -83,7 +87,7 @@ func (q *workQueue) takeReplay() *watcher {
 	return nil
 }
 
-// dispatchLocked puts the stream's lagging watches into the hub's rounds, if its queue has room.
+// dispatchLocked moves the stream's lagging watches to the workQueue, as far as their lanes and the send queue have room.
 func (h *Hub) dispatchLocked(s *Stream) {
 	for s.mayDispatchLocked() {
 		l := &s.recent
@@ -93,7 +97,7 @@ func (h *Hub) dispatchLocked(s *Stream) {
 		w := l.behind.take()
 		w.turnIn = l
 		l.turns++
-		h.waitLocked(w, worker)
+		h.waitLocked(w, waitWorker)
 	}
 }
 
@@ -106,7 +110,7 @@ func (s *Stream) mayDispatchLocked() bool {
 // counts in workQueue.replaying, and the caller must decrement that afterwards.
 func (h *Hub) takeLocked() (w *watcher, isReplay bool) {
 	for q := &h.work; h.err == nil; q.more.Wait() {
-		if w := h.nextInLineLocked(); w != nil {
+		if w := h.nextWithMemoryLocked(); w != nil {
 			return w, false
 		}
 		if !q.recent.empty() {
@@ -123,11 +127,12 @@ func (h *Hub) takeLocked() (w *watcher, isReplay bool) {
 	return nil, false
 }
 
-// endStepLocked takes w from its worker.
+// endStepLocked ends w's turn, and puts w into the queue that next names.
 //
-// A full queue sends the stream's other watches back unread. The window then closes, and opens by one with each step,
-// so that a slow client's thousands of watches don't go back and forth for each response.
-func (h *Hub) endStepLocked(w *watcher, next waitsFor) {
+// It also adapts the stream's window, as TCP does. While the send queue is full, a worker returns each of the stream's
+// watches to its lane without reading. A slow client's thousands of watches would make that trip for every response. So a full
+// send queue shrinks the window to one, and each other step widens it by one.
+func (h *Hub) endStepLocked(w *watcher, next waitState) {
 	s := w.stream
 	if w.turnIn != nil {
 		w.turnIn.turns--
@@ -137,21 +142,21 @@ func (h *Hub) endStepLocked(w *watcher, next waitsFor) {
 	if !drained(s.pending, h.queueLimit()) {
 		s.replays.window = 1
 	}
-	if next != memory {
-		h.leaveLineLocked(w)
+	if next != waitMemory {
+		h.dropTicketLocked(w)
 	}
 	h.waitLocked(w, next)
 	h.dispatchLocked(s)
 }
 
-// rounds is a queue in which each watch has one turn in a round. A round follows the order of the
-// history, so that it reads each outline once, even if they don't all fit in memory.
-type rounds struct{ this, next []*watcher }
+// roundRobin is a queue in which each watch has one turn in a round. A round takes the watches in the order of
+// their next revisions. Watches that need the same outline then follow each other, before the cache evicts it.
+type roundRobin struct{ this, next []*watcher }
 
-func (r *rounds) add(w *watcher) { r.next = append(r.next, w) }
-func (r *rounds) empty() bool    { return len(r.this)+len(r.next) == 0 }
+func (r *roundRobin) add(w *watcher) { r.next = append(r.next, w) }
+func (r *roundRobin) empty() bool    { return len(r.this)+len(r.next) == 0 }
 
-func (r *rounds) take() *watcher {
+func (r *roundRobin) take() *watcher {
 	if len(r.this) == 0 {
 		r.this, r.next = r.next, nil
 		slices.SortStableFunc(r.this, func(a, b *watcher) int { return cmp.Compare(a.next, b.next) })
@@ -159,6 +164,6 @@ func (r *rounds) take() *watcher {
 	w := r.this[0]
 	r.this[0] = nil
 	r.this = r.this[1:]
-	w.waits = nothing
+	w.waits = waitNone
 	return w
 }

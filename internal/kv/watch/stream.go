@@ -7,9 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/netsy-io/netsy/pkg/record"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // noID is the watch id of responses that apply to no watch, or to all watches of a stream.
@@ -32,7 +33,13 @@ var (
 	reasonTooMany     = rpctypes.ErrorDesc(rpctypes.ErrGRPCRequestTooManyRequests)
 )
 
-// Stream is one client's connection to the hub. The caller passes requests to Create, Cancel and Progress in the order
+// Stream is the hub's side of one gRPC watch stream, which may carry many watches.
+//
+// All its responses pass through one send queue: acknowledgements, events and progress notifications. So none overtakes another.
+// The hub appends to the queue, and the caller's goroutine takes from it with Next or Recv. The queue is limited in bytes.
+// If the client reads slowly, the stream's watches become lagging and wait in its two lanes, which costs other streams nothing.
+//
+// The caller passes requests to Create, Cancel and Progress in the order
 // received, and sends the responses from Recv in the order returned.
 type Stream struct {
 	hub        *Hub
@@ -49,14 +56,14 @@ type Stream struct {
 	// mu is locked after Hub.mu.
 	mu         sync.Mutex
 	watchers   map[int64]*watcher // only changed with Hub.mu held too
-	queue      queue
+	queue      sendQueue
 	broadcasts int             // number of broadcasts in queue
 	sending    part            // the events of the last response
 	pending    int             // bytes of the events in queue and sending
-	pins       [accounts]int   // bytes of the shared events among them; only changed with Hub.mu held too
+	pins       [numPools]int   // bytes of the shared events among them, by pool; only changed with Hub.mu held too
 	emptyAt    record.Revision // the last Publish that found nothing pending
-	recent     lane            // has one turn, so that streams take turns however many watches they have
-	replays    lane
+	recent     lane            // lagging watches that need recent revisions; its window is 1, so that streams take turns
+	replays    lane            // the other lagging watches
 	nextID     int64
 	err        error // the reason why the stream ended
 }
@@ -170,7 +177,7 @@ func (s *Stream) failLocked(err error) {
 	for _, it := range s.queue.items[s.queue.head:] {
 		s.releaseLocked(it.part)
 	}
-	s.sending, s.queue = part{}, queue{}
+	s.sending, s.queue = part{}, sendQueue{}
 	close(s.done)
 }
 
@@ -201,11 +208,12 @@ func (s *Stream) CreateFor(ctx context.Context, holder string, r *pb.WatchCreate
 	}
 	how := admit(record.Revision(r.StartRevision), h.rev, h.floor)
 	reason := s.refuseLocked(r, ok, how)
-	if fits := h.shares.Fits(holder, 1) && h.keyShares.Fits(holder, sp.size()); reason == "" && !fits {
+	fits := h.shares.Fits(holder, 1) && h.keyShares.Fits(holder, sp.size())
+	if reason == "" && !fits {
 		reason = reasonTooMany
 	}
 	if reason != "" {
-		s.pushLocked(item{kind: refused, id: noID, rev: h.rev, reason: reason})
+		s.pushLocked(item{kind: itemRefused, id: noID, rev: h.rev, reason: reason})
 		return nil
 	}
 	w := newWatcher(s, s.idLocked(r.WatchId), sp, r)
@@ -221,12 +229,13 @@ func (s *Stream) Refuse(ctx context.Context, reason string) error {
 	}
 	s.lockWithHub()
 	defer s.unlockWithHub()
-	s.pushLocked(item{kind: refused, id: noID, rev: s.hub.rev, reason: reason})
+	s.pushLocked(item{kind: itemRefused, id: noID, rev: s.hub.rev, reason: reason})
 	return s.err
 }
 
 func (s *Stream) refuseLocked(r *pb.WatchCreateRequest, spanOK bool, how admission) string {
-	switch _, taken := s.watchers[r.WatchId]; {
+	_, taken := s.watchers[r.WatchId]
+	switch {
 	case how == admitRefused:
 		return reasonCompacted
 	case !spanOK:
@@ -255,9 +264,9 @@ func (s *Stream) idLocked(asked int64) int64 {
 // response.
 func (s *Stream) admitLocked(w *watcher, how admission) {
 	h := s.hub
-	s.pushLocked(item{kind: created, id: w.id, rev: h.rev})
+	s.pushLocked(item{kind: itemCreated, id: w.id, rev: h.rev})
 	if how == admitCompacted {
-		s.pushLocked(item{kind: compacted, id: w.id, rev: h.rev, compact: h.floor})
+		s.pushLocked(item{kind: itemCompacted, id: w.id, rev: h.rev, compact: h.floor})
 		h.opts.Metrics.compacted.Inc()
 		return
 	}
@@ -288,7 +297,7 @@ func (s *Stream) Cancel(ctx context.Context, id int64) error {
 		return nil
 	}
 	h.removeLocked(w)
-	s.pushLocked(item{kind: canceled, id: id, rev: h.rev})
+	s.pushLocked(item{kind: itemCanceled, id: id, rev: h.rev})
 	return nil
 }
 
@@ -301,13 +310,13 @@ func (s *Stream) Progress() {
 	if s.err != nil || !mayBroadcast(s.progressStatesLocked(), h.rev) {
 		return
 	}
-	if t := s.queue.tail(); t != nil && t.kind == broadcast {
+	if t := s.queue.tail(); t != nil && t.kind == itemBroadcast {
 		t.rev = h.rev // the last queued item is already a broadcast, so update it instead of adding another
 		return
 	}
 	if s.broadcasts < maxBroadcasts {
 		s.broadcasts++
-		s.pushLocked(item{kind: broadcast, id: noID, rev: h.rev})
+		s.pushLocked(item{kind: itemBroadcast, id: noID, rev: h.rev})
 	}
 }
 
@@ -351,16 +360,16 @@ func signal(c chan<- struct{}) {
 
 // pushEventsLocked queues p for w. It merges p into the last item if that also belongs to w, so a slow client gets
 // fewer, larger responses.
-func (s *Stream) pushEventsLocked(w *watcher, p part, where account) {
+func (s *Stream) pushEventsLocked(w *watcher, p part, where pool) {
 	if s.err != nil {
 		return
 	}
 	s.holdLocked(p, where)
 	t := s.queue.tail()
-	follows := t != nil && t.kind == events && t.w == w
+	follows := t != nil && t.kind == itemEvents && t.w == w
 	if follows && t.part.merge(p, s.hub.opts.sizes) {
 		t.rev = p.last
 		return
 	}
-	s.pushLocked(item{kind: events, id: w.id, w: w, rev: p.last, part: p})
+	s.pushLocked(item{kind: itemEvents, id: w.id, w: w, rev: p.last, part: p})
 }

@@ -11,66 +11,69 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// This file has the one case in which a watch waits for other clients: its blocks have no room. See DESIGN.md.
+// This file has the one case in which a watch waits for other clients: their unsent responses have filled the memory that
+// the watch's next large revision needs. See DESIGN.md.
 
 // ErrStalled ends a stream whose client has stopped reading while other watches wait for memory. The caller must free
 // what its transport holds of the stream's responses.
 var ErrStalled = errors.New("watch: the client doesn't read, and other watches need its memory")
 
 const (
-	// longWait is the time after which a wait for memory is reported. A stalled client is gone by then.
+	// longWait is the time after which a wait for memory is reported. By then the hub has ended the stalled
+	// streams, so the memory is held by clients that read slowly, and only an operator can help.
 	longWait = 30 * time.Second
 
 	stallCheckInterval = time.Second
 	warningInterval    = time.Minute
 )
 
-// A line holds the watches that wait for the same room, in order of arrival.
-type line int
+// A waitQueue identifies a queue of the watches that wait for the same memory, in order of arrival.
+type waitQueue int
 
 const (
-	recents line = iota // for the ceiling with its headroom
-	replays             // for the ceiling
-	giants              // for the place apart
-	lines
+	queueRecent   waitQueue = iota // for poolShared, including its headroom
+	queueReplay                    // for poolShared, without its headroom
+	queueOversize                  // for poolOversize
+	numWaitQueues
 )
 
-func (n need) commonLine() line {
+func (n need) sharedQueue() waitQueue {
 	if n.recent {
-		return recents
+		return queueRecent
 	}
-	return replays
+	return queueReplay
 }
 
-// waiting holds the lines of *watcher. It is guarded by Hub.mu.
-type waiting struct {
-	lines [lines]list.List
-	began chan struct{} // signalled when a line is no longer empty
+// memoryWaiters holds the watches that wait for memory, as lists of *watcher. It is guarded by Hub.mu.
+type memoryWaiters struct {
+	queues [numWaitQueues]list.List
+	began  chan struct{} // signalled when a queue is no longer empty
 }
 
-// A ticket is a watch's place in a line. The watch keeps it while it repeats its step, so that nobody overtakes it.
+// A ticket is a watch's place in a waitQueue. When memory becomes free, a worker reads the watch's revision again. The watch
+// keeps its ticket during that read, so that no other watch takes the memory meanwhile.
 type ticket struct {
-	line  line
+	queue waitQueue
 	place *list.Element
 	bytes int
 	since time.Time
 }
 
-func (q *waiting) count() int {
-	return q.lines[recents].Len() + q.lines[replays].Len() + q.lines[giants].Len()
+func (q *memoryWaiters) count() int {
+	return q.queues[queueRecent].Len() + q.queues[queueReplay].Len() + q.queues[queueOversize].Len()
 }
 
 // first returns the first watch in l, or nil.
-func (q *waiting) first(l line) *watcher {
-	if e := q.lines[l].Front(); e != nil {
+func (q *memoryWaiters) first(l waitQueue) *watcher {
+	if e := q.queues[l].Front(); e != nil {
 		return e.Value.(*watcher)
 	}
 	return nil
 }
 
-func (q *waiting) all(yield func(*watcher) bool) {
-	for l := range lines {
-		for e := q.lines[l].Front(); e != nil; e = e.Next() {
+func (q *memoryWaiters) all(yield func(*watcher) bool) {
+	for l := range numWaitQueues {
+		for e := q.queues[l].Front(); e != nil; e = e.Next() {
 			if !yield(e.Value.(*watcher)) {
 				return
 			}
@@ -78,27 +81,27 @@ func (q *waiting) all(yield func(*watcher) bool) {
 	}
 }
 
-// placeLocked returns where w may now pin blocks.
-func (h *Hub) placeLocked(w *watcher, n need) account {
-	return h.pinned.place(n, func(l line) bool { return cmp.Or(h.waiting.first(l), w) == w })
+// placeLocked returns the pool in which w may now pin blocks.
+func (h *Hub) placeLocked(w *watcher, n need) pool {
+	return h.pinned.place(n, func(l waitQueue) bool { return cmp.Or(h.waiting.first(l), w) == w })
 }
 
-// enterLineLocked gives w a ticket for the given bytes of its next revision. A watch in the right line keeps its place.
-func (h *Hub) enterLineLocked(w *watcher, bytes int) {
+// awaitMemoryLocked gives w a ticket for the given bytes of its next revision. A watch that is already in the right queue keeps its place.
+func (h *Hub) awaitMemoryLocked(w *watcher, bytes int) {
 	n := need{bytes, h.isRecentLocked(w, w.next)}
-	t := &ticket{line: n.commonLine(), bytes: bytes, since: time.Now()}
-	if h.pinned.isGiant(n) {
-		t.line = giants
+	t := &ticket{queue: n.sharedQueue(), bytes: bytes, since: time.Now()}
+	if h.pinned.isOversize(n) {
+		t.queue = queueOversize
 	}
 	if w.ticket != nil {
-		if w.ticket.line == t.line {
+		if w.ticket.queue == t.queue {
 			w.ticket.bytes = bytes
 			return
 		}
 		t.since = w.ticket.since
-		h.leaveLineLocked(w)
+		h.dropTicketLocked(w)
 	}
-	t.place = h.waiting.lines[t.line].PushBack(w)
+	t.place = h.waiting.queues[t.queue].PushBack(w)
 	w.ticket = t
 	h.opts.Metrics.starved.Inc()
 	if t.place.Prev() == nil {
@@ -106,53 +109,55 @@ func (h *Hub) enterLineLocked(w *watcher, bytes int) {
 	}
 }
 
-func (h *Hub) leaveLineLocked(w *watcher) {
+func (h *Hub) dropTicketLocked(w *watcher) {
 	if w.ticket == nil {
 		return
 	}
-	h.waiting.lines[w.ticket.line].Remove(w.ticket.place)
+	h.waiting.queues[w.ticket.queue].Remove(w.ticket.place)
 	w.ticket = nil
 	h.opts.Metrics.starved.Dec()
-	h.work.more.Signal() // the next one may need less
+	h.work.more.Signal() // the next watch in the queue may need less memory, and fit now
 }
 
-// nextInLineLocked returns a waiting watch that now has room, or nil.
-func (h *Hub) nextInLineLocked() *watcher {
-	for w := h.waiting.first(recents); w != nil && !h.isRecentLocked(w, w.next); w = h.waiting.first(recents) {
-		h.enterLineLocked(w, w.ticket.bytes)
+// nextWithMemoryLocked returns a waiting watch that now has room, or nil. First it moves watches whose revision is no longer
+// recent to queueReplay, where they can't hold up live events.
+func (h *Hub) nextWithMemoryLocked() *watcher {
+	for w := h.waiting.first(queueRecent); w != nil && !h.isRecentLocked(w, w.next); w = h.waiting.first(queueRecent) {
+		h.awaitMemoryLocked(w, w.ticket.bytes)
 	}
-	for l := range lines {
+	for l := range numWaitQueues {
 		w := h.waiting.first(l)
-		if w == nil || w.waits != memory {
+		if w == nil || w.waits != waitMemory {
 			continue
 		}
-		if h.placeLocked(w, need{w.ticket.bytes, h.isRecentLocked(w, w.next)}) != nowhere {
-			w.waits = nothing
+		if h.placeLocked(w, need{w.ticket.bytes, h.isRecentLocked(w, w.next)}) != poolNone {
+			w.waits = waitNone
 			return w
 		}
 	}
 	return nil
 }
 
-// returnToRecentsLocked moves the connection's watches that wait for recent revisions out of the line of replays. They entered
+// requeueRecentLocked moves the connection's watches that wait for recent revisions out of queueReplay. They entered
 // it while their connection pinned a whole budget. Its client has read since, and must not stay behind other clients' replays.
-func (h *Hub) returnToRecentsLocked(connection any) {
-	for e := h.waiting.lines[replays].Front(); e != nil; {
+func (h *Hub) requeueRecentLocked(connection any) {
+	for e := h.waiting.queues[queueReplay].Front(); e != nil; {
 		w := e.Value.(*watcher)
 		e = e.Next() // before w leaves the list
 		if w.stream.connection == connection {
-			h.enterLineLocked(w, w.ticket.bytes)
+			h.awaitMemoryLocked(w, w.ticket.bytes)
 		}
 	}
 }
 
-// wakeSharersLocked lets the watches try again that wait for the blocks of rev which w has just pinned.
+// wakeSharersLocked is called when w has pinned blocks of rev. Other watches that wait for the same blocks now need no further
+// memory, so it hands them to the workers.
 func (h *Hub) wakeSharersLocked(w *watcher, rev record.Revision) {
 	for other := range h.waiting.all {
 		sameEvents := other.next == rev && other.prevKV == w.prevKV && other.span.overlaps(w.span)
-		if sameEvents && other.waits == memory {
-			other.waits = nothing
-			h.waitLocked(other, worker)
+		if sameEvents && other.waits == waitMemory {
+			other.waits = waitNone
+			h.waitLocked(other, waitWorker)
 		}
 	}
 }
@@ -181,8 +186,8 @@ func (h *Hub) measureWait() (wait Wait) {
 	return wait
 }
 
-// attend runs until the hub is closed. While watches wait, it ends stalled streams and reports a long wait.
-func (h *Hub) attend() {
+// monitorWaits runs until the hub is closed. While watches wait, it ends stalled streams and reports a long wait.
+func (h *Hub) monitorWaits() {
 	defer h.opts.Metrics.longestWait.Set(0)
 	var again <-chan time.Time
 	var warned time.Time
@@ -209,22 +214,23 @@ func (h *Hub) attend() {
 	}
 }
 
-// wantedLocked returns the bytes that each line waits for.
-func (h *Hub) wantedLocked() (wanted [lines]int) {
+// wantedLocked returns the bytes that each queue waits for.
+func (h *Hub) wantedLocked() (wanted [numWaitQueues]int) {
 	for w := range h.waiting.all {
-		wanted[w.ticket.line] += w.ticket.bytes
+		wanted[w.ticket.queue] += w.ticket.bytes
 	}
 	return wanted
 }
 
-// inTheWay returns how many of a stream's pinned bytes are in an account that lacks room for what the lines want.
-func (p pinned) inTheWay(pins [accounts]int, wanted [lines]int) (bytes int) {
-	lacks := func(l line) bool { return wanted[l] > 0 && !p.fits(need{wanted[l], l == recents}) }
-	if lacks(recents) || lacks(replays) {
-		bytes += pins[common]
+// blockingBytes returns how many of a stream's pinned bytes keep other watches waiting: those in a pool that lacks room for
+// what the queues want.
+func (p pinnedMemory) blockingBytes(pins [numPools]int, wanted [numWaitQueues]int) (bytes int) {
+	lacks := func(l waitQueue) bool { return wanted[l] > 0 && !p.fits(need{wanted[l], l == queueRecent}) }
+	if lacks(queueRecent) || lacks(queueReplay) {
+		bytes += pins[poolShared]
 	}
-	if lacks(giants) {
-		bytes += pins[apart]
+	if lacks(queueOversize) {
+		bytes += pins[poolOversize]
 	}
 	return bytes
 }
@@ -239,7 +245,7 @@ func (h *Hub) largestHolder() (address string) {
 			continue
 		}
 		client := s.client.Address()
-		held[client] += h.pinned.inTheWay(s.pins, wanted)
+		held[client] += h.pinned.blockingBytes(s.pins, wanted)
 		if held[client] > held[address] {
 			address = client
 		}
@@ -252,8 +258,8 @@ func (h *Hub) endStalled() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	wanted := h.wantedLocked()
-	for _, s := range h.stalledLocked() {
-		if h.pinned.inTheWay(s.pins, wanted) > 0 {
+	for _, s := range h.stalledLocked() { // each failed stream releases its blocks
+		if h.pinned.blockingBytes(s.pins, wanted) > 0 {
 			s.fail(ErrStalled)
 		}
 	}
@@ -264,7 +270,7 @@ func (h *Hub) stalledLocked() []*Stream {
 	var streams []*Stream
 	stalled := map[*Stream]time.Duration{}
 	for s := range h.streams {
-		if s.pins[common]+s.pins[apart] == 0 || s.client == nil {
+		if s.pins[poolShared]+s.pins[poolOversize] == 0 || s.client == nil {
 			continue
 		}
 		if d := s.client.Stalled(); d > 0 {

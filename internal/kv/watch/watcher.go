@@ -1,9 +1,10 @@
 package watch
 
 import (
-	"github.com/netsy-io/netsy/pkg/record"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"github.com/netsy-io/netsy/pkg/record"
 )
 
 // state describes how a watch gets its events.
@@ -31,7 +32,7 @@ type watcher struct {
 	// enough to read it.
 	state  state
 	next   record.Revision // for a lagging watch, the first revision that is not queued yet
-	waits  waitsFor
+	waits  waitState
 	turnIn *lane   // the lane whose turn it has, or nil
 	ticket *ticket // its place among the watches that wait for memory, or nil
 	pos    int     // index in its group, while synced
@@ -63,5 +64,5 @@ func (w *watcher) progressState() progressState {
 }
 
 func (w *watcher) filtered(t mvccpb.Event_EventType) bool {
-	return t == mvccpb.PUT && w.noPut || t == mvccpb.DELETE && w.noDelete
+	return (t == mvccpb.PUT && w.noPut) || (t == mvccpb.DELETE && w.noDelete)
 }

@@ -16,24 +16,24 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// excerpts reads events from the history, and lets watches share what is still in memory. It keeps no events alive
+// readCache reads events from the history, and lets watches share what is still in memory. It keeps no events alive
 // itself, so it needs no budget: a block stays while a response pins it, and otherwise until the next garbage collection.
-type excerpts struct {
+type readCache struct {
 	history History
 	sizes   sizes
 
 	mu      sync.Mutex
 	reading []extent        // at most one for each worker
 	ended   sync.Cond       // signalled when a read ends
-	known   []*excerpt      // by their first revision
+	known   []*cachedRead   // by their first revision
 	longest record.Revision // the greatest to-from in known
-	sweepAt int             // the length of known at which collected excerpts are removed
+	sweepAt int             // the length of known at which collected reads are removed
 
-	measured atomic.Pointer[revisionSize] // the last result of History.EventBytes, which looks up each previous value
+	measured atomic.Pointer[revisionSize] // the last result of History.EventBytes, which is slow because it looks up each previous value
 }
 
-func newExcerpts(history History, sizes sizes) *excerpts {
-	c := &excerpts{history: history, sizes: sizes}
+func newReadCache(history History, sizes sizes) *readCache {
+	c := &readCache{history: history, sizes: sizes}
 	c.ended.L = &c.mu
 	return c
 }
@@ -50,12 +50,12 @@ func (e extent) overlaps(o extent) bool {
 	return sameRevisions && e.prevKV == o.prevKV && e.span.overlaps(o.span)
 }
 
-// An excerpt remembers all events of an extent: either the result of a read, or the blocks of one large revision.
-type excerpt struct {
+// A cachedRead remembers all events of an extent: either the result of a read, or the blocks of one large revision.
+type cachedRead struct {
 	extent
 	result weak.Pointer[[]revision]
 	blocks []knownBlock
-	alive  atomic.Int32 // how many of those haven't been collected
+	alive  atomic.Int32 // how many of result and blocks haven't been collected
 }
 
 type knownBlock struct {
@@ -63,15 +63,16 @@ type knownBlock struct {
 	keys span
 }
 
-// track returns a weak pointer that counts in x.alive. Testing the pointer instead would keep garbage for another cycle.
-func track[T any](x *excerpt, p *T) weak.Pointer[T] {
+// track returns a weak pointer to p, and counts p in x.alive until p is collected. The cache could test the weak pointer
+// instead, but Pointer.Value would keep an unused p alive for another cycle of the garbage collector.
+func track[T any](x *cachedRead, p *T) weak.Pointer[T] {
 	x.alive.Add(1)
-	runtime.AddCleanup(p, func(x *excerpt) { x.alive.Add(-1) }, x)
+	runtime.AddCleanup(p, func(x *cachedRead) { x.alive.Add(-1) }, x)
 	return weak.Make(p)
 }
 
-// load returns revisions with all of x's events in s, or false if x doesn't have them.
-func (x *excerpt) load(s span) ([]revision, bool) {
+// lookUp returns revisions with all of x's events in s, or false if x doesn't have them.
+func (x *cachedRead) lookUp(s span) ([]revision, bool) {
 	if !x.span.covers(s) {
 		return nil, false
 	}
@@ -87,14 +88,14 @@ func (x *excerpt) load(s span) ([]revision, bool) {
 	if len(x.blocks) == 0 || slices.Contains(blocks, nil) {
 		return nil, false
 	}
-	return []revision{{rev: x.from, large: &forms{blocks, blocks}}}, true
+	return []revision{{rev: x.from, large: &blockVariants{blocks, blocks}}}, true
 }
 
-// shared returns the amount of events in x's remaining blocks.
-func (x *excerpt) shared() (total load) {
+// sizeInMemory returns the amount of events in x's remaining blocks.
+func (x *cachedRead) sizeInMemory() (total eventsSize) {
 	for _, known := range x.blocks {
 		if b := known.Value(); b != nil {
-			total = total.plus(load{len(b.events), b.whole().size()})
+			total = total.plus(eventsSize{len(b.events), b.whole().size()})
 		}
 	}
 	return total
@@ -102,7 +103,7 @@ func (x *excerpt) shared() (total load) {
 
 // get returns revisions with all events of want, up to the revision to, which is at least want.from. They may have
 // other keys too. A read of the history stops once it has more than limit bytes.
-func (c *excerpts) get(ctx context.Context, want extent, limit int) (revs []revision, to record.Revision, err error) {
+func (c *readCache) get(ctx context.Context, want extent, limit int) (revs []revision, to record.Revision, err error) {
 	f := c.claim(want)
 	if f.found {
 		return f.revs, f.to, nil
@@ -120,17 +121,18 @@ func (c *excerpts) get(ctx context.Context, want extent, limit int) (revs []revi
 	return revs, e.to, nil
 }
 
-// A finding is the start of a wanted extent, which is either in memory or must be read.
-type finding struct {
+// A cacheLookup is the cache's answer for the first revisions of a wanted extent. Either they were found in memory, or the
+// caller must read them.
+type cacheLookup struct {
 	extent
 	found  bool
 	revs   []revision
-	copied load // events of the extent's only revision that are in memory for overlapping ranges
+	copied eventsSize // events of the extent's only revision that are in memory for overlapping ranges
 }
 
 // claim looks for the start of want, and waits for a worker that is reading it. If it finds nothing, the caller must
 // read the returned extent, and release it.
-func (c *excerpts) claim(want extent) finding {
+func (c *readCache) claim(want extent) cacheLookup {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for {
@@ -146,15 +148,15 @@ func (c *excerpts) claim(want extent) finding {
 	}
 }
 
-func (c *excerpts) release(e extent) {
+func (c *readCache) release(e extent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reading = slices.DeleteFunc(c.reading, func(other extent) bool { return other == e })
 	c.ended.Broadcast()
 }
 
-func (c *excerpts) findLocked(want extent) finding {
-	f := finding{extent: want}
+func (c *readCache) findLocked(want extent) cacheLookup {
+	f := cacheLookup{extent: want}
 	for _, x := range c.known[c.indexLocked(want.from-c.longest):c.indexLocked(want.to+1)] {
 		if x.alive.Load() == 0 || !x.overlaps(want) {
 			continue
@@ -166,12 +168,12 @@ func (c *excerpts) findLocked(want extent) finding {
 			}
 			continue
 		}
-		if revs, ok := x.load(want.span); ok {
+		if revs, ok := x.lookUp(want.span); ok {
 			f.to = min(x.to, want.to)
 			f.found, f.revs = true, revs[firstAt(revs, f.from):firstAt(revs, f.to+1)]
 			return f
 		}
-		f.copied = f.copied.plus(x.shared())
+		f.copied = f.copied.plus(x.sizeInMemory())
 	}
 	if f.copied.events > 0 {
 		f.to = f.from
@@ -179,37 +181,37 @@ func (c *excerpts) findLocked(want extent) finding {
 	return f
 }
 
-// indexLocked returns the position in known of the first excerpt that begins at rev or later.
-func (c *excerpts) indexLocked(rev record.Revision) int {
+// indexLocked returns the position in known of the first read that begins at rev or later.
+func (c *readCache) indexLocked(rev record.Revision) int {
 	return sort.Search(len(c.known), func(i int) bool { return c.known[i].from >= rev })
 }
 
 // remember makes the events of e available to other watches, unless they are too few to be worth it.
-func (c *excerpts) remember(e extent, revs []revision) {
-	var total load
+func (c *readCache) remember(e extent, revs []revision) {
+	var total eventsSize
 	for _, r := range revs {
-		total = total.plus(r.load)
+		total = total.plus(r.size)
 		if r.large == nil {
 			continue
 		}
-		x := &excerpt{extent: extent{e.span, e.prevKV, r.rev, r.rev}}
+		x := &cachedRead{extent: extent{e.span, e.prevKV, r.rev, r.rev}}
 		for _, b := range r.large.full {
 			x.blocks = append(x.blocks, knownBlock{track(x, b), between(b.key(b.low), b.key(b.high))})
 		}
 		c.add(x)
 	}
 	if len(revs) > 1 && total.queued() >= c.sizes.shared {
-		x := &excerpt{extent: e}
+		x := &cachedRead{extent: e}
 		x.result = track(x, &revs)
 		c.add(x)
 	}
 }
 
-func (c *excerpts) add(x *excerpt) {
+func (c *readCache) add(x *cachedRead) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.known) >= c.sweepAt {
-		c.known = slices.DeleteFunc(c.known, func(x *excerpt) bool { return x.alive.Load() == 0 })
+		c.known = slices.DeleteFunc(c.known, func(x *cachedRead) bool { return x.alive.Load() == 0 })
 		c.sweepAt = 2 * len(c.known)
 	}
 	c.known = slices.Insert(c.known, c.indexLocked(x.from+1), x)
@@ -231,7 +233,7 @@ type revisionSize struct {
 // isWorthReadingWhole reports whether to read all keys of e's only revision, so that watches of overlapping ranges share
 // one copy. Their separate copies must already have as many events as the revision. The revision must also not be much
 // larger than those copies, because the values that nobody watches may not fit into memory.
-func (c *excerpts) isWorthReadingWhole(ctx context.Context, e extent, copied load) bool {
+func (c *readCache) isWorthReadingWhole(ctx context.Context, e extent, copied eventsSize) bool {
 	if !c.hasAtMost(ctx, e.from, copied.events) {
 		return false
 	}
@@ -248,7 +250,7 @@ func (c *excerpts) isWorthReadingWhole(ctx context.Context, e extent, copied loa
 }
 
 // hasAtMost reports whether rev is known to have changed at most the given number of keys.
-func (c *excerpts) hasAtMost(ctx context.Context, rev record.Revision, keys int) bool {
+func (c *readCache) hasAtMost(ctx context.Context, rev record.Revision, keys int) bool {
 	err := c.history.ChangedKeys(ctx, rev, rev, func(record.Revision, []byte) error {
 		keys--
 		if keys < 0 {
@@ -260,7 +262,7 @@ func (c *excerpts) hasAtMost(ctx context.Context, rev record.Revision, keys int)
 }
 
 // read returns the events of e from the history, up to the revision to.
-func (c *excerpts) read(ctx context.Context, e extent, limit int) (revs []revision, to record.Revision, err error) {
+func (c *readCache) read(ctx context.Context, e extent, limit int) (revs []revision, to record.Revision, err error) {
 	events := c.history.BareEvents
 	if e.prevKV {
 		events = c.history.Events
@@ -279,7 +281,7 @@ func (c *excerpts) read(ctx context.Context, e extent, limit int) (revs []revisi
 			}
 		}
 		revs = append(revs, r)
-		limit -= r.load.queued()
+		limit -= r.size.queued()
 		if limit < 0 {
 			return errEnough
 		}
