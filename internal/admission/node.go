@@ -18,7 +18,7 @@ const duplicateTimeout = time.Second
 // CheckID is the part of Decide that checks whether the node's id is free. It returns Decision.Previous.
 func CheckID(ctx context.Context, st objectstore.Store, p Process) (*registry.Node, error) {
 	old, err := registry.New(st, p.ClusterID).Node(ctx, p.Node.NodeID)
-	if errors.Is(err, registry.ErrNotFound) || err == nil && old.Gone {
+	if errors.Is(err, registry.ErrNotFound) || (err == nil && old.Gone) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ const (
 
 // decide returns the verdict of the first case that applies.
 func decide(f facts) verdict {
-	member := f.disk == diskOwn || f.registered && f.disk != diskOther
+	member := f.disk == diskOwn || (f.registered && f.disk != diskOther)
 	switch {
 	// A history without records is exempt: an elector may have created it in an emptied bucket, and the nodes must be
 	// running to rebuild that bucket.

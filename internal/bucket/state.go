@@ -72,7 +72,8 @@ func (s *State) classify() Kind {
 			return kind
 		}
 		// A cluster may have started or moved here during the survey. If so, cluster.json exists by now.
-		if s.cluster = nil; s.Head() == nil {
+		s.cluster = nil
+		if s.Head() == nil {
 			return Orphaned
 		}
 	}
@@ -218,7 +219,8 @@ func (s *State) Keys(limit int) (keys, leftovers []string) {
 		var page objectstore.Page
 		page, s.err = s.store.List(s.ctx, "", after, limit+len(leftovers))
 		for _, o := range page.Objects {
-			if after = o.Key; IsLeftover(o.Key) {
+			after = o.Key
+			if IsLeftover(o.Key) {
 				leftovers = append(leftovers, o.Key)
 			} else if keys = append(keys, o.Key); len(keys) == limit {
 				return keys, leftovers
@@ -234,7 +236,7 @@ func (s *State) Keys(limit int) (keys, leftovers []string) {
 func IsLeftover(key string) bool {
 	below := func(prefix string) bool { return strings.HasPrefix(key, prefix) }
 	return key == KeyringKey || IsLock(key) || below(registry.NodesPrefix) || below(trust.Prefix) || below(KeyHolderPrefix) ||
-		below(probePrefix) && !strings.HasSuffix(key, ".json") // package scrub's records describe a history
+		(below(probePrefix) && !strings.HasSuffix(key, ".json")) // package scrub's records describe a history
 }
 
 // IsLock reports whether key is the electors' or the compactors' lock.

@@ -99,6 +99,6 @@ func (l parsedLine) ordered(app *cli.App) []string {
 func takesValue(commands []*cli.Command, name string) bool {
 	return slices.ContainsFunc(commands, func(c *cli.Command) bool {
 		f, ok := command.FindFlag(c.Flags, name).(cli.DocGenerationFlag)
-		return ok && f.TakesValue() || takesValue(c.Subcommands, name)
+		return (ok && f.TakesValue()) || takesValue(c.Subcommands, name)
 	})
 }

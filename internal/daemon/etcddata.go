@@ -88,7 +88,8 @@ func adviseImport(ctx context.Context, c *etcdflags.Config, member string) strin
 	}
 	if filled, _ := askBucket(ctx, p.Cluster.Storage, p.CredentialsDir, holdsHistory); filled { // the import will report any bucket error
 		path, query, _ := strings.Cut(bucketURL(p), "?")
-		if path = strings.TrimSuffix(path, "/"); p.Cluster.Storage.KeyPrefix == "" && p.Cluster.Storage.Provider != config.ProviderFile {
+		path = strings.TrimSuffix(path, "/")
+		if p.Cluster.Storage.KeyPrefix == "" && p.Cluster.Storage.Provider != config.ProviderFile {
 			path += "-restored/netsy" // a cluster at the bucket's root uses every prefix, so suggest another bucket
 		}
 		fresh := strings.TrimSuffix(path+time.Now().UTC().Format("-20060102-150405")+"?"+query, "?")
@@ -123,7 +124,8 @@ func isRevoked(state *bucket.State) bool {
 // askBucket answers a question about a bucket. For a missing directory it returns false, and doesn't create it.
 func askBucket(ctx context.Context, s config.Storage, credentialsDir string, question func(*bucket.State) bool) (bool, error) {
 	cfg := s.Open()
-	if cfg.CredentialsDir = credentialsDir; cfg.MissingDir() {
+	cfg.CredentialsDir = credentialsDir
+	if cfg.MissingDir() {
 		return false, nil
 	}
 	st, err := open.Open(ctx, cfg)

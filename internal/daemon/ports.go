@@ -52,7 +52,7 @@ func chooseDefaultPorts(program config.Program, c *cli.Context, taken func(port 
 	beforeNode := c.String("follow-etcd") != "" // a cutover starts a node beside it
 	for _, p := range sharedPorts(program, c) {
 		yields := (besideNode || beforeNode) && p.flag == "bind-health"
-		if c.String(p.flag) != "" || !yields && !taken(p.usual) {
+		if c.String(p.flag) != "" || (!yields && !taken(p.usual)) {
 			continue
 		}
 		port := p.spare

@@ -105,10 +105,11 @@ func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]C
 		if c.worse(worst) {
 			worst = c
 		}
-		if worst.suspects = suspects; worst.Grade != Fit {
+		worst.suspects = suspects
+		if worst.Grade != Fit {
 			conditions[id] = worst
 		}
-		badBucket[id] = badBucket[id] || c.Resource == Bucket && c.Lasting
+		badBucket[id] = badBucket[id] || (c.Resource == Bucket && c.Lasting)
 	}
 	states = slices.DeleteFunc(slices.Clone(states), (*pb.NodeState).GetLeaving)
 	for _, s := range states {
@@ -143,7 +144,8 @@ func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]C
 	}
 	for _, s := range states {
 		for _, r := range []Resource{Disk, Bucket} {
-			if c := conditions[s.NodeId]; r.fails(r.readingOf(s, states)) {
+			if r.fails(r.readingOf(s, states)) {
+				c := conditions[s.NodeId]
 				c.presumed = r.failing()
 				conditions[s.NodeId] = c
 			}
@@ -156,7 +158,7 @@ func Judge(states []*pb.NodeState, silent map[string]time.Duration) map[string]C
 // verdict need evidence, so a node stays unfit while nothing is known of its peers.
 func (r Resource) judge(own *pb.Reading, peers []*pb.Reading, wasUnfit bool) Condition {
 	unfit := wasUnfit && !r.noWorse(own, peers)
-	if time.Duration(own.GetLostNanos()) < scales[r].limit/5 || !own.Bad && !unfit {
+	if time.Duration(own.GetLostNanos()) < scales[r].limit/5 || (!own.Bad && !unfit) {
 		return Condition{}
 	}
 	c := Condition{Grade: Suspect, Resource: r, Reason: r.Describe(own), Lasting: unfit || r.Lasting(own)}
@@ -164,9 +166,9 @@ func (r Resource) judge(own *pb.Reading, peers []*pb.Reading, wasUnfit bool) Con
 	muchBetter := func(peer *pb.Reading) bool {
 		fails := own.Error != "" && latencyOf(own) >= hungAfter
 		return peer.GetCurrent() && peer.Error == "" &&
-			(fails && !peer.Bad || latencyOf(own) >= muchWorse*time.Duration(peer.WorstNanos))
+			((fails && !peer.Bad) || latencyOf(own) >= muchWorse*time.Duration(peer.WorstNanos))
 	}
-	if unfit || c.Lasting && slices.ContainsFunc(peers, muchBetter) {
+	if unfit || (c.Lasting && slices.ContainsFunc(peers, muchBetter)) {
 		c.Grade = Slow
 		if own.Error != "" || time.Duration(own.WorstNanos) >= hungAfter {
 			c.Grade = r.failing()
@@ -177,7 +179,7 @@ func (r Resource) judge(own *pb.Reading, peers []*pb.Reading, wasUnfit bool) Con
 
 // noWorse reports whether the readings show that no peer's resource is clearly better.
 func (r Resource) noWorse(own *pb.Reading, peers []*pb.Reading) bool {
-	if len(peers) == 0 || r == Network && len(peers) == 1 { // two nodes measure the same link
+	if len(peers) == 0 || (r == Network && len(peers) == 1) { // two nodes measure the same link
 		return false
 	}
 	return !slices.ContainsFunc(peers, func(peer *pb.Reading) bool {

@@ -95,7 +95,8 @@ func Assess(f *Facts) Assessment {
 		Advice: electorAdvice(f),
 	}
 	a.Serves = a.Own.Healthy() || f.degradedBy(fitness.Bucket)
-	if a.Electable = a.Own; f.MismatchStops {
+	a.Electable = a.Own
+	if f.MismatchStops {
 		a.Electable = Eligibility{pb.Health_HEALTH_DEGRADED, f.Mismatch}
 	}
 	if f.Unfit != nil && !f.leads() { // all requests depend on an unfit Primary anyway
@@ -124,7 +125,7 @@ func failingOver(f *Facts) bool {
 	}
 	// Without an elector, this node's side must be the one that can elect, or as large as the other.
 	side, rest := 1+f.PeersWaiting, f.Peers-f.PeersWaiting
-	return f.Heard || f.Peers > 0 && side >= rest && f.Unavailable == ""
+	return f.Heard || (f.Peers > 0 && side >= rest && f.Unavailable == "")
 }
 
 func eligibility(f *Facts) Eligibility {
@@ -194,7 +195,7 @@ func cannotServe(f *Facts) bool {
 // peersAreBetter reports whether another node would serve clients better. In an election, or under
 // a fault that all nodes share, none would.
 func peersAreBetter(f *Facts, own fault) bool {
-	return own.Code != "" && own.Code != codeNeverJoined && !f.Alone || f.Loading && f.PrimaryAnswers
+	return (own.Code != "" && own.Code != codeNeverJoined && !f.Alone) || (f.Loading && f.PrimaryAnswers)
 }
 
 // How long a node without a Primary waits for an elector before it gives advice.

@@ -27,7 +27,8 @@ func (m *Monitor) SetDiskAdvice(advice string) {
 // checkRecovery ends a degradation if the resource works, and has not failed again meanwhile.
 func (m *Monitor) checkRecovery(ctx context.Context) {
 	var d *Degradation
-	if m.locked(func() { d = m.degraded }); d == nil || m.disk.Running() >= checkEvery {
+	m.locked(func() { d = m.degraded })
+	if d == nil || m.disk.Running() >= checkEvery {
 		return
 	}
 	check, event := m.checkBucket, logevent.StorageRecovered

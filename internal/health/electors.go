@@ -106,7 +106,8 @@ type lockReads struct {
 }
 
 func (r *lockReads) add(s leaderlock.Status, err error) {
-	if r.last = (Lock{Known: errors.Is(err, objectstore.ErrNotFound)}); err != nil {
+	r.last = (Lock{Known: errors.Is(err, objectstore.ErrNotFound)})
+	if err != nil {
 		return
 	}
 	if s.Version != r.version {

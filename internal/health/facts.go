@@ -120,7 +120,7 @@ func (f *Facts) degradedBy(r fitness.Resource) bool {
 
 // loadAdvances reports whether a replica, or a starting Primary, is on its way to a full copy.
 func (f *Facts) loadAdvances() bool {
-	return (f.Loading || f.Loaded != "" && f.Tail.Revision == 0) && !f.LoadFailed && f.LoadIdle < loadStalledAfter
+	return (f.Loading || (f.Loaded != "" && f.Tail.Revision == 0)) && !f.LoadFailed && f.LoadIdle < loadStalledAfter
 }
 
 // diskHangs reports whether a write has been waiting for so long that the disk counts as failed.

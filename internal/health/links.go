@@ -139,14 +139,16 @@ func (m *Monitor) probeLink(ctx context.Context, nodeID string, l *link) bool {
 		probe(func() error {
 			var answer *pb.NodeState
 			answer, err = client.GetNodeState(turn, &pb.GetNodeStateRequest{})
-			if l.answer.Store(answer); err != nil {
+			l.answer.Store(answer)
+			if err != nil {
 				return fmt.Errorf("%s gets no answer from %s", m.cfg.NodeID, address)
 			}
 			l.heard.Store(new(time.Now()))
 			l.machine.Store(answer.GetVitals().GetMachines()[nodeID])
 			return nil
 		})
-		if cancel(); i == 0 {
+		cancel()
+		if i == 0 {
 			l.slowStart = steps.Position() > 0 && time.Since(began) >= every
 		}
 		select {

@@ -34,7 +34,7 @@ func (m *Monitor) logChanges(ctx context.Context) {
 		if now.Advice != "" && !advised { // once for each period without an elector
 			m.cfg.Logger.Warn(now.Advice, "event", logevent.NoElector)
 		}
-		before, advised = now, now.Advice != "" || advised && now.lacksElector()
+		before, advised = now, now.Advice != "" || (advised && now.lacksElector())
 	}
 }
 
@@ -67,7 +67,8 @@ func (m *Monitor) logWrites(before, now report) {
 	case waited && why == "":
 		log.Info("writes no longer wait for object storage", "event", logevent.WritesResumed)
 	}
-	switch use := now.Quota; {
+	use := now.Quota
+	switch {
 	case !now.leads() || now.refusesPuts() == before.refusesPuts():
 	case now.DiskFull:
 		log.Error(diskFullAdvice, "event", logevent.QuotaReached, "in_use", use.InUse, "quota", use.Limit)

@@ -19,7 +19,8 @@ type lateness [20]time.Duration
 // come from a pause of the whole machine.
 func (l lateness) starvation() time.Duration {
 	const long, frequent = 200 * time.Millisecond, 3
-	if slices.Sort(l[:]); l[len(l)-frequent] < long {
+	slices.Sort(l[:])
+	if l[len(l)-frequent] < long {
 		return 0
 	}
 	return l[len(l)-1]

@@ -191,7 +191,8 @@ func (m *Monitor) update() *Assessment {
 	}
 	a := new(Assess(f))
 	m.locked(func() {
-		switch m.joined = f.Joined; {
+		m.joined = f.Joined
+		switch {
 		case a.Fault.Code == "":
 			m.faultSince = time.Time{}
 		case m.faultSince.IsZero():
@@ -219,7 +220,8 @@ func (m *Monitor) checkRelease(ctx context.Context) {
 		}
 		releasable = m.cfg.Node.CheckRelease(ctx, fit) == nil
 	}
-	if m.locked(func() { was, m.releasable = m.releasable, releasable }); releasable != was {
+	m.locked(func() { was, m.releasable = m.releasable, releasable })
+	if releasable != was {
 		select {
 		case m.refresh <- struct{}{}:
 		default:

@@ -31,7 +31,7 @@ type proof struct {
 }
 
 func (p proof) covers(size int64, within time.Duration) bool {
-	return size == 0 || p.size >= size && time.Since(p.at) < within
+	return size == 0 || (p.size >= size && time.Since(p.at) < within)
 }
 
 // stallOf returns an error if uploads of some size have stalled or failed for at least d.

@@ -87,7 +87,8 @@ func (c *Conn) Advancing() bool {
 func (c *Conn) step() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.steps, c.stepped = c.steps+1, time.Now(); c.watcher != nil {
+	c.steps, c.stepped = c.steps+1, time.Now()
+	if c.watcher != nil {
 		progress.Report(c.watcher, c.steps)
 	}
 }
@@ -117,7 +118,8 @@ func (c *Conn) measured(first, second time.Duration) {
 	c.mu.Lock()
 	c.roundTrip, c.watcher = min(first, second), nil
 	onFar := c.onFar
-	if c.onFar = nil; c.roundTrip < nearby {
+	c.onFar = nil
+	if c.roundTrip < nearby {
 		onFar = nil
 	}
 	c.mu.Unlock()

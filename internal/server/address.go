@@ -46,7 +46,11 @@ func (d *process) chooseAddresses(ctx context.Context) error {
 //
 // A start needs the bucket, so during an outage the server goes on serving what it can.
 func (d *process) followAddress(ctx context.Context) error {
-	for last := ""; d.GuessesAddress() && wait.ForTick(ctx, addressPoll) == nil; {
+	if !d.GuessesAddress() {
+		return nil
+	}
+	last := ""
+	for wait.ForTick(ctx, addressPoll) == nil {
 		next := d.NewAddress()
 		if next != "" && next == last && d.reachesBucket(ctx) {
 			d.log.Warn("this machine's address has changed; starting again to advertise it",

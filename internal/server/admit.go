@@ -193,7 +193,8 @@ func (d *process) learnClusterID(ctx context.Context) error {
 		return state.Err()
 	}
 	head := state.Head()
-	if d.adoptClusterID(head); head.ClusterID != d.Cluster.ClusterID {
+	d.adoptClusterID(head)
+	if head.ClusterID != d.Cluster.ClusterID {
 		return &registry.ClusterMismatchError{Key: registry.ClusterKey, Want: d.Cluster.ClusterID, Found: head.ClusterID}
 	}
 	return nil

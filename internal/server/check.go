@@ -99,7 +99,7 @@ func (c *checks) ports(ctx context.Context, role keyring.Role) {
 	for _, l := range []port{
 		{"NETSY_BIND_CLIENT", p.BindClient}, {"NETSY_BIND_PEER", p.BindPeer}, {"NETSY_BIND_ELECTION", p.BindElection}, {"NETSY_BIND_HEALTH", p.BindHealth},
 	} {
-		if l.addr == "" || l.setting == "NETSY_BIND_ELECTION" && role == keyring.RoleNode && !p.WithElector {
+		if l.addr == "" || (l.setting == "NETSY_BIND_ELECTION" && role == keyring.RoleNode && !p.WithElector) {
 			continue
 		}
 		c.note("port "+l.addr, l.toTry().Check(ctx))

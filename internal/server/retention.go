@@ -87,7 +87,8 @@ func (r *retention) Passed(ctx context.Context, result compactor.Result) {
 		case d.scheduled:
 			pass.Kind, every = policy.Scheduled, settings.Schedule(d.options.Interval, time.Time{}, pass.At)
 		}
-		if pass.Every = int64(every.Seconds()); result.Err != nil {
+		pass.Every = int64(every.Seconds())
+		if result.Err != nil {
 			pass.Failures = previous.Failures + 1
 		}
 		doc.LastPass = &pass

@@ -76,7 +76,8 @@ func (d *process) adoptSettings(role policy.Role, r policy.Record, founding bool
 	if d.WithCompactor {
 		self.BuiltIn = append(self.BuiltIn, policy.Compactor)
 	}
-	if self.Scheduled = d.scheduled; d.scheduled { // one report stands for all runs, whose host names may differ
+	self.Scheduled = d.scheduled
+	if d.scheduled { // one report stands for all runs, whose host names may differ
 		self.Name = "on a schedule"
 	}
 	f := &d.follower
@@ -201,7 +202,8 @@ type primaryDuties struct {
 // forgetAbsent removes the reports of nodes that have left the cluster.
 func (p *primaryDuties) forgetAbsent(doc *policy.Document, epoch record.Epoch) {
 	before := p.absent
-	if p.absent = map[string]time.Time{}; epoch == 0 {
+	p.absent = map[string]time.Time{}
+	if epoch == 0 {
 		return
 	}
 	members := p.node.ClusterState().GetMembers()
@@ -216,7 +218,7 @@ func (p *primaryDuties) forgetAbsent(doc *policy.Document, epoch record.Epoch) {
 
 // mirror copies the record into cluster.json.
 func (p *primaryDuties) mirror(ctx context.Context, r policy.Record, epoch record.Epoch) error {
-	if epoch == 0 || epoch == p.mirroredIn && r.Equal(p.mirrored) {
+	if epoch == 0 || (epoch == p.mirroredIn && r.Equal(p.mirrored)) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)

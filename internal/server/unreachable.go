@@ -31,7 +31,10 @@ const (
 // explainIsolation logs the unreachable nodes once, if this node isn't ready soon after its start. With --bucket the
 // addresses are guessed and the firewall may still be closed, so the network is the likely cause.
 func (d *process) explainIsolation(ctx context.Context, readiness func() node.Readiness) {
-	if wait.For(ctx, explainAfter) != nil || readiness().OK() {
+	if wait.For(ctx, explainAfter) != nil {
+		return
+	}
+	if readiness().OK() {
 		return
 	}
 	reg := registry.New(d.store, d.Cluster.ClusterID)
@@ -52,7 +55,8 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 			wg.Go(func() { reasons[i] = d.whyUnreachable(ctx, n.NodeID, n.PeerAddress()) })
 		}
 	}
-	if wg.Wait(); cmp.Or(reasons...) == "" {
+	wg.Wait()
+	if cmp.Or(reasons...) == "" {
 		return
 	}
 	lock := d.renewedLock(ctx)
@@ -86,7 +90,7 @@ func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
 // showsRunning reports whether a renewed lock shows that the node is running. An unreachable node indicates a network
 // problem only if the node is known to be running.
 func showsRunning(lock *leaderlock.Status, nodeID string) bool {
-	return lock != nil && (leaderlock.NodeOf(lock.LeaderID) == nodeID || lock.Connectivity != nil && slices.Contains(lock.Connectivity.Nodes, nodeID))
+	return lock != nil && (leaderlock.NodeOf(lock.LeaderID) == nodeID || (lock.Connectivity != nil && slices.Contains(lock.Connectivity.Nodes, nodeID)))
 }
 
 // whyUnreachable returns the likely cause and fix if the node doesn't answer at address, and otherwise "".

@@ -76,7 +76,7 @@ func Effective(p policy.Process, r policy.Record, path string) string {
 	own, isOwn := p.Own[path]
 	v, recorded := r.Values[path]
 	switch cluster := Of(r, path); {
-	case isOwn && (recorded || r.Complete && p.File != nil) && Shortens(path, cluster, own):
+	case isOwn && (recorded || (r.Complete && p.File != nil)) && Shortens(path, cluster, own):
 		return cluster
 	case isOwn:
 		return own

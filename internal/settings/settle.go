@@ -46,7 +46,7 @@ func settle(r policy.Record, running []policy.Process, founding bool, path strin
 			continue
 		}
 		unanimous = unanimous && (given.Value == "" || given.Value == v)
-		if given.Value == "" || Shortens(path, v, given.Value) || v == given.Value && p.Role == policy.Node {
+		if given.Value == "" || Shortens(path, v, given.Value) || (v == given.Value && p.Role == policy.Node) {
 			given = policy.Value{Value: v, From: p.Role}
 		}
 	}

@@ -29,7 +29,8 @@ func (c *Compactor) OnceFollowed(ctx context.Context, compaction record.Revision
 	c.o.followed = &doc.Followed
 	began := time.Now()
 	p := &pass{Compactor: c, report: Report{Outcome: Done}, compaction: compaction, inFollower: true}
-	if err = p.run(ctx); ctx.Err() == nil {
+	err = p.run(ctx)
+	if ctx.Err() == nil {
 		c.note(p, err, time.Since(began))
 	}
 	return err

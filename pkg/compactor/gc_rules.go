@@ -136,7 +136,7 @@ func (l *limits) freeSnapshots(list []classified) (steps []Step) {
 		if s.state != corrupt {
 			usable++
 		}
-		kept := s.state != corrupt && usable <= max(l.keep, 2) || l.kept != nil && l.kept.Snapshots[s.Revision]
+		kept := (s.state != corrupt && usable <= max(l.keep, 2)) || (l.kept != nil && l.kept.Snapshots[s.Revision])
 		if s.Revision < l.second && !kept && l.old(s.Modified) {
 			steps = append(steps, Step{Action: DeleteSnapshot, Key: objectlog.SnapshotKey(s.Revision), Size: s.Size, Version: s.Version})
 		}

@@ -67,7 +67,7 @@ func (p *pass) writeAndFree(ctx context.Context) error {
 // overtook reports whether err may mean that another compactor freed an object that this pass was reading.
 func overtook(err error) bool {
 	return errors.Is(err, objectlog.ErrGap) || errors.Is(err, objectlog.ErrSuperseded) ||
-		errors.Is(err, snapshot.ErrBase) && errors.Is(err, objectstore.ErrNotFound)
+		(errors.Is(err, snapshot.ErrBase) && errors.Is(err, objectstore.ErrNotFound))
 }
 
 // list lists the snapshots with their known states, and drops deleted ones from the cache.

@@ -88,7 +88,7 @@ func (r *resolver) defaultAdvertise(bind, flag, port string, value *string) {
 
 func wildcard(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "" || ip != nil && ip.IsUnspecified()
+	return host == "" || (ip != nil && ip.IsUnspecified())
 }
 
 // splitBind splits a listen address of the form [host]:port. Port 0 selects any free port.

@@ -61,7 +61,7 @@ func endpoint(s string) error {
 	switch {
 	case strings.Contains(s, "@") && (err != nil || u.User != nil || u.Host == ""):
 		return fmt.Errorf("must have no user: %s", credentialsElsewhere)
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+	case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "":
 		return fmt.Errorf("must be a URL such as https://s3.example.com (got %q)", s)
 	case u.RawQuery != "" || u.Fragment != "":
 		return errors.New("must have no query or fragment; a shared access signature belongs in AZURE_STORAGE_SAS_TOKEN")

@@ -109,7 +109,7 @@ func duration(low, high time.Duration, zero bool) codec[time.Duration] {
 			if err != nil {
 				return 0, fmt.Errorf(`must be a duration such as "1s", "1h30m" or "30d" (got %q)`, s)
 			}
-			if d == 0 && zero || d >= low && d <= high {
+			if (d == 0 && zero) || (d >= low && d <= high) {
 				return d, nil
 			}
 			return 0, fmt.Errorf("must be %s (got %q)", limits, s)

@@ -30,7 +30,7 @@ func endpointFromEnvironment(profile string) (string, error) {
 	ofS3, _, _ := p.GetServiceBaseEndpoint(context.Background(), "S3")
 	ignore, _, _ = p.GetIgnoreConfiguredEndpoints(context.Background())
 	url := cmp.Or(ofS3, p.BaseEndpoint)
-	if url == "" || ignore && profileMayIgnore {
+	if url == "" || (ignore && profileMayIgnore) {
 		return "", nil
 	}
 	return checkedEndpoint(url, fmt.Sprintf("endpoint_url in the AWS profile %q", p.Profile))

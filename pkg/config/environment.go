@@ -77,14 +77,14 @@ func (r *resolver) checkVariables(environ []string) {
 }
 
 func ofService(name, value string) bool {
-	return serviceForm.MatchString(name) || strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://")
+	return serviceForm.MatchString(name) || (strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://"))
 }
 
 func nearestVariable(name string, known map[string]Program) (nearest string, distance int) {
 	distance = len(name)
 	for k := range known {
 		d := smetrics.WagnerFischer(strings.ToUpper(name), k, 1, 1, 1)
-		if d < distance || d == distance && k < nearest {
+		if d < distance || (d == distance && k < nearest) {
 			nearest, distance = k, d
 		}
 	}

@@ -291,7 +291,8 @@ func (r *resolver) checkEndpoints(flag string, bound map[string]string) {
 			key = "[unix]" + key // the prefix keeps a socket path from colliding with a host:port
 		}
 		other := bound[key]
-		if host, port, _ := net.SplitHostPort(e.Address); e.Network == "tcp" {
+		host, port, _ := net.SplitHostPort(e.Address)
+		if e.Network == "tcp" {
 			other = clash(bound, host, port)
 		}
 		if other != "" {

@@ -203,7 +203,8 @@ func (r *resolver) cluster() {
 	if ps, ok := err.(Problems); ok { //nolint:errorlint // Load returns nothing else
 		r.problems = append(r.problems, ps...)
 	}
-	if p.Cluster = c; c != nil && p.ConfigFile != "" {
+	p.Cluster = c
+	if c != nil && p.ConfigFile != "" {
 		p.FileSettings = c.explicit(named)
 	}
 }
@@ -239,7 +240,7 @@ func (r *resolver) checkNames() {
 			r.add("warning-unary-request-duration", "must be a duration, such as 500ms (got %q)", p.SlowRequestAfter)
 		}
 	}
-	if d, err := flags.ParseDuration(p.SleepAfter); r.program&NodeProgram != 0 && (err != nil || d != 0 && d < time.Second) {
+	if d, err := flags.ParseDuration(p.SleepAfter); r.program&NodeProgram != 0 && (err != nil || (d != 0 && d < time.Second)) {
 		r.add("sleep-after", "must be a duration of at least 1s, such as 15m, or 0 for never (got %q)", p.SleepAfter)
 	}
 	if !slices.Contains(switches, p.StatusPage) {

@@ -96,7 +96,7 @@ func withBucket(name, def string) string {
 func writeFields(b *strings.Builder, prefix string) {
 	b.WriteString("| setting | default | values | |\n|---|---|---|---|\n")
 	for _, f := range fields {
-		if !strings.HasPrefix(f.path, prefix) || prefix == "" && sectionOf(f.path) != "" {
+		if !strings.HasPrefix(f.path, prefix) || (prefix == "" && sectionOf(f.path) != "") {
 			continue
 		}
 		def := "required"

@@ -205,5 +205,5 @@ func (f *fields) time() time.Time {
 
 // validTime reports whether t can be encoded.
 func validTime(t time.Time) bool {
-	return t.IsZero() || t.Unix() >= minSeconds && t.Unix() <= maxSeconds
+	return t.IsZero() || (t.Unix() >= minSeconds && t.Unix() <= maxSeconds)
 }

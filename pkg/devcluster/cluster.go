@@ -256,7 +256,7 @@ func (c *Cluster) members() []*member {
 func (c *Cluster) goRun(what string, f func(context.Context) error, stopping *atomic.Bool) {
 	c.wg.Go(func() {
 		err := f(c.ctx)
-		asked := c.ctx.Err() != nil || stopping != nil && stopping.Load()
+		asked := c.ctx.Err() != nil || (stopping != nil && stopping.Load())
 		switch {
 		case !asked:
 			err = fmt.Errorf("%s ended: %w", what, err)

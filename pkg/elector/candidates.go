@@ -104,7 +104,7 @@ func longest(nodes []*peerpb.NodeState) *peerpb.NodeState {
 // is known even if the node can't lead. There are two exceptions: a stopping voter gives up its vote by itself, and a
 // node whose history the bucket contradicts refuses to promise.
 func mayPromise(s *peerpb.NodeState) bool {
-	return ineligible(s) == nil || s.Health == peerpb.Health_HEALTH_DEGRADED && !s.Leaving && s.GetHistory().GetMismatch() == ""
+	return ineligible(s) == nil || (s.Health == peerpb.Health_HEALTH_DEGRADED && !s.Leaving && s.GetHistory().GetMismatch() == "")
 }
 
 // ineligible returns the reason why a node would not begin a term, or nil.

@@ -86,8 +86,10 @@ func (e *Elector) challenge(ctx context.Context, lock leaderlock.Status, own lea
 				"event", logevent.ElectorChallenged, "leader_id", lock.LeaderID, "leader_reaches", lock.Connectivity.Nodes, "reaches", own.Nodes)
 			return
 		}
-		if time.Since(began) < leaderlock.DefaultRenewEvery && wait.For(ctx, challengeAgainAfter) == nil {
-			lock, err = leaderlock.ReadStatus(ctx, e.opt.Store, LockKey, e.opt.ClusterID)
+		if time.Since(began) < leaderlock.DefaultRenewEvery {
+			if wait.For(ctx, challengeAgainAfter) == nil {
+				lock, err = leaderlock.ReadStatus(ctx, e.opt.Store, LockKey, e.opt.ClusterID)
+			}
 		}
 		if err != nil {
 			e.opt.Logger.Warn("can't ask the leading elector to hand over, trying again",

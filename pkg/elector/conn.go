@@ -81,7 +81,10 @@ func (c *conn) listen(ctx context.Context) {
 		if last.isNew(failureKind(err)) {
 			c.leader.e.opt.Logger.Info("node is unreachable", "event", logevent.ElectorNodeLost, "node_id", c.id, "reason", err)
 		}
-		if !retryNow && wait.For(ctx, c.leader.e.opt.RetryEvery) != nil {
+		if retryNow {
+			continue
+		}
+		if wait.For(ctx, c.leader.e.opt.RetryEvery) != nil {
 			return
 		}
 	}
@@ -103,7 +106,7 @@ func (c *conn) lost(err error) (retryNow bool) {
 	retryNow = heard && primary && !silent && time.Since(c.reconnected) > l.e.opt.RetryEvery
 	if heard && c.leaves {
 		l.requestPoll()
-	} else if heard || primary && !c.unreachable {
+	} else if heard || (primary && !c.unreachable) {
 		l.wake.send()
 	}
 	if c.unreachable = silent || !heard; c.unreachable && primary && !silent {
@@ -192,7 +195,8 @@ func (c *conn) recordHeartbeat(s *peerpb.NodeState) (reply *peerpb.HeartbeatRepl
 	}
 	old, now := c.state, time.Now()
 	if c.endsSilence(s) {
-		if c.reconnected = now; c.refused > 0 && c.refused < l.cluster.Epoch {
+		c.reconnected = now
+		if c.refused > 0 && c.refused < l.cluster.Epoch {
 			l.hasty = now
 		}
 	}

@@ -97,7 +97,7 @@ func withoutVoters(gone map[string]NodeStatus, voters []registry.NodeRef) []regi
 func Forgettable(gone []registry.Node, c *registry.Cluster, now time.Time) (out []registry.Node) {
 	newestFirst := slices.SortedStableFunc(slices.Values(gone), func(a, b registry.Node) int { return b.Modified.Compare(a.Modified) })
 	for i, n := range newestFirst {
-		if age := now.Sub(n.Modified); !named(c, n.NodeID) && (age >= registry.RememberGone || i >= maxGone && age >= minGoneTime) {
+		if age := now.Sub(n.Modified); !named(c, n.NodeID) && (age >= registry.RememberGone || (i >= maxGone && age >= minGoneTime)) {
 			out = append(out, n)
 		}
 	}

@@ -145,7 +145,7 @@ func (e *Elector) compete(ctx context.Context) error {
 // established reports whether this elector has led or has seen another lead, which shows that its settings are correct.
 func (e *Elector) established() bool {
 	id := e.lock.Holder().LeaderID
-	return e.served.Load() || id != "" && id != e.opt.LeaderID
+	return e.served.Load() || (id != "" && id != e.opt.LeaderID)
 }
 
 // nodeHasData reports whether a node with data runs in this process.
@@ -160,7 +160,8 @@ func (e *Elector) lead(ctx context.Context) error {
 	reading.Go(func() { known = readRoster(ctx, e.reg, e.opt.RequestTimeout) })
 	began := time.Now()
 	c, err := e.becomeLeader(ctx)
-	if reading.Wait(); err != nil {
+	reading.Wait()
+	if err != nil {
 		return err
 	}
 	if time.Since(began) > e.opt.RequestTimeout {

@@ -59,7 +59,7 @@ func (w TransferHint) met(answers []*peerpb.NodeState) bool {
 
 // granted reports whether electing the node with the given id satisfies the hint.
 func (w TransferHint) granted(id string) bool {
-	return id == w.Successor || w.Successor == "" && id != w.SteppedDown
+	return id == w.Successor || (w.Successor == "" && id != w.SteppedDown)
 }
 
 // hint returns the hint for the next election, according to the nodes' last heartbeats.

@@ -167,7 +167,8 @@ func (l *leader) poll(ctx context.Context, hasPrimary bool) error {
 	l.lastPoll = time.Now()
 	// Poll quickly after a change, and then back off. Nodes that start together are found within seconds, and a stable
 	// cluster costs few requests.
-	if l.pollInterval = min(2*l.pollInterval, l.e.opt.DiscoverEvery); changed || !hasPrimary {
+	l.pollInterval = min(2*l.pollInterval, l.e.opt.DiscoverEvery)
+	if changed || !hasPrimary {
 		l.pollInterval = l.e.opt.RetryEvery
 	}
 	if damaged || l.writeUnknown {

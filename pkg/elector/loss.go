@@ -105,7 +105,8 @@ func (l *leader) acceptLoss(ctx context.Context, cause error) error {
 	if wait == 0 {
 		return cause
 	}
-	if l.absent = was; was.seq == c.Seq && time.Since(was.since) < wait {
+	l.absent = was
+	if was.seq == c.Seq && time.Since(was.since) < wait {
 		return cause
 	}
 	end, err := objectlog.FindEnd(ctx, l.e.opt.Store)

@@ -79,7 +79,7 @@ func (l *leader) tidyMembers(ctx context.Context) error {
 	for _, n := range l.list.Gone() {
 		present = append(present, n.NodeID)
 	}
-	if maps.EqualFunc(silent, have.Silent, registry.Silence.Equal) && formerMembers(&have, &c, present) == nil || !l.e.lock.MayAct() {
+	if (maps.EqualFunc(silent, have.Silent, registry.Silence.Equal) && formerMembers(&have, &c, present) == nil) || !l.e.lock.MayAct() {
 		return nil
 	}
 	m, err := l.e.reg.UpdateMembers(ctx, func(m *registry.Members) error {

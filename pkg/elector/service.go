@@ -130,8 +130,10 @@ func (a *asker) probe(
 func rechecks(ctx context.Context) func(yield func() bool) {
 	const first, last = 4 * time.Millisecond, 64 * time.Millisecond
 	return func(yield func() bool) {
-		for pause := first; yield() && pause <= last && wait.For(ctx, pause) == nil; {
-			pause *= 2
+		for pause := first; yield() && pause <= last; pause *= 2 {
+			if wait.For(ctx, pause) != nil {
+				return
+			}
 		}
 	}
 }
@@ -147,7 +149,8 @@ func (e *Elector) holderGone(ctx context.Context, members []*peerpb.Member) bool
 	for _, m := range members {
 		asking.Go(func() {
 			if e.lostLeader(ctx, m) {
-				if lost.Add(1); enough() {
+				lost.Add(1)
+				if enough() {
 					cancel()
 				}
 			}

@@ -66,7 +66,10 @@ func (e *Elector) ownState(ctx context.Context) *peerpb.NodeState {
 // competeWhileAble waits until lockRules let this elector compete for the lock, and competes until they don't.
 func (e *Elector) competeWhileAble(ctx context.Context) error {
 	first := e.standing(ctx)
-	for first.standsAside() && wait.ForTick(ctx, e.opt.RetryEvery) == nil {
+	for first.standsAside() {
+		if wait.ForTick(ctx, e.opt.RetryEvery) != nil {
+			break
+		}
 		first = e.standing(ctx)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -51,7 +51,8 @@ func (s *Server) caller(ctx context.Context) *auth.Caller {
 	c := &auth.Caller{Token: tokenIn(ctx)}
 	switch id.Role {
 	case identity.RoleAdmin:
-		if c.Right = auth.Everything; s.o.LikeEtcd {
+		c.Right = auth.Everything
+		if s.o.LikeEtcd {
 			c.Right = auth.UntilEnabled
 		} else if c.Token == "" {
 			return auth.Trusted

@@ -60,7 +60,8 @@ func (p *pieces) cut() {
 // finish returns the encoding of m. If the pieces add up to the wrong size, m has a field that this file doesn't know,
 // and finish falls back to the standard encoder.
 func (p *pieces) finish(m etcdmsg.Message) (mem.BufferSlice, error) {
-	if p.cut(); p.out.Len() != etcdmsg.Size(m) {
+	p.cut()
+	if p.out.Len() != etcdmsg.Size(m) {
 		return marshal(m)
 	}
 	return p.out, nil

@@ -180,7 +180,10 @@ func (s *Server) withdraw(c *contender) {
 	s.contenders.running.Go(func() {
 		defer done()
 		for {
-			if _, err := s.KV().Txn(ctx, req); err == nil || wait.For(ctx, keyWriteRetry) != nil {
+			if _, err := s.KV().Txn(ctx, req); err == nil {
+				return
+			}
+			if wait.For(ctx, keyWriteRetry) != nil {
 				return
 			}
 		}

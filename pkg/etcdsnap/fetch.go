@@ -84,7 +84,7 @@ func (f *fetch) all(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("etcdsnap: reading the server's revision: %w", err)
 		}
-		if now := record.Revision(resp.Header.Revision); now < f.revision || now > f.revision && !f.onlyExpired(ctx, now, leases) {
+		if now := record.Revision(resp.Header.Revision); now < f.revision || (now > f.revision && !f.onlyExpired(ctx, now, leases)) {
 			return fmt.Errorf("%w, from revision %d to %d, while it was read", ErrWentOn, f.revision, now)
 		}
 	}

@@ -105,7 +105,7 @@ func (f *fetch) read(ctx context.Context, req *pb.RangeRequest) (*pb.RangeRespon
 		return nil, fmt.Errorf("etcdsnap: reading from key %q on: %w", req.Key, err)
 	}
 	f.revision = cmp.Or(f.revision, record.Revision(resp.GetHeader().GetRevision()))
-	f.kine = f.kine || len(resp.Kvs) > 0 && resp.Kvs[0].Version == 0 // only kine omits versions
+	f.kine = f.kine || (len(resp.Kvs) > 0 && resp.Kvs[0].Version == 0) // only kine omits versions
 	return resp, nil
 }
 

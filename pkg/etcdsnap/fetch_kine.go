@@ -31,7 +31,7 @@ func (f *fetch) restOfKine(ctx context.Context) error {
 		names, err = f.kv.Range(ctx, &pb.RangeRequest{Key: all, RangeEnd: all, KeysOnly: true})
 	}
 	// Older versions support only prefix ranges. For this range they return nothing, or a database error.
-	if code := status.Code(err); code == codes.Unknown || code == codes.Unimplemented || err == nil && counted.Count == 0 {
+	if code := status.Code(err); code == codes.Unknown || code == codes.Unimplemented || (err == nil && counted.Count == 0) {
 		if f.missorted {
 			return errCollation
 		}

@@ -177,7 +177,7 @@ func (c *pageCheck) page(name string, b, low, high []byte, depth int) error {
 		if err != nil {
 			return corrupt(name, "element %d: %w", i, err)
 		}
-		if order := bytes.Compare(previous, e.key); previous != nil && (order > 0 || order == 0 && i > 0) || high != nil && bytes.Compare(e.key, high) >= 0 {
+		if order := bytes.Compare(previous, e.key); (previous != nil && (order > 0 || (order == 0 && i > 0))) || (high != nil && bytes.Compare(e.key, high) >= 0) {
 			return corrupt(name, "element %d: its key is out of order", i)
 		}
 		previous = e.key

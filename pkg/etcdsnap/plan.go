@@ -24,9 +24,9 @@ func (s *span) add(p place, filler bool) {
 	if p.revision <= s.floor {
 		return
 	}
-	follows := p.revision == s.last && p.sub == s.sub+1 || p.revision == s.last+1 && p.sub == 0
+	follows := (p.revision == s.last && p.sub == s.sub+1) || (p.revision == s.last+1 && p.sub == 0)
 	switch {
-	case filler || !follows && p.sub != 0:
+	case filler || (!follows && p.sub != 0):
 		s.raise(p.revision)
 	case !follows:
 		s.raise(p.revision - 1)

@@ -31,12 +31,12 @@ type place struct {
 func (p place) String() string { return fmt.Sprintf("revision %d/%d", p.revision, p.sub) }
 
 func (p place) less(q place) bool {
-	return p.revision < q.revision || p.revision == q.revision && p.sub < q.sub
+	return p.revision < q.revision || (p.revision == q.revision && p.sub < q.sub)
 }
 
 func parsePlace(k []byte) (p place, err error) {
 	marked := len(k) == revisionSize+1 && k[revisionSize] == tombstoneMark
-	if len(k) != revisionSize && !marked || k[8] != separator {
+	if (len(k) != revisionSize && !marked) || k[8] != separator {
 		return p, corrupt("", "the key %x of the bucket %q is not a revision", k, bucketKey)
 	}
 	p = place{revision: record.Revision(binary.BigEndian.Uint64(k)), sub: int64(binary.BigEndian.Uint64(k[9:])), tombstone: marked}

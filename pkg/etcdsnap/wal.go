@@ -92,13 +92,15 @@ func appendPending(pending []uint64, segment []byte, applied uint64) ([]uint64, 
 	for len(segment) >= 8 {
 		size := binary.LittleEndian.Uint64(segment) << 8 >> 8
 		padded := (size + 7) &^ 7
-		if segment = segment[8:]; size == 0 {
+		segment = segment[8:]
+		if size == 0 {
 			break
 		} else if padded > uint64(len(segment)) {
 			return nil, errTornWAL
 		}
 		rec, err := parseFields(segment[:size])
-		if segment = segment[padded:]; err != nil {
+		segment = segment[padded:]
+		if err != nil {
 			return nil, err
 		} else if rec[recordType].number != holdsEntry {
 			continue
@@ -109,7 +111,8 @@ func appendPending(pending []uint64, segment []byte, applied uint64) ([]uint64, 
 		}
 		index := e[entryIndex].number
 		kept, _ := slices.BinarySearch(pending, index) // a new leader's entry replaces all entries at or above its index
-		if pending = pending[:kept]; index > applied && e[entryType].number == normalEntry && isWrite(e[entryData].bytes) {
+		pending = pending[:kept]
+		if index > applied && e[entryType].number == normalEntry && isWrite(e[entryData].bytes) {
 			pending = append(pending, index)
 		}
 	}

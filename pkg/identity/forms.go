@@ -98,7 +98,8 @@ func parseKey(name string, b []byte) (crypto.Signer, error) {
 			return nil, fmt.Errorf("it holds no private key, but a %s", strings.ToLower(list[0].Type))
 		}
 		// The Proc-Type header marks the legacy encrypted format, written by OpenSSL before version 3.
-		if der = list[i].Bytes; list[i].Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(list[i].Headers["Proc-Type"], "ENCRYPTED") {
+		der = list[i].Bytes
+		if list[i].Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(list[i].Headers["Proc-Type"], "ENCRYPTED") {
 			return nil, fmt.Errorf("the key is encrypted, and a server can't be asked for its password; write it without one: openssl pkey -in %s -out %s",
 				name, withEnding(name, ".plain.key"))
 		}

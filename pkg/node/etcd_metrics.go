@@ -126,7 +126,8 @@ func (n *Node) pingMembers(ctx context.Context, term *primary.Term) {
 				m.failures.DeleteLabelValues(label)
 			}
 		}
-		if before = others; len(others) == 0 {
+		before = others
+		if len(others) == 0 {
 			continue
 		}
 		bounded, cancel := context.WithTimeout(ctx, pingTimeout)

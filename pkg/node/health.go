@@ -37,7 +37,8 @@ import (
 func (n *Node) HealthHandler(elector func() any) http.Handler {
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, p page, ok bool) {
-		if p.OK = ok; elector != nil {
+		p.OK = ok
+		if elector != nil {
 			p.Elector = elector()
 		}
 		writeProbe(w, ok, p)

@@ -65,7 +65,7 @@ func (d *shutdown) resignVote() error {
 		return nil
 	}
 	patience := stallTimeout - releaseRetry
-	if c.Primary.IsZero() || c.Primary.NodeID == n.o.NodeID && n.alone() {
+	if c.Primary.IsZero() || (c.Primary.NodeID == n.o.NodeID && n.alone()) {
 		patience = 0
 	}
 	if err := d.awaitOthers(patience); err != nil {

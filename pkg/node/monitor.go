@@ -236,7 +236,7 @@ func (b *bucketMonitor) observeElector(cs *pb.ClusterState) bool {
 	seen, known := b.Seen()
 	mismatch := registry.CompareVersions(seen, now)
 	// A new elector term may mean that the lock was deleted or rolled back with the rest of the bucket.
-	if known && (mismatch != nil || now.ElectorTerm != seen.ElectorTerm && now.ElectorTerm != 0 || b.kind() != "") {
+	if known && (mismatch != nil || (now.ElectorTerm != seen.ElectorTerm && now.ElectorTerm != 0) || b.kind() != "") {
 		signal(b.checkNow)
 	}
 	if known && mismatch != nil && mismatch.Kind == registry.MismatchOther {

@@ -50,19 +50,20 @@ func (b *bucketMonitor) watch(ctx context.Context) {
 		term, _ := b.state.current()
 		leaderless := !b.state.HasLeader() || b.kind() != ""
 		well := !leaderless && b.recentContact()
-		doubted = doubted || wasWell && !well || leaderless && time.Since(checked) >= checkLeaderlessEvery
+		doubted = doubted || (wasWell && !well) || (leaderless && time.Since(checked) >= checkLeaderlessEvery)
 		wasWell = well
 		every := checkLeadingEvery
 		if term != nil && term.FlushesImmediately() && !b.recentContact() {
 			every = checkCutOffEvery
 		}
 		// During a move the Primary checks at every tick, to stop as soon as the cluster is retired.
-		if !doubted && (term == nil || time.Since(checked) < every-watchEvery/2 && !b.moving.Load()) {
+		if !doubted && (term == nil || (time.Since(checked) < every-watchEvery/2 && !b.moving.Load())) {
 			continue
 		}
 		m, _ := b.view()
 		withLog := doubted || m.Checked != b.logEnd() || time.Since(logChecked) >= checkIdleLogEvery
-		if checked, doubted = time.Now(), false; withLog {
+		checked, doubted = time.Now(), false
+		if withLog {
 			logChecked = checked
 		}
 		b.recheck(ctx, withLog)
@@ -127,7 +128,8 @@ func (b *bucketMonitor) check(ctx context.Context, withLog bool) (*registry.Clus
 	if _, now := b.view(); mismatch == nil && now != was {
 		return nil, nil // a read that began later found a mismatch
 	}
-	if b.setMismatch(mismatch); mismatch != nil {
+	b.setMismatch(mismatch)
+	if mismatch != nil {
 		return nil, nil
 	}
 	b.Saw(c.ClusterVersion())

@@ -137,7 +137,7 @@ func (n *Node) stayRegistered(ctx context.Context) {
 			case <-n.unregistered:
 			case <-tick.C:
 			}
-			if n.sinceContact() < noContactFor && n.monitor.kind() == "" || n.checkRegistration(ctx) == nil {
+			if (n.sinceContact() < noContactFor && n.monitor.kind() == "") || n.checkRegistration(ctx) == nil {
 				continue
 			}
 		}

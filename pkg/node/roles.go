@@ -39,7 +39,7 @@ func (n *Node) learn(cs *pb.ClusterState) {
 // epoch of one history, because the numbering may restart in a bucket that was rebuilt.
 func supersedes(cs, last *pb.ClusterState) bool {
 	otherHistory := cs.HistoryId != "" && last.HistoryId != "" && cs.HistoryId != last.HistoryId
-	return otherHistory || cs.Epoch > last.Epoch || cs.Epoch == last.Epoch && cs.Seq >= last.Seq
+	return otherHistory || cs.Epoch > last.Epoch || (cs.Epoch == last.Epoch && cs.Seq >= last.Seq)
 }
 
 // named returns the epoch for which cs names this incarnation of the node as Primary, or 0 if it doesn't. It also

@@ -154,7 +154,7 @@ func (d *shutdown) drain(term *primary.Term) {
 		case <-tick.C:
 			before := backlog
 			backlog = term.Unflushed().Revisions
-			if term.AllLogged() || d.n.fatal() != nil || backlog >= before && d.n.recentContact() && !d.n.alone() {
+			if term.AllLogged() || d.n.fatal() != nil || (backlog >= before && d.n.recentContact() && !d.n.alone()) {
 				cancel()
 			} else {
 				outOfTime = d.ctx.Done()

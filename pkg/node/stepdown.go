@@ -209,7 +209,7 @@ func (s *state) ending() (stopping, handsOver bool) {
 // stops reports whether a shutdown has begun. It also checks the role, because runRoles may start draining before
 // s.stop is called. The caller holds mu.
 func (s *state) stops() bool {
-	return s.isStopping() || s.role == pb.PrimaryState_PRIMARY_STATE_DRAINING && !s.handing
+	return s.isStopping() || (s.role == pb.PrimaryState_PRIMARY_STATE_DRAINING && !s.handing)
 }
 
 // resignation returns a copy of steppedDown.

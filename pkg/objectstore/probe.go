@@ -279,7 +279,7 @@ func (p *probe) listsPastDeleted() error {
 	}
 	if len(page.Objects) == 1 && page.More {
 		// A late write may have created a deleted object again.
-		if first := page.Objects[0].Key; first == p.key(races) || first < p.key(races) && p.late.Load() {
+		if first := page.Objects[0].Key; first == p.key(races) || (first < p.key(races) && p.late.Load()) {
 			return nil
 		}
 	}

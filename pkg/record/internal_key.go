@@ -101,7 +101,8 @@ func Skipped(start Record, until Revision) []Record {
 		})
 	}
 	recs[0].PrevRevision = 0
-	if last := &recs[len(recs)-1]; len(recs) > 1 {
+	last := &recs[len(recs)-1]
+	if len(recs) > 1 {
 		last.Deleted, last.Version = true, 0
 	}
 	return recs

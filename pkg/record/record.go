@@ -55,12 +55,12 @@ type Place struct {
 
 // Less reports whether p precedes q in the history.
 func (p Place) Less(q Place) bool {
-	return p.Revision < q.Revision || p.Revision == q.Revision && p.Sub < q.Sub
+	return p.Revision < q.Revision || (p.Revision == q.Revision && p.Sub < q.Sub)
 }
 
 // Follows reports whether p comes immediately after q, with no gap.
 func (p Place) Follows(q Place) bool {
-	return p == Place{q.Revision + 1, 0} || p == Place{q.Revision, q.Sub + 1} && q.Revision > 0
+	return p == Place{q.Revision + 1, 0} || (p == Place{q.Revision, q.Sub + 1} && q.Revision > 0)
 }
 
 func (p Place) String() string { return fmt.Sprintf("%d/%d", p.Revision, p.Sub) }

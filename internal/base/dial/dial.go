@@ -156,7 +156,8 @@ func (d *Dialer) run(name string, h *host, l *lookup) {
 	l.addresses, l.err = d.Lookup(ctx, name)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if h.running, h.failed = nil, l.err != nil && !notFound(l.err); l.err == nil {
+	h.running, h.failed = nil, l.err != nil && !notFound(l.err)
+	if l.err == nil {
 		h.known = l.addresses
 	}
 	close(l.done)
@@ -179,7 +180,8 @@ func (d *Dialer) connectKnown(ctx context.Context, known []string, port string, 
 	})
 	conn, err := d.connect(old, known, port)
 	cancel()
-	if wg.Wait(); err != nil && moved {
+	wg.Wait()
+	if err != nil && moved {
 		return d.connect(ctx, l.addresses, port)
 	}
 	return conn, err

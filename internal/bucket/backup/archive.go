@@ -90,7 +90,7 @@ func (s *session) unfilled(ctx context.Context, end tip) (keys []string, err err
 // it is dispensable. If the argument all is true, it copies every snapshot up to there.
 func (s *session) copySnapshots(ctx context.Context, end tip, all bool) error {
 	source, err := bucket.Snapshots(ctx, s.o.Source)
-	if err != nil || !all && int64(newest(source)) == s.settled.Load() {
+	if err != nil || (!all && int64(newest(source)) == s.settled.Load()) {
 		return err
 	}
 	have, err := bucket.Snapshots(ctx, s.o.Copy)
@@ -107,7 +107,7 @@ func (s *session) copySnapshots(ctx context.Context, end tip, all bool) error {
 			break
 		}
 		last, err := s.copySnapshot(ctx, f, end.agrees, "")
-		if err != nil || !all && last != (record.Pos{}) {
+		if err != nil || (!all && last != (record.Pos{})) {
 			return err
 		}
 	}
@@ -228,7 +228,8 @@ func (s *session) copySnapshot(ctx context.Context, f objectlog.File, check func
 	file, err := source.Fetch(ctx, f.Info, f.Revision, func(r *record.Record, p snapshot.Progress) error {
 		s.advance()
 		first = cmp.Or(first, r.Revision)
-		if last = r.Pos(); p.Records%progressRecords == 0 {
+		last = r.Pos()
+		if p.Records%progressRecords == 0 {
 			s.o.Progress(what, p.Bytes, p.OfBytes)
 		}
 		return check(r)
@@ -266,7 +267,7 @@ const freshFor = 10 * time.Minute
 func (s *session) noteAge(ctx context.Context, f objectlog.File) error {
 	notes, err := bucket.ListAges(ctx, s.o.Source)
 	stored := notes.Stored(f.Key, f.Modified)
-	if err != nil || stored.IsZero() || time.Since(stored) < freshFor && !strings.HasPrefix(f.Key, bucket.PinPrefix) {
+	if err != nil || stored.IsZero() || (time.Since(stored) < freshFor && !strings.HasPrefix(f.Key, bucket.PinPrefix)) {
 		return err
 	}
 	_, err = s.createObject(ctx, bucket.AgeKey(f.Key, stored), emptyNote)

@@ -245,8 +245,10 @@ func (c *Copier) create(ctx context.Context, key string, put func(context.Contex
 			if there, _ := exists(ctx, c.o.Copy, key); there {
 				return false, nil
 			}
-		case n < retry.Attempts && retry.Pause(ctx, n) == nil:
-			continue
+		case n < retry.Attempts:
+			if retry.Pause(ctx, n) == nil {
+				continue
+			}
 		}
 		return false, fmt.Errorf("writing %s into %s: %w", key, c.o.Copy, err)
 	}

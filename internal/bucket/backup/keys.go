@@ -36,7 +36,7 @@ func (s *session) copyKeyring(ctx context.Context) error {
 		return err
 	}
 	d := ring.Document()
-	if s.writeKey == nil || s.keyring != nil && s.keyring.Seq == d.Seq {
+	if s.writeKey == nil || (s.keyring != nil && s.keyring.Seq == d.Seq) {
 		return nil
 	}
 	there, err := exists(ctx, s.o.Copy, d.CopyKey())
@@ -100,7 +100,7 @@ func (s *session) countKeys(ctx context.Context) error {
 	s.mu.Lock()
 	known, at := s.keyUse, s.keysCounted
 	s.mu.Unlock()
-	if !s.o.Report || s.keyring == nil || known != nil && known.Seq == s.keyring.Seq && time.Since(at) < tidyEvery {
+	if !s.o.Report || s.keyring == nil || (known != nil && known.Seq == s.keyring.Seq && time.Since(at) < tidyEvery) {
 		return nil
 	}
 	use, err := keyring.UseOfCopy(ctx, s.o.Copy, s.keyring)

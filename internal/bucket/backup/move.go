@@ -158,7 +158,7 @@ func (m *Mover) finished(ctx context.Context) (end record.Revision, done bool, e
 	if errors.Is(err, registry.ErrNotFound) {
 		return 0, false, nil
 	}
-	if err != nil || now.Epoch <= old.Epoch || old.HistoryID != "" && now.HistoryID != old.HistoryID {
+	if err != nil || now.Epoch <= old.Epoch || (old.HistoryID != "" && now.HistoryID != old.HistoryID) {
 		return 0, false, err
 	}
 	log, err := objectlog.FindEnd(ctx, m.o.Source)
@@ -293,7 +293,8 @@ func (m *Mover) raceForSlot(ctx context.Context, deadline time.Time) error {
 		files, err := bucket.Slots(ctx, m.o.Source, last)
 		if err == nil && len(files) > 0 {
 			err = bucket.ReadChunks(ctx, m.o.Source, files[len(files)-1:], func(c *objectlog.Slot) error {
-				if fenced = objectlog.IsFence(&c.Header); len(c.Records) > 0 {
+				fenced = objectlog.IsFence(&c.Header)
+				if len(c.Records) > 0 {
 					last = c.Last().Revision
 				}
 				return c.Err

@@ -34,8 +34,8 @@ func (t tip) next(c *objectlog.Slot) error { return objectlog.Chain{Last: t.Pos}
 // agrees checks that a record of the source is consistent with the copy's history. The timestamp distinguishes two
 // histories that used the same epoch, which can happen after a bucket is rolled back.
 func (t tip) agrees(r *record.Record) error {
-	same := r.Epoch == t.Epoch && (t.record == nil || r.LeaderID == t.record.LeaderID && r.CreatedAt.Equal(t.record.CreatedAt))
-	if r.Revision == t.Revision && !same || r.Revision < t.Revision && r.Epoch > t.Epoch || r.Revision > t.Revision && r.Epoch < t.Epoch {
+	same := r.Epoch == t.Epoch && (t.record == nil || (r.LeaderID == t.record.LeaderID && r.CreatedAt.Equal(t.record.CreatedAt)))
+	if (r.Revision == t.Revision && !same) || (r.Revision < t.Revision && r.Epoch > t.Epoch) || (r.Revision > t.Revision && r.Epoch < t.Epoch) {
 		return fmt.Errorf("%w: its record %v conflicts with the copy's last record, %v", ErrOtherHistory, r.Pos(), t.Pos)
 	}
 	return nil

@@ -111,7 +111,8 @@ func (c *Copier) keepArchiving(ctx context.Context, followed <-chan struct{}) {
 		archiving.note(err)
 		c.archiveFails.Store(err != nil)
 		if err == nil && c.o.Tidy != nil && time.Since(tidied) >= tidyEvery {
-			if err, tidied = c.tidy(ctx), time.Now(); ctx.Err() == nil {
+			err, tidied = c.tidy(ctx), time.Now()
+			if ctx.Err() == nil {
 				tidying.note(err)
 			}
 		}

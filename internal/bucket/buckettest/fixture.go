@@ -130,7 +130,7 @@ func (b *Fixture) must(err error) {
 func (b *Fixture) At(purged, end record.Revision) (out []record.Record) {
 	for i, r := range b.Recs[:end] {
 		later := slices.ContainsFunc(b.Recs[i+1:], func(l record.Record) bool { return string(l.Key) == string(r.Key) && l.Revision <= purged })
-		if r.Revision > purged || !later && !r.Deleted {
+		if r.Revision > purged || (!later && !r.Deleted) {
 			out = append(out, r)
 		}
 	}

@@ -43,7 +43,8 @@ func find(ctx context.Context, st objectstore.Store) (d *Document, isCopy bool, 
 	}
 	damage := err
 	err = eachInCopy(ctx, st, func(version *Document, err error) bool {
-		if d = version; err != nil {
+		d = version
+		if err != nil {
 			damage = err
 		}
 		return d == nil
@@ -111,7 +112,7 @@ func (r *Ring) keyInCopy(ctx context.Context, st objectstore.Store, id datafile.
 	var key *datafile.Key
 	missing := fmt.Errorf("no version of the keyring in %s has it", st)
 	err := eachInCopy(ctx, st, func(d *Document, err error) bool {
-		if err != nil || d.DataKey(id) == nil || d.DataKey(id).Retired || v.doc.DataKey(id) == nil && !d.Follows(v.doc) {
+		if err != nil || d.DataKey(id) == nil || d.DataKey(id).Retired || (v.doc.DataKey(id) == nil && !d.Follows(v.doc)) {
 			return true
 		}
 		if s, err := r.identity.open(d); err == nil {

@@ -29,7 +29,10 @@ func Create(ctx context.Context, st objectstore.Store, master Master) (r *Ring, 
 				return r, err
 			}
 		}
-		if !lostRace(err) || n == maxAttempts || retry.Pause(ctx, n) != nil {
+		if !lostRace(err) || n == maxAttempts {
+			return r, err
+		}
+		if retry.Pause(ctx, n) != nil {
 			return r, err
 		}
 	}
@@ -159,7 +162,10 @@ func (r *Ring) CopyTo(ctx context.Context, target objectstore.Store) error {
 	d := r.Document()
 	for n := 1; ; n++ {
 		err := d.copyTo(ctx, target)
-		if !lostRace(err) && !objectstore.Retryable(err) || n == maxAttempts || retry.Pause(ctx, n) != nil {
+		if (!lostRace(err) && !objectstore.Retryable(err)) || n == maxAttempts {
+			return err
+		}
+		if retry.Pause(ctx, n) != nil {
 			return err
 		}
 	}
@@ -213,7 +219,8 @@ func (r *Ring) Fork(ctx context.Context, target objectstore.Store) (*Ring, error
 		} else {
 			err = d.copyTo(ctx, target)
 		}
-		if found = d.Document; lostRace(err) {
+		found = d.Document
+		if lostRace(err) {
 			found, err = Read(ctx, target)
 		}
 	}

@@ -173,7 +173,7 @@ const putItBack = "put it back from a node's data directory, from a copy of the 
 func (d *Document) verify(signed, signature []byte) error {
 	var last ed25519.PublicKey
 	for _, s := range d.Signers {
-		if len(s.Public) != ed25519.PublicKeySize || last != nil && !ed25519.Verify(last, message(signedSigner, s.Public), s.Endorsement) {
+		if len(s.Public) != ed25519.PublicKeySize || (last != nil && !ed25519.Verify(last, message(signedSigner, s.Public), s.Endorsement)) {
 			return errors.New("the chain of its signers is broken")
 		}
 		last = s.Public
@@ -188,7 +188,7 @@ func message(purpose string, b []byte) []byte { return append([]byte(purpose), b
 
 // validate rejects values that no version of Netsy writes.
 func (d *Document) validate() error {
-	usable := func(id datafile.KeyID) bool { k := d.DataKey(id); return id.IsZero() || k != nil && !k.Retired }
+	usable := func(id datafile.KeyID) bool { k := d.DataKey(id); return id.IsZero() || (k != nil && !k.Retired) }
 	switch {
 	case d.Format != format || !isID(d.ID) || d.Seq < 1:
 		return errors.New("its format, id or seq is missing")
@@ -196,7 +196,7 @@ func (d *Document) validate() error {
 		return errors.New("it has no master key, or one without an id")
 	case d.Active == d.Next || !usable(d.Active) || !usable(d.Next):
 		return errors.New("its active or next data key is missing")
-	case d.EncryptedFrom < 0 || d.EncryptedFrom > 0 && !d.Encrypting() || d.PlainRetired && d.EncryptedFrom == 0:
+	case d.EncryptedFrom < 0 || (d.EncryptedFrom > 0 && !d.Encrypting()) || (d.PlainRetired && d.EncryptedFrom == 0):
 		return errors.New("its encrypted_from is impossible")
 	}
 	return nil

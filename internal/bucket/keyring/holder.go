@@ -49,7 +49,7 @@ func (h Holder) String() string { return fmt.Sprintf("%s %s", h.Role, h.Name) }
 
 func (h Holder) key() string {
 	name := strings.Map(func(c rune) rune { // sanitize the name, because a compactor may be named after its host
-		if c >= 'a' && c <= 'z' || c >= '0' && c <= '9' {
+		if (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') {
 			return c
 		}
 		return '-'

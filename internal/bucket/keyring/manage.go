@@ -82,7 +82,8 @@ func (r *Ring) Stage(ctx context.Context) (id datafile.KeyID, err error) {
 	secret := newSecret()
 	own := datafile.NewKey(secret).ID()
 	err = r.update(ctx, func(d *draft) error {
-		switch id = own; {
+		id = own
+		switch {
 		case !d.Encrypting():
 			return advice.Errorf("encryption has not begun, so there is no data key to replace: %s shows the reason",
 				advice.Netsyctl("encryption", "list"))

@@ -23,7 +23,7 @@ func (d *Document) Follows(older *Document) bool {
 		return false
 	}
 	for i, k := range older.DataKeys {
-		if d.DataKeys[i].ID != k.ID || k.Retired && !d.DataKeys[i].Retired {
+		if d.DataKeys[i].ID != k.ID || (k.Retired && !d.DataKeys[i].Retired) {
 			return false
 		}
 	}
@@ -181,7 +181,7 @@ func mayRetireData(d *Document, id datafile.KeyID, holders []Holder, use Use) er
 		what = "reading plain files"
 	}
 	switch lagging := behind(d, holders); {
-	case !d.Encrypting() || id.IsZero() && d.EncryptedFrom == 0:
+	case !d.Encrypting() || (id.IsZero() && d.EncryptedFrom == 0):
 		return fmt.Errorf("%s %w: encryption has not begun yet", what, ErrNeeded)
 	case id == d.Active:
 		return advice.Errorf("%s %w: it encrypts new files; run %s first",

@@ -74,7 +74,8 @@ func (d *draft) activate() { d.Active, d.Next, d.Confirmed = d.Next, datafile.Ke
 func (d *draft) seal() error {
 	plain := d.signer.Seed()
 	for _, k := range d.DataKeys {
-		if secret := d.data[k.ID]; !k.Retired {
+		secret := d.data[k.ID]
+		if !k.Retired {
 			plain = append(plain, secret[:]...)
 		}
 	}

@@ -101,7 +101,8 @@ func ReadStatus(ctx context.Context, st objectstore.Store, inCopy func(*Document
 	}
 	return statusOf(d, p, holders, func(id datafile.KeyID) *Use {
 		u := uses[id]
-		if u.Copy = inCopy != nil && inCopy(d, id); !u.Any() {
+		u.Copy = inCopy != nil && inCopy(d, id)
+		if !u.Any() {
 			return nil
 		}
 		return &u

@@ -19,7 +19,10 @@ func (r *Ring) sweepHolders(ctx context.Context) {
 		if err != nil {
 			r.log.Debug("failed to delete the holders of dead processes", "error", err)
 		}
-		if err == nil && left <= 1 || wait.For(ctx, holderRenewal) != nil {
+		if err == nil && left <= 1 {
+			return
+		}
+		if wait.For(ctx, holderRenewal) != nil {
 			return
 		}
 	}

@@ -113,7 +113,10 @@ func (r *Ring) update(ctx context.Context, change func(*draft) error) (err error
 		if errors.Is(err, errNoChange) {
 			return nil
 		}
-		if !lostRace(err) && !objectstore.Retryable(err) || n == maxAttempts || retry.Pause(ctx, n) != nil {
+		if (!lostRace(err) && !objectstore.Retryable(err)) || n == maxAttempts {
+			return err
+		}
+		if retry.Pause(ctx, n) != nil {
 			return err
 		}
 	}

@@ -103,7 +103,8 @@ func EstimateUse(ctx context.Context, st objectstore.Store, d *Document) (map[da
 	}
 	uses := map[datafile.KeyID]Use{}
 	err = readHeaders(ctx, st, files, func(o objectstore.Info, h datafile.Header, damage error) {
-		if u := uses[h.KeyID]; damage == nil {
+		if damage == nil {
+			u := uses[h.KeyID]
 			u.note(o)
 			uses[h.KeyID] = u
 		}

@@ -108,7 +108,8 @@ func (l *Lock) ask(ctx context.Context, h Holder, w *watch) error {
 	defer cancel()
 	sent := time.Now()
 	a, err := l.o.Ask(ctx, h, Probe{Standby: w.name, Shown: w.shown})
-	if w.gone = errors.Is(err, ErrHolderGone); err == nil {
+	w.gone = errors.Is(err, ErrHolderGone)
+	if err == nil {
 		w.recordAnswer(a, time.Now())
 		w.recordRoundTrip(time.Since(sent))
 	}
@@ -160,7 +161,7 @@ func (l *Lock) awaitVacant() { time.Sleep(time.Until(l.Vacant())) }
 
 // own reports whether only this process, or a dead predecessor on its data directory, can have acted under the lock.
 func (l *Lock) own(lock seen) bool {
-	return lock.Session == l.session || l.o.Sole && lock.LeaderID == l.o.LeaderID
+	return lock.Session == l.session || (l.o.Sole && lock.LeaderID == l.o.LeaderID)
 }
 
 // pollAfter returns the delay before the next read of the lock: the renewal interval, with jitter to spread out the
@@ -235,7 +236,11 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 		if left == 0 {
 			l.unwritable = &from.version
 		}
-		if !transient || l.unwritable != nil && *l.unwritable == from.version || wait.For(ctx, refusedEvery-time.Since(sent)) != nil {
+		isUnwritable := l.unwritable != nil && *l.unwritable == from.version
+		if !transient || isUnwritable {
+			return from, sent, err
+		}
+		if wait.For(ctx, refusedEvery-time.Since(sent)) != nil {
 			return from, sent, err
 		}
 	}
@@ -326,7 +331,8 @@ func (w *watch) recordRoundTrip(d time.Duration) {
 	if isFar(w.name) {
 		near = d <= farAbove*2/3 // so that a link at the limit doesn't flap
 	}
-	if w.slow++; near {
+	w.slow++
+	if near {
 		w.slow = 0
 	}
 	if w.far() != isFar(w.name) {

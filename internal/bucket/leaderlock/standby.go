@@ -166,7 +166,8 @@ func (s *standbys) better(a, b string) bool {
 // known records that a version of the lock with the given standby, which may be empty, has been stored. Earlier pending
 // writes can no longer succeed.
 func (s *standbys) known(name string) {
-	if s.named = nil; name != "" {
+	s.named = nil
+	if name != "" {
 		s.named = []string{name}
 	}
 }

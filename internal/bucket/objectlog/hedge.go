@@ -49,7 +49,7 @@ func (l latencies) predicts(size int) bool {
 			similar++
 		}
 	}
-	return size <= smallChunk || size <= maxHedgedBytes && 2*similar > len(l)
+	return size <= smallChunk || (size <= maxHedgedBytes && 2*similar > len(l))
 }
 
 // estimate returns the median PUT latency and the hedging delay. Both are zero unless the bucket is known to have a

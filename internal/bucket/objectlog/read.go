@@ -264,7 +264,7 @@ func (l *Log) EndsAt(ctx context.Context, first record.Revision, pos record.Pos)
 	// A slot that a snapshot covers may have been freed, so it proves nothing, whether it is empty
 	// or not. The compactor writes the snapshot first, so this listing must come last.
 	snapshots, err := l.snapshots(ctx)
-	if n := len(snapshots); err != nil || n > 0 && snapshots[n-1] >= first {
+	if n := len(snapshots); err != nil || (n > 0 && snapshots[n-1] >= first) {
 		return End{}, false, err
 	}
 	var c cursor

@@ -77,7 +77,10 @@ func (w *Writer) append(ctx context.Context, recs []record.Record) (ChunkInfo, e
 		return ChunkInfo{}, fmt.Errorf("objectlog: %w: %d records for slot %d, which must begin with that revision", ErrUsage, len(recs), w.next)
 	}
 	key, err := encryption.WriteKey(ctx, w.log.store, 0)
-	for n := 1; w.OutlastRefusal && errors.Is(err, objectstore.ErrPermanent) && pause(ctx, n) == nil; n++ {
+	for n := 1; w.OutlastRefusal && errors.Is(err, objectstore.ErrPermanent); n++ {
+		if pause(ctx, n) != nil {
+			break
+		}
 		key, err = encryption.WriteKey(ctx, w.log.store, 0)
 	}
 	if err != nil {
@@ -175,7 +178,7 @@ func (a *attempt) win(ctx context.Context) error {
 func (a *attempt) readBack(ctx context.Context) (decided bool, err error) {
 	a.log.metrics.readBacks.Inc()
 	found, err := a.log.header(ctx, a.key, 0)
-	if errors.Is(err, objectstore.ErrNotFound) || a.outlast && errors.Is(err, objectstore.ErrPermanent) {
+	if errors.Is(err, objectstore.ErrNotFound) || (a.outlast && errors.Is(err, objectstore.ErrPermanent)) {
 		return false, nil
 	}
 	if err != nil {

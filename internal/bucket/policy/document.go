@@ -51,7 +51,8 @@ func (r *Record) Put(path string, v Value) {
 	}
 	values := map[string]Value{}
 	maps.Copy(values, r.Values)
-	if values[path] = v; v == (Value{}) {
+	values[path] = v
+	if v == (Value{}) {
 		delete(values, path)
 	}
 	r.Seq, r.Values = r.Seq+1, values

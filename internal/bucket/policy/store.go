@@ -80,7 +80,10 @@ func Update(ctx context.Context, st objectstore.Store, change func(*Document) er
 			return d, nil
 		}
 		conflict := errors.Is(err, objectstore.ErrPreconditionFailed) || bucket.Gone(err)
-		if !conflict || n == retry.Attempts || retry.Pause(ctx, n) != nil {
+		if !conflict || n == retry.Attempts {
+			return nil, fmt.Errorf("recording the cluster's settings: %w", err)
+		}
+		if retry.Pause(ctx, n) != nil {
 			return nil, fmt.Errorf("recording the cluster's settings: %w", err)
 		}
 	}

@@ -43,11 +43,14 @@ func (r *Registry) put(ctx context.Context, key string, body []byte, cond object
 	began := time.Now()
 	v, err := r.store.Put(ctx, key, body, cond)
 	var lost error // the error of an earlier attempt that may have taken effect
-	for n := 1; objectstore.Retryable(err) || n > 1 && errors.Is(err, objectstore.ErrUnknownOutcome); n++ {
+	for n := 1; objectstore.Retryable(err) || (n > 1 && errors.Is(err, objectstore.ErrUnknownOutcome)); n++ {
 		if !objectstore.Retryable(err) {
 			lost = err
 		}
-		if time.Since(began) >= retryTimeout || retry.Pause(ctx, min(n, 3)) != nil {
+		if time.Since(began) >= retryTimeout {
+			break
+		}
+		if retry.Pause(ctx, min(n, 3)) != nil {
 			break
 		}
 		v, err = r.store.Put(ctx, key, body, cond)

@@ -284,7 +284,8 @@ func (c *Cluster) encode() []byte {
 	if c.Loss.Until > 0 {
 		o.set("loss", c.Loss)
 	}
-	if delete(o, "move"); !c.Move.IsZero() {
+	delete(o, "move")
+	if !c.Move.IsZero() {
 		o.set("move", c.Move)
 	}
 	setPrimary(o, c.Primary)

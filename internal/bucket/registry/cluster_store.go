@@ -52,7 +52,7 @@ func (r *Registry) CreateCluster(ctx context.Context, b Beginning) (Cluster, err
 		ClusterID: r.clusterID, HistoryID: NewHistoryID(), Trust: b.Trust, Origin: b.Origin, Epoch: b.Epoch, CompactionRevision: b.CompactionRevision,
 		Durability: Durability{Mode: ModeObjectStorage, Quorum: b.Quorum, Voters: []NodeRef{}},
 	}
-	if b.Origin == 0 && (b.Epoch != 0 || b.CompactionRevision != 0) || b.CompactionRevision > b.Origin {
+	if (b.Origin == 0 && (b.Epoch != 0 || b.CompactionRevision != 0)) || b.CompactionRevision > b.Origin {
 		return Cluster{}, fmt.Errorf("registry: creating %s: epoch %d and compaction_revision %d are inconsistent with origin %d", ClusterKey, b.Epoch, b.CompactionRevision, b.Origin)
 	}
 	if err := c.Durability.validate(); err != nil {

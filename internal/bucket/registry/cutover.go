@@ -51,7 +51,7 @@ func (c Cutover) allows(next Cutover) bool {
 	case "":
 		return begins || next.State == CutoverFollowing
 	case CutoverFollowing, CutoverAborted:
-		return begins || c.Follows() && next.State == c.State && next.Fence == c.Fence
+		return begins || (c.Follows() && next.State == c.State && next.Fence == c.Fence)
 	case CutoverPending:
 		return (next.State == CutoverDone || next.State == CutoverAborted) && next.Fence == c.Fence
 	case CutoverDone:

@@ -31,7 +31,7 @@ func (r *Registry) Deregister(ctx context.Context, n Node) error {
 	switch {
 	case errors.Is(err, ErrConflict): // an earlier call may have succeeded
 		now, rerr := r.Node(ctx, n.NodeID)
-		if errors.Is(rerr, ErrNotFound) || rerr == nil && now.Gone {
+		if errors.Is(rerr, ErrNotFound) || (rerr == nil && now.Gone) {
 			return nil
 		}
 	case errors.Is(err, objectstore.ErrPermanent):

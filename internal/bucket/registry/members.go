@@ -52,7 +52,8 @@ func parseMembers(b []byte, v objectstore.Version, clusterID string) (Members, e
 		return Members{}, &DamagedError{Key: MembersKey, Err: err}
 	}
 	f := &fields{key: MembersKey, obj: m.raw}
-	if f.get("cluster_id", &m.ClusterID); f.err == nil && m.ClusterID != clusterID {
+	f.get("cluster_id", &m.ClusterID)
+	if f.err == nil && m.ClusterID != clusterID {
 		return Members{}, &ClusterMismatchError{Key: MembersKey, Want: clusterID, Found: m.ClusterID}
 	}
 	f.get("seq", &m.Seq)

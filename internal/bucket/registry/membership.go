@@ -138,7 +138,7 @@ func (v *Membership) Remove(id uint64, ready []string) error {
 func (v *Membership) Join(nodeID string, peerURLs []string) error {
 	for _, e := range v.Members.Expected {
 		owner := v.NodeID(e.ID)
-		if !overlap(e.PeerURLs, peerURLs) || owner != "" && owner != nodeID && !e.Learner {
+		if !overlap(e.PeerURLs, peerURLs) || (owner != "" && owner != nodeID && !e.Learner) {
 			continue
 		}
 		if owner != "" && owner != nodeID { // a learner's machine was set up again, under another name
@@ -211,7 +211,7 @@ func (v *Membership) Registration(nodeID string) *Node {
 // isMember reports whether id is expected, or belongs to a node that is not removed. That node may be stopped.
 func (v *Membership) isMember(id uint64) bool {
 	nodeID := v.NodeID(id)
-	return v.expected(id) != nil || nodeID != "" && !v.Removed(nodeID)
+	return v.expected(id) != nil || (nodeID != "" && !v.Removed(nodeID))
 }
 
 func (v *Membership) expected(id uint64) *Expected {
@@ -247,7 +247,7 @@ func overlap(a, b []string) bool {
 // address returns the host:port of a peer URL, or "" if it is malformed.
 func address(peerURL string) string {
 	u, err := url.Parse(strings.TrimSpace(peerURL))
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Path != "" || u.User != nil {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Path != "" || u.User != nil {
 		return ""
 	}
 	if host, port, err := net.SplitHostPort(u.Host); err != nil || host == "" || port == "" {

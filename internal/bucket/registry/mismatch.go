@@ -86,7 +86,7 @@ func CompareLog(l LoggedRevision) *MismatchError {
 		return Mismatchf(MismatchHole, "the object log has lost revision %d", l.Pos.Revision)
 	case l.Found == nil:
 		return Mismatchf(MismatchShort, "the object log ends before revision %d, which it had", l.Pos.Revision)
-	case l.Found.Epoch != l.Pos.Epoch || l.Leader != "" && l.Found.LeaderID != l.Leader:
+	case l.Found.Epoch != l.Pos.Epoch || (l.Leader != "" && l.Found.LeaderID != l.Leader):
 		return Mismatchf(MismatchOther, "the object log now has a different record at revision %d", l.Pos.Revision)
 	}
 	return nil

@@ -116,7 +116,8 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 		return Node{}, &DamagedError{Key: key, Err: err}
 	}
 	f := &fields{key: key, obj: n.raw}
-	if f.get("cluster_id", &n.ClusterID); f.err == nil && n.ClusterID != clusterID {
+	f.get("cluster_id", &n.ClusterID)
+	if f.err == nil && n.ClusterID != clusterID {
 		return Node{}, &ClusterMismatchError{Key: key, Want: clusterID, Found: n.ClusterID}
 	}
 	f.get("node_id", &n.NodeID)
@@ -136,7 +137,8 @@ func parseNode(b []byte, info objectstore.Info, clusterID, key string) (Node, er
 	f.optional("lost_at_epoch", &n.lostAt)
 	f.optional("earlier", &n.earlier)
 	var l listeners
-	if f.optional("listeners", &l); l.Seq == n.seq {
+	f.optional("listeners", &l)
+	if l.Seq == n.seq {
 		n.ListenerURLs, n.PlainText = l.URLs, l.PlainText
 	}
 	f.optional("member", &n.Member)

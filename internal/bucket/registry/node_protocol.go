@@ -30,7 +30,8 @@ func parseProtocol(f *fields, seq int64) protocol.Version {
 		}
 	}
 	var p registeredProtocol
-	if f.optional("protocol", &p); p.Seq != 0 && p.Seq == seq {
+	f.optional("protocol", &p)
+	if p.Seq != 0 && p.Seq == seq {
 		return max(p.Version, protocol.V1)
 	}
 	return v

@@ -161,7 +161,7 @@ func checkRunning(have *Node, n Node) (write bool, err error) {
 // copied reports whether the existing document shows that a copy of n's data directory was started while n was running.
 func copied(have, n *Node) bool {
 	last := have.lastStart(n.Incarnation)
-	return last > n.StartCount || last == n.StartCount && have.Incarnation == n.Incarnation && have.StartID != n.StartID
+	return last > n.StartCount || (last == n.StartCount && have.Incarnation == n.Incarnation && have.StartID != n.StartID)
 }
 
 func sameAddresses(a, b *Node) bool {

@@ -181,7 +181,7 @@ func (c *Checker) load(ctx context.Context) {
 
 // save writes the record if its findings have changed, or if the stored one is older than refreshEvery.
 func (c *Checker) save(ctx context.Context) error {
-	if c.o.ReadOnly || c.record.sameFindings(&c.stored) && c.record.Checked.Sub(c.stored.Checked).Abs() < refreshEvery {
+	if c.o.ReadOnly || (c.record.sameFindings(&c.stored) && c.record.Checked.Sub(c.stored.Checked).Abs() < refreshEvery) {
 		return nil
 	}
 	if _, err := c.cluster(ctx); err != nil {

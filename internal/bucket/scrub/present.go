@@ -32,7 +32,7 @@ func (c *Checker) confirmedPresent(ctx context.Context, depth Depth) (present, e
 	var last present
 	for range maxRechecks {
 		p, err := c.readPresent(ctx, depth)
-		if err != nil || !p.broken && len(p.damaged) == 0 || p.broken == last.broken && slices.Equal(p.damaged, last.damaged) {
+		if err != nil || (!p.broken && len(p.damaged) == 0) || (p.broken == last.broken && slices.Equal(p.damaged, last.damaged)) {
 			return p, err
 		}
 		last = p

@@ -78,7 +78,7 @@ func without(s Span, parts []Span) (left []Span) {
 // before returns the record's findings about pins, and about the history up to the given intact snapshot.
 func (r *Record) before(base Span) (damaged []Damage, lost []Span) {
 	for _, d := range r.Damaged {
-		if d.Revision <= base.To && d.Key != objectlog.SnapshotKey(base.To) || strings.HasPrefix(d.Key, bucket.PinPrefix) {
+		if (d.Revision <= base.To && d.Key != objectlog.SnapshotKey(base.To)) || strings.HasPrefix(d.Key, bucket.PinPrefix) {
 			damaged = append(damaged, d)
 		}
 	}

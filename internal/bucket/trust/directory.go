@@ -267,7 +267,7 @@ func (d *directory) changed(ctx context.Context) bool {
 	}
 	for key, e := range trusted {
 		info, err := d.store.Stat(ctx, key)
-		if errors.Is(err, objectstore.ErrNotFound) || err == nil && info.Version != e.Version {
+		if errors.Is(err, objectstore.ErrNotFound) || (err == nil && info.Version != e.Version) {
 			return true
 		}
 	}

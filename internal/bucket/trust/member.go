@@ -215,7 +215,8 @@ func (m *Member) handleLoss(ctx context.Context, found *entry, epoch record.Epoc
 	if err := m.Publish(ctx); err != nil {
 		return err
 	}
-	if m.own.written = written; rival {
+	m.own.written = written
+	if rival {
 		m.overwritten = found.cert
 	}
 	m.dir.log.Warn("the bucket had lost this process's certificate, so it was written again", "event", logevent.TrustPublished, "key", m.key)

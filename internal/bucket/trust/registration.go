@@ -84,7 +84,7 @@ func (m *Member) reclaim(ctx context.Context) error {
 	}
 	own := m.dir.entry(m.key)
 	info, err := m.dir.store.Stat(ctx, m.key)
-	if errors.Is(err, objectstore.ErrNotFound) || err == nil && (!own.hasKeyOf(m.Source.Certificate()) || info.Version != own.Version) {
+	if errors.Is(err, objectstore.ErrNotFound) || (err == nil && (!own.hasKeyOf(m.Source.Certificate()) || info.Version != own.Version)) {
 		err = m.Publish(ctx)
 	}
 	if err == nil {

@@ -28,7 +28,7 @@ const (
 // abandoned reports whether a node's certificate may be deleted. The argument node is nil if the node has no document
 // in nodes/. All times are by the store's clock.
 func abandoned(published time.Time, node *registry.Node, now time.Time) bool {
-	return now.Sub(published) > sweepAfter && (node == nil || node.Gone && now.Sub(node.Modified) > sweepAfter)
+	return now.Sub(published) > sweepAfter && (node == nil || (node.Gone && now.Sub(node.Modified) > sweepAfter))
 }
 
 // Sweep deletes the certificates left by killed processes of the same role. A server calls it after Publish,

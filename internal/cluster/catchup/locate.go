@@ -151,12 +151,12 @@ func (l *loader) marks(ctx context.Context, f *facts) error {
 // held sets f.logged and f.held if both the local copy and the bucket still have the logged position.
 func (l *loader) held(ctx context.Context, f *facts) (err error) {
 	first, pos, ok := l.Store.Logged()
-	if !ok || l.metGap && len(f.snapshots) > 0 && f.snapshots[0].pos.Revision > pos.Revision || freeable(pos.Revision, f.listed) {
+	if !ok || (l.metGap && len(f.snapshots) > 0 && f.snapshots[0].pos.Revision > pos.Revision) || freeable(pos.Revision, f.listed) {
 		return nil
 	}
 	// The record may be missing if it is at or below the purged revision. The copy did have it when the store saved the
 	// position.
-	if local, err := l.Store.PosAt(ctx, pos.Revision); err != nil || local != pos && (pos.Revision > f.purged || local != record.Pos{}) {
+	if local, err := l.Store.PosAt(ctx, pos.Revision); err != nil || (local != pos && (pos.Revision > f.purged || local != record.Pos{})) {
 		return err
 	}
 	f.logged = pos

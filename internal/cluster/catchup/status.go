@@ -51,7 +51,8 @@ func (t *tracker) track(ctx context.Context) (_ context.Context, end func(error)
 	return ctx, func(err error) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.stuck = time.Now().Add(-t.idle()); err == nil {
+		t.stuck = time.Now().Add(-t.idle())
+		if err == nil {
 			t.stuck = time.Time{}
 		}
 		t.meter, t.detail = nil, ""

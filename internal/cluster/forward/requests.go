@@ -113,9 +113,11 @@ func forward[Req etcdmsg.Message, Resp etcdmsg.Message](ctx context.Context, c *
 	if err != nil {
 		return none, err
 	}
-	if err := decodeResponse(answer, resp); write {
+	err = decodeResponse(answer, resp)
+	if write {
 		return resp, asUnknown(err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return none, err
 	}
 	return resp, nil

@@ -50,7 +50,7 @@ func (t *Term) tenantHasRoom(p *proposal, w *mvcc.Working, s mvcc.Stamp) bool {
 // so that even small puts are rejected once DiskFull is true.
 func (t *Term) diskShortOf(bytes int64) bool {
 	short, byHistory := t.cfg.Store.ShortOfRoom(t.unstored.Load() + max(bytes, limit.Request))
-	return short && (byHistory || t.overdueBacklog() != nil || t.cfg.Alone != nil && t.cfg.Alone())
+	return short && (byHistory || t.overdueBacklog() != nil || (t.cfg.Alone != nil && t.cfg.Alone()))
 }
 
 // DiskFull reports whether puts are refused because the disk is nearly full.

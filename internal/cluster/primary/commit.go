@@ -182,7 +182,8 @@ func (c *committer) advance() error {
 	c.proveNext()
 	c.storeNext()
 	now, joint := time.Now(), c.ledger.next != nil
-	if c.decide(now); joint && c.ledger.next == nil { // writes may have waited only for that rule
+	c.decide(now)
+	if joint && c.ledger.next == nil { // writes may have waited only for that rule
 		if err := c.release(); err != nil {
 			return err
 		}

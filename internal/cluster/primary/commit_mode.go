@@ -239,7 +239,7 @@ func (c *committer) enoughVoters(w registry.Durability) bool {
 // voters may be about to connect.
 func (c *committer) debounced(w registry.Durability, now time.Time) bool {
 	adds := slices.ContainsFunc(w.Voters, func(v registry.NodeRef) bool { return !slices.Contains(c.recorded.Voters, v) })
-	return !adds && (c.mode().counts() || len(w.Voters) == len(c.recorded.Voters)) || now.Sub(c.since) >= voterDebounce
+	return (!adds && (c.mode().counts() || len(w.Voters) == len(c.recorded.Voters))) || now.Sub(c.since) >= voterDebounce
 }
 
 // acksDue is like oldestAcksDue, but returns false unless acks are all that the batches wait for. If the batches wait

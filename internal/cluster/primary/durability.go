@@ -73,7 +73,7 @@ func (s *ruleInputs) nextVoters() []registry.NodeRef {
 
 // dismissed reports whether the node is silent or unfit, or its removal was requested.
 func (s *ruleInputs) dismissed(v registry.NodeRef) bool {
-	return slices.Contains(s.removed, v) || slices.Contains(s.silent, v) || s.unfit != nil && s.unfit(v.NodeID)
+	return slices.Contains(s.removed, v) || slices.Contains(s.silent, v) || (s.unfit != nil && s.unfit(v.NodeID))
 }
 
 // gone reports whether v should no longer vote. That includes a voter whose node has connected with another

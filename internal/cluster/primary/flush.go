@@ -16,7 +16,7 @@ import (
 // commit, only committed batches are uploaded, once they are large or old enough. A lone node with a loss window also
 // includes its uncommitted batches.
 func (c *committer) logNext(now time.Time) {
-	if c.logging || len(c.unlogged) == 0 || !c.mode().flushesImmediately() && !c.flushDue(now) {
+	if c.logging || len(c.unlogged) == 0 || (!c.mode().flushesImmediately() && !c.flushDue(now)) {
 		return
 	}
 	if b := c.unlogged[0]; b.inherited {
@@ -62,7 +62,7 @@ func nextChunk(batches []*batch, upTo record.Revision) (n, bytes int) {
 	records, encoded := 0, int64(0)
 	for _, b := range batches {
 		encoded += b.encoded
-		if b.last > upTo || bytes >= maxBatchBytes || records >= objectlog.ChunkRecords || n > 0 && encoded > limit.Chunk {
+		if b.last > upTo || bytes >= maxBatchBytes || records >= objectlog.ChunkRecords || (n > 0 && encoded > limit.Chunk) {
 			break
 		}
 		n, bytes, records = n+1, bytes+b.bytes, records+b.count
@@ -75,9 +75,9 @@ func (c *committer) flushDue(now time.Time) bool {
 	if c.lossWindow() > 0 {
 		return c.windowDue(now)
 	}
-	return c.unlogged[0].inherited || c.unlogged[0].last <= c.ledger.acknowledged &&
+	return c.unlogged[0].inherited || (c.unlogged[0].last <= c.ledger.acknowledged &&
 		(c.unloggedB >= int64(c.r.cfg.FlushBytes) || c.ledger.assigned-c.ledger.logged >= flushRevisions ||
-			now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0)
+			now.Sub(c.unlogged[0].taken) >= c.r.cfg.FlushAge || len(c.toLog) > 0))
 }
 
 // answerLogged answers the logUpTo requests whose revision the object log has reached. During an outage of the bucket,

@@ -210,7 +210,7 @@ var refusedWith = []struct {
 // refuse counts a write refused with err, and returns err.
 func (m *Metrics) refuse(err error) error {
 	for _, r := range refusedWith {
-		if r.err == err || r.err == ErrQuota && err == ErrDiskFull { // a full disk has the same remedy as a full quota
+		if r.err == err || (r.err == ErrQuota && err == ErrDiskFull) { // a full disk has the same remedy as a full quota
 			m.refused.WithLabelValues(r.reason).Inc()
 		}
 	}

@@ -36,7 +36,7 @@ func valuesOf(req *pb.TxnRequest) storing {
 func puts(req *pb.TxnRequest) bool {
 	put := func(op *pb.RequestOp) bool {
 		txn := op.GetRequestTxn()
-		return op.GetRequestPut() != nil || txn != nil && puts(txn)
+		return op.GetRequestPut() != nil || (txn != nil && puts(txn))
 	}
 	return slices.ContainsFunc(req.Success, put) || slices.ContainsFunc(req.Failure, put)
 }

@@ -60,7 +60,7 @@ func (t *streamState) accept(r *peerpb.Receipt) error {
 		return fmt.Errorf("%w: receipt of round %d after one of %d", ErrProtocol, r.Round, t.answered)
 	case r.Round > t.round:
 		return fmt.Errorf("%w: receipt of round %d, %d was sent", ErrProtocol, r.Round, t.round)
-	case a.number < t.answer.number || a.number == t.answer.number && a != t.answer:
+	case a.number < t.answer.number || (a.number == t.answer.number && a != t.answer):
 		return fmt.Errorf("%w: answer %+v after %+v", ErrProtocol, a, t.answer)
 	case a.number > t.asked:
 		return fmt.Errorf("%w: answer to question %d, %d was asked", ErrProtocol, a.number, t.asked)

@@ -117,7 +117,7 @@ func (a *Applier) publishSome(ctx context.Context, recs []record.Record) (n int,
 		events []*mvccpb.Event
 		bytes  int
 	)
-	for n < len(recs) && (bytes < a.part || n > 0 && recs[n].Revision == recs[n-1].Revision) {
+	for n < len(recs) && (bytes < a.part || (n > 0 && recs[n].Revision == recs[n-1].Revision)) {
 		if n == 0 || recs[n].Revision != recs[n-1].Revision {
 			if size, large := revision(recs[n:]); large && n == 0 {
 				return size, a.publishLarge(recs[:size])
@@ -132,7 +132,8 @@ func (a *Applier) publishSome(ctx context.Context, recs []record.Record) (n int,
 		if err != nil {
 			return 0, err
 		}
-		if n++; ev == nil {
+		n++
+		if ev == nil {
 			continue
 		}
 		events = append(events, ev)

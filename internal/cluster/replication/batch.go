@@ -77,7 +77,8 @@ func gather(batches []*batch, after record.Revision, most int) (msgs [][]byte, l
 			if e.rev <= after {
 				continue
 			}
-			if o.add(e); o.overfull(most) {
+			o.add(e)
+			if o.overfull(most) {
 				return o.cut()
 			}
 		}

@@ -47,7 +47,7 @@ func (r *replica) compare(ctx context.Context, tail, last record.Pos) (point, he
 		return point, held, fmt.Errorf("%w: records before the agreement", ErrProtocol)
 	}
 	point, r.id = position(a.Pos), a.Stream
-	if point.Revision > tail.Revision || last != tail && !descends(last, point) {
+	if point.Revision > tail.Revision || (last != tail && !descends(last, point)) {
 		return point, held, fmt.Errorf("%w: agreement point %v after %v, with tail %v", ErrProtocol, point, last, tail)
 	}
 	if held, err = r.cfg.Store.PosAt(ctx, point.Revision); err != nil {

@@ -32,7 +32,8 @@ func (r *replica) expect() (arrived func()) {
 	done := make(chan struct{})
 	overdue := time.AfterFunc(r.overdueAfter(), func() {
 		defer close(done)
-		if err := r.awaitSilence(ctx); ctx.Err() == nil {
+		err := r.awaitSilence(ctx)
+		if ctx.Err() == nil {
 			r.cancel(err)
 		}
 	})

@@ -209,7 +209,8 @@ func newChanges(compacted record.Revision) *changes {
 }
 
 func (c *changes) add(r *record.Record) {
-	if c.live.add(r); r.Deleted && r.Revision > c.compacted {
+	c.live.add(r)
+	if r.Deleted && r.Revision > c.compacted {
 		c.deletions += xxhash.Sum64(r.Key)
 	}
 }

@@ -80,8 +80,8 @@ func (c *comparer) due(peers []*pb.NodeState) record.Revision {
 	case time.Now().Before(c.restUntil), c.state == Disputed && !c.uploaded():
 	case c.Leads():
 		newcomer := func(p *pb.NodeState) bool { s := sumIn(p); return s.stays && !s.confirmed && !s.disputed }
-		old = old || time.Since(c.summed) >= firstAfter && slices.ContainsFunc(peers, newcomer)
-		if disputed := c.Store.Disputed(); old && (len(peers) > 0 || disputed.IsSet()) || disputed.Through() > c.revision {
+		old = old || (time.Since(c.summed) >= firstAfter && slices.ContainsFunc(peers, newcomer))
+		if disputed := c.Store.Disputed(); (old && (len(peers) > 0 || disputed.IsSet())) || disputed.Through() > c.revision {
 			return published
 		}
 	case chosen != c.revision, old && chosen == published: // in an idle cluster the revision stays the same

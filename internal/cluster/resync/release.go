@@ -82,7 +82,7 @@ func (d *disk) whyNeeded() error {
 // copyRemains reports whether a peer or the bucket has a copy that is as good as this one.
 func (d *disk) copyRemains() bool {
 	if c := d.compared; c != nil {
-		if slices.ContainsFunc(c.with(c.own.sum), func(p copySum) bool { return p.stays }) || d.loadable && c.matchesBucket() || c.judge() == reload {
+		if slices.ContainsFunc(c.with(c.own.sum), func(p copySum) bool { return p.stays }) || (d.loadable && c.matchesBucket()) || c.judge() == reload {
 			return true
 		}
 	}
@@ -122,7 +122,7 @@ func (h *Healer) CheckRelease(ctx context.Context, r Release) (err error) {
 			return err
 		}
 	}
-	if err := d.whyNeeded(); err != nil && !errors.Is(err, ErrUnlogged) || d.whyKeep() == nil {
+	if err := d.whyNeeded(); (err != nil && !errors.Is(err, ErrUnlogged)) || d.whyKeep() == nil {
 		return err
 	}
 	d.notePeers(h.cfg.peers(ctx), r)
@@ -193,7 +193,8 @@ func (h *Healer) inspectBucket(ctx context.Context, d *disk, r Release) error {
 	if err := r.CheckBucket(ctx); err != nil {
 		return err
 	}
-	if d.loadable = true; d.compared == nil {
+	d.loadable = true
+	if d.compared == nil {
 		return nil
 	}
 	sum, err := sumOfBucket(ctx, h.cfg.Bucket, d.logged.Revision)
@@ -202,7 +203,8 @@ func (h *Healer) inspectBucket(ctx context.Context, d *disk, r Release) error {
 	} else if err != nil {
 		return err
 	}
-	if d.compared.bucket = &sum; !d.compared.matchesBucket() {
+	d.compared.bucket = &sum
+	if !d.compared.matchesBucket() {
 		d.disputed = true
 		h.cfg.dispute(d.logged.Revision)
 	}

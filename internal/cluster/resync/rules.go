@@ -46,13 +46,13 @@ func (c comparison) corroborated(sum uint64) bool {
 func (c comparison) confirms() bool {
 	side := c.with(c.own.sum)
 	return slices.ContainsFunc(side, isConfirmed) ||
-		c.complete && !c.split() && !slices.ContainsFunc(side, func(p copySum) bool { return p.disputed })
+		(c.complete && !c.split() && !slices.ContainsFunc(side, func(p copySum) bool { return p.disputed }))
 }
 
 // mayRepair reports whether a bucket that can't be loaded may be repaired from this copy.
 func (c comparison) mayRepair() bool {
 	rival := func(p copySum) bool { return p.sum != c.own.sum && c.corroborated(p.sum) }
-	return !c.own.disputed && !c.split() || c.corroborated(c.own.sum) && !slices.ContainsFunc(c.peers, rival)
+	return (!c.own.disputed && !c.split()) || (c.corroborated(c.own.sum) && !slices.ContainsFunc(c.peers, rival))
 }
 
 // verdict is the result of a comparison.

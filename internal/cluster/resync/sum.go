@@ -96,13 +96,14 @@ const advanceEvery = 128
 func eachUpTo(ctx context.Context, c *mvcc.Copy, rev record.Revision, fn func(*record.Record)) error {
 	for n := 1; ; n++ {
 		r, err := c.Next(ctx)
-		if err == io.EOF || err == nil && r.Revision > rev {
+		if err == io.EOF || (err == nil && r.Revision > rev) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if fn(r); n%advanceEvery == 0 {
+		fn(r)
+		if n%advanceEvery == 0 {
 			progress.Advance(ctx)
 		}
 	}

@@ -222,7 +222,8 @@ func (r *RescueResult) count(d *snapshot.Draft) error {
 		case bytes.HasPrefix(rec.Key, []byte(record.AuthPrefix+"quotas/")):
 			r.Quotas++
 		case !rec.Internal():
-			if r.Keys++; rec.Lease != 0 {
+			r.Keys++
+			if rec.Lease != 0 {
 				leases[rec.Lease] = true
 			}
 		}

@@ -300,7 +300,8 @@ func (r *restoreJob) run(ctx context.Context) (result RestoreResult, err error) 
 		result.Warnings = past.OnNodesOnly(r.advice, cluster, "restore")
 	}
 	result.Warnings = slices.Concat(result.Warnings, made.Warnings, outdated)
-	switch paths := slices.Sorted(maps.Keys(r.into.settings.Values)); {
+	paths := slices.Sorted(maps.Keys(r.into.settings.Values))
+	switch {
 	case settingsErr != nil:
 		result.Warnings = append(result.Warnings, "the new cluster gets the default settings: "+objectstore.Message(settingsErr))
 	case !result.file:

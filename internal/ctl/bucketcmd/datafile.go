@@ -124,7 +124,7 @@ type wholeBody struct {
 func (b *wholeBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.left -= int64(n)
-	if err == io.EOF && b.left > 0 || err != nil && err != io.EOF {
+	if (err == io.EOF && b.left > 0) || (err != nil && err != io.EOF) {
 		err = objectstore.Errorf(objectstore.ErrUnavailable, "get", b.key, "%d bytes before the end: %w", b.left, err)
 	}
 	return n, err

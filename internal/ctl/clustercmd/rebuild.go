@@ -30,7 +30,7 @@ func rebuild(c *command.Call, b *command.Bucket, p *findings.RebuildPlan) (comma
 		Cause: p.Cause.Kind.Cause() + ": " + p.Cause.Detail, Source: p.Source.Registered.NodeID, Revision: peer.TailOf(p.Source.Answer).Revision,
 		Missing: append([]string{}, p.Missing...),
 	}
-	agreed := c.Bool("accept-data-loss") || c.Bool("from-nodes") && len(p.Missing) == 0
+	agreed := c.Bool("accept-data-loss") || (c.Bool("from-nodes") && len(p.Missing) == 0)
 	plan := command.WithTable(result, func(w io.Writer) { result.planTable(c, w, agreed) })
 	switch {
 	case !agreed && c.Bool("from-nodes"):

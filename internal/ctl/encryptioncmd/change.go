@@ -275,7 +275,7 @@ func copyNeeds(c *command.Call, b *command.Bucket, d *keyring.Document, id dataf
 	switch {
 	case err != nil && report == nil:
 		return false, fmt.Errorf("the second bucket may need the key, and can't be read: %w", err)
-	case err != nil || report != nil && report.Store != second.String(): // the report may describe a different copy
+	case err != nil || (report != nil && report.Store != second.String()): // the report may describe a different copy
 		return use.Any() || report.Keys.Blocks(d, id), nil
 	}
 	return use.Any(), nil

@@ -70,7 +70,8 @@ func (o *operator) Confirmed(members []string) bool {
 	if open < 0 {
 		return true
 	}
-	switch name := text.Printable(members[open]); {
+	name := text.Printable(members[open])
+	switch {
 	case o.CanAnswer() && o.answer == nil:
 		o.progress.Step("%s doesn't answer, and may still serve clients. Once it is stopped, type its name:", name)
 		o.answer = make(chan string, 1)

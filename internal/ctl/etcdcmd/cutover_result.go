@@ -78,7 +78,7 @@ func (cmd *cutoverCommand) describePlan(checked importer) *cutoverResult {
 		r.Warnings = append(r.Warnings, "without --wait-for-nodes, nothing checks that Netsy can start in this bucket")
 	}
 	is35 := func(m remote.Member) bool { return strings.HasPrefix(m.Version, "3.5.") }
-	hasUsers := r.Copy != nil && r.Copy.Auth || cmd.EtcdUser() != ""
+	hasUsers := (r.Copy != nil && r.Copy.Auth) || cmd.EtcdUser() != ""
 	if hasUsers && slices.ContainsFunc(cmd.plan.Members, is35) {
 		r.Warnings = append(r.Warnings, "during any alarm, etcd 3.5 doesn't check who changes users and roles: keep untrusted clients away")
 	}

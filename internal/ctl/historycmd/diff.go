@@ -82,7 +82,8 @@ func runDiff(c *command.Call) (command.Result, error) {
 	counts := map[query.Change]int{}
 	var fleeting []query.Difference
 	for _, d := range changes {
-		if counts[d.Change]++; d.Change == query.Fleeting {
+		counts[d.Change]++
+		if d.Change == query.Fleeting {
 			fleeting = append(fleeting, d)
 		}
 	}

@@ -95,7 +95,8 @@ func (o *getOutput) printManifest(c *command.Call) error {
 	if err != nil {
 		return fmt.Errorf("%q has no manifest, because %w: --raw prints the stored bytes", o.Key, err)
 	}
-	if query.ForKubectl(object); c.String("output") == command.FormatJSON {
+	query.ForKubectl(object)
+	if c.String("output") == command.FormatJSON {
 		return command.WriteJSON(c.Stdout, object)
 	}
 	return command.WriteYAML(c.Stdout, object)

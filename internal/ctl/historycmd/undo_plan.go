@@ -161,7 +161,8 @@ func planAndApply(
 	planTable := func(w io.Writer) { out.planTable(w, c.Int("limit")) }
 	if c.Bool("dry-run") || len(out.Steps) == 0 {
 		why := "nothing to do"
-		if out.Result = why; c.Bool("dry-run") {
+		out.Result = why
+		if c.Bool("dry-run") {
 			out.Result, why = command.DryRun, "dry run"
 		}
 		return command.WithTable(out, func(w io.Writer) {

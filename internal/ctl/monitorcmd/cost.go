@@ -278,7 +278,7 @@ func metricsURL(s string) (string, error) {
 		full = "http://" + s
 	}
 	u, err := url.Parse(full)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return "", command.WrongUse("--metrics %q is neither HOST:PORT nor a URL", s)
 	}
 	if u.Path == "" || u.Path == "/" {

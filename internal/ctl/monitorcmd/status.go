@@ -145,7 +145,7 @@ func (s *statusOutput) writeVerdict(w io.Writer) {
 }
 
 func (s *statusOutput) trouble() error {
-	if s.Verdict == findings.Down || len(s.Findings) > 0 && s.Findings[0].Level == findings.Trouble {
+	if s.Verdict == findings.Down || (len(s.Findings) > 0 && s.Findings[0].Level == findings.Trouble) {
 		return ErrTrouble
 	}
 	return nil
@@ -186,7 +186,8 @@ func watchStatus(c *command.Call) error {
 // every calls fn repeatedly with a pause between calls. It returns fn's first error, or nil once ctx is done.
 func every(ctx context.Context, pause time.Duration, fn func(context.Context) error) error {
 	for {
-		if err := fn(ctx); ctx.Err() != nil {
+		err := fn(ctx)
+		if ctx.Err() != nil {
 			return nil
 		} else if err != nil {
 			return err

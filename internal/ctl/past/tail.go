@@ -25,7 +25,7 @@ import (
 // rules out such writes. Call it before listing the bucket, because it reads that mode.
 func NodesTail(c *command.Call, st objectstore.Store, clusterID string) replay.Tail {
 	cluster, err := command.SourceCluster(c.Context, st, clusterID)
-	if errors.Is(err, registry.ErrNotFound) || err == nil && cluster.Durability.Mode != registry.ModeQuorum {
+	if errors.Is(err, registry.ErrNotFound) || (err == nil && cluster.Durability.Mode != registry.ModeQuorum) {
 		return nil
 	}
 	return func(ctx context.Context, after record.Pos, fn func(*record.Record) error) error {
@@ -49,7 +49,8 @@ func NodesTail(c *command.Call, st objectstore.Store, clusterID string) replay.T
 			if err == nil {
 				break
 			}
-			if err = fmt.Errorf("%s: %s", n.NodeID, c.Advice.Relayed(status.Convert(err).Message())); received {
+			err = fmt.Errorf("%s: %s", n.NodeID, c.Advice.Relayed(status.Convert(err).Message()))
+			if received {
 				break
 			}
 		}

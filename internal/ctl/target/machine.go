@@ -108,7 +108,8 @@ func parseVariables(content string, values map[string]string, lenient bool) (mis
 // isEdited reports whether a cluster file exists, and differs from the one that the package installs.
 func isEdited(file string) bool {
 	c, err := config.Load(file)
-	if _, statErr := os.Stat(file); err != nil {
+	_, statErr := os.Stat(file)
+	if err != nil {
 		return statErr == nil
 	}
 	sample, _ := config.Parse("sample", []byte(config.Sample())) // the sample is valid
@@ -140,7 +141,7 @@ func lendCredentials(values map[string]string) error {
 	for name, value := range values {
 		provider, _, _ := strings.Cut(name, "_")
 		isKey := strings.Contains(name, "ACCESS_KEY") || name == "AWS_SESSION_TOKEN" || name == "AWS_PROFILE"
-		if provider != "AWS" && provider != "GOOGLE" && provider != "AZURE" || os.Getenv(name) != "" || isKey && ownKeys {
+		if (provider != "AWS" && provider != "GOOGLE" && provider != "AZURE") || os.Getenv(name) != "" || (isKey && ownKeys) {
 			continue
 		}
 		if err := os.Setenv(name, value); err != nil {

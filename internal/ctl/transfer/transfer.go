@@ -143,7 +143,7 @@ func (r *Result) await(ctx context.Context, req Request, peers map[string]*nodeC
 		return r, fmt.Errorf("%w after %s", ErrNobody, time.Since(began).Round(time.Millisecond))
 	}
 	r.After, r.SteppedDown, r.Seconds = after, true, time.Since(began).Seconds()
-	r.AsWished = after.Primary.NodeID == r.Wished || r.Wished == "" && after.Primary.NodeID != r.Before.Primary.NodeID
+	r.AsWished = after.Primary.NodeID == r.Wished || (r.Wished == "" && after.Primary.NodeID != r.Before.Primary.NodeID)
 	req.Progress("%s is active Primary of epoch %d, after %s", after.Primary.NodeID, after.Epoch, time.Since(began).Round(time.Millisecond))
 	switch {
 	case r.AsWished:

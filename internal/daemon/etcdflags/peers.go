@@ -97,7 +97,7 @@ func (t *translator) peerURLs(name string) []*url.URL {
 	var urls []*url.URL
 	for _, text := range config.List(withoutIPv4Brackets(t.given[name].text)) {
 		u, err := url.Parse(strings.TrimSuffix(text, "/"))
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || u.Path != "" || u.User != nil {
+		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Port() == "" || u.Path != "" || u.User != nil {
 			t.refuse(t.given[name].source, "must have URLs with http:// or https://, a host and a port, such as https://10.0.0.1:2380")
 			return nil
 		}

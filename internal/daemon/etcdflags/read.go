@@ -122,7 +122,8 @@ func (t *translator) readVariables() values {
 	given, known := values{}, map[string]bool{}
 	for _, s := range settings() {
 		name := variable("ETCD", s.name)
-		if known[name] = true; t.env[name] != "" {
+		known[name] = true
+		if t.env[name] != "" {
 			given[s.name] = value{t.env[name], name}
 		}
 	}

@@ -93,7 +93,8 @@ func Translate(args, environ []string) (*Config, error) {
 		return nil, err
 	}
 	t.Process.WithElector, t.Process.WithCompactor = withElector, withCompactor
-	if c := t.Process.Cluster; retention > 0 {
+	c := t.Process.Cluster
+	if retention > 0 {
 		c.CompactionRetention = retention
 		c.CompactionInterval = min(cmp.Or(c.CompactionInterval, retention), retention/2) // retains at most two periods, as in etcd
 	}

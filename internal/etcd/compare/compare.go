@@ -98,8 +98,9 @@ func (c *comparison) compareKeys() {
 	}
 }
 
-// equivalent reports whether a key's two lease ids may differ. An import detaches a lease that
-// etcd has lost, and in the profile "kubernetes" it assigns new ids, which have no record.
+// equivalent reports whether an import explains why a key has different lease ids in the two stores. An import detaches a key from
+// a lease that etcd no longer knows. In the profile "kubernetes", it also replaces each id by one that encodes the lease's
+// expiry and has no record. All keys of one lease must then have the same new id.
 func (c *comparison) equivalent(inEtcd, inBucket int64) bool {
 	if inBucket == 0 {
 		_, known := c.etcd.leases[inEtcd]

@@ -14,7 +14,7 @@ import (
 
 // Aborted is the result of Abort.
 type Aborted struct {
-	Revoked     bool // it had handed over, so the bucket is of no further use
+	Revoked     bool // the attempt had already handed over, so another attempt needs a new bucket or prefix
 	OtherAlarms []string
 }
 
@@ -27,10 +27,13 @@ func (c *Cutover) Abort(ctx context.Context) (a Aborted, err error) {
 		return a, err
 	}
 	attempt := doc.Cutover
-	if err := outcome(attempt, attempt); errors.Is(err, ErrNone) || doc.Kind == registry.KindCluster {
-		return a, err
+	if !isAttempt(attempt) {
+		return a, ErrNone
 	}
-	// This comes first, so that no hand-over is revoked unless etcd can take over again.
+	if doc.Kind == registry.KindCluster {
+		return a, ErrDone
+	}
+	// Reach etcd before changing the bucket. Revoking a hand-over while etcd is down would leave neither store able to serve.
 	alarms, err := fence.ID(attempt.Fence).Alarms(ctx, c.Etcd.Conn)
 	if err != nil {
 		return a, err
@@ -61,7 +64,8 @@ func (c *Cutover) abort(ctx context.Context, attempt registry.Cutover, mayRevoke
 	return ended, nil
 }
 
-// end returns a record under which no cluster can begin from the attempt, or else ErrDone or ErrNone.
+// end marks the attempt in cluster.json as aborted, or as revoked if it has handed over and mayRevoke is set. No cluster can begin
+// under the record that it returns. It returns ErrDone if it is too late, and ErrNone if the bucket has no attempt.
 func (c *Cutover) end(ctx context.Context, attempt registry.Cutover, mayRevoke bool) (registry.Cutover, error) {
 	for n := 1; ; n++ {
 		doc, err := readDocument(ctx, c.Store)
@@ -77,18 +81,23 @@ func (c *Cutover) end(ctx context.Context, attempt registry.Cutover, mayRevoke b
 		}
 		if errors.Is(err, errAbortedElsewhere) {
 			return latest, nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return latest, err
 		}
 		err = registry.SwapCutover(ctx, c.Store, latest, latest.Aborted())
 		isFinal := err == nil || errors.Is(err, objectstore.ErrPermanent)
-		if isFinal || n == retry.Attempts || retry.Pause(ctx, n) != nil {
+		if isFinal || n == retry.Attempts {
+			return latest.Aborted(), err
+		}
+		if retry.Pause(ctx, n) != nil {
 			return latest.Aborted(), err
 		}
 	}
 }
 
-// checkNeverBegun distrusts a record that may have been put back in place of a cluster's document.
+// checkNeverBegun returns ErrDone if a cluster has ever begun in the bucket. cluster.json alone doesn't prove the opposite, because
+// somebody may have restored an earlier version of it. Revoking would then revive etcd beside a cluster that has taken writes.
 func checkNeverBegun(ctx context.Context, store objectstore.Store) error {
 	state := bucket.Inspect(ctx, store)
 	if state.Has(registry.MembersKey) {

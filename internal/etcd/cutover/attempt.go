@@ -44,14 +44,14 @@ func (c *Cutover) begin(ctx context.Context, p Plan) (registry.Cutover, error) {
 	if p.Previous.State == registry.CutoverPending {
 		return p.Previous, CheckPending(ctx, c.Store, p.Previous)
 	}
-	if p.Fenced { // an abort was interrupted, and the new record would forget its fence
+	if p.Fenced { // an interrupted abort has left its fence, whose id the new record would overwrite
 		if err := fence.ID(p.Previous.Fence).Lift(ctx, c.Etcd.Conn); err != nil {
 			return registry.Cutover{}, err
 		}
 	}
 	attempt := registry.Cutover{State: registry.CutoverPending, Fence: uint64(fence.NewID()), EtcdID: c.Etcd.ClusterID()}
 	for _, m := range p.Members {
-		if !m.Learner { // the way back restores these, and can make only voters
+		if !m.Learner { // a return to etcd recreates these members, and etcdutl can't create learners
 			attempt.Members = append(attempt.Members, registry.Member{Name: m.Name, PeerURLs: m.PeerURLs})
 		}
 	}
@@ -62,7 +62,8 @@ func (c *Cutover) begin(ctx context.Context, p Plan) (registry.Cutover, error) {
 	return attempt, err
 }
 
-// record stores a new attempt. A follower may have taken the turn, or added a gap, since the plan.
+// record stores a new attempt, which also tells the follower to stop writing. The follower may have changed the record since Check
+// read it, by becoming the writer or by noting a gap. Such a conflict leaves the plan valid, so record tries again.
 func (c *Cutover) record(ctx context.Context, previous, attempt registry.Cutover) (registry.Cutover, error) {
 	for n := 1; ; n++ {
 		attempt.Followed = previous.Followed
@@ -81,10 +82,16 @@ func (c *Cutover) record(ctx context.Context, previous, attempt registry.Cutover
 	}
 }
 
-// outcome returns how an attempt has ended, or nil if it is pending, given the bucket's latest one.
+// isAttempt reports whether the record belongs to a cutover. A followed bucket has a record before its first attempt.
+func isAttempt(c registry.Cutover) bool {
+	return c.State != "" && c.State != registry.CutoverFollowing
+}
+
+// outcome compares an attempt with the bucket's latest record. It returns nil if the attempt is still pending, and otherwise the
+// reason why the caller must not continue it.
 func outcome(attempt, latest registry.Cutover) error {
 	switch {
-	case latest.State == "", latest.State == registry.CutoverFollowing:
+	case !isAttempt(latest):
 		return ErrNone
 	case latest.State == registry.CutoverDone:
 		return ErrDone

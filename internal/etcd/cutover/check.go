@@ -16,7 +16,7 @@ import (
 type Plan struct {
 	Members  []remote.Member
 	Previous registry.Cutover // the bucket's latest attempt, if any
-	Fenced   bool             // by that attempt
+	Fenced   bool             // that attempt's fence is still raised
 	Begun    bool             // the bucket holds a cluster
 }
 
@@ -53,7 +53,8 @@ func (c *Cutover) Check(ctx context.Context) (p Plan, err error) {
 	return p, c.checkMembers(ctx, p.Members)
 }
 
-// checkMembers finds what would fail the run under the fence, or make it copy the wrong data.
+// checkMembers checks the members' versions, the user's rights and the members' hashes. Found later, a problem with the first two
+// would cost a pause of the writes. Members that differ would make the copy depend on which one is read.
 func (c *Cutover) checkMembers(ctx context.Context, members []remote.Member) error {
 	for _, m := range members {
 		var minor int
@@ -67,8 +68,9 @@ func (c *Cutover) checkMembers(ctx context.Context, members []remote.Member) err
 	return remote.CheckHashes(ctx, members, c.Progress.Step)
 }
 
-// checkDone returns ErrDone, unless the server has data that the finished cutover didn't copy. That
-// is so with a wrong bucket, or after a return to etcd.
+// checkDone is called if the bucket holds a finished cutover. It returns ErrDone if the server is stopped, still has that
+// cutover's fence, or is the Netsy cluster that replaced it. Any other server has data that the bucket lacks: the operator has named
+// the wrong bucket, or has returned to etcd since.
 func (c *Cutover) checkDone(ctx context.Context, doc registry.Document) error {
 	done, cluster := doc.Cutover, doc.Cluster
 	if c.Etcd.Refuses(ctx) {

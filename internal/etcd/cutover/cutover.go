@@ -24,7 +24,7 @@ type Cutover struct {
 	Operator Operator
 
 	Nodes     int  // how many must stand by before the fence, and serve in the end
-	Encrypted bool // they need the master key
+	Encrypted bool // the nodes must have the master key
 
 	nodes       *rosterWatch // during Run
 	mayBeFenced bool
@@ -32,7 +32,8 @@ type Cutover struct {
 
 // Importer fills the bucket.
 type Importer interface {
-	// Prepare does what need not wait for the fence. By then no cluster can begin in the bucket.
+	// Prepare does the work that is possible while etcd still takes writes. The attempt is already recorded, so no cluster can
+	// begin in the bucket meanwhile.
 	Prepare(ctx context.Context, attempt registry.Cutover) error
 	// Copy makes sure that the bucket equals a fenced etcd. The copy ends one revision above etcd's.
 	// The result is zero unless the bucket is followed.

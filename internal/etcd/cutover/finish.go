@@ -41,8 +41,12 @@ func (c *Cutover) keepPlacing(ctx context.Context) error {
 		if err == nil || errors.Is(err, registry.ErrRevoked) {
 			return err
 		}
-		if !bucket.IsOutage(err) || wait.For(ctx, outagePause) != nil {
-			return fmt.Errorf("the nodes wait for its last chunk: %w; leave etcd stopped, and run this command again", err)
+		unfinished := fmt.Errorf("the nodes wait for its last chunk: %w; leave etcd stopped, and run this command again", err)
+		if !bucket.IsOutage(err) {
+			return unfinished
+		}
+		if wait.For(ctx, outagePause) != nil {
+			return unfinished
 		}
 		c.Progress.Step("  sending the last chunk again: %s", objectstore.Message(err))
 	}
@@ -57,7 +61,7 @@ func placeLastChunk(ctx context.Context, store objectstore.Store) error {
 	var copyErr error
 	if doc.Kind == registry.KindHandedOver {
 		copyErr = copyLastChunk(ctx, store, doc.Cutover)
-		if doc, err = readDocument(ctx, store); err != nil { // an abort may have missed the chunk
+		if doc, err = readDocument(ctx, store); err != nil { // an abort may have deleted the slot just before it was filled
 			return err
 		}
 	}
@@ -91,7 +95,8 @@ func copyLastChunk(ctx context.Context, store objectstore.Store, done registry.C
 	return err
 }
 
-// withdrawLastChunk deletes the revision of a revoked hand-over, because etcd gives it another meaning.
+// withdrawLastChunk deletes the last chunk of a revoked hand-over. That chunk has the revision after etcd's last. etcd resumes, and
+// uses the same number for another write, so a restore from the bucket must not find the chunk.
 func withdrawLastChunk(ctx context.Context, store objectstore.Store, c registry.Cutover) error {
 	if c.State != registry.CutoverRevoked || c.Followed.IsZero() {
 		return nil

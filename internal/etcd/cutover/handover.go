@@ -16,14 +16,22 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// remindEvery spaces the reminders of the fence. Only such a message reveals a closed pipe.
+// remindEvery is the interval at which the operator is reminded that etcd refuses writes. The reminder also has a second
+// purpose: a process learns that its output pipe was closed only when it writes to it.
 const remindEvery = 10 * time.Second
 
 // handOver takes one attempt from pending to done.
+//
+// prepare waits for the nodes, fences etcd so that it refuses writes, and copies its last changes. It then checks that etcd is
+// still what was copied. await asks the operator to stop etcd, and probes each member until none runs. Only then does it swap
+// the attempt's record in cluster.json from pending to done. That conditional write is the hand-over. An abort swaps the same
+// record, so exactly one of the two succeeds, and etcd and Netsy never both take writes.
+//
+// While it waits, await keeps checking that nobody has aborted the attempt or lifted the fence.
 type handOver struct {
 	*Cutover
 	members  []remote.Member
-	couldAsk bool // when the attempt began
+	couldAsk bool // whether the operator could be asked when the attempt began
 
 	// These are set by prepare.
 	pending, done registry.Cutover
@@ -92,7 +100,7 @@ func (h *handOver) await(ctx context.Context) error {
 		andThen = ", and start Netsy"
 	}
 	h.Progress.Step("the copy equals etcd. Now stop every member of etcd%s. SIGKILL is safe, and saves up to 8 s", andThen)
-	// These run apart, because requests hang once etcd has lost its quorum, or while the bucket fails.
+	// Each check has its own goroutine, because requests hang once etcd has lost its quorum, or while the bucket fails.
 	tasks, ctx := errgroup.WithContext(ctx)
 	repeat := func(task func() error) {
 		tasks.Go(func() error {
@@ -119,7 +127,13 @@ func (h *handOver) await(ctx context.Context) error {
 		return nil
 	})
 	state := &dedupPrinter{to: h.Progress}
-	repeat(func() error { return h.try(ctx, state) })
+	repeat(func() error {
+		done, err := h.try(ctx, state)
+		if done {
+			return ErrDone // ends the other goroutines, as it does if another run has handed over
+		}
+		return err
+	})
 	tasks.Go(func() error {
 		for wait.For(ctx, remindEvery) == nil {
 			h.Progress.Step("  etcd has refused writes for %v", time.Since(h.fencedAt).Round(time.Second))
@@ -132,35 +146,36 @@ func (h *handOver) await(ctx context.Context) error {
 	return nil
 }
 
-// try hands over if etcd has stopped, and then returns ErrDone. It returns nil to be called again.
-func (h *handOver) try(ctx context.Context, state *dedupPrinter) error {
+// try hands over if etcd has stopped. If it returns false and no error, the caller should try again.
+func (h *handOver) try(ctx context.Context, state *dedupPrinter) (done bool, _ error) {
 	// If the operator's SSH session drops, stdin and any port forward close together. The forwarded
 	// port then refuses connections although etcd still runs, so keep requiring a confirmation.
 	needsConfirmation := h.Operator.CanAnswer() || (h.couldAsk && h.isUnattended())
 	names := probeAll(ctx, h.members, needsConfirmation)
 	if ctx.Err() != nil {
-		return ctx.Err()
+		return false, ctx.Err()
 	}
-	// Once etcd is stopped, one node serves better than none.
+	// The operator may already be stopping etcd, so waiting for all nodes would prolong an outage. One node is enough.
 	if err := h.recheckNodes(1); err != nil {
 		state.say(fmt.Sprintf("%s; but no cluster could begin: %v", describe(names), err))
-		return h.checkAttended(names[running])
+		return false, h.checkAttended(names[running])
 	}
 	state.say(describe(names))
 	if len(names[running]) > 0 {
-		return h.checkAttended(names[running])
+		return false, h.checkAttended(names[running])
 	}
 	if len(names[silent]) > 0 && !h.Operator.Confirmed(names[silent]) {
-		return nil
+		return false, nil
 	}
 	err := registry.SwapCutover(ctx, h.Store, h.pending, h.done)
 	if err == nil {
-		return ErrDone
+		return true, nil
 	}
-	if wait.For(ctx, outagePause) == nil { // an abort would need the bucket too, and etcd
+	// Giving up would not help: an abort needs the failing bucket too, and the etcd that has just stopped.
+	if wait.For(ctx, outagePause) == nil {
 		h.Progress.Step("  handing over again: %s", objectstore.Message(err))
 	}
-	return nil
+	return false, nil
 }
 
 func (h *handOver) isUnattended() bool {
@@ -172,7 +187,8 @@ func (h *handOver) isUnattended() bool {
 	}
 }
 
-// checkAttended ends a run that nobody watches, unless etcd lacks the quorum to lift its fence.
+// checkAttended returns errUnattended if the operator is gone while most of etcd's voters still run. The run then aborts, so
+// that etcd doesn't stay fenced unnoticed. Without a quorum etcd can't lift the fence, so the run keeps waiting to hand over.
 func (h *handOver) checkAttended(running []string) error {
 	if !h.isUnattended() {
 		return nil
@@ -181,7 +197,7 @@ func (h *handOver) checkAttended(running []string) error {
 	for _, m := range h.members {
 		switch {
 		case m.Learner:
-		case m.Endpoint == nil, slices.Contains(running, m.Name): // one that was never reached may well run
+		case m.Endpoint == nil, slices.Contains(running, m.Name): // a member that this machine never reached may well be running
 			runningMinusStopped++
 		default:
 			runningMinusStopped--

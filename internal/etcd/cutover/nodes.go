@@ -24,7 +24,8 @@ const (
 const MissingNodesHint = "one that isn't listed has another bucket or prefix, is older than this command, " +
 	"or can't start: see its log"
 
-// rosterWatch reads the processes' reports in the background, so that no read prolongs the pause.
+// rosterWatch reads the standby processes' reports in the background. The cutover checks them while etcd refuses writes, and must not
+// wait for the bucket then.
 type rosterWatch struct {
 	stop func()
 
@@ -32,7 +33,7 @@ type rosterWatch struct {
 	latest standby.Roster
 }
 
-// watchNodes also shows each process whose state changes. The caller must call stop.
+// watchNodes starts a rosterWatch, which prints each process whose state changes. The caller must call its stop function.
 func (c *Cutover) watchNodes(ctx context.Context) *rosterWatch {
 	var reader sync.WaitGroup
 	ctx, cancel := context.WithCancel(ctx)
@@ -92,10 +93,11 @@ func (c *Cutover) awaitNodes(ctx context.Context, under registry.Cutover) error 
 				return err
 			}
 		}
-		isEnough := under.State != registry.CutoverPending || ready.For(under.Fence).CheckCluster(c.Nodes, c.Encrypted) == nil
+		// A process rehearses again for each attempt, and names the attempt's fence in its report.
+		rehearsedAgain := under.State != registry.CutoverPending || ready.For(under.Fence).CheckCluster(c.Nodes, c.Encrypted) == nil
 		if err := ready.CheckCluster(c.Nodes, c.Encrypted); err != nil {
 			waiting.say(fmt.Sprintf("waiting for the nodes: %v. Start them now; %s", err, MissingNodesHint))
-		} else if isEnough {
+		} else if rehearsedAgain {
 			break
 		}
 		if err := wait.For(ctx, nodesPoll); err != nil {
@@ -132,8 +134,12 @@ func (c *Cutover) awaitServing(ctx context.Context) error {
 			lastEnoughNodes = time.Now()
 		}
 		isOverdue := time.Since(lastEnoughNodes) > restartTimeout || time.Since(began) > serveTimeout
-		if isOverdue || wait.For(ctx, stopPoll) != nil {
-			return fmt.Errorf("only %d of %d nodes serve: see the logs of the others", serving, c.Nodes)
+		tooFew := fmt.Errorf("only %d of %d nodes serve: see the logs of the others", serving, c.Nodes)
+		if isOverdue {
+			return tooFew
+		}
+		if wait.For(ctx, stopPoll) != nil {
+			return tooFew
 		}
 	}
 }

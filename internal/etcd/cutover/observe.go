@@ -23,7 +23,7 @@ type observation struct {
 	members      []uint64
 }
 
-// observe needs a quorum, as does every change that it could find.
+// observe reads etcd's state. It fails once etcd has lost its quorum, but then nothing in that state can change either.
 func observe(ctx context.Context, etcd *grpc.ClientConn, id fence.ID) (o observation, err error) {
 	if o.alarms, err = id.Alarms(ctx, etcd); err != nil {
 		return o, err

@@ -28,8 +28,8 @@ const (
 	stopped
 )
 
-// probeAll returns the members' names by their liveness. A tunnel's refusal counts as a stop unless
-// that needs the operator's word.
+// probeAll returns the members' names by their liveness. A forwarded port also refuses connections if only its tunnel has
+// ended. So with needsConfirmation, such a member counts as silent, and the operator must confirm that it is stopped.
 func probeAll(ctx context.Context, members []remote.Member, needsConfirmation bool) map[liveness][]string {
 	found := make([]liveness, len(members))
 	var probes sync.WaitGroup
@@ -48,7 +48,7 @@ func probeAll(ctx context.Context, members []remote.Member, needsConfirmation bo
 }
 
 func probe(ctx context.Context, m remote.Member) liveness {
-	if m.Endpoint == nil { // a refusal would prove nothing where the member has never answered
+	if m.Endpoint == nil { // this machine has never reached the member, so a refused connection would prove nothing
 		return silent
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)

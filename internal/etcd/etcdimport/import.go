@@ -181,7 +181,8 @@ func (im *Import) convert(ctx context.Context, f *etcdsnap.File, plan etcdsnap.P
 // rehearse performs a dry run: it converts every record but writes nothing.
 func (im *Import) rehearse(ctx context.Context, f *etcdsnap.File, plan etcdsnap.Plan) (Result, error) {
 	result, err := im.convert(ctx, f, plan, func(*record.Record) error { return nil })
-	if result.Result = Rehearsed; err != nil || !im.Jump.Due(im.kubernetes) {
+	result.Result = Rehearsed
+	if err != nil || !im.Jump.Due(im.kubernetes) {
 		return result, err
 	}
 	to, err := im.past(plan).Above(time.Now())

@@ -116,7 +116,7 @@ func (c Config) Dial(endpoint string, options ...grpc.DialOption) (*grpc.ClientC
 func parseURL(endpoint string) (*url.URL, error) {
 	u, err := url.Parse(endpoint)
 	switch {
-	case err != nil || u.Host == "" && u.Scheme != "unix":
+	case err != nil || (u.Host == "" && u.Scheme != "unix"):
 		return nil, fmt.Errorf("the endpoint must be the URL of one server, as https://old:2379, not %q", endpoint)
 	case u.Scheme == "unix":
 	case u.Scheme != "http" && u.Scheme != "https":

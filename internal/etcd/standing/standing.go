@@ -131,7 +131,8 @@ func (p *process) awaitHandOver(ctx context.Context) (*bucket.State, error) {
 	}
 }
 
-// mayStart keeps an abort possible for as long as no node can run.
+// mayStart reports whether the process should start after the hand-over. Once a cluster has begun, the cutover can't be aborted. So
+// a process waits while its ports are in use, and an elector waits for a node: otherwise a cluster would begin that can't serve.
 func (p *process) mayStart(ctx context.Context, state *bucket.State) bool {
 	c := state.Document().Cutover
 	if err := checkFree(p.Ports); err != nil {

@@ -63,7 +63,7 @@ type keyDiff struct {
 }
 
 // listed reports whether the key belongs in Diff's result.
-func (k *keyDiff) listed() bool { return k.before != k.after || !k.before.exists && k.revision > 0 }
+func (k *keyDiff) listed() bool { return k.before != k.after || (!k.before.exists && k.revision > 0) }
 
 // content is the fingerprint of a value. It is zero if the key doesn't exist.
 type content struct {
@@ -90,7 +90,7 @@ func (d *differ) take(r *record.Record) error {
 	}
 	k := d.keys[string(r.Key)]
 	switch {
-	case r.Deleted && (k == nil || !k.before.exists && (k.leased || !d.begun || r.Revision <= d.since)):
+	case r.Deleted && (k == nil || (!k.before.exists && (k.leased || !d.begun || r.Revision <= d.since))):
 		delete(d.keys, string(r.Key))
 		return nil
 	case k == nil:

@@ -123,7 +123,8 @@ func (h *keyTracker) take(r *record.Record) {
 	if n := len(h.versions); n > 0 && r.Revision <= min(h.versions[n-1].Revision, h.gapEnd) {
 		return // already seen; the state after a gap repeats this version
 	}
-	if h.created = 0; !r.Deleted {
+	h.created = 0
+	if !r.Deleted {
 		h.created = r.CreateRevision
 		h.kube, _ = kube.Recognize(h.key, r.Value)
 	}
@@ -131,7 +132,8 @@ func (h *keyTracker) take(r *record.Record) {
 	if h.withFields && v.Change == Changed && v.Encoding != "" {
 		v.Fields = ChangedFields(h.value, r.Value)
 	}
-	if h.value = append([]byte{}, r.Value...); !r.Deleted && len(r.Value) <= MaxListedValue {
+	h.value = append([]byte{}, r.Value...)
+	if !r.Deleted && len(r.Value) <= MaxListedValue {
 		v.Value = h.value
 	}
 	h.add(v)
@@ -139,7 +141,8 @@ func (h *keyTracker) take(r *record.Record) {
 
 func (h *keyTracker) gap(after, until record.Revision) {
 	h.gapEnd = until
-	if h.closeGap(); h.created > 0 {
+	h.closeGap()
+	if h.created > 0 {
 		h.unseen = &Version{Change: Deleted, After: after, Revision: until}
 	}
 }

@@ -36,7 +36,8 @@ func ChangedFields(before, after []byte) []Field {
 			return nil
 		}
 		remove(at(o, "metadata"), "managedFields", "generation", "resourceVersion")
-		if remove(at(o, "metadata", "annotations"), lastApplied); len(at(o, "metadata", "annotations")) == 0 {
+		remove(at(o, "metadata", "annotations"), lastApplied)
+		if len(at(o, "metadata", "annotations")) == 0 {
 			remove(at(o, "metadata"), "annotations")
 		}
 		versions[i] = o

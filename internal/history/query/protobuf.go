@@ -67,7 +67,7 @@ func (c *converter) field(f schemaField, all []occurrence) (v json.RawMessage, e
 	switch {
 	case f.Shape == "":
 		v = c.value(f.Type, all)
-		return v, string(v) == `""` || !f.Keep && bytes.Equal(v, c.value(f.Type, nil))
+		return v, string(v) == `""` || (!f.Keep && bytes.Equal(v, c.value(f.Type, nil)))
 	case len(all) == 0:
 		return null, true
 	case f.Shape == "list":

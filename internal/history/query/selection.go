@@ -53,7 +53,7 @@ func (s Selection) Names(key string, k kube.Key) bool {
 	}
 	ref, ok := kube.ParseRef(s.Object)
 	return key == s.Object ||
-		ok && ref.Name == k.Name && ref.Is(k.Kind()) && (k.Namespace == "" || k.Namespace == cmp.Or(s.Namespace, "default"))
+		(ok && ref.Name == k.Name && ref.Is(k.Kind()) && (k.Namespace == "" || k.Namespace == cmp.Or(s.Namespace, "default")))
 }
 
 // OrObject continues a message about a missing key, if that may also have meant an object.

@@ -113,7 +113,7 @@ func (s *search) read(ctx context.Context, since, to Target, v Visitor) (Result,
 		}
 	}
 	for _, p := range bases {
-		if tooNew != nil && p.pos.Revision > 0 && p.purged >= tooNew.purged || p.pos.Revision < s.deadEnd {
+		if (tooNew != nil && p.pos.Revision > 0 && p.purged >= tooNew.purged) || p.pos.Revision < s.deadEnd {
 			continue
 		}
 		res, err := s.try(ctx, p, since, to, v)

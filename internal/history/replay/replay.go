@@ -242,7 +242,8 @@ func (w *replay) readTail(ctx context.Context, fn func(*record.Record) error) er
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	if w.s.tailErr = err; last.Revision > end.Revision {
+	w.s.tailErr = err
+	if last.Revision > end.Revision {
 		return errTailBroke
 	}
 	w.s.src.Tail = nil // don't wait for the nodes again when trying the next base

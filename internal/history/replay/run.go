@@ -130,7 +130,8 @@ func (r *Run) record(slot record.Revision, rec *record.Record) error {
 	case isStart && rec.PrevRevision != r.start:
 		return broken(ErrEpochStart, slot, "%v says that the last one was at revision %d, but it was at %d", rec.Pos(), rec.PrevRevision, r.start)
 	}
-	if r.last = rec.Pos(); isStart {
+	r.last = rec.Pos()
+	if isStart {
 		r.start = rec.Revision
 	}
 	return r.checkWitness(slot)

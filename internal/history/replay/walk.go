@@ -72,7 +72,7 @@ func (k *walker) pass(ctx context.Context) error {
 	}
 	for _, p := range slices.Concat([]point{{}}, k.s.points) {
 		limit, limited := k.limits[p.pos.Revision]
-		if p.pos.Revision < k.s.deadEnd || p.pos.Revision > 0 && p.pos.Revision <= k.end() || limited && limit <= k.end() {
+		if p.pos.Revision < k.s.deadEnd || (p.pos.Revision > 0 && p.pos.Revision <= k.end()) || (limited && limit <= k.end()) {
 			continue
 		}
 		if err := k.s.listChunks(ctx, p, true); err != nil {
@@ -92,7 +92,7 @@ func (k *walker) follow(ctx context.Context, w *replay) error {
 	end, begun := k.end(), false
 	gap := func() bool { return w.base.purged > end }
 	err := w.follow(ctx, func(r *record.Record) error {
-		if limited && r.Revision > limit || !gap() && r.Revision <= end {
+		if (limited && r.Revision > limit) || (!gap() && r.Revision <= end) {
 			return nil
 		}
 		if !begun && gap() && k.v.Gap != nil {
@@ -100,7 +100,7 @@ func (k *walker) follow(ctx context.Context, w *replay) error {
 		}
 		begun = true
 		return k.v.Record(r)
-	}, func(proven record.Revision) bool { return limited && proven >= limit || k.enough(w) })
+	}, func(proven record.Revision) bool { return (limited && proven >= limit) || k.enough(w) })
 
 	k.covered.UnreadableEnd = nil
 	if cause := cmp.Or(err, w.broken); isUnreadable(cause) {
@@ -121,7 +121,7 @@ func (k *walker) follow(ctx context.Context, w *replay) error {
 	switch {
 	case !begun:
 		return nil
-	case failed != nil || !limited && w.proven != w.last:
+	case failed != nil || (!limited && w.proven != w.last):
 		k.limits[w.base.pos.Revision] = w.proven.Revision
 		return errUnproven
 	case w.proven.Revision < limit: // the bucket has changed since the last pass

@@ -22,7 +22,7 @@ const (
 
 // Due reports whether to jump, given whether the history contains Kubernetes keys.
 func (j Jump) Due(kubernetes bool) bool {
-	return j == JumpAlways || j == JumpIfKubernetes && kubernetes
+	return j == JumpAlways || (j == JumpIfKubernetes && kubernetes)
 }
 
 // Past holds the highest revision and epoch that the replaced cluster is known to have used.

@@ -41,7 +41,8 @@ func (p *Plan) Apply(ctx context.Context) (Outcome, error) {
 	a := &applier{Plan: p, out: Outcome{Failed: []LeftOut{}}}
 	err := a.run(ctx)
 	sortByKey(a.out.Failed)
-	if a.out.Writes = revisionsOf(a.revisions); len(a.revisions) > 0 {
+	a.out.Writes = revisionsOf(a.revisions)
+	if len(a.revisions) > 0 {
 		a.out.Before = a.out.Writes[0].First - 1
 	}
 	return a.out, err
@@ -195,7 +196,7 @@ func (a *applier) write(ctx context.Context, s *Step, value []byte) (_ record.Re
 // stillApplies reports whether a step may be retried with a new guard. This is needed because removing an object's
 // dependents updates its status.
 func (s *Step) stillApplies(now kube.Object) bool {
-	return now.UID == s.uid && (s.Action == Cancel && now.Deleting || s.Action == Delete && s.generation > 0 && now.Generation == s.generation)
+	return now.UID == s.uid && ((s.Action == Cancel && now.Deleting) || (s.Action == Delete && s.generation > 0 && now.Generation == s.generation))
 }
 
 // doneSince reports whether a key is in the desired state even though the guard failed. If the key exists, it also

@@ -89,7 +89,7 @@ func (r *removal) routine() bool {
 		return true
 	case r.bulk || isContainer(r.kube):
 		return false
-	case r.automatic || kind == "certificatesigningrequests" || kind == "volumeattachments" || kind == "pods" && r.encrypted:
+	case r.automatic || kind == "certificatesigningrequests" || kind == "volumeattachments" || (kind == "pods" && r.encrypted):
 		return true
 	}
 	return regenerated(r.kube, r.owners)
@@ -150,7 +150,8 @@ func linkCauses(all []*removal) {
 		if r.uninstall {
 			uninstalls[r.scope()], uninstalls[scope{prefix: r.kube.Cluster(), namespace: r.kube.Namespace}] = r, r
 		}
-		if byKey[r.key] = r; r.uid != "" {
+		byKey[r.key] = r
+		if r.uid != "" {
 			byUID[r.kube.Cluster()+r.uid] = r // a cloned cluster has the same UIDs
 		}
 	}

@@ -41,7 +41,8 @@ func (c *Cluster) Ping(ctx context.Context) (err error) {
 	for i, node := range c.nodes {
 		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
 		_, err = node.Range(attempt, &pb.RangeRequest{Key: []byte("/"), CountOnly: true})
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			c.current.Store(int64(i))
 			break
 		}
@@ -121,7 +122,8 @@ func (c *Cluster) read(ctx context.Context, prefix string, fn func(*mvccpb.KeyVa
 // pages reads each page at the newest revision, so that a compaction can't abort the listing. A consistent view is
 // unnecessary, because each key has its own guard.
 func (c *Cluster) pages(ctx context.Context, prefix string, req *pb.RangeRequest, fn visitor) error {
-	if req.Key, req.RangeEnd = []byte(prefix), prefixEnd(prefix); prefix == "" {
+	req.Key, req.RangeEnd = []byte(prefix), prefixEnd(prefix)
+	if prefix == "" {
 		req.Key = []byte{0}
 	}
 	for {
@@ -179,7 +181,8 @@ func (c *Cluster) write(ctx context.Context, name string, action Action, ifModRe
 		defer cancel()
 		return kv.Txn(ctx, req)
 	})
-	if w.repeated = attempts > 1; err == nil && resp.Succeeded {
+	w.repeated = attempts > 1
+	if err == nil && resp.Succeeded {
 		w.revision = record.Revision(resp.Header.Revision)
 	}
 	return w, err

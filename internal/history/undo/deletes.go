@@ -18,7 +18,8 @@ func (p *Plan) checkDeletes(ctx context.Context) error {
 		if s.Action != Delete || s.kube.Name == "" {
 			continue
 		}
-		if deletes[s.Key] = s; isContainer(s.kube) {
+		deletes[s.Key] = s
+		if isContainer(s.kube) {
 			prefixes[s.kube.Cluster()] = true
 		}
 	}

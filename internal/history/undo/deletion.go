@@ -84,7 +84,8 @@ func (f *finder) find(ctx context.Context) error {
 			return fmt.Errorf("the deletion may be among the writes that are not in the bucket yet, and no node supplied them (%v): "+
 				"try again in a minute", f.tailErr)
 		}
-		if f.choose(); f.sawAll() || f.sawBeginning() {
+		f.choose()
+		if f.sawAll() || f.sawBeginning() {
 			break
 		}
 		if first := f.first(); w == (window{}) && first.Time.After(recently.Time) {
@@ -103,7 +104,7 @@ func (f *finder) isHead(r *removal) bool {
 			return false
 		}
 	}
-	return f.names(r) || f.sel.Contains(r.key, r.kube) && !r.root().routine()
+	return f.names(r) || (f.sel.Contains(r.key, r.kube) && !r.root().routine())
 }
 
 func (f *finder) choose() {
@@ -153,12 +154,12 @@ func (f *finder) latest() Span {
 // not change the choice.
 func (f *finder) sawBeginning() bool {
 	first := f.first()
-	if len(f.chosen) == 0 || first.Revision == 0 || f.span != (Span{}) && f.span.First < first.Revision {
+	if len(f.chosen) == 0 || first.Revision == 0 || (f.span != (Span{}) && f.span.First < first.Revision) {
 		return false
 	}
 	lead := finalizerLag
 	mayBeUninstall := slices.ContainsFunc(f.chosen, func(r *removal) bool { return r.encrypted && r.lastRecord })
-	if mayBeUninstall || f.sel.Namespace != "" && f.span == (Span{}) && !slices.ContainsFunc(f.chosen, f.names) {
+	if mayBeUninstall || (f.sel.Namespace != "" && f.span == (Span{}) && !slices.ContainsFunc(f.chosen, f.names)) {
 		lead = aftermath
 	}
 	began := f.chosen[0].root().began
@@ -188,7 +189,7 @@ func (f *finder) check() error {
 	for _, r := range f.heads {
 		chosen := f.chosen[0]
 		otherCluster := f.sel.Namespace != "" && r.kube.Cluster() != chosen.kube.Cluster()
-		if f.span == (Span{}) && (otherCluster || f.names(r) && f.names(chosen) && r.key != chosen.key) {
+		if f.span == (Span{}) && (otherCluster || (f.names(r) && f.names(chosen) && r.key != chosen.key)) {
 			return fmt.Errorf("%v matches both %q and %q: choose one with --prefix, or give its key", f.sel, chosen.key, r.key)
 		}
 	}
@@ -248,7 +249,7 @@ func (f *finder) fill(s *State) {
 		namespace := d.First.Namespace
 		justAfter := r.began.Revision >= d.Began.Revision && within(collectorLag, d.Began, r.began)
 		if f.sel.Object != "" && r.encrypted && r.cause == nil && s.keys[r.key] == nil && justAfter &&
-			(namespace == "" && d.First.Kind != "" || namespace == r.kube.Namespace) {
+			((namespace == "" && d.First.Kind != "") || namespace == r.kube.Namespace) {
 			s.Suspects = append(s.Suspects, describe(burst{r}, effects.of(burst{r}), burst{r}.selection()))
 		}
 	}
@@ -267,7 +268,7 @@ func (f *finder) touchesUntimed() bool {
 // the second during the deletion.
 func (s *State) takeRemoval(r *removal, dependency bool) {
 	intact := r.intact()
-	if k := s.keys[r.key]; intact == (spooled{}) || k != nil && k.created <= r.created {
+	if k := s.keys[r.key]; intact == (spooled{}) || (k != nil && k.created <= r.created) {
 		return
 	}
 	k := &oldKey{kube: r.kube, last: intact, intact: intact, created: r.created, dependency: dependency}

@@ -56,7 +56,8 @@ func (p *Plan) checkLater(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if change = query.Changed; sha256.Sum256(old.Value) == v.sum {
+			change = query.Changed
+			if sha256.Sum256(old.Value) == v.sum {
 				continue
 			}
 		}

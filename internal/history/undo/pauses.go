@@ -54,7 +54,7 @@ func pauses(steps []*Step, present map[string]*mvccpb.KeyValue) map[int]time.Dur
 		if sweeping && s.level > steps[i-1].level {
 			before[s.level], sweeping = max(before[s.level], sweepLag), false
 		}
-		sweeping = sweeping || s.Action == Cancel && isContainer(s.kube)
+		sweeping = sweeping || (s.Action == Cancel && isContainer(s.kube))
 	}
 	return before
 }

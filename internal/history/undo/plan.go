@@ -188,7 +188,7 @@ func (p *Plan) candidates(ctx context.Context) ([]candidate, error) {
 	}
 	sameRevisions := s.origin != fromFile // a file may come from another cluster
 	selected := func(key []byte) bool {
-		if p.state.origin != fromMoment && !p.o.DeleteNew || !sel.MayContain(key) {
+		if (p.state.origin != fromMoment && !p.o.DeleteNew) || !sel.MayContain(key) {
 			return false
 		}
 		k, _ := kube.ParseKeyIn(kubePrefix, string(key))
@@ -225,7 +225,8 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	)
 	k, value := p.state.keys[c.key], spooled{}
 	if k != nil {
-		if value = k.last; !p.verbatim(k.kube) {
+		value = k.last
+		if !p.verbatim(k.kube) {
 			value = cmp.Or(k.intact, k.last)
 		}
 		if before, err = p.state.record(value); err != nil {
@@ -257,7 +258,7 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 		s.Action, reason = decideTakeBack(old, now, w.stands(now, record.Revision(s.Guard)), p.o.Overwrite)
 	} else {
 		o := p.o
-		o.Overwrite = o.Overwrite || p.state.origin == fromDeletion && now.object.Helm.Status == kube.Uninstalled
+		o.Overwrite = o.Overwrite || (p.state.origin == fromDeletion && now.object.Helm.Status == kube.Uninstalled)
 		s.Action, reason = decide(old, now, o, p.verbatim(s.kube))
 	}
 	if s.Action == Delete && s.kube.OfOpenShift() && p.state.mayOmitOpenShift {
@@ -275,7 +276,7 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	}
 	switch {
 	case !old.exists && !now.exists, old.exists && now.exists && k.dependency:
-	case p.state.origin == fromDeletion && (equal || reason == reasonChanged && s.uid != ""):
+	case p.state.origin == fromDeletion && (equal || (reason == reasonChanged && s.uid != "")):
 		p.Unchanged++
 		// Otherwise the key was never removed, because its deletion was cancelled.
 		if created := record.Revision(present.CreateRevision); created > s.From {
@@ -284,7 +285,8 @@ func (p *Plan) compare(ctx context.Context, c candidate) (err error) {
 	case equal:
 		p.Unchanged++
 	case reason != "":
-		if p.LeftOut = append(p.LeftOut, LeftOut{s.Name, reason}); reason == reasonOtherObject {
+		p.LeftOut = append(p.LeftOut, LeftOut{s.Name, reason})
+		if reason == reasonOtherObject {
 			p.replaced = append(p.replaced, s)
 		} else if reason == reasonTerminating {
 			p.terminating = append(p.terminating, s)

@@ -68,7 +68,8 @@ func (s *scan) run(ctx context.Context, w window) error {
 	}
 	// Drop the removals for which the history has only the tombstone.
 	s.removals = slices.DeleteFunc(s.removals, func(r *removal) bool { return r.created == 0 })
-	if linkCauses(s.removals); inferUninstalls(s.removals) {
+	linkCauses(s.removals)
+	if inferUninstalls(s.removals) {
 		linkCauses(s.removals)
 	}
 	return nil
@@ -124,7 +125,8 @@ func (s *scan) findEnds(ctx context.Context) error {
 					add(string(rec.Key), began, rec.Revision).kept = true
 				}
 			}
-			if lastRecord := records.track(rec); rec.Deleted {
+			lastRecord := records.track(rec)
+			if rec.Deleted {
 				r := add(string(rec.Key), began, rec.Revision)
 				r.lastRecord = lastRecord
 				if previous != nil && previous.gone == r.gone {
@@ -191,7 +193,7 @@ func (s *scan) findVersions(ctx context.Context) error {
 // key, oldest first.
 func (s *scan) takeVersion(rec *record.Record, lives []*removal) (err error) {
 	i := sort.Search(len(lives), func(i int) bool { return lives[i].gone > rec.Revision })
-	returns := rec.Version == 1 || i > 0 && lives[i-1].kept && lives[i-1].back == notYet
+	returns := rec.Version == 1 || (i > 0 && lives[i-1].kept && lives[i-1].back == notYet)
 	if i == len(lives) && !returns {
 		return nil
 	}

@@ -174,7 +174,8 @@ func (s *State) take(r *record.Record) error {
 	}
 	wasIntact := k.intact != spooled{} && !k.deleting()
 	var err error
-	switch k.last, err = s.spool(r); {
+	k.last, err = s.spool(r)
+	switch {
 	case k.kube.Name == "" || !ending(r):
 		k.intact, k.began = k.last, 0
 	case wasIntact:

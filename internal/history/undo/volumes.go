@@ -35,7 +35,8 @@ func retainAdvice(volumes ...string) string {
 
 // warnFirst puts the advice for the endangered volumes before all other warnings.
 func (p *Plan) warnFirst() {
-	if slices.Sort(p.endangered); len(p.endangered) > 0 {
+	slices.Sort(p.endangered)
+	if len(p.endangered) > 0 {
 		p.Warnings = slices.Insert(p.Warnings, 0, retainAdvice(slices.Compact(p.endangered)...))
 	}
 }

@@ -43,7 +43,8 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 	reg := registry.New(v.o.Store, d.clusterID)
 	err := retry.Request(ctx, func() error {
 		c, err := reg.ClusterEvenIfRetired(ctx)
-		if d.cluster = &c; err != nil {
+		d.cluster = &c
+		if err != nil {
 			d.cluster = nil
 		}
 		doc, _ := registry.DocumentOf(c, err)
@@ -61,7 +62,8 @@ func (v *verifier) readDocuments(ctx context.Context) (*documents, error) {
 	}
 	err = retry.Request(ctx, func() error {
 		m, err := reg.Members(ctx)
-		if d.members = &m; err != nil {
+		d.members = &m
+		if err != nil {
 			d.members = nil
 		}
 		return d.note(registry.MembersKey, err)
@@ -234,7 +236,7 @@ func checkRevisions(r *Report, c *registry.Cluster, b *bucket.Contents, end reco
 		return
 	}
 	// The two newest snapshots are never deleted, so with fewer than two, the origin snapshot must still exist.
-	if n := len(b.Snapshots); n == 0 || n == 1 && b.Snapshots[0].Revision != c.Origin {
+	if n := len(b.Snapshots); n == 0 || (n == 1 && b.Snapshots[0].Revision != c.Origin) {
 		r.add(Finding{Error, KindSnapshot, objectlog.SnapshotKey(c.Origin), "is missing: the cluster began with it, and fewer than two newer ones exist", "something other than Netsy removed it: look for lifecycle rules on the bucket, and restore it"})
 	}
 	if !c.Cutover().Followed.IsZero() { // it has chunks from before a gap

@@ -194,7 +194,7 @@ type span struct{ first, last record.Revision }
 // holds reports whether any chunk read so far contains rev.
 func (p *pass) holds(rev record.Revision) bool {
 	i, first := slices.BinarySearchFunc(p.held, rev, func(s span, rev record.Revision) int { return cmp.Compare(s.first, rev) })
-	return first || i > 0 && rev <= p.held[i-1].last
+	return first || (i > 0 && rev <= p.held[i-1].last)
 }
 
 // finish runs the checks that need the whole scan.

@@ -224,7 +224,7 @@ func (s *segment) feed(r *record.Record, fromBase bool) error {
 		}
 	}
 	err := s.src.Add(r)
-	if err == nil || fromBase && s.base.rev() > 0 { // the previous segment has already reported errors in the base's records
+	if err == nil || (fromBase && s.base.rev() > 0) { // the previous segment has already reported errors in the base's records
 		return nil
 	}
 	if len(s.found) == maxRecordFindings {

@@ -185,7 +185,7 @@ func (a Access) reach(how authpb.Permission_Type, at []byte) (next []byte, open,
 			continue
 		}
 		for _, p := range r.KeyPermission {
-			if p.PermType != how && p.PermType != authpb.READWRITE || bytes.Compare(p.Key, at) > 0 {
+			if (p.PermType != how && p.PermType != authpb.READWRITE) || bytes.Compare(p.Key, at) > 0 {
 				continue
 			}
 			end := p.RangeEnd

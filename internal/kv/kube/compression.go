@@ -44,7 +44,7 @@ func Decompress(value []byte) []byte {
 	default:
 		return value
 	}
-	if len(object) == 0 || object[0] == 0 || !intact && !beginsObject(object) { // frames don't nest
+	if len(object) == 0 || object[0] == 0 || (!intact && !beginsObject(object)) { // frames don't nest
 		return value
 	}
 	return object

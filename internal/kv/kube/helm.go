@@ -33,7 +33,7 @@ func helmOf(label, annotation func(name string) string) (h Helm) {
 func (k Key) RecordedRelease() string {
 	name, ok := strings.CutPrefix(k.Name, ReleaseRecordPrefix)
 	end := strings.LastIndex(name, ".v")
-	if !ok || end < 0 || k.Kind() != "secrets" && k.Kind() != "configmaps" {
+	if !ok || end < 0 || (k.Kind() != "secrets" && k.Kind() != "configmaps") {
 		return ""
 	}
 	return k.Namespace + "/" + name[:end]

@@ -102,7 +102,7 @@ func parse(prefix, path string) (k Key, known bool) {
 	if !namespaced {
 		namespace, name = "", rest
 	}
-	if !isResourceName(k.Resource) || name == "" || namespaced && namespace == "" || strings.Contains(name, "/") {
+	if !isResourceName(k.Resource) || name == "" || (namespaced && namespace == "") || strings.Contains(name, "/") {
 		return Key{}, false
 	}
 	k.Namespace, k.Name = namespace, name

@@ -63,7 +63,7 @@ func Recognize(key string, value []byte) (Key, bool) {
 		if end = strings.LastIndexByte(key[:end], '/'); end < 0 {
 			break
 		}
-		if n < 3 || ok && end < len(builtIn.Prefix) && !namesGroup(value, key[end+1:]) {
+		if n < 3 || (ok && end < len(builtIn.Prefix) && !namesGroup(value, key[end+1:])) {
 			continue // the dot is in the prefix, as in "/kubernetes.io/secrets/a/b"
 		}
 		if k, found := ParseKeyUnder(key[:end], key); found && k.Group != "" {
@@ -131,7 +131,7 @@ func Undecodable(value []byte) string {
 		return "is encrypted"
 	case framed(value):
 		return "is compressed in an unknown way, or damaged"
-	case !ok || o.Encoding == Protobuf && body(value).field(fieldMetadata) == nil:
+	case !ok || (o.Encoding == Protobuf && body(value).field(fieldMetadata) == nil):
 		return "is encoded in an unknown way, or damaged"
 	}
 	return ""

@@ -51,7 +51,8 @@ func (m message) all(field protowire.Number) iter.Seq[message] {
 			if typ == protowire.BytesType {
 				content, _ = protowire.ConsumeBytes(content)
 			}
-			if rest = rest[n:]; num == field && !yield(content) {
+			rest = rest[n:]
+			if num == field && !yield(content) {
 				return
 			}
 		}

@@ -130,7 +130,7 @@ func JobExpiry(value []byte) time.Time {
 // Data returns the field "data" of a ConfigMap or a Secret that is stored as protobuf, and nil for any other value.
 func Data(value []byte) map[string][]byte {
 	o, _ := ParseObject(value)
-	if o.Encoding != Protobuf || o.APIVersion != "v1" || o.Kind != "ConfigMap" && o.Kind != "Secret" {
+	if o.Encoding != Protobuf || o.APIVersion != "v1" || (o.Kind != "ConfigMap" && o.Kind != "Secret") {
 		return nil
 	}
 	data := map[string][]byte{}

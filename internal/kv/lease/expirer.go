@@ -298,7 +298,7 @@ func (e *Expirer) End(id int64, expired bool, write func(*Part) (record.Revision
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	l := e.table.leases[id]
-	if l == nil || expired && !over(l.end, e.now()) {
+	if l == nil || (expired && !over(l.end, e.now())) {
 		return ErrLeaseNotFound
 	}
 	part := Part{Lease: record.Lease{ID: id, TTL: int64(l.ttl / time.Second), Created: l.created, At: l.at}}
@@ -398,7 +398,7 @@ func (e *Expirer) Observe(events []*mvccpb.Event) {
 
 // affectsLease reports whether an event's key has or had a lease. A deleted key without PrevKv may have had one.
 func affectsLease(ev *mvccpb.Event) bool {
-	return ev.Kv.Lease != 0 || ev.PrevKv != nil && ev.PrevKv.Lease != 0 || ev.PrevKv == nil && ev.Type == mvccpb.DELETE
+	return ev.Kv.Lease != 0 || (ev.PrevKv != nil && ev.PrevKv.Lease != 0) || (ev.PrevKv == nil && ev.Type == mvccpb.DELETE)
 }
 
 // setLease records the lease of key, or 0 for none. An imported key may have a lease id that is unknown and not in

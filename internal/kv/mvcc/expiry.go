@@ -20,7 +20,10 @@ const (
 
 // ExpireValues evicts unused values from the cache until ctx ends. An unbounded cache keeps all values.
 func (s *Store) ExpireValues(ctx context.Context) {
-	for s.cache.bound > 0 && wait.For(ctx, expiryTick) == nil {
+	if s.cache.bound <= 0 {
+		return
+	}
+	for wait.For(ctx, expiryTick) == nil {
 		s.cache.now.Add(1)
 		for s.cache.expire() {
 		}
@@ -38,7 +41,8 @@ func (v *valueCache) expire() (more bool) {
 		if c == nil || uint8(v.now.Load())-c.queuedAt < expiryTicks {
 			return false
 		}
-		if v.unlink(c); c.used.Swap(false) {
+		v.unlink(c)
+		if c.used.Swap(false) {
 			v.link(c)
 		} else {
 			v.evict(c)

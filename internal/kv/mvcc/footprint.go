@@ -43,7 +43,8 @@ func (s *Store) RangeFootprint(sn *Snapshot, req *etcdserverpb.RangeRequest) (in
 // it consists of one large value.
 func (s *Store) StreamFootprint(sn *Snapshot, req *etcdserverpb.RangeRequest) int64 {
 	f := footprint{store: s, sn: sn, most: PartFootprint}
-	if f.addRange(req); f.guessed {
+	f.addRange(req)
+	if f.guessed {
 		return PartFootprint
 	}
 	return min(f.total(), PartFootprint)
@@ -58,7 +59,8 @@ func (s *Store) TxnFootprint(sn *Snapshot, req *etcdserverpb.TxnRequest) int64 {
 		return f.total()
 	}
 	f := footprint{store: s, sn: sn, most: s.limits.writes.Answer}
-	if f.addTxn(req, false); f.guessed {
+	f.addTxn(req, false)
+	if f.guessed {
 		return max(f.total(), f.most) // a write can't be retried with more memory
 	}
 	return f.total()
@@ -130,7 +132,7 @@ func (f *footprint) addPrevious(wanted bool, key, rangeEnd []byte) {
 // addRange counts a range, and reports whether the count is exact rather than an estimate.
 func (f *footprint) addRange(req *etcdserverpb.RangeRequest) (exact bool) {
 	at := record.Revision(req.Revision)
-	if req.CountOnly || f.beyond(0, 0) || at > 0 && at < f.store.CompactRevision() {
+	if req.CountOnly || f.beyond(0, 0) || (at > 0 && at < f.store.CompactRevision()) {
 		return true
 	}
 	sn := f.sn
@@ -165,7 +167,7 @@ func (f *footprint) addKeys(t *tree, req *etcdserverpb.RangeRequest) (exact bool
 		}
 		collected++
 		cut := req.Limit > 0 && passed >= req.Limit && !byValue
-		if byValue || passes(req, it.modRevision(), it.createRevAndSize.revision()) && !(cut && inOrder) {
+		if byValue || (passes(req, it.modRevision(), it.createRevAndSize.revision()) && !(cut && inOrder)) {
 			size := answerSize(req, it)
 			passed, bytes, largest = passed+1, bytes+size, max(largest, size)
 			if cut { // after sorting, any of the keys may end up within the limit

@@ -17,7 +17,7 @@ import (
 // IsFull reports whether err was caused by a full disk.
 func IsFull(err error) bool {
 	var se sqlite3.Error
-	return isFull(err) || errors.As(err, &se) && (se.Code == sqlite3.ErrFull || isFull(se.SystemErrno))
+	return isFull(err) || (errors.As(err, &se) && (se.Code == sqlite3.ErrFull || isFull(se.SystemErrno)))
 }
 
 // Space describes a data directory's use of its disk.

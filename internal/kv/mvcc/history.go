@@ -203,7 +203,7 @@ func recordsBefore(ctx context.Context, tx sqlfile.Querier, p *block.Piece, comp
 		if prev != nil {
 			before[r], size = prev, size+prev.Size()
 		}
-		missing = missing || prev == nil && r.Revision > compacted
+		missing = missing || (prev == nil && r.Revision > compacted)
 	}
 	if missing { // only a history written by another program may lack a predecessor, so check for damage
 		return before, checkTree(ctx, tx)

@@ -206,7 +206,8 @@ func (l *Load) Abort() error {
 		return nil
 	}
 	err := l.release()
-	if dropErr := l.s.write("abort load", func(w *writer, _ *durable) error { return discardStaged(w.conn) }); err == nil {
+	dropErr := l.s.write("abort load", func(w *writer, _ *durable) error { return discardStaged(w.conn) })
+	if err == nil {
 		err = dropErr
 	}
 	l.s.purger.wake()

@@ -172,7 +172,8 @@ func (p *purger) run(ctx context.Context) {
 		p.s.publishMu.Lock()
 		p.s.announceLocked() // wakes AwaitPurged
 		p.s.publishMu.Unlock()
-		if p.failed.Store(err != nil); err != nil && ctx.Err() == nil {
+		p.failed.Store(err != nil)
+		if err != nil && ctx.Err() == nil {
 			p.s.metrics.purgeErrors.Inc()
 			p.s.log.Warn("removing superseded records failed; will be tried again", "event", logevent.PurgeFailed, "error", err)
 		}

@@ -138,7 +138,7 @@ func answer(ctx context.Context, from filler, req *etcdserverpb.RangeRequest, f 
 }
 
 func needsNoValues(req *etcdserverpb.RangeRequest) bool {
-	return req.CountOnly || req.KeysOnly && req.SortTarget != etcdserverpb.RangeRequest_VALUE
+	return req.CountOnly || (req.KeysOnly && req.SortTarget != etcdserverpb.RangeRequest_VALUE)
 }
 
 // filler reads the missing values of kvs, a subset of f.

@@ -409,7 +409,7 @@ func WritesTwice(req *etcdserverpb.TxnRequest) bool {
 }
 
 func conflict(ops []*etcdserverpb.RequestOp) bool {
-	if len(ops) == 0 || len(ops) == 1 && ops[0].GetRequestTxn() == nil {
+	if len(ops) == 0 || (len(ops) == 1 && ops[0].GetRequestTxn() == nil) {
 		return false
 	}
 	_, twice := collide(ops)
@@ -469,7 +469,7 @@ func collide(ops []*etcdserverpb.RequestOp) (all []written, twice bool) {
 			}
 		}
 		switch {
-		case far == nil || far.op == w.op && beyond(w, far):
+		case far == nil || (far.op == w.op && beyond(w, far)):
 			far = w
 		case far.op == w.op:
 		case beyond(w, far):

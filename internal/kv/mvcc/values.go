@@ -31,7 +31,7 @@ type found struct {
 // full reports whether f has reached the given limit on its number of keys, or has more than f.most bytes. For both
 // limits, 0 means unlimited.
 func (f *found) full(limit int) bool {
-	return limit != 0 && len(f.kvs) >= limit || f.most != 0 && f.bytes > f.most
+	return (limit != 0 && len(f.kvs) >= limit) || (f.most != 0 && f.bytes > f.most)
 }
 
 // push adds a key whose value has, or will have, the given size.

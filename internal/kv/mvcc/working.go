@@ -247,7 +247,8 @@ func (w *Working) prepareDeletes(reqs []*etcdserverpb.DeleteRangeRequest, size *
 	var all, answered []keyRange
 	for _, req := range reqs {
 		keys := newKeyRange(req.Key, req.RangeEnd)
-		if all = append(all, keys); req.PrevKv {
+		all = append(all, keys)
+		if req.PrevKv {
 			answered = append(answered, keys)
 		}
 	}

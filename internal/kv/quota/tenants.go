@@ -87,7 +87,8 @@ func (t *Tenants) Update(s *auth.State, size func(auth.Range) int64, later func(
 	slices.SortFunc(now.spans, func(a, b span) int { return cmp.Compare(a.Key, b.Key) })
 	for i := range now.spans {
 		s := &now.spans[i]
-		if s.furthest = s.End; i > 0 && compareEnds(now.spans[i-1].furthest, s.End) > 0 {
+		s.furthest = s.End
+		if i > 0 && compareEnds(now.spans[i-1].furthest, s.End) > 0 {
 			s.furthest = now.spans[i-1].furthest
 		}
 	}

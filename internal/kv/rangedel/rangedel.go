@@ -154,7 +154,7 @@ func run(recs []record.Record) int {
 		first, r := &recs[0], &recs[i]
 		size += len(r.Key)
 		if !plain(r) || r.Revision != first.Revision || r.Sub != first.Sub+int32(i) || r.Epoch != first.Epoch || r.LeaderID != first.LeaderID ||
-			r.CreatedAt != first.CreatedAt && !r.CreatedAt.Equal(first.CreatedAt) || i == maxRecords || size > maxKeyBytes {
+			(r.CreatedAt != first.CreatedAt && !r.CreatedAt.Equal(first.CreatedAt)) || i == maxRecords || size > maxKeyBytes {
 			return i
 		}
 	}

@@ -24,7 +24,8 @@ func (h *Hub) Reserve(rev record.Revision, force bool) (needed record.Revision, 
 		h.raiseLocked(min(rev, h.rev))
 		return h.rev, rev <= h.rev
 	}
-	if needed = h.rev; least > 0 {
+	needed = h.rev
+	if least > 0 {
 		needed = min(needed, least)
 	}
 	return needed, false

@@ -51,7 +51,7 @@ func shared(flag string, nodes []Node, urlsOf func(Node) []string) (out []Shared
 // hostOf returns the host of a URL, or "" for a Unix socket.
 func hostOf(address string) string {
 	u, err := url.Parse(address)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") {
 		return ""
 	}
 	return u.Hostname()

@@ -109,7 +109,8 @@ func AskAll(ctx context.Context, nodes []registry.Node, ask Ask) []Asked {
 			if err == nil && (s.GetNodeId() != n.NodeID || s.GetIncarnation() == "") {
 				err = peer.WithCause(peer.OtherNode, fmt.Errorf("%q answers at its address", s.GetNodeId()))
 			}
-			if out[i].Err = err; err == nil {
+			out[i].Err = err
+			if err == nil {
 				out[i].Answer = s
 			}
 		})

@@ -87,7 +87,7 @@ func Certificates(ctx context.Context, src *identity.Source, v *View) []Certific
 	}
 	add(own, src.Expiry())
 	for _, n := range v.Nodes {
-		if len(n.PeerURLs) == 0 || n.Error != "" && !n.Cause.IsExpiry() { // the node is unreachable
+		if len(n.PeerURLs) == 0 || (n.Error != "" && !n.Cause.IsExpiry()) { // the node is unreachable
 			continue
 		}
 		ask(registry.Address(n.PeerURLs[0]), identity.ExpectNode(v.ClusterID, n.NodeID))

@@ -40,7 +40,7 @@ func (r *Reading) usesKeys() bool {
 			}
 		}
 	}
-	return r.view.Encryption != nil || r.Leadership != nil && r.Leadership.Cluster.Encrypted
+	return r.view.Encryption != nil || (r.Leadership != nil && r.Leadership.Cluster.Encrypted)
 }
 
 // redactEncryption redacts pin names, which users choose, and KMS key ids.

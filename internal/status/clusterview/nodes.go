@@ -59,7 +59,7 @@ func mismatchOf(asked []Asked) (gravest *registry.MismatchError) {
 		if a.Answer == nil {
 			continue
 		}
-		if m := registry.HistoryReportOf(a.Answer).Mismatch; m != nil && (gravest == nil || m.Kind.StopsCluster() && !gravest.Kind.StopsCluster()) {
+		if m := registry.HistoryReportOf(a.Answer).Mismatch; m != nil && (gravest == nil || (m.Kind.StopsCluster() && !gravest.Kind.StopsCluster())) {
 			gravest = registry.Mismatchf(m.Kind, "%s (says %s)", m.Detail, a.Answer.NodeId)
 		}
 	}

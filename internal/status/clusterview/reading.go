@@ -49,7 +49,7 @@ type Seen struct {
 
 // problems splits err's message into lines. It returns nil if err is nil or matches the expected error.
 func problems(err, expected error) []string {
-	if err == nil || expected != nil && errors.Is(err, expected) {
+	if err == nil || (expected != nil && errors.Is(err, expected)) {
 		return nil
 	}
 	return strings.Split(err.Error(), "\n")

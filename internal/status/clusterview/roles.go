@@ -85,7 +85,7 @@ func Reporting(doc *policy.Document, nodes []registry.Node, now time.Time) (all 
 
 // addRoles adds what the processes report, unless the cluster has never had one that does.
 func (v *View) addRoles(doc *policy.Document, nodes []registry.Node) {
-	if doc == nil || len(doc.Processes) == 0 && len(doc.Values) == 0 && doc.LastPass == nil {
+	if doc == nil || (len(doc.Processes) == 0 && len(doc.Values) == 0 && doc.LastPass == nil) {
 		return
 	}
 	running, complete := Reporting(doc, nodes, time.Now())
@@ -101,7 +101,8 @@ func (v *View) addRoles(doc *policy.Document, nodes []registry.Node) {
 			r.Compactors = append(r.Compactors, h)
 		}
 		silent := func(n Node) bool { return h.BuiltIn && n.NodeID == p.Name && n.Error != "" }
-		if h.Leads = v.Elector.is(h); p.Has(policy.Elector) && !slices.ContainsFunc(v.Nodes, silent) {
+		h.Leads = v.Elector.is(h)
+		if p.Has(policy.Elector) && !slices.ContainsFunc(v.Nodes, silent) {
 			r.Electors = append(r.Electors, h)
 		}
 	}

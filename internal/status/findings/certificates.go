@@ -87,7 +87,7 @@ func (s *Observation) anyExpired(match func(clusterview.Certificate) bool) bool 
 // cutOff reports whether this process can't query n, either because a certificate has expired or because n can't read
 // this process's certificate from the bucket. Such a node may still be running with all its data.
 func (s *Observation) cutOff(n *clusterview.Node) bool {
-	return cutFromBucket(n) || n.Registered && n.State == nil && s.anyExpired(func(c clusterview.Certificate) bool {
-		return c.Own || c.Kind == clusterview.OfCA || c.Kind == clusterview.OfNode && c.Name == n.NodeID
-	})
+	return cutFromBucket(n) || (n.Registered && n.State == nil && s.anyExpired(func(c clusterview.Certificate) bool {
+		return c.Own || c.Kind == clusterview.OfCA || (c.Kind == clusterview.OfNode && c.Name == n.NodeID)
+	}))
 }

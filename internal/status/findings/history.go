@@ -73,7 +73,8 @@ func otherHistoryFindings(s *Observation) []Finding {
 	var best clusterview.Asked
 	for _, n := range s.View.Answers {
 		if a := n.Answer; registry.Mismatch(a.GetHistory().GetMismatch()) == registry.MismatchOther {
-			if names = append(names, a.NodeId); best.Answer == nil || peer.TailOf(best.Answer).Less(peer.TailOf(a)) {
+			names = append(names, a.NodeId)
+			if best.Answer == nil || peer.TailOf(best.Answer).Less(peer.TailOf(a)) {
 				best = n
 			}
 		}
@@ -88,7 +89,7 @@ func otherHistoryFindings(s *Observation) []Finding {
 	}
 	// A stale disk is not Trouble while the cluster is serving, unless the cluster started empty and has fewer
 	// revisions than the disk.
-	if s.serves() && (s.View.Origin > 0 || log != nil && log.Revision >= peer.TailOf(best.Answer).Revision) {
+	if s.serves() && (s.View.Origin > 0 || (log != nil && log.Revision >= peer.TailOf(best.Answer).Revision)) {
 		f.Level = Attention
 	}
 	return []Finding{f}
@@ -98,7 +99,7 @@ func otherHistoryFindings(s *Observation) []Finding {
 // it, so there is no other way to detect the mismatch.
 func diskFindings(s *Observation) []Finding {
 	d, c := s.Disk, s.View.Cluster
-	if d == nil || c == nil && !NotBegun(s.Trouble) {
+	if d == nil || (c == nil && !NotBegun(s.Trouble)) {
 		return nil
 	}
 	mismatch := registry.ClusterGone(d.Seen)

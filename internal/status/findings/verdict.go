@@ -98,7 +98,7 @@ func unasked(n *clusterview.Node) bool  { return n.State == nil && n.Error == ""
 // ready reports whether n serves writes. A node whose version doesn't report readiness counts only if it is the active
 // Primary.
 func ready(n *clusterview.Node) bool {
-	return answered(n) && (Code(n.State.ReadyCode) == CodeOK || n.State.ReadyCode == "" && n.State.PrimaryState == "active")
+	return answered(n) && (Code(n.State.ReadyCode) == CodeOK || (n.State.ReadyCode == "" && n.State.PrimaryState == "active"))
 }
 
 // refusesPuts reports whether n is a Primary whose disk is nearly full. In every version, the
@@ -133,7 +133,7 @@ func summary(s *Observation) string {
 		leads = n.NodeID + " is named Primary and isn't"
 	case n != nil && s.jumps(n):
 		leads = n.NodeID + " is skipping the revisions of the accepted loss, and then serves"
-	case n != nil && !n.Registered && (s.TooFewVoters() || registered == 0 && !s.Registered.IsZero()):
+	case n != nil && !n.Registered && (s.TooFewVoters() || (registered == 0 && !s.Registered.IsZero())):
 		leads = "There is no Primary"
 	case !s.answersAreFresh():
 		leads = v.Primary.NodeID + " is named Primary"

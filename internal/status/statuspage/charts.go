@@ -76,7 +76,8 @@ func sizeChart(periods []period) chart {
 		return strings.Replace(text.Size(int64(n)), ".0 ", " ", 1)
 	})
 	c.Class, c.Name, c.Value = "size", "Size, with history", text.Size(last)
-	switch span := text.Age(covered(periods)); {
+	span := text.Age(covered(periods))
+	switch {
 	case last > first:
 		c.Detail = "up by " + text.Size(last-first) + " in " + span
 	case last < first:

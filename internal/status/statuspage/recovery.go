@@ -90,7 +90,8 @@ func checkFacts(s *pageData) []fact {
 		if !r.ReadWhole.IsZero() {
 			f.Value = text.Ago(s.Now, r.ReadWhole)
 		}
-		if f.Detail = "no damage was found"; len(r.Damaged) > 0 || r.Broken {
+		f.Detail = "no damage was found"
+		if len(r.Damaged) > 0 || r.Broken {
 			f.Detail, f.Level = plural(int64(len(r.Damaged)), "object")+" missing or damaged", findings.Attention
 		}
 		return f

@@ -89,7 +89,8 @@ func (p *publicKinds) of(key string) string {
 	if !ok || !p.parser.Knows(k.Prefix) {
 		return ""
 	}
-	if k.Namespace, k.Name = "", ""; k == p.last {
+	k.Namespace, k.Name = "", ""
+	if k == p.last {
 		return p.lastKind
 	}
 	p.last, p.lastKind = k, ""

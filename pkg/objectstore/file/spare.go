@@ -50,7 +50,8 @@ func (p *spares) begin() bool {
 func (p *spares) end(t *temp, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.busy = false; err == nil { // on failure, the next write tries again and reports the error
+	p.busy = false
+	if err == nil { // on failure, the next write tries again and reports the error
 		p.made <- t
 	}
 }

@@ -99,7 +99,7 @@ func kindOf(r request, ans answer) error {
 // request has no effect.
 func throttled(ans answer) bool {
 	return ans.status == http.StatusTooManyRequests ||
-		ans.status == http.StatusForbidden && strings.Contains(strings.ToLower(ans.text), "ratelimitexceeded")
+		(ans.status == http.StatusForbidden && strings.Contains(strings.ToLower(ans.text), "ratelimitexceeded"))
 }
 
 func notFound(r request, ans answer) error {

@@ -67,7 +67,10 @@ func (s *Store) retryThrottled(ctx context.Context, write func() error) error {
 		if !errors.Is(err, upkeep.ErrThrottled) || upkeep.Repeats(ctx, err) {
 			return err
 		}
-		if time.Since(began) > cmp.Or(s.cfg.Timeout, transport.DefaultTimeout) || retry.Pause(ctx, 3) != nil { // the pause is 100 to 200 ms
+		if time.Since(began) > cmp.Or(s.cfg.Timeout, transport.DefaultTimeout) {
+			return err
+		}
+		if retry.Pause(ctx, 3) != nil { // the pause is 100 to 200 ms
 			return err
 		}
 	}

@@ -101,7 +101,7 @@ func (a *Availability) note(now time.Time, op string, err error) {
 	put := op == "put" || op == opCreate // a full bucket still accepts deletes
 	if answered(err) == nil {
 		a.reads = Outage{}
-		if put && err == nil && (op == opCreate || !a.createFailed) || now.Sub(a.writes.Last) >= forgetWrites {
+		if (put && err == nil && (op == opCreate || !a.createFailed)) || now.Sub(a.writes.Last) >= forgetWrites {
 			a.writes, a.createFailed = Outage{}, false
 		}
 		return

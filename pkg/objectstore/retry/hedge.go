@@ -171,7 +171,7 @@ func (r *request[T]) read(ctx context.Context) *attempt[T] {
 			if attemptsLeft && ctx.Err() == nil && !r.pacer.isDown() && !upkeep.Repeats(ctx, a.err) {
 				next = time.After(pause.After(failures))
 			}
-			if answered(a.err) || next == nil && r.open == 0 {
+			if answered(a.err) || (next == nil && r.open == 0) {
 				r.finish(a)
 				return a
 			}

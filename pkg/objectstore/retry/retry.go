@@ -33,7 +33,7 @@ func Do(ctx context.Context, attempts int, again func(attempt int, err error), f
 	began := time.Now()
 	for n := 1; ; n++ {
 		err := fn()
-		if err == nil || !objectstore.Retryable(err) || n == attempts || attempts > 0 && time.Since(began) > retryTimeout || ctx.Err() != nil {
+		if err == nil || !objectstore.Retryable(err) || n == attempts || (attempts > 0 && time.Since(began) > retryTimeout) || ctx.Err() != nil {
 			return err
 		}
 		again(n, err)
@@ -60,7 +60,7 @@ func Prove(ctx context.Context, s objectstore.Store, log hclog.Logger) error {
 	backoff := wait.Backoff{First: time.Second, Longest: longestWait}
 	for {
 		err := Probe(ctx, watched, log)
-		if !objectstore.Retryable(err) && !errors.Is(err, objectstore.ErrUnknownOutcome) || ctx.Err() != nil {
+		if (!objectstore.Retryable(err) && !errors.Is(err, objectstore.ErrUnknownOutcome)) || ctx.Err() != nil {
 			return err
 		}
 		log.Warn("waiting for object storage", "event", logevent.StorageAwaited, "store", s.String(), "error", err)

@@ -47,7 +47,7 @@ func sendThrough(t http.RoundTripper) func(*middleware.Stack) error {
 func sameMethod(r *http.Request, via []*http.Request) error {
 	const maxRedirects = 10
 	status := r.Response.StatusCode
-	if status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect || len(via) > maxRedirects {
+	if (status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect) || len(via) > maxRedirects {
 		return http.ErrUseLastResponse
 	}
 	if r.URL.Host != via[0].URL.Host {

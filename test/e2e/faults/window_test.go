@@ -47,7 +47,8 @@ func TestLossWindow(t *testing.T) {
 	for _, fault := range bucketFaults {
 		t.Logf("the bucket's fault: %s", fault)
 		node.SetBucketFault(fault)
-		if u.more(5); fault == cluster.Hanging || fault == cluster.Late {
+		u.more(5)
+		if fault == cluster.Hanging || fault == cluster.Late {
 			<-time.After(7 * time.Second) // the window is over
 		}
 		node.SetBucketFault(cluster.NoFault)
@@ -103,7 +104,8 @@ func TestLostDiskOfALoneNode(t *testing.T) {
 			for _, f := range faults {
 				t.Error(check.Broken, f)
 			}
-			if t.Logf("%d writes of %d are lost", lost, h.Count(func(o check.Op) bool { return o.Outcome == check.Done })); lost == 0 {
+			t.Logf("%d writes of %d are lost", lost, h.Count(func(o check.Op) bool { return o.Outcome == check.Done }))
+			if lost == 0 {
 				c.ErrorUnlessStalled(cluster.Span{From: lastWrites, To: gone}, "nothing was on the disk alone, so that this shows nothing")
 			}
 			if rev := load.Sentinel(t, c.ctx, after, cl); rev <= h.Acked() {

@@ -63,7 +63,7 @@ func New(endpoint string) (*Client, error) {
 		socket = socket[1:]
 	}
 	switch {
-	case len(socket) < 2 || socket[0] != '/' && socket[0] != '@':
+	case len(socket) < 2 || (socket[0] != '/' && socket[0] != '@'):
 		return nil, fmt.Errorf("%q is not the endpoint of a KMS plugin: write unix:// and the absolute path of its socket, "+
 			"such as unix:///run/kms/plugin.sock", endpoint)
 	case len(socket) > maxSocketPath:

@@ -227,7 +227,8 @@ func (d *decoder) nextEntry(e *Entry) bool {
 	if flags&flagRare != 0 {
 		e.rare = rareFields{d.varint(), Timestamp(d.varint()), Timestamp(d.varint())}
 	}
-	if e.saved = 0; flags&flagSaved != 0 {
+	e.saved = 0
+	if flags&flagSaved != 0 {
 		e.saved = int(d.uvarint())
 	}
 	return !d.failed

@@ -79,7 +79,7 @@ func (r *Reader) scan(err error, from, to Pos, yield func(*Entry, error) bool) {
 		*e = Entry{Key: e.Key[:0]}
 		d := decoder{rest: r.keys.Block.Data}
 		for d.nextEntry(e) {
-			if e.Pos > to || e.Pos >= from && !yield(e, nil) {
+			if e.Pos > to || (e.Pos >= from && !yield(e, nil)) {
 				return
 			}
 		}

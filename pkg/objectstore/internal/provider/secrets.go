@@ -34,7 +34,8 @@ func ReadSecrets(dir string) (map[string]string, error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("%w: %w", objectstore.ErrNoCredentials, err)
 		}
-		if found[name] = flags.Clean(string(b)); name != AWSKeyID {
+		found[name] = flags.Clean(string(b))
+		if name != AWSKeyID {
 			redact.Add(found[name])
 		}
 	}
