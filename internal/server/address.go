@@ -22,11 +22,11 @@ const (
 )
 
 // chooseAddresses sets the advertised addresses that were not given.
-func (d *process) chooseAddresses(ctx context.Context) error {
-	if !d.GuessesAddress() {
+func (proc *process) chooseAddresses(ctx context.Context) error {
+	if !proc.GuessesAddress() {
 		return nil
 	}
-	list := registry.New(d.store, d.Cluster.ClusterID).NewNodeList()
+	list := registry.New(proc.store, proc.Cluster.ClusterID).NewNodeList()
 	nodes, _, err := list.Refresh(ctx)
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func (d *process) chooseAddresses(ctx context.Context) error {
 	for _, n := range append(nodes, list.Gone()...) {
 		registered[n.NodeID] = n.PeerAddress()
 	}
-	if err := d.ChooseAddresses(ctx, registered); err != nil {
+	if err := proc.ChooseAddresses(ctx, registered); err != nil {
 		return fmt.Errorf("finding this machine's address: %w; name it with --advertise-peer", err)
 	}
 	return nil
@@ -44,16 +44,17 @@ func (d *process) chooseAddresses(ctx context.Context) error {
 // followAddress returns ErrAddressChanged once two polls in a row have found the same new address,
 // because a network that is being reconfigured passes through others. It returns nil when ctx ends.
 //
-// A start needs the bucket, so during an outage the server goes on serving what it can.
-func (d *process) followAddress(ctx context.Context) error {
-	if !d.GuessesAddress() {
+// It also waits until the bucket answers. A restart during an outage of the bucket would block, and a node would stop serving the
+// requests that it still can.
+func (proc *process) followAddress(ctx context.Context) error {
+	if !proc.GuessesAddress() {
 		return nil
 	}
 	last := ""
 	for wait.ForTick(ctx, addressPoll) == nil {
-		next := d.NewAddress()
-		if next != "" && next == last && d.reachesBucket(ctx) {
-			d.log.Warn("this machine's address has changed; starting again to advertise it",
+		next := proc.NewAddress()
+		if next != "" && next == last && proc.reachesBucket(ctx) {
+			proc.log.Warn("this machine's address has changed; starting again to advertise it",
 				"event", logevent.AddressChanged, "address", next)
 			return ErrAddressChanged
 		}
@@ -62,16 +63,16 @@ func (d *process) followAddress(ctx context.Context) error {
 	return nil
 }
 
-// reachesBucket reports whether the bucket answers a new client. The connections of d.store may
+// reachesBucket reports whether the bucket answers a new client. The connections of proc.store may
 // still have the old address.
-func (d *process) reachesBucket(ctx context.Context) bool {
+func (proc *process) reachesBucket(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
 	defer cancel()
-	st, err := openStore(ctx, d.options)
+	st, err := openStore(ctx, proc.options)
 	if err != nil {
 		return false
 	}
 	defer closeStore(st)
-	_, _, err = registry.New(st, d.Cluster.ClusterID).NewNodeList().Refresh(ctx)
+	_, _, err = registry.New(st, proc.Cluster.ClusterID).NewNodeList().Refresh(ctx)
 	return err == nil
 }

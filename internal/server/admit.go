@@ -27,36 +27,36 @@ import (
 const movePoll = 500 * time.Millisecond
 
 // admit waits until the process is admitted to its bucket or refused, and then opens the keyring. The process must not
-// write to the bucket before it is admitted. It must call d.leave when it stops, even if admit failed.
-func (d *process) admit(ctx context.Context, role keyring.Role) error {
+// write to the bucket before it is admitted. It must call proc.leave when it stops, even if admit failed.
+func (proc *process) admit(ctx context.Context, role keyring.Role) error {
 	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
 	announceMove := sync.OnceFunc(func() {
-		d.neverJoined.Store(false) // the machine counts as healthy, because it can reach its bucket and is only waiting for the move
-		d.setStatus("waiting for netsyctl cluster move")
-		d.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
+		proc.neverJoined.Store(false) // the machine counts as healthy, because it can reach its bucket and is only waiting for the move
+		proc.setStatus("waiting for netsyctl cluster move")
+		proc.log.Info("waiting for netsyctl cluster move to make this bucket the cluster's home", "event", logevent.MoveAwaited)
 	})
 	announced := ""
 	for {
-		err := d.awaitStorage(ctx, func() error { return d.decide(ctx, role) })
+		err := proc.awaitStorage(ctx, func() error { return proc.decide(ctx, role) })
 		switch {
 		case err == nil:
-			return d.openKeys(ctx, role)
+			return proc.openKeys(ctx, role)
 		case errors.As(err, new(*admission.RefusedError)):
 			return &Misconfigured{err}
 		case errors.Is(err, admission.ErrMovePending):
 			announceMove()
 			err = wait.For(ctx, movePoll)
-		case errors.Is(err, admission.ErrCutoverPending) && !d.mayStandBy(role):
-			d.neverJoined.Store(false)
-			d.setStatus(err.Error())
+		case errors.Is(err, admission.ErrCutoverPending) && !proc.mayStandBy(role):
+			proc.neverJoined.Store(false)
+			proc.setStatus(err.Error())
 			if announced != err.Error() {
 				announced = err.Error()
-				d.log.Info(announced, "event", logevent.CutoverAwaited)
+				proc.log.Info(announced, "event", logevent.CutoverAwaited)
 			}
 			err = wait.For(ctx, movePoll)
 		case errors.Is(err, admission.ErrPeersElsewhere):
-			d.setStatus("waiting: " + err.Error())
-			d.log.Warn("waiting, to avoid starting a second cluster", "event", logevent.PeersElsewhere, "error", err)
+			proc.setStatus("waiting: " + err.Error())
+			proc.log.Warn("waiting, to avoid starting a second cluster", "event", logevent.PeersElsewhere, "error", err)
 			err = backoff.Wait(ctx)
 		}
 		if err != nil {
@@ -67,112 +67,112 @@ func (d *process) admit(ctx context.Context, role keyring.Role) error {
 
 // decide surveys the bucket and makes one admission decision. Normal startup, --check and the compactor's --once all
 // use it.
-func (d *process) decide(ctx context.Context, role keyring.Role) error {
-	state := d.survey(ctx)
+func (proc *process) decide(ctx context.Context, role keyring.Role) error {
+	state := proc.survey(ctx)
 	if state.Kind() == bucket.Cluster {
-		d.adoptClusterID(state.Head())
+		proc.adoptClusterID(state.Head())
 	}
-	nothingToCompact := d.scheduled && state.Kind() == bucket.Empty && !state.InUse()
+	nothingToCompact := proc.scheduled && state.Kind() == bucket.Empty && !state.InUse()
 	if err := state.Err(); err != nil {
 		return err
 	}
 	if nothingToCompact {
-		return noClusterIn(d.store)
+		return noClusterIn(proc.store)
 	}
-	if d.mayStandBy(role) && standing.OthersStandBy(state) {
+	if proc.mayStandBy(role) && standing.OthersStandBy(state) {
 		return admission.ErrCutoverPending
 	}
-	settings, err := d.examine(ctx, role, func(p admission.Process) (admission.Decision, error) {
+	settings, err := proc.checkAdmission(ctx, role, func(p admission.Process) (admission.Decision, error) {
 		return admission.Decide(ctx, state, p)
 	})
 	if err != nil {
 		return err
 	}
-	d.adoptSettings(policy.Role(role), settings, state.Head() == nil)
+	proc.adoptSettings(policy.Role(role), settings, state.Head() == nil)
 	return nil
 }
 
-// survey inspects the bucket. The first decision after standing by continues the survey that has just
-// seen the hand-over, which spares the pause three requests.
-func (d *process) survey(ctx context.Context) *bucket.State {
-	if state := d.stoodBy.Survey; state != nil {
-		d.stoodBy.Survey = nil
+// survey inspects the bucket. After standing by, the first call reuses the inspection that saw the hand-over. Clients can't write
+// until this process has started, and that saves them three round trips.
+func (proc *process) survey(ctx context.Context) *bucket.State {
+	if state := proc.stoodBy.Survey; state != nil {
+		proc.stoodBy.Survey = nil
 		return state
 	}
-	return bucket.Inspect(ctx, d.store)
+	return bucket.Inspect(ctx, proc.store)
 }
 
-// examine runs the checks that a start and its rehearsal share, around a call of package admission.
-// It sets d.decision, and returns the cluster's recorded settings.
-func (d *process) examine(ctx context.Context, role keyring.Role, admit func(admission.Process) (admission.Decision, error)) (none policy.Record, err error) {
+// checkAdmission runs the checks that a start and its rehearsal share, around a call of package admission.
+// It sets proc.decision, and returns the cluster's recorded settings.
+func (proc *process) checkAdmission(ctx context.Context, role keyring.Role, admit func(admission.Process) (admission.Decision, error)) (none policy.Record, err error) {
 	if role != keyring.RoleCompactor {
-		if err := d.prepareNetwork(ctx); err != nil {
+		if err := proc.prepareNetwork(ctx); err != nil {
 			return none, err
 		}
 	}
-	if d.decision, err = admit(d.describe(role)); err != nil {
+	if proc.decision, err = admit(proc.describe(role)); err != nil {
 		return none, err
 	}
-	doc, err := policy.Read(ctx, d.store)
+	doc, err := policy.Read(ctx, proc.store)
 	if err != nil {
 		return none, err
 	}
-	if role == keyring.RoleElector && d.TrustsBucket() {
-		err = d.checkElectorName(ctx, doc)
+	if role == keyring.RoleElector && proc.TrustsBucket() {
+		err = proc.checkElectorName(ctx, doc)
 	}
 	return doc.Record, err
 }
 
-// checkElectorName refuses an elector whose name a running one has. Its certificate would replace
-// the other's, which would then exit.
-func (d *process) checkElectorName(ctx context.Context, doc *policy.Document) error {
+// checkElectorName refuses this elector if a running elector has the same name. Without a CA, certificates are stored by name. This
+// process would overwrite the other elector's certificate, and that elector would exit.
+func (proc *process) checkElectorName(ctx context.Context, doc *policy.Document) error {
 	address := ""
-	if p := doc.Find(policy.Elector, d.NodeID); p != nil {
+	if p := doc.Find(policy.Elector, proc.NodeID); p != nil {
 		address = p.Address
-	} else if h, _ := leaderlock.Read(ctx, d.store, elector.LockKey, d.Cluster.ClusterID); h.LeaderID == "elector-"+d.NodeID {
-		address = h.Address // earlier versions don't report
+	} else if h, _ := leaderlock.Read(ctx, proc.store, elector.LockKey, proc.Cluster.ClusterID); h.LeaderID == "elector-"+proc.NodeID {
+		address = h.Address // an elector of an earlier version has no report, and shows its address only in the lock
 	}
 	// twinTimeout keeps a machine that is down from delaying the start of its replacement.
 	const twinTimeout = time.Second
 	ctx, cancel := context.WithTimeout(ctx, twinTimeout)
 	defer cancel()
-	want := identity.Expect{ClusterID: d.Cluster.ClusterID, Roles: []identity.Role{identity.RoleElector}, Name: d.NodeID}
-	if address == "" || d.network().Handshake(ctx, address, want) != nil {
+	want := identity.Expect{ClusterID: proc.Cluster.ClusterID, Roles: []identity.Role{identity.RoleElector}, Name: proc.NodeID}
+	if address == "" || proc.network().Handshake(ctx, address, want) != nil {
 		return nil
 	}
 	return &Misconfigured{fmt.Errorf("the elector %s is already running, at %s: give this one another name with --node-id",
-		d.NodeID, address)}
+		proc.NodeID, address)}
 }
 
 // prepareNetwork chooses the advertised addresses. It runs after the bucket has responded, which shows that the network
 // is up. For a process without a CA, it also creates an unpublished certificate with which to probe other processes.
-func (d *process) prepareNetwork(ctx context.Context) error {
-	if err := d.chooseAddresses(ctx); err != nil {
+func (proc *process) prepareNetwork(ctx context.Context) error {
+	if err := proc.chooseAddresses(ctx); err != nil {
 		return err
 	}
-	if !d.TrustsBucket() {
+	if !proc.TrustsBucket() {
 		return nil
 	}
-	prober, err := trust.New(d.store, nil, d.identityAs(identity.RolePeer), identity.Options{})
+	prober, err := trust.New(proc.store, nil, proc.identityAs(identity.RolePeer), identity.Options{})
 	if err == nil {
-		d.source = prober.Source
+		proc.source = prober.Source
 	}
 	return err
 }
 
-func (d *process) describe(role keyring.Role) admission.Process {
-	p := admission.Process{Role: role, ClusterID: d.Cluster.ClusterID, HasKey: d.Cluster.Encryption.Key != ""}
+func (proc *process) describe(role keyring.Role) admission.Process {
+	p := admission.Process{Role: role, ClusterID: proc.Cluster.ClusterID, HasKey: proc.Cluster.Encryption.Key != ""}
 	if role != keyring.RoleCompactor {
-		p.Prober, p.Initial, p.StoodBy = d.network(), d.options.Initial, d.reporter != nil
+		p.Prober, p.Initial, p.StoodBy = proc.network(), proc.options.Initial, proc.reporter != nil
 	}
-	if d.TrustsBucket() {
+	if proc.TrustsBucket() {
 		p.Trust = registry.TrustBucket
 	}
 	if role == keyring.RoleNode {
-		p.DataDir, p.OpensPorts = d.DataDir, d.opensPorts()
-		p.GuessedAddress = d.GuessesAddress()
-		p.Node = registry.Node{NodeID: d.NodeID, ClientURLs: []string{"https://" + d.AdvertiseClient}, PeerURLs: []string{"https://" + d.AdvertisePeer}}
-		if m := d.membership(); m != nil {
+		p.DataDir, p.OpensPorts = proc.DataDir, proc.opensPorts()
+		p.GuessedAddress = proc.GuessesAddress()
+		p.Node = registry.Node{NodeID: proc.NodeID, ClientURLs: []string{"https://" + proc.AdvertiseClient}, PeerURLs: []string{"https://" + proc.AdvertisePeer}}
+		if m := proc.membership(); m != nil {
 			p.Node.Member = &registry.Member{Name: m.Name, PeerURLs: m.PeerURLs}
 		}
 	}
@@ -180,22 +180,22 @@ func (d *process) describe(role keyring.Role) admission.Process {
 }
 
 // adoptClusterID gives a process that was configured with only a bucket the id of the cluster there.
-func (d *process) adoptClusterID(head *registry.Head) {
-	if d.Bucket != "" && d.Cluster.ClusterID == config.DefaultClusterID {
-		d.Cluster.ClusterID = head.ClusterID
+func (proc *process) adoptClusterID(head *registry.Head) {
+	if proc.Bucket != "" && proc.Cluster.ClusterID == config.DefaultClusterID {
+		proc.Cluster.ClusterID = head.ClusterID
 	}
 }
 
 // learnClusterID adopts or checks the cluster id for a process that only reads the bucket, and so needs no admission.
-func (d *process) learnClusterID(ctx context.Context) error {
-	state := bucket.Inspect(ctx, d.store)
-	if d.Bucket == "" || state.Head() == nil {
+func (proc *process) learnClusterID(ctx context.Context) error {
+	state := bucket.Inspect(ctx, proc.store)
+	if proc.Bucket == "" || state.Head() == nil {
 		return state.Err()
 	}
 	head := state.Head()
-	d.adoptClusterID(head)
-	if head.ClusterID != d.Cluster.ClusterID {
-		return &registry.ClusterMismatchError{Key: registry.ClusterKey, Want: d.Cluster.ClusterID, Found: head.ClusterID}
+	proc.adoptClusterID(head)
+	if head.ClusterID != proc.Cluster.ClusterID {
+		return &registry.ClusterMismatchError{Key: registry.ClusterKey, Want: proc.Cluster.ClusterID, Found: head.ClusterID}
 	}
 	return nil
 }

@@ -53,26 +53,26 @@ const diagnosisTimeout = time.Second
 
 // WhyWaiting explains why a node that is starting doesn't answer requests yet.
 func (b *Background) WhyWaiting() string {
-	d := b.process.Load()
-	if d == nil {
+	proc := b.process.Load()
+	if proc == nil {
 		return "the bucket's credentials have not been obtained yet"
 	}
 	if b.Node == nil {
-		if outage := d.reach.Away(); outage.Err != nil {
-			return fmt.Sprintf("%s: %s; check the bucket's address, the network and the credentials", d.store, outage.Describe())
+		if outage := proc.reach.Away(); outage.Err != nil {
+			return fmt.Sprintf("%s: %s; check the bucket's address, the network and the credentials", proc.store, outage.Describe())
 		}
-		return fmt.Sprintf("still %s (%s)", *d.status.Load(), d.store)
+		return fmt.Sprintf("still %s (%s)", *proc.status.Load(), proc.store)
 	}
 	r := b.Node.Readiness()
 	if r.Code == node.CodeFollowing || r.Code == node.CodeNoElector {
 		ctx, cancel := context.WithTimeout(context.Background(), diagnosisTimeout)
 		defer cancel()
-		if p, ok := d.unreachablePrimary(ctx); ok {
+		if p, ok := proc.unreachablePrimary(ctx); ok {
 			r.Reason = fmt.Sprintf("the Primary %s doesn't answer at %s: if it is running, let the members reach each other, or stop it",
 				p.NodeID, p.PeerAddress())
 		}
 	}
-	return advice.Fixed(d.ClusterFlags()...).Relayed(r.Line())
+	return advice.Fixed(proc.ClusterFlags()...).Relayed(r.Line())
 }
 
 // Stop asks the node to stop, as SIGTERM does. It doesn't wait.

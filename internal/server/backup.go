@@ -26,37 +26,37 @@ import (
 )
 
 // newCopier opens the second bucket. The cluster's retention settings also apply to the copy.
-func (d *process) newCopier(ctx context.Context, dir string, report bool, metrics *backup.Metrics) (*backup.Copier, error) {
-	second, err := d.openSecond(ctx)
+func (proc *process) newCopier(ctx context.Context, dir string, report bool, metrics *backup.Metrics) (*backup.Copier, error) {
+	second, err := proc.openSecond(ctx)
 	if err != nil {
 		return nil, err
 	}
-	second = d.usage.Wrap(d.hazards.Wrap(second, usage.Second), usage.Second)
-	log := d.log.Named("backup")
-	rules := d.compactorOptions(dir)
-	rules.Store, rules.Logger = keyring.WithKeysOf(d.store, second), log
+	second = proc.usage.Wrap(proc.hazards.Wrap(second, usage.Second), usage.Second)
+	log := proc.log.Named("backup")
+	rules := proc.compactorOptions(dir)
+	rules.Store, rules.Logger = keyring.WithKeysOf(proc.store, second), log
 	rules.Handoff = new(snapshot.Handoff)
 	var every time.Duration
-	if d.scheduled && report {
-		previous, _ := d.store.List(ctx, bucket.BackupReportKey, "", 1) // older policies don't let a copier read it
+	if proc.scheduled && report {
+		previous, _ := proc.store.List(ctx, bucket.BackupReportKey, "", 1) // List, because older access policies don't let a copier read the report
 		var at time.Time
 		if len(previous.Objects) > 0 {
 			at = previous.Objects[0].Modified
 		}
-		every = settings.Schedule(d.options.Interval, at, time.Now())
+		every = settings.Schedule(proc.options.Interval, at, time.Now())
 	}
-	name := d.compactorID()
-	if d.scheduled {
-		name = "" // nobody should wait for its next pass
+	name := proc.compactorID()
+	if proc.scheduled {
+		name = "" // an unnamed copier takes no turn, so other copiers don't wait for a process that is about to exit
 	}
 	return backup.New(backup.Options{
-		Source: d.store, Copy: second, ClusterID: d.Cluster.ClusterID, Report: report, Dir: dir, Logger: log, Metrics: metrics,
-		Tidy: compactor.New(rules).Tidy, Retention: (&retention{d: d}).ofCopy, Name: name, Every: every,
-		Hazards: d.hazards.Check, Compacted: &d.handoff, Tidied: rules.Handoff,
+		Source: proc.store, Copy: second, ClusterID: proc.Cluster.ClusterID, Report: report, Dir: dir, Logger: log, Metrics: metrics,
+		Tidy: compactor.New(rules).Tidy, Retention: (&retention{proc: proc}).ofCopy, Name: name, Every: every,
+		Hazards: proc.hazards.Check, Compacted: &proc.handoff, Tidied: rules.Handoff,
 	}), nil
 }
 
-// ofCopy tells a copier which snapshots are worth sending.
+// ofCopy returns the cluster's retention, from which a copier decides which snapshots are worth sending.
 func (r *retention) ofCopy(ctx context.Context) backup.Retention {
 	rules, known, err := r.Rules(ctx)
 	if err != nil || !known {
@@ -66,19 +66,19 @@ func (r *retention) ofCopy(ctx context.Context) backup.Retention {
 	return backup.Retention{Period: o.CheckpointEvery(), Newest: o.Keep}
 }
 
-func (d *process) openSecond(ctx context.Context) (objectstore.Store, error) {
-	if d.options.SecondStore != nil {
-		return d.options.SecondStore, nil
+func (proc *process) openSecond(ctx context.Context) (objectstore.Store, error) {
+	if proc.options.SecondStore != nil {
+		return proc.options.SecondStore, nil
 	}
-	storage, err := config.ParseBucket(d.Cluster.Backup.Bucket)
+	storage, err := config.ParseBucket(proc.Cluster.Backup.Bucket)
 	if err != nil {
 		return nil, err
 	}
-	second, err := openReloadingStore(ctx, withCredentials(storage, d.Process), d.log)
+	second, err := openReloadingStore(ctx, withCredentials(storage, proc.Process), proc.log)
 	if err != nil {
 		return nil, fmt.Errorf("opening the second bucket: %w", err)
 	}
-	d.opened = append(d.opened, second)
+	proc.opened = append(proc.opened, second)
 	return second, nil
 }
 
@@ -87,22 +87,22 @@ const reopenEvery = 15 * time.Second
 
 // keepCopy runs a copier alongside a compactor until ctx is done, if there is a second bucket. The copier's failures
 // never stop the process.
-func (d *process) keepCopy(ctx context.Context, dir string) error {
-	if d.Cluster.Backup.Bucket == "" {
+func (proc *process) keepCopy(ctx context.Context, dir string) error {
+	if proc.Cluster.Backup.Bucket == "" {
 		return nil
 	}
-	stop := d.handoff.KeepBytes()
+	stop := proc.handoff.KeepBytes()
 	defer stop()
-	metrics := backup.NewMetrics(d.metrics) // the lag metric starts growing now, even if the bucket can't be opened
+	metrics := backup.NewMetrics(proc.metrics) // the lag metric starts growing now, even if the bucket can't be opened
 	for logged := ""; ; {
-		c, err := d.newCopier(ctx, dir, true, metrics)
+		c, err := proc.newCopier(ctx, dir, true, metrics)
 		if err == nil {
 			c.Run(ctx)
 			return nil
 		}
 		if text := objectstore.Message(err); text != logged && ctx.Err() == nil {
 			logged = text
-			d.log.Error("the second bucket can't be opened; retrying", "event", logevent.BackupFailed, "error", text)
+			proc.log.Error("the second bucket can't be opened; retrying", "event", logevent.BackupFailed, "error", text)
 		}
 		if wait.For(ctx, reopenEvery) != nil {
 			return nil
@@ -111,11 +111,11 @@ func (d *process) keepCopy(ctx context.Context, dir string) error {
 }
 
 // copyOnce makes one pass of a copier, if there is a second bucket.
-func (d *process) copyOnce(ctx context.Context, dir string, report bool) (backup.Result, error) {
-	if d.Cluster.Backup.Bucket == "" {
+func (proc *process) copyOnce(ctx context.Context, dir string, report bool) (backup.Result, error) {
+	if proc.Cluster.Backup.Bucket == "" {
 		return backup.Result{}, nil
 	}
-	c, err := d.newCopier(ctx, dir, report, nil)
+	c, err := proc.newCopier(ctx, dir, report, nil)
 	if err != nil {
 		return backup.Result{}, err
 	}
@@ -132,50 +132,50 @@ func newCopyProcess(ctx context.Context, o Options) (*process, error) {
 	if cfg := o.Settings.Cluster.Storage.Open(); cfg.MissingDir() {
 		return nil, fmt.Errorf("the directory of the cluster's bucket, %s, doesn't exist", cfg.Bucket)
 	}
-	d, err := newStoreProcess(ctx, o)
+	proc, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	d.readRecord = policy.ReadMirror                             // the access policy of a copier covers cluster.json, but not the document
-	if _, err := d.masterKey(); errors.Is(err, fs.ErrNotExist) { // the key file may appear later
+	proc.readRecord = policy.ReadMirror                             // the access policy of a copier covers cluster.json, but not the document
+	if _, err := proc.masterKey(); errors.Is(err, fs.ErrNotExist) { // the key file may appear later
 		return nil, err
 	} else if err != nil {
 		return nil, &Misconfigured{err}
 	}
-	err = d.awaitStorage(ctx, func() error { return d.learnClusterID(ctx) })
-	d.store = keyring.OpenReadOnly(ctx, d.store, o.Settings.Cluster.Encryption.Key) // while the KMS is unavailable, each pass fails with that cause
-	return d, err
+	err = proc.awaitStorage(ctx, func() error { return proc.learnClusterID(ctx) })
+	proc.store = keyring.OpenReadOnly(ctx, proc.store, o.Settings.Cluster.Encryption.Key) // while the KMS is unavailable, each pass fails with that cause
+	return proc, err
 }
 
 // CopyOnce brings the copy in the second bucket up to date, and deletes its expired objects.
 func CopyOnce(ctx context.Context, o Options, dir string, report bool) (backup.Result, error) {
-	d, err := newCopyProcess(ctx, o)
+	proc, err := newCopyProcess(ctx, o)
 	if err != nil {
 		return backup.Result{}, err
 	}
-	d.scheduled = true
-	return d.copyOnce(ctx, dir, report)
+	proc.scheduled = true
+	return proc.copyOnce(ctx, dir, report)
 }
 
 // RunCopier maintains the copy in the second bucket and serves the health port until ctx is done. Unless report is set,
 // it never writes to the cluster's bucket.
 func RunCopier(ctx context.Context, o Options, dir string, report bool) error {
-	d, err := newCopyProcess(ctx, o)
+	proc, err := newCopyProcess(ctx, o)
 	if err != nil {
 		return unlessStopped(ctx, o.Logger, err)
 	}
-	c, err := d.newCopier(ctx, dir, report, backup.NewMetrics(d.metrics))
+	c, err := proc.newCopier(ctx, dir, report, backup.NewMetrics(proc.metrics))
 	if err != nil {
 		return unlessStopped(ctx, o.Logger, err)
 	}
-	health, err := d.openHealth()
+	health, err := proc.openHealth()
 	if err != nil {
 		return err
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { c.Run(ctx); return nil })
-	g.Go(func() error { return d.notifyManager(ctx, func() (bool, string) { return true, copierLine(c) }) })
-	g.Go(func() error { return health.serve(ctx, d.copierHealth(c)) })
+	g.Go(func() error { return proc.notifyManager(ctx, func() (bool, string) { return true, copierLine(c) }) })
+	g.Go(func() error { return health.serve(ctx, proc.copierHealth(c)) })
 	return g.Wait()
 }
 
@@ -187,8 +187,8 @@ func copierLine(c *backup.Copier) string {
 }
 
 // copierHealth serves the copier's health port. It is ready unless its last pass failed.
-func (d *process) copierHealth(c *backup.Copier) http.Handler {
-	return d.upkeepHealth(func() map[string]any {
+func (proc *process) copierHealth(c *backup.Copier) http.Handler {
+	return proc.upkeepHealth(func() map[string]any {
 		code, reason := "ok", ""
 		if err := c.Err(); err != nil {
 			code, reason = "pass_failed", objectstore.Message(err)

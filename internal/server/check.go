@@ -102,10 +102,10 @@ func (c *checks) ports(ctx context.Context, role keyring.Role) {
 		if l.addr == "" || (l.setting == "NETSY_BIND_ELECTION" && role == keyring.RoleNode && !p.WithElector) {
 			continue
 		}
-		c.note("port "+l.addr, l.toTry().Check(ctx))
+		c.note("port "+l.addr, l.forRehearsal().Check(ctx))
 	}
 	for _, e := range p.Listeners.Endpoints() {
-		c.note("listener "+e.Address, listenerToTry(e).Check(ctx))
+		c.note("listener "+e.Address, listenerForRehearsal(e).Check(ctx))
 	}
 }
 

@@ -28,30 +28,30 @@ func RunCompactor(ctx context.Context, o Options, interval time.Duration, dir st
 }
 
 func runCompactor(ctx context.Context, o Options, dir string) error {
-	d, err := newStoreProcess(ctx, o)
+	proc, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return unlessStopped(ctx, o.Logger, err)
 	}
-	health, err := d.openHealth()
+	health, err := proc.openHealth()
 	if err != nil {
 		return err
 	}
-	defer d.leave(ctx)
-	if err := d.admit(ctx, keyring.RoleCompactor); err != nil {
+	defer proc.leave(ctx)
+	if err := proc.admit(ctx, keyring.RoleCompactor); err != nil {
 		return errors.Join(unlessStopped(ctx, o.Logger, err), health.close())
 	}
-	if err := retry.Prove(ctx, d.store, d.log); err != nil {
+	if err := retry.Prove(ctx, proc.store, proc.log); err != nil {
 		return errors.Join(unlessStopped(ctx, o.Logger, err), health.close())
 	}
-	c := d.newCompactor(dir)
+	c := proc.newCompactor(dir)
 	g, ctx := errgroup.WithContext(ctx)
-	defer d.withdrawReport(ctx)
-	g.Go(func() error { return d.followSettings(ctx, nil) })
-	g.Go(func() error { return d.followKeys(ctx) })
+	defer proc.withdrawReport(ctx)
+	g.Go(func() error { return proc.followSettings(ctx, nil) })
+	g.Go(func() error { return proc.followKeys(ctx) })
 	g.Go(func() error { return c.Run(ctx, o.Interval) })
-	g.Go(func() error { return d.keepCopy(ctx, dir) })
-	g.Go(func() error { return d.notifyManager(ctx, func() (bool, string) { return true, compactorLine(c) }) })
-	g.Go(func() error { return health.serve(ctx, d.compactorHealth(c)) })
+	g.Go(func() error { return proc.keepCopy(ctx, dir) })
+	g.Go(func() error { return proc.notifyManager(ctx, func() (bool, string) { return true, compactorLine(c) }) })
+	g.Go(func() error { return health.serve(ctx, proc.compactorHealth(c)) })
 	return g.Wait()
 }
 
@@ -67,14 +67,14 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	if cfg := o.Settings.Cluster.Storage.Open(); o.Store == nil && cfg.MissingDir() {
 		return compactor.Report{Outcome: compactor.NoCluster}, noClusterIn(cfg.Bucket)
 	}
-	d, err := newStoreProcess(ctx, o)
+	proc, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return compactor.Report{}, err
 	}
-	d.scheduled = true
-	err = retry.Request(ctx, func() error { return d.decide(ctx, keyring.RoleCompactor) })
+	proc.scheduled = true
+	err = retry.Request(ctx, func() error { return proc.decide(ctx, keyring.RoleCompactor) })
 	if err == nil {
-		err = d.readKeys(ctx)
+		err = proc.readKeys(ctx)
 	}
 	switch {
 	case errors.Is(err, admission.ErrMovePending), errors.Is(err, admission.ErrCutoverPending):
@@ -84,66 +84,66 @@ func CompactOnce(ctx context.Context, o Options, dir string) (compactor.Report, 
 	case err != nil:
 		return compactor.Report{}, err
 	}
-	if err := objectstore.Recheck(ctx, d.store); err != nil { // the cluster's nodes have probed the store
+	if err := objectstore.Recheck(ctx, proc.store); err != nil { // the cluster's nodes have probed the store
 		return compactor.Report{}, err
 	}
-	stop := d.handoff.KeepBytes()
+	stop := proc.handoff.KeepBytes()
 	defer stop()
-	report, err := d.newCompactor(dir).Once(ctx)
+	report, err := proc.newCompactor(dir).Once(ctx)
 	if report.Outcome == compactor.NoCluster {
 		return report, err
 	}
-	_, copyErr := d.copyOnce(ctx, dir, true)
+	_, copyErr := proc.copyOnce(ctx, dir, true)
 	return report, errors.Join(err, copyErr)
 }
 
 // PlanCompaction returns the plan of a compaction pass without executing it.
 func PlanCompaction(ctx context.Context, o Options) (compactor.Plan, error) {
-	d, err := newStoreProcess(ctx, o)
+	proc, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return compactor.Plan{}, err
 	}
-	if err := d.learnClusterID(ctx); err != nil {
+	if err := proc.learnClusterID(ctx); err != nil {
 		return compactor.Plan{}, err
 	}
-	if err := d.readKeys(ctx); err != nil {
+	if err := proc.readKeys(ctx); err != nil {
 		return compactor.Plan{}, err
 	}
-	d.readRecord = readDocument
-	return d.newCompactor("").Plan(ctx)
+	proc.readRecord = readDocument
+	return proc.newCompactor("").Plan(ctx)
 }
 
 // compactInNode runs a compactor in a node's process until ctx is done. If the compactor fails, the node continues.
-func (d *process) compactInNode(ctx context.Context, n *node.Node) error {
-	o := d.compactorOptions(d.DataDir) // the node has already registered the snapshot and log metrics
-	o.Logger, o.Metrics, o.Node = d.log.Named("compactor"), compactor.NewMetrics(d.metrics), n
-	_ = compactor.New(adjusted(o, d.options.Adjust.Compactor)).Run(ctx, compactor.DefaultInterval) // Run has logged the failure
+func (proc *process) compactInNode(ctx context.Context, n *node.Node) error {
+	o := proc.compactorOptions(proc.DataDir) // the node has already registered the snapshot and log metrics
+	o.Logger, o.Metrics, o.Node = proc.log.Named("compactor"), compactor.NewMetrics(proc.metrics), n
+	_ = compactor.New(adjusted(o, proc.options.Adjust.Compactor)).Run(ctx, compactor.DefaultInterval) // Run has logged the failure
 	return nil
 }
 
-func (d *process) newCompactor(dir string) *compactor.Compactor {
-	o := d.compactorOptions(dir)
-	o.Metrics = compactor.NewMetrics(d.metrics)
-	o.SnapshotMetrics, o.LogMetrics = snapshot.NewMetrics(d.metrics), objectlog.NewMetrics(d.metrics)
-	return compactor.New(adjusted(o, d.options.Adjust.Compactor))
+func (proc *process) newCompactor(dir string) *compactor.Compactor {
+	o := proc.compactorOptions(dir)
+	o.Metrics = compactor.NewMetrics(proc.metrics)
+	o.SnapshotMetrics, o.LogMetrics = snapshot.NewMetrics(proc.metrics), objectlog.NewMetrics(proc.metrics)
+	return compactor.New(adjusted(o, proc.options.Adjust.Compactor))
 }
 
-func (d *process) compactorOptions(dir string) compactor.Options {
+func (proc *process) compactorOptions(dir string) compactor.Options {
 	return compactor.Options{
-		Store:     d.store,
-		ClusterID: d.Cluster.ClusterID,
-		ID:        d.compactorID(),
-		Policy:    &retention{d: d},
-		Handoff:   &d.handoff,
+		Store:     proc.store,
+		ClusterID: proc.Cluster.ClusterID,
+		ID:        proc.compactorID(),
+		Policy:    &retention{proc: proc},
+		Handoff:   &proc.handoff,
 		Dir:       dir,
-		Logger:    d.log,
-	}.WithRules(d.cluster().Snapshot)
+		Logger:    proc.log,
+	}.WithRules(proc.cluster().Snapshot)
 }
 
 // compactorID returns a name for the process. Safety doesn't depend on its being unique.
-func (d *process) compactorID() string {
-	if d.NodeID != "" {
-		return d.NodeID
+func (proc *process) compactorID() string {
+	if proc.NodeID != "" {
+		return proc.NodeID
 	}
 	if name, err := os.Hostname(); err == nil && name != "" {
 		return name
@@ -164,8 +164,8 @@ func compactorLine(c *compactor.Compactor) string {
 }
 
 // compactorHealth serves the compactor's health port. It is ready unless its last pass failed.
-func (d *process) compactorHealth(c *compactor.Compactor) http.Handler {
-	return d.upkeepHealth(func() map[string]any {
+func (proc *process) compactorHealth(c *compactor.Compactor) http.Handler {
+	return proc.upkeepHealth(func() map[string]any {
 		state := map[string]any{"code": "ok", "reason": ""}
 		if last := c.Last(); last != nil {
 			state["last_pass"], state["last_pass_at"] = last.Report, last.At

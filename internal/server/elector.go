@@ -34,19 +34,19 @@ func RunElector(ctx context.Context, o Options) error {
 }
 
 func runElector(ctx context.Context, o Options) error {
-	d, err := newProcess(ctx, o)
+	proc, err := newProcess(ctx, o)
 	if err != nil {
 		return unlessStopped(ctx, o.Logger, err)
 	}
-	defer d.closeStores()
-	port, err := d.openHealth()
+	defer proc.closeStores()
+	port, err := proc.openHealth()
 	if err != nil {
 		return err
 	}
-	defer d.leave(ctx)
+	defer proc.leave(ctx)
 	var e *elector.Elector
-	err = d.startOrStandBy(ctx, keyring.RoleElector, func() (err error) {
-		e, err = d.openElector(ctx)
+	err = proc.startOrStandBy(ctx, keyring.RoleElector, func() (err error) {
+		e, err = proc.openElector(ctx)
 		return err
 	})
 	if err != nil {
@@ -56,65 +56,65 @@ func runElector(ctx context.Context, o Options) error {
 	if o.Started != nil {
 		o.Started(nil, e)
 	}
-	g.Go(func() error { return d.serveElector(ctx, e) })
-	defer d.withdrawReport(ctx)
-	g.Go(func() error { return d.followSettings(ctx, nil) })
-	g.Go(func() error { return d.followAddress(ctx) })
-	g.Go(func() error { return d.followKeys(ctx) })
-	g.Go(func() error { return d.watchCertificates(ctx, e.ClusterState) })
+	g.Go(func() error { return proc.serveElector(ctx, e) })
+	defer proc.withdrawReport(ctx)
+	g.Go(func() error { return proc.followSettings(ctx, nil) })
+	g.Go(func() error { return proc.followAddress(ctx) })
+	g.Go(func() error { return proc.followKeys(ctx) })
+	g.Go(func() error { return proc.watchCertificates(ctx, e.ClusterState) })
 	g.Go(func() error {
-		return d.notifyManager(ctx, func() (bool, string) { r := d.electorReadiness(e); return r.OK, r.Line() })
+		return proc.notifyManager(ctx, func() (bool, string) { r := proc.electorReadiness(e); return r.OK, r.Line() })
 	})
-	health, closePage := d.withStatusPage(d.electorHealth(e), config.ElectorProgram, e.ClusterState, e.Status)
+	health, closePage := proc.withStatusPage(proc.electorHealth(e), config.ElectorProgram, e.ClusterState, e.Status)
 	defer closePage()
 	g.Go(func() error { return port.serve(ctx, health) })
 	return g.Wait()
 }
 
 // openElector is the part of a separate elector's start that may wait for the bucket.
-func (d *process) openElector(ctx context.Context) (*elector.Elector, error) {
-	if err := d.join(ctx, identity.RoleElector); err != nil {
+func (proc *process) openElector(ctx context.Context) (*elector.Elector, error) {
+	if err := proc.join(ctx, identity.RoleElector); err != nil {
 		return nil, err
 	}
-	if !d.stoodBy.StoreProven {
-		if err := retry.Prove(ctx, d.store, d.log); err != nil {
+	if !proc.stoodBy.StoreProven {
+		if err := retry.Prove(ctx, proc.store, proc.log); err != nil {
 			return nil, err
 		}
 	}
-	return d.newElector("elector-"+d.NodeID, nil)
+	return proc.newElector("elector-"+proc.NodeID, nil)
 }
 
 // newElector creates an elector. The argument own is the node in the same process, or nil for a standalone elector.
-func (d *process) newElector(leaderID string, own pb.PeerServer) (*elector.Elector, error) {
-	c, measures := d.cluster(), instrumented.NewMetrics(nil)
-	d.electorReach = &measures.Reach
+func (proc *process) newElector(leaderID string, own pb.PeerServer) (*elector.Elector, error) {
+	c, measures := proc.cluster(), instrumented.NewMetrics(nil)
+	proc.electorReach = &measures.Reach
 	o := elector.Options{
-		Store: instrumented.Wrap(d.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: own != nil,
-		OwnNode: own, AdvertiseAddr: d.AdvertiseElection, Quorum: c.Replication.Quorum,
+		Store: instrumented.Wrap(proc.store, measures), ClusterID: c.ClusterID, LeaderID: leaderID, SoleLeaderID: own != nil,
+		OwnNode: own, AdvertiseAddr: proc.AdvertiseElection, Quorum: c.Replication.Quorum,
 		Cluster: c, LeaseDuration: c.LeaseDuration(),
-		Dialer: d.network(),
-		Logger: d.log.Named("elector"), Metrics: elector.NewMetrics(d.metrics),
+		Dialer: proc.network(),
+		Logger: proc.log.Named("elector"), Metrics: elector.NewMetrics(proc.metrics),
 	}
-	if d.usesTCP() {
-		o.ElectorCredentials = d.source.ClientCredentials(identity.ExpectElector(c.ClusterID))
+	if proc.usesTCP() {
+		o.ElectorCredentials = proc.source.ClientCredentials(identity.ExpectElector(c.ClusterID))
 	}
-	return elector.New(adjusted(o, d.options.Adjust.Elector))
+	return elector.New(adjusted(o, proc.options.Adjust.Elector))
 }
 
 // serveElector runs the elector and its election port.
-func (d *process) serveElector(ctx context.Context, e *elector.Elector) error {
-	if d.BindElection == "" { // without an election port, the node's peer port serves the election API
+func (proc *process) serveElector(ctx context.Context, e *elector.Elector) error {
+	if proc.BindElection == "" { // without an election port, the node's peer port serves the election API
 		return e.Run(ctx)
 	}
-	opts, err := d.serverOptions(identity.PeerPort, electionPolicy)
+	opts, err := proc.serverOptions(identity.PeerPort, electionPolicy)
 	if err != nil {
 		return err
 	}
-	ls, err := listen(port{"NETSY_BIND_ELECTION", d.BindElection})
+	ls, err := listen(port{"NETSY_BIND_ELECTION", proc.BindElection})
 	if err != nil {
 		return err
 	}
-	// Use a fixed flow-control window. With a dynamic window, gRPC would send a ping after each probe from a standby
+	// Use a fixed flow-control window. With a dynamic window, gRPC would send a ping after each probe from a waiting
 	// elector.
 	srv := grpc.NewServer(append(opts, grpc.InitialWindowSize(identity.StreamWindow))...)
 	e.Register(srv)
@@ -132,22 +132,22 @@ func (d *process) serveElector(ctx context.Context, e *elector.Elector) error {
 	return g.Wait()
 }
 
-func (d *process) electorHealth(e *elector.Elector) http.Handler {
+func (proc *process) electorHealth(e *elector.Elector) http.Handler {
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, ok bool, r electorReadiness) {
 		r.OK = ok
 		writeHealth(w, ok, struct {
 			NodeID string `json:"node_id"`
 			electorReadiness
-		}{d.NodeID, r})
+		}{proc.NodeID, r})
 	}
 	// A restart fixes none of an elector's problems, so it is always live.
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, d.electorReadiness(e)) })
-	// A standby elector counts as ready.
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true, proc.electorReadiness(e)) })
+	// A waiting elector counts as ready.
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		r := d.electorReadiness(e)
+		r := proc.electorReadiness(e)
 		answer(w, r.OK, r)
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(proc.metrics, promhttp.HandlerOpts{}))
 	return mux
 }

@@ -60,13 +60,13 @@ func classifyElector(isLeader bool, held error, unavailable instrumented.Outage)
 	return r
 }
 
-func (d *process) electorReadiness(e *elector.Elector) electorReadiness {
-	if d.source != nil {
-		if err := d.source.CheckExpiry(); err != nil {
+func (proc *process) electorReadiness(e *elector.Elector) electorReadiness {
+	if proc.source != nil {
+		if err := proc.source.CheckExpiry(); err != nil {
 			return electorReadiness{Code: ElectorExpired, Reason: err.Error(), IsLeader: e.IsLeader()}
 		}
 	}
-	r := classifyElector(e.IsLeader(), e.Blocked(), d.electorReach.Away())
-	r.Reason = advice.Fixed(d.ClusterFlags()...).Relayed(r.Reason)
+	r := classifyElector(e.IsLeader(), e.Blocked(), proc.electorReach.Away())
+	r.Reason = advice.Fixed(proc.ClusterFlags()...).Relayed(r.Reason)
 	return r
 }

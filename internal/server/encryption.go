@@ -18,51 +18,51 @@ import (
 const localKeyringPoll = 2 * time.Second
 
 // openKeys attaches the keyring to the process's store, or checks that the bucket needs no keyring. It waits for the
-// bucket and the KMS. The process must call d.leave when it stops, even if openKeys failed.
-func (d *process) openKeys(ctx context.Context, role keyring.Role) error {
-	master, err := d.masterKey()
-	if err != nil || d.decision.WithoutKey {
+// bucket and the KMS. The process must call proc.leave when it stops, even if openKeys failed.
+func (proc *process) openKeys(ctx context.Context, role keyring.Role) error {
+	master, err := proc.masterKey()
+	if err != nil || proc.decision.WithoutKey {
 		return err
 	}
 	o := keyring.Options{
-		Store: d.store, Master: master, Role: role, Name: d.compactorID(), Dir: d.DataDir, Logger: d.log.Named("keyring"),
-		Waiting: d.setKeyWait, WithoutNodes: d.options.followsEtcd,
+		Store: proc.store, Master: master, Role: role, Name: proc.compactorID(), Dir: proc.DataDir, Logger: proc.log.Named("keyring"),
+		Waiting: proc.setKeyWait, WithoutNodes: proc.options.followsEtcd,
 	}
 	if master != nil {
-		o.Metrics = keyring.NewMetrics(d.metrics)
+		o.Metrics = keyring.NewMetrics(proc.metrics)
 	}
-	if d.Cluster.Storage.Provider == config.ProviderFile {
+	if proc.Cluster.Storage.Provider == config.ProviderFile {
 		o.Poll = localKeyringPoll
 	}
-	err = d.awaitStorage(ctx, func() (err error) {
+	err = proc.awaitStorage(ctx, func() (err error) {
 		if master == nil {
-			return keyring.CheckPlain(ctx, d.store, d.DataDir)
+			return keyring.CheckPlain(ctx, proc.store, proc.DataDir)
 		}
-		d.keys, err = keyring.Join(ctx, adjusted(o, d.options.Adjust.Keyring))
+		proc.keys, err = keyring.Join(ctx, adjusted(o, proc.options.Adjust.Keyring))
 		return err
 	})
 	switch {
 	case errors.Is(err, keyring.ErrWrongKey), errors.Is(err, encryption.ErrKeyNeeded):
 		return &Misconfigured{err}
-	case d.keys != nil:
-		d.store = encryption.With(d.store, d.keys)
+	case proc.keys != nil:
+		proc.store = encryption.With(proc.store, proc.keys)
 	}
 	return err
 }
 
 // readKeys is like openKeys, for a command that runs once. It doesn't wait for the bucket or the KMS, and never creates
 // a keyring.
-func (d *process) readKeys(ctx context.Context) error {
-	master, err := d.masterKey()
+func (proc *process) readKeys(ctx context.Context) error {
+	master, err := proc.masterKey()
 	if err != nil {
 		return err
 	}
 	if master == nil {
-		return keyring.CheckPlain(ctx, d.store, d.DataDir)
+		return keyring.CheckPlain(ctx, proc.store, proc.DataDir)
 	}
-	ring, err := keyring.Open(ctx, d.store, master)
+	ring, err := keyring.Open(ctx, proc.store, master)
 	if errors.Is(err, keyring.ErrNoKeyring) {
-		head, headErr := registry.ReadHead(ctx, d.store)
+		head, headErr := registry.ReadHead(ctx, proc.store)
 		switch {
 		case errors.Is(headErr, registry.ErrNotFound): // there is nothing to compact
 			return nil
@@ -74,42 +74,42 @@ func (d *process) readKeys(ctx context.Context) error {
 		return fmt.Errorf("a master key is given, but %w, so a snapshot would be plain: start the nodes with the key first, "+
 			"or leave out --encryption-key (NETSY_ENCRYPTION_KEY)", err)
 	} else if err == nil {
-		d.store = encryption.With(d.store, ring)
+		proc.store = encryption.With(proc.store, ring)
 	}
 	return err
 }
 
 // masterKey returns the process's master key, or nil if it has none.
-func (d *process) masterKey() (keyring.Master, error) {
-	setting := d.Cluster.Encryption.Key
+func (proc *process) masterKey() (keyring.Master, error) {
+	setting := proc.Cluster.Encryption.Key
 	master, err := keyring.ParseMaster(setting)
 	if st, statErr := os.Stat(setting); err == nil && statErr == nil && st.Mode().Perm()&0o004 != 0 {
-		d.log.Warn(setting+" can be read by everyone on this machine: chmod 600 "+setting,
+		proc.log.Warn(setting+" can be read by everyone on this machine: chmod 600 "+setting,
 			"event", logevent.SettingDoubtful, "setting", "NETSY_ENCRYPTION_KEY")
 	}
 	return master, err
 }
 
 // setKeyWait records why startup is waiting for the master key. A nil cause clears the reason.
-func (d *process) setKeyWait(cause error) {
+func (proc *process) setKeyWait(cause error) {
 	if cause == nil {
-		d.awaited.Store(nil)
+		proc.waitingFor.Store(nil)
 		return
 	}
 	reason := "waiting for the master key: " + cause.Error()
-	d.awaited.Store(&reason)
-	d.setStatus(reason)
+	proc.waitingFor.Store(&reason)
+	proc.setStatus(reason)
 }
 
 // followKeys tracks changes to the keyring until ctx is done or the process's master key is retired.
-func (d *process) followKeys(ctx context.Context) error {
-	if d.decision.WithoutKey {
-		return d.awaitKeyring(ctx)
+func (proc *process) followKeys(ctx context.Context) error {
+	if proc.decision.WithoutKey {
+		return proc.awaitKeyring(ctx)
 	}
-	if d.keys == nil {
+	if proc.keys == nil {
 		return nil
 	}
-	if err := d.keys.Run(ctx); err != nil {
+	if err := proc.keys.Run(ctx); err != nil {
 		return &Misconfigured{err}
 	}
 	return nil

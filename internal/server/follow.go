@@ -52,74 +52,74 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 		return err
 	}
 	defer etcd.Close()
-	d, err := newStoreProcess(ctx, o)
+	proc, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return err
 	}
-	metrics := follow.NewMetrics(d.metrics)
-	health, err := d.openHealth()
+	metrics := follow.NewMetrics(proc.metrics)
+	health, err := proc.openHealth()
 	if err != nil {
 		return err
 	}
-	defer d.leave(ctx)
-	if err := d.admitFollower(ctx, etcd); err != nil {
+	defer proc.leave(ctx)
+	if err := proc.admitFollower(ctx, etcd); err != nil {
 		return errors.Join(err, health.close())
 	}
-	d.readRecord = readDocument
-	if d.FileSettings == nil {
-		d.readRecord = readWithoutFiles
+	proc.readRecord = readDocument
+	if proc.FileSettings == nil {
+		proc.readRecord = readWithoutFiles
 	}
 	f := follow.New(follow.Options{
 		Etcd:           etcd,
-		Store:          d.store,
-		Name:           d.compactorID(),
+		Store:          proc.store,
+		Name:           proc.compactorID(),
 		Dir:            settings.Dir,
 		Started:        started,
 		Interval:       settings.Interval,
 		UpkeepInterval: cmp.Or(o.Interval, follow.DefaultUpkeepInterval),
-		Compact:        d.newCompactor(settings.Dir).OnceFollowed,
-		Hazards:        d.hazards.Check,
-		Logger:         d.log,
+		Compact:        proc.newCompactor(settings.Dir).OnceFollowed,
+		Hazards:        proc.hazards.Check,
+		Logger:         proc.log,
 		Metrics:        metrics,
 	})
 	poll := func() (bool, string) {
 		_, line := followerState(f.Report())
 		return true, line
 	}
-	handler := d.followerHealth(f)
-	if d.StatusPage == "true" {
+	handler := proc.followerHealth(f)
+	if proc.StatusPage == "true" {
 		page := statuspage.NewFollower(statuspage.Options{
-			Store: d.store, Role: "the follower", Name: d.compactorID(), Logger: d.log.Named("statuspage"),
+			Store: proc.store, Role: "the follower", Name: proc.compactorID(), Logger: proc.log.Named("statuspage"),
 		})
 		defer page.Close()
 		handler = page.Handler(handler)
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return f.Run(ctx) })
-	g.Go(func() error { return d.followKeys(ctx) })
-	g.Go(func() error { return d.notifyManager(ctx, poll) })
+	g.Go(func() error { return proc.followKeys(ctx) })
+	g.Go(func() error { return proc.notifyManager(ctx, poll) })
 	g.Go(func() error { return health.serve(ctx, handler) })
 	return g.Wait()
 }
 
 // admitFollower waits for etcd and the bucket, claims the latter, and opens its keyring.
-func (d *process) admitFollower(ctx context.Context, etcd *remote.Client) error {
-	master, err := d.masterKey()
+func (proc *process) admitFollower(ctx context.Context, etcd *remote.Client) error {
+	master, err := proc.masterKey()
 	if err != nil {
 		return err
 	}
-	if err := retry.Prove(ctx, d.store, d.log); err != nil {
+	if err := retry.Prove(ctx, proc.store, proc.log); err != nil {
 		return err
 	}
 	for backoff := (wait.Backoff{First: time.Second, Longest: 10 * time.Second}); ; {
-		switch err := follow.Claim(ctx, etcd, d.store, master != nil); {
+		switch err := follow.Claim(ctx, etcd, proc.store, master != nil); {
 		case err == nil:
-			return d.openKeys(ctx, keyring.RoleCompactor)
+			return proc.openKeys(ctx, keyring.RoleCompactor)
 		case follow.IsFinal(err):
 			return err
 		case ctx.Err() == nil:
-			d.setStatus("waiting: " + objectstore.Message(err))
-			d.log.Warn("following can't begin; if this lasts, check the endpoints and the credentials", "event", logevent.EtcdFollowFailed, "error", err)
+			proc.setStatus("waiting: " + objectstore.Message(err))
+			proc.log.Warn("following can't begin; if this lasts, check the endpoints and the credentials", "event", logevent.EtcdFollowFailed, "error", err)
 		}
 		if err := backoff.Wait(ctx); err != nil {
 			return err
@@ -127,7 +127,8 @@ func (d *process) admitFollower(ctx context.Context, etcd *remote.Client) error 
 	}
 }
 
-// readWithoutFiles returns the record of a bucket in which no node has a cluster file to report.
+// readWithoutFiles reads the recorded settings of a followed bucket, and marks them as complete. A compactor deletes no history until
+// all nodes have reported their cluster files, but a followed bucket has no nodes.
 func readWithoutFiles(ctx context.Context, st objectstore.Store) (policy.Record, error) {
 	r, err := readDocument(ctx, st)
 	r.Complete = true
@@ -150,8 +151,8 @@ func followerState(r followed.Report) (code, line string) {
 }
 
 // followerHealth serves the follower's health port. It is ready while the bucket keeps up.
-func (d *process) followerHealth(f *follow.Follower) http.Handler {
-	return d.upkeepHealth(func() map[string]any {
+func (proc *process) followerHealth(f *follow.Follower) http.Handler {
+	return proc.upkeepHealth(func() map[string]any {
 		r := f.Report()
 		code, line := followerState(r)
 		return map[string]any{"code": code, "reason": line, "revision": r.Revision}

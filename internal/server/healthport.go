@@ -23,29 +23,29 @@ type healthPort struct {
 }
 
 // openHealth opens the port. Until serve is called, it reports that the process is starting.
-func (d *process) openHealth() (*healthPort, error) {
+func (proc *process) openHealth() (*healthPort, error) {
 	p := &healthPort{ended: make(chan error, 1)}
-	if d.BindHealth == "" { // a node started with etcd's flags has no health port
+	if proc.BindHealth == "" { // a node started with etcd's flags has no health port
 		p.end = sync.OnceFunc(func() { p.ended <- nil })
 		return p, nil
 	}
-	l, err := port{"NETSY_BIND_HEALTH", d.BindHealth}.openUnless(d.options.Sockets.Health)
+	l, err := port{"NETSY_BIND_HEALTH", proc.BindHealth}.openUnless(proc.options.Sockets.Health)
 	if err != nil {
 		return nil, err
 	}
 	var ctx context.Context
 	ctx, p.end = context.WithCancel(context.Background())
-	p.use(d.startingHealth())
-	go func() { p.ended <- serveHTTP(ctx, l, d.withProfiles(p)) }() // stopped by p.end
+	p.use(proc.startingHealth())
+	go func() { p.ended <- serveHTTP(ctx, l, proc.withProfiles(p)) }() // stopped by p.end
 	return p, nil
 }
 
-func (d *process) withProfiles(rest http.Handler) http.Handler {
-	if d.options.Profiles == nil {
+func (proc *process) withProfiles(rest http.Handler) http.Handler {
+	if proc.options.Profiles == nil {
 		return rest
 	}
 	mux := http.NewServeMux()
-	mux.Handle("/debug/pprof/", d.options.Profiles)
+	mux.Handle("/debug/pprof/", proc.options.Profiles)
 	mux.Handle("/", rest)
 	return mux
 }
@@ -73,31 +73,31 @@ func (p *healthPort) close() error {
 const codeStarting = "starting"
 
 // startingReason returns the reason why a starting process isn't ready.
-func (d *process) startingReason() string {
-	if unavailable := d.reach.Away(); unavailable.Err != nil {
+func (proc *process) startingReason() string {
+	if unavailable := proc.reach.Away(); unavailable.Err != nil {
 		return unavailable.Describe()
 	}
-	if reason := d.awaited.Load(); reason != nil {
+	if reason := proc.waitingFor.Load(); reason != nil {
 		return *reason
 	}
 	return "the process is starting"
 }
 
-func (d *process) startingHealth() http.Handler {
+func (proc *process) startingHealth() http.Handler {
 	mux := http.NewServeMux()
 	answer := func(w http.ResponseWriter, ok bool) {
-		writeHealth(w, ok, map[string]any{"ok": ok, "code": codeStarting, "reason": d.startingReason(), "node_id": d.NodeID})
+		writeHealth(w, ok, map[string]any{"ok": ok, "code": codeStarting, "reason": proc.startingReason(), "node_id": proc.NodeID})
 	}
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { answer(w, true) })
-	mux.HandleFunc("GET /keepz", func(w http.ResponseWriter, _ *http.Request) { answer(w, !d.neverJoined.Load()) })
+	mux.HandleFunc("GET /keepz", func(w http.ResponseWriter, _ *http.Request) { answer(w, !proc.neverJoined.Load()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { answer(w, false) })
-	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(proc.metrics, promhttp.HandlerOpts{}))
 	return mux
 }
 
 // upkeepHealth serves the health port of a compactor, copier or follower. A restart fixes none of
 // their problems, so they are always live. readiness returns the body of /readyz, without "ok".
-func (d *process) upkeepHealth(readiness func() map[string]any) http.Handler {
+func (proc *process) upkeepHealth(readiness func() map[string]any) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		writeHealth(w, true, map[string]any{"ok": true, "code": "ok", "reason": ""})
@@ -108,7 +108,7 @@ func (d *process) upkeepHealth(readiness func() map[string]any) http.Handler {
 		state["ok"] = ok
 		writeHealth(w, ok, state)
 	})
-	mux.Handle("GET /metrics", promhttp.HandlerFor(d.metrics, promhttp.HandlerOpts{}))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(proc.metrics, promhttp.HandlerOpts{}))
 	return mux
 }
 

@@ -23,9 +23,9 @@ const successorInterval = 2 * time.Second
 // awaitSuccessor returns ErrSuperseded if n has served without ever reaching a peer, and a Primary that it can't reach
 // is now running. That happens on platforms that freeze instances and don't connect them. A node that has reached a peer
 // is only partitioned, and keeps waiting for the network.
-func (d *process) awaitSuccessor(ctx context.Context, n *node.Node) error {
+func (proc *process) awaitSuccessor(ctx context.Context, n *node.Node) error {
 	reachable := func(m *pb.Member) bool {
-		return m.NodeId != d.NodeID && len(m.PeerUrls) > 0 && d.whyUnreachable(ctx, m.NodeId, registry.Address(m.PeerUrls[0])) == ""
+		return m.NodeId != proc.NodeID && len(m.PeerUrls) > 0 && proc.whyUnreachable(ctx, m.NodeId, registry.Address(m.PeerUrls[0])) == ""
 	}
 	for err := n.AwaitLeader(ctx); err == nil; err = wait.For(ctx, successorInterval) {
 		if slices.ContainsFunc(n.ClusterState().GetMembers(), reachable) {
@@ -34,7 +34,7 @@ func (d *process) awaitSuccessor(ctx context.Context, n *node.Node) error {
 		if r := n.Readiness(); r.OK() && r.Warning.Code != node.CodeNoElector {
 			continue
 		}
-		if p, ok := d.unreachablePrimary(ctx); ok && showsRunning(d.renewedLock(ctx), p.NodeID) {
+		if p, ok := proc.unreachablePrimary(ctx); ok && showsRunning(proc.renewedLock(ctx), p.NodeID) {
 			return fmt.Errorf("%w: %s is the Primary, and can't be reached at %s", ErrSuperseded, p.NodeID, p.PeerAddress())
 		}
 	}
@@ -42,12 +42,12 @@ func (d *process) awaitSuccessor(ctx context.Context, n *node.Node) error {
 }
 
 // unreachablePrimary returns the Primary that the bucket names, if it is another node and doesn't answer.
-func (d *process) unreachablePrimary(ctx context.Context) (p registry.Node, ok bool) {
-	reg := registry.New(d.store, d.Cluster.ClusterID)
+func (proc *process) unreachablePrimary(ctx context.Context) (p registry.Node, ok bool) {
+	reg := registry.New(proc.store, proc.Cluster.ClusterID)
 	c, err := reg.Cluster(ctx)
-	if err != nil || c.Primary.IsZero() || c.Primary.NodeID == d.NodeID {
+	if err != nil || c.Primary.IsZero() || c.Primary.NodeID == proc.NodeID {
 		return p, false
 	}
 	p, err = reg.Node(ctx, c.Primary.NodeID)
-	return p, err == nil && !p.Gone && d.whyUnreachable(ctx, p.NodeID, p.PeerAddress()) != ""
+	return p, err == nil && !p.Gone && proc.whyUnreachable(ctx, p.NodeID, p.PeerAddress()) != ""
 }

@@ -23,7 +23,7 @@ import (
 
 const (
 	copyReportEvery = time.Minute // how often the Primary reads the copier's report
-	copyDeniedPause = time.Hour   // the same, if its access policy leaves the report out
+	copyDeniedPause = time.Hour   // the interval if the node's access policy doesn't let it read the report
 )
 
 // The label is "task", because Prometheus sets "job" itself.
@@ -40,9 +40,10 @@ var (
 )
 
 // jobMetrics lets the Primary export what the bucket records about compactors and copiers, because
-// a scheduled one can't be scraped. Its methods do nothing in epoch 0.
+// a scheduled one can't be scraped. Its methods take the epoch in which this node is Primary. That is 0 on any other node,
+// and they then do nothing.
 type jobMetrics struct {
-	d        *process
+	proc     *process
 	exported *jobCollector // nil unless the process is a node
 
 	copy      *clusterview.Backup // nil if there is no report
@@ -50,8 +51,8 @@ type jobMetrics struct {
 	copyDue   time.Time
 }
 
-// jobCollector refers to neither the node nor the process. The linker keeps the methods of all that
-// an interface value can reach, which would put a whole node into netsy-elector.
+// jobCollector exports the last jobsSeen. It must not refer to the node or the process: it is stored in an interface, and the linker
+// keeps the methods of every type that an interface value can reach. netsy-elector would then contain a whole node.
 type jobCollector struct {
 	activeEpoch func() record.Epoch
 	seen        atomic.Pointer[jobsSeen]
@@ -62,18 +63,19 @@ type jobsSeen struct {
 	metrics []prometheus.Metric
 }
 
-func (d *process) newJobMetrics(n *node.Node) *jobMetrics {
-	j := &jobMetrics{d: d}
+func (proc *process) newJobMetrics(n *node.Node) *jobMetrics {
+	j := &jobMetrics{proc: proc}
 	if n != nil {
 		j.exported = &jobCollector{activeEpoch: n.ActiveEpoch}
-		d.metrics.MustRegister(j.exported)
+		proc.metrics.MustRegister(j.exported)
 	}
 	return j
 }
 
-// readCopy reads the copier's report when that is due, unless this node has a copier's own metrics.
+// readCopy reads the copier's report when that is due. A node that runs a copier itself doesn't, because that copier exports its
+// own metrics.
 func (j *jobMetrics) readCopy(ctx context.Context, epoch record.Epoch) {
-	copies := j.d.WithCompactor && j.d.Cluster.Backup.Bucket != ""
+	copies := j.proc.WithCompactor && j.proc.Cluster.Backup.Bucket != ""
 	if epoch == 0 || copies || time.Now().Before(j.copyDue) {
 		return
 	}
@@ -81,9 +83,9 @@ func (j *jobMetrics) readCopy(ctx context.Context, epoch record.Epoch) {
 	defer cancel()
 	j.copyDue = time.Now().Add(copyReportEvery)
 	var b *clusterview.Backup
-	report, err := backup.ReadReport(ctx, j.d.store)
+	report, err := backup.ReadReport(ctx, j.proc.store)
 	if report != nil {
-		b, err = clusterview.BackupOf(ctx, j.d.store, report, math.MaxInt64) // only the lag's age matters here
+		b, err = clusterview.BackupOf(ctx, j.proc.store, report, math.MaxInt64) // only the lag's age matters here
 	}
 	switch {
 	case err == nil:

@@ -22,23 +22,23 @@ var errKeyringMade = errors.New("the bucket now has a keyring")
 
 // awaitKeyring returns errKeyringMade once the bucket has a keyring, or nil when ctx is done. It keeps waiting while
 // the KMS is down, because otherwise all electors would restart and block on the KMS at the same time.
-func (d *process) awaitKeyring(ctx context.Context) error {
-	master, err := keyring.ParseMaster(d.Cluster.Encryption.Key)
+func (proc *process) awaitKeyring(ctx context.Context) error {
+	master, err := keyring.ParseMaster(proc.Cluster.Encryption.Key)
 	if err != nil {
 		return err
 	}
-	keyring.NewMetrics(d.metrics).SetPending()
-	d.log.Warn("the cluster is not encrypted: this process uses its master key once a node has been restarted with it",
+	keyring.NewMetrics(proc.metrics).SetPending()
+	proc.log.Warn("the cluster is not encrypted: this process uses its master key once a node has been restarted with it",
 		"event", logevent.EncryptionPending)
 	for wait.For(ctx, keyringPoll) == nil {
 		attempt, cancel := context.WithTimeout(ctx, bucketTimeout)
-		_, err := keyring.Open(attempt, d.store, master)
+		_, err := keyring.Open(attempt, proc.store, master)
 		cancel()
 		switch {
 		case err == nil, errors.Is(err, keyring.ErrWrongKey): // the restart reports a wrong key
 			return errKeyringMade
 		case !errors.Is(err, keyring.ErrNoKeyring) && ctx.Err() == nil:
-			d.log.Warn("the keyring can't be opened; continuing without it", "event", logevent.MasterKeyAwaited, "error", err)
+			proc.log.Warn("the keyring can't be opened; continuing without it", "event", logevent.MasterKeyAwaited, "error", err)
 		}
 	}
 	return nil

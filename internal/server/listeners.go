@@ -27,57 +27,57 @@ import (
 // Client listeners and metrics listeners behave like etcd's. See docs/client-listeners.md.
 
 // openListenerTLS loads the listeners' certificate files, if any listener uses TLS.
-func (d *process) openListenerTLS() (err error) {
-	if o, ok := d.Listeners.TLS(); ok {
-		o.Logger, o.Metrics = d.log.Named("identity"), d.tls
-		d.listenerTLS, err = identity.OpenListenerTLS(o)
+func (proc *process) openListenerTLS() (err error) {
+	if o, ok := proc.Listeners.TLS(); ok {
+		o.Logger, o.Metrics = proc.log.Named("identity"), proc.tls
+		proc.listenerTLS, err = identity.OpenListenerTLS(o)
 	}
 	return err
 }
 
 // clientListeners describes the client listeners to the node.
-func (d *process) clientListeners() node.Listeners {
-	l := &d.Listeners
+func (proc *process) clientListeners() node.Listeners {
+	l := &proc.Listeners
 	return node.Listeners{
-		Open: d.openClientListeners, Advertise: config.List(l.AdvertiseURLs), PlainText: len(l.Exposed()) > 0,
+		Open: proc.openClientListeners, Advertise: config.List(l.AdvertiseURLs), PlainText: len(l.Exposed()) > 0,
 		HTTP: etcdapi.ListenerOptions{NoGateway: l.Gateway == "false", Origins: config.List(l.CORS), Hosts: config.List(l.HostWhitelist)},
 	}
 }
 
-func (d *process) openClientListeners() ([]node.Listener, error) {
-	endpoints := d.endpoints(config.ListenClientFlag, config.ListenHTTPFlag)
+func (proc *process) openClientListeners() ([]node.Listener, error) {
+	endpoints := proc.endpoints(config.ListenClientFlag, config.ListenHTTPFlag)
 	sockets, err := listenAt(endpoints)
 	if err != nil {
 		return nil, err
 	}
 	var listeners []node.Listener
 	for i, e := range endpoints {
-		l := d.listener(e)
+		l := proc.listener(e)
 		if e.Flag == config.ListenHTTPFlag {
 			l.NoGRPC = "this listener serves HTTP only: use an address of --" + config.ListenClientFlag
-		} else if len(d.endpoints(config.ListenHTTPFlag)) > 0 {
+		} else if len(proc.endpoints(config.ListenHTTPFlag)) > 0 {
 			l.NoHTTP = "this listener serves gRPC only: use an address of --" + config.ListenHTTPFlag
 		}
 		opts, web := l.Server()
 		listeners = append(listeners, node.Listener{
 			Listener: sockets[i], MaxConnections: connectionsEach(openFileLimit(), len(endpoints)),
-			Server: append(d.measureCalls(), opts...), ServeHTTP: web.Serve, TLS: l.TLS,
+			Server: append(proc.measureCalls(), opts...), ServeHTTP: web.Serve, TLS: l.TLS,
 		})
 	}
 	return listeners, nil
 }
 
 // endpoints returns the endpoints that the given flags configure.
-func (d *process) endpoints(flags ...string) []config.Endpoint {
-	return slices.DeleteFunc(d.Listeners.Endpoints(), func(e config.Endpoint) bool { return !slices.Contains(flags, e.Flag) })
+func (proc *process) endpoints(flags ...string) []config.Endpoint {
+	return slices.DeleteFunc(proc.Listeners.Endpoints(), func(e config.Endpoint) bool { return !slices.Contains(flags, e.Flag) })
 }
 
 // listener logs that an endpoint is open, and returns its configuration.
-func (d *process) listener(e config.Endpoint) *identity.Listener {
-	d.log.Info("listening", "event", logevent.ListenerOpen, "setting", e.Variable(), "address", e.Address, "plain", e.Plain, "tls", e.TLS)
-	l := &identity.Listener{Plain: e.Plain, BothSchemes: d.Listeners.AdvertisesBothSchemes(), Logger: d.log, Metrics: d.tls}
+func (proc *process) listener(e config.Endpoint) *identity.Listener {
+	proc.log.Info("listening", "event", logevent.ListenerOpen, "setting", e.Variable(), "address", e.Address, "plain", e.Plain, "tls", e.TLS)
+	l := &identity.Listener{Plain: e.Plain, BothSchemes: proc.Listeners.AdvertisesBothSchemes(), Logger: proc.log, Metrics: proc.tls}
 	if e.TLS {
-		l.TLS = d.listenerTLS
+		l.TLS = proc.listenerTLS
 	}
 	return l
 }
@@ -106,14 +106,14 @@ type metricsListeners struct {
 
 // openMetricsListeners opens the metrics listeners. They report that the node is starting until metricsListeners.use is
 // called.
-func (d *process) openMetricsListeners() (*metricsListeners, error) {
-	endpoints := d.endpoints(config.ListenMetricsFlag)
+func (proc *process) openMetricsListeners() (*metricsListeners, error) {
+	endpoints := proc.endpoints(config.ListenMetricsFlag)
 	sockets, err := listenAt(endpoints)
 	if err != nil {
 		return nil, err
 	}
-	m := &metricsListeners{metrics: etcdapi.MetricsHandler(d.metrics)}
-	starting := etcdapi.StartingProbes(m.metrics, d.startingReason)
+	m := &metricsListeners{metrics: etcdapi.MetricsHandler(proc.metrics)}
+	starting := etcdapi.StartingProbes(m.metrics, proc.startingReason)
 	m.handler.Store(&starting)
 
 	var g errgroup.Group
@@ -123,7 +123,7 @@ func (d *process) openMetricsListeners() (*metricsListeners, error) {
 		return g.Wait()
 	}
 	for i, e := range endpoints {
-		l := d.listener(e)
+		l := proc.listener(e)
 		l.NoGRPC = "this listener serves metrics and probes only: use an address of --" + config.ListenClientFlag
 		opts, web := l.Server()
 		// This server has no services. It accepts the connections, and points gRPC clients to the right address.

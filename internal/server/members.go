@@ -17,7 +17,7 @@ import (
 // electorClient calls the leading elector. It reads the leader's address from the lock, and reads it again after a
 // failed call.
 type electorClient struct {
-	d *process
+	proc *process
 
 	mu   sync.Mutex
 	conn *grpc.ClientConn // nil until the leader has been looked up
@@ -41,14 +41,14 @@ func (c *electorClient) connect(ctx context.Context) (*grpc.ClientConn, error) {
 	if c.conn != nil {
 		return c.conn, nil
 	}
-	h, err := leaderlock.Read(ctx, c.d.store, elector.LockKey, c.d.Cluster.ClusterID)
+	h, err := leaderlock.Read(ctx, c.proc.store, elector.LockKey, c.proc.Cluster.ClusterID)
 	if err != nil {
 		return nil, fmt.Errorf("looking for the elector: %w", err)
 	}
 	if h.Address == "" {
 		return nil, errors.New("no elector leads")
 	}
-	creds := c.d.source.ClientCredentials(identity.ExpectElector(c.d.Cluster.ClusterID))
+	creds := c.proc.source.ClientCredentials(identity.ExpectElector(c.proc.Cluster.ClusterID))
 	c.conn, err = identity.Dial(h.Address, creds)
 	return c.conn, err
 }

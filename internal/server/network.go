@@ -22,16 +22,16 @@ type Network interface {
 	Handshake(ctx context.Context, address string, want identity.Expect) error
 }
 
-// network returns the process's Network. Without a CA, d.prepareNetwork or d.join must have created a certificate
+// network returns the process's Network. Without a CA, proc.prepareNetwork or proc.join must have created a certificate
 // first.
-func (d *process) network() Network {
-	if !d.usesTCP() {
-		return d.options.Network(d.source)
+func (proc *process) network() Network {
+	if !proc.usesTCP() {
+		return proc.options.Network(proc.source)
 	}
-	return tcp{peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID}}
+	return tcp{peer.Dialer{Source: proc.source, ClusterID: proc.Cluster.ClusterID}}
 }
 
-func (d *process) usesTCP() bool { return d.options.Network == nil }
+func (proc *process) usesTCP() bool { return proc.options.Network == nil }
 
 // tcp is the real Network.
 type tcp struct{ peer.Dialer }

@@ -15,6 +15,7 @@ import (
 	"github.com/netsy-io/netsy/internal/base/logevent"
 	"github.com/netsy-io/netsy/internal/base/memory"
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/base/wait"
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
@@ -23,6 +24,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/etcdapi"
 	"github.com/netsy-io/netsy/pkg/identity"
 	"github.com/netsy-io/netsy/pkg/node"
+	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
 // progressInterval is how often an idle watch gets a progress notification, if it requested them. kubeadm sets the same
@@ -30,6 +32,39 @@ import (
 // on a rarely changed resource would resume at a compacted revision after a node failure, and its cache would have to
 // be reloaded.
 const progressInterval = 5 * time.Second
+
+// nodeStart holds the state that is shared by all attempts to start a node.
+type nodeStart struct {
+	hadData bool        // the data directory may hold writes that the bucket lacks
+	health  *healthPort // nil until a start attempt has opened the health port
+	started bool        // an attempt has opened the node, so no further attempt follows
+}
+
+// RunNode runs a node until ctx is done or a fatal error occurs, together with an elector and a compactor if the
+// settings enable them. Only a nil result means that the cluster no longer needs the data directory.
+//
+// A node with data retries after any fault of the bucket, and answers /keepz meanwhile. If it exited, a scaling group
+// would delete a disk that may hold writes that the bucket lacks. A node without data fails as soon as the bucket
+// refuses it.
+func RunNode(ctx context.Context, o Options) error {
+	defer o.Sockets.Close()
+	s := &nodeStart{hadData: admission.MayHoldData(ctx, o.Settings.DataDir)}
+	err := s.run(ctx, o)
+	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
+	for s.hadData && !s.started && bucket.IsFault(err) {
+		o.Logger.Error("waiting for object storage, because the data directory may hold writes that it lacks", "event", logevent.StorageAwaited,
+			"error", objectstore.Message(err))
+		if backoff.Wait(ctx) != nil {
+			err = errors.Join(stoppedDuringStart(o), err)
+			break
+		}
+		err = s.run(ctx, o)
+	}
+	if s.health != nil && !s.started {
+		err = errors.Join(err, s.health.close())
+	}
+	return err
+}
 
 func stoppedDuringStart(o Options) error {
 	return fmt.Errorf("%w: the node was stopped during its start, and %s may hold writes that the bucket lacks: start it again",
@@ -42,7 +77,7 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	recallNodeID(ctx, o.Settings)
-	d, err := newProcess(ctx, o)
+	proc, err := newProcess(ctx, o)
 	if s.hadData && s.health == nil && bucket.IsFault(err) { // the bucket can't even be opened
 		if err := s.serveHealth(newBareProcess(o)); err != nil {
 			return err
@@ -51,19 +86,29 @@ func (s *nodeStart) run(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return s.notStarted(ctx, o, err)
 	}
-	defer d.closeStores()
+	defer proc.closeStores()
 	if o.created != nil {
-		o.created(d)
+		o.created(proc)
 	}
-	d.neverJoined.Store(!s.hadData)
-	if err := s.serveHealth(d); err != nil {
+	proc.neverJoined.Store(!s.hadData)
+	if err := s.serveHealth(proc); err != nil {
 		return err
 	}
-	err = d.startOrStandBy(ctx, keyring.RoleNode, func() error { return s.serve(ctx, d) })
+	err = proc.startOrStandBy(ctx, keyring.RoleNode, func() error { return s.serve(ctx, proc) })
 	if !s.started {
 		return s.notStarted(ctx, o, err)
 	}
 	return err
+}
+
+// serveHealth lets proc answer on the health port, which stays open between attempts.
+func (s *nodeStart) serveHealth(proc *process) (err error) {
+	if s.health == nil {
+		s.health, err = proc.openHealth()
+		return err
+	}
+	s.health.use(proc.startingHealth())
+	return nil
 }
 
 // notStarted returns the result of an attempt that has ended before the node ran.
@@ -75,45 +120,49 @@ func (s *nodeStart) notStarted(ctx context.Context, o Options, err error) error 
 }
 
 // serve opens the node, and runs it.
-func (s *nodeStart) serve(ctx context.Context, d *process) (err error) {
-	electors := &electorClient{d: d}
+func (s *nodeStart) serve(ctx context.Context, proc *process) (err error) {
+	electors := &electorClient{proc: proc}
 	defer func() { err = errors.Join(err, electors.close()) }()
-	probes, err := s.openProbes(ctx, d)
+	probes, err := s.openProbes(ctx, proc)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, probes.close()) }()
-	defer d.leave(ctx)
-	n, err := d.openNode(ctx, electors.members)
+	defer proc.leave(ctx)
+	n, err := proc.openNode(ctx, electors.members)
 	if err != nil {
 		return err
 	}
 	s.started = true
-	if d.member != nil {
-		d.member.Registered(n.Incarnation(), "https://"+d.AdvertisePeer)
+	if proc.member != nil {
+		proc.member.Registered(n.Incarnation(), "https://"+proc.AdvertisePeer)
 	}
 	probes.use(n.API())
-	return d.serveNode(ctx, n, s.health)
+	return proc.serveNode(ctx, n, s.health)
 }
 
 // openProbes opens the metrics listeners, unless a cutover is ahead: their ports are then still etcd's.
-func (s *nodeStart) openProbes(ctx context.Context, d *process) (*metricsListeners, error) {
-	decide := func() error { return d.decide(ctx, keyring.RoleNode) }
-	if d.mayStandBy(keyring.RoleNode) && !s.hadData && admission.IsCache(ctx, d.DataDir) { // after a reboot, etcd may have yet to listen
-		if err := s.obstacle(d.awaitStorage(ctx, decide)); err != nil {
+func (s *nodeStart) openProbes(ctx context.Context, proc *process) (*metricsListeners, error) {
+	decide := func() error { return proc.decide(ctx, keyring.RoleNode) }
+	if proc.mayStandBy(keyring.RoleNode) && !s.hadData && admission.IsCache(ctx, proc.DataDir) {
+		// This node has stood by. After a reboot it may start before etcd, and would take etcd's metrics port. So it asks
+		// the bucket first whether the cutover is still ahead.
+		if err := s.fatalAdmissionError(proc.awaitStorage(ctx, decide)); err != nil {
 			return nil, err
 		}
 	}
-	probes, err := d.openMetricsListeners()
-	if err == nil || !d.mayStandBy(keyring.RoleNode) {
+	probes, err := proc.openMetricsListeners()
+	if err == nil || !proc.mayStandBy(keyring.RoleNode) {
 		return probes, err
 	}
-	// The port's error would advise stopping etcd, although the node was meant to stand by.
-	return nil, cmp.Or(s.obstacle(decide()), err)
+	// A port is in use. If a cutover is ahead, etcd has it and the node should stand by. So ask the bucket before reporting the
+	// port, whose error would advise the operator to stop etcd.
+	return nil, cmp.Or(s.fatalAdmissionError(decide()), err)
 }
 
-// obstacle returns the error with which a result of admission ends this attempt to serve, or nil.
-func (s *nodeStart) obstacle(verdict error) error {
+// fatalAdmissionError filters the result of an early admission. It returns an error if the node must stand by, or if a node without
+// data is refused. A node with data goes on, because it must answer its probes while it waits for the bucket.
+func (s *nodeStart) fatalAdmissionError(verdict error) error {
 	switch {
 	case errors.Is(verdict, admission.ErrCutoverPending), !s.hadData && bucket.IsFault(verdict):
 		return verdict
@@ -124,21 +173,21 @@ func (s *nodeStart) obstacle(verdict error) error {
 }
 
 // openNode is the part of a node's start that may wait for the bucket.
-func (d *process) openNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
-	if err := d.join(ctx, identity.RolePeer); err != nil {
+func (proc *process) openNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
+	if err := proc.join(ctx, identity.RolePeer); err != nil {
 		return nil, err
 	}
-	d.setStatus("opening the data directory and registering the node")
-	err := d.awaitStorage(ctx, func() error { return d.disk().DropStaleCache(ctx, d.store, d.decision.Cutover) })
+	proc.setStatus("opening the data directory and registering the node")
+	err := proc.awaitStorage(ctx, func() error { return proc.disk().DropStaleCache(ctx, proc.store, proc.decision.Cutover) })
 	if err != nil {
 		return nil, err
 	}
-	return d.newNode(ctx, members)
+	return proc.newNode(ctx, members)
 }
 
 // serveNode runs n and the process's other components. If one of them fails, the node stops as it does when ctx is
 // done.
-func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPort) error {
+func (proc *process) serveNode(ctx context.Context, n *node.Node, health *healthPort) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	g, ctx := errgroup.WithContext(ctx)
@@ -149,136 +198,137 @@ func (d *process) serveNode(ctx context.Context, n *node.Node, health *healthPor
 	defer endElecting()
 
 	var err error
-	if d.WithElector {
+	if proc.WithElector {
 		// The data directory is locked, so no other running process has this leader id. After a crash the elector can
 		// therefore take its lock back without waiting.
-		if d.elector, err = d.newElector(leaderlock.NodeLeaderID(d.NodeID, n.Incarnation()), n.PeerServer()); err != nil {
+		if proc.elector, err = proc.newElector(leaderlock.NodeLeaderID(proc.NodeID, n.Incarnation()), n.PeerServer()); err != nil {
 			stop(nil) // make n.Run return at once; calling it is the only way to close the node
 			return errors.Join(err, n.Run(ctx), health.close())
 		}
 	}
-	if d.options.Started != nil {
-		d.options.Started(n, d.elector)
+	if proc.options.Started != nil {
+		proc.options.Started(n, proc.elector)
 	}
 	var electorState func() any
-	if e := d.elector; e != nil {
-		electorState = func() any { return d.electorReadiness(e) }
-		g.Go(func() error { return d.serveElector(electing, e) })
+	if e := proc.elector; e != nil {
+		electorState = func() any { return proc.electorReadiness(e) }
+		g.Go(func() error { return proc.serveElector(electing, e) })
 	}
-	pages, closePage := d.withStatusPage(n.HealthHandler(electorState), config.NodeProgram, n.ClusterState, nil)
+	pages, closePage := proc.withStatusPage(n.HealthHandler(electorState), config.NodeProgram, n.ClusterState, nil)
 	defer closePage()
 	g.Go(func() error { return health.serve(supporting, pages) })
-	g.Go(func() error { return d.followKeys(supporting) })
+	g.Go(func() error { return proc.followKeys(supporting) })
 	g.Go(func() error {
-		err := d.watchCertificates(supporting, n.ClusterState)
+		err := proc.watchCertificates(supporting, n.ClusterState)
 		if err != nil {
 			endElecting() // no node accepts this elector any more, so release the lock for another elector immediately
 		}
 		return err
 	})
-	d.startTasks(ctx, g, n)
+	proc.startTasks(ctx, g, n)
 
 	if err = n.Run(ctx); errors.Is(err, node.ErrReload) {
 		stop(errReloading)
 	}
 	stop(nil)
 	if errors.Is(err, node.ErrRemoved) && !errors.Is(err, node.ErrDiskNeeded) {
-		err = nil // exit as on SIGTERM
+		err = nil // a member that was removed on purpose exits with 0, as after SIGTERM
 	}
-	if d.elector != nil && err == nil {
-		d.elector.AwaitDeregistration(electing, d.NodeID)
+	if proc.elector != nil && err == nil {
+		proc.elector.AwaitDeregistration(electing, proc.NodeID)
 	}
-	// Only the leading elector knows that the node has left, and it deregisters no node while there is no Primary.
-	wasLeading := d.elector != nil && d.elector.IsLeader()
+	// Usually an elector deregisters a node that has left. But if this process's elector was leading, its successor doesn't know that
+	// the node has left, and the last node of a cluster has no successor. So the node then deregisters itself.
+	wasLeading := proc.elector != nil && proc.elector.IsLeader()
 	endSupport()
-	if err = errors.Join(g.Wait(), err); err == nil && wasLeading && d.Bucket != "" {
+	if err = errors.Join(g.Wait(), err); err == nil && wasLeading && proc.Bucket != "" {
 		n.Deregister(context.WithoutCancel(ctx))
 	}
 	return err
 }
 
 // startTasks starts the background tasks that end as soon as the node is asked to stop.
-func (d *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Node) {
-	g.Go(func() error { return d.followSettings(ctx, n) })
+func (proc *process) startTasks(ctx context.Context, g *errgroup.Group, n *node.Node) {
+	g.Go(func() error { return proc.followSettings(ctx, n) })
 	g.Go(func() error {
-		d.reportServing(ctx, func() bool { return n.Readiness().OK() })
+		proc.reportServing(ctx, func() bool { return n.Readiness().OK() })
 		return nil
 	})
-	if d.Bucket != "" {
-		g.Go(func() error { d.explainIsolation(ctx, n.Readiness); return nil })
+	if proc.Bucket != "" {
+		g.Go(func() error { proc.explainIsolation(ctx, n.Readiness); return nil })
 	}
-	if d.options.ExitIfAddressChanges {
+	if proc.options.ExitIfAddressChanges {
 		g.Go(func() error {
-			err := d.followAddress(ctx)
+			err := proc.followAddress(ctx)
 			if err != nil {
-				close(d.moved)
+				close(proc.addressChanged)
 			}
 			return err
 		})
 	}
-	if d.options.ExitIfSuperseded {
-		g.Go(func() error { return d.awaitSuccessor(ctx, n) })
+	if proc.options.ExitIfSuperseded {
+		g.Go(func() error { return proc.awaitSuccessor(ctx, n) })
 	}
-	if d.WithCompactor {
-		g.Go(func() error { return d.compactInNode(ctx, n) })
-		g.Go(func() error { return d.keepCopy(ctx, d.DataDir) })
-	} else if d.BackupBucket != "" {
-		d.log.Warn("no compactor runs in this node, so it keeps no copy: add --with-compactor, or give the setting to netsy-compactor",
+	if proc.WithCompactor {
+		g.Go(func() error { return proc.compactInNode(ctx, n) })
+		g.Go(func() error { return proc.keepCopy(ctx, proc.DataDir) })
+	} else if proc.BackupBucket != "" {
+		proc.log.Warn("no compactor runs in this node, so it keeps no copy: add --with-compactor, or give the setting to netsy-compactor",
 			"event", logevent.SettingDoubtful, "setting", "NETSY_BACKUP_BUCKET")
 	}
 	g.Go(func() error {
-		return d.notifyManager(ctx, func() (bool, string) {
+		return proc.notifyManager(ctx, func() (bool, string) {
 			r := n.Readiness()
-			return r.OK(), advice.Fixed(d.ClusterFlags()...).Relayed(r.Line())
+			return r.OK(), advice.Fixed(proc.ClusterFlags()...).Relayed(r.Line())
 		})
 	})
 }
 
-func (d *process) newNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
+func (proc *process) newNode(ctx context.Context, members node.MembersFunc) (*node.Node, error) {
 	o := node.Options{
-		ClusterID:        d.Cluster.ClusterID,
-		NodeID:           d.NodeID,
+		ClusterID:        proc.Cluster.ClusterID,
+		NodeID:           proc.NodeID,
 		Version:          version.String(),
-		DataDir:          d.DataDir,
-		ValueCache:       d.ValueCache(),
-		AnswerBudget:     d.AnswerBudget(),
-		SlowRequest:      d.SlowRequest(),
-		Store:            d.store,
-		StoreProven:      d.stoodBy.StoreProven,
-		NewIncarnation:   d.stoodBy.OpenedDir,
-		Handoff:          &d.handoff,
-		Reach:            d.reach,
-		Sleeps:           d.Sleep() > 0,
-		AdvertiseClient:  []string{"https://" + d.AdvertiseClient},
-		AdvertisePeer:    []string{"https://" + d.AdvertisePeer},
-		Peers:            d.network(),
-		Profile:          etcdapi.Profile(d.cluster().EtcdAPI),
-		Settings:         func() primary.Settings { return primary.SettingsOf(d.cluster()) },
+		DataDir:          proc.DataDir,
+		ValueCache:       proc.ValueCache(),
+		AnswerBudget:     proc.AnswerBudget(),
+		SlowRequest:      proc.SlowRequest(),
+		Store:            proc.store,
+		StoreProven:      proc.stoodBy.StoreProven,
+		NewIncarnation:   proc.stoodBy.OpenedDir,
+		Handoff:          &proc.handoff,
+		Reach:            proc.reach,
+		Sleeps:           proc.Sleep() > 0,
+		AdvertiseClient:  []string{"https://" + proc.AdvertiseClient},
+		AdvertisePeer:    []string{"https://" + proc.AdvertisePeer},
+		Peers:            proc.network(),
+		Profile:          etcdapi.Profile(proc.cluster().EtcdAPI),
+		Settings:         func() primary.Settings { return primary.SettingsOf(proc.cluster()) },
 		ProgressInterval: progressInterval,
-		Logger:           d.log,
-		Metrics:          d.metrics,
-		StopExtended:     func(more time.Duration) { d.logNotifyError(d.manager.Extend(more)) },
-		Abandon:          d.moved,
-		ClusterFlags:     d.ClusterFlags(),
-		Membership:       d.membership(),
+		Logger:           proc.log,
+		Metrics:          proc.metrics,
+		StopExtended:     func(more time.Duration) { proc.logNotifyError(proc.manager.Extend(more)) },
+		Abandon:          proc.addressChanged,
+		ClusterFlags:     proc.ClusterFlags(),
+		Membership:       proc.membership(),
 	}
-	if d.usesTCP() {
+	if proc.usesTCP() {
 		o.Members = members
-		if err := d.addPorts(&o); err != nil {
+		if err := proc.addPorts(&o); err != nil {
 			return nil, err
 		}
 	}
-	o = adjusted(o, d.options.Adjust.Node)
+	o = adjusted(o, proc.options.Adjust.Node)
 	available := memory.Available()
-	d.log.Info("memory for values and answers", "event", logevent.MemoryChosen, "value_cache_mb", o.ValueCache>>20,
+	proc.log.Info("memory for values and answers", "event", logevent.MemoryChosen, "value_cache_mb", o.ValueCache>>20,
 		"answer_budget_mb", o.AnswerBudget>>20, "available_mb", available.Bytes>>20, "limited_by", available.Source)
 	return node.New(ctx, o)
 }
 
 // membership returns how the node appears in etcd's member calls, or nil if it doesn't support changes of membership.
-func (d *process) membership() *node.Membership {
-	if d.options.Membership != nil || d.Bucket == "" {
-		return d.options.Membership
+func (proc *process) membership() *node.Membership {
+	if proc.options.Membership != nil || proc.Bucket == "" {
+		return proc.options.Membership
 	}
-	return &node.Membership{Name: d.NodeID, PeerURLs: []string{"https://" + d.AdvertisePeer}}
+	return &node.Membership{Name: proc.NodeID, PeerURLs: []string{"https://" + proc.AdvertisePeer}}
 }

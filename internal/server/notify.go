@@ -19,31 +19,31 @@ var errReloading = fmt.Errorf("the node reloads its copy: %w", context.Canceled)
 // notifyManager periodically calls poll and reports the result to the service manager, if any. When ctx is done, it
 // reports that the process is stopping. Only the readiness notification is retried until it succeeds, because the
 // manager waits for that notification.
-func (d *process) notifyManager(ctx context.Context, poll func() (ready bool, line string)) error {
+func (proc *process) notifyManager(ctx context.Context, poll func() (ready bool, line string)) error {
 	told, warned := false, false
 	for {
 		ready, line := poll()
-		d.setStatus(line)
+		proc.setStatus(line)
 		if ready && !told && !warned {
-			d.log.Info("ready", "event", logevent.ProcessReady, "state", line)
+			proc.log.Info("ready", "event", logevent.ProcessReady, "state", line)
 		}
 		if ready && !told {
-			err := d.manager.Ready()
+			err := proc.manager.Ready()
 			told = err == nil
 			if !told && !warned {
 				warned = true
-				d.log.Warn("can't notify the service manager that the process is ready; retrying every second", "event", logevent.ManagerUntold, "error", err)
+				proc.log.Warn("can't notify the service manager that the process is ready; retrying every second", "event", logevent.ManagerUntold, "error", err)
 			}
 		}
 		select {
 		case <-ctx.Done():
 			cause := context.Cause(ctx)
-			gotKey := d.decision.WithoutKey && needsKey(cause)
+			gotKey := proc.decision.WithoutKey && needsKey(cause)
 			if gotKey || errors.Is(cause, errReloading) || errors.Is(cause, ErrAddressChanged) {
 				return nil // the server restarts in-process, and systemd would kill it after STOPPING=1
 			}
-			d.logNotifyError(d.manager.Stopping())
-			d.setStatus("stopping")
+			proc.logNotifyError(proc.manager.Stopping())
+			proc.setStatus("stopping")
 			return nil
 		case <-wait.Tick(pollInterval):
 		}
@@ -51,14 +51,14 @@ func (d *process) notifyManager(ctx context.Context, poll func() (ready bool, li
 }
 
 // setStatus sets the status line that the service manager shows.
-func (d *process) setStatus(line string) {
-	d.status.Store(&line)
-	d.logNotifyError(d.manager.Status(line))
+func (proc *process) setStatus(line string) {
+	proc.status.Store(&line)
+	proc.logNotifyError(proc.manager.Status(line))
 }
 
 // logNotifyError logs the failure of an optional notification.
-func (d *process) logNotifyError(err error) {
+func (proc *process) logNotifyError(err error) {
 	if err != nil {
-		d.log.Debug("can't notify the service manager", "error", err)
+		proc.log.Debug("can't notify the service manager", "error", err)
 	}
 }

@@ -52,7 +52,7 @@ type Options struct {
 	ExitIfSuperseded bool
 
 	// ExitIfAddressChanges stops a node with ErrAddressChanged once a guessed address is outdated. The
-	// caller must then run it again, because the node keeps its vote.
+	// caller must then run it again, because the node stops without leaving the set of voters.
 	ExitIfAddressChanges bool
 
 	followsEtcd bool           // set by RunFollower

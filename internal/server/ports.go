@@ -15,45 +15,45 @@ import (
 )
 
 // addPorts adds the sockets, their TLS configuration and their access policies to a node's options.
-func (d *process) addPorts(o *node.Options) error {
-	policy := etcdapi.Policy(etcdapi.Profile(d.cluster().EtcdAPI))
-	clientOpts, err := d.serverOptions(identity.ClientPort, policy)
+func (proc *process) addPorts(o *node.Options) error {
+	policy := etcdapi.Policy(etcdapi.Profile(proc.cluster().EtcdAPI))
+	clientOpts, err := proc.serverOptions(identity.ClientPort, policy)
 	if err != nil {
 		return err
 	}
-	shared, clientHTTP, err := d.source.SharedPortWith(d.Listeners.Ciphers(), identity.ClientPort, policy, d.log, d.tls)
+	shared, clientHTTP, err := proc.source.SharedPortWith(proc.Listeners.Ciphers(), identity.ClientPort, policy, proc.log, proc.tls)
 	if err != nil {
 		return err
 	}
-	peerOpts, err := d.serverOptions(identity.PeerPort, d.peerPolicy())
+	peerOpts, err := proc.serverOptions(identity.PeerPort, proc.peerPolicy())
 	if err != nil {
 		return err
 	}
-	o.ClientServer, o.PeerServer, o.PeerServices = append(clientOpts, shared), peerOpts, d.peerServices
-	o.Listeners, o.CheckHost, o.CheckExpiry = d.clientListeners(), d.source.CheckHost, d.source.CheckExpiry
-	if d.BindClient != "" {
+	o.ClientServer, o.PeerServer, o.PeerServices = append(clientOpts, shared), peerOpts, proc.peerServices
+	o.Listeners, o.CheckHost, o.CheckExpiry = proc.clientListeners(), proc.source.CheckHost, proc.source.CheckExpiry
+	if proc.BindClient != "" {
 		o.ClientHTTP = clientHTTP.Serve
 	}
-	if d.opensPorts() {
-		o.Listen = d.openPorts
+	if proc.opensPorts() {
+		o.Listen = proc.openPorts
 	} else {
-		o.Client, o.Peer = d.options.Sockets.Client, d.options.Sockets.Peer
+		o.Client, o.Peer = proc.options.Sockets.Client, proc.options.Sockets.Peer
 	}
 	return nil
 }
 
 // opensPorts reports whether the node has to open its client port or its peer port itself.
-func (d *process) opensPorts() bool {
-	return d.usesTCP() && (d.options.Sockets.Client == nil || d.options.Sockets.Peer == nil)
+func (proc *process) opensPorts() bool {
+	return proc.usesTCP() && (proc.options.Sockets.Client == nil || proc.options.Sockets.Peer == nil)
 }
 
 // openPorts opens the node's ports that aren't open yet.
-func (d *process) openPorts() (client, peer net.Listener, err error) {
-	peer, err = port{"NETSY_BIND_PEER", d.BindPeer}.openUnless(d.options.Sockets.Peer)
+func (proc *process) openPorts() (client, peer net.Listener, err error) {
+	peer, err = port{"NETSY_BIND_PEER", proc.BindPeer}.openUnless(proc.options.Sockets.Peer)
 	if err != nil {
 		return nil, nil, err
 	}
-	client, err = port{"NETSY_BIND_CLIENT", d.BindClient}.openUnless(d.options.Sockets.Client)
+	client, err = port{"NETSY_BIND_CLIENT", proc.BindClient}.openUnless(proc.options.Sockets.Client)
 	if err != nil {
 		return nil, nil, errors.Join(err, peer.Close())
 	}
@@ -62,13 +62,13 @@ func (d *process) openPorts() (client, peer net.Listener, err error) {
 
 // peerPolicy returns the access policy of the peer port. If the node has no election port or no client port, the peer
 // port also serves electors or netsyctl, respectively.
-func (d *process) peerPolicy() identity.Policy {
+func (proc *process) peerPolicy() identity.Policy {
 	policy := maps.Clone(peer.Policy)
-	if d.BindElection == "" {
+	if proc.BindElection == "" {
 		maps.Copy(policy, electionPolicy)
 	}
-	for method := range etcdapi.Policy(etcdapi.Profile(d.cluster().EtcdAPI)) {
-		if d.BindClient == "" && !strings.HasPrefix(method, "/http/") {
+	for method := range etcdapi.Policy(etcdapi.Profile(proc.cluster().EtcdAPI)) {
+		if proc.BindClient == "" && !strings.HasPrefix(method, "/http/") {
 			policy[method] = []identity.Role{identity.RoleAdmin}
 		}
 	}
@@ -76,11 +76,11 @@ func (d *process) peerPolicy() identity.Policy {
 }
 
 // peerServices adds to the peer port the services that have no port of their own.
-func (d *process) peerServices(s *grpc.Server, api *etcdapi.Server) {
-	if d.BindClient == "" {
+func (proc *process) peerServices(s *grpc.Server, api *etcdapi.Server) {
+	if proc.BindClient == "" {
 		api.Register(s)
 	}
-	if d.BindElection == "" && d.elector != nil {
-		d.elector.Register(s)
+	if proc.BindElection == "" && proc.elector != nil {
+		proc.elector.Register(s)
 	}
 }

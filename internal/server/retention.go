@@ -16,21 +16,21 @@ import (
 
 // retention is the compactor.Policy of a process. One compactor at a time may use it.
 type retention struct {
-	d        *process
+	proc     *process
 	reported *policy.Pass // the last pass that this compactor has reported
 	unknown  int          // how often the retention was unknown
 }
 
 func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, err error) {
-	d, f := r.d, &r.d.follower
+	proc, f := r.proc, &r.proc.recorded
 	err = retry.Request(ctx, func() (err error) {
-		if d.readRecord == nil {
-			_, err = d.syncSettings(ctx, nil)
+		if proc.readRecord == nil {
+			_, err = proc.syncSettings(ctx, nil)
 			return err
 		}
-		record, err := d.readRecord(ctx, d.store)
+		record, err := proc.readRecord(ctx, proc.store)
 		if err == nil {
-			d.adoptSettings(policy.Compactor, record, false)
+			proc.adoptSettings(policy.Compactor, record, false)
 		}
 		return err
 	})
@@ -40,13 +40,15 @@ func (r *retention) Rules(ctx context.Context) (_ config.Snapshot, known bool, e
 	unlock := f.lock()
 	self, record := f.self, f.record
 	unlock()
-	rules := settings.Follow(d.Cluster, self, record).Snapshot
+	rules := settings.Follow(proc.Cluster, self, record).Snapshot
 	if settings.KnowsRetention(self, record) {
 		return rules, true, nil
 	}
-	// A compactor that starts together with its cluster may be ahead of the nodes' reports.
-	if r.unknown++; r.unknown == 2 || d.scheduled || d.readRecord != nil {
-		d.log.Warn("the bucket doesn't record the cluster's retention yet, so no history is deleted: "+
+	// A compactor that starts together with its cluster may read the record before the nodes have reported. So a compactor that keeps
+	// running warns only at its second pass.
+	r.unknown++
+	if r.unknown == 2 || proc.scheduled || proc.readRecord != nil {
+		proc.log.Warn("the bucket doesn't record the cluster's retention yet, so no history is deleted: "+
 			"upgrade all nodes, or give this process the cluster file", "event", logevent.RetentionUnknown)
 	}
 	return rules, false, nil
@@ -61,31 +63,31 @@ func readDocument(ctx context.Context, st objectstore.Store) (policy.Record, err
 	return doc.Record, nil
 }
 
-// Passed reports a pass for netsyctl status. A compactor that keeps running reports only news, and
-// otherwise one pass in settings.ReportEvery.
+// Passed records a pass in the bucket, for netsyctl status. Each record costs a write, so a pass that succeeds without writing a
+// snapshot, after another success, is recorded only once in settings.ReportEvery.
 func (r *retention) Passed(ctx context.Context, result compactor.Result) {
-	d, last := r.d, r.reported
+	proc, last := r.proc, r.reported
 	if last != nil && last.Failures == 0 && result.Err == nil && result.Report.Written == 0 &&
 		result.At.Sub(last.At) < settings.ReportEvery {
 		return
 	}
-	pass := policy.Pass{By: d.compactorID(), Kind: policy.Service, At: result.At.UTC(), Result: result.Report.String()}
+	pass := policy.Pass{By: proc.compactorID(), Kind: policy.Service, At: result.At.UTC(), Result: result.Report.String()}
 	if result.Err != nil {
 		pass.Result = objectstore.Message(result.Err)
 	}
-	_, err := d.syncSettings(ctx, func(doc *policy.Document) {
+	_, err := proc.syncSettings(ctx, func(doc *policy.Document) {
 		previous := cmp.Or(doc.LastPass, &policy.Pass{})
 		if previous.At.Equal(pass.At) { // an earlier attempt has succeeded
 			return
 		}
-		every := max(d.options.Interval, settings.ReportEvery)
+		every := max(proc.options.Interval, settings.ReportEvery)
 		switch {
-		case d.WithCompactor:
+		case proc.WithCompactor:
 			pass.Kind = policy.BuiltIn
-		case d.scheduled && previous.Kind == policy.Scheduled:
-			pass.Kind, every = policy.Scheduled, settings.Schedule(d.options.Interval, previous.At, pass.At)
-		case d.scheduled:
-			pass.Kind, every = policy.Scheduled, settings.Schedule(d.options.Interval, time.Time{}, pass.At)
+		case proc.scheduled && previous.Kind == policy.Scheduled:
+			pass.Kind, every = policy.Scheduled, settings.Schedule(proc.options.Interval, previous.At, pass.At)
+		case proc.scheduled:
+			pass.Kind, every = policy.Scheduled, settings.Schedule(proc.options.Interval, time.Time{}, pass.At)
 		}
 		pass.Every = int64(every.Seconds())
 		if result.Err != nil {
@@ -94,7 +96,7 @@ func (r *retention) Passed(ctx context.Context, result compactor.Result) {
 		doc.LastPass = &pass
 	})
 	if err != nil {
-		d.log.Debug("the pass is not reported", "error", err)
+		proc.log.Debug("the pass is not reported", "error", err)
 		return
 	}
 	r.reported = &pass

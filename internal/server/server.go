@@ -39,7 +39,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
 
-// process holds the state that all kinds of server share.
+// process holds the state that all kinds of server share: node, elector, compactor, copier and follower.
+//
+// A server starts in steps, and each step fills some of the fields. newStoreProcess opens the bucket. The health port opens next,
+// because every later step may wait for the bucket indefinitely. admit then decides whether this process may use this bucket.
+// Before that decision the process writes nothing, so a wrong bucket or key harms no cluster. If a cutover is ahead, a node or an
+// elector stands by, and repeats its start afterwards. join publishes the process's certificate. Only then does the server run, with
+// one goroutine for each duty, such as tracking the keyring, the certificates and the recorded settings.
+//
+// A process is used for one start. A server that starts again, for example with a new address, gets a new one.
 type process struct {
 	*config.Process
 	options  Options
@@ -57,24 +65,24 @@ type process struct {
 	manager  *sdnotify.Notifier
 	reach    *instrumented.Availability // the bucket's availability, judged by all requests
 
-	moved   chan struct{}    // closed to stop the node without a handover; see ErrAddressChanged
-	elector *elector.Elector // the elector in a node's process, or nil
+	addressChanged chan struct{}    // closed to stop the node at once, without a hand-over; see ErrAddressChanged
+	elector        *elector.Elector // the elector in a node's process, or nil
 
 	listenerTLS  *identity.ListenerTLS      // nil unless one of the node's listeners uses TLS
 	electorReach *instrumented.Availability // the bucket's availability, judged by the elector's requests
 
-	awaited atomic.Pointer[string] // what startup is waiting for, or nil
-	status  atomic.Pointer[string] // the last line passed to setStatus
+	waitingFor atomic.Pointer[string] // what startup is waiting for, or nil
+	status     atomic.Pointer[string] // the last line passed to setStatus
 
 	reporter *standby.Reporter // nil unless the process stands by, or has stood by
 	stoodBy  standing.Result
 
-	follower  follower
-	scheduled bool // the process makes one pass and exits
+	recorded  recordedSettings
+	scheduled bool // the process makes one pass and exits, as it does when a timer starts it
 	// readRecord is set for a compactor that must not write to the cluster's bucket.
 	readRecord func(context.Context, objectstore.Store) (policy.Record, error)
 
-	handoff snapshot.Handoff // from the compactor to the check and the copier
+	handoff snapshot.Handoff // passes a new snapshot from the compactor to the bucket's check and the copier, which then needn't download it
 
 	opened []objectstore.Store // the buckets to close
 
@@ -83,51 +91,51 @@ type process struct {
 }
 
 func newProcess(ctx context.Context, o Options) (*process, error) {
-	d, err := newStoreProcess(ctx, o)
+	proc, err := newStoreProcess(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	d.moved = make(chan struct{})
-	d.tls = identity.NewMetrics(d.metrics)
-	d.rpcs = grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
-	d.metrics.MustRegister(d.rpcs)
-	if err := d.openListenerTLS(); err != nil {
+	proc.addressChanged = make(chan struct{})
+	proc.tls = identity.NewMetrics(proc.metrics)
+	proc.rpcs = grpcprom.NewServerMetrics(grpcprom.WithServerHandlingTimeHistogram())
+	proc.metrics.MustRegister(proc.rpcs)
+	if err := proc.openListenerTLS(); err != nil {
 		return nil, fmt.Errorf("reading certificates: %w", err)
 	}
-	if d.TrustsBucket() {
-		return d, nil // d.join creates the certificate later, once the health port is open
+	if proc.TrustsBucket() {
+		return proc, nil // proc.join creates the certificate later, once the health port is open
 	}
-	if !d.usesTCP() {
-		return d, nil
+	if !proc.usesTCP() {
+		return proc, nil
 	}
-	if d.source, err = identity.Open(identity.Options{Files: d.TLS, Host: d.ClientHost(), Logger: d.log.Named("identity"), Metrics: d.tls}); err != nil {
+	if proc.source, err = identity.Open(identity.Options{Files: proc.TLS, Host: proc.ClientHost(), Logger: proc.log.Named("identity"), Metrics: proc.tls}); err != nil {
 		return nil, fmt.Errorf("reading certificates: %w", err)
 	}
-	return d, nil
+	return proc, nil
 }
 
 // newStoreProcess is like newProcess, for a server that only uses object storage and so needs no certificate.
 func newStoreProcess(ctx context.Context, o Options) (*process, error) {
-	d := newBareProcess(o)
-	d.setStatus("opening object storage")
-	d.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	promauto.With(d.metrics).NewGauge(prometheus.GaugeOpts{
+	proc := newBareProcess(o)
+	proc.setStatus("opening object storage")
+	proc.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	promauto.With(proc.metrics).NewGauge(prometheus.GaugeOpts{
 		Name: "netsy_build_info", Help: "Always 1; the labels identify the build.", ConstLabels: prometheus.Labels{"version": version.String(), "goversion": runtime.Version()},
 	}).Set(1)
 	st, err := openStore(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	d.opened = append(d.opened, st)
-	measures := instrumented.NewMetrics(d.metrics)
-	measures.Log = d.log.Named("objectstore")
-	d.usage = usage.NewMeter(d.metrics)
-	d.hazards = hazard.NewMonitor(measures.Log, d.metrics)
-	st = d.hazards.Wrap(st, usage.First)
-	d.store, d.reach = instrumented.Wrap(d.usage.Wrap(st, usage.First), measures), &measures.Reach
-	d.logStart()
-	d.warnOfSharedDirectory()
-	return d, nil
+	proc.opened = append(proc.opened, st)
+	measures := instrumented.NewMetrics(proc.metrics)
+	measures.Log = proc.log.Named("objectstore")
+	proc.usage = usage.NewMeter(proc.metrics)
+	proc.hazards = hazard.NewMonitor(measures.Log, proc.metrics)
+	st = proc.hazards.Wrap(st, usage.First)
+	proc.store, proc.reach = instrumented.Wrap(proc.usage.Wrap(st, usage.First), measures), &measures.Reach
+	proc.logStart()
+	proc.warnOfSharedDirectory()
+	return proc, nil
 }
 
 // newBareProcess returns a process that has opened nothing yet, but can log, count and report its status.
@@ -162,8 +170,8 @@ func openStore(ctx context.Context, o Options) (objectstore.Store, error) {
 	return st, nil
 }
 
-func (d *process) closeStores() {
-	for _, st := range d.opened {
+func (proc *process) closeStores() {
+	for _, st := range proc.opened {
 		closeStore(st)
 	}
 }
@@ -176,25 +184,25 @@ func withCredentials(s config.Storage, p *config.Process) open.Config {
 }
 
 // logStart logs the version, the main settings and any warnings about them.
-func (d *process) logStart() {
-	v, c := version.Get(), d.Cluster
-	d.log.Info("starting", "event", logevent.ProcessStarting, "version", v.Version, "commit", v.Commit, "go", v.Go, "cluster_id", c.ClusterID, "store", d.store,
+func (proc *process) logStart() {
+	v, c := version.Get(), proc.Cluster
+	proc.log.Info("starting", "event", logevent.ProcessStarting, "version", v.Version, "commit", v.Commit, "go", v.Go, "cluster_id", c.ClusterID, "store", proc.store,
 		"quorum", c.Replication.Quorum, "heartbeat_interval", c.HeartbeatInterval, "primary_prior_timeout", c.Elector.PrimaryPriorTimeout)
-	for _, w := range d.Warnings {
-		d.log.Warn(w.Message, "event", logevent.SettingDoubtful, "setting", w.Path)
+	for _, w := range proc.Warnings {
+		proc.log.Warn(w.Message, "event", logevent.SettingDoubtful, "setting", w.Path)
 	}
 }
 
 // serverOptions returns the options that add authorization and metrics to a gRPC server.
-func (d *process) serverOptions(port identity.Port, allowed identity.Policy) ([]grpc.ServerOption, error) {
-	opts, err := d.source.ServerOptions(port, allowed, d.log, d.tls)
-	return append(d.measureCalls(), opts...), err // metrics come first, so that refused calls are counted
+func (proc *process) serverOptions(port identity.Port, allowed identity.Policy) ([]grpc.ServerOption, error) {
+	opts, err := proc.source.ServerOptions(port, allowed, proc.log, proc.tls)
+	return append(proc.measureCalls(), opts...), err // metrics come first, so that refused calls are counted
 }
 
-func (d *process) measureCalls() []grpc.ServerOption {
+func (proc *process) measureCalls() []grpc.ServerOption {
 	return []grpc.ServerOption{
-		grpc.ChainUnaryInterceptor(d.rpcs.UnaryServerInterceptor()),
-		grpc.ChainStreamInterceptor(d.rpcs.StreamServerInterceptor()),
+		grpc.ChainUnaryInterceptor(proc.rpcs.UnaryServerInterceptor()),
+		grpc.ChainStreamInterceptor(proc.rpcs.StreamServerInterceptor()),
 	}
 }
 
@@ -204,19 +212,19 @@ const certificatesEvery = 30 * time.Second
 
 // watchCertificates tracks the certificate files, or the certificates in the bucket, until ctx is done. The given
 // function returns the latest cluster state from the elector.
-func (d *process) watchCertificates(ctx context.Context, known func() *pb.ClusterState) error {
+func (proc *process) watchCertificates(ctx context.Context, known func() *pb.ClusterState) error {
 	var listeners sync.WaitGroup
 	defer listeners.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if d.listenerTLS != nil {
-		listeners.Go(func() { d.listenerTLS.Watch(ctx, certificatesEvery) })
+	if proc.listenerTLS != nil {
+		listeners.Go(func() { proc.listenerTLS.Watch(ctx, certificatesEvery) })
 	}
-	if d.member != nil {
-		return d.followTrust(ctx, known)
+	if proc.member != nil {
+		return proc.followTrust(ctx, known)
 	}
-	if d.usesTCP() {
-		d.source.Watch(ctx, certificatesEvery)
+	if proc.usesTCP() {
+		proc.source.Watch(ctx, certificatesEvery)
 	}
 	return nil
 }

@@ -22,17 +22,18 @@ const (
 	// settingsEvery is how often the Primary reads the recorded settings, which costs 0.07 USD a month
 	// on S3. Other processes read them before they need them, and every settings.ReportEvery.
 	settingsEvery = 15 * time.Second
-	// absentAfter is how long the Primary keeps the report of a node that is no member. After a
-	// restart of the whole cluster, the first node's file must not decide for all.
+	// absentAfter is how long the Primary keeps the reported settings of a node that is not a member. After a restart of the
+	// whole cluster, the first node is briefly the only member. Without the others' reports, its cluster file alone would decide
+	// the cluster's settings.
 	absentAfter = 2 * time.Minute
 )
 
-// follower holds a process's view of the settings that its cluster records.
-type follower struct {
+// recordedSettings holds a process's view of the settings that its cluster records.
+type recordedSettings struct {
 	current atomic.Pointer[config.Cluster] // nil until the record has been read
 
-	// turn serializes updates, and guards the fields below. Unlike with a mutex, waiting for it doesn't
-	// stop the fake time of tests.
+	// turn is a lock that guards the fields below, and is held during requests to the bucket. It is a channel because
+	// testing/synctest doesn't advance its clock while a goroutine waits for a mutex.
 	turn chan struct{}
 	init sync.Once
 
@@ -41,58 +42,58 @@ type follower struct {
 	founding bool // the process started before its cluster existed, and has not reported yet
 }
 
-func (f *follower) lock() (unlock func()) {
+func (f *recordedSettings) lock() (unlock func()) {
 	f.init.Do(func() { f.turn = make(chan struct{}, 1) })
 	f.turn <- struct{}{}
 	return func() { <-f.turn }
 }
 
 // cluster returns the process's own settings, completed by those of its cluster.
-func (d *process) cluster() *config.Cluster {
-	if c := d.follower.current.Load(); c != nil {
+func (proc *process) cluster() *config.Cluster {
+	if c := proc.recorded.current.Load(); c != nil {
 		return c
 	}
-	return d.Cluster
+	return proc.Cluster
 }
 
 // adoptSettings takes the record with which the process starts.
-func (d *process) adoptSettings(role policy.Role, r policy.Record, founding bool) {
-	self, conflicts := settings.Start(d.Process, role, r)
+func (proc *process) adoptSettings(role policy.Role, r policy.Record, founding bool) {
+	self, conflicts := settings.Start(proc.Process, role, r)
 	for _, c := range conflicts {
-		d.log.Warn("the cluster's settings conflict with this process's own, so it keeps those: "+c.Message,
+		proc.log.Warn("the cluster's settings conflict with this process's own, so it keeps those: "+c.Message,
 			"event", logevent.SettingDoubtful, "setting", c.Fields[0])
 	}
-	self.Name = d.compactorID()
-	if !d.scheduled {
-		self.Health = d.BindHealth
+	self.Name = proc.compactorID()
+	if !proc.scheduled {
+		self.Health = proc.BindHealth
 	}
-	self.WantsCopy = d.Cluster.Backup.Bucket != ""
+	self.WantsCopy = proc.Cluster.Backup.Bucket != ""
 	if role == policy.Elector {
-		self.Address = d.AdvertiseElection
+		self.Address = proc.AdvertiseElection
 	}
-	if d.WithElector {
+	if proc.WithElector {
 		self.BuiltIn = append(self.BuiltIn, policy.Elector)
 	}
-	if d.WithCompactor {
+	if proc.WithCompactor {
 		self.BuiltIn = append(self.BuiltIn, policy.Compactor)
 	}
-	self.Scheduled = d.scheduled
-	if d.scheduled { // one report stands for all runs, whose host names may differ
+	self.Scheduled = proc.scheduled
+	if proc.scheduled { // one report stands for all runs, whose host names may differ
 		self.Name = "on a schedule"
 	}
-	f := &d.follower
+	f := &proc.recorded
 	defer f.lock()()
 	f.self, f.founding = self, founding
-	d.follow(r)
+	proc.useRecordLocked(r)
 }
 
-// follow makes r the record in use. The caller must hold the follower's lock.
-func (d *process) follow(r policy.Record) {
-	f := &d.follower
-	before, now := d.cluster(), settings.Follow(d.Cluster, f.self, r)
+// useRecordLocked makes r the record in use. The caller must hold the lock of proc.recorded.
+func (proc *process) useRecordLocked(r policy.Record) {
+	f := &proc.recorded
+	before, now := proc.cluster(), settings.Follow(proc.Cluster, f.self, r)
 	for _, path := range config.SharedFields() {
 		if before.Get(path) != now.Get(path) {
-			d.log.Info("following the cluster's setting", "event", logevent.SettingFollowed,
+			proc.log.Info("following the cluster's setting", "event", logevent.SettingFollowed,
 				"setting", path, "value", now.Get(path), "instead_of", before.Get(path))
 		}
 	}
@@ -100,19 +101,20 @@ func (d *process) follow(r policy.Record) {
 	f.current.Store(now)
 }
 
-// syncSettings reports this process, lets the cluster files take effect, and follows the result.
-// The optional function makes further changes first.
-func (d *process) syncSettings(ctx context.Context, also func(*policy.Document)) (*policy.Document, error) {
-	hazards := d.hazards.Check(ctx)
+// syncSettings updates the settings document in the bucket. It stores this process's report, recomputes the cluster's settings from
+// the cluster files that the running processes have reported, and then uses the result. also may be nil, or make further changes
+// to the document first.
+func (proc *process) syncSettings(ctx context.Context, also func(*policy.Document)) (*policy.Document, error) {
+	hazards := proc.hazards.Check(ctx)
 	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
 	defer cancel()
-	f := &d.follower
+	f := &proc.recorded
 	defer f.lock()()
 	f.self.Hazards = hazards
 	if f.self.Role != policy.Node && time.Since(f.self.Seen) >= settings.ReportEvery {
 		f.self.Seen = time.Now().UTC()
 	}
-	doc, err := policy.Update(ctx, d.store, func(doc *policy.Document) (err error) {
+	doc, err := policy.Update(ctx, proc.store, func(doc *policy.Document) (err error) {
 		if doc.Seq < f.record.Seq { // the bucket has lost the record
 			doc.Seq, doc.Values, doc.Complete = f.record.Seq, f.record.Values, false
 		}
@@ -120,7 +122,7 @@ func (d *process) syncSettings(ctx context.Context, also func(*policy.Document))
 		if also != nil {
 			also(doc)
 		}
-		if d.TrustsBucket() { // names are unique, so one at another address is this process's predecessor
+		if proc.TrustsBucket() { // names are unique, so one at another address is this process's predecessor
 			doc.Forget(func(p policy.Process) bool { return p.String() == f.self.String() })
 		}
 		doc.Report(f.self)
@@ -129,7 +131,7 @@ func (d *process) syncSettings(ctx context.Context, also func(*policy.Document))
 		})
 		doc.Record = settings.Settle(doc.Record, running, f.founding)
 		if !doc.Complete && f.self.Role == policy.Node {
-			doc.Complete, err = d.allNodesReport(ctx, doc)
+			doc.Complete, err = proc.allNodesReport(ctx, doc)
 		}
 		doc.Awaited = settings.Await(doc, time.Now().UTC())
 		return err
@@ -138,22 +140,22 @@ func (d *process) syncSettings(ctx context.Context, also func(*policy.Document))
 		return nil, err
 	}
 	f.founding = false
-	d.follow(doc.Record)
+	proc.useRecordLocked(doc.Record)
 	return doc, nil
 }
 
 // allNodesReport reports whether every registered node has reported its settings.
-func (d *process) allNodesReport(ctx context.Context, doc *policy.Document) (bool, error) {
-	nodes, _, err := registry.New(d.store, d.Cluster.ClusterID).NewNodeList().Refresh(ctx)
+func (proc *process) allNodesReport(ctx context.Context, doc *policy.Document) (bool, error) {
+	nodes, _, err := registry.New(proc.store, proc.Cluster.ClusterID).NewNodeList().Refresh(ctx)
 	silent := func(n registry.Node) bool { return doc.Find(policy.Node, n.NodeID) == nil }
 	return err == nil && !slices.ContainsFunc(nodes, silent), err
 }
 
 // followSettings keeps the process's report and settings current until ctx is done. n is nil unless
 // the process is a node.
-func (d *process) followSettings(ctx context.Context, n *node.Node) error {
+func (proc *process) followSettings(ctx context.Context, n *node.Node) error {
 	duties := primaryDuties{node: n}
-	jobs := d.newJobMetrics(n)
+	jobs := proc.newJobMetrics(n)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for synced, failing := record.Epoch(0), false; ; {
@@ -162,7 +164,7 @@ func (d *process) followSettings(ctx context.Context, n *node.Node) error {
 		if n != nil {
 			changed, epoch = n.Changed(), n.ActiveEpoch()
 		}
-		if epoch <= synced { // a new Primary doesn't wait
+		if epoch <= synced { // a node that has just become Primary skips the wait
 			select {
 			case <-ctx.Done():
 				return nil
@@ -172,17 +174,18 @@ func (d *process) followSettings(ctx context.Context, n *node.Node) error {
 			}
 		}
 		synced = max(synced, epoch)
-		jobs.readCopy(ctx, epoch) // first, so that a denied read is followed by proof that the bucket works
-		doc, err := d.syncSettings(ctx, func(doc *policy.Document) { duties.forgetAbsent(doc, epoch) })
+		jobs.readCopy(ctx, epoch) // first: if this read is denied, the successful request below keeps the bucket from counting as unavailable
+		doc, err := proc.syncSettings(ctx, func(doc *policy.Document) { duties.forgetAbsent(doc, epoch) })
 		if err == nil {
 			jobs.update(doc, epoch)
 			err = duties.mirror(ctx, doc.Record, epoch)
 		}
 		if err != nil && !failing && ctx.Err() == nil {
-			d.log.Info("the cluster's settings can't be read or recorded; keeping the last known ones",
+			proc.log.Info("the cluster's settings can't be read or recorded; keeping the last known ones",
 				"event", logevent.SettingsUnreachable, "error", err)
 		}
-		if failing = err != nil; failing || epoch > 0 {
+		failing = err != nil
+		if failing || epoch > 0 {
 			timer.Reset(settingsEvery)
 		} else {
 			timer.Reset(settings.ReportEvery)
@@ -190,7 +193,8 @@ func (d *process) followSettings(ctx context.Context, n *node.Node) error {
 	}
 }
 
-// primaryDuties holds what only the Primary does for the settings. Its methods do nothing in epoch 0.
+// primaryDuties holds what only the Primary does for the settings. Its methods take the epoch in which this
+// node is Primary. That is 0 on any other process, and they then do nothing.
 type primaryDuties struct {
 	node   *node.Node
 	absent map[string]time.Time // since when each node with a report has been no member
@@ -230,20 +234,20 @@ func (p *primaryDuties) mirror(ctx context.Context, r policy.Record, epoch recor
 	return err
 }
 
-// withdrawTimeout bounds the removal of a report, which would otherwise expire.
+// withdrawTimeout is short, because a report that can't be removed expires by itself.
 const withdrawTimeout = 2 * time.Second
 
 // withdrawReport removes the report of an elector or a compactor that is stopping.
-func (d *process) withdrawReport(ctx context.Context) {
+func (proc *process) withdrawReport(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
 	defer cancel()
-	f := &d.follower
+	f := &proc.recorded
 	defer f.lock()()
-	_, err := policy.Update(ctx, d.store, func(doc *policy.Document) error {
+	_, err := policy.Update(ctx, proc.store, func(doc *policy.Document) error {
 		doc.Forget(f.self.Is)
 		return nil
 	})
 	if err != nil {
-		d.log.Debug("this process's report stays until it expires", "error", err)
+		proc.log.Debug("this process's report stays until it expires", "error", err)
 	}
 }

@@ -19,14 +19,14 @@ var sharedFileSystems = map[uint32]string{
 
 // warnOfSharedDirectory warns of a bucket whose file locks may not exclude other machines. No test
 // from one machine can tell whether they do.
-func (d *process) warnOfSharedDirectory() {
-	cfg := d.Cluster.Storage.Open()
+func (proc *process) warnOfSharedDirectory() {
+	cfg := proc.Cluster.Storage.Open()
 	var fs unix.Statfs_t
 	if cfg.Provider != open.ProviderFile || unix.Statfs(cfg.Bucket, &fs) != nil {
 		return
 	}
 	if name, shared := sharedFileSystems[uint32(fs.Type)]; shared {
-		d.log.Warn("the bucket is a directory on a network or FUSE file system: acknowledged writes can be lost "+
+		proc.log.Warn("the bucket is a directory on a network or FUSE file system: acknowledged writes can be lost "+
 			"if it is used through more than one mount; use object storage for several machines",
 			"event", logevent.SettingDoubtful, "setting", "storage.bucket_name", "file_system", name)
 	}

@@ -25,59 +25,59 @@ import (
 
 // startOrStandBy calls start. If that finds a cutover ahead, the node or elector stands by, and calls
 // start again after the hand-over.
-func (d *process) startOrStandBy(ctx context.Context, role keyring.Role, start func() error) (err error) {
+func (proc *process) startOrStandBy(ctx context.Context, role keyring.Role, start func() error) (err error) {
 	if err := start(); !errors.Is(err, admission.ErrCutoverPending) {
 		return err
 	}
-	d.neverJoined.Store(false) // the machine counts as healthy, because it is only waiting
-	s := standbyServer{d, role}
-	d.reporter = standby.StartReporter(ctx, d.store, s.report(standby.Loading), d.log)
+	proc.neverJoined.Store(false) // the machine counts as healthy, because it is only waiting
+	s := standbyServer{proc, role}
+	proc.reporter = standby.StartReporter(ctx, proc.store, s.report(standby.Loading), proc.log)
 	defer func() {
 		failure := err
 		if ctx.Err() != nil { // it was told to stop
 			failure = nil
 		}
-		d.reporter.Close(failure)
+		proc.reporter.Close(failure)
 	}()
 
-	d.stoodBy, err = standing.By(ctx, standing.Config{
-		Server: s, Store: d.store, Reporter: d.reporter, Logger: d.log,
-		Ports: s.portsToOpen(), Writes: s.keysToWrite(), Disk: d.disk(),
+	proc.stoodBy, err = standing.By(ctx, standing.Config{
+		Server: s, Store: proc.store, Reporter: proc.reporter, Logger: proc.log,
+		Ports: s.portsToOpen(), Writes: s.keysToWrite(), Disk: proc.disk(),
 	})
 	if err != nil {
 		return err
 	}
-	d.awaited.Store(nil)
+	proc.waitingFor.Store(nil)
 	return start()
 }
 
 // mayStandBy reports whether a cutover that is ahead makes the process stand by, instead of only waiting.
-func (d *process) mayStandBy(role keyring.Role) bool {
-	hasStoodBy := d.reporter != nil
+func (proc *process) mayStandBy(role keyring.Role) bool {
+	hasStoodBy := proc.reporter != nil
 	return role != keyring.RoleCompactor && !hasStoodBy
 }
 
-func (d *process) disk() standing.Disk {
-	return standing.Disk{Dir: d.DataDir, ClusterID: d.Cluster.ClusterID, NodeID: d.NodeID, Logger: d.log}
+func (proc *process) disk() standing.Disk {
+	return standing.Disk{Dir: proc.DataDir, ClusterID: proc.Cluster.ClusterID, NodeID: proc.NodeID, Logger: proc.log}
 }
 
 // reportServing tells a cutover that may be waiting when the node is ready.
-func (d *process) reportServing(ctx context.Context, ready func() bool) {
-	reporter := d.reporter
+func (proc *process) reportServing(ctx context.Context, ready func() bool) {
+	reporter := proc.reporter
 	if reporter == nil {
-		beganByCutover := d.decision.Cutover.State == registry.CutoverDone
-		if !beganByCutover || !standing.IsAwaited(ctx, d.store, d.NodeID) {
+		beganByCutover := proc.decision.Cutover.State == registry.CutoverDone
+		if !beganByCutover || !standing.IsAwaited(ctx, proc.store, proc.NodeID) {
 			return
 		}
-		reporter = standby.StartReporter(ctx, d.store, standbyServer{d, keyring.RoleNode}.report(standby.Starting), d.log)
+		reporter = standby.StartReporter(ctx, proc.store, standbyServer{proc, keyring.RoleNode}.report(standby.Starting), proc.log)
 		defer reporter.Close(nil)
 	}
 	standing.ReportServing(ctx, reporter, ready)
 }
 
 // rehearseAdmission checks that the process would be admitted once the cutover has handed over.
-func (d *process) rehearseAdmission(ctx context.Context, role keyring.Role, state *bucket.State, dirIsOpen bool) error {
-	_, err := d.examine(ctx, role, func(p admission.Process) (admission.Decision, error) {
+func (proc *process) rehearseAdmission(ctx context.Context, role keyring.Role, state *bucket.State, dirIsOpen bool) error {
+	_, err := proc.checkAdmission(ctx, role, func(p admission.Process) (admission.Decision, error) {
 		p.DirIsOpen = dirIsOpen
 		return admission.Rehearse(ctx, state, p)
 	})
@@ -100,7 +100,7 @@ func (s standbyServer) report(state standby.State) standby.Report {
 }
 
 func (s standbyServer) ShowStatus(line string) {
-	s.awaited.Store(&line)
+	s.waitingFor.Store(&line)
 	s.setStatus(line)
 }
 
@@ -165,7 +165,7 @@ func (s standbyServer) elects() bool { return s.role == keyring.RoleElector || s
 func (s standbyServer) portsToOpen() (ports []standing.Port) {
 	add := func(opens bool, p port) {
 		if opens && p.addr != "" {
-			ports = append(ports, p.toTry())
+			ports = append(ports, p.forRehearsal())
 		}
 	}
 	isNode, given := s.role == keyring.RoleNode, s.options.Sockets
@@ -176,17 +176,17 @@ func (s standbyServer) portsToOpen() (ports []standing.Port) {
 		return ports
 	}
 	for _, e := range s.Listeners.Endpoints() {
-		ports = append(ports, listenerToTry(e))
+		ports = append(ports, listenerForRehearsal(e))
 	}
 	return ports
 }
 
-func (p port) toTry() standing.Port {
+func (p port) forRehearsal() standing.Port {
 	open := func(address string) (net.Listener, error) { return port{p.setting, address}.openUnless(nil) }
 	return standing.Port{Setting: p.setting, Network: "tcp", Address: p.addr, Open: open}
 }
 
-func listenerToTry(e config.Endpoint) standing.Port {
+func listenerForRehearsal(e config.Endpoint) standing.Port {
 	open := func(address string) (net.Listener, error) {
 		return listenAtOne(config.Endpoint{Flag: e.Flag, Network: e.Network, Address: address})
 	}

@@ -13,15 +13,15 @@ import (
 
 // withStatusPage adds the status page to the given handler, if the page is enabled. The two callbacks supply the latest
 // cluster state from the elector, and the process's own status. The returned function releases the page's resources.
-func (d *process) withStatusPage(rest http.Handler, p config.Program, known func() *pb.ClusterState, status func() string) (h http.Handler, close func()) {
-	if d.StatusPage != "true" {
+func (proc *process) withStatusPage(rest http.Handler, p config.Program, known func() *pb.ClusterState, status func() string) (h http.Handler, close func()) {
+	if proc.StatusPage != "true" {
 		return rest, func() {}
 	}
-	dialer := peer.Dialer{Source: d.source, ClusterID: d.Cluster.ClusterID}
+	dialer := peer.Dialer{Source: proc.source, ClusterID: proc.Cluster.ClusterID}
 	page := statuspage.New(statuspage.Options{
-		ClusterID: d.Cluster.ClusterID, Store: d.store, Known: known, Role: p.String(), Name: d.NodeID, Status: status,
+		ClusterID: proc.Cluster.ClusterID, Store: proc.store, Known: known, Role: p.String(), Name: proc.NodeID, Status: status,
 		Ask: clusterview.AskBy(dialer), Overview: usage.Remote{Dialer: dialer}.Overview,
-		Source: d.source, Logger: d.log.Named("statuspage"),
+		Source: proc.source, Logger: proc.log.Named("statuspage"),
 	})
 	return page.Handler(rest), page.Close
 }

@@ -30,14 +30,14 @@ const (
 
 // explainIsolation logs the unreachable nodes once, if this node isn't ready soon after its start. With --bucket the
 // addresses are guessed and the firewall may still be closed, so the network is the likely cause.
-func (d *process) explainIsolation(ctx context.Context, readiness func() node.Readiness) {
+func (proc *process) explainIsolation(ctx context.Context, readiness func() node.Readiness) {
 	if wait.For(ctx, explainAfter) != nil {
 		return
 	}
 	if readiness().OK() {
 		return
 	}
-	reg := registry.New(d.store, d.Cluster.ClusterID)
+	reg := registry.New(proc.store, proc.Cluster.ClusterID)
 	nodes, _, err := reg.NewNodeList().Refresh(ctx)
 	if err != nil {
 		return // the node reports storage errors itself
@@ -51,15 +51,15 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 	reasons := make([]string, len(nodes))
 	var wg sync.WaitGroup
 	for i, n := range nodes {
-		if n.NodeID != d.NodeID {
-			wg.Go(func() { reasons[i] = d.whyUnreachable(ctx, n.NodeID, n.PeerAddress()) })
+		if n.NodeID != proc.NodeID {
+			wg.Go(func() { reasons[i] = proc.whyUnreachable(ctx, n.NodeID, n.PeerAddress()) })
 		}
 	}
 	wg.Wait()
 	if cmp.Or(reasons...) == "" {
 		return
 	}
-	lock := d.renewedLock(ctx)
+	lock := proc.renewedLock(ctx)
 	for i, n := range nodes {
 		why := reasons[i]
 		if why == "" || ctx.Err() != nil {
@@ -69,18 +69,18 @@ func (d *process) explainIsolation(ctx context.Context, readiness func() node.Re
 			why = fmt.Sprintf("node %s doesn't answer at %s, and no elector receives its heartbeats, so its machine is probably down: see netsyctl status",
 				n.NodeID, n.PeerAddress())
 		}
-		d.log.Warn(why, "event", logevent.PeerUnreachable, "node_id", n.NodeID, "address", n.PeerAddress())
+		proc.log.Warn(why, "event", logevent.PeerUnreachable, "node_id", n.NodeID, "address", n.PeerAddress())
 	}
 }
 
 // renewedLock waits for the leading elector to renew its lock, and returns the lock's status. It returns nil if no
 // elector renews the lock in time.
-func (d *process) renewedLock(ctx context.Context) *leaderlock.Status {
+func (proc *process) renewedLock(ctx context.Context) *leaderlock.Status {
 	ctx, cancel := context.WithTimeout(ctx, leaderlock.DefaultTimeout)
 	defer cancel()
-	first, _ := leaderlock.ReadStatus(ctx, d.store, bucket.ElectorLockKey, d.Cluster.ClusterID) // after an error, any version counts as new
+	first, _ := leaderlock.ReadStatus(ctx, proc.store, bucket.ElectorLockKey, proc.Cluster.ClusterID) // after an error, any version counts as new
 	for wait.For(ctx, time.Second) == nil {
-		if now, err := leaderlock.ReadStatus(ctx, d.store, bucket.ElectorLockKey, d.Cluster.ClusterID); err == nil && now.Version != first.Version {
+		if now, err := leaderlock.ReadStatus(ctx, proc.store, bucket.ElectorLockKey, proc.Cluster.ClusterID); err == nil && now.Version != first.Version {
 			return &now
 		}
 	}
@@ -94,11 +94,11 @@ func showsRunning(lock *leaderlock.Status, nodeID string) bool {
 }
 
 // whyUnreachable returns the likely cause and fix if the node doesn't answer at address, and otherwise "".
-func (d *process) whyUnreachable(ctx context.Context, nodeID, address string) string {
+func (proc *process) whyUnreachable(ctx context.Context, nodeID, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, explainTimeout)
 	defer cancel()
 	const otherAddress = "start each node with --advertise-peer HOST:PORT, an address at which the others reach it"
-	err := d.network().Handshake(ctx, address, identity.ExpectNode(d.Cluster.ClusterID, nodeID))
+	err := proc.network().Handshake(ctx, address, identity.ExpectNode(proc.Cluster.ClusterID, nodeID))
 	dial, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case err == nil:
@@ -109,8 +109,8 @@ func (d *process) whyUnreachable(ctx context.Context, nodeID, address string) st
 		return fmt.Sprintf("the name of node %s can't be resolved in time (%v): check this machine's DNS servers, or %s",
 			nodeID, err, otherAddress)
 	case dial != nil && dial.Op == "dial":
-		_, peer, _ := net.SplitHostPort(d.AdvertisePeer)
-		_, election, _ := net.SplitHostPort(d.AdvertiseElection)
+		_, peer, _ := net.SplitHostPort(proc.AdvertisePeer)
+		_, election, _ := net.SplitHostPort(proc.AdvertiseElection)
 		return fmt.Sprintf("can't reach node %s at %s (%v): open TCP ports %s and %s between the machines, or %s",
 			nodeID, address, dial.Err, peer, election, otherAddress)
 	}
