@@ -112,7 +112,7 @@ func (cmd *cutoverCommand) run(b *command.Bucket) (_ *cutoverResult, err error) 
 	if err := cmd.checkAssumptions(); err != nil {
 		return nil, err
 	}
-	if !cmd.plan.Fenced { // otherwise a rehearsal would only prolong the pause
+	if !cmd.plan.Fenced { // if an earlier run has fenced etcd, a rehearsal would only prolong the pause
 		if err := importer.Check(cmd.Context, cmd.plan.Previous); err != nil {
 			return nil, err
 		}
@@ -142,7 +142,8 @@ func (cmd *cutoverCommand) run(b *command.Bucket) (_ *cutoverResult, err error) 
 	return result, nil
 }
 
-// checkStandby fails a dry run if the run would wait for nodes that could stand by already.
+// checkStandby fails a dry run if too few nodes are ready. It checks nothing in a new bucket, where nodes can't stand by before the first
+// attempt.
 func (cmd *cutoverCommand) checkStandby(plan *cutoverResult) error {
 	c := &cmd.cutover
 	if c.Nodes == 0 || cmd.plan.Previous.State == "" || plan.Result != command.DryRun {
@@ -154,7 +155,8 @@ func (cmd *cutoverCommand) checkStandby(plan *cutoverResult) error {
 	return nil
 }
 
-// checkAssumptions refuses a run that would fence etcd, and then wait for a word that can't come.
+// checkAssumptions refuses a run that would fence etcd, and then wait for a confirmation that --yes makes it impossible to
+// type.
 func (cmd *cutoverCommand) checkAssumptions() error {
 	assumed := cmd.StringSlice("assume-stopped")
 	for _, name := range assumed {

@@ -13,7 +13,8 @@ import (
 	"github.com/netsy-io/netsy/internal/ctl/command"
 )
 
-// hintEvery exceeds the 7 s for which a member is silent after SIGTERM.
+// hintEvery is the interval between the hints about a member that doesn't answer. It exceeds the 7 s that a member takes to exit after
+// SIGTERM, so an ordinary stop prints none.
 const hintEvery = 10 * time.Second
 
 // operator is the cutover.Operator at this process's terminal.
@@ -22,7 +23,7 @@ type operator struct {
 	progress *command.Progress
 	input    *bufio.Reader // nil if nobody can be asked
 	answer   chan string   // not nil while a question is open; closed at the end of the input
-	hintAt   time.Time     // when to explain a wait that nobody can end
+	hintAt   time.Time     // when to print the next hint, if nobody can be asked
 
 	gone    <-chan struct{}
 	release func()
@@ -39,7 +40,7 @@ func newOperator(c *command.Call) *operator {
 
 // outliveTerminal makes a hang-up or a closed pipe close Gone, instead of killing the process.
 func (o *operator) outliveTerminal() {
-	signal.Ignore(syscall.SIGPIPE) // it tells nothing, because sockets raise it too
+	signal.Ignore(syscall.SIGPIPE) // a closed socket raises it too, so a failed write of progress is the signal instead
 	present, leave := context.WithCancel(context.Background())
 	o.progress.OnFailure(leave)
 	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
@@ -54,8 +55,8 @@ func (o *operator) Gone() <-chan struct{} { return o.gone }
 // CanAnswer implements cutover.Operator.
 func (o *operator) CanAnswer() bool { return o.input != nil }
 
-// Confirmed implements cutover.Operator. It asks without waiting, because a member may yet prove to
-// have stopped.
+// Confirmed implements cutover.Operator. It prints the question, but doesn't wait for the answer, because a later probe
+// may still find that the member has stopped.
 func (o *operator) Confirmed(members []string) bool {
 	select {
 	case name, ok := <-o.answer:

@@ -11,15 +11,15 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A follower that is behind catches up by the watch, unless a snapshot costs etcd less. For each 1,000
-// revisions that etcd sends, it decodes all the rest, and takes no write meanwhile. So a backlog costs
+// A follower that is behind catches up by the watch, unless a snapshot costs etcd less. etcd sends a backlog 1,000
+// revisions at a time. For each batch it decodes the whole remaining backlog, and takes no write meanwhile. So a backlog costs
 // the square of its length, while a snapshot costs the size of the database. DESIGN.md has the figures.
 const (
-	// backlogPerGiB costs etcd as much processor time as a snapshot of 1 GiB.
+	// backlogPerGiB is the backlog that costs etcd as much processor time as a snapshot of 1 GiB.
 	backlogPerGiB = 50_000
-	// cheapBacklog costs etcd about a second, which no gap in the history is worth.
+	// cheapBacklog costs etcd about a second. A follower always watches that much, because a snapshot leaves a gap in the history.
 	cheapBacklog = 20_000
-	// backlogWithoutRoom is the most that a follower asks of etcd when the alternative is no backup.
+	// backlogWithoutRoom is the limit while the disk has no room for a snapshot, so that giving up the watch would stop the backup.
 	backlogWithoutRoom = 100_000
 
 	causeBacklog = "was in a backlog that would have stalled etcd"

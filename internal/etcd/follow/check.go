@@ -26,8 +26,8 @@ var everyKey = []byte{0}
 // sampleKeys is the number of keys in each of checkSame's two samples.
 const sampleKeys = 16
 
-// behindError means that etcd lacks revisions that it has had. That is not final, because it may have
-// started without its disk. It matches remote.ErrOtherCluster, so that other members are tried.
+// behindError means that etcd is at an earlier revision than the follower has seen. Following doesn't stop for good, because a member may
+// only have started without its disk. The error matches remote.ErrOtherCluster, so that the client tries the other members.
 type behindError struct{ revision, after record.Revision }
 
 func (e *behindError) Error() string {
@@ -46,8 +46,8 @@ func checkNotBehind(ctx context.Context, etcd *grpc.ClientConn, had record.Revis
 	return current, err
 }
 
-// checkSame is a cheap test for another history: by the number of keys, the first keys, and those
-// that were changed last. If etcd has compacted the state's revision, it reads the current one.
+// checkSame cheaply tests whether etcd has the history that led to s. It compares the number of keys, the first keys, and the keys of the
+// last revision. If etcd has compacted s.revision, it samples etcd's current state, which must be able to descend from s.
 func (s *state) checkSame(ctx context.Context, etcd *grpc.ClientConn) error {
 	if _, err := checkNotBehind(ctx, etcd, s.revision); err != nil {
 		return err
@@ -132,7 +132,7 @@ func CheckHistory(ctx context.Context, etcd *remote.Client, src replay.Source) e
 
 // Compare reads all keys of etcd and of the bucket at one revision, and returns their number.
 func Compare(ctx context.Context, etcd *remote.Client, src replay.Source, at record.Revision, progress func(keys, of int64)) (int, error) {
-	inEtcd, err := compare.ReadEtcd(ctx, etcd.Conn, at, progress) // first, before it is compacted
+	inEtcd, err := compare.ReadEtcd(ctx, etcd.Conn, at, progress) // etcd first, because it may soon compact the revision
 	if err != nil {
 		return 0, err
 	}

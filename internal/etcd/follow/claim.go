@@ -62,7 +62,7 @@ func checkOpen(doc registry.Cutover) error {
 	return nil
 }
 
-// checkWriter is the rule that precedes each of a follower's writes to the history.
+// checkWriter returns nil if cluster.json allows the follower with this id to write. A follower checks that before each upload.
 func checkWriter(doc registry.Cutover, id string) error {
 	if err := checkOpen(doc); err != nil {
 		return err
@@ -76,14 +76,16 @@ func checkWriter(doc registry.Cutover, id string) error {
 // Admit checks that an etcd may be followed into a bucket, and writes nothing. For an empty bucket,
 // it returns the zero Cutover.
 func Admit(ctx context.Context, etcd *remote.Client, store objectstore.Store, hasKey bool) (registry.Cutover, error) {
-	// The listing comes first, so that the objects of a follower that has just begun are explained.
+	// List the bucket before reading cluster.json. A follower writes that document before any other object. In the other order, the
+	// objects of a follower that has just begun would look like foreign data.
 	state := bucket.Inspect(ctx, store)
 	keys, _ := state.Keys(3)
 	hasNodes := state.Has(registry.NodesPrefix)
 	found, lost, err := followed.ReadDocument(ctx, store)
 	doc := found.Cutover
 	wasEmptied := lost && len(keys) == 0
-	switch isNew := doc.Followed.IsZero() || wasEmptied; {
+	isNew := doc.Followed.IsZero() || wasEmptied
+	switch {
 	case state.Err() != nil, err != nil:
 		return doc, cmp.Or(state.Err(), err)
 	case isNew && len(keys) > 0:
@@ -116,7 +118,8 @@ func allForeign(ctx context.Context, etcd *remote.Client) bool {
 	return true
 }
 
-// CheckKey keeps a followed history either encrypted or plain. Only nodes can switch.
+// CheckKey refuses a master key for a plain followed bucket, and requires one for an encrypted bucket. Only a cluster's nodes can
+// switch a bucket to encryption.
 func CheckKey(doc registry.Cutover, hasKey bool) error {
 	switch {
 	case doc.Followed.Encrypted && !hasKey:
@@ -178,8 +181,8 @@ func isProxy(list *pb.MemberListResponse) bool {
 	return slices.ContainsFunc(list.Members, func(m *pb.Member) bool { return len(m.PeerURLs) == 0 })
 }
 
-// isNetsy recognizes Netsy by its revision in place of a Raft index. etcd's two numbers can meet, so it
-// confirms that with a question that only etcd implements.
+// isNetsy reports whether the server is Netsy, which reports its revision as its Raft index. In etcd the two numbers can be equal by
+// chance, so isNetsy confirms the match with a request that only etcd implements.
 func isNetsy(ctx context.Context, server pb.MaintenanceClient, s *pb.StatusResponse) bool {
 	if int64(s.RaftAppliedIndex) != s.GetHeader().GetRevision() {
 		return false
@@ -202,7 +205,7 @@ func Claim(ctx context.Context, etcd *remote.Client, store objectstore.Store, ha
 	})
 }
 
-// IsFinal reports whether an error of Claim needs other settings.
+// IsFinal reports whether repeating Claim is pointless, because the operator must change the settings or remove the follower.
 func IsFinal(err error) bool {
 	return errors.Is(err, ErrRefused) || errors.Is(err, ErrDone)
 }

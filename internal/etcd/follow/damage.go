@@ -17,14 +17,15 @@ import (
 
 const causeDamage = "was lost or damaged in the bucket"
 
-// errDamaged makes the follower load the bucket again, and only that decides on a repair.
+// errDamaged makes the follower load the bucket again. That load decides whether a repair is needed, because the objects may have been
+// put back meanwhile.
 var errDamaged = errors.New("objects of the bucket are missing or damaged")
 
 func (f *Follower) newChecker() *scrub.Checker {
 	return scrub.New(scrub.Options{Store: f.o.Store, ReadOnly: true, Logger: f.o.Logger})
 }
 
-// checkRestorable returns errDamaged unless the bucket can be read to its end, and has a revision.
+// checkRestorable returns errDamaged unless the bucket can be read to its end, and reaches the given revision.
 func checkRestorable(ctx context.Context, c *scrub.Checker, store objectstore.Store, through record.Revision) error {
 	switch err := c.Loadable(ctx, through); {
 	case errors.Is(err, scrub.ErrBroken), errors.Is(err, scrub.ErrShort):
@@ -105,7 +106,8 @@ func (f *Follower) load(ctx context.Context, history registry.Followed) error {
 	return nil
 }
 
-// planRepair opens a gap, unless only the last chunks are missing, which the watch brings again.
+// planRepair sets f.gap, so that the follower continues from a new snapshot of etcd. If only the last chunks are missing, it doesn't,
+// because the watch delivers their revisions again.
 func (f *Follower) planRepair(ctx context.Context, isBroken bool, reached record.Revision) error {
 	found, err := f.newChecker().Check(ctx, scrub.Present) // it fails on a later release's format
 	if err != nil {
@@ -139,7 +141,8 @@ func (f *Follower) stillDamaged(ctx context.Context) (keys []string, _ error) {
 		return nil, err
 	}
 	for _, d := range found.Damaged {
-		if exists := d.Version != ""; exists {
+		exists := d.Version != ""
+		if exists {
 			keys = append(keys, d.Key)
 		}
 	}

@@ -27,7 +27,8 @@ const (
 	// maxResponse bounds the memory for a backlog, which etcd sends 1,000 revisions at a time. Fragments
 	// are no alternative: etcd takes quadratic time to make them, which is minutes for a large deletion.
 	maxResponse = 128 << 20
-	// lateAfter is how long a sync point may be overdue before the times of entries mean little.
+	// lateAfter is how long a sync point may be overdue before revisions are marked as late. etcd records no times, so a revision gets the
+	// time of its arrival, which is misleading during a backlog.
 	lateAfter = 5 * time.Second
 )
 
@@ -55,8 +56,8 @@ type feed struct {
 	leases    leaseCache
 }
 
-// startFeed watches from a revision that the caller has already, so that this very stream shows
-// which history it has. The caller must close the feed.
+// startFeed starts a watch at the last revision that the caller already has, not at the next. The caller can then compare that revision
+// with its own, and so notices if this stream comes from a server with another history. The caller must close the feed.
 func startFeed(member *remote.Endpoint, from record.Revision, o feedOptions) *feed {
 	ctx, cancel := context.WithCancel(context.Background())
 	f := &feed{
@@ -210,7 +211,7 @@ func isTooLarge(err error) bool {
 func (f *feed) take(ctx context.Context, resp *pb.WatchResponse) error {
 	switch {
 	case resp.CompactRevision > 0:
-		return overtaken(f.received)
+		return compactedGap(f.received)
 	case resp.Canceled:
 		return fmt.Errorf("etcd has cancelled the watch: %s", resp.CancelReason)
 	}
@@ -240,13 +241,13 @@ func (f *feed) checkContinues(ctx context.Context, revision record.Revision) err
 	switch compacted, err := remote.Compacted(ctx, f.member.Conn); {
 	case err != nil:
 		return err
-	case compacted > f.received: // older versions of etcd drop a deletion at that very revision
-		return overtaken(f.received)
+	case compacted > f.received: // older versions of etcd drop a deletion that is at the compaction revision
+		return compactedGap(f.received)
 	}
 	return diverged("the watch went from revision %d to %d, which etcd never does", f.received, revision)
 }
 
-func overtaken(after record.Revision) error {
+func compactedGap(after record.Revision) error {
 	return &gapError{after + 1, "was compacted before it could be copied"}
 }
 

@@ -84,7 +84,7 @@ type Follower struct {
 	gap           *gapError // why the stage is stageSnapshotting
 	difference    error     // why the stage is stageStopped
 	watch         *watch    // may be nil; it outlasts stages, and failures of the bucket
-	patientUntil  time.Time // before that, it replaces no writer that has not exited
+	patientUntil  time.Time // until then, this follower replaces a writer only if that has exited
 	wasWriter     bool
 	writerSince   observedTime
 	lastReport    observedTime
@@ -212,7 +212,8 @@ func (f *Follower) handleFailure(err error) time.Duration {
 	switch {
 	case e == eventGapFound:
 		gap, _ := errors.AsType[*gapError](err)
-		if isCovered := gap.revision <= f.log.revision; !isCovered { // by a snapshot that was stored meanwhile
+		isCovered := gap.revision <= f.log.revision // by a snapshot that was stored meanwhile
+		if !isCovered {
 			f.gap = gap
 			f.apply(e)
 		}
@@ -226,7 +227,9 @@ func (f *Follower) handleFailure(err error) time.Duration {
 	case errors.Is(err, datafile.ErrUnsupported), errors.Is(err, objectstore.ErrArchived):
 		pause = unreadablePause
 	case bucket.IsFault(err):
-		f.writerSince.at = time.Now() // the writer may have been cut off too, and has the revisions since
+		// The writer may have been cut off from the bucket too, with revisions in its spool. Restart the time that a spare
+		// gives it, so that it isn't replaced as soon as the bucket is back.
+		f.writerSince.at = time.Now()
 	}
 	f.noteFailure(err)
 	return pause
@@ -250,7 +253,7 @@ func (f *Follower) step(ctx context.Context) error {
 	case stageStopped:
 		return f.recordStop(ctx)
 	case stageSnapshotting:
-		return f.startOver(ctx)
+		return f.continueFromSnapshot(ctx)
 	}
 	return f.o.Etcd.Do(ctx, func(member *remote.Endpoint) error {
 		err := f.verifyAndCopy(ctx, member)
@@ -278,8 +281,9 @@ func (f *Follower) maintenanceErr() error {
 	}
 }
 
-// openGap returns the gap at the end of a history, or nil. Once a gap is recorded, its snapshot
-// may arrive at any time, so no chunk may reach beyond that.
+// openGap returns the gap that must be closed before a history that ends at the given revision can go on, or nil. A follower records a
+// gap in cluster.json before it uploads the gap's snapshot. If that follower was only paused, the snapshot may still arrive. So its
+// successor must not write chunks across the snapshot's revision, and needs a later snapshot instead.
 func openGap(history registry.Followed, end record.Revision) *gapError {
 	if end == 0 {
 		return &gapError{}

@@ -58,7 +58,7 @@ func (c *Importer) Prepare(ctx context.Context, attempt registry.Cutover) (err e
 	}
 	c.Etcd.PreferLeader()
 	c.ttlsAfter = c.log.revision
-	if c.ttls, _, err = remote.Leases(ctx, c.Etcd.Conn); err != nil { // each takes a request, too long for the pause
+	if c.ttls, _, err = remote.Leases(ctx, c.Etcd.Conn); err != nil { // one request for each lease, which would take too long under the fence
 		return err
 	}
 	return c.catchUp(ctx)
@@ -68,7 +68,8 @@ func (c *Importer) mayWrite(ctx context.Context) error {
 	return cutover.CheckPending(ctx, c.Store, c.attempt)
 }
 
-// catchUp starts over if the follower's last chunk, or another run's, has won a slot.
+// catchUp uploads etcd's revisions up to the present. A last upload of the follower, or another run of the cutover, may take the same
+// slot of the log. catchUp then loads the log again.
 func (c *Importer) catchUp(ctx context.Context) (err error) {
 	for range retry.Attempts {
 		if c.log == nil {
@@ -125,7 +126,7 @@ func (c *Importer) Copy(ctx context.Context, fenced record.Revision) (h registry
 	}
 	now := time.Now()
 	h.Epoch = restore.Past{}.With(record.Pos{Epoch: handoverEpoch}).EpochAbove(now)
-	h.Key, err = c.setAside(ctx, c.log.handoverRecords(ttls, c.users, now))
+	h.Key, err = c.storeOutsideLog(ctx, c.log.handoverRecords(ttls, c.users, now))
 	return h, err
 }
 
@@ -142,8 +143,8 @@ func (c *Importer) copyLastWrites(ctx context.Context, fenced record.Revision) e
 	return c.refreshUsers(ctx)
 }
 
-// heldSince returns the TTLs of the leases that have had one same key since a revision. Any other
-// may have been revoked, and granted again with another TTL.
+// heldSince returns those of the given TTLs that are still valid. A lease qualifies if one of its keys is unchanged since the revision at
+// which the TTLs were read. Any other lease may have been revoked since, and granted again with another TTL.
 func (s *state) heldSince(revision record.Revision, ttls map[int64]int64) map[int64]int64 {
 	held := map[int64]int64{}
 	for _, e := range s.keys {
@@ -181,8 +182,9 @@ func (s *state) handoverRecords(ttls map[int64]int64, users map[string][]byte, n
 	return c.records
 }
 
-// setAside stores a chunk outside the log. After an abort, its revision would be etcd's again.
-func (c *Importer) setAside(ctx context.Context, records []record.Record) (key string, err error) {
+// storeOutsideLog stores the hand-over's chunk under a temporary key. It enters the log only after the hand-over, because after an abort
+// etcd uses the same revision for its next write.
+func (c *Importer) storeOutsideLog(ctx context.Context, records []record.Record) (key string, err error) {
 	if recordsSize(records) > limit.Revision {
 		return "", fmt.Errorf("etcd's users, and its leases without keys, exceed %s: cut over into an empty prefix", text.Size(limit.Revision))
 	}

@@ -33,7 +33,7 @@ func (c *Importer) Check(ctx context.Context, previous registry.Cutover, hasKey 
 	if err := checkMayCutOver(ctx, c.Store, "follower", objectlog.ChunkKey(1)); err != nil {
 		return none, err
 	}
-	spare, err := fsutil.NewDraft(c.Dir) // changed users take a snapshot of etcd
+	spare, err := fsutil.NewDraft(c.Dir) // if etcd's users have changed, the cutover downloads a snapshot to this directory
 	if err != nil {
 		return none, fmt.Errorf("--temp-dir: %w", err)
 	}

@@ -10,10 +10,10 @@ import (
 )
 
 // leaseCache spares etcd a request for each key of a lease. An id can be granted again with another
-// TTL, but only after its keys are gone. So a TTL is kept as long as the first of its keys.
+// TTL, but only after its keys are gone. So the cache keeps a TTL for as long as the key with which it first saw the lease still has that lease.
 type leaseCache struct {
 	ttls  map[int64]int64
-	first map[string]int64
+	first map[string]int64 // for each cached lease, the key with which it was first seen
 }
 
 func newLeaseCache() leaseCache { return leaseCache{map[int64]int64{}, map[string]int64{}} }

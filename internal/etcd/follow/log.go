@@ -109,7 +109,7 @@ func (l *log) flush(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, appendTimeout)
 	defer cancel()
-	if err := l.mayWrite(ctx); err != nil { // after the chunk is complete: see DESIGN.md
+	if err := l.mayWrite(ctx); err != nil { // only now, so that the chunk has nothing that was received after this check: see DESIGN.md
 		return err
 	}
 	if _, err := l.writer.Append(ctx, l.pending); err != nil {

@@ -20,7 +20,7 @@ import (
 
 const (
 	compareEvery = 24 * time.Hour
-	retryPasses  = 12 // after a failed comparison, because each attempt reads all of etcd
+	retryPasses  = 12 // the passes to wait after a failed comparison, because each attempt reads all of etcd
 )
 
 // maintenance is the writer's work beside copying, which users know as its upkeep. It has a goroutine of its own.
@@ -123,7 +123,7 @@ func (m *maintenance) compare(ctx context.Context, version authVersion) error {
 		return err
 	}
 	m.noteUsers(func(k *knownUsers) { k.inEtcd, k.read = users.version, users })
-	return m.update(ctx, func(*registry.Cutover) {}) // so that no lifecycle rule finds cluster.json old
+	return m.update(ctx, func(*registry.Cutover) {}) // rewrite cluster.json, so that a lifecycle rule that deletes old objects spares it
 }
 
 // compareKeys reads the bucket as an export would.
@@ -138,7 +138,7 @@ func (m *maintenance) compareKeys(ctx context.Context, file *etcdsnap.File, at r
 	}
 	s, err := loadStateAt(ctx, replay.Source{Store: m.o.Store}, at)
 	if errors.Is(err, replay.ErrUnreachable) {
-		m.checker = m.newChecker() // an object may have rotted under the same version
+		m.checker = m.newChecker() // the old checker would skip objects that it has verified, and one of those may have been corrupted since
 		return errors.Join(err, checkRestorable(ctx, m.checker, m.o.Store, at))
 	}
 	if err != nil {

@@ -27,7 +27,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	}
 	m := &Metrics{
 		revision:    gauge("netsy_follower_revision", "The last of etcd's revisions that is in the bucket."),
-		writer:      gauge("netsy_follower_writer", "1 while this follower writes to the bucket, and 0 while it stands by."),
+		writer:      gauge("netsy_follower_writer", "1 while this follower writes to the bucket, and 0 while it is a spare."),
 		stopped:     gauge("netsy_follower_stopped", "1 once following has stopped, because etcd's history is not the bucket's."),
 		damaged:     gauge("netsy_follower_damaged", "1 while lost or damaged objects keep the latest state from being restored."),
 		upkeepFails: gauge("netsy_follower_upkeep_failing", "1 if the last check, comparison or compaction has failed, or the bucket has old users."),
@@ -38,7 +38,7 @@ func NewMetrics(r prometheus.Registerer) *Metrics {
 	m.synced.Store(new(time.Now()))
 	f.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "netsy_follower_lag_seconds",
-		Help: "The bucket has every write to etcd that is older than this. A follower that stands by learns it up to six intervals late.",
+		Help: "The bucket has every write to etcd that is older than this. A spare follower learns it up to six intervals late.",
 	}, func() float64 { return time.Since(*m.synced.Load()).Seconds() })
 	return m
 }

@@ -100,10 +100,10 @@ func (f *Follower) noteSynced(revision record.Revision, at time.Time) {
 func (f *Follower) noteFailure(err error) {
 	if errors.Is(err, errNotWriter) {
 		f.note(func(r *followed.Report) { r.Writer, r.Error = "", "" })
-		if f.announced != standingBy {
+		if f.announced != spare {
 			f.o.Logger.Info("standing by: "+errNotWriter.Error(), "event", logevent.EtcdFollowTurn)
 		}
-		f.announced = standingBy
+		f.announced = spare
 		return
 	}
 	before := f.note(func(r *followed.Report) { r.Error = message(err) })
@@ -126,7 +126,7 @@ type phase int
 
 const (
 	starting phase = iota
-	standingBy
+	spare
 	upToDate
 	failing
 )

@@ -18,11 +18,11 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// snapshotIntervals is the pause after an attempt to start over, so that a brief fault doesn't use up the limiter's snapshots.
+// snapshotIntervals is the pause, in intervals, after an attempt to store a snapshot, so that a brief fault doesn't use up the limiter's snapshots.
 const snapshotIntervals = 12
 
-// startOver continues the history from a new snapshot of etcd. It also takes the first one.
-func (f *Follower) startOver(ctx context.Context) error {
+// continueFromSnapshot continues the history from a new snapshot of etcd. It also takes the first one.
+func (f *Follower) continueFromSnapshot(ctx context.Context) error {
 	f.closeWatch()
 	if err := f.log.flush(ctx); err != nil {
 		return err
@@ -48,8 +48,8 @@ func (f *Follower) startOver(ctx context.Context) error {
 	return nil
 }
 
-// checkSnapshotPossible returns etcd's last revision if that can end a snapshot, which must have all
-// changes of that revision.
+// checkSnapshotPossible returns etcd's current revision, or an error if a snapshot at that revision would be useless. It must be beyond the
+// gap. It must also be above etcd's compaction revision, because a snapshot in the bucket holds all changes of its last revision.
 func (f *Follower) checkSnapshotPossible(ctx context.Context) (current record.Revision, err error) {
 	err = f.o.Etcd.Do(ctx, func(member *remote.Endpoint) (err error) {
 		current, err = checkNotBehind(ctx, member.Conn, max(f.log.revision, f.Report().Revision))
@@ -87,8 +87,8 @@ func errCompactedToEnd(revision record.Revision) error {
 type purpose int
 
 const (
-	forCopying    purpose = iota // the backup can't go on without it
-	forComparison                // it can
+	forCopying    purpose = iota // the backup can't go on without the snapshot
+	forComparison                // the snapshot can wait
 )
 
 // snapshotEtcd downloads etcd's database, if the disk has room and the limiter allows it.

@@ -42,7 +42,8 @@ type SnapshotImporter struct {
 
 // Check finds what would fail the copy, by doing all of it but the upload.
 func (si *SnapshotImporter) Check(ctx context.Context, previous registry.Cutover) (err error) {
-	if si.first = previous.State == ""; si.first {
+	si.first = previous.State == ""
+	if si.first {
 		if si.leftovers, err = si.Bucket.CheckEmpty(ctx); err != nil {
 			return err
 		}
@@ -73,7 +74,8 @@ func (si *SnapshotImporter) checkPermissions(ctx context.Context) error {
 	return si.eachOutdated(ctx, revision, func(string) error { return si.Bucket.Store.Delete(ctx, unused, objectstore.Always()) })
 }
 
-// checkMayCutOver tests the bucket, and the permissions for the record and for the keys, which the named policy has.
+// checkMayCutOver tests the bucket, and the permission to write cluster.json and the given keys. Its error names the access policy that
+// grants them.
 func checkMayCutOver(ctx context.Context, store objectstore.Store, policy string, keys ...string) error {
 	if err := objectstore.Probe(ctx, store); err != nil {
 		return err
@@ -214,9 +216,9 @@ func (si *SnapshotImporter) checkExisting(ctx context.Context, f *etcdsnap.File)
 	return err
 }
 
-// deleteOutdated deletes the snapshots of attempts after which etcd has reached the given revision.
-// A copy ends one above etcd's revision, so however late a deletion arrives, it can't hit the one
-// with which the cluster begins.
+// deleteOutdated deletes earlier attempts' snapshots up to the given revision, which etcd has reached. Any later attempt's snapshot is named
+// for a higher revision, because a copy ends one above etcd's. So even a delayed deletion can't hit the snapshot with which the cluster
+// begins.
 func (si *SnapshotImporter) deleteOutdated(ctx context.Context, revision record.Revision) error {
 	return si.eachOutdated(ctx, revision, func(key string) error { return si.Bucket.Store.Delete(ctx, key, objectstore.Always()) })
 }

@@ -60,7 +60,7 @@ func (s *spool) push(entry *spoolEntry) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.file == nil && s.size < spoolMemory {
-		s.hold(entry)
+		s.keepInMemory(entry)
 	} else if err := s.overflow(entry); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (s *spool) push(entry *spoolEntry) error {
 	return nil
 }
 
-func (s *spool) hold(entry *spoolEntry) {
+func (s *spool) keepInMemory(entry *spoolEntry) {
 	s.memory = append(s.memory, entry)
 	s.size += entry.size()
 }
@@ -99,7 +99,7 @@ func (s *spool) peek() (*spoolEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.hold(entry)
+	s.keepInMemory(entry)
 	return entry, nil
 }
 

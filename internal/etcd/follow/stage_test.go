@@ -52,7 +52,7 @@ func TestTransitions(t *testing.T) {
 
 func TestEventsOfErrors(t *testing.T) {
 	for err, want := range map[error]event{
-		overtaken(1):            eventGapFound,
+		compactedGap(1):         eventGapFound,
 		diverged("they differ"): eventDiverged,
 		errDamaged:              eventDamageFound,
 		errReload:               eventLogMoved,

@@ -86,8 +86,8 @@ func (s *state) apply(r *record.Record) {
 	}
 	key, table := string(r.Key), s.tableOf(r.Key)
 	s.changed[key] = true
-	s.hold(table[key].lease, -1)
-	s.hold(r.Lease, +1)
+	s.addLeaseKeys(table[key].lease, -1)
+	s.addLeaseKeys(r.Lease, +1)
 	if r.Deleted {
 		delete(table, key)
 	} else {
@@ -97,12 +97,12 @@ func (s *state) apply(r *record.Record) {
 	case isLease && r.Deleted:
 		delete(s.unused, id)
 	case isLease:
-		s.hold(id, 0)
+		s.addLeaseKeys(id, 0)
 	}
 }
 
-// hold changes the number of a lease's keys.
-func (s *state) hold(id int64, delta int) {
+// addLeaseKeys changes the number of a lease's keys.
+func (s *state) addLeaseKeys(id int64, delta int) {
 	if id == 0 {
 		return
 	}
@@ -118,7 +118,8 @@ func (s *state) hold(id int64, delta int) {
 // lacksLease reports whether a key with this lease must be preceded by the lease's record.
 func (s *state) lacksLease(id int64) bool { return id != 0 && s.holders[id] == 0 && !s.unused[id] }
 
-// checkDescends checks that one of etcd's keys, as of s.revision or later, fits the state.
+// checkDescends checks one of etcd's keys, read at s.revision or later, against the state. The key must be newer than the state, be a later
+// version of the state's key, or equal it.
 func (s *state) checkDescends(kv record.KeyState, key, value []byte) error {
 	was := s.keys[string(key)]
 	switch {
@@ -138,7 +139,8 @@ func stateOf(kv *mvccpb.KeyValue) record.KeyState {
 	}
 }
 
-// checkRepeats checks etcd's events of s.revision. A compaction may have removed some of them.
+// checkRepeats compares etcd's events of s.revision, with which a new watch begins, with the state. It accepts missing events, because
+// a compaction may have removed some.
 func (s *state) checkRepeats(events []*mvccpb.Event) error {
 	for _, e := range events {
 		_, exists := s.keys[string(e.Kv.Key)]

@@ -95,7 +95,8 @@ func (s *state) sizeOfUsers(values map[string][]byte) (size int64) {
 	return size
 }
 
-// carryUsers adds the state's new users to one of etcd's revisions, since they have none of their own.
+// carryUsers adds the records of changed users to the revision that c is making. In etcd, a change of users has no revision, and the
+// follower can't add one, because its numbers must remain etcd's.
 func (c *change) carryUsers() error {
 	s, first := c.state, len(c.records)
 	if s.newUsers == nil || recordsSize(c.records)+s.sizeOfUsers(s.newUsers.values) > limit.Revision {

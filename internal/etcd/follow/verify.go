@@ -24,7 +24,7 @@ func (f *Follower) verify(ctx context.Context, member *remote.Endpoint) error {
 	if err := f.beginWatch(ctx, member, f.log.revision); err != nil {
 		return err
 	}
-	if err := f.settleDoubt(ctx); err != nil {
+	if err := f.compareIfDoubted(ctx); err != nil {
 		return err
 	}
 	version, err := askAuthVersion(ctx, f.o.Etcd)
@@ -56,7 +56,8 @@ func (f *Follower) startWatch(member *remote.Endpoint, from record.Revision) {
 	f.watch = newWatch(member, from, feedOptions{interval: f.o.Interval, dir: f.o.Dir, checkBacklog: f.checkBacklog})
 }
 
-// watchEarly keeps the time that loading takes out of etcd's backlog. If it fails, verify tries again.
+// watchEarly starts the watch before the bucket is loaded. Loading can take minutes, during which the backlog that etcd must send would
+// keep growing. If the watch can't start, verify tries again.
 func (f *Follower) watchEarly(ctx context.Context) {
 	if end, err := objectlog.FindEnd(ctx, f.o.Store); err == nil && end.Last.Revision > 0 {
 		_ = f.beginWatch(ctx, f.o.Etcd.Endpoints()[0], end.Last.Revision)
@@ -70,8 +71,8 @@ func (f *Follower) closeWatch() {
 	}
 }
 
-// settleDoubt compares all keys with an etcd that has been behind, and so may have been restored.
-func (f *Follower) settleDoubt(ctx context.Context) error {
+// compareIfDoubted compares all keys with an etcd that has been behind, and so may have been restored.
+func (f *Follower) compareIfDoubted(ctx context.Context) error {
 	if !f.condition.doubted {
 		return nil
 	}
@@ -84,7 +85,7 @@ func (f *Follower) settleDoubt(ctx context.Context) error {
 	case plan.Revision < f.log.revision:
 		return &behindError{plan.Revision, f.log.revision}
 	case plan.Purged > f.log.revision:
-		return overtaken(f.log.revision)
+		return compactedGap(f.log.revision)
 	}
 	if err := f.log.checkEquals(ctx, file); err != nil {
 		return err

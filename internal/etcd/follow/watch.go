@@ -9,7 +9,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// syncPointGrace is how long a chunk waits for an overdue sync point. It may hold a frozen etcd's last writes.
+// syncPointGrace is how long a chunk waits for an overdue sync point. If etcd has frozen, none comes, and the chunk with
+// etcd's last writes must still be uploaded.
 const syncPointGrace = time.Second
 
 // watch moves a feed's revisions into a log.
@@ -71,7 +72,8 @@ func (w *watch) store(ctx context.Context) (synced time.Time, _ error) {
 	return synced, ctx.Err()
 }
 
-// chunkIsDue lets a backlog skip sync points, or a bucket that is slower than the interval would never catch up.
+// chunkIsDue reports whether to upload at this sync point. If a later one is already in the spool, the chunk grows instead. With one upload
+// for each sync point, a follower whose uploads take longer than the interval would never catch up.
 func (w *watch) chunkIsDue() bool {
 	return !w.feed.spool.hasSyncPoint() || w.log.size >= objectlog.ChunkThreshold
 }

@@ -18,7 +18,8 @@ type observedTime struct {
 	at    time.Time
 }
 
-// observe returns when a stamp was first seen. Only the very first one may be older than that.
+// observe returns when this process first saw the given stamp. For the first stamp after its start, it has no such observation, and
+// trusts the stamp if that lies in the past.
 func (s *observedTime) observe(stamp, now time.Time) time.Time {
 	switch {
 	case s.at.IsZero() && stamp.Before(now):
@@ -30,8 +31,9 @@ func (s *observedTime) observe(stamp, now time.Time) time.Time {
 	return s.at
 }
 
-// writerIsActive reports whether other followers leave a writer in its place. A new writer gets time to
-// report and to succeed, so that followers that all fail don't keep loading the bucket.
+// writerIsActive reports whether a spare must leave the writer in its place. held is for how long cluster.json has named that writer. A new
+// writer gets time to report and to succeed. Otherwise followers that all fail would keep replacing each other, and each would load the
+// whole bucket.
 func writerIsActive(r followed.Report, writer string, held, interval time.Duration, now time.Time) bool {
 	switch {
 	case writer == "":
@@ -94,7 +96,7 @@ func (f *Follower) becomeWriter(ctx context.Context) (registry.Cutover, error) {
 	}
 	mine := doc
 	mine.Followed.Writer, mine.Followed.Taken = f.id, now.UTC()
-	if mine.Members, err = f.members(ctx); err != nil { // so a follower that can't reach etcd replaces no writer
+	if mine.Members, err = f.members(ctx); err != nil { // this also keeps a follower that can't reach etcd from replacing the writer
 		return doc, err
 	}
 	if err := registry.SwapCutover(ctx, f.o.Store, doc, mine); err != nil {

@@ -24,7 +24,7 @@ const (
 	retryPause = 100 * time.Millisecond
 )
 
-// Client is a connection to one etcd cluster. It repeats a
+// Client is a connection to one etcd cluster. After an outage it repeats a
 // request with other members, so all requests must be idempotent. It is safe for concurrent use.
 type Client struct {
 	Conn *grpc.ClientConn // for etcd's generated clients

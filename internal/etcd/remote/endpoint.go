@@ -83,7 +83,7 @@ func (e *Endpoint) send(ctx context.Context, method string, req, resp any, optio
 		defer cancel()
 		return e.direct.Invoke(ctx, method, req, resp, options...)
 	}
-	giveUp := time.Now().Add(requestTimeout) // between attempts, so that the error is the member's own
+	giveUp := time.Now().Add(requestTimeout) // checked only between attempts, so that the caller gets the member's error and not a timeout
 	err := attempt()
 	for isBusy(err) && time.Now().Before(giveUp) {
 		if wait.For(ctx, retryPause) != nil {

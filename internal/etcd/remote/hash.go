@@ -22,7 +22,7 @@ var errIncomparable = errors.New("they have compacted to different revisions: tr
 
 const (
 	hashTimeout  = 5 * time.Minute // a member reads its whole database
-	hashAttempts = 5               // each further one needs another compaction
+	hashAttempts = 5               // an attempt fails only if etcd compacts during it
 )
 
 // CheckHashes returns ErrMembersDiffer unless all voting members that this machine reaches have the
@@ -32,7 +32,7 @@ const (
 // A member applies no write while it hashes. So CheckHashes asks one member at a time, and first calls
 // announce with a warning for the operator. Nothing may call it unattended.
 func (c *Client) CheckHashes(ctx context.Context, announce func(format string, args ...any)) error {
-	own, err := New(c.config) // so that c keeps to its endpoints, however often this is called
+	own, err := New(c.config) // Members adds endpoints to its client, and c's list must not grow with each call
 	if err != nil {
 		return err
 	}
