@@ -1,10 +1,14 @@
 package server
 
 import (
+	"context"
+	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
 	"github.com/netsy-io/netsy/internal/peer"
 	"github.com/netsy-io/netsy/internal/status/clusterview"
 	"github.com/netsy-io/netsy/internal/status/findings"
@@ -60,4 +64,23 @@ func TestCertificateExpires(t *testing.T) {
 
 	renew(time.Hour)
 	awaitCode(node.CodeOK)
+}
+
+// A frozen process accepts connections, because its kernel does, and never answers.
+func TestAskingAFrozenNodeEnds(t *testing.T) {
+	testutil.RealTime(t)
+	w := newWorld(t)
+	admin, err := identity.Open(identity.Options{Files: w.certificate(t, identity.RoleAdmin, "alice")})
+	testutil.Must(t, err)
+	frozen, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	defer frozen.Close()
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n := registry.Node{NodeID: "frozen", PeerURLs: []string{"https://" + frozen.Addr().String()}}
+	asked := clusterview.AskAll(ctx, []registry.Node{n}, clusterview.AskBy(peer.Dialer{Source: admin, ClusterID: w.cluster.ClusterID}))
+	if asked[0].Err == nil || ctx.Err() != nil {
+		t.Errorf("got %v, and the test's own timeout is %v: want the request to fail by itself", asked[0].Err, ctx.Err())
+	}
 }

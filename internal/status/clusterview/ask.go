@@ -59,6 +59,8 @@ func AskBy(d peer.Dialer) Ask {
 		} else if status.Code(err) != codes.Unavailable {
 			return s, err
 		}
+		// gRPC would keep reconnecting to a frozen node. Each attempt counts as progress, which extends the caller's timeout.
+		conn.Close()
 		switch d.Probe(ctx, n.PeerAddress(), identity.ExpectNode(d.ClusterID, n.NodeID)) {
 		case identity.Stranger, identity.Refused:
 			err = rejection(d.Trust(), err)
