@@ -67,13 +67,12 @@ const userVariable = "ETCDCTL_USER"
 func (c *Call) etcdUser() string {
 	typed, variable := c.String("user"), os.Getenv(userVariable)
 	name, _, _ := strings.Cut(variable, ":")
+	_, hasPassword := os.LookupEnv(remote.PasswordVariable)
 	switch {
-	case typed != "" && typed == name: // a suggested command omits the password, which the variable may have
+	case typed != "" && typed == name && !hasPassword: // a suggested command omits the password, which the variable may have
 		return variable
 	case c.IsSet("user"):
 		return typed
-	case c.String("cert") != "": // etcd would take the variable's user instead of the certificate's
-		return ""
 	}
 	return variable
 }
@@ -151,7 +150,11 @@ func (c *Call) EtcdCredentials() (words []string) {
 	for _, file := range tlsFiles(config) {
 		add(file.flag, absolute(file.path))
 	}
-	add("user", config.User)
+	// Beside --user, the suggested command would take its password from ETCDCTL_PASSWORD.
+	_, hasOtherPassword := os.LookupEnv(remote.PasswordVariable)
+	if !hasOtherPassword || !c.passwordInUserVariable(config) {
+		add("user", config.User)
+	}
 	return words
 }
 

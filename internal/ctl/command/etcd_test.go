@@ -20,7 +20,7 @@ func TestEtcdFlagsAndVariables(t *testing.T) {
 		{"NETSY_FOLLOW_ETCD=b:1", "--endpoints c:1", "[http://c:1]"},
 		{"ETCDCTL_USER=u:secret", "--from a:1", "[--user u] [etcdctl --endpoints e]"},
 		{"ETCDCTL_USER=u:secret", "--from a:1 --user u", "[--user u] [etcdctl --endpoints e]"},
-		{"ETCDCTL_USER=u:secret ETCDCTL_PASSWORD=x", "--from a:1", "[--user u] [env -u ETCDCTL_PASSWORD etcdctl --endpoints e]"},
+		{"ETCDCTL_USER=u:secret ETCDCTL_PASSWORD=x", "--from a:1", "[] [env -u ETCDCTL_PASSWORD etcdctl --endpoints e]"},
 		{"ETCDCTL_USER=u:secret", "--from a:1 --user u:other", "[--user u] [env -u ETCDCTL_USER etcdctl --endpoints e --user u]"},
 		{"ETCDCTL_USER=u:secret", "--from a:1 --user v", "NAME:PASSWORD"},
 		{"ETCDCTL_USER=u:secret", "--from a:1 --user=", "[--user ] [env -u ETCDCTL_USER etcdctl --endpoints e]"},
@@ -78,7 +78,8 @@ func withEtcdFlags(t *testing.T, variables, flags string, fn func(*Call)) {
 func TestTypedFlagOutranksUserVariable(t *testing.T) {
 	for flags, want := range map[string]string{
 		"":                  "u:secret",
-		"--cert c":          "",
+		"--cert c":          "u:secret", // etcd may demand a certificate, and still identify its users by password
+		"--cert c --user=":  "",
 		"--cert c --user u": "u:secret",
 		"--user u:other":    "u:other",
 		"--user v":          "v",
@@ -87,6 +88,11 @@ func TestTypedFlagOutranksUserVariable(t *testing.T) {
 			testutil.Equal(t, "the user with "+flags, c.etcdUser(), want)
 		})
 	}
+	withEtcdFlags(t, "ETCDCTL_USER=u:stale ETCDCTL_PASSWORD=secret", "--from a:1 --user u", func(c *Call) {
+		config, err := c.EtcdConfig()
+		testutil.Must(t, err)
+		testutil.Equal(t, "the password", config.Password, "secret")
+	})
 }
 
 func TestErrorsNameTheVariable(t *testing.T) {
@@ -100,7 +106,7 @@ func TestErrorsNameTheVariable(t *testing.T) {
 		{"ETCDCTL_USER=u:secret", "--from a:1 --user u", badLogin, "the password comes from ETCDCTL_USER"},
 		{"ETCDCTL_PASSWORD=secret", "--from a:1 --user u", badLogin, "the password comes from ETCDCTL_PASSWORD"},
 		{"ETCDCTL_USER=u", "--from a:1", denied, "ETCDCTL_USER is ignored"},
-		{"ETCDCTL_USER=u:secret", "--from a:1 --cert c", denied, "to use both, add --user u"},
+		{"ETCDCTL_USER=u:secret", "--from a:1 --user v:x", denied, ""},
 		{"ETCDCTL_CACERT=missing", "--from a:1", "--cacert: no such file", "ETCDCTL_CACERT replaces the system's CAs"},
 		{"ETCDCTL_CERT=missing", "--from a:1", "--cert and --key go together", "ETCDCTL_CERT sets --cert"},
 		{"ETCDCTL_ENDPOINTS=a:1", "", refused, "the endpoints come from ETCDCTL_ENDPOINTS"},

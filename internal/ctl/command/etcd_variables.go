@@ -67,12 +67,10 @@ func (c *Call) userNotes(config remote.Config) (notes []string) {
 	switch {
 	case typedPassword:
 	case config.User != "" && !c.IsSet("user"):
-		notes = append(notes, "the user comes from "+userVariable+": unset it if it is meant for another server")
+		notes = append(notes, "the user comes from "+userVariable+": if that is meant for another server, unset it, or add --user=")
 	case c.passwordInUserVariable(config):
 		notes = append(notes, "the password comes from "+userVariable)
 	case config.User != "", c.IsSet("user"), name == "":
-	case c.String("cert") != "":
-		notes = append(notes, fmt.Sprintf("--cert outranks %s: to use both, add --user %s", userVariable, name))
 	case !hasPassword:
 		notes = append(notes, fmt.Sprintf("%s is ignored, because neither it nor %s has a password", userVariable, remote.PasswordVariable))
 	}
