@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
@@ -35,15 +36,18 @@ var ErrPeersElsewhere = errors.New("the other members don't use this bucket")
 func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 	in, st := p.Initial, s.Store()
 	hasDocument := s.Document().Kind != registry.KindAbsent
+	followsCutover := (p.StoodBy && hasDocument) || s.Document().Kind == registry.KindHandedOver
 	switch {
 	case in == nil:
 		return nil
-	case p.StoodBy && hasDocument:
-		// The peers that answer are etcd's members, or nodes that are about to register. Waiting
+	case followsCutover:
+		// The peers that answer are etcd's fenced members, or nodes that are about to register. Waiting
 		// for them would prolong the cutover's pause.
 		return nil
 	case p.DataDir != "" && MayHoldData(ctx, p.DataDir):
 		return nil
+	case p.Role == keyring.RoleElector && s.Kind() == bucket.Orphaned:
+		return nil // an elector begins no cluster there, and tells the operator to put cluster.json back
 	case in.Existing && !hasDocument && !s.Has(objectlog.SnapshotPrefix, bucket.BootstrapKey):
 		return cmp.Or(s.Err(), fmt.Errorf("--initial-cluster-state is existing, but %s holds no cluster: set NETSY_BUCKET to the other members' bucket, "+
 			"start the follower or the cutover from etcd first, "+
@@ -57,7 +61,8 @@ func checkInitial(ctx context.Context, s *bucket.State, p Process) error {
 	if err != nil {
 		return err
 	}
-	switch nodes = append(nodes, list.Gone()...); {
+	nodes = append(nodes, list.Gone()...)
+	switch {
 	case !in.Existing && otherToken(nodes, in.TokenHash):
 		return refuse("the cluster in %s has another --initial-cluster-token. For a new cluster, name another prefix "+
 			"in NETSY_BUCKET; to join this one, give its token or --initial-cluster-state=existing", st)

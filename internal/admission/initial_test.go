@@ -1,9 +1,19 @@
 package admission
 
 import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
 	"testing"
+	"time"
 
+	"github.com/netsy-io/netsy/internal/base/testutil"
+	"github.com/netsy-io/netsy/internal/bucket"
+	"github.com/netsy-io/netsy/internal/bucket/keyring"
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+	"github.com/netsy-io/netsy/pkg/objectstore/memstore"
 )
 
 func TestInitialRules(t *testing.T) {
@@ -22,4 +32,31 @@ func TestInitialRules(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A member of etcd that restarts after the hand-over is fenced, so waiting for it would leave no store that takes writes.
+func TestNodeDoesNotWaitForAFencedMember(t *testing.T) {
+	member := httptest.NewServer(http.NotFoundHandler())
+	defer member.Close()
+	ctx, store := t.Context(), memstore.New(time.Now)
+	p := Process{Role: keyring.RoleNode, ClusterID: "c", Initial: &Initial{Peers: []Peer{{"other", member.Listener.Addr().String()}}}}
+	if err := checkInitial(ctx, bucket.Inspect(ctx, store), p); !errors.Is(err, ErrPeersElsewhere) {
+		t.Fatalf("without a cutover: got %v, want ErrPeersElsewhere", err)
+	}
+	pending := registry.Cutover{State: registry.CutoverPending, Fence: 1, EtcdID: 1}
+	testutil.Must(t, registry.SwapCutover(ctx, store, registry.Cutover{}, pending))
+	pending, err := registry.ReadCutover(ctx, store)
+	testutil.Must(t, err)
+	done := pending
+	done.State, done.Origin = registry.CutoverDone, 2
+	testutil.Must(t, registry.SwapCutover(ctx, store, pending, done))
+	testutil.Must(t, checkInitial(ctx, bucket.Inspect(ctx, store), p))
+}
+
+func TestExistingElectorStaysWhenClusterDocumentIsLost(t *testing.T) {
+	ctx, store := t.Context(), memstore.New(time.Now)
+	_, err := store.Put(ctx, objectlog.ChunkKey(1), []byte("a chunk"), objectstore.Always())
+	testutil.Must(t, err)
+	p := Process{Role: keyring.RoleElector, ClusterID: "c", Initial: &Initial{Existing: true}}
+	testutil.Must(t, checkInitial(ctx, bucket.Inspect(ctx, store), p))
 }
