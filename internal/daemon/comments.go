@@ -10,7 +10,8 @@ import (
 	"github.com/netsy-io/netsy/pkg/config"
 )
 
-var trailingComment = regexp.MustCompile(`\s#`)
+// trailingComment requires a space on both sides, because "disk #2" is a legal name.
+var trailingComment = regexp.MustCompile(`\s#(\s|$)`)
 
 // commentedVariables reports the variables in use whose values seem to end in a comment. A shell
 // drops such a comment, but systemd and Docker pass it on as a part of the value.
@@ -21,7 +22,7 @@ func commentedVariables(c *cli.Context) (problems config.Problems) {
 			inUse := value == c.String(f.Names()[0])
 			if strings.HasPrefix(name, "NETSY_") && inUse && trailingComment.MatchString(value) {
 				problems = append(problems, config.Problem{Path: name,
-					Message: `has a " #", and what follows is a part of the value: put a comment on a line of its own`})
+					Message: `has a " # ", and what follows is a part of the value: put a comment on a line of its own`})
 			}
 		}
 	}

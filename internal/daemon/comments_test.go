@@ -32,7 +32,7 @@ func TestCommentInAVariable(t *testing.T) {
 	testutil.Equal(t, fmt.Sprint(err, ": names the variable"), strings.Contains(fmt.Sprint(err), "NETSY_DATA_DIR"), true)
 
 	testutil.Must(t, run(commented, "--validate", "--data-dir", dir+"/data"))
-	testutil.Must(t, run(dir+"/disk#2", "--validate"))
+	testutil.Must(t, run(dir+"/disk #2", "--validate"))
 
 	testutil.Must(t, run(commented))
 	testutil.Equal(t, "a start warns: "+warnings, strings.Contains(warnings, "a line of its own"), true)

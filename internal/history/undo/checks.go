@@ -155,7 +155,9 @@ func (p *Plan) checkOwners(ctx context.Context) error {
 		switch {
 		case slices.ContainsFunc(s.owners, func(o kube.Owner) bool { return living.find(s, o) != nil }):
 			// The replacement of an EndpointSlice has another name, so the old one would add the addresses of dead Pods.
-			hasReplacement := p.state.origin == fromDeletion || (s.Action == Create && controlled(s.owners))
+			// An operator who names the slice knows better.
+			isUnrequested := s.Action == Create && controlled(s.owners) && !p.state.sel.Names(s.Key, s.kube)
+			hasReplacement := p.state.origin == fromDeletion || isUnrequested
 			if s.Kind == "endpointslices" && hasReplacement && !p.verbatim(s.kube) {
 				replaced[s] = true
 			}

@@ -34,7 +34,7 @@ func play(t *testing.T, script string) *buckettest.Fixture {
 		key, owner, _ := strings.Cut(strings.TrimLeft(word, "~-"), "<")
 		o := kubetest.Object{Kind: "Any", UID: key[strings.LastIndex(key, "/")+1:], Deleting: word[0] == '~'}
 		if owner != "" {
-			o.Owners = []kube.Owner{{UID: owner, Controller: true}}
+			o.Owners = []kube.Owner{{Name: owner, UID: owner, Controller: true}}
 		}
 		key = strings.Replace(key, "record/", "secrets/n/"+kube.ReleaseRecordPrefix+"app.", 1)
 		if key[0] != '/' {

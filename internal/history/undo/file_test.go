@@ -73,6 +73,9 @@ func TestImportPlansLikeUndo(t *testing.T) {
 		"a replaced EndpointSlice": {
 			"namespaces/n services/specs/n/s endpointslices/n/old<s @ -endpointslices/n/old endpointslices/n/new<s",
 			inN, Options{}, "skip old"},
+		"an EndpointSlice by its name": {
+			"namespaces/n services/specs/n/s endpointslices/n/old<s @ -endpointslices/n/old",
+			sel{Namespace: "n", Object: "endpointslice/old"}, Options{}, "create old"},
 		"a ReplicaSet without its owner": {
 			web + "@ -deployments/n/web -replicasets/n/rs", sel{Namespace: "n", Object: "rs/rs"}, Options{}, "skip rs"},
 		"a volume without its claim": {

@@ -28,7 +28,8 @@ func (p *Plan) findMoves(ctx context.Context) error {
 			continue
 		}
 		p.warn("the file has a whole Kubernetes cluster, but the prefix %q is in use: %q is not from this file. "+
-			"So the plan leaves out what Kubernetes maintains itself, such as Pods. To move a cluster, import it into an empty prefix",
+			"So the plan leaves out what Kubernetes maintains itself, such as Pods. To move a cluster, import it into an empty prefix. "+
+			"To repeat a move with a newer file, take back the first import",
 			cluster+"/", used)
 	}
 	return nil
