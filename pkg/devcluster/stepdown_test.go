@@ -139,7 +139,7 @@ func startWithOutage(t *testing.T) (c *devcluster.Cluster, all *fault.Store, i i
 	return c, all, i, int64(doc.Epoch)
 }
 
-// askToStepDown requests a step-down, and returns once the handover has begun.
+// askToStepDown requests a step-down, and returns once the hand-over has begun.
 func askToStepDown(t *testing.T, n *node.Node, epoch int64) <-chan error {
 	t.Helper()
 	answer := make(chan error, 1)
@@ -163,7 +163,7 @@ func askToStepDown(t *testing.T, n *node.Node, epoch int64) <-chan error {
 	}
 }
 
-// After a failed handover, the Primary is active and has no transfer hint. It stays ready throughout.
+// After a failed hand-over, the Primary is active and has no transfer hint. It stays ready throughout.
 func TestStepDownThatFails(t *testing.T) {
 	c, all, i, epoch := startWithOutage(t)
 	n := c.Node(i)
@@ -179,7 +179,7 @@ func TestStepDownThatFails(t *testing.T) {
 	stepDown(t, c, "")
 }
 
-// A node that is stopped during a handover shuts down, and doesn't report that it is continuing.
+// A node that is stopped during a hand-over shuts down, and doesn't report that it is continuing.
 func TestStopDuringStepDown(t *testing.T) {
 	c, all, i, epoch := startWithOutage(t)
 	answer := askToStepDown(t, c.Node(i), epoch)

@@ -13,10 +13,10 @@ import (
 )
 
 const (
-	// compareEvery is how often a standby compares its connectivity with that of a suspect leader. Each comparison
+	// compareEvery is how often a waiting elector compares its connectivity with that of a suspect leader. Each comparison
 	// costs two reads.
 	compareEvery = 1500 * time.Millisecond
-	// challengeAfter is how long the comparisons must favour the standby. That gives the leader time to connect to a
+	// challengeAfter is how long the comparisons must favour the waiting elector. That gives the leader time to connect to a
 	// node that has just started, and to record that in the lock.
 	challengeAfter = 3 * time.Second
 	// challengeAgainAfter is the pause after a failed write of a challenge.
@@ -137,7 +137,7 @@ func (e *Elector) compare(ctx context.Context, list *nodeCache) (lock leaderlock
 }
 
 // nodeCache caches the list of registered nodes for increasing periods. A listing costs as much as twelve reads, and a
-// blocked port can make a standby compare its connectivity with the leader's indefinitely.
+// blocked port can make a waiting elector compare its connectivity with the leader's indefinitely.
 type nodeCache struct {
 	list        *registry.NodeList
 	nodes       []registry.Node

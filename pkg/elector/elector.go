@@ -104,7 +104,7 @@ func (e *Elector) Run(ctx context.Context) (err error) {
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	wg.Go(func() { e.witnessOnStandby(ctx) })
+	wg.Go(func() { e.witnessWhileWaiting(ctx) })
 	if e.asker != nil {
 		wg.Go(func() { e.watchLeader(ctx) })
 	}
@@ -289,7 +289,7 @@ func blockedSummary(err error) string {
 const refusedPause = 5 * time.Second
 
 // blockedFor is how long Blocked keeps its error during a retry. It needs a timer because an elector that recovers as a
-// standby gets no other sign of success.
+// waiting elector gets no other sign of success.
 const blockedFor = 2 * refusedPause
 
 // ClusterState returns the state that this elector pushes to nodes, or nil unless it leads. The caller must not modify

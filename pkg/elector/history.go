@@ -48,10 +48,10 @@ func (w *lastSeen) Contradicted(mismatch *registry.MismatchError) {
 	}
 }
 
-// witnessOnStandby reads cluster.json once when another elector leads. Otherwise an elector that has never led would
+// witnessWhileWaiting reads cluster.json once when another elector leads. Otherwise an elector that has never led would
 // mistake an emptied bucket, in which no node is registered, for a new one. It returns after a successful read, or when
 // ctx ends.
-func (e *Elector) witnessOnStandby(ctx context.Context) {
+func (e *Elector) witnessWhileWaiting(ctx context.Context) {
 	backoff := wait.Backoff{First: e.opt.RetryEvery, Longest: time.Minute}
 	for delay := backoff.Next(); wait.For(ctx, delay) == nil; {
 		if _, known := e.lastSeen.Seen(); known {

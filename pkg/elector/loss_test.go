@@ -137,7 +137,7 @@ func TestShortageEndsBeforeTheNextEpoch(t *testing.T) {
 	})
 }
 
-// lostAlone sets up a Primary that acknowledges from its own disk and one follower, and then kills the Primary.
+// lostAlone sets up a Primary that acknowledges from its own disk and one replica, and then kills the Primary.
 func (b *bed) lostAlone(wait time.Duration, change ...func(*Options)) (gone, other *modelNode, e *process) {
 	b.t.Helper()
 	gone = b.add("node-1")

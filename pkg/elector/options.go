@@ -76,7 +76,7 @@ type Options struct {
 	// registrations.
 	OwnNode peerpb.PeerServer
 
-	// ElectorCredentials let a standby ask the lock's holder whether it still leads. Without them the standby never
+	// ElectorCredentials let a waiting elector ask the lock's holder whether it still leads. Without them the waiting elector never
 	// challenges the leader, and polls the lock instead, which costs 24 requests a minute rather than one in two
 	// minutes.
 	ElectorCredentials credentials.TransportCredentials

@@ -62,8 +62,8 @@ func (v *view) promisedNext() bool {
 	return v.anyNode(func(n contact) bool { return record.Epoch(n.state.GetPromisedEpoch()) == v.cluster.Epoch+1 })
 }
 
-// followed reports whether the Primary and its followers outnumber the other nodes. A node with a
-// bad link to the Primary doesn't count as a follower, because it could not connect again.
+// followed reports whether the Primary and its replicas outnumber the other nodes. A node with a
+// bad link to the Primary doesn't count, because it could not connect again.
 func (v *view) followed() bool {
 	followers := 0
 	for _, s := range v.heard {

@@ -387,7 +387,7 @@ func TestHintForExhaustively(t *testing.T) {
 					want = TransferHint{}
 				}
 				term := &peerpb.NodeState{NodeId: "n3", ServedEpoch: served}
-				heard := &peerpb.NodeState{NodeId: "n4", Tail: &peerpb.Pos{Epoch: served}} // a follower of a Primary that is gone
+				heard := &peerpb.NodeState{NodeId: "n4", Tail: &peerpb.Pos{Epoch: served}} // a replica of a Primary that is gone
 				for _, states := range [][]*peerpb.NodeState{{nil, said("n1", a), said("n2", b), term}, {heard, said("n2", b), nil, said("n1", a)}} {
 					if got := HintFor(states, record.Epoch(next)); got != want && a != b {
 						t.Errorf("resigned %d and %d, was Primary in %d, election of %d: %+v, want %+v", a, b, served, next, got, want)

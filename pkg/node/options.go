@@ -70,7 +70,7 @@ type Options struct {
 	// The fields from here to CompactionRevisions override Settings unless they are zero. A new
 	// setting needs no such field.
 	HeartbeatInterval   time.Duration
-	DegradationCount    int // missed heartbeats after which a follower or the Primary counts as lost
+	DegradationCount    int // missed heartbeats after which a replica or the Primary counts as lost
 	Quorum              int // for this and the following fields, see primary.Settings
 	QuorumTimeout       time.Duration
 	FlushBytes          int

@@ -174,7 +174,7 @@ func (d *shutdown) release() error {
 	d.checker = n.monitor.newChecker()
 	d.leaver = leaver{Self: n.ref(), Store: n.mvcc, Registry: n.witnessed, Upload: d.upload}
 	// The node follows until it is dropped, because writes may need its acks until then. It then
-	// asks again, because a Primary may give a follower its vote back.
+	// asks again, because a Primary may give a replica its vote back.
 	for range 2 {
 		if n.mvcc.ElectionState().Promised != d.flushed { // also equal on a node that has never had a role
 			if err := d.retry(releaseRetry, d.resignVote); err != nil {

@@ -114,7 +114,7 @@ const (
 	PrimaryStartFailed = "primary_start_failed"
 	// PrimaryEnded: This node's term has ended; see reason.
 	PrimaryEnded = "primary_ended"
-	// PrimaryDrainFailed: A term ended before the handover was complete.
+	// PrimaryDrainFailed: A term ended before the hand-over was complete.
 	PrimaryDrainFailed = "primary_drain_failed"
 	// StopWaits: A stopping node is waiting until the cluster no longer needs its disk; at_risk describes the data that
 	// depends on it.
@@ -216,7 +216,7 @@ const (
 	LossAccepted = "loss_accepted"
 	// ElectionUntold: A new Primary has not been notified of its election yet.
 	ElectionUntold = "election_untold"
-	// ElectionWish: An election was triggered by a handover request.
+	// ElectionWish: An election was triggered by a hand-over request.
 	ElectionWish = "election_wish"
 	// LeaderLockTaken: This process acquired the leader lock for its role.
 	LeaderLockTaken = "leader_lock_taken"
@@ -442,7 +442,7 @@ const (
 
 // Following an etcd.
 const (
-	// EtcdFollowTurn: This follower has become the one that writes, or stands by.
+	// EtcdFollowTurn: This follower has become the one that writes, or a spare.
 	EtcdFollowTurn = "etcd_follow_turn"
 	// EtcdFollowSnapshot: The follower takes a snapshot of etcd, to continue from it or to compare it.
 	EtcdFollowSnapshot = "etcd_follow_snapshot"

@@ -39,7 +39,7 @@ func (c *Copier) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		mine := turn.take(ctx)
 		if !mine {
-			turn.standBy()
+			turn.becomeSpare()
 			c.o.Hazards(ctx) // keeps the process's own metrics current
 			checked = time.Time{}
 			_ = wait.For(ctx, watchEvery)
@@ -84,7 +84,7 @@ func (c *Copier) followActive(ctx context.Context) error {
 	return err
 }
 
-// Err returns the error of Run's last pass over the log, or nil. A standby returns the reported one.
+// Err returns the error of Run's last pass over the log, or nil. A spare copier returns the reported one.
 func (c *Copier) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

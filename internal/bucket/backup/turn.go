@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	watchEvery = 5 * time.Second  // how often a standby reads the report
+	watchEvery = 5 * time.Second  // how often a spare copier reads the report
 	beatEvery  = 10 * time.Second // how often a long pass reports its progress
-	// patience is how long a standby waits for the next beat. It leaves a new copier 20 s to catch
+	// patience is how long a spare copier waits for the next beat. It leaves a new copier 20 s to catch
 	// up before the lag reaches a minute.
 	patience = FollowEvery + beatEvery + watchEvery
 	// deniedPause is the time between reads of the report, if the access policy leaves them out.
@@ -136,8 +136,8 @@ func (t *turn) sameCopy(ctx context.Context, r *Report) bool {
 	return err != nil || r.CopyID == t.knownID()
 }
 
-// standBy takes on the state that the other copier has reported.
-func (t *turn) standBy() {
+// becomeSpare takes on the state that the other copier has reported.
+func (t *turn) becomeSpare() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.result.Revision = t.last.Revision

@@ -60,7 +60,7 @@ func (w *world) report() *backup.Report {
 
 const (
 	maxLag   = 50 * time.Second // including one takeover
-	lostTurn = 35 * time.Second // a standby's next read, and its patience
+	lostTurn = 35 * time.Second // a spare copier's next read, and its patience
 )
 
 // load is loadWithin with the usual limit.
@@ -92,7 +92,7 @@ func TestEachObjectIsSentOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.setHistoryID("a")
-		w.chunks(600) // the first pass takes longer than a standby's patience
+		w.chunks(600) // the first pass takes longer than a spare copier's patience
 		var sent sync.Map
 		var lists atomic.Int64
 		w.runThree(fault.Hook(func(r *fault.Request) {

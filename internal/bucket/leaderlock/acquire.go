@@ -42,7 +42,7 @@ func (l *Lock) acquire(ctx context.Context) (s seen, sent time.Time, err error) 
 				if ctx.Err() != nil {
 					return seen{}, time.Time{}, context.Cause(ctx)
 				}
-				w.recordRead(s, time.Now()) // the winner has no standby yet, so its timeout must count from now
+				w.recordRead(s, time.Now()) // the winner has no deputy yet, so its timeout must count from now
 				l.o.Logger.Info("did not get the leader lock", "event", logevent.LeaderLockMissed, "key", l.o.Key, "reason", err)
 			}
 		}
@@ -123,8 +123,8 @@ func (l *Lock) untilFree(w *watch) time.Duration {
 	if !w.since.IsZero() {
 		left -= time.Since(w.since)
 	}
-	if w.standsBy() && !w.answered.IsZero() {
-		left = min(left, standbyTimeout+extraOf(w.name)-time.Since(w.answered))
+	if w.isDeputy() && !w.answered.IsZero() {
+		left = min(left, deputyTimeout+extraOf(w.name)-time.Since(w.answered))
 	}
 	return left
 }
@@ -139,7 +139,7 @@ func (l *Lock) free(lock seen, w *watch, now time.Time) (vacant time.Time, ok bo
 		return now, true
 	case l.own(lock): // the predecessor may have taken the lock early, just before it died
 		return now.Add(touch), true
-	case w.standsBy() && !w.answered.IsZero() && (early || mayTakeOver(w.name, now, w.answered)):
+	case w.isDeputy() && !w.answered.IsZero() && (early || mayTakeOver(w.name, now, w.answered)):
 		return w.answered.Add(touch + extraOf(w.name)), true
 	case stale(now, w.since, l.o.Timeout):
 		return w.since.Add(l.o.Timeout), true
@@ -246,14 +246,14 @@ func (l *Lock) changeHolder(ctx context.Context, from seen, leader string) (seen
 	}
 }
 
-// swap replaces the given version of the lock with a version that names the given leader and standby. On error it
+// swap replaces the given version of the lock with a version that names the given leader and deputy. On error it
 // returns the attempted contents, without a version.
-func (l *Lock) swap(ctx context.Context, from seen, leader, standby string) (seen, time.Time, error) {
+func (l *Lock) swap(ctx context.Context, from seen, leader, deputy string) (seen, time.Time, error) {
 	b := body{
 		LeaderID: leader,
 		Address:  l.o.Address,
 		Session:  l.session,
-		Standby:  standby,
+		Standby:  deputy,
 		HasKey:   l.o.Keys != nil,
 		Protocol: protocol.Current,
 	}
@@ -292,7 +292,7 @@ func (l *Lock) write(ctx context.Context, from seen, b body) (seen, time.Time, e
 type watch struct {
 	version objectstore.Version
 	since   time.Time // the earliest time at which the last version read is known to have existed; zero before the first read
-	standby string    // the standby named in the last version read
+	deputy  string    // the deputy named in the last version read
 
 	writeID    string // the write id of the last version read
 	challenger string // the challenger's session, if any
@@ -300,8 +300,8 @@ type watch struct {
 	heard   string // write id of the last renewal that the holder reported
 	heardAt time.Time
 
-	name     string    // this process's name as standby; see resetName
-	shown    string    // id of the last answer received under the current standby name, if any
+	name     string    // this process's name as deputy; see resetName
+	shown    string    // id of the last answer received under the current deputy name, if any
 	answered time.Time // when the last answer arrived
 
 	last Answer // the current holder's last answer
@@ -327,7 +327,7 @@ func (w *watch) recordAnswer(a Answer, now time.Time) {
 // recordRoundTrip changes the name if it doesn't suit the distance. One slow probe proves nothing,
 // because it may have opened the connection.
 func (w *watch) recordRoundTrip(d time.Duration) {
-	near := d <= farAbove || w.last.IsStandby // the holder delays a near standby's answers
+	near := d <= farAbove || w.last.IsStandby // the holder delays a near deputy's answers
 	if isFar(w.name) {
 		near = d <= farAbove*2/3 // so that a link at the limit doesn't flap
 	}
@@ -353,7 +353,7 @@ func (w *watch) pause() time.Duration {
 	return wait.UntilTick(askEvery)
 }
 
-// resetName picks a new standby name before an attempt to take the lock. The attempt may take effect late, and further
+// resetName picks a new deputy name before an attempt to take the lock. The attempt may take effect late, and further
 // probes under the old name would assure the holder that no attempt was made.
 func (w *watch) resetName() {
 	w.name, w.shown, w.answered = newWriteID(), "", time.Time{}
@@ -362,8 +362,8 @@ func (w *watch) resetName() {
 	}
 }
 
-// standsBy reports whether the last version read names this process as standby.
-func (w *watch) standsBy() bool { return w.name != "" && w.standby == w.name }
+// isDeputy reports whether the last version read names this process as deputy.
+func (w *watch) isDeputy() bool { return w.name != "" && w.deputy == w.name }
 
 // recordRead records a read of the lock that finished at the given time. If the holder has already reported this
 // version in an answer, the timeout counts from that answer.
@@ -375,7 +375,7 @@ func (w *watch) recordRead(v seen, now time.Time) {
 	if onlyChallenged := v.Challenger.Session != "" && v.Challenger.Of == w.writeID && !w.since.IsZero(); !onlyChallenged {
 		w.since = now
 	}
-	w.version, w.writeID, w.standby, w.challenger = v.version, v.WriteID, v.Standby, v.Challenger.Session
+	w.version, w.writeID, w.deputy, w.challenger = v.version, v.WriteID, v.Standby, v.Challenger.Session
 	if v.WriteID != "" && v.WriteID == w.heard {
 		w.since = w.heardAt
 	}

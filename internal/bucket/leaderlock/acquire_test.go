@@ -19,7 +19,7 @@ type asked struct {
 	mute  atomic.Bool     // probes of a fail
 	hang  atomic.Bool     // probes of a hang, as if its host were down
 	gone  atomic.Bool     // probes of a find its process gone
-	names bool            // a names b as standby
+	names bool            // a names b as deputy
 	looks atomic.Int64    // b's requests
 }
 
@@ -224,10 +224,10 @@ func TestRefusedWriteIsRepeated(t *testing.T) {
 			time.Sleep(time.Minute)
 			p.a.faults.Inject(fault.Fail(objectstore.ErrUnavailable))
 			p.hang.Store(true)
-			refuse(p.b, standbyTimeout+touch)
+			refuse(p.b, deputyTimeout+touch)
 			gone := time.Now()
 			<-p.b.led
-			if d := time.Since(gone); d > standbyTimeout+time.Second || p.a.MayAct() {
+			if d := time.Since(gone); d > deputyTimeout+time.Second || p.a.MayAct() {
 				t.Errorf("taken over after %v; the old holder acts: %v", d, p.a.MayAct())
 			}
 			<-p.term.Done()

@@ -21,7 +21,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
-// Defaults for Options. A holder makes 24 requests a minute. If it dies, its standby takes over after a second, or any
+// Defaults for Options. A holder makes 24 requests a minute. If it dies, its deputy takes over after a second, or any
 // other waiter after 6 s. The holder survives one failed or hanging renewal.
 const (
 	DefaultRenewEvery = 2500 * time.Millisecond
@@ -29,11 +29,11 @@ const (
 )
 
 // Waiters probe the holder every askEvery, or every touchEvery while they could become its
-// standby. They still read the lock every pollEvery, in case the holder answers but no longer renews.
+// deputy. They still read the lock every pollEvery, in case the holder answers but no longer renews.
 const (
 	askEvery   = time.Second
 	touchEvery = 100 * time.Millisecond
-	askTimeout = 500 * time.Millisecond // plus the round trip; a standby needs two probes within standbyTimeout
+	askTimeout = 500 * time.Millisecond // plus the round trip; a deputy needs two probes within deputyTimeout
 	pollEvery  = 2 * time.Minute
 )
 
@@ -54,7 +54,7 @@ type Options struct {
 	Sole bool
 
 	// Ask, if set, probes a holder. It returns the result of the holder's Lock.Answer, or an error if the holder is
-	// unreachable or does not lead. Probes replace most reads of the lock, and let this process become the standby.
+	// unreachable or does not lead. Probes replace most reads of the lock, and let this process become the deputy.
 	Ask func(context.Context, Holder, Probe) (Answer, error)
 
 	// RoundTrip, if set, returns the distance to the holder, which extends the timeout of Ask.
@@ -112,7 +112,7 @@ type Lock struct {
 	lastSent time.Time // when the last successful renewal was sent; zero if the lock is not held
 	renewal  string    // the write id of the last successful renewal
 	vacant   time.Time // see Vacant
-	standbys standbys
+	deputies deputies
 	holder   Holder
 }
 
@@ -125,16 +125,16 @@ func New(o Options) (*Lock, error) {
 }
 
 // MayAct reports whether this process may act as leader now. No other does after Vacant. It checks the clock, because the leader's
-// context is cancelled slightly too late if the process was paused. It can be false briefly while a silent standby is
+// context is cancelled slightly too late if the process was paused. It can be false briefly while a silent deputy is
 // being dropped.
 func (l *Lock) MayAct() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
-	return mayAct(now, l.lastSent, limitOf(l.o.Timeout)) && l.standbys.sureFor(now, touch) > 0
+	return mayAct(now, l.lastSent, limitOf(l.o.Timeout)) && l.deputies.sureFor(now, touch) > 0
 }
 
-// Leads reports whether this process has renewed the lock in time. Unlike MayAct, it ignores that the standby may be
+// Leads reports whether this process has renewed the lock in time. Unlike MayAct, it ignores that the deputy may be
 // taking over.
 func (l *Lock) Leads() bool {
 	l.mu.Lock()

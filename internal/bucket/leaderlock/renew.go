@@ -33,7 +33,7 @@ func (r *renewal) renewed(sent time.Time) {
 	r.l.mu.Lock()
 	if !r.over {
 		r.l.lastSent, r.l.renewal = sent, r.held.WriteID
-		r.l.standbys.known(r.held.Standby)
+		r.l.deputies.known(r.held.Standby)
 	}
 	r.l.mu.Unlock()
 	left := limitOf(r.l.o.Timeout) - elapsed(sent, time.Now())
@@ -75,7 +75,7 @@ func (r *renewal) loop(ctx context.Context) {
 	}
 }
 
-// waitUntilDue waits for RenewEvery. It returns early if the standby falls silent, so that the next renewal can drop
+// waitUntilDue waits for RenewEvery. It returns early if the deputy falls silent, so that the next renewal can drop
 // it.
 func (r *renewal) waitUntilDue(ctx context.Context) error {
 	for due := time.Now().Add(r.l.o.RenewEvery); ; {
@@ -92,7 +92,7 @@ func (r *renewal) waitUntilDue(ctx context.Context) error {
 // renew makes one attempt to renew the lock. It returns ErrLost if the lock is no longer ours. After any other error,
 // the renewal is unconfirmed.
 func (r *renewal) renew(ctx context.Context) error {
-	next, sent, err := r.l.swap(ctx, r.held, r.l.o.LeaderID, r.l.nameStandby())
+	next, sent, err := r.l.swap(ctx, r.held, r.l.o.LeaderID, r.l.nameDeputy())
 	if err == nil {
 		r.held = next
 		r.renewed(sent)

@@ -116,7 +116,7 @@ func TestReservationIsUsedOnlyWithoutOldNodes(t *testing.T) {
 			{objectstore.ErrUnavailable, nil}, {&OldNodesError{}, ErrNoSpace}, {objectstore.ErrUnavailable, ErrNoSpace}, {nil, nil},
 		} {
 			w.set(func() { w.reserveErr = c.check })
-			if replica != nil { // a follower that connects starts the checks, which repeat until one succeeds
+			if replica != nil { // a replica that connects starts the checks, which repeat until one succeeds
 				m.follow(replica.ref)
 				replica = nil
 			}

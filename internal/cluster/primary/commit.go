@@ -137,7 +137,7 @@ func (c *committer) loop(ctx context.Context, done func() bool) error {
 		case <-livenessCheck.C:
 			livenessCheck.Reset(wait.UntilTick(livenessCheckInterval))
 			c.recent = [2]record.Revision{c.recent[1], c.ledger.acknowledged}
-			c.collectAcks() // detects silent followers
+			c.collectAcks() // detects silent replicas
 		}
 	}
 }
@@ -154,7 +154,7 @@ func (c *committer) canTake() bool {
 	return !c.storing && len(c.unstored) == 0 && len(c.inFlight) < maxInFlight && c.bytes < maxInFlightBytes
 }
 
-// take starts committing b. It sends b to the followers immediately, and queues it for the local disk and the object
+// take starts committing b. It sends b to the replicas immediately, and queues it for the local disk and the object
 // log.
 func (c *committer) take(b *batch) {
 	b.taken = time.Now()
@@ -320,7 +320,7 @@ func (c *committer) stored(recs []record.Record, err error) error {
 	return nil
 }
 
-// collectAcks reads the followers' acks and updates their liveness.
+// collectAcks reads the replicas' acks and updates their liveness.
 func (c *committer) collectAcks() {
 	c.followers = c.feed.Followers()
 	c.liveness.observe(c.followers, c.recorded.Voters, c.ledger.assigned, time.Now())
@@ -331,7 +331,7 @@ func (c *committer) collectAcks() {
 		case !f.Connected || !f.Healthy || slices.Contains(c.liveness.silent, f.Ref):
 			delete(c.caught, f.Ref)
 		case f.Receipt >= max(c.ledger.logged, c.overdue, c.recent[0]):
-			// The flag stays set until the follower is late or disconnects, because under load every follower is
+			// The flag stays set until the replica is late or disconnects, because under load every replica is
 			// sometimes a batch behind.
 			c.caught[f.Ref] = true
 		}

@@ -22,14 +22,14 @@ type durability struct {
 	swapping  bool                // a swap is in flight
 	pause     time.Time           // no swap is tried before this time, except to finish a fallback
 	followers []Follower
-	caught    map[registry.NodeRef]bool // followers that have caught up with the object log; see collectAcks
-	overdue   record.Revision           // the last revision whose acks were late; followers need it to count as caught up
-	// recent holds the committed revisions at the last two checks of liveness. A follower needs the
+	caught    map[registry.NodeRef]bool // replicas that have caught up with the object log; see collectAcks
+	overdue   record.Revision           // the last revision whose acks were late; replicas need it to count as caught up
+	// recent holds the committed revisions at the last two checks of liveness. A replica needs the
 	// older one to count as caught up, because the object log may be minutes behind.
 	recent      [2]record.Revision
 	fallingBack bool // see mode
 
-	liveness   followerLiveness
+	liveness   replicaLiveness
 	swapWindow swapWindow
 
 	candidate registry.Durability // the rule that was wanted at the last call of decide
@@ -43,7 +43,7 @@ type durability struct {
 func newDurability(d registry.Durability, unfit func(nodeID string) bool) durability {
 	return durability{
 		recorded: d, known: true, caught: map[registry.NodeRef]bool{},
-		liveness: followerLiveness{nodes: map[registry.NodeRef]*nodeLiveness{}, unfit: unfit},
+		liveness: replicaLiveness{nodes: map[registry.NodeRef]*nodeLiveness{}, unfit: unfit},
 	}
 }
 
@@ -374,7 +374,7 @@ func (c *committer) request(q request) {
 		c.leaving = &q
 		return
 	case askSuccessor:
-		c.collectAcks() // a follower that has just left can't be the successor
+		c.collectAcks() // a replica that has just left can't be the successor
 		q.done <- c.noSuccessor(q.successor)
 		return
 	case withdraw:

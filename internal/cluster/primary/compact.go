@@ -22,7 +22,7 @@ const maxAttempts = 4
 // may return mvcc.ErrCompacted or mvcc.ErrFutureRev.
 //
 // It first notifies the nodes, waiting up to a heartbeat interval. It then records rev in cluster.json, where it
-// outlives this term, compacts the local store, and tells the followers to do the same.
+// outlives this term, compacts the local store, and tells the replicas to do the same.
 func (t *Term) Compact(ctx context.Context, rev record.Revision) error {
 	// The node that forwarded the request may not know yet that a permission was revoked.
 	if a := t.access(ctx); !a.All() {
@@ -32,7 +32,7 @@ func (t *Term) Compact(ctx context.Context, rev record.Revision) error {
 	return err
 }
 
-// compact proposes rev to this node and all followers, and returns their answers. It compacts if all agree, or if force
+// compact proposes rev to this node and all replicas, and returns their answers. It compacts if all agree, or if force
 // is set.
 func (t *Term) compact(ctx context.Context, rev record.Revision, force bool) ([]replication.CompactionAnswer, error) {
 	answers, done, err := t.tryCompact(ctx, rev, force)
@@ -99,7 +99,7 @@ func (t *Term) awaitLogged(ctx context.Context, rev record.Revision) error {
 	return nil
 }
 
-// proposeCompaction asks this node's watches and, unless they refuse, those of every follower. Followers have one
+// proposeCompaction asks this node's watches and, unless they refuse, those of every replica. Replicas have one
 // heartbeat interval to answer.
 func (t *Term) proposeCompaction(ctx context.Context, rev record.Revision, force bool) []replication.CompactionAnswer {
 	own := replication.CompactionAnswer{Ref: t.cfg.Self, Answered: true}

@@ -18,7 +18,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// compacting is a Primary and its followers. Every minute it writes ten revisions, and compacts those older than a
+// compacting is a Primary and its replicas. Every minute it writes ten revisions, and compacts those older than a
 // minute.
 type compacting struct {
 	t     *testing.T
@@ -38,7 +38,7 @@ func startCompacting(t *testing.T) *compacting {
 	return &compacting{t: t, m: m, began: time.Now(), revs: []record.Revision{m.st.Snapshot().Revision()}}
 }
 
-// minute advances by one interval, plus a few seconds for the followers to answer, and checks that the compaction
+// minute advances by one interval, plus a few seconds for the replicas to answer, and checks that the compaction
 // revision is want.
 func (c *compacting) minute(want record.Revision) {
 	c.t.Helper()
@@ -98,8 +98,8 @@ func TestCompactsByItself(t *testing.T) {
 	})
 }
 
-// A follower that needs older revisions, or doesn't answer, delays compaction by one more window. A disconnected
-// follower doesn't.
+// A replica that needs older revisions, or doesn't answer, delays compaction by one more window. A disconnected
+// replica doesn't.
 func TestFollowersHoldCompactionBack(t *testing.T) {
 	for name, hold := range map[string]func(*fakeFollower){
 		"it refuses":           func(p *fakeFollower) { p.needs = 2 },
@@ -204,7 +204,7 @@ func TestOwnWatchHoldsCompactionBack(t *testing.T) {
 	})
 }
 
-// A client's compaction doesn't wait for watches, and waits at most a heartbeat interval for silent followers.
+// A client's compaction doesn't wait for watches, and waits at most a heartbeat interval for silent replicas.
 func TestCompactAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCompacting(t)

@@ -23,14 +23,14 @@ type ruleInputs struct {
 	handingOver bool // the Primary steps down, and stays a voter
 	logOnly     bool // see Config.LogOnly
 
-	silent, onProbation []registry.NodeRef       // see followerLiveness
+	silent, onProbation []registry.NodeRef       // see replicaLiveness
 	unfit               func(nodeID string) bool // see Config.Unfit
-	mostVoters          int                      // see followerLiveness
+	mostVoters          int                      // see replicaLiveness
 	counting            bool                     // writes are currently committed by acks
 }
 
 // wanted returns the rule that cluster.json should have: who votes, and whether acks commit writes. The voters are the
-// fit nodes that answer. A follower becomes a voter once it has caught up. A voter that doesn't answer keeps its vote for a
+// fit nodes that answer. A replica becomes a voter once it has caught up. A voter that doesn't answer keeps its vote for a
 // moment, but only while the other voters can commit without it.
 //
 // Any choice is safe, because the ledger decides when a rule may be recorded.
@@ -97,7 +97,7 @@ func (s *ruleInputs) mayInherit(f Follower, recorded registry.Durability) bool {
 
 func votes(d registry.Durability, ref registry.NodeRef) bool { return slices.Contains(d.Voters, ref) }
 
-// canCommit reports whether the current followers could commit writes under d.
+// canCommit reports whether the current replicas could commit writes under d.
 func (s *ruleInputs) canCommit(d registry.Durability) bool {
 	acks := map[registry.NodeRef]record.Revision{}
 	for _, f := range s.followers {

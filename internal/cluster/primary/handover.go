@@ -126,7 +126,7 @@ func (c *committer) mayPassBacklog(now time.Time) bool {
 	return !c.swapWindow.awaitsDeletion() // an ended term would wait for it too, but serve no reads
 }
 
-// successors returns the followers that could take over now. If the argument named is not empty, only the node with
+// successors returns the replicas that could take over now. If the argument named is not empty, only the node with
 // that id is considered. In mode quorum only voters qualify, because other nodes may lack acknowledged writes.
 func (c *committer) successors(named string) []Follower {
 	s := c.ruleInputs()

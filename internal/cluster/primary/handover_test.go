@@ -62,7 +62,7 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// Without a quorum, any follower that has caught up may take over, even if it is not a voter.
+// Without a quorum, any replica that has caught up may take over, even if it is not a voter.
 func TestHandOverWithoutQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
@@ -108,7 +108,7 @@ func TestHandOverRefused(t *testing.T) {
 				t.Errorf("%s: %v", successor, err)
 			}
 		}
-		// A follower that isn't a voter yet may lack committed writes.
+		// A replica that isn't a voter yet may lack committed writes.
 		c := m.follow(ref(3))
 		synctest.Wait()
 		if err := handOverWithin(t, m, c.ref.NodeID, time.Second); !errors.Is(err, ErrSuccessorUnhealthy) {
@@ -294,7 +294,7 @@ func TestDrainAfterHandOver(t *testing.T) {
 	})
 }
 
-// The test covers every combination of follower state, mode and voter status.
+// The test covers every combination of replica state, mode and voter status.
 func TestMayInheritExhaustively(t *testing.T) {
 	bools := []bool{false, true}
 	for _, mode := range []registry.Mode{registry.ModeQuorum, registry.ModeObjectStorage} {

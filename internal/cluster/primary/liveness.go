@@ -28,9 +28,9 @@ const (
 	minorityWait = 30 * time.Second
 )
 
-// followerLiveness tracks which nodes respond to the Primary. It only influences who should vote, so safety does not
+// replicaLiveness tracks which nodes respond to the Primary. It only influences who should vote, so safety does not
 // depend on it. The caller supplies the time.
-type followerLiveness struct {
+type replicaLiveness struct {
 	nodes map[registry.NodeRef]*nodeLiveness
 	unfit func(nodeID string) bool // see Config.Unfit
 
@@ -49,9 +49,9 @@ type nodeLiveness struct {
 	droppedAt  time.Time
 }
 
-// observe updates the liveness of the followers, and of the voters that have not connected in this term. The argument
-// sent is the last revision that was sent to the followers.
-func (a *followerLiveness) observe(followers []Follower, voters []registry.NodeRef, sent record.Revision, now time.Time) {
+// observe updates the liveness of the replicas, and of the voters that have not connected in this term. The argument
+// sent is the last revision that was sent to the replicas.
+func (a *replicaLiveness) observe(followers []Follower, voters []registry.NodeRef, sent record.Revision, now time.Time) {
 	for _, f := range followers {
 		a.expect(f.Ref)
 	}
@@ -85,7 +85,7 @@ func (a *followerLiveness) observe(followers []Follower, voters []registry.NodeR
 	}
 }
 
-func (a *followerLiveness) expect(ref registry.NodeRef) {
+func (a *replicaLiveness) expect(ref registry.NodeRef) {
 	if a.nodes[ref] == nil {
 		a.nodes[ref] = &nodeLiveness{}
 	}
@@ -111,7 +111,7 @@ func (n *nodeLiveness) observe(f Follower, sent record.Revision, now time.Time) 
 }
 
 // dropped records that a node was dropped from the voters, unless it has not acknowledged anything in this term.
-func (a *followerLiveness) dropped(ref registry.NodeRef, now time.Time) {
+func (a *replicaLiveness) dropped(ref registry.NodeRef, now time.Time) {
 	if n := a.nodes[ref]; n != nil && n.receipt > 0 {
 		n.drops, n.droppedAt, n.heardSince = n.drops+1, now, time.Time{}
 	}

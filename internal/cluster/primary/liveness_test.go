@@ -196,7 +196,7 @@ func TestProbeAdmitsOneSwap(t *testing.T) {
 	}
 }
 
-// ackLate makes the follower acknowledge each record only after lag, until the test ends.
+// ackLate makes the replica acknowledge each record only after lag, until the test ends.
 func (p *fakeFollower) ackLate(t *testing.T, lag time.Duration) {
 	const tick = 50 * time.Millisecond
 	p.mute(true)
@@ -297,7 +297,7 @@ func TestMinorityWaitsBeforeItBecomesAQuorum(t *testing.T) {
 func TestPastMachinesAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, m, _, b := inQuorum(t)
-		a := followerLiveness{nodes: map[registry.NodeRef]*nodeLiveness{}}
+		a := replicaLiveness{nodes: map[registry.NodeRef]*nodeLiveness{}}
 		for i := range 50 {
 			b.gone()
 			a.dropped(b.ref, time.Now())

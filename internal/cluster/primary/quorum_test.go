@@ -59,7 +59,7 @@ type fakeFollower struct {
 	asked   []record.Revision // the revisions of the compaction questions received
 }
 
-// follow connects a fake follower to the machine's term.
+// follow connects a fake replica to the machine's term.
 func (m *machine) follow(ref registry.NodeRef) *fakeFollower {
 	return m.followFeed(ref, m.term.Feed(), m.term.Epoch())
 }
@@ -158,7 +158,7 @@ func (p *fakeFollower) mute(on bool) {
 	p.ack()
 }
 
-// inQuorum returns a machine whose term has two followers and commits by acks.
+// inQuorum returns a machine whose term has two replicas and commits by acks.
 func inQuorum(t *testing.T) (w *world, m *machine, a, b *fakeFollower) {
 	w = newWorld(t)
 	m = w.machine("p")

@@ -11,7 +11,7 @@ import (
 // Follower is a replica as the Primary sees it.
 type Follower = replication.Follower
 
-// replicas is the committer's view of the followers, implemented by *replication.Feed. Only Round blocks on a follower.
+// replicas is the committer's view of the replicas, implemented by *replication.Feed. Only Round blocks on a replica.
 type replicas interface {
 	Send([]record.Record)
 	Stored(record.Revision)

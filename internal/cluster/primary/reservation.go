@@ -15,8 +15,8 @@ import (
 // that a quorum can use them while it doesn't. See "The jump" in DESIGN.md.
 type reservation struct {
 	busy      bool
-	connected int  // the number of followers when reserveNext last ran
-	recheck   bool // a follower has connected since the last attempt began, and may be of an earlier version
+	connected int  // the number of replicas when reserveNext last ran
+	recheck   bool // a replica has connected since the last attempt began, and may be of an earlier version
 	retry     time.Time
 	backoff   wait.Backoff
 }

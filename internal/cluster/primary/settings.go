@@ -22,7 +22,7 @@ type Settings struct {
 	FlushAge   time.Duration
 	Window     Window
 
-	// Followers send a message every HeartbeatInterval, and count as unhealthy after missing
+	// Replicas send a message every HeartbeatInterval, and count as unhealthy after missing
 	// DegradationCount of them.
 	HeartbeatInterval time.Duration
 	DegradationCount  int

@@ -23,7 +23,7 @@ type streamState struct {
 	answer   answer          // the last compaction answer
 }
 
-// answer is a follower's answer to a compaction question. The zero value means no answer.
+// answer is a replica's answer to a compaction question. The zero value means no answer.
 type answer struct {
 	number uint64
 	agreed bool

@@ -15,8 +15,8 @@ import (
 // a slice header.
 const recordOverhead = 256
 
-// batch is a run of whole revisions from the sequencer. It is encoded once, when the first follower needs it, and all
-// followers share the bytes. So the sequencer never pays for encoding, and neither does a Primary without followers.
+// batch is a run of whole revisions from the sequencer. It is encoded once, when the first replica needs it, and all
+// replicas share the bytes. So the sequencer never pays for encoding, and neither does a Primary without replicas.
 type batch struct {
 	first, last record.Revision
 	size        int
@@ -26,7 +26,7 @@ type batch struct {
 	encoded []encoded
 }
 
-// encoded is an element of a message. It is shared between followers and never modified.
+// encoded is an element of a message. It is shared between replicas and never modified.
 type encoded struct {
 	rev  record.Revision
 	msg  []byte

@@ -31,7 +31,7 @@ func benchRecords(first record.Revision, n int) []record.Record {
 }
 
 // BenchmarkMicroMessage measures one follow-stream message with n records of 1 KiB. "encode" is the Primary's shared
-// work plus that for one follower. "decode" is the follower's work before it stores the records.
+// work plus that for one replica. "decode" is the replica's work before it stores the records.
 func BenchmarkMicroMessage(b *testing.B) {
 	for _, n := range []int{1, 64, 512} {
 		recs := benchRecords(2, n)
@@ -78,7 +78,7 @@ func appendMessage(b *testing.B, recs []record.Record) []byte {
 	return msg
 }
 
-// BenchmarkMicroReplicate measures one batch of n records of 1 KiB: sent over an in-memory stream, stored by a follower
+// BenchmarkMicroReplicate measures one batch of n records of 1 KiB: sent over an in-memory stream, stored by a replica
 // with an fsync, acknowledged, committed and published. It excludes the Primary's own disk.
 func BenchmarkMicroReplicate(b *testing.B) {
 	for _, n := range []int{1, 64, 512} {
@@ -114,8 +114,8 @@ func benchReplicate(b *testing.B, n int) {
 	}
 }
 
-// BenchmarkMicroFollowDeletion measures one deletion of 100,000 keys on a follower. It reports the CPU time until the
-// ack, which delays all later writes, and until publication, which delays this follower's clients.
+// BenchmarkMicroFollowDeletion measures one deletion of 100,000 keys on a replica. It reports the CPU time until the
+// ack, which delays all later writes, and until publication, which delays this replica's clients.
 func BenchmarkMicroFollowDeletion(b *testing.B) {
 	const keys = 100_000
 	runtime.LockOSThread()

@@ -10,26 +10,26 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// compactionQuery asks followers whether history may be compacted. The zero value asks nothing.
+// compactionQuery asks replicas whether history may be compacted. The zero value asks nothing.
 type compactionQuery struct {
 	number uint64 // sequence number within the feed, starting at 1
 	rev    record.Revision
 	force  bool
 }
 
-// CompactionAnswer is one follower's response to AskCompaction.
+// CompactionAnswer is one replica's response to AskCompaction.
 type CompactionAnswer struct {
 	Ref      registry.NodeRef
 	Answered bool
-	Agreed   bool            // the follower's watches need nothing below the revision, now or later
-	Needed   record.Revision // if Agreed is false, the highest revision that the follower would accept
+	Agreed   bool            // the replica's watches need nothing below the revision, now or later
+	Needed   record.Revision // if Agreed is false, the highest revision that the replica would accept
 }
 
-// AskCompaction asks every follower whether history may be compacted at rev, which must be published. It waits until
-// all have answered or disconnected, or until ctx or the feed ends. It returns an entry for each connected follower,
+// AskCompaction asks every replica whether history may be compacted at rev, which must be published. It waits until
+// all have answered or disconnected, or until ctx or the feed ends. It returns an entry for each connected replica,
 // sorted by id, whether or not it has answered.
 //
-// A follower's agreement is permanent, even if no compaction follows. With force, watches that need older revisions are
+// A replica's agreement is permanent, even if no compaction follows. With force, watches that need older revisions are
 // cancelled. Calls must not overlap.
 func (f *Feed) AskCompaction(ctx context.Context, rev record.Revision, force bool) []CompactionAnswer {
 	news := make(chan struct{}, 1)
@@ -61,7 +61,7 @@ func (f *Feed) beginQuery(rev record.Revision, force bool, news chan struct{}) u
 	return f.queries
 }
 
-// endQuery closes the query, so that followers that connect later aren't asked.
+// endQuery closes the query, so that replicas that connect later aren't asked.
 func (f *Feed) endQuery(news chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -69,7 +69,7 @@ func (f *Feed) endQuery(news chan struct{}) {
 	delete(f.waiters, news)
 }
 
-// compactionAnswers returns the connected followers' answers to query number n, and whether all of them have answered.
+// compactionAnswers returns the connected replicas' answers to query number n, and whether all of them have answered.
 func (f *Feed) compactionAnswers(n uint64) (answers []CompactionAnswer, all bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -103,7 +103,7 @@ func TestAskCompaction(t *testing.T) {
 	}
 }
 
-// AskCompaction waits for a silent follower until ctx ends, stops waiting for one that disconnects, and also asks one
+// AskCompaction waits for a silent replica until ctx ends, stops waiting for one that disconnects, and also asks one
 // that connects meanwhile.
 func TestQuestionsEnd(t *testing.T) {
 	p := newNode(t, "p")
@@ -161,7 +161,7 @@ func TestQuestionsEnd(t *testing.T) {
 
 	go ask(t.Context())
 	query(s)
-	s.cancel() // the last follower leaves
+	s.cancel() // the last replica leaves
 	if got := <-asked; len(got) != 0 {
 		t.Fatalf("all have left: %+v", got)
 	}
@@ -175,7 +175,7 @@ func TestQuestionsEnd(t *testing.T) {
 	if got := <-asked; len(got) > 1 || len(got) == 1 && got[0].Answered {
 		t.Fatalf("a closed feed: %+v", got)
 	}
-	// A follower that connects after the question has ended isn't asked.
+	// A replica that connects after the question has ended isn't asked.
 	f = p.term(2)
 	u := dialRaw(t, f, "u")
 	f.AskCompaction(t.Context(), 1, false)

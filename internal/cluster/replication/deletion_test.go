@@ -11,7 +11,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// A large deletion reaches a current follower as one element, and an older follower record by record. Both end in the
+// A large deletion reaches a current replica as one element, and an older replica record by record. Both end in the
 // same state.
 func TestLargeDeletion(t *testing.T) {
 	keys := rangedel.Large

@@ -31,10 +31,10 @@ func decompress(element []byte) ([]byte, error) {
 	return compress.Decode(element[1:])
 }
 
-// encodings are the kinds of element that a follower accepts, in addition to plain records.
+// encodings are the kinds of element that a replica accepts, in addition to plain records.
 type encodings struct{ deletions, compressed bool }
 
-// adapt rewrites the elements that a follower of an earlier version doesn't accept.
+// adapt rewrites the elements that a replica of an earlier version doesn't accept.
 func (accepts encodings) adapt(elements [][]byte) (out [][]byte, err error) {
 	if accepts.deletions && accepts.compressed {
 		return elements, nil

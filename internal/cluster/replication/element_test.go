@@ -9,7 +9,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// Records are compressed only for a follower that asks for it, from the store as from the ring.
+// Records are compressed only for a replica that asks for it, from the store as from the ring.
 func TestCompressedRecords(t *testing.T) {
 	p := newNode(t, "p")
 	f := p.term(1)

@@ -21,18 +21,18 @@ import (
 )
 
 const (
-	// ringBytes limits the batches kept in memory for lagging followers. It covers a few seconds of heavy writing.
-	// Followers that are further behind are served from SQLite.
+	// ringBytes limits the batches kept in memory for lagging replicas. It covers a few seconds of heavy writing.
+	// Replicas that are further behind are served from SQLite.
 	ringBytes = 32 << 20
 
 	// maxAppend limits the bytes of records in one message, unless a single revision is larger. It is large enough to
 	// amortize fixed costs, and small enough not to delay the next commit notice or round on a slow link.
 	maxAppend = 1 << 20
 
-	// minSilence is the minimum timeout for a silent follower's stream. An fsync on a busy disk can take seconds.
+	// minSilence is the minimum timeout for a silent replica's stream. An fsync on a busy disk can take seconds.
 	minSilence = 10 * time.Second
 
-	// rememberLeft is how long the feed keeps the acks of a follower that has left. A term may outlive many machines.
+	// rememberLeft is how long the feed keeps the acks of a replica that has left. A term may outlive many machines.
 	rememberLeft = time.Minute
 )
 
@@ -43,7 +43,7 @@ type FeedConfig struct {
 	Epoch record.Epoch
 	End   record.Pos // the last stored record; nothing counts as committed until Committed is called
 
-	// HeartbeatInterval is the longest time between two messages from either side. A follower is unhealthy after
+	// HeartbeatInterval is the longest time between two messages from either side. A replica is unhealthy after
 	// DegradationCount intervals of silence.
 	HeartbeatInterval time.Duration
 	DegradationCount  int
@@ -72,8 +72,8 @@ func (c *FeedConfig) setDefaults() {
 	}
 }
 
-// Feed streams one term's history to its followers and collects their acks. All methods are safe for concurrent use,
-// but calls of Send must not overlap. The methods that supply records and progress never block on a follower.
+// Feed streams one term's history to its replicas and collects their acks. All methods are safe for concurrent use,
+// but calls of Send must not overlap. The methods that supply records and progress never block on a replica.
 type Feed struct {
 	cfg    FeedConfig
 	starts []record.Pos
@@ -110,12 +110,12 @@ type replicaCopy struct {
 	needed    record.Revision
 }
 
-// Follower is the state of one replica, as the Primary sees it.
+// Follower is the state of one replica, as the Primary sees it. The name is released. It has nothing to do with the follower of an etcd.
 type Follower struct {
 	Ref       registry.NodeRef
 	Connected bool // its stream is open and the handshake is complete
 	Healthy   bool // it is connected, and has sent a message recently
-	// Receipt is the last revision that is durable on the follower. It remains valid after the follower disconnects.
+	// Receipt is the last revision that is durable on the replica. It remains valid after the replica disconnects.
 	Receipt   record.Revision
 	Published record.Revision // the last revision visible to its clients
 	Needed    record.Revision // the oldest revision that its watches need, or 0
@@ -141,7 +141,7 @@ func NewFeed(ctx context.Context, cfg FeedConfig) (*Feed, error) {
 	return f, nil
 }
 
-// Send queues the next batch for the followers, as soon as its revisions are assigned. The feed retains recs, so the
+// Send queues the next batch for the replicas, as soon as its revisions are assigned. The feed retains recs, so the
 // caller must not modify them. recs must be whole revisions. Send panics unless they directly follow the previous
 // batch, because a gap would corrupt every copy.
 func (f *Feed) Send(recs []record.Record) {
@@ -163,7 +163,7 @@ func (f *Feed) Send(recs []record.Record) {
 	f.wakeLocked()
 }
 
-// trimLocked drops the batches that no connected follower needs. A follower that reconnects is served from the store.
+// trimLocked drops the batches that no connected replica needs. A replica that reconnects is served from the store.
 func (f *Feed) trimLocked() {
 	received := f.stored
 	for _, c := range f.copies {
@@ -182,7 +182,7 @@ func (f *Feed) Stored(rev record.Revision) {
 	f.trimLocked()
 }
 
-// Committed records the Primary's committed revision and compaction revision, and notifies the followers immediately.
+// Committed records the Primary's committed revision and compaction revision, and notifies the replicas immediately.
 func (f *Feed) Committed(rev, compaction record.Revision) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -194,14 +194,14 @@ func (f *Feed) Committed(rev, compaction record.Revision) {
 }
 
 // Logged records that the object log ends at pos. The argument first is the first revision of the log's last chunk.
-// Followers receive both with the next message.
+// Replicas receive both with the next message.
 func (f *Feed) Logged(first record.Revision, pos record.Pos) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.logged = &peerpb.Logged{First: int64(first), Pos: message(pos)}
 }
 
-// WritesWait sets the reason why writes are blocked on object storage, which followers pass on to their clients. An
+// WritesWait sets the reason why writes are blocked on object storage, which replicas pass on to their clients. An
 // empty string clears it.
 func (f *Feed) WritesWait(why string) {
 	f.mu.Lock()
@@ -212,7 +212,7 @@ func (f *Feed) WritesWait(why string) {
 	}
 }
 
-// wakeLocked wakes every follower's sender.
+// wakeLocked wakes every replica's sender.
 func (f *Feed) wakeLocked() {
 	for _, c := range f.copies {
 		if c.stream != nil {
@@ -221,7 +221,7 @@ func (f *Feed) wakeLocked() {
 	}
 }
 
-// Changed returns a channel that is signalled when an ack arrives, or a follower connects, disconnects or falls silent.
+// Changed returns a channel that is signalled when an ack arrives, or a replica connects, disconnects or falls silent.
 func (f *Feed) Changed() <-chan struct{} { return f.changed }
 
 // notify signals c, which has capacity 1, without blocking.

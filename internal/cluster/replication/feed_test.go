@@ -37,7 +37,7 @@ func TestCatchUp(t *testing.T) {
 			p, r := newNode(t, "p"), newNode(t, "r")
 			f := p.term(1)
 			f.ring.limit = c.limit
-			dialRaw(t, f, "slow").join(record.Pos{Epoch: 1, Revision: 1}) // a slow follower keeps the ring full
+			dialRaw(t, f, "slow").join(record.Pos{Epoch: 1, Revision: 1}) // a slow replica keeps the ring full
 			for range 6 {
 				recs := p.make(7, c.value)
 				f.Send(recs)
@@ -95,7 +95,7 @@ func TestUnstoredStaysInMemory(t *testing.T) {
 	f.mu.Unlock()
 }
 
-// A stored batch stays in memory only while a connected follower lacks it.
+// A stored batch stays in memory only while a connected replica lacks it.
 func TestReceivedIsForgotten(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -197,7 +197,7 @@ func TestMissingRecords(t *testing.T) {
 	}
 }
 
-// A follower that doesn't read blocks neither the Primary nor other followers.
+// A replica that doesn't read blocks neither the Primary nor other replicas.
 func TestSlowFollower(t *testing.T) {
 	p, r := newNode(t, "p"), newNode(t, "r")
 	f := p.term(1)
@@ -479,7 +479,7 @@ func TestNewFeedWantsTheSeal(t *testing.T) {
 	}
 }
 
-// A silent follower becomes unhealthy after DegradationCount intervals, and is disconnected after the silence limit.
+// A silent replica becomes unhealthy after DegradationCount intervals, and is disconnected after the silence limit.
 func TestSilentFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &Feed{cfg: FeedConfig{Epoch: 1, HeartbeatInterval: time.Second, DegradationCount: 2}, starts: []record.Pos{{Epoch: 1, Revision: 1}},

@@ -111,7 +111,7 @@ func TestStuckReaderOverGRPC(t *testing.T) {
 	}
 }
 
-// BenchmarkSend measures queueing, encoding and sending a batch of 64 records to n followers. It waits for followers
+// BenchmarkSend measures queueing, encoding and sending a batch of 64 records to n replicas. It waits for replicas
 // that are far behind.
 func BenchmarkSend(b *testing.B) {
 	for _, n := range []int{0, 2} {
@@ -153,7 +153,7 @@ func benchmarkSend(b *testing.B, followers int) {
 	wg.Wait()
 }
 
-// drain runs a follower that acknowledges records without storing them.
+// drain runs a replica that acknowledges records without storing them.
 func drain(f *Feed, id string) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	s := &drained{ctx: ctx, id: id, agreed: make(chan uint64, 1), heard: make(chan record.Revision, 1)}

@@ -48,12 +48,12 @@ func NewMetrics(primary, replica prometheus.Registerer) *Metrics {
 		return f.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
 	}
 	sent := p.NewCounterVec(prometheus.CounterOpts{Name: "netsy_primary_follower_appends_total",
-		Help: "Messages with records sent to followers, by record source."}, []string{"source"})
+		Help: "Messages with records sent to replicas, by record source."}, []string{"source"})
 	m := &Metrics{
 		followers:     gauge(p, "netsy_primary_followers", "Replicas that follow this Primary."),
 		streamsServed: counter(p, "netsy_primary_follow_streams_total", "Follow streams opened by replicas."),
-		acks:          counter(p, "netsy_primary_receipts_total", "Acknowledgements from followers."),
-		rounds:        counter(p, "netsy_primary_rounds_total", "Rounds that asked followers whether the term is still current."),
+		acks:          counter(p, "netsy_primary_receipts_total", "Acknowledgements from replicas."),
+		rounds:        counter(p, "netsy_primary_rounds_total", "Rounds that asked replicas whether the term is still current."),
 		behind:        counter(p, "netsy_primary_followers_behind_total", "Times that a replica was told to load the object log first."),
 		sentRing:      sent.WithLabelValues("memory"),
 		sentStore:     sent.WithLabelValues("store"),
@@ -69,14 +69,14 @@ func NewMetrics(primary, replica prometheus.Registerer) *Metrics {
 	for _, r := range reasons {
 		m.streams.WithLabelValues(r)
 	}
-	m.registerFollowers(p)
+	m.registerReplicas(p)
 	return m
 }
 
-// registerFollowers registers the gauges that are computed at scrape time. They aggregate over all followers, because a
+// registerReplicas registers the gauges that are computed at scrape time. They aggregate over all replicas, because a
 // label per node would grow without bound.
-func (m *Metrics) registerFollowers(p promauto.Factory) {
-	gauge := func(name, help string, of func(followerSummary) float64) {
+func (m *Metrics) registerReplicas(p promauto.Factory) {
+	gauge := func(name, help string, of func(replicaSummary) float64) {
 		p.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
 			f := m.feed.Load()
 			if f == nil {
@@ -86,21 +86,21 @@ func (m *Metrics) registerFollowers(p promauto.Factory) {
 		})
 	}
 	gauge("netsy_primary_followers_healthy", "Replicas that follow this Primary and have responded recently.",
-		func(n followerSummary) float64 { return float64(n.healthy) })
-	gauge("netsy_primary_follower_receipt_age_seconds", "Longest time since any follower's last acknowledgement.",
-		func(n followerSummary) float64 { return n.silent.Seconds() })
-	gauge("netsy_primary_follower_lag_revisions", "Revisions that the slowest follower hasn't stored.",
-		func(n followerSummary) float64 { return float64(n.behind) })
+		func(n replicaSummary) float64 { return float64(n.healthy) })
+	gauge("netsy_primary_follower_receipt_age_seconds", "Longest time since any replica's last acknowledgement.",
+		func(n replicaSummary) float64 { return n.silent.Seconds() })
+	gauge("netsy_primary_follower_lag_revisions", "Revisions that the slowest replica hasn't stored.",
+		func(n replicaSummary) float64 { return float64(n.behind) })
 }
 
-// followerSummary aggregates the state of the connected followers.
-type followerSummary struct {
+// replicaSummary aggregates the state of the connected replicas.
+type replicaSummary struct {
 	healthy int
 	silent  time.Duration   // the longest silence
 	behind  record.Revision // the largest lag
 }
 
-func (f *Feed) now(at time.Time) (n followerSummary) {
+func (f *Feed) now(at time.Time) (n replicaSummary) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, c := range f.copies {

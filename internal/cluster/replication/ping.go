@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Ping measures the round trip to each follower, by node id. It returns when all connected followers have answered, or
+// Ping measures the round trip to each replica, by node id. It returns when all connected replicas have answered, or
 // when ctx or the feed ends. The ping is a round, which a replica answers without waiting for its disk.
 func (f *Feed) Ping(ctx context.Context) map[string]time.Duration {
 	news, start := make(chan struct{}, 1), time.Now()
@@ -24,8 +24,8 @@ func (f *Feed) Ping(ctx context.Context) map[string]time.Duration {
 	return trips
 }
 
-// collectTrips records the elapsed time in the map trips for each follower that has newly answered the given round. It
-// reports whether other followers may still answer.
+// collectTrips records the elapsed time in the map trips for each replica that has newly answered the given round. It
+// reports whether other replicas may still answer.
 func (f *Feed) collectTrips(round uint64, elapsed time.Duration, trips map[string]time.Duration) (pending bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

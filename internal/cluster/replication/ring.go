@@ -7,7 +7,7 @@ import (
 )
 
 // ring holds the newest batches, in order and without gaps. It always keeps batches that the Primary hasn't stored yet,
-// which the commit pipeline bounds. Others are dropped, oldest first, once no follower needs them or the limit is
+// which the commit pipeline bounds. Others are dropped, oldest first, once no replica needs them or the limit is
 // exceeded.
 type ring struct {
 	batches []*batch
@@ -19,7 +19,7 @@ func (r *ring) add(b *batch) {
 	r.batches, r.bytes = append(r.batches, b), r.bytes+b.size
 }
 
-// trim drops stored batches that all followers have received or that exceed the limit.
+// trim drops stored batches that all replicas have received or that exceed the limit.
 func (r *ring) trim(stored, received record.Revision) {
 	n := 0
 	for n < len(r.batches) && r.batches[n].last <= stored && (r.batches[n].last <= received || r.bytes > r.limit) {

@@ -7,10 +7,10 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/registry"
 )
 
-// Round asks every follower whether it still follows this term. An answer proves that the replica had promised no later
+// Round asks every replica whether it still follows this term. An answer proves that the replica had promised no later
 // epoch at some time after the round began.
 //
-// Round passes the followers that have answered this or a later round to the callback, without holding locks. The list
+// Round passes the replicas that have answered this or a later round to the callback, without holding locks. The list
 // may be empty. Round returns nil once the callback returns true, and an error if ctx or the feed ends first.
 func (f *Feed) Round(ctx context.Context, enough func(answered []registry.NodeRef) bool) error {
 	news := make(chan struct{}, 1)
@@ -27,7 +27,7 @@ func (f *Feed) Round(ctx context.Context, enough func(answered []registry.NodeRe
 		select {
 		case <-news:
 		case <-ctx.Done():
-			return fmt.Errorf("replication: round %d: too few followers answered: %w", n, ctx.Err())
+			return fmt.Errorf("replication: round %d: too few replicas answered: %w", n, ctx.Err())
 		case <-f.ctx.Done():
 		}
 	}
@@ -42,7 +42,7 @@ func (f *Feed) beginRound(news chan struct{}) uint64 {
 	return f.round
 }
 
-// tellWaitersLocked wakes pending rounds and queries after a follower has answered or disconnected.
+// tellWaitersLocked wakes pending rounds and queries after a replica has answered or disconnected.
 func (f *Feed) tellWaitersLocked() {
 	for news := range f.waiters {
 		notify(news)

@@ -14,7 +14,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// send is the stream's sender goroutine. It keeps the follower up to date, and sends a message at least every heartbeat
+// send is the stream's sender goroutine. It keeps the replica up to date, and sends a message at least every heartbeat
 // interval.
 func (s *stream) send() error {
 	interval := s.feed.cfg.HeartbeatInterval

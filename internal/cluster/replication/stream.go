@@ -19,13 +19,13 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// stream is the Primary's end of one follower's stream. Three goroutines share it: a receiver, a sender that starts
+// stream is the Primary's end of one replica's stream. Three goroutines share it: a receiver, a sender that starts
 // after the handshake, and the RPC handler. The handler does no I/O, so it can always return and thereby unblock the
 // others.
 type stream struct {
 	feed   *Feed
 	rpc    peerpb.Peer_FollowServer
-	peer   string // the node id in the follower's certificate
+	peer   string // the node id in the replica's certificate
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	wake   chan struct{} // signals that there may be something to send; capacity 1
@@ -63,7 +63,7 @@ func (f *Feed) Serve(peer string, rpc peerpb.Peer_FollowServer) error {
 	return s.status(err)
 }
 
-// watch waits until the stream ends or the follower has been silent for too long.
+// watch waits until the stream ends or the replica has been silent for too long.
 func (s *stream) watch() error {
 	for {
 		select {
@@ -77,7 +77,7 @@ func (s *stream) watch() error {
 	}
 }
 
-// checkSilence signals a change in the follower's health, and reports whether the stream has timed out.
+// checkSilence signals a change in the replica's health, and reports whether the stream has timed out.
 func (f *Feed) checkSilence(s *stream, now time.Time) (giveUp bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -90,7 +90,7 @@ func (f *Feed) checkSilence(s *stream, now time.Time) (giveUp bool) {
 	return now.Sub(s.lastContact) > f.silence()
 }
 
-// leave unregisters the stream, but keeps the follower's acks.
+// leave unregisters the stream, but keeps the replica's acks.
 func (f *Feed) leave(s *stream) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

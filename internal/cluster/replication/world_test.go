@@ -150,7 +150,7 @@ func (n *node) write(count int) record.Revision {
 	return n.w.Revision()
 }
 
-// commit publishes what is stored and tells the followers.
+// commit publishes what is stored and tells the replicas.
 func (n *node) commit() {
 	n.t.Helper()
 	n.publish()
@@ -209,7 +209,7 @@ func (f *following) mustAgree() {
 	}
 }
 
-// await waits until the feed's followers satisfy ok.
+// await waits until the feed's replicas satisfy ok.
 func await(t testing.TB, f *Feed, what string, ok func([]Follower) bool) {
 	t.Helper()
 	limit := time.NewTimer(time.Minute) // reached only if the test fails

@@ -89,7 +89,7 @@ func runHandOver(c *command.Call, b *command.Bucket) (command.Result, error) {
 	return command.WithTable(done, func(w io.Writer) { handOverTable(w, done) }), err
 }
 
-// explainHandOver adds the operator's next step to a handover error.
+// explainHandOver adds the operator's next step to a hand-over error.
 func explainHandOver(c *command.Call, err error) error {
 	switch {
 	case errors.Is(err, transfer.ErrNobody):

@@ -1,4 +1,4 @@
-// Package transfer is the admin's side of a handover: it asks the Primary to step down and waits for a successor.
+// Package transfer is the admin's side of a hand-over: it asks the Primary to step down and waits for a successor.
 package transfer
 
 import (
@@ -54,7 +54,7 @@ type Term struct {
 	Primary registry.NodeRef `json:"primary"`
 }
 
-// Result describes the outcome of a handover.
+// Result describes the outcome of a hand-over.
 type Result struct {
 	Before       Term            `json:"before"`
 	Wished       string          `json:"wished"` // the requested successor, if any
@@ -67,7 +67,7 @@ type Result struct {
 }
 
 // Run asks the Primary to step down, and waits until a new term is active or ctx is done. Even on error, the result
-// reports how far the handover got. It is nil if nothing was changed.
+// reports how far the hand-over got. It is nil if nothing was changed.
 func Run(ctx context.Context, req Request) (*Result, error) {
 	if req.Cluster.Primary.IsZero() {
 		return nil, fmt.Errorf("%w: cluster.json names none in epoch %d", ErrNoPrimary, req.Cluster.Epoch)

@@ -13,14 +13,14 @@ import (
 	"github.com/netsy-io/netsy/pkg/record"
 )
 
-// pollInterval is how often each node is polled. It is short compared with a handover.
+// pollInterval is how often each node is polled. It is short compared with a hand-over.
 const pollInterval = 20 * time.Millisecond
 
 // askTimeout bounds one poll, so that a hung request is retried.
 const askTimeout = time.Second
 
 // relistInterval is how often the registrations are listed while no successor is known. Most
-// handovers end before the first listing.
+// hand-overs end before the first listing.
 const relistInterval = 500 * time.Millisecond
 
 // nextTerm polls all nodes until one reports that it is the active Primary of a later epoch.

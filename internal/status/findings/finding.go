@@ -154,7 +154,7 @@ var checks = []struct {
 	{settingsFindings, OnSettings, false},
 	{leftoverFindings, OnSettings, false},
 	{heartbeatFindings, OnSettings, false},
-	{standbyFindings, OnElection, false},
+	{soleElectorFindings, OnElection, false},
 	{compactorFindings, OnCompactor, false},
 	{listenerFindings, OnClients, false},
 	{problemFindings, OnBucket, false},

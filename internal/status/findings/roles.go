@@ -64,9 +64,9 @@ func leftoverFindings(s *Observation) []Finding {
 		fmt.Sprintf("To have all processes follow it, run `%s`. To drop it, run `%s`.", keep, drop))}
 }
 
-// standbyFindings reports an elector that no other could replace. A lone node's own elector fails
+// soleElectorFindings reports an elector that no other could replace. A lone node's own elector fails
 // only together with it.
-func standbyFindings(s *Observation) []Finding {
+func soleElectorFindings(s *Observation) []Finding {
 	r := s.View.Roles
 	if r == nil || !r.Complete || len(r.Electors) != 1 || !r.Electors[0].Leads {
 		return nil

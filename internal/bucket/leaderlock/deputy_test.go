@@ -17,7 +17,7 @@ import (
 	"github.com/netsy-io/netsy/pkg/objectstore/fault"
 )
 
-// The holder never acts after the time at which its standby considers the lock vacant, which precedes the takeover. The
+// The holder never acts after the time at which its deputy considers the lock vacant, which precedes the takeover. The
 // test covers clock rates from 95% to 105%, and any delay of the answer.
 func TestNeverTwoWithStandby(t *testing.T) {
 	neverTwoWith(t, "a")
@@ -25,7 +25,7 @@ func TestNeverTwoWithStandby(t *testing.T) {
 }
 
 func neverTwoWith(t *testing.T, name string) {
-	if touch > standbyTimeout {
+	if touch > deputyTimeout {
 		t.Error("the lock would be taken before it is vacant")
 	}
 	for _, holderRate := range []int{95, 98, 100, 102, 105} {
@@ -48,7 +48,7 @@ func neverTwoWith(t *testing.T, name string) {
 
 // TestStandbys checks the holder's bookkeeping of waiters.
 func TestStandbys(t *testing.T) {
-	var s standbys
+	var s deputies
 	ask := func(ms int, name, shown string) string { return s.ask(Probe{Standby: name, Shown: shown}, at(ms)) }
 	if !(s.sureFor(at(0), time.Hour) == time.Hour) {
 		t.Error("not sure without a standby")
@@ -98,7 +98,7 @@ func TestStandbys(t *testing.T) {
 	}
 }
 
-// Whenever and however the holder dies, its standby takes over quickly, but only after the holder's right to act has
+// Whenever and however the holder dies, its deputy takes over quickly, but only after the holder's right to act has
 // expired.
 func TestStandbyTakesOver(t *testing.T) {
 	for name, cut := range map[string]func(*asked){
@@ -120,7 +120,7 @@ func TestStandbyTakesOver(t *testing.T) {
 					if p.a.MayAct() {
 						t.Error("both act")
 					}
-					if d := time.Since(at); d > standbyTimeout {
+					if d := time.Since(at); d > deputyTimeout {
 						t.Errorf("taken over after %v", d)
 					}
 					if d := p.b.Vacant().Sub(at); d < touch-holdEvery || d > touch {
@@ -156,7 +156,7 @@ func TestDistantStandbyTakesOver(t *testing.T) {
 			p.hang.Store(true)
 			lost := time.Now()
 			<-p.b.led
-			if took, want := time.Since(lost), standbyTimeout+farExtra+roundTrip; took > want || p.a.MayAct() {
+			if took, want := time.Since(lost), deputyTimeout+farExtra+roundTrip; took > want || p.a.MayAct() {
 				t.Errorf("round trip %v: taken over after %v, want %v; both act: %t", roundTrip, took, want, p.a.MayAct())
 			}
 			<-p.term.Done()
@@ -202,7 +202,7 @@ func TestEarlyTakeoverIsNotPassedOn(t *testing.T) {
 	})
 }
 
-// A holder whose standby can't reach it drops the standby, and keeps leading.
+// A holder whose deputy can't reach it drops the deputy, and keeps leading.
 func TestHolderDropsStandby(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		p := askedPair(t, s, true)
@@ -225,14 +225,14 @@ func TestHolderDropsStandby(t *testing.T) {
 	})
 }
 
-// A standby's takeover is delayed until it can reach the holder again. Its new probes must not assure the holder that
+// A deputy's takeover is delayed until it can reach the holder again. Its new probes must not assure the holder that
 // the lock is safe.
 func TestStandbyTakesOverLate(t *testing.T) {
 	bubble(t, func(t *testing.T, s objectstore.Store) {
 		p := askedPair(t, s, true)
 		time.Sleep(time.Minute)
 		var late fault.Late
-		p.a.faults.Inject(fault.Fail(objectstore.ErrUnavailable)) // it can't drop its standby
+		p.a.faults.Inject(fault.Fail(objectstore.ErrUnavailable)) // it can't drop its deputy
 		p.b.faults.Inject(fault.If(fault.Puts(key), late.Fault()))
 		p.hang.Store(true)
 		for late.Held() == 0 {
@@ -291,7 +291,7 @@ func (c *cutOff) over() {
 	}
 }
 
-// compete returns how often a standby took the lock.
+// compete returns how often a deputy took the lock.
 func compete(t *testing.T, s objectstore.Store, r *rand.Rand) (took int) {
 	var all sync.Map // by address
 	var calm atomic.Bool
