@@ -1,4 +1,4 @@
-package ctl
+package ctl_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 )
 
 // TestPastedCommands runs the commands that netsyctl suggests in a shell with a different working directory and an
@@ -17,34 +19,34 @@ func TestPastedCommands(t *testing.T) {
 		t.Skip("no bash here")
 	}
 	const odd = `it's "a" $(echo b)`
-	ours, other, self := keep(t), keep(t), orPanic(os.Executable())
-	t.Chdir(filepath.Dir(ours.dir))
-	if err := os.Rename(ours.dir, odd); err != nil {
+	ours, other, self := ctltest.NewBucket(t), ctltest.NewBucket(t), ctltest.OrPanic(os.Executable())
+	t.Chdir(filepath.Dir(ours.Dir))
+	if err := os.Rename(ours.Dir, odd); err != nil {
 		t.Fatal(err)
 	}
-	withContexts(t, fmt.Sprintf(`{"current": "other", "contexts": {"other": {"bucket": %q}}}`, other.dir))
-	mustRun(t, "pin", "add", "kept")
+	ctltest.WithContexts(t, fmt.Sprintf(`{"current": "other", "contexts": {"other": {"bucket": %q}}}`, other.Dir))
+	ctltest.MustRun(t, "pin", "add", "kept")
 	t.Setenv("NETSY_BUCKET", odd)
-	if out := mustRun(t, "pin", "add", "kept"); !strings.Contains(out, odd+" (from NETSY_BUCKET)") {
+	if out := ctltest.MustRun(t, "pin", "add", "kept"); !strings.Contains(out, odd+" (from NETSY_BUCKET)") {
 		t.Errorf("the change doesn't name its bucket:\n%s", out)
 	}
 	for _, step := range []struct{ command, advice, prints string }{
 		{"pin add kept", `remove it with (.*)`, odd + ":\nremoved the pin kept"},
 		{"pin remove kept", `(netsyctl .*) shows the pins`, "SIZE"}, // and no row after the headings
 	} {
-		_, err := run(t, strings.Fields(step.command)...)
+		_, err := ctltest.Run(t, strings.Fields(step.command)...)
 		m := regexp.MustCompile(step.advice).FindStringSubmatch(fmt.Sprint(err))
 		if m == nil {
 			t.Fatalf("%s: %v", step.command, err)
 		}
 		cmd := exec.Command("bash", "-c", `netsyctl() { "$0" "$@"; }; `+m[1], self)
 		cmd.Dir = t.TempDir()
-		cmd.Env = append(os.Environ(), asNetsyctl+"=1", "NETSY_CONTEXT=other", "NETSY_BUCKET="+other.dir, "NETSY_CONFIG="+other.config)
+		cmd.Env = append(os.Environ(), asNetsyctl+"=1", "NETSY_CONTEXT=other", "NETSY_BUCKET="+other.Dir, "NETSY_CONFIG="+other.Config)
 		if out, err := cmd.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), step.prints+"\n") {
 			t.Errorf("%s: %v\n%s", m[1], err, out)
 		}
 	}
-	if out := mustRun(t, "pin", "list", "--context", "other"); !strings.Contains(out, "kept") {
+	if out := ctltest.MustRun(t, "pin", "list", "--context", "other"); !strings.Contains(out, "kept") {
 		t.Errorf("the other cluster has lost its pin:\n%s", out)
 	}
 }

@@ -156,3 +156,11 @@ func inspectProduct(t *testing.T, visit func(token.Position, ast.Node)) {
 		}
 	}
 }
+
+// orPanic is ctltest.OrPanic, which a test inside package ctl can't import.
+func orPanic[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}

@@ -1,8 +1,6 @@
-package ctl
+package ctl_test
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"path/filepath"
 	"runtime"
@@ -13,27 +11,10 @@ import (
 
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/base/version"
+	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 )
-
-// run executes one command line and returns what it wrote to stdout.
-func run(t *testing.T, args ...string) (string, error) {
-	t.Helper()
-	var out bytes.Buffer
-	app := App()
-	app.Writer, app.ErrWriter = &out, &out
-	err := app.RunContext(context.Background(), append([]string{"netsyctl"}, args...))
-	return out.String(), err
-}
-
-func mustRun(t *testing.T, args ...string) string {
-	t.Helper()
-	out, err := run(t, args...)
-	if err != nil {
-		t.Fatalf("netsyctl %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
-	return out
-}
 
 // Every command has a usage line and an example.
 func TestHelpTeaches(t *testing.T) {
@@ -47,7 +28,7 @@ func TestHelpTeaches(t *testing.T) {
 			if c.Usage == "" || !strings.Contains(c.Description, "netsyctl "+strings.Join(p, " ")) {
 				t.Errorf("%v: help lacks a usage line or an example", p)
 			}
-			if out := mustRun(t, append(p, "--help")...); !strings.Contains(out, c.Usage) {
+			if out := ctltest.MustRun(t, append(p, "--help")...); !strings.Contains(out, c.Usage) {
 				t.Errorf("%v --help shows\n%s", p, out)
 			}
 			if c.Action == nil {
@@ -56,7 +37,7 @@ func TestHelpTeaches(t *testing.T) {
 			walk(p, c.Subcommands)
 		}
 	}
-	walk(nil, App().Commands)
+	walk(nil, ctl.App().Commands)
 }
 
 func TestWrongUse(t *testing.T) {
@@ -77,34 +58,34 @@ func TestWrongUse(t *testing.T) {
 		"want no arguments":                                                                                          {"config", "sample", "x"},
 		"--output must be one of table, json, yaml":                                                                  {"cert", "inspect", "-o", "xml", "x"},
 	} {
-		out, err := run(t, args...)
+		out, err := ctltest.Run(t, args...)
 		if err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v: got %v, want %q", args, err, says)
 		}
-		if ExitStatus(err) != exitInconclusive {
-			t.Errorf("%v: status %d", args, ExitStatus(err))
+		if ctl.ExitStatus(err) != ctltest.ExitInconclusive {
+			t.Errorf("%v: status %d", args, ctl.ExitStatus(err))
 		}
 		if strings.Contains(out, "Incorrect Usage") {
 			t.Errorf("%v prints the whole help:\n%s", args, out)
 		}
 	}
-	if out := mustRun(t, "help", "cert", "ca"); out != mustRun(t, "cert", "ca", "--help") || !strings.Contains(out, "netsyctl cert ca") {
+	if out := ctltest.MustRun(t, "help", "cert", "ca"); out != ctltest.MustRun(t, "cert", "ca", "--help") || !strings.Contains(out, "netsyctl cert ca") {
 		t.Errorf("help cert ca shows\n%s", out)
 	}
 	for _, args := range [][]string{{}, {"cert"}, {"config"}, {"help"}} {
-		if out := mustRun(t, args...); !strings.Contains(out, "COMMANDS:") {
+		if out := ctltest.MustRun(t, args...); !strings.Contains(out, "COMMANDS:") {
 			t.Errorf("%v shows no help:\n%s", args, out)
 		}
 	}
 }
 
 func TestVersion(t *testing.T) {
-	flag, command := mustRun(t, "--version"), mustRun(t, "version")
+	flag, command := ctltest.MustRun(t, "--version"), ctltest.MustRun(t, "version")
 	if flag != command || !strings.HasPrefix(flag, "netsyctl version dev (commit ") || !strings.Contains(flag, runtime.Version()) {
 		t.Errorf("%q, %q", flag, command)
 	}
 	var i version.Info
-	if err := json.Unmarshal([]byte(mustRun(t, "version", "-o", "json")), &i); err != nil || i != version.Get() {
+	if err := json.Unmarshal([]byte(ctltest.MustRun(t, "version", "-o", "json")), &i); err != nil || i != version.Get() {
 		t.Errorf("%+v, %v", i, err)
 	}
 }
@@ -118,20 +99,20 @@ func TestNumbersAreDecimal(t *testing.T) {
 			p := append(append([]string{}, path...), c.Name)
 			for _, f := range c.Flags {
 				with := func(value string) error {
-					_, err := run(t, append(p, "--"+f.Names()[0]+"="+value, "--help")...)
+					_, err := ctltest.Run(t, append(p, "--"+f.Names()[0]+"="+value, "--help")...)
 					return err
 				}
 				if err := with("08"); err != nil && with("8") == nil {
 					t.Errorf("%v: %v", p, err)
 				}
-				if err := with("?"); err != nil && (!strings.Contains(err.Error(), "must be") || ExitStatus(err) != exitInconclusive) {
+				if err := with("?"); err != nil && (!strings.Contains(err.Error(), "must be") || ctl.ExitStatus(err) != ctltest.ExitInconclusive) {
 					t.Errorf("%v: %v", p, err)
 				}
 			}
 			walk(p, c.Subcommands)
 		}
 	}
-	walk(nil, App().Commands)
+	walk(nil, ctl.App().Commands)
 }
 
 // A value out of bounds is a usage error, which is found before the bucket is opened.
@@ -145,8 +126,8 @@ func TestBoundsOfFlags(t *testing.T) {
 		"cluster quota set r --writes -1":           "--writes must be from 0 to",
 		"bucket datafile cat --values hex bucket:x": "--values must be one of base64, text, none",
 	} {
-		_, err := run(t, strings.Fields(line)...)
-		if ExitStatus(err) != exitInconclusive || !strings.Contains(err.Error(), want) {
+		_, err := ctltest.Run(t, strings.Fields(line)...)
+		if ctl.ExitStatus(err) != ctltest.ExitInconclusive || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want a usage error with %q", line, err, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package ctl
+package ctl_test
 
 import (
 	"os"
@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/netsy-io/netsy/internal/ctl"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 )
 
 func TestEveryConfigFlagHasABucketFlag(t *testing.T) {
@@ -23,7 +26,7 @@ func TestEveryConfigFlagHasABucketFlag(t *testing.T) {
 			walk(c.Subcommands)
 		}
 	}
-	walk(App().Commands)
+	walk(ctl.App().Commands)
 }
 
 // TestWhichBucket checks the order of precedence: flag, environment variable, current context. None of the buckets
@@ -55,7 +58,7 @@ func TestWhichBucket(t *testing.T) {
 		{"", "status --bucket s3:/typo", "must be s3://"},
 	} {
 		t.Setenv("NETSY_BUCKET", c.variable)
-		if _, err := run(t, strings.Fields(c.args)...); err == nil || !strings.Contains(err.Error(), c.says) {
+		if _, err := ctltest.Run(t, strings.Fields(c.args)...); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("NETSY_BUCKET=%s netsyctl %s: got %v, want %q", c.variable, c.args, err, c.says)
 		}
 	}

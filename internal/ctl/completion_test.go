@@ -1,4 +1,4 @@
-package ctl
+package ctl_test
 
 import (
 	"context"
@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"go.uber.org/goleak"
+	"github.com/netsy-io/netsy/internal/ctl"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 )
 
 // asNetsyctl is an environment variable that makes the test binary run as netsyctl.
@@ -17,18 +18,13 @@ const asNetsyctl = "NETSYCTL_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asNetsyctl) != "" {
-		err := App().RunContext(context.Background(), os.Args)
+		err := ctl.App().RunContext(context.Background(), os.Args)
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 		}
-		os.Exit(ExitStatus(err))
+		os.Exit(ctl.ExitStatus(err))
 	}
-	// Isolate the tests from the caller's environment.
-	for _, name := range []string{"NETSY_CONFIG", "NETSY_CONTEXT", "NETSY_TLS_CA", "NETSY_TLS_CERT", "NETSY_TLS_KEY"} {
-		os.Unsetenv(name)
-	}
-	os.Setenv("NETSY_CONTEXTS", os.DevNull+".none")
-	goleak.VerifyTestMain(m)
+	ctltest.Main(m)
 }
 
 // TestBashCompletion runs the script in a real bash.
@@ -73,13 +69,13 @@ func quoteAll(words []string) string {
 }
 
 func TestCompletionScripts(t *testing.T) {
-	if out := mustRun(t, "completion", "zsh"); !strings.HasPrefix(out, "#compdef netsyctl\n") {
+	if out := ctltest.MustRun(t, "completion", "zsh"); !strings.HasPrefix(out, "#compdef netsyctl\n") {
 		t.Errorf("got\n%s", out)
 	}
-	if out := mustRun(t, "completion", "fish"); !strings.Contains(out, "complete -c netsyctl") || !strings.Contains(out, "snapshot") {
+	if out := ctltest.MustRun(t, "completion", "fish"); !strings.Contains(out, "complete -c netsyctl") || !strings.Contains(out, "snapshot") {
 		t.Errorf("got\n%s", out)
 	}
-	if _, err := run(t, "completion", "tcsh"); ExitStatus(err) != exitInconclusive {
+	if _, err := ctltest.Run(t, "completion", "tcsh"); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
 		t.Error(err)
 	}
 }

@@ -1,4 +1,4 @@
-package ctl
+package ctl_test
 
 import (
 	"fmt"
@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 )
 
 // docsMark separates the hand-written part of docs/netsyctl.md from the part generated from the help texts.
@@ -56,8 +58,8 @@ func TestDocsAreCurrent(t *testing.T) {
 	if !ok {
 		t.Fatalf("%s has no place for the commands", path)
 	}
-	want := head + docsMark + index(commandTree())
-	if *update {
+	want := head + docsMark + index(ctl.CommandTree())
+	if *ctltest.Update {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -73,7 +75,7 @@ func helpPages(t *testing.T, path []string, commands []*command.Spec) (pages []s
 			continue
 		}
 		words := append(slices.Clone(path), c.Name)
-		pages = append(pages, mustRun(t, append(slices.Clone(words), "--help")...))
+		pages = append(pages, ctltest.MustRun(t, append(slices.Clone(words), "--help")...))
 		pages = append(pages, helpPages(t, words, c.Subcommands)...)
 	}
 	return pages
@@ -81,5 +83,5 @@ func helpPages(t *testing.T, path []string, commands []*command.Spec) (pages []s
 
 func TestReferenceIsCurrent(t *testing.T) {
 	separator := "\n" + strings.Repeat("-", 120) + "\n\n"
-	golden(t, "../../../docs/reference/netsyctl.txt", strings.Join(helpPages(t, nil, commandTree()), separator))
+	ctltest.Golden(t, "../../../docs/reference/netsyctl.txt", strings.Join(helpPages(t, nil, ctl.CommandTree()), separator))
 }

@@ -1,4 +1,4 @@
-package ctl
+package ctl_test
 
 import (
 	"errors"
@@ -12,6 +12,8 @@ import (
 	"github.com/netsy-io/netsy/internal/base/testutil"
 	"github.com/netsy-io/netsy/internal/bucket/keyring"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/internal/etcd/etcdimport"
 	"github.com/netsy-io/netsy/pkg/datafile"
 	"github.com/netsy-io/netsy/pkg/devcluster"
@@ -19,7 +21,7 @@ import (
 
 // encryptedLab is an encrypted cluster. The cluster file passed to netsyctl does not configure a key.
 type encryptedLab struct {
-	*pastLab
+	*ctltest.LiveLab
 	dir                  string
 	key, recovery, other string // key files; other is not in the keyring
 	keyID                string
@@ -30,34 +32,34 @@ func newEncryptedLab(t *testing.T) *encryptedLab {
 	testutil.RealTime(t)
 	l := &encryptedLab{dir: t.TempDir()}
 	l.key, l.recovery, l.other = l.path("master.key"), l.path("recovery.key"), l.path("other.key")
-	master := orPanic(keyring.GenerateKeyFile(l.key))
-	orPanic(keyring.GenerateKeyFile(l.other))
-	c := orPanic(devcluster.Start(t.Context(), devcluster.Options{Dir: l.dir, EncryptionKey: l.key}))
+	master := ctltest.OrPanic(keyring.GenerateKeyFile(l.key))
+	ctltest.OrPanic(keyring.GenerateKeyFile(l.other))
+	c := ctltest.OrPanic(devcluster.Start(t.Context(), devcluster.Options{Dir: l.dir, EncryptionKey: l.key}))
 	t.Cleanup(func() { _ = c.Close() })
 	admin := c.AdminFiles()
 	t.Setenv("NETSY_TLS_CA", admin.CA)
 	t.Setenv("NETSY_TLS_CERT", admin.Cert)
 	t.Setenv("NETSY_TLS_KEY", admin.Key)
 	l.keyID = master.ID()
-	l.pastLab = &pastLab{t: t, c: c, kv: kv(t, c, 0), flags: []string{"--config", configNamed(t, "dev-cluster", l.path("objects"))}}
-	ring := orPanic(keyring.Open(t.Context(), c.Store(), master))
-	if _, _, err := ring.AddMaster(t.Context(), orPanic(keyring.GenerateKeyFile(l.recovery)), keyring.KindRecovery); err != nil {
+	l.LiveLab = &ctltest.LiveLab{T: t, Cluster: c, KV: ctltest.KV(t, c, 0), Flags: []string{"--config", ctltest.ConfigNamed(t, "dev-cluster", l.path("objects"))}}
+	ring := ctltest.OrPanic(keyring.Open(t.Context(), c.Store(), master))
+	if _, _, err := ring.AddMaster(t.Context(), ctltest.OrPanic(keyring.GenerateKeyFile(l.recovery)), keyring.KindRecovery); err != nil {
 		t.Fatal(err)
 	}
 	l.awaitKeyring(ring.Document().Seq)
-	l.first = l.write("/a/key", "first")
-	l.run("snapshot create", "--encryption-key", l.key)
-	l.write("/a/key", "second")
-	l.write("/a/more", "third")
+	l.first = l.Write("/a/key", "first")
+	l.Run("snapshot create", "--encryption-key", l.key)
+	l.Write("/a/key", "second")
+	l.Write("/a/more", "third")
 	return l
 }
 
 // awaitKeyring waits until the node has polled and saved a version of the keyring. A rescue uses the node's copy.
 func (l *encryptedLab) awaitKeyring(seq int64) {
-	ctx := l.t.Context()
-	eventually(l.t, ctx, "the node's keyring", func() error {
-		file := orPanic(os.ReadFile(filepath.Join(l.path("node-1"), keyring.Key)))
-		saved := orPanic(keyring.OpenBytes(ctx, file, nil)).Document().Seq
+	ctx := l.T.Context()
+	ctltest.Eventually(l.T, ctx, "the node's keyring", func() error {
+		file := ctltest.OrPanic(os.ReadFile(filepath.Join(l.path("node-1"), keyring.Key)))
+		saved := ctltest.OrPanic(keyring.OpenBytes(ctx, file, nil)).Document().Seq
 		if saved < seq {
 			return fmt.Errorf("version %d, want %d", saved, seq)
 		}
@@ -69,12 +71,12 @@ func (l *encryptedLab) path(name string) string { return filepath.Join(l.dir, na
 
 // files returns the data files of a directory that match a pattern.
 func files(dir, pattern string) []string {
-	return orPanic(filepath.Glob(filepath.Join(dir, pattern, "*.netsy")))
+	return ctltest.OrPanic(filepath.Glob(filepath.Join(dir, pattern, "*.netsy")))
 }
 
 // isEncrypted reports whether a bucket's only snapshot is encrypted.
 func isEncrypted(dir string) bool {
-	h := orPanic(datafile.DecodeHeader(orPanic(os.ReadFile(files(dir, "snapshots")[0]))))
+	h := ctltest.OrPanic(datafile.DecodeHeader(ctltest.OrPanic(os.ReadFile(files(dir, "snapshots")[0]))))
 	return h.Encrypted()
 }
 
@@ -116,7 +118,7 @@ func TestCommandsWithAndWithoutTheKey(t *testing.T) {
 		{"nodes", nil, "node-1", "-"},
 	} {
 		for _, key := range []string{"", l.other, l.path("missing.key")} {
-			out, _, err := l.try(tc.command, append([]string{"--encryption-key", key}, tc.args...)...)
+			out, _, err := l.Try(tc.command, append([]string{"--encryption-key", key}, tc.args...)...)
 			if tc.keyless == "-" {
 				if err != nil || !strings.Contains(out, tc.shows) {
 					t.Errorf("%s with the key %q: %v\n%s", tc.command, key, err, out)
@@ -129,30 +131,30 @@ func TestCommandsWithAndWithoutTheKey(t *testing.T) {
 			if text := strings.ToLower(out + err.Error()); strings.Contains(text, "damage") || strings.Contains(text, "corrupt") {
 				t.Errorf("%s with the key %q speaks of damage: %v\n%s", tc.command, key, err, out)
 			}
-			if strings.HasSuffix(tc.command, "verify") && ExitStatus(err) != exitInconclusive {
-				t.Errorf("%s with the key %q has the exit status %d", tc.command, key, ExitStatus(err))
+			if strings.HasSuffix(tc.command, "verify") && ctl.ExitStatus(err) != ctltest.ExitInconclusive {
+				t.Errorf("%s with the key %q has the exit status %d", tc.command, key, ctl.ExitStatus(err))
 			}
 		}
-		l.says(l.run(tc.command, append([]string{"--encryption-key", l.key}, tc.args...)...), tc.shows)
+		l.Says(l.Run(tc.command, append([]string{"--encryption-key", l.key}, tc.args...)...), tc.shows)
 	}
 
-	l.write("/a/key", "")
-	l.run("import keys", "--encryption-key", l.key, "--yes", l.path("a.netsy"))
-	l.has(map[string]string{"/a/key": "second", "/a/more": "third"})
-	l.says(mustRun(t, "history", "--dir", l.path("copy"), "--encryption-key", l.recovery, "/a/key"), "second")
-	l.says(mustRun(t, "datafile", "verify", "--encryption-key", l.recovery, files(l.path("copy"), "pins/kept")[0]), "intact")
+	l.Write("/a/key", "")
+	l.Run("import keys", "--encryption-key", l.key, "--yes", l.path("a.netsy"))
+	l.Has(map[string]string{"/a/key": "second", "/a/more": "third"})
+	l.Says(ctltest.MustRun(t, "history", "--dir", l.path("copy"), "--encryption-key", l.recovery, "/a/key"), "second")
+	l.Says(ctltest.MustRun(t, "datafile", "verify", "--encryption-key", l.recovery, files(l.path("copy"), "pins/kept")[0]), "intact")
 }
 
 func TestWhatANewBucketIsEncryptedWith(t *testing.T) {
 	l := newEncryptedLab(t)
-	mustRun(t, "restore", "--dir", l.path("objects"), "--to-time", "now", "--encryption-key", l.key, "--into-plain", "--into-dir", l.path("plain"))
-	nodes, _, _ := registry.New(l.c.Store(), "dev-cluster").NewNodeList().Refresh(t.Context())
+	ctltest.MustRun(t, "restore", "--dir", l.path("objects"), "--to-time", "now", "--encryption-key", l.key, "--into-plain", "--into-dir", l.path("plain"))
+	nodes, _, _ := registry.New(l.Cluster.Store(), "dev-cluster").NewNodeList().Refresh(t.Context())
 	restore := []string{"restore", "--dir", l.path("objects"), "--to-time", "now", "--encryption-key", l.recovery}
 	fromDir, fromNode := []string{"rescue", "--from-data-dir", l.path("node-1")}, []string{"rescue", "--from-node", nodes[0].PeerURLs[0]}
 	both := []string{l.key, l.recovery}
 	dryRun := slices.Concat(fromDir, []string{"--dry-run"})
-	l.says(mustRun(t, dryRun...), "would fail", l.keyID)
-	l.says(mustRun(t, append(dryRun, "--encryption-key", l.key)...), "for the source's master keys", l.keyID)
+	l.Says(ctltest.MustRun(t, dryRun...), "would fail", l.keyID)
+	l.Says(ctltest.MustRun(t, append(dryRun, "--encryption-key", l.key)...), "for the source's master keys", l.keyID)
 	for name, tc := range map[string]struct {
 		args  []string
 		opens []string // nil if the result is unencrypted
@@ -174,7 +176,7 @@ func TestWhatANewBucketIsEncryptedWith(t *testing.T) {
 		"rescue a node, no key":  {args: fromNode, fails: l.keyID},
 	} {
 		into := t.TempDir()
-		_, err := run(t, append(tc.args, "--into-dir", into)...)
+		_, err := ctltest.Run(t, append(tc.args, "--into-dir", into)...)
 		if tc.fails != "" {
 			if err == nil || !strings.Contains(err.Error(), tc.fails) || len(files(into, "*")) > 0 {
 				t.Errorf("%s: %v, and it wrote %v", name, err, files(into, "*"))
@@ -186,7 +188,7 @@ func TestWhatANewBucketIsEncryptedWith(t *testing.T) {
 			continue
 		}
 		for _, key := range []string{l.key, l.recovery, l.other} {
-			out, err := run(t, "get", "--dir", into, "--encryption-key", key, "/a/more")
+			out, err := ctltest.Run(t, "get", "--dir", into, "--encryption-key", key, "/a/more")
 			if want := tc.opens == nil || slices.Contains(tc.opens, key); (err == nil && strings.Contains(out, "third")) != want {
 				t.Errorf("%s, opened with %s: %v\n%s", name, key, err, out)
 			}
@@ -198,23 +200,23 @@ func TestRestoreThatWasInterruptedAfterItsKeyring(t *testing.T) {
 	l := newEncryptedLab(t)
 	into := l.path("restored")
 	restore := []string{"--to-time", "now", "--encryption-key", l.key, "--into-dir", into}
-	l.run("restore", restore...)
+	l.Run("restore", restore...)
 	if err := os.Remove(files(into, "snapshots")[0]); err != nil {
 		t.Fatal(err)
 	}
-	l.fails("encrypted", "restore", append(restore, "--into-plain")...)
-	if _, err := run(t, "import", "etcd", "--bucket", into, "--snapshot", etcdFile(t, "k")); err == nil || len(files(into, "*")) > 0 {
+	l.Fails("encrypted", "restore", append(restore, "--into-plain")...)
+	if _, err := ctltest.Run(t, "import", "etcd", "--bucket", into, "--snapshot", ctltest.EtcdFile(t, "k")); err == nil || len(files(into, "*")) > 0 {
 		t.Errorf("an import without a key into a bucket with a keyring: %v", err)
 	}
-	l.run("restore", restore...)
-	mustRun(t, "verify", "--dir", into, "--encryption-key", l.recovery)
+	l.Run("restore", restore...)
+	ctltest.MustRun(t, "verify", "--dir", into, "--encryption-key", l.recovery)
 }
 
 func TestImportIntoAnEncryptedBucket(t *testing.T) {
-	into, key, file := t.TempDir(), filepath.Join(t.TempDir(), "key"), etcdFile(t, "k")
-	orPanic(keyring.GenerateKeyFile(key))
+	into, key, file := t.TempDir(), filepath.Join(t.TempDir(), "key"), ctltest.EtcdFile(t, "k")
+	ctltest.OrPanic(keyring.GenerateKeyFile(key))
 	for _, want := range []string{"encrypted:", etcdimport.AlreadyImported} {
-		if out := mustRun(t, "import", "etcd", "--bucket", into, "--encryption-key", key, "--snapshot", file); !strings.Contains(out, want) || !isEncrypted(into) {
+		if out := ctltest.MustRun(t, "import", "etcd", "--bucket", into, "--encryption-key", key, "--snapshot", file); !strings.Contains(out, want) || !isEncrypted(into) {
 			t.Errorf("want %q, and an encrypted snapshot:\n%s", want, out)
 		}
 	}
@@ -222,7 +224,7 @@ func TestImportIntoAnEncryptedBucket(t *testing.T) {
 
 func TestClusterBeginsWithAnEncryptedFile(t *testing.T) {
 	l := newEncryptedLab(t)
-	l.run("restore", "--to-time", "now", "--encryption-key", l.key, "--into-file", l.path("file"))
+	l.Run("restore", "--to-time", "now", "--encryption-key", l.key, "--into-file", l.path("file"))
 	dir := t.TempDir()
 	objects := filepath.Join(dir, "objects")
 	err := errors.Join(os.Mkdir(objects, 0o700), os.Rename(l.path("file"), filepath.Join(objects, "bootstrap.netsy")),
@@ -230,19 +232,19 @@ func TestClusterBeginsWithAnEncryptedFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := orPanic(devcluster.Start(t.Context(), devcluster.Options{Dir: dir, EncryptionKey: l.key}))
+	c := ctltest.OrPanic(devcluster.Start(t.Context(), devcluster.Options{Dir: dir, EncryptionKey: l.key}))
 	t.Cleanup(func() { _ = c.Close() })
-	(&pastLab{t: t, kv: kv(t, c, 0)}).has(l.all())
-	mustRun(t, "verify", "--config", c.ConfigFile())
+	(&ctltest.LiveLab{T: t, KV: ctltest.KV(t, c, 0)}).Has(l.All())
+	ctltest.MustRun(t, "verify", "--config", c.ConfigFile())
 }
 
 func TestVerifyFindsForgeries(t *testing.T) {
 	l := newEncryptedLab(t)
-	if err := l.c.Close(); err != nil {
+	if err := l.Cluster.Close(); err != nil {
 		t.Fatal(err)
 	}
-	mustRun(t, "restore", "--dir", l.path("objects"), "--to-revision", l.first, "--encryption-key", l.key, "--into-plain", "--into-file", l.path("plain"))
-	mustRun(t, "restore", "--dir", l.path("objects"), "--to-revision", l.first, "--encryption-key", l.key, "--into-file", l.path("foreign"))
+	ctltest.MustRun(t, "restore", "--dir", l.path("objects"), "--to-revision", l.first, "--encryption-key", l.key, "--into-plain", "--into-file", l.path("plain"))
+	ctltest.MustRun(t, "restore", "--dir", l.path("objects"), "--to-revision", l.first, "--encryption-key", l.key, "--into-file", l.path("foreign"))
 	chunks, snapshot := files(l.path("objects"), "chunks"), files(l.path("objects"), "snapshots")[0]
 	victim := chunks[len(chunks)-2]
 	for name, tc := range map[string]struct{ file, replacement, kind string }{
@@ -254,17 +256,17 @@ func TestVerifyFindsForgeries(t *testing.T) {
 		"a damaged keyring":    {l.path("objects/keyring.json"), l.path("objects/members.json"), "document"},
 	} {
 		dir := t.TempDir()
-		key := orPanic(filepath.Rel(l.path("objects"), tc.file))
+		key := ctltest.OrPanic(filepath.Rel(l.path("objects"), tc.file))
 		err := errors.Join(os.CopyFS(dir, os.DirFS(l.path("objects"))), os.Remove(filepath.Join(dir, key)))
 		if tc.replacement != "" && err == nil {
-			err = os.WriteFile(filepath.Join(dir, key), orPanic(os.ReadFile(tc.replacement)), 0o600)
+			err = os.WriteFile(filepath.Join(dir, key), ctltest.OrPanic(os.ReadFile(tc.replacement)), 0o600)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, master := range []string{l.key, ""} {
-			out, err := run(t, "verify", "--dir", dir, "--encryption-key", master)
-			if ExitStatus(err) != exitFailed || !strings.Contains(out, "error: "+tc.kind+": "+key) {
+			out, err := ctltest.Run(t, "verify", "--dir", dir, "--encryption-key", master)
+			if ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(out, "error: "+tc.kind+": "+key) {
 				t.Errorf("%s, with the key %q: %v\n%s", name, master, err, out)
 			}
 		}

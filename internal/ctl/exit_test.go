@@ -1,4 +1,4 @@
-package ctl
+package ctl_test
 
 import (
 	"os"
@@ -6,19 +6,21 @@ import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 )
 
 // Each checking command distinguishes a failed check from an inconclusive one.
 func TestExitStatuses(t *testing.T) {
-	good, bad := keep(t), keep(t)
-	bad.remove(objectlog.ChunkKey(13))
-	bad.write(objectlog.SnapshotKey(12), []byte("\x05abcdefgh"))
-	bad.write("bad.jsonc", []byte("{}"))
-	none := filepath.Join(good.dir, "none")
+	good, bad := ctltest.NewBucket(t), ctltest.NewBucket(t)
+	bad.Remove(objectlog.ChunkKey(13))
+	bad.Write(objectlog.SnapshotKey(12), []byte("\x05abcdefgh"))
+	bad.Write("bad.jsonc", []byte("{}"))
+	none := filepath.Join(good.Dir, "none")
 	ca := t.TempDir()
-	mustRun(t, "cert", "ca", "--cluster-id", "x", "--dir", ca)
-	mustRun(t, "cert", "node", "--dir", ca, "--ip", "127.0.0.1", "n1")
-	mustRun(t, "cert", "ca", "--cluster-id", "y", "--dir", filepath.Join(ca, "y"))
+	ctltest.MustRun(t, "cert", "ca", "--cluster-id", "x", "--dir", ca)
+	ctltest.MustRun(t, "cert", "node", "--dir", ca, "--ip", "127.0.0.1", "n1")
+	ctltest.MustRun(t, "cert", "ca", "--cluster-id", "y", "--dir", filepath.Join(ca, "y"))
 	if err := os.WriteFile(filepath.Join(ca, "no.crt"), []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -27,31 +29,31 @@ func TestExitStatuses(t *testing.T) {
 		status int
 		args   []string
 	}{
-		{exitDone, []string{"verify", "--dir", good.dir}},
-		{exitFailed, []string{"verify", "--dir", bad.dir}},
-		{exitInconclusive, []string{"verify", "--dir", none}},
-		{exitDone, []string{"log", "--dir", good.dir}},
-		{exitFailed, []string{"log", "--dir", bad.dir}},
-		{exitInconclusive, []string{"log", "--dir", none}},
-		{exitDone, []string{"snapshot", "list", "--dir", good.dir}},
-		{exitFailed, []string{"snapshot", "list", "--dir", bad.dir}},
-		{exitInconclusive, []string{"snapshot", "list", "--dir", none}},
-		{exitDone, []string{"snapshot", "verify", "--dir", good.dir, "--all"}},
-		{exitFailed, []string{"snapshot", "verify", "--dir", bad.dir, "--all"}},
-		{exitInconclusive, []string{"snapshot", "verify", "--dir", good.dir, "99"}},
-		{exitInconclusive, []string{"snapshot", "verify", "--dir", none, "--all"}},
-		{exitDone, []string{"config", "validate", good.config}},
-		{exitFailed, []string{"config", "validate", filepath.Join(bad.dir, "bad.jsonc")}},
-		{exitInconclusive, []string{"config", "validate", none}},
-		{exitDone, []string{"cert", "inspect", "--ca", crt("ca.crt"), crt("n1.crt")}},
-		{exitFailed, []string{"cert", "inspect", "--ca", crt("y/ca.crt"), crt("n1.crt")}},
-		{exitInconclusive, []string{"cert", "inspect", crt("no.crt")}},
-		{exitDone, []string{"status", "--config", good.config}},
-		{exitFailed, []string{"status", "--config", none}},
-		{exitInconclusive, []string{"status"}},
+		{ctltest.ExitDone, []string{"verify", "--dir", good.Dir}},
+		{ctltest.ExitFailed, []string{"verify", "--dir", bad.Dir}},
+		{ctltest.ExitInconclusive, []string{"verify", "--dir", none}},
+		{ctltest.ExitDone, []string{"log", "--dir", good.Dir}},
+		{ctltest.ExitFailed, []string{"log", "--dir", bad.Dir}},
+		{ctltest.ExitInconclusive, []string{"log", "--dir", none}},
+		{ctltest.ExitDone, []string{"snapshot", "list", "--dir", good.Dir}},
+		{ctltest.ExitFailed, []string{"snapshot", "list", "--dir", bad.Dir}},
+		{ctltest.ExitInconclusive, []string{"snapshot", "list", "--dir", none}},
+		{ctltest.ExitDone, []string{"snapshot", "verify", "--dir", good.Dir, "--all"}},
+		{ctltest.ExitFailed, []string{"snapshot", "verify", "--dir", bad.Dir, "--all"}},
+		{ctltest.ExitInconclusive, []string{"snapshot", "verify", "--dir", good.Dir, "99"}},
+		{ctltest.ExitInconclusive, []string{"snapshot", "verify", "--dir", none, "--all"}},
+		{ctltest.ExitDone, []string{"config", "validate", good.Config}},
+		{ctltest.ExitFailed, []string{"config", "validate", filepath.Join(bad.Dir, "bad.jsonc")}},
+		{ctltest.ExitInconclusive, []string{"config", "validate", none}},
+		{ctltest.ExitDone, []string{"cert", "inspect", "--ca", crt("ca.crt"), crt("n1.crt")}},
+		{ctltest.ExitFailed, []string{"cert", "inspect", "--ca", crt("y/ca.crt"), crt("n1.crt")}},
+		{ctltest.ExitInconclusive, []string{"cert", "inspect", crt("no.crt")}},
+		{ctltest.ExitDone, []string{"status", "--config", good.Config}},
+		{ctltest.ExitFailed, []string{"status", "--config", none}},
+		{ctltest.ExitInconclusive, []string{"status"}},
 	} {
-		if out, err := split(t, c.args...); ExitStatus(err) != c.status {
-			t.Errorf("%v: status %d, want %d: %v\n%s", c.args, ExitStatus(err), c.status, err, out)
+		if out, err := ctltest.RunStdout(t, c.args...); ctl.ExitStatus(err) != c.status {
+			t.Errorf("%v: status %d, want %d: %v\n%s", c.args, ctl.ExitStatus(err), c.status, err, out)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package ctl
+package ctl_test
 
 import (
 	"os"
@@ -12,7 +12,9 @@ import (
 	"github.com/netsy-io/netsy/internal/bucket/followed"
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl"
 	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 )
 
@@ -125,18 +127,18 @@ func TestEveryCommandKnowsEveryKindOfBucket(t *testing.T) {
 	testutil.Heavy(t)
 	for _, kind := range bucketKinds {
 		t.Run(kind.name, func(t *testing.T) {
-			config, st := emptyPlace(t)
+			config, st := ctltest.EmptyBucket(t)
 			bucket := filepath.Join(filepath.Dir(config), "objects")
-			snapshot := etcdFile(t, "a", "b")
+			snapshot := ctltest.EtcdFile(t, "a", "b")
 			t.Chdir(filepath.Dir(snapshot))
-			mustRun(t, "import", "etcd", "--snapshot", snapshot, "--bucket", bucket)
-			mustRun(t, "export", "keys", "--prefix", "a", "--out", "keys", "--bucket", bucket)
-			mustRun(t, "encryption", "generate", "master.key")
+			ctltest.MustRun(t, "import", "etcd", "--snapshot", snapshot, "--bucket", bucket)
+			ctltest.MustRun(t, "export", "keys", "--prefix", "a", "--out", "keys", "--bucket", bucket)
+			ctltest.MustRun(t, "encryption", "generate", "master.key")
 			testutil.Must(t, os.WriteFile("sample.jsonc", []byte("{}"), 0o600))
 			kind.record(t, st)
 			testutil.Must(t, os.Mkdir("work", 0o700))
 			t.Chdir("work")
-			for _, name := range commandsWithBucket("", commandTree()) {
+			for _, name := range commandsWithBucket("", ctl.CommandTree()) {
 				kind.check(t, name, bucket)
 			}
 		})
@@ -158,7 +160,7 @@ func (k bucketKind) check(t *testing.T, name, bucket string) {
 	}
 	want = strings.ReplaceAll(want, refuses, k.reason)
 	args := strings.ReplaceAll(row.args, "FILE", filepath.Join(bucket, objectlog.SnapshotKey(4)))
-	out, err := run(t, append(strings.Fields(name+" "+args), "--bucket", bucket)...)
+	out, err := ctltest.Run(t, append(strings.Fields(name+" "+args), "--bucket", bucket)...)
 	var got string
 	if err != nil {
 		got = strings.ReplaceAll(err.Error(), bucket, "BUCKET") // its path has the test's name

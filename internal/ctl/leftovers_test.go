@@ -1,10 +1,11 @@
-package ctl
+package ctl_test
 
 import (
 	"testing"
 
 	"github.com/netsy-io/netsy/internal/bucket"
 	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/pkg/objectstore"
 	"github.com/netsy-io/netsy/pkg/objectstore/open"
 )
@@ -13,26 +14,26 @@ import (
 func TestRestoreOverLeftovers(t *testing.T) {
 	l := newEncryptedLab(t)
 	into := t.TempDir()
-	st := orPanic(open.Open(t.Context(), open.Config{Provider: open.ProviderFile, Bucket: into}))
-	_, leftovers := bucket.Inspect(t.Context(), l.c.Store()).Keys(1000)
+	st := ctltest.OrPanic(open.Open(t.Context(), open.Config{Provider: open.ProviderFile, Bucket: into}))
+	_, leftovers := bucket.Inspect(t.Context(), l.Cluster.Store()).Keys(1000)
 	for _, key := range leftovers {
-		if body, _, err := objectstore.ReadAll(t.Context(), l.c.Store(), key, 1<<20); err == nil { // probe objects are short-lived
-			orPanic(st.Put(t.Context(), key, body, objectstore.IfAbsent()))
+		if body, _, err := objectstore.ReadAll(t.Context(), l.Cluster.Store(), key, 1<<20); err == nil { // probe objects are short-lived
+			ctltest.OrPanic(st.Put(t.Context(), key, body, objectstore.IfAbsent()))
 		}
 	}
 	has := func(prefix string) bool { return bucket.Inspect(t.Context(), st).Has(prefix) }
 	restore := []string{"--to-time", "now", "--encryption-key", l.key, "--into-dir", into}
 
-	l.fails("stop that process first", "restore", restore...)
+	l.Fails("stop that process first", "restore", restore...)
 	if !has(registry.NodesPrefix) || !has(bucket.ElectorLockKey) || !has(bucket.KeyringKey) {
-		t.Fatalf("after the refusal the bucket holds %v", objects(t, st))
+		t.Fatalf("after the refusal the bucket holds %v", ctltest.ObjectKeys(t, st))
 	}
-	if err := l.c.Close(); err != nil {
+	if err := l.Cluster.Close(); err != nil {
 		t.Fatal(err)
 	}
-	l.run("restore", restore...)
+	l.Run("restore", restore...)
 	if has(registry.NodesPrefix) || has(bucket.ElectorLockKey) {
-		t.Errorf("after the restore the bucket holds %v", objects(t, st))
+		t.Errorf("after the restore the bucket holds %v", ctltest.ObjectKeys(t, st))
 	}
-	mustRun(t, "verify", "--dir", into, "--encryption-key", l.recovery)
+	ctltest.MustRun(t, "verify", "--dir", into, "--encryption-key", l.recovery)
 }

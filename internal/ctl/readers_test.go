@@ -1,4 +1,4 @@
-package ctl
+package ctl_test
 
 import (
 	"bytes"
@@ -24,6 +24,7 @@ import (
 	"github.com/netsy-io/netsy/internal/cluster/catchup"
 	"github.com/netsy-io/netsy/internal/cluster/resync"
 	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/internal/history/restore"
 	"github.com/netsy-io/netsy/internal/history/verify"
 	"github.com/netsy-io/netsy/internal/kv/mvcc"
@@ -165,7 +166,7 @@ func damageCases() map[string]damageCase {
 // whole history if, and only if, a new node does.
 func TestReadersAgree(t *testing.T) {
 	testutil.Heavy(t)
-	master := orPanic(keyring.GenerateKeyFile(filepath.Join(t.TempDir(), "key")))
+	master := ctltest.OrPanic(keyring.GenerateKeyFile(filepath.Join(t.TempDir(), "key")))
 	truth := buckettest.Long(t).Recs
 	disk := emptyDisk(t)
 	if err := disk.AppendLogged(t.Context(), truth); err != nil {
@@ -190,8 +191,8 @@ func TestReadersAgree(t *testing.T) {
 				fixture := buckettest.New(t)
 				var ring *keyring.Ring
 				if encrypted {
-					ring = orPanic(keyring.Create(t.Context(), fixture.Store, master))
-					fixture.Key = orPanic(ring.WriteKey(t.Context()))
+					ring = ctltest.OrPanic(keyring.Create(t.Context(), fixture.Store, master))
+					fixture.Key = ctltest.OrPanic(ring.WriteKey(t.Context()))
 				}
 				c.do(fixture.WriteLong())
 				for reader, read := range readers {
@@ -217,7 +218,7 @@ type damagedBucket struct {
 }
 
 func emptyDisk(t *testing.T) *mvcc.Store {
-	disk := orPanic(mvcc.Open(t.Context(), mvcc.Options{Dir: t.TempDir(), ClusterID: "demo", NodeID: "n"}))
+	disk := ctltest.OrPanic(mvcc.Open(t.Context(), mvcc.Options{Dir: t.TempDir(), ClusterID: "demo", NodeID: "n"}))
 	t.Cleanup(func() { _ = disk.Close() })
 	return disk
 }
@@ -278,7 +279,7 @@ func (b *damagedBucket) stop(disk *mvcc.Store, large int64) error {
 }
 
 func (b *damagedBucket) verify() error {
-	r := orPanic(verify.Run(b.t.Context(), verify.Options{Store: b.store}))
+	r := ctltest.OrPanic(verify.Run(b.t.Context(), verify.Options{Store: b.store}))
 	for _, f := range r.Findings {
 		if f.Severity == verify.Error && (f.Kind == verify.KindState || f.Kind == verify.KindForeign) {
 			return errors.New(f.Message)

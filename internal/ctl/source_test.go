@@ -1,7 +1,6 @@
-package ctl
+package ctl_test
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -9,12 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 )
 
 // A mistyped or unmounted directory is not treated as an empty bucket. Only commands that seed a bucket create it.
 func TestMissingDirectory(t *testing.T) {
-	etcd, kept := etcdFile(t, "a"), keep(t).dir
+	etcd, kept := ctltest.EtcdFile(t, "a"), ctltest.NewBucket(t).Dir
 	const refused, dry, made = "refused", "dry", "made"
 	for command, want := range map[string]string{
 		"status --config":        refused,
@@ -29,7 +29,7 @@ func TestMissingDirectory(t *testing.T) {
 		"restore --dir " + kept + " --to-revision 9 --into-config":           made,
 	} {
 		dir := filepath.Join(t.TempDir(), "missing")
-		out, err := run(t, append(strings.Fields(command), configOf(t, dir))...)
+		out, err := ctltest.Run(t, append(strings.Fields(command), ctltest.ConfigOf(t, dir))...)
 		if want == refused && !(errors.Is(err, target.ErrNoDirectory) && strings.Contains(err.Error(), dir)) || want != refused && err != nil {
 			t.Errorf("%s: %v", command, err)
 		}
@@ -38,34 +38,6 @@ func TestMissingDirectory(t *testing.T) {
 		}
 		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) == (want == made) {
 			t.Errorf("%s: want %s, and the directory: %v", command, want, err)
-		}
-	}
-}
-
-// The status may be watched before the first node has started.
-func TestStatusWatchWaitsForTheDirectory(t *testing.T) {
-	l := newLab(t)
-	l.must(os.Rename(l.path("objects"), l.path("kept")))
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	seen, app := make(notify), App()
-	app.Writer = seen
-	go func() { // exits when ctx is canceled
-		defer close(seen)
-		if err := app.RunContext(ctx, []string{"netsyctl", "status", "--watch", "--interval", "100ms", "--config", l.path("cluster.jsonc")}); err != nil {
-			t.Error(err)
-		}
-	}()
-	if s := <-seen; !strings.Contains(s, target.ErrNoDirectory.Error()) {
-		t.Errorf("%q", s)
-	}
-	if err := os.Rename(l.path("kept"), l.path("objects")); err != nil {
-		t.Error(err)
-		cancel()
-	}
-	for s := range seen {
-		if strings.Contains(s, "n1/i-n1") {
-			cancel()
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package ctl
+package ctl_test
 
 import (
 	"errors"
@@ -10,19 +10,22 @@ import (
 
 	"github.com/netsy-io/netsy/internal/bucket/objectlog"
 	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
 	"github.com/netsy-io/netsy/internal/ctl/etcdcmd"
 	"github.com/netsy-io/netsy/internal/ctl/target"
 )
 
 // TestOlderSpellings runs each line as {older|present}, and wants the same output from both.
 func TestOlderSpellings(t *testing.T) {
-	k := keep(t)
-	t.Setenv("NETSY_BUCKET", k.dir)
-	mustRun(t, "pin", "add", "nine", "--at", "9")
-	choice, varying := regexp.MustCompile(`\{(.*?)\|(.*?)\}`), regexp.MustCompile(`(?m)^(snapshot|bytes:) .*$`)
+	k := ctltest.NewBucket(t)
+	t.Setenv("NETSY_BUCKET", k.Dir)
+	ctltest.MustRun(t, "pin", "add", "nine", "--at", "9")
+	choice := regexp.MustCompile(`\{(.*?)\|(.*?)\}`)
+	// The bump grows with the clock, so it differs if a new second begins between the two runs.
+	varying := regexp.MustCompile(`(?m)^(snapshot|bytes:) .*$|--bump-revision \d+`)
 	for _, line := range []string{
 		"{|cluster} nodes", "{|cluster} members", "{|bucket} verify", "{|bucket} log {|--limit 0}", "{|bucket} snapshot list -o json",
-		"{keys|encryption} list", "pin list {--dir|--bucket} " + k.dir,
+		"{keys|encryption} list", "pin list {--dir|--bucket} " + k.Dir,
 		"{|bucket} datafile cat {--key-prefix|--prefix} d bucket:" + objectlog.SnapshotKey(12),
 		"restore {--to-revision|--at} 9 {--into-bucket|--into} NEW",
 		"restore {--to-pin|--at} nine {--into-dir|--into} NEW",
@@ -32,7 +35,7 @@ func TestOlderSpellings(t *testing.T) {
 	} {
 		output := func(spelling string) string {
 			place := filepath.Join(t.TempDir(), "new")
-			out, err := split(t, strings.Fields(strings.ReplaceAll(choice.ReplaceAllString(line, spelling), "NEW", place))...)
+			out, err := ctltest.RunStdout(t, strings.Fields(strings.ReplaceAll(choice.ReplaceAllString(line, spelling), "NEW", place))...)
 			if err != nil || out == "" {
 				t.Errorf("%s: %q, %v", choice.ReplaceAllString(line, spelling), out, err)
 			}
@@ -43,20 +46,20 @@ func TestOlderSpellings(t *testing.T) {
 		}
 	}
 	for _, line := range []string{"quota list", "cluster quota list"} { // TestQuota has running nodes
-		if _, err := run(t, strings.Fields(line)...); !errors.Is(err, target.ErrNeedsCertificate) {
+		if _, err := ctltest.Run(t, strings.Fields(line)...); !errors.Is(err, target.ErrNeedsCertificate) {
 			t.Errorf("%s: %v", line, err)
 		}
 	}
 }
 
 func TestExportAtATime(t *testing.T) {
-	t.Setenv("NETSY_BUCKET", keep(t).dir)
+	t.Setenv("NETSY_BUCKET", ctltest.NewBucket(t).Dir)
 	var nine backupcmd.RestoreResult
-	if err := splitJSON(t, &nine, "restore", "--at", "9", "--dry-run", "-o", "json"); err != nil {
+	if err := ctltest.RunJSON(t, &nine, "restore", "--at", "9", "--dry-run", "-o", "json"); err != nil {
 		t.Fatal(err)
 	}
 	var got etcdcmd.ExportResult
-	err := splitJSON(t, &got, "export", "etcd", "--at", nine.Time.Format(time.RFC3339Nano), "--out", filepath.Join(t.TempDir(), "db"), "-o", "json")
+	err := ctltest.RunJSON(t, &got, "export", "etcd", "--at", nine.Time.Format(time.RFC3339Nano), "--out", filepath.Join(t.TempDir(), "db"), "-o", "json")
 	if err != nil || got.Revision != 9 {
 		t.Errorf("%+v, %v", got, err)
 	}

@@ -1,0 +1,56 @@
+package backupcmd_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
+	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const noJumpWarning = "warning: revisions don't jump"
+
+func TestRestoreJumpFlags(t *testing.T) {
+	k := ctltest.NewBucket(t)
+	for flags, want := range map[string]struct {
+		above record.Revision
+		warns bool
+	}{
+		"":                               {0, true},
+		"--keep-revisions":               {0, false},
+		"--bump-revision":                {100_000, false},
+		"--above-revision 3000000000000": {3e12, false},
+	} {
+		args := append([]string{"restore", "--config", k.Config, "--to-revision", "9"}, strings.Fields(flags)...)
+		if out := ctltest.MustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != want.warns {
+			t.Errorf("%q:\n%s", flags, out)
+		}
+		var r backupcmd.RestoreResult
+		into := filepath.Join(t.TempDir(), "into")
+		err := ctltest.RunJSON(t, &r, append(args, "--into-bucket", into, "-o", "json")...)
+		if err != nil || r.Revision != 9 || r.Epoch != 3 || r.JumpedTo < want.above || (r.JumpedTo > 0) != (want.above > 0) ||
+			r.Key != objectlog.SnapshotKey(max(r.JumpedTo, 9)) {
+			t.Errorf("%q: %+v, %v", flags, r, err)
+		}
+		verifytest.CheckDir(t, into)
+	}
+	for _, flags := range []string{"--to-revision 9 --keep-revisions --bump-revision", "--to-revision 9 --above-revision -1", "--to-time 1700000000"} {
+		if _, err := ctltest.Run(t, append([]string{"restore", "--config", k.Config, "--dry-run"}, strings.Fields(flags)...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
+			t.Errorf("%q: %v", flags, err)
+		}
+	}
+	if _, err := ctltest.Run(t, "restore", "--bump-revision", "1000000000", "--config", k.Config); err == nil || !strings.Contains(err.Error(), "takes no number") {
+		t.Errorf("as etcdutl takes it: %v", err)
+	}
+	for _, when := range []string{"10m ago", "now"} {
+		var r backupcmd.RestoreResult
+		if err := ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-time", when, "--dry-run", "-o", "json"); err != nil || r.Revision != 17 {
+			t.Errorf("%s: %+v, %v", when, r, err)
+		}
+	}
+}

@@ -1,0 +1,30 @@
+package backupcmd_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
+)
+
+func TestRestoreFromItsOwnFile(t *testing.T) {
+	file, home := filepath.Join(t.TempDir(), "out.netsy"), t.TempDir()
+	ctltest.MustRun(t, "restore", "--bucket", ctltest.NewBucket(t).Dir, "--at", "9", "--out", file)
+	var r backupcmd.RestoreResult
+	if err := ctltest.RunJSON(t, &r, "restore", "--bucket", file, "--into", home, "-o", "json"); err != nil || r.Revision != 9 {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	ctltest.MustRun(t, "verify", "--bucket", file)
+	ctltest.MustRun(t, "verify", "--bucket", home)
+}
+
+func TestRestoreIntoItsSource(t *testing.T) {
+	source := ctltest.NewBucket(t).Dir
+	inside := filepath.Join(source, "chunks", "new")
+	_, err := ctltest.Run(t, "restore", "--bucket", source, "--at", "9", "--into", inside)
+	if err == nil || !strings.Contains(err.Error(), "inside") || ctltest.Exists(inside) {
+		t.Errorf("it was not refused, or too late: %v", err)
+	}
+}

@@ -1,0 +1,133 @@
+package backupcmd_test
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/backupcmd"
+	"github.com/netsy-io/netsy/internal/ctl/command"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
+	"github.com/netsy-io/netsy/internal/history/verify/verifytest"
+)
+
+// TestRestoreDryRun checks that a dry run neither creates nor writes to any kind of destination.
+func TestRestoreDryRun(t *testing.T) {
+	k := ctltest.NewBucket(t)
+	dir := filepath.Join(t.TempDir(), "new")
+	empty := t.TempDir()
+	for flag, value := range map[string]string{
+		"--into-dir": dir, "--into-file": filepath.Join(t.TempDir(), "out.netsy"), "--into-config": ctltest.ConfigOf(t, empty),
+	} {
+		var r backupcmd.RestoreResult
+		if err := ctltest.RunJSON(t, &r, "restore", "--dir", k.Dir, "--to-revision", "9", flag, value, "--dry-run", "-o", "json"); err != nil || r.Result != command.DryRun || r.Into != "" {
+			t.Errorf("%s: %+v, %v", flag, r, err)
+		}
+		if flag == "--into-config" {
+			value = filepath.Join(empty, "snapshots")
+		}
+		if _, err := os.Lstat(value); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("%s: %s is there: %v", flag, value, err)
+		}
+	}
+}
+
+func TestRestoreCommand(t *testing.T) {
+	k := ctltest.NewBucket(t)
+	var r backupcmd.RestoreResult
+	into := filepath.Join(t.TempDir(), "into")
+	if err := ctltest.RunJSON(t, &r, "restore", "--config", k.Config, "--to-revision", "14", "--into-dir", into, "-o", "json"); err != nil || r.Revision != 14 || r.Next == nil || r.Next.Revision != 15 || r.Key != objectlog.SnapshotKey(14) {
+		t.Errorf("%v: %+v", err, r)
+	}
+	verifytest.CheckDir(t, into)
+	if _, err := ctltest.RunStdout(t, "restore", "--config", k.Config, "--to-revision", "14", "--into-dir", into); err == nil || !strings.Contains(err.Error(), "a snapshot at revision 14") {
+		t.Errorf("a second time: %v", err)
+	}
+	if _, err := ctltest.RunStdout(t, "restore", "--config", k.Config, "--to-revision", "14", "--into-config", k.Config); err == nil || !strings.Contains(err.Error(), "chunks/") {
+		t.Errorf("into itself: %v", err)
+	}
+	second := filepath.Join(t.TempDir(), "second")
+	out, err := ctltest.RunStdout(t, "restore", "--dir", k.Dir, "--to-time", k.Fixture.Recs[15].CreatedAt.Format("2006-01-02T15:04:05Z07:00"), "--into-config", ctltest.ConfigOf(t, second))
+	if err != nil || !strings.Contains(out, "16 of epoch 4") {
+		t.Errorf("%v:\n%s", err, out)
+	}
+	verifytest.CheckDir(t, second)
+
+	path := filepath.Join(t.TempDir(), "state.netsy")
+	if out, err := ctltest.RunStdout(t, "restore", "--dir", k.Dir, "--to-revision", "17", "--into-file", path); err != nil || !strings.Contains(out, "left out       nothing") {
+		t.Errorf("%v:\n%s", err, out)
+	}
+	if fi, err := os.Stat(path); err != nil || fi.Size() == 0 {
+		t.Errorf("%v", err)
+	}
+	if left, _ := filepath.Glob(path + ".*"); len(left) > 0 {
+		t.Errorf("left: %v", left)
+	}
+	r = backupcmd.RestoreResult{}
+	if err := ctltest.RunJSON(t, &r, "restore", "--dir", k.Dir, "--to-revision", "9", "--dry-run", "-o", "json"); err != nil || r.Result != command.DryRun || r.Into != "" {
+		t.Errorf("%v: %+v", err, r)
+	}
+	for says, args := range map[string][]string{
+		"is too far back: you can go back as far as revision 5": {"--to-revision", "3", "--dry-run"},
+		"the newest moment that can be read is revision 17":     {"--to-revision", "18", "--dry-run"},
+		"no restore point":              {"--dry-run"},
+		"give one of --to-revision and": {"--to-revision", "9", "--to-time", "2026-03-01T12:00:00Z", "--dry-run"},
+		`2026-03-01T12:00:00+01:00, with its zone (got "2026-03-01")`: {"--to-time", "2026-03-01", "--dry-run"},
+		"at least 1":         {"--to-revision", "0", "--dry-run"},
+		"no destination":     {"--to-revision", "9"},
+		"give one of --into": {"--to-revision", "9", "--into-dir", "x", "--into-file", "y"},
+		"already exists":     {"--to-revision", "9", "--into-file", path},
+	} {
+		if out, err := ctltest.RunStdout(t, append([]string{"restore", "--dir", k.Dir}, args...)...); err == nil || !strings.Contains(err.Error(), says) || out != "" {
+			t.Errorf("%v: %v, want %q", args, err, says)
+		}
+	}
+}
+
+// TestRestoreBeyondTheLog restores to a time after the end of the log. The result must carry a warning if acknowledged
+// writes may exist only on the nodes.
+func TestRestoreBeyondTheLog(t *testing.T) {
+	for mode, atRisk := range map[string]string{
+		`"object-storage"`: "",
+		`"quorum"`:         "acknowledges on a quorum of nodes",
+		`broken`:           "it is unknown whether the bucket has all",
+	} {
+		k := ctltest.NewBucket(t)
+		path := filepath.Join(k.Dir, registry.ClusterKey)
+		doc, err := os.ReadFile(path)
+		if err == nil {
+			err = os.WriteFile(path, bytes.Replace(doc, []byte(`"object-storage"`), []byte(mode), 1), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		stamped := func(rev int) string { return k.Fixture.Recs[rev-1].CreatedAt.Format(time.RFC3339Nano) }
+		for _, c := range []struct {
+			to   []string
+			warn bool
+		}{
+			{[]string{"--to-time", "2100-01-01T00:00:00Z"}, true},
+			{[]string{"--to-time", stamped(17)}, true}, // later records may have the same timestamp
+			{[]string{"--to-time", stamped(16)}, false},
+			{[]string{"--to-revision", "17"}, false},
+		} {
+			args := append([]string{"restore", "--dir", k.Dir, "--dry-run"}, c.to...)
+			var r backupcmd.RestoreResult
+			if err := ctltest.RunJSON(t, &r, append(args, "-o", "json")...); err != nil {
+				t.Fatal(err)
+			}
+			out, err := ctltest.RunStdout(t, args...)
+			warned := len(r.Warnings) == 1 && strings.Contains(r.Warnings[0], atRisk) && strings.Contains(out, r.Warnings[0]) && !strings.Contains(out, "left out       nothing")
+			if want := c.warn && atRisk != ""; err != nil || warned != want || !want && r.Warnings != nil {
+				t.Errorf("%s, %v: %q, %v\n%s", mode, c.to, r.Warnings, err, out)
+			}
+		}
+	}
+}

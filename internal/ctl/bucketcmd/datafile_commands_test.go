@@ -1,0 +1,175 @@
+package bucketcmd_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl"
+	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func TestDatafileInspect(t *testing.T) {
+	k := ctltest.NewBucket(t)
+	for _, key := range []string{objectlog.ChunkKey(13), objectlog.SnapshotKey(12), objectlog.ChunkKey(1)} {
+		fromFile, err := ctltest.RunStdout(t, "datafile", "inspect", filepath.Join(k.Dir, key))
+		if err != nil {
+			t.Error(err)
+		}
+		ctltest.Golden(t, "inspect_"+strings.NewReplacer("/", "_", ".netsy", ".txt").Replace(key), fromFile, k.Dir, "/BUCKET")
+		for _, source := range [][]string{{"--config", k.Config}, {"--dir", k.Dir}} {
+			out, err := ctltest.RunStdout(t, append(append([]string{"datafile", "inspect"}, source...), "bucket:"+key)...)
+			if err != nil || strings.ReplaceAll(out, "bucket:"+key, filepath.Join(k.Dir, key)) != fromFile {
+				t.Errorf("%v: %v\n%s", source, err, out)
+			}
+		}
+	}
+	var x bucketcmd.FileOutput
+	k.Damage(objectlog.ChunkKey(13))
+	if err := ctltest.RunJSON(t, &x, "datafile", "inspect", "-o", "json", filepath.Join(k.Dir, objectlog.ChunkKey(13))); ctl.ExitStatus(err) != ctltest.ExitFailed || x.Problem == "" || x.Records != 3 || x.CRC != "" {
+		t.Errorf("%v: %+v", err, x)
+	}
+}
+
+// Each kind of failure has the right exit status.
+func TestDatafileStatuses(t *testing.T) {
+	k := ctltest.NewBucket(t)
+	good, moved := filepath.Join(k.Dir, objectlog.ChunkKey(16)), objectlog.ChunkKey(18)
+	k.Write(moved, k.Fixture.Get(objectlog.ChunkKey(16)))
+	k.Write("empty", nil)
+	k.Write("cut", k.Fixture.Get(objectlog.ChunkKey(13))[:100])
+	k.Write("more", append(k.Fixture.Get(objectlog.ChunkKey(13)), 1))
+	in := func(name string) string { return filepath.Join(k.Dir, name) }
+	for _, c := range []struct {
+		status int
+		args   []string
+	}{
+		{ctltest.ExitDone, []string{good}}, {ctltest.ExitDone, []string{in(moved)}},
+		{ctltest.ExitFailed, []string{"bucket:" + moved}}, {ctltest.ExitFailed, []string{in("empty")}}, {ctltest.ExitFailed, []string{in("cut")}}, {ctltest.ExitFailed, []string{in("more")}},
+		{ctltest.ExitInconclusive, []string{in("none")}}, {ctltest.ExitInconclusive, []string{k.Dir}}, {ctltest.ExitInconclusive, []string{"bucket:chunks/none"}}, {ctltest.ExitInconclusive, nil},
+	} {
+		for _, command := range []string{"verify", "inspect"} {
+			out, err := ctltest.RunStdout(t, append([]string{"datafile", command, "--dir", k.Dir}, c.args...)...)
+			if ctl.ExitStatus(err) != c.status {
+				t.Errorf("%s %v: status %d: %v\n%s", command, c.args, ctl.ExitStatus(err), err, out)
+			}
+		}
+	}
+	var list []bucketcmd.VerdictRow
+	err := ctltest.RunJSON(t, &list, "datafile", "verify", "--dir", k.Dir, "-o", "json", good, in("cut"), "bucket:"+moved)
+	if ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(err.Error(), "2 of 3 files") || len(list) != 3 || !list[0].Intact || list[1].Intact || !strings.Contains(list[2].Problem, "from revision 16 on, under the key of a chunk from revision 18 on") {
+		t.Errorf("%v: %+v", err, list)
+	}
+	if _, err := ctltest.RunStdout(t, "datafile", "verify", "bucket:"+moved); ctl.ExitStatus(err) != ctltest.ExitInconclusive || !strings.Contains(err.Error(), "which cluster?") {
+		t.Error(err)
+	}
+}
+
+// chunkOf writes a chunk's file.
+func chunkOf(t *testing.T, recs ...record.Record) string {
+	t.Helper()
+	b, err := datafile.EncodeChunk(datafile.Header{LeaderID: "n1", Epoch: 9, ChunkID: "id"}, recs)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "chunk.netsy")
+	if err := os.WriteFile(path, b, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestDatafileCat(t *testing.T) {
+	k := ctltest.NewBucket(t)
+	out, err := ctltest.RunStdout(t, "datafile", "cat", filepath.Join(k.Dir, objectlog.ChunkKey(13)))
+	if err != nil {
+		t.Error(err)
+	}
+	ctltest.Golden(t, "cat.jsonl", out)
+	for i, line := range strings.Split(strings.TrimSpace(out), "\n") {
+		var r bucketcmd.RecordRow
+		if err := json.Unmarshal([]byte(line), &r); err != nil {
+			t.Fatal(err)
+		}
+		if want := k.Fixture.Recs[12+i]; r.Revision != want.Revision || *r.Key != string(want.Key) || !bytes.Equal(r.ValueBytes, want.Value) || r.Deleted != want.Deleted || !r.CreatedAt.Equal(want.CreatedAt) {
+			t.Errorf("%s: want %+v", line, want)
+		}
+	}
+	bin := chunkOf(t, record.Record{Revision: 5, Epoch: 9, Key: []byte("\xff\x00"), Value: []byte("<\xfe"), Created: true, CreateRevision: 5, Version: 1},
+		record.Record{Revision: 6, Epoch: 9, Key: []byte("a/b"), Value: []byte("<é>"), Created: true, CreateRevision: 6, Version: 1})
+	for want, args := range map[string][]string{
+		`"key_base64":"/wA="`:     {bin},
+		`"value_base64":"PP4="`:   {"--values", "text", bin},
+		`"value":"<é>"`:           {"--values", "text", bin},
+		`"value_base64":"PMOpPg=`: {bin},
+	} {
+		if out, err := ctltest.RunStdout(t, append([]string{"datafile", "cat"}, args...)...); err != nil || !strings.Contains(out, want) || strings.Count(out, "\n") != 2 {
+			t.Errorf("%v: %v\n%s", args, err, out)
+		}
+	}
+	if out, err := ctltest.RunStdout(t, "datafile", "cat", "--values", "none", "--key-prefix", "a/", bin); err != nil || strings.Contains(out, `"value_base64"`) || strings.Contains(out, `"value":`) || strings.Count(out, "\n") != 1 {
+		t.Errorf("%v\n%s", err, out)
+	}
+	// The records before the damage are printed.
+	b := k.Fixture.Get(objectlog.ChunkKey(13))
+	k.Write("cut", b[:len(b)-20])
+	if out, err := ctltest.RunStdout(t, "datafile", "cat", filepath.Join(k.Dir, "cut")); ctl.ExitStatus(err) != ctltest.ExitFailed || strings.Count(out, "\n") != 3 {
+		t.Errorf("%v\n%s", err, out)
+	}
+	if _, err := ctltest.RunStdout(t, "datafile", "cat", "--values", "hex", bin); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
+		t.Error(err)
+	}
+	if _, err := ctltest.RunStdout(t, "datafile", "cat", bin+"x"); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
+		t.Error(err)
+	}
+}
+
+func TestDatafileDiff(t *testing.T) {
+	rec := func(rev record.Revision, key, value string) record.Record {
+		return record.Record{Revision: rev, Epoch: 9, Key: []byte(key), Value: []byte(value), Created: true, CreateRevision: rev, Version: 1, LeaderID: "n1"}
+	}
+	a := chunkOf(t, rec(5, "k", "1"), rec(6, "l", "1"), rec(7, "m", "1"))
+	same := chunkOf(t, rec(5, "k", "1"), rec(6, "l", "1"), rec(7, "m", "1"))
+	other := rec(6, "L", "2")
+	other.Lease = 4
+	b := chunkOf(t, rec(5, "k", "1"), other)
+	c := chunkOf(t, rec(4, "j", "1"), rec(5, "k", "1"), rec(6, "l", "1"), rec(7, "m", "1"), rec(8, "n", "1"))
+	if out, err := ctltest.RunStdout(t, "datafile", "diff", a, same); err != nil || out != "the same\n" {
+		t.Errorf("%v\n%s", err, out)
+	}
+	for want, files := range map[string][]string{
+		"~  6/0  \"l\"  key, value, lease\n-  7/0  \"m\"\n": {a, b},
+		"~  6/0  \"L\"  key, value, lease\n+  7/0  \"m\"\n": {b, a},
+		"+  4/0  \"j\"\n+  8/0  \"n\"\n":                    {a, c},
+		"and 2 more\n":                                      {"--limit", "0", c, a},
+	} {
+		out, err := ctltest.RunStdout(t, append([]string{"datafile", "diff"}, files...)...)
+		if got := strings.ReplaceAll(out, "  \n", "\n"); ctl.ExitStatus(err) != ctltest.ExitFailed || got != want || err.Error() != "2 differences" {
+			t.Errorf("%v: %v\n%q, want\n%q", files, err, got, want)
+		}
+	}
+	// Compare a local snapshot file with an object in the bucket.
+	k := ctltest.NewBucket(t)
+	if _, err := ctltest.RunStdout(t, "datafile", "diff", "--dir", k.Dir, filepath.Join(k.Dir, objectlog.SnapshotKey(12)), "bucket:"+objectlog.SnapshotKey(12)); err != nil {
+		t.Error(err)
+	}
+	var d bucketcmd.DiffOutput
+	err := ctltest.RunJSON(t, &d, "datafile", "diff", "--dir", k.Dir, "-o", "json", "bucket:"+objectlog.SnapshotKey(7), "bucket:"+objectlog.SnapshotKey(12))
+	if ctl.ExitStatus(err) != ctltest.ExitFailed || d.Total == 0 || d.Total != len(d.Differences) {
+		t.Errorf("%v: %+v", err, d)
+	}
+	// A damaged file makes the comparison inconclusive.
+	k.Damage(objectlog.SnapshotKey(12))
+	for _, args := range [][]string{{a}, {a, b, c}, {a, a + "x"}, {a, filepath.Join(k.Dir, objectlog.SnapshotKey(12))}, {"--limit", "-1", a, b}} {
+		if out, err := ctltest.RunStdout(t, append([]string{"datafile", "diff"}, args...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive || out != "" {
+			t.Errorf("%v: %v\n%s", args, err, out)
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package bucketcmd_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl"
+	"github.com/netsy-io/netsy/internal/ctl/bucketcmd"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
+	"github.com/netsy-io/netsy/pkg/datafile"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+func TestLog(t *testing.T) {
+	k := ctltest.NewBucket(t)
+	out, err := ctltest.RunStdout(t, "log", "--config", k.Config)
+	if err != nil {
+		t.Error(err)
+	}
+	ctltest.Golden(t, "log.txt", out)
+
+	var l bucketcmd.LogOutput
+	whole := "tombstone 1-0, freed 2-7, chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17"
+	for _, source := range [][]string{{"--config", k.Config}, {"--dir", k.Dir}} {
+		l = bucketcmd.LogOutput{}
+		if err := ctltest.RunJSON(t, &l, append([]string{"log", "-o", "json"}, source...)...); err != nil || kinds(l.Slots) != whole || l.Next != 0 || len(l.Snapshots) != 2 {
+			t.Errorf("%v: %s", err, kinds(l.Slots))
+		}
+	}
+	// Paging yields the same slots at every page size.
+	for limit := 1; limit <= 7; limit++ {
+		var all []string
+		from := record.Revision(1)
+		for from > 0 {
+			var p bucketcmd.LogOutput
+			if err := ctltest.RunJSON(t, &p, "log", "--dir", k.Dir, "-o", "json", "--limit", fmt.Sprint(limit), "--from", fmt.Sprint(from)); err != nil || len(p.Slots) == 0 || len(p.Slots) > limit+1 {
+				t.Fatalf("%v: %+v", err, p)
+			}
+			all, from = append(all, kinds(p.Slots)), p.Next
+		}
+		if got := strings.Join(all, ", "); got != whole {
+			t.Errorf("limit %d: %s", limit, got)
+		}
+	}
+	// A page may begin in the middle of a chunk. The rest of that chunk is not reported as missing.
+	l = bucketcmd.LogOutput{}
+	if err := ctltest.RunJSON(t, &l, "log", "--dir", k.Dir, "-o", "json", "--from", "10"); err != nil || kinds(l.Slots) != "chunk 12-12, chunk 13-15, chunk 16-17" {
+		t.Errorf("%v: %s", err, kinds(l.Slots))
+	}
+	for _, args := range [][]string{{"--from", "0"}, {"--limit", "-1"}, {"--limit", "1000"}, {"more"}} {
+		if _, err := ctltest.RunStdout(t, append([]string{"log", "--dir", k.Dir}, args...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
+			t.Errorf("%v: %v", args, err)
+		}
+	}
+}
+
+func TestLogOfDamage(t *testing.T) {
+	head := "tombstone 1-0, freed 2-7, "
+	for name, c := range map[string]struct {
+		do   func(k *ctltest.Bucket)
+		want string
+	}{
+		"a gap":              {func(k *ctltest.Bucket) { k.Remove(objectlog.ChunkKey(13)) }, head + "chunk 8-8, chunk 9-11, chunk 12-12, gap 13-15!, chunk 16-17"},
+		"a gap below a snap": {func(k *ctltest.Bucket) { k.Remove(objectlog.ChunkKey(9)) }, head + "chunk 8-8, gap 9-11!, chunk 12-12, chunk 13-15, chunk 16-17"},
+		"no chunks behind": {func(k *ctltest.Bucket) {
+			k.Remove(objectlog.ChunkKey(12))
+			k.Remove(objectlog.ChunkKey(13))
+			k.Remove(objectlog.ChunkKey(16))
+		}, head + "chunk 8-8, chunk 9-11, gap 12-12!"},
+		"a broken header": {func(k *ctltest.Bucket) { k.Write(objectlog.ChunkKey(9), []byte("\x05abcdefgh")) }, head + "chunk 8-8, damaged 9-0!, chunk 12-12, chunk 13-15, chunk 16-17"},
+		"a broken last":   {func(k *ctltest.Bucket) { k.Damage(objectlog.ChunkKey(16)) }, head + "chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, damaged 16-0!"},
+		"a foreign name":  {func(k *ctltest.Bucket) { k.Write("chunks/x.netsy", k.Fixture.Get(objectlog.ChunkKey(16))) }, head + "chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17, foreign 0-0!"},
+		"an overlap": {func(k *ctltest.Bucket) {
+			k.Fixture.Chunk(4, k.Fixture.Recs[13:15])
+			k.Write(objectlog.ChunkKey(14), k.Fixture.Get(objectlog.ChunkKey(14)))
+		}, head + "chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 14-15!, chunk 16-17"},
+		"a tombstone": {func(k *ctltest.Bucket) {
+			k.Write(objectlog.ChunkKey(12), tombstoneOf(t, k.Fixture.Get(objectlog.ChunkKey(12))))
+		}, head + "chunk 8-8, chunk 9-11, tombstone 12-0!, chunk 13-15, chunk 16-17"},
+		"a snapshot too far": {func(k *ctltest.Bucket) { k.Write(objectlog.SnapshotKey(20), nil) }, "tombstone 1-0, freed 2-7, chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17, gap 18-20!"},
+		"a misplaced last":   {func(k *ctltest.Bucket) { k.Write(objectlog.ChunkKey(18), k.Fixture.Get(objectlog.ChunkKey(16))) }, head + "chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17, damaged 18-0!"},
+		"one snapshot":       {func(k *ctltest.Bucket) { k.Remove(objectlog.SnapshotKey(7)) }, "tombstone 1-0!, chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := ctltest.NewBucket(t)
+			c.do(k)
+			var l bucketcmd.LogOutput
+			err := ctltest.RunJSON(t, &l, "log", "--config", k.Config, "-o", "json")
+			if got := kinds(l.Slots); got != c.want || ctl.ExitStatus(err) != ctltest.ExitFailed || !strings.Contains(err.Error(), "see netsyctl bucket verify") {
+				t.Errorf("%v: got\n%s\nwant\n%s", err, got, c.want)
+			}
+		})
+	}
+}
+
+func tombstoneOf(t *testing.T, chunk []byte) []byte {
+	t.Helper()
+	h, err := datafile.DecodeHeader(chunk)
+	if err == nil {
+		chunk, err = datafile.EncodeTombstone(h)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return chunk
+}
+
+func TestLogTail(t *testing.T) {
+	k := ctltest.NewBucket(t)
+	for n, want := range map[string]string{
+		"1": "chunk 16-17", "3": "chunk 12-12, chunk 13-15, chunk 16-17",
+		"999": "tombstone 1-0, freed 2-7, chunk 8-8, chunk 9-11, chunk 12-12, chunk 13-15, chunk 16-17",
+	} {
+		var l bucketcmd.LogOutput
+		if err := ctltest.RunJSON(t, &l, "log", "-o", "json", "--dir", k.Dir, "--tail", n); err != nil || kinds(l.Slots) != want || l.Next != 0 {
+			t.Errorf("--tail %s: %v: %s", n, err, kinds(l.Slots))
+		}
+	}
+	for _, bad := range [][]string{{"--tail", "0"}, {"--tail", "1000"}, {"--tail", "1", "--from", "3"}, {"--tail", "1", "--limit", "3"}} {
+		if _, err := ctltest.RunStdout(t, append([]string{"log", "--dir", k.Dir}, bad...)...); ctl.ExitStatus(err) != ctltest.ExitInconclusive {
+			t.Errorf("%v: %v", bad, err)
+		}
+	}
+	if out, err := ctltest.RunStdout(t, "log", "--dir", t.TempDir(), "--tail", "5"); err != nil || strings.Contains(out, "chunk") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// kinds summarizes the kind and revision range of each row.
+func kinds(slots []bucketcmd.SlotRow) string {
+	var all []string
+	for _, s := range slots {
+		x := fmt.Sprintf("%s %d-%d", s.Kind, s.First, s.Last)
+		if s.Problem != "" {
+			x += "!"
+		}
+		all = append(all, x)
+	}
+	return strings.Join(all, ", ")
+}

@@ -1,0 +1,152 @@
+package clustercmd_test
+
+import (
+	"encoding/json"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/netsy-io/netsy/internal/bucket/leaderlock"
+	"github.com/netsy-io/netsy/internal/bucket/registry"
+	"github.com/netsy-io/netsy/internal/ctl/clustercmd"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
+	"github.com/netsy-io/netsy/internal/status/clusterview"
+	"github.com/netsy-io/netsy/pkg/netsypb/peerpb"
+	"github.com/netsy-io/netsy/pkg/objectstore"
+)
+
+func TestClusterShow(t *testing.T) {
+	l := ctltest.NewLab(t)
+	lock, err := l.Store.Put(t.Context(), "leader/elector.json", []byte(`{"cluster_id":"lab","leader_id":"e1","address":"h:8443","session":"s","seq":1,"write_id":"w"}`), objectstore.Always())
+	l.Must(err)
+	if _, err := leaderlock.Read(t.Context(), l.Store, "leader/elector.json", "lab"); err != nil {
+		t.Fatal(err)
+	}
+	out, err := l.Run("", "show")
+	l.Wants(out, err, "", "4 (elector term 0)", "n1/i-n1", "2 of the 3 voters", "e1 at h:8443", "revision 1 of epoch 4", "primary,voter", "https://n2:2378", "chunks/0000000000000000001.netsy")
+
+	out, err = l.Run("", "show", "-o", "json")
+	l.Must(err)
+	var s clusterview.View
+	l.Must(json.Unmarshal([]byte(out), &s))
+	if s.Epoch != 4 || len(s.Nodes) != 3 || !s.Nodes[0].Primary || s.Nodes[1].Primary || !s.Nodes[1].Voter || s.Nodes[2].MemberID == 0 ||
+		s.Elector.LeaderID != "e1" || s.ObjectLog.Revision != 1 || s.ObjectLog.Written == nil || s.Durability.Promises != 2 || len(s.Problems) != 0 {
+		t.Errorf("%+v", s)
+	}
+
+	// Wipe a node, whose previous incarnation remains a voter, and release the elector's lock.
+	l.Must(l.Registry.RegisterNode(t.Context(), registry.Node{NodeID: "n3", Incarnation: "i-new", StartCount: 1, ClientURLs: []string{"https://n3:2378"}, PeerURLs: []string{"https://" + l.Nodes["n3"].Addr}}))
+	l.Must(l.Store.Delete(t.Context(), "leader/elector.json", objectstore.IfMatch(lock)))
+	out, err = l.Run("", "show")
+	l.Wants(out, err, "", "not registered", "i-new", "no leader")
+
+	// Damage is reported, and hides nothing else.
+	_, err = l.Store.Put(t.Context(), registry.MembersKey, []byte("{"), objectstore.Always())
+	l.Must(err)
+	_, err = l.Store.Put(t.Context(), registry.NodeKey("n2"), []byte("{"), objectstore.Always())
+	l.Must(err)
+	out, err = l.Run("", "show")
+	l.Wants(out, err, "2 problems", "members.json", "nodes/n2.json", "i-new", "revision 1 of epoch 4")
+}
+
+func TestClusterShowOfNothing(t *testing.T) {
+	l := ctltest.NewLab(t)
+	l.Must(os.RemoveAll(l.Path("objects")))
+	l.Must(os.Mkdir(l.Path("objects"), 0o755))
+	out, err := l.Run("", "show")
+	l.Wants(out, err, "no elector has initialized")
+}
+
+func TestClusterRecover(t *testing.T) {
+	l := ctltest.NewLab(t)
+	l.Start("n2", 7, nil)
+	before := l.Cluster()
+
+	out, err := l.Run("", "recover")
+	l.Wants(out, err, "", "2 of the 3 voters", "refused", "replica, healthy", "revision 7 of epoch 4 (n2)", "At risk", "--accept-data-loss")
+	for _, answer := range []string{"", "no\n", "y\n"} {
+		out, err = l.Run(answer, "recover", "--accept-data-loss")
+		l.Wants(out, err, "not confirmed", "At risk", "Type the cluster's id, lab,")
+	}
+	if l.Cluster().WriteID != before.WriteID {
+		t.Fatal("something was written")
+	}
+	out, err = l.Run("lab\n", "recover", "--accept-data-loss")
+	l.Wants(out, err, "", "Done: epoch 5")
+	c := l.Cluster()
+	if c.Epoch != 5 || !c.Primary.IsZero() || c.Durability.Mode != registry.ModeQuorum || c.Durability.Quorum != 0 || len(c.Durability.Voters) != 1 || c.Durability.Voters[0] != l.Nodes["n2"].Ref {
+		t.Errorf("%+v", c)
+	}
+	out, err = l.Run("", "recover", "--accept-data-loss", "--yes")
+	l.Wants(out, err, `nothing to recover: 1 voters answer and an election needs 1`)
+}
+
+func TestClusterRecoverJSON(t *testing.T) {
+	l := ctltest.NewLab(t)
+	out, err := l.Run("", "recover", "--accept-data-loss", "--yes", "-o", "json")
+	l.Must(err)
+	var got clustercmd.Loss
+	l.Must(json.Unmarshal([]byte(out), &got))
+	if !got.Needed || !got.Recovered || got.Epoch != 5 || got.Held.Revision != 1 || got.Held.On != "object log" || len(got.Nodes) != 3 || got.Nodes[0].Answers || got.Nodes[0].Error == "" {
+		t.Errorf("%+v", got)
+	}
+	if c := l.Cluster(); c.Epoch != 5 || len(c.Durability.Voters) != 0 {
+		t.Errorf("%+v", c)
+	}
+}
+
+func TestClusterRecoverRefuses(t *testing.T) {
+	l := ctltest.NewLab(t)
+	l.Start("n2", 7, nil)
+	l.Start("n3", 7, func(s *peerpb.NodeState) {
+		s.Health, s.HealthReason = peerpb.Health_HEALTH_DEGRADED, "the disk is full"
+	})
+	before := l.Cluster()
+	out, err := l.Run("", "recover", "--accept-data-loss", "--yes")
+	l.Wants(out, err, "2 voters answer and an election needs 2", "n3 is degraded: the disk is full")
+
+	l.Nodes["n2"].State.PrimaryState = peerpb.PrimaryState_PRIMARY_STATE_STARTING
+	out, err = l.Run("", "recover", "--accept-data-loss", "--yes")
+	l.Wants(out, err, "n2/i-n2 reports that it is the starting Primary of epoch 4")
+
+	// A certificate that the nodes reject must not make them appear dead.
+	out, err = l.Run("", "recover", "--tls-cert", l.Path("client-app.crt"), "--tls-key", l.Path("client-app.key"))
+	l.Wants(out, err, "make one with netsyctl cert admin")
+	if l.Cluster().WriteID != before.WriteID {
+		t.Error("something was written")
+	}
+}
+
+// The surviving node is too unhealthy to be elected.
+func TestClusterRecoverFromIllNode(t *testing.T) {
+	l := ctltest.NewLab(t)
+	l.Start("n2", 7, func(s *peerpb.NodeState) { s.Health = peerpb.Health_HEALTH_DEGRADED })
+	out, err := l.Run("", "recover")
+	l.Wants(out, err, "", "Repair n2 first", "replica, degraded")
+	l.Nodes["n2"].State.Tail.Revision = 1
+	out, err = l.Run("", "recover")
+	l.Wants(out, err, "", "revision 1 of epoch 4 (object log)")
+	if strings.Contains(out, "Repair n") {
+		t.Errorf("the object log needs no mending:\n%s", out)
+	}
+}
+
+func TestClusterForget(t *testing.T) {
+	l := ctltest.NewLab(t)
+	l.Start("n2", 7, nil)
+	out, err := l.Run("", "forget", "n2")
+	l.Wants(out, err, "stop it first")
+	out, err = l.Run("", "forget", "n9")
+	l.Wants(out, err, `"n9" isn't registered`)
+	out, err = l.Run("", "forget", "n3")
+	l.Wants(out, err, "", "forgotten", "n3/i-n3")
+	out, err = l.Run("", "show")
+	l.Wants(out, err, "", "not registered")
+	for _, want := range []string{"", `"n3" isn't registered`} { // forgetting the node again deletes the remaining document
+		out, err = l.Run("", "forget", "n3")
+		l.Wants(out, err, want)
+	}
+	if _, err := l.Registry.Node(t.Context(), "n2"); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,72 @@
+package etcdcmd_test
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/netsy-io/netsy/internal/bucket/objectlog"
+	"github.com/netsy-io/netsy/internal/ctl/ctltest"
+	"github.com/netsy-io/netsy/internal/ctl/etcdcmd"
+	"github.com/netsy-io/netsy/internal/etcd/etcdimport"
+	"github.com/netsy-io/netsy/internal/history/newbucket"
+	"github.com/netsy-io/netsy/pkg/etcdsnap"
+	"github.com/netsy-io/netsy/pkg/record"
+)
+
+const noJumpWarning = "warning: revisions don't jump"
+
+func TestImportJumps(t *testing.T) {
+	kubernetes, other := ctltest.EtcdFile(t, "a", "/registry/pods/default/web"), ctltest.EtcdFile(t, "a", "b")
+	for _, c := range []struct {
+		file, flag   string
+		jumps, warns bool
+	}{
+		{kubernetes, "", true, false},
+		{kubernetes, "--keep-revisions", false, false},
+		{other, "", false, true},
+		{other, "--bump-revision", true, false},
+	} {
+		config, st := ctltest.EmptyBucket(t)
+		args := append([]string{"import", "etcd", "--config", config, "--snapshot", c.file}, strings.Fields(c.flag)...)
+		if out := ctltest.MustRun(t, append(args, "--dry-run")...); strings.Contains(out, noJumpWarning) != c.warns || strings.Contains(out, "jump:  ") != c.jumps {
+			t.Errorf("%+v:\n%s", c, out)
+		}
+		var first, again etcdcmd.ImportResult
+		err := errors.Join(ctltest.RunJSON(t, &first, append(args, "-o", "json")...), ctltest.RunJSON(t, &again, append(args, "-o", "json")...))
+		if err != nil || (first.Start > 100_000) != c.jumps || ctltest.ObjectKeys(t, st)[0] != objectlog.SnapshotKey(first.Start) ||
+			again.Result != etcdimport.AlreadyImported || again.Start != first.Start {
+			t.Errorf("%+v: %+v, then %+v, %v", c, first, again, err)
+		}
+		third := ctltest.EtcdFile(t, "a", "/registry/pods/default/db")
+		if _, err := ctltest.Run(t, "import", "etcd", "--config", config, "--snapshot", third); !errors.Is(err, newbucket.ErrNotEmpty) || !errors.Is(err, etcdsnap.ErrDiffers) {
+			t.Errorf("%+v, then another file: %v", c, err)
+		}
+	}
+}
+
+// The bucket shows nothing of an etcd that was restored from it, so only the clock can order two restores.
+func TestEachExportJumpsAboveEarlierRestores(t *testing.T) {
+	config, _ := ctltest.EmptyBucket(t)
+	ctltest.MustRun(t, "import", "etcd", "--snapshot", ctltest.EtcdFile(t, "a", "b", "c"), "--config", config)
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
+		var seen record.Revision
+		for _, at := range []string{"4", "3", "3"} {
+			var r etcdcmd.ExportResult
+			out := filepath.Join(t.TempDir(), "etcd.db")
+			if err := ctltest.RunJSON(t, &r, "export", "etcd", "--config", config, "--at", at, "--out", out, "-o", "json"); err != nil {
+				t.Fatal(err)
+			}
+			start := r.ExportSummary.Revision + r.Restore.Bump
+			if start <= seen {
+				t.Errorf("the export of revision %s starts etcd at %d, and clients have seen %d", at, start, seen)
+			}
+			time.Sleep(time.Hour)
+			seen = start + 3600*1000
+		}
+	})
+}

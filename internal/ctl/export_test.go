@@ -1,0 +1,4 @@
+package ctl
+
+// CommandTree lets the external tests visit every command.
+var CommandTree = commandTree
