@@ -36,6 +36,7 @@ func TestInitialRules(t *testing.T) {
 
 // A member of etcd that restarts after the hand-over is fenced, so waiting for it would leave no store that takes writes.
 func TestNodeDoesNotWaitForAFencedMember(t *testing.T) {
+	testutil.RealTime(t)
 	member := httptest.NewServer(http.NotFoundHandler())
 	defer member.Close()
 	ctx, store := t.Context(), memstore.New(time.Now)

@@ -261,12 +261,13 @@ func (b *damagedBucket) scrub(ctx context.Context) error {
 
 func (b *damagedBucket) stop(disk *mvcc.Store, large int64) error {
 	healer := resync.New(resync.Config{
-		Store:     disk,
-		Bucket:    b.store,
-		Snapshots: b.snapshots(),
-		Logger:    hclog.NewNullLogger(),
-		Large:     large,
-		Mismatch:  func() error { return nil },
+		Store:          disk,
+		Bucket:         b.store,
+		Snapshots:      b.snapshots(),
+		Logger:         hclog.NewNullLogger(),
+		Large:          large,
+		Mismatch:       func() error { return nil },
+		HoldsOnlyCache: func() bool { return false },
 		Ask: func(context.Context, *peerpb.GetNodeStateRequest, time.Duration) []*peerpb.NodeState {
 			return nil
 		},
