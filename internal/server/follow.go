@@ -62,6 +62,13 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 		return err
 	}
 	defer proc.leave(ctx)
+	if _, err := proc.masterKey(); err != nil { // before the wait for the bucket, because waiting can't fix it
+		return errors.Join(err, health.close())
+	}
+	if err := retry.Prove(ctx, proc.store, proc.log); err != nil {
+		return errors.Join(err, health.close())
+	}
+	bucketWait := time.Since(started)
 	if err := proc.admitFollower(ctx, etcd); err != nil {
 		return errors.Join(err, health.close())
 	}
@@ -74,7 +81,7 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 		Store:          proc.store,
 		Name:           proc.compactorID(),
 		Dir:            settings.Dir,
-		Started:        started,
+		BucketWait:     bucketWait,
 		Interval:       settings.Interval,
 		UpkeepInterval: cmp.Or(o.Interval, follow.DefaultUpkeepInterval),
 		Compact:        proc.newCompactor(settings.Dir).OnceFollowed,
@@ -104,15 +111,10 @@ func runFollower(ctx context.Context, o Options, settings Following) error {
 
 // admitFollower waits for etcd and the bucket, claims the latter, and opens its keyring.
 func (proc *process) admitFollower(ctx context.Context, etcd *remote.Client) error {
-	master, err := proc.masterKey()
-	if err != nil {
-		return err
-	}
-	if err := retry.Prove(ctx, proc.store, proc.log); err != nil {
-		return err
-	}
-	for backoff := (wait.Backoff{First: time.Second, Longest: 10 * time.Second}); ; {
-		switch err := follow.Claim(ctx, etcd, proc.store, master != nil); {
+	hasKey := proc.Cluster.Encryption.Key != ""
+	backoff := wait.Backoff{First: time.Second, Longest: 10 * time.Second}
+	for {
+		switch err := follow.Claim(ctx, etcd, proc.store, hasKey); {
 		case err == nil:
 			return proc.openKeys(ctx, keyring.RoleCompactor)
 		case follow.IsFinal(err):

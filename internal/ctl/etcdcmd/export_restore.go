@@ -117,12 +117,29 @@ func (ex *etcdExport) bump(ctx context.Context, cluster registry.Cluster, export
 	if err != nil {
 		return 0, err
 	}
-	past := restore.Past{Revision: max(seen, objectlog.Newest(snapshots).Revision, cluster.Reserved, cluster.Loss.Until, exported)}
-	to, err := past.Above(time.Now())
+	seen = max(seen, objectlog.Newest(snapshots).Revision, cluster.Reserved, cluster.Loss.Until, exported)
+	to, err := bumpTarget(seen, time.Now())
 	if err != nil {
 		return 0, err
 	}
-	return to.Revision - exported, nil
+	return to - exported, nil
+}
+
+// marginAboveTheClock outlasts eleven days at a thousand writes a second.
+const marginAboveTheClock = 1_000_000_000
+
+// bumpTarget returns the revision at which a restored etcd begins, given the highest one that the bucket shows. An operator may have
+// bumped etcd beyond the clock's revision before. The clock then bounds nothing, and only a wide margin protects the clients.
+func bumpTarget(seen record.Revision, now time.Time) (record.Revision, error) {
+	byClock, err := restore.Past{}.Above(now)
+	if err != nil {
+		return 0, err
+	}
+	if seen >= byClock.Revision {
+		return seen + marginAboveTheClock, nil
+	}
+	to, err := restore.Past{Revision: seen}.Above(now)
+	return to.Revision, err
 }
 
 // mayContinue reports whether a node may still run, or the bucket is only a copy of the cluster's.

@@ -28,7 +28,7 @@ const (
 // backlogLimit returns the longest backlog to watch, given the room for temporary files.
 func backlogLimit(db remote.Database, room int64) record.Revision {
 	breakEven := record.Revision(backlogPerGiB * math.Sqrt(float64(db.Size)/(1<<30)))
-	if needed := db.Size + db.InUse; room < needed { // for etcd's snapshot, and its conversion
+	if !db.Fits(room) {
 		return max(breakEven, backlogWithoutRoom)
 	}
 	return max(breakEven, cheapBacklog)

@@ -30,6 +30,8 @@ const (
 	// lateAfter is how long a sync point may be overdue before revisions are marked as late. etcd records no times, so a revision gets the
 	// time of its arrival, which is misleading during a backlog.
 	lateAfter = 5 * time.Second
+	// awayAfter is by how much a silence must exceed the interval to count as an absence.
+	awayAfter = time.Second
 )
 
 type feedOptions struct {
@@ -53,6 +55,8 @@ type feed struct {
 	streamErr error // why responses is closed
 	received  record.Revision
 	lastSync  time.Time
+	lastHeard time.Time // when etcd last answered, or sent events
+	wasAway   bool      // see noteHeard
 	leases    leaseCache
 }
 
@@ -163,9 +167,14 @@ func (f *feed) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// An open watch falls behind too, if this process is frozen or its link is slow.
-	if err := f.checkBacklog(ctx, f.member.Conn, f.received, target); err != nil {
-		return err
+	f.noteHeard()
+	// A process that was frozen or cut off comes back to a backlog, like one that restarts. A watch that is merely behind
+	// a slow link is not checked, because a snapshot over that link would leave it even further behind.
+	if f.wasAway {
+		f.wasAway = false
+		if err := f.checkBacklog(ctx, f.member.Conn, f.received, target); err != nil {
+			return err
+		}
 	}
 	for f.received < target {
 		silent, err := f.step(ctx, time.After(silenceTimeout))
@@ -185,6 +194,14 @@ func (f *feed) round(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// noteHeard sets f.wasAway if nothing had arrived from etcd for longer than a round takes.
+func (f *feed) noteHeard() {
+	if time.Since(f.lastHeard) > f.interval+awayAfter {
+		f.wasAway = true
+	}
+	f.lastHeard = time.Now()
 }
 
 // step takes one response, unless the timer fires first.
@@ -215,6 +232,7 @@ func (f *feed) take(ctx context.Context, resp *pb.WatchResponse) error {
 	case resp.Canceled:
 		return fmt.Errorf("etcd has cancelled the watch: %s", resp.CancelReason)
 	}
+	f.noteHeard()
 	now := time.Now()
 	late := now.Sub(f.lastSync) > f.interval+lateAfter
 	ttls, err := f.leases.lookUp(ctx, f.member.Conn, resp.Events)

@@ -32,8 +32,8 @@ func TestBacklogLimit(t *testing.T) {
 		{0, gib, cheapBacklog},
 		{40 * mib, gib, cheapBacklog},
 		{256 * mib, gib, 25_000},
-		{gib, 2 * gib, 50_000},
-		{gib, 2*gib - 1, backlogWithoutRoom},
+		{gib, gib, 50_000},
+		{gib, gib - 1, backlogWithoutRoom},
 		{40 * mib, 0, backlogWithoutRoom},
 		{9 * gib, 100 * gib, 150_000},
 		{9 * gib, 0, 150_000},
@@ -82,6 +82,18 @@ func TestLargeEtcdHasNoGapAfterATakeOver(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A snapshot would use the same slow link, and leave a gap.
+func TestWatchThatKeepsReceivingIsKept(t *testing.T) {
+	whileFollowing(t, func(w *world, p *process) {
+		w.awaitComparison()
+		p.responseDelay.Store(int64(time.Second))
+		w.etcd.write(2 * cheapBacklog)
+		time.Sleep(time.Minute)
+		w.awaitHealthy()
+		testutil.Equal(w, "the causes of gaps", w.gapCauses(), "")
+	})
 }
 
 func TestLongBacklogIsNotWatched(t *testing.T) {

@@ -150,7 +150,7 @@ func newSpoolFile(dir string) (*spoolFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &spoolFile{file: file, room: min(fsutil.Spare(file), fsutil.Room(file))} // etcd may need the rest of this disk
+	f := &spoolFile{file: file, room: fsutil.Spare(file)} // etcd may need the rest of this disk
 	f.compressor = s2.NewWriter(f, s2.WriterConcurrency(1))
 	f.encoder = gob.NewEncoder(f.compressor)
 	f.decoder = gob.NewDecoder(s2.NewReader(io.NewSectionReader(file, 0, math.MaxInt64)))
@@ -161,7 +161,7 @@ func newSpoolFile(dir string) (*spoolFile, error) {
 // would lose entries that the spool has accepted.
 func (f *spoolFile) Write(p []byte) (int, error) {
 	n, err := f.file.Write(p)
-	f.room = min(f.room-int64(n), fsutil.Room(f.file)) // other programs may fill the disk too
+	f.room = min(f.room-int64(n), fsutil.Spare(f.file)) // other programs may fill the disk too
 	return n, err
 }
 

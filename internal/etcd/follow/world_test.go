@@ -128,7 +128,9 @@ type process struct {
 	fate     func(n int64) fate
 	dead     atomic.Bool
 	thaw     atomic.Pointer[time.Time] // until then, no request or event gets through
-	passes   atomic.Int64              // of the compactor
+
+	responseDelay atomic.Int64 // how long each response of the watch takes to arrive
+	passes        atomic.Int64 // of the compactor
 }
 
 // newProcess returns a follower that has not started.
@@ -178,7 +180,7 @@ func (p *process) run(ctx context.Context, etcd *remote.Client, store objectstor
 		Thresholds: compactor.Thresholds{Records: 8}, Retention: time.Hour, Keep: 2,
 	})
 	return New(Options{
-		Etcd: etcd, Store: store, Name: p.name, Dir: p.dir, Started: started,
+		Etcd: etcd, Store: store, Name: p.name, Dir: p.dir, BucketWait: time.Since(started),
 		Interval:       DefaultInterval,
 		UpkeepInterval: passInterval,
 		Compact: func(ctx context.Context, compacted record.Revision) error {
@@ -262,6 +264,7 @@ func (p *process) toEtcd(method string) error {
 func (p *process) Watch(stream pb.Watch_WatchServer) error {
 	return p.w.etcd.watchBatches(stream, func() error {
 		p.awaitThaw()
+		time.Sleep(time.Duration(p.responseDelay.Load()))
 		if p.w.etcdDown.Load() {
 			return errUnavailable
 		}

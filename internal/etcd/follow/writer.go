@@ -54,7 +54,7 @@ const ordinaryStart = 3 * time.Second
 
 // firstPatience returns how long a new follower waits before it replaces a silent or failing writer.
 // After an outage of the bucket, a live writer looks just like that, and replacing it would discard
-// the revisions in its spool. If the follower's own start was delayed, the writer gets the time that
+// the revisions in its spool. If the bucket has delayed the follower's own start, the writer gets the time that
 // it has after any outage. Otherwise an outage may have just ended, and it gets time for two attempts.
 func firstPatience(wasDelayed bool, interval time.Duration) time.Duration {
 	if wasDelayed {

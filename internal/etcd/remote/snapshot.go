@@ -43,10 +43,13 @@ func ReadDatabase(ctx context.Context, conn *grpc.ClientConn) (Database, error) 
 	return Database{Size: resp.DbSize, InUse: resp.DbSizeInUse, Quota: resp.DbSizeQuota}, nil
 }
 
+// Fits reports whether a snapshot of the database fits into the given number of bytes.
+func (d Database) Fits(room int64) bool { return d.Size <= room }
+
 // CheckRoom returns fsutil.ErrNoRoom unless a snapshot of the database fits into dir.
 func (d Database) CheckRoom(dir string) error {
 	room, err := fsutil.RoomIn(dir)
-	if err != nil || d.Size <= room {
+	if err != nil || d.Fits(room) {
 		return err
 	}
 	return fmt.Errorf("a snapshot of etcd needs %s, and %s are usable: %w", text.Size(d.Size), text.Size(room), fsutil.ErrNoRoom)
@@ -134,15 +137,16 @@ func (e *Endpoint) monitorGrowth(ctx context.Context, before Database, optional 
 }
 
 // checkGrowth decides whether a snapshot may go on. While etcd sends one, it can't use freed pages
-// again, so a slow download makes its database grow, and at its quota etcd refuses all writes. An idle
-// etcd doesn't grow, and can be copied however full it is.
+// again, so a slow download makes its database grow, and at its quota etcd refuses all writes. An etcd that
+// is nearly full must still get its backup, so a snapshot stops only once it has cost half of the room that was left.
 func checkGrowth(before, now Database, optional bool) error {
 	quota := now.Quota
 	if quota == 0 && optional && before.Size <= defaultQuota {
 		quota = defaultQuota
 	}
 	isNear := quota > 0 && now.InUse > quota/10*9
-	if !isNear || now.InUse <= before.InUse {
+	hasUsedHalfOfRoom := now.InUse-before.InUse > max(quota-before.InUse, 0)/2
+	if !isNear || !hasUsedHalfOfRoom {
 		return nil
 	}
 	return fmt.Errorf("%w, with %s of %s: compact etcd, raise its --quota-backend-bytes, or use a faster link",

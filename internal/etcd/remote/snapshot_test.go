@@ -13,7 +13,8 @@ func TestSnapshotStopsNearTheQuota(t *testing.T) {
 	}{
 		"far from the quota":        {100, 800, 1000, false, false},
 		"growing towards it":        {800, 901, 1000, true, true},
-		"near it from the start":    {950, 951, 1000, true, true},
+		"near it from the start":    {950, 976, 1000, true, true},
+		"near it, but slow to grow": {950, 951, 1000, false, false},
 		"full, but idle":            {1000, 1000, 1000, false, false},
 		"a large quota":             {1800, 2000, 8000, false, false},
 		"no quota":                  {1800, 2000, -1, false, false},
